@@ -98,12 +98,6 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 	if node.IsMember(o.dir) && *flags != (placeFlags{}) {
 		return command.Usagef("this machine is set up already; leave out the flags for a new one, or restore on an empty machine")
 	}
-	if howto.InImage() && !node.IsMember(o.dir) {
-		place, err = container.Complete(place)
-	}
-	if err != nil {
-		return err
-	}
 	source, err := f.open(ctx, o)
 	if err != nil {
 		return err
@@ -127,9 +121,18 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		newest.Made.Format("2006-01-02 15:04:05 MST"), newest.Holds.Inodes, effect), yes); err != nil {
 		return err
 	}
-	done, err := locally(ctx, o, func(ctx context.Context) (admin.BackupFound, error) {
-		return node.RestoreFromBucket(ctx, place, source, newest)
-	})
+	var done admin.BackupFound
+	restore := func(place node.Place) (err error) {
+		done, err = locally(ctx, o, func(ctx context.Context) (admin.BackupFound, error) {
+			return node.RestoreFromBucket(ctx, place, source, newest)
+		})
+		return err
+	}
+	if howto.InImage() && !node.IsMember(o.dir) {
+		err = container.SetUp(ctx, place, restore)
+	} else {
+		err = restore(place)
+	}
 	if err != nil {
 		return stopFirst(err)
 	}

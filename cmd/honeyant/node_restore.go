@@ -21,7 +21,9 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/daemon/setup"
+	"github.com/honeyant/honeyant/internal/deploy/container"
 	"github.com/honeyant/honeyant/internal/deploy/heir"
+	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
 func nodeRestore(o *options) *cobra.Command {
@@ -114,6 +116,9 @@ func findSetup(all []setup.Machine, text string) (setup.Machine, error) {
 
 func restoreSetup(ctx context.Context, o *options, m setup.Machine) error {
 	h := &heir.Heir{Places: setup.PlacesOf(o.dir), Call: o.client().Call, Gateway: runGateway, Copies: filepath.Join(o.dir, "restored", m.ID)}
+	if howto.InImage() {
+		h.Image, h.Login = true, container.Login(o.dir)
+	}
 	if err := h.Call(ctx, "setup.get", m, &h.Setup); err != nil {
 		return err
 	}

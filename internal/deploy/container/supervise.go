@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"github.com/honeyant/honeyant"
@@ -24,7 +25,9 @@ func stoppedFile(dir string) string { return filepath.Join(dir, "stopped") }
 
 // entryLock is held while the entry point may use the node's directory. It lies outside the volume,
 // where a container with a bad setting must store nothing.
-func entryLock() string { return filepath.Join(os.TempDir(), "honeyant-entry") }
+func entryLock(dir string) string {
+	return filepath.Join(os.TempDir(), "entry"+strings.ReplaceAll(filepath.Clean(dir), "/", "-"))
+}
 
 // Stopped reports whether the daemon of dir is to stay stopped.
 func Stopped(dir string) bool {
@@ -66,7 +69,7 @@ func supervise(ctx context.Context, dir string, log *slog.Logger, run func(conte
 	if ctx.Err() != nil {
 		return false, nil
 	}
-	release, err := lockfile.Take(ctx, entryLock())
+	release, err := lockfile.Take(ctx, entryLock(dir))
 	if err == nil { // without it, Stop still waits for the daemon
 		defer release()
 	}
@@ -109,7 +112,7 @@ func Stop(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	release, err := lockfile.Take(ctx, entryLock())
+	release, err := lockfile.Take(ctx, entryLock(dir))
 	if err == nil {
 		release()
 	}

@@ -81,11 +81,21 @@ func TestAMachineThatAwaitsARestoreCreatesNoColony(t *testing.T) {
 	}
 }
 
-func TestARestoreTakesTheContainersVariables(t *testing.T) {
+func TestARestoreTakesTheVariablesAndRestartsTheEntryPoint(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
 	t.Setenv("HONEYANT_NAME", "web")
 	t.Setenv("HONEYANT_ZONE", "attic")
-	p, err := Complete(node.Place{Dir: t.TempDir(), Zone: "cellar"})
-	if p.Name != "web" || p.Zone != "cellar" {
-		t.Errorf("%+v, %v", p, err)
+	dir, waits, restored := t.TempDir(), make(chan struct{}), make(chan error)
+	var got node.Place
+	go func() {
+		<-waits
+		restored <- SetUp(t.Context(), node.Place{Dir: dir, Zone: "cellar"}, func(p node.Place) error { got = p; return nil })
+	}()
+	again, err := supervise(t.Context(), dir, unheard, func(ctx context.Context) error {
+		close(waits)
+		return awaitRestore(ctx, unheard)
+	})
+	if err = errors.Join(err, <-restored); err != nil || !again || Stopped(dir) || got.Name != "web" || got.Zone != "cellar" {
+		t.Errorf("again %v, stopped %v, %+v, %v", again, Stopped(dir), got, err)
 	}
 }

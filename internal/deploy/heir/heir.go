@@ -2,16 +2,13 @@
 package heir
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net"
 	"os"
-	"path"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -31,6 +28,9 @@ type Heir struct {
 	Places      setup.Places                                                         `json:"-"`
 	Call        func(ctx context.Context, method string, params, result any) error   `json:"-"`
 	Gateway     func(ctx context.Context, args ...string) (output string, err error) `json:"-"`
+	// Image says that this machine is a container. Login is the user that its variables set.
+	Image bool   `json:"-"`
+	Login string `json:"-"`
 
 	Copies   string       `json:"copies"` // the directory with all of the machine's files
 	Restored []string     `json:"restored"`
@@ -56,7 +56,10 @@ func (h *Heir) Run(ctx context.Context) error {
 		return fmt.Errorf("not all of the files in %s could be used: %w", h.Copies, err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(h.Files)) {
-		if unit, ok := strings.CutPrefix(name, setup.Services); ok {
+		unit, ok := strings.CutPrefix(name, setup.Services)
+		if ok && h.Image {
+			h.needsHost("The service " + unit)
+		} else if ok {
 			h.again("Install the program and the user of the service "+unit+", and start it.",
 				setup.Line("install", "-m", "644", filepath.Join(h.Copies, name), h.Places.Units)+" && "+setup.Line("systemctl", "enable", "--now", "--", unit))
 		}
@@ -84,6 +87,11 @@ func (h *Heir) again(what, line string) {
 	if step := (admin.Step{What: what, Command: line}); !slices.Contains(h.Again, step) {
 		h.Again = append(h.Again, step)
 	}
+}
+
+// needsHost lists what a container cannot do, so that the colony keeps it for another machine.
+func (h *Heir) needsHost(what string) {
+	h.Missing = append(h.Missing, admin.Step{What: what + " needs the daemon on a host, not in a container. Run `honeyant node restore` on such a machine."})
 }
 
 // entries decodes a file that holds a list.
@@ -121,6 +129,10 @@ func (h *Heir) exports(ctx context.Context) error {
 		return err
 	}
 	for _, e := range all {
+		if e.Protocol == exports.SMB && h.Image {
+			h.needsHost("The SMB export of " + e.Path)
+			continue
+		}
 		if host, port, err := net.SplitHostPort(e.Listen); err == nil && !isOwnAddress(host) {
 			e.Listen = ":" + port
 		}
@@ -164,50 +176,6 @@ func isOwnAddress(host string) bool {
 	})
 }
 
-// gatewayFiles puts the users and the Caddyfile in place. It returns why no site may be added: with
-// another file of users, other people would get in.
-func (h *Heir) gatewayFiles() (refusal error) {
-	for _, name := range slices.Concat(slices.Sorted(maps.Keys(h.Files)), h.Omitted) {
-		if name == setup.Sites || !strings.HasPrefix(name, setup.Gateway) {
-			continue
-		}
-		file, text := filepath.Join(h.Places.Gateway, path.Base(name)), h.Files[name]
-		there, err := os.ReadFile(file)
-		switch {
-		case text == nil:
-			err = fs.ErrNotExist // Run has listed it
-		case errors.Is(err, fs.ErrNotExist):
-			err = writePrivate(file, text)
-		case err == nil && !hasLines(there, text):
-			err = errors.New("this machine has another one; add every line of the copy to it")
-		}
-		if err != nil && name != setup.Caddyfile {
-			refusal = errors.New("its users are not in place")
-		}
-		if err == nil {
-			h.Restored = append(h.Restored, file)
-		} else if text != nil {
-			h.Missing = append(h.Missing, admin.Step{What: file + ": " + err.Error(), Command: setup.Line("diff", file, filepath.Join(h.Copies, name))})
-		}
-	}
-	return refusal
-}
-
-// hasLines reports whether a file has each line of another, as it does after a merge.
-func hasLines(file, other []byte) bool {
-	bare := func(line []byte) string { return strings.Trim(string(line), " \t\r\n\ufeff") }
-	has := map[string]bool{"": true}
-	for line := range bytes.Lines(file) {
-		has[bare(line)] = true
-	}
-	for line := range bytes.Lines(other) {
-		if !has[bare(line)] {
-			return false
-		}
-	}
-	return true
-}
-
 func (h *Heir) sites(ctx context.Context) error {
 	var stored []json.RawMessage
 	var all []struct {
@@ -219,7 +187,7 @@ func (h *Heir) sites(ctx context.Context) error {
 		return err
 	}
 	refusal := h.gatewayFiles()
-	if h.Files[setup.Caddyfile] != nil {
+	if h.Files[setup.Caddyfile] != nil && !h.Image {
 		h.again("Copy the files that the Caddyfile names, and start the gateway. `honeyant up --gateway` installs its service.", "systemctl enable --now honeyant-gateway")
 	}
 	for i, a := range all {

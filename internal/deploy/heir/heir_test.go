@@ -75,3 +75,32 @@ func TestAMergedUsersFileBringsTheSitesBack(t *testing.T) {
 		}
 	}
 }
+
+func TestAContainerTakesTheUsersBesideItsOwnLogin(t *testing.T) {
+	const own, others = "admin:new\nadmin s3:admin:new\n", "admin s3:HA1:secret\nanna:y\nanna reads:/a\n"
+	for there, want := range map[string]string{own: own + others, own + "otto:x\n": own + "otto:x\n"} {
+		etc := t.TempDir()
+		users := filepath.Join(etc, "gateway-users")
+		if err := errors.Join(os.WriteFile(users, []byte(there), 0o600), os.WriteFile(filepath.Join(etc, "Caddyfile"), []byte(generated+"\n:81"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		files := map[string][]byte{setup.Users: []byte("admin:old\nadmin s3:admin:old\n" + others), setup.Caddyfile: []byte(generated + "\n:80")}
+		h := &Heir{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files}, Image: true, Login: "admin",
+			Call: func(context.Context, string, any, any) error { return nil }}
+		for range 2 {
+			err := h.Run(t.Context())
+			got, _ := os.ReadFile(users)
+			if err != nil || string(got) != want || len(h.Again) > 0 || (len(h.Missing) == 0) != (there == own) {
+				t.Errorf("%q has become %q: %v, %v, %v", there, got, h.Missing, h.Again, err)
+			}
+		}
+	}
+}
+
+func TestAContainerLeavesServicesAndSambaToAHost(t *testing.T) {
+	files := map[string][]byte{setup.Services + "db.service": []byte("[Unit]"), setup.Exports: []byte(`[{"protocol":"smb","path":"/srv/colony"}]`)}
+	h := &Heir{Copies: t.TempDir(), Setup: setup.Setup{Files: files}, Image: true, Call: func(context.Context, string, any, any) error { return nil }}
+	if err := h.Run(t.Context()); err != nil || len(h.Missing) != 2 || len(h.Again)+len(h.Restored) > 0 {
+		t.Errorf("%+v, %v", h, err)
+	}
+}
