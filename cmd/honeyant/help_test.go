@@ -24,7 +24,7 @@ import (
 func TestHelpFindsWords(t *testing.T) {
 	for words, want := range map[string]string{
 		"GW1203": "log code GW1203", "search 固まる": "deadlines ", "固まる": "deadlines ", "keep": "keepalive ", "content-type": "content-type that", "search content-type": "content-type that",
-		"no space left on device": "full ", "ディスクフル": "full ", "Input/output error": "errors#eio", "transport endpoint": "errors#enotconn", "machine died": "dead ", "遅い": "slow ",
+		"no space left on device": "full ", "ディスクフル": "full ", "Input/output error": "errors#eio", "transport endpoint": "errors#enotconn", "machine died": "dead ", "how do I add a machine": "adding ", "遅い": "slow ",
 		"ENOSPC": "full ", "ENOENT": "errors#ordinary", "SIGBUS": "errors#eio", "Disk quota exceeded": "errors#edquot", "Read-only file system": "errors#erofs", "Bus error": "errors#eio",
 		"ransomware": "After a break-in", "hacked": "ransomware ",
 		"fencing": "owners ", "split brain": "owners ", "one writer": "owners ",

@@ -27,7 +27,7 @@ func testBook(t testing.TB, page string) Manual {
 }
 
 func TestAPageReadsWellInATerminal(t *testing.T) {
-	const want = "A pot holds honey, and `*.lock` or\n`a*b`. See lids[1], ants[2] and `pot\nadd`[3].\n" + `
+	const want = "A pot holds honey, and `*.lock` or\n`a*b`. See lids[1], ants[2] and\n`pot add`[3].\n" + `
   [1] bee help pots#lids
   [2] bee help crew
   [3] bee pot add --help

@@ -169,11 +169,15 @@ func (r *renderer) record(header, row []string) {
 	r.add(b.String())
 }
 
-// wrap breaks text between words. The first line begins with first, and the others with rest.
+// unbroken matches a word, or a piece of code with what touches it.
+var unbroken = regexp.MustCompile("(?:`[^`]*`|\\S)+")
+
+// wrap breaks text between words, but not within code, which people copy.
+// The first line begins with first, and the others with rest.
 func (r *renderer) wrap(first, rest, text string) string {
 	var b strings.Builder
 	line, empty := first, true
-	for word := range strings.FieldsSeq(text) {
+	for _, word := range unbroken.FindAllString(text, -1) {
 		switch {
 		case empty:
 			line += word
