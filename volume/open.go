@@ -60,6 +60,9 @@ func (v *Volume) Create(ctx context.Context, n NewNode, f OpenFlags, exclusive b
 	}
 	sent, s := time.Now(), v.link.Current()
 	r, err := ask(ctx, v.client, "volume.Create", v.makeOp(n, exclusive, true))
+	if n.Unchecked && !exclusive && honeyant.KindOf(err) == honeyant.Exist { // such as a symbolic link
+		err = honeyant.E("volume.Create", honeyant.Stale, n.Name, nil)
+	}
 	if err != nil {
 		return honeyant.Attr{}, nil, err
 	}
