@@ -46,12 +46,10 @@ func (o *Allocate) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	tx.killPriv(o.Volume, i, o.KeepSetID)
-	if !o.KeepSize && end > i.Attr.Size {
-		i.Attr.Size = end
-		tx.written(i)
-	} else {
-		tx.changed(i)
+	if !o.KeepSize {
+		i.Attr.Size = max(i.Attr.Size, end)
 	}
+	tx.written(i) // also if the size stays, as on ext4
 	tx.putInode(o.Volume, i)
 	return &AttrReply{Attr: i.Attr}, nil
 }

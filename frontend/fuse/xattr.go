@@ -115,5 +115,9 @@ func (fs *FS) RemoveXAttr(cancel <-chan struct{}, h *gofuse.InHeader, name strin
 	if record.OwnXattr(name) {
 		return gofuse.EPERM
 	}
-	return status(fs.volume.RemoveXattr(c.ctx, honeyant.Ino(h.NodeId), name))
+	err := fs.volume.RemoveXattr(c.ctx, honeyant.Ino(h.NodeId), name)
+	if honeyant.KindOf(err) == honeyant.NoAttr && strings.HasPrefix(name, aclXattrs) {
+		return gofuse.OK // as on a local disk
+	}
+	return status(err)
 }

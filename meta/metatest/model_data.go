@@ -126,11 +126,10 @@ func (m *model) allocate(o *meta.Allocate, got *meta.AttrReply) (honeyant.Kind, 
 	}
 	return ok, func() error {
 		n.killPriv()
-		m.changed(n)
 		if end := o.Offset + o.Length; !o.KeepSize && end > n.attr.Size {
 			n.resize(end)
-			m.written(n)
 		}
+		m.written(n)
 		return m.same("allocate", n, got.Attr)
 	}
 }

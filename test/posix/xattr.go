@@ -222,6 +222,7 @@ func aclCases() []testCase {
 			p := c.write("f", "x", 0o600)
 			set(c, p, aclAccess, named)
 			c.ok(unix.Removexattr(p, aclAccess), "remove")
+			c.ok(unix.Removexattr(p, aclAccess), "remove again")
 			may(c, alice, alice, p, unix.O_RDONLY, unix.EACCES, "named user")
 			_, err := c.xattr(p, aclAccess)
 			c.want(unix.ENODATA, err, "get")
