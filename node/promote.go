@@ -39,6 +39,8 @@ func (p *Promotion) Plan() string {
 	for _, o := range p.Others {
 		fmt.Fprintf(&b, "%s (%s, %s, a %s) will be cut off: if it is alive, stop it now. It must not go on with its old metadata, and will refuse to.\n", o.ID, o.Name, o.Address, o.Role)
 	}
+	// What is known of a mirror outlasts the time of two machines. Among more voters, any may lag.
+	mirrored := p.MirrorKnown && p.voters() < 3
 	switch {
 	case p.past.Ahead != 0:
 		fmt.Fprintf(&b, "WARNING: this machine went back in time. The changes that only %s has WILL BE LOST. To keep them, promote that machine instead.", p.past.Ahead)
@@ -46,9 +48,9 @@ func (p *Promotion) Plan() string {
 		b.WriteString("WARNING: this machine lost its metadata and was only partly refilled. The rest WILL BE LOST. Promote another machine if you can.")
 	case p.damaged:
 		b.WriteString("WARNING: the log of this machine is damaged. The changes that cannot be read any more WILL BE LOST.")
-	case p.MirrorKnown && p.InSync:
+	case mirrored && p.InSync:
 		b.WriteString("At the last contact, this machine had all acknowledged metadata. Files stored only on the other machine will be unreadable. If that machine has served alone since then (its status said degraded), those changes WILL BE LOST.")
-	case p.MirrorKnown:
+	case mirrored:
 		b.WriteString("WARNING: the other machine continued without this one (status said degraded). All changes since then WILL BE LOST.")
 	default:
 		b.WriteString("Changes that a quorum acknowledged without this machine WILL BE LOST.")
@@ -97,6 +99,16 @@ func InspectPromotion(path string, parts Parts) (*Promotion, error) {
 	}
 	p.damaged = p.damaged || applied > stored.Last
 	return p, err
+}
+
+// voters counts those of the last known map.
+func (p *Promotion) voters() (count int) {
+	for _, one := range append([]honeyant.Node{{Role: p.Role}}, p.Others...) {
+		if one.Role == honeyant.RoleVoter {
+			count++
+		}
+	}
+	return count
 }
 
 // noState allows opening a log without a state machine.
