@@ -454,7 +454,7 @@ databases: bin/honeyant ## 7 min | the commands of doc/guides/databases.md, then
 # STEPS selects among upgrade, reboot-one, reboot-all, add, replace, quorum, restore and uninstall.
 lifetime.needs = $(mounting) git-history
 lifetime.packages = curl needrestart openssh-server python3 systemd-container
-lifetime: bin/honeyant ## minutes | a colony under systemd, from its installation to its removal
+lifetime: bin/honeyant ## 13 min | a colony under systemd, from its installation to its removal
 	HONEYANT_SYSTEMD=lifetime $(TEST) -count=1 -v -timeout 60m -run TestLifetime ./test/systemd
 
 # It unpacks Debian's Docker into bin/docker, and starts no engine on the host.

@@ -128,7 +128,9 @@ honeyant init --name old; systemctl enable --now honeyant; honeyant mount /srv/c
 
 	s3 := buckettest.New()
 	here := strings.NewReplacer("s3://archive", "s3://"+buckettest.Name, "far=archive", "far="+buckettest.Name, "s3.example.com", s3.Listen(t),
-		"https://chat.example.com", "http://127.0.0.1:9", " root@10.0.0.2 root@10.0.0.3", "", "@key.txt", "@key.txt --yes", "--confirm-incarnation", "--confirm-incarnation --yes")
+		"https://chat.example.com", "http://127.0.0.1:9", " root@10.0.0.2 root@10.0.0.3", "", "@key.txt", "@key.txt --yes",
+		"honeyant daemon start", "systemctl enable --now honeyant", // what it runs where there is a systemd
+		"--confirm-incarnation", "--confirm-incarnation --yes")
 	said := ""
 	for i, block := range strings.Split(string(page), "```\n") {
 		if i == 3 { // the first block has prepared for this
