@@ -38,7 +38,7 @@ func fields() []field[Config] {
 		duration("far_every", "How often far copies, and the backups in buckets that hold copies, follow changes.\nKeep it the same on all machines.", func(c *Config) *time.Duration { return &c.FarEvery }),
 		duration("flush_interval", "Writes without fsync become durable within this time.", func(c *Config) *time.Duration { return &c.FlushInterval }),
 		duration("call_deadline", "A file call fails with EIO if the colony does not answer within this time.", func(c *Config) *time.Duration { return &c.CallDeadline }),
-		flag("kernel_cache", "Let the kernel cache attributes, and names from Linux 6.16 on, so that a repeated stat\nneeds no request. Needs root. See `honeyant help posix`.", func(c *Config) *bool { return &c.KernelCache }),
+		flag("kernel_cache", "Let the kernel cache names and attributes, so that a repeated stat\nneeds no request. Needs root. See `honeyant help posix`.", func(c *Config) *bool { return &c.KernelCache }),
 		flag("lazy_mtime", "Speed up databases. In return, stat on this machine may show an earlier mtime of a file\nthat is being read and written. See `honeyant help posix`.", func(c *Config) *bool { return &c.LazyMtime }),
 		flag("inotify", "Tell programs that watch files on this machine about changes made on others. Needs root.\nSee `honeyant help inotify`.", func(c *Config) *bool { return &c.Inotify }),
 		text("fuse_transport", "How file calls reach the daemon: \"dev\" (/dev/fuse) or \"uring-direct\" (io_uring, Linux 6.14).\nThe latter has the fastest calls, but programs lose their open files if the daemon crashes.\n\"auto\" and \"uring\" mean \"dev\".", func(c *Config) *string { return &c.FUSETransport }),

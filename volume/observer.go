@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -37,6 +38,19 @@ func (o Observer) Alone(ctx context.Context, ino honeyant.Ino) bool {
 	ctx, cancel := o.o.within(ctx)
 	defer cancel()
 	return o.state.TakePrivate(ctx, o.link.Current(), ino)
+}
+
+// UsedElsewhere reports whether another machine that answers keeps a file open. It is false in
+// doubt. It asks twice, because the leader hears of a close a little late.
+func (o Observer) UsedElsewhere(ctx context.Context, ino honeyant.Ino) bool {
+	ctx, cancel := o.o.within(ctx)
+	defer cancel()
+	o.state.AskAgainIfShared(ino)
+	if !o.state.TakeShared(ctx, o.link.Current(), ino) || wait.For(ctx, o.o.FlushInterval) != nil {
+		return false
+	}
+	o.state.AskAgainIfShared(ino)
+	return o.state.TakeShared(ctx, o.link.Current(), ino)
 }
 
 // Path returns a directory's path from the volume's root.

@@ -27,6 +27,9 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 	if err := fs.fencedRead(in); err != nil {
 		return status(err)
 	}
+	if err := fs.cache.run(c, fs.cache.BeforeSearch(a.Ino)); err != nil {
+		return gofuse.EINTR // only the program's death or the mount's end cancels the wait
+	}
 	beforeRead := in.Flags()&gofuse.FUSE_GETATTR_FH != 0
 	if !beforeRead {
 		c.beforeCheck(&a)
@@ -41,7 +44,7 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 		}
 	}
 	out.SetTimeout(0)
-	if timeout {
+	if timeout && !c.byStandIn {
 		out.SetTimeout(fs.keepAttr(&a, kernelcache.Request{Since: since, Thread: in.Pid}))
 	}
 	fs.fill(&shown, &out.Attr)
@@ -72,6 +75,9 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 		return c.answerNudge(honeyant.Ino(in.NodeId), out)
 	}
 	if ino := honeyant.Ino(in.NodeId); in.Valid&gofuse.FATTR_SIZE != 0 {
+		if in.Valid&gofuse.FATTR_FH == 0 && !fs.mayTruncate(c.ctx, ino) {
+			return etxtbsy
+		}
 		plan, done := fs.cache.BeforeResize(ino)
 		defer done()
 		fs.cache.carry(plan)

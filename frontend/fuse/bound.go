@@ -211,9 +211,6 @@ func (b *boundFiles) note(ino honeyant.Ino) {
 func (b *boundFiles) review(ctx context.Context, tables *mountTables) (any bool) {
 	use := tables.current()
 	b.pinFiles(use)
-	if use.bound || use.covered {
-		b.fs.cache.SuspendNames() // now, or a later recall would wait for their timeouts
-	}
 	kept, unbound := b.sort(use, b.pinHidden(ctx, use) || use.nameless || use.partial, tables)
 	b.release(ctx, unbound)
 	var all errgroup.Group

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/nudge"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/mount/kernelcache"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -19,6 +20,7 @@ import (
 type cache struct {
 	*kernelcache.Cache
 	kernel
+	volume     *volume.Volume
 	minor      *atomic.Uint32
 	generation *uint32
 }
@@ -26,7 +28,7 @@ type cache struct {
 // kernel is the notifications that a transport can send; see kernelcache.Op. Each call returns
 // when the kernel has processed it, and may hang if the kernel does.
 type kernel interface {
-	expireNames() error
+	expireName(dir uint64, name string) (known bool, err error)
 	expireAttrs(ino uint64) (known bool, err error)
 	expireListing(ino uint64) error
 	storePages(ino uint64, off int64, data []byte) error
@@ -40,8 +42,8 @@ type kernel interface {
 // calmFor is the default of Options.Calm.
 const calmFor = 500 * time.Millisecond
 
-func newCache(o *Options, minor *atomic.Uint32) *cache {
-	k := &cache{minor: minor, generation: &o.Incarnation}
+func newCache(v *volume.Volume, o *Options, minor *atomic.Uint32) *cache {
+	k := &cache{volume: v, minor: minor, generation: &o.Incarnation}
 	k.Cache = kernelcache.New(kernelcache.Config{
 		Calm: o.Calm, LazyMtime: o.LazyMtime, Log: o.Log, Idle: proc.Idle, Runtime: proc.Runtime,
 		Nudges:   func(thread uint32) bool { return k.nudges(thread) },
@@ -64,13 +66,10 @@ func (k *cache) run(ctx context.Context, plan kernelcache.Plan) error {
 
 func (k *cache) do(ctx context.Context, a kernelcache.Action) error {
 	switch ino := uint64(a.Ino); a.Op {
-	case kernelcache.ExpireNames:
-		return k.expireNames()
+	case kernelcache.ExpireName:
+		return unlessKnown(k.expireName(ino, a.Name))
 	case kernelcache.ExpireAttrs:
-		if known, err := k.expireAttrs(ino); known || err != nil {
-			return err
-		}
-		return kernelcache.ErrUnknown
+		return unlessKnown(k.expireAttrs(ino))
 	case kernelcache.ExpireListing:
 		return k.expireListing(ino)
 	case kernelcache.DropPages:
@@ -87,6 +86,11 @@ func (k *cache) do(ctx context.Context, a kernelcache.Action) error {
 		return kernelcache.ErrLarger
 	case kernelcache.Load:
 		return a.File.(cachedFile).Load(ctx)
+	case kernelcache.CheckName:
+		return k.checkName(ctx, a.Ino, a.Name, a.Child)
+	case kernelcache.Revalidate:
+		_, err := k.volume.GetAttr(ctx, a.Ino)
+		return err
 	case kernelcache.Start:
 		if plan := a.Plan; a.Time > 0 {
 			time.AfterFunc(a.Time, func() { k.carry(plan) })
@@ -109,6 +113,30 @@ func (k *cache) do(ctx context.Context, a kernelcache.Action) error {
 	}
 }
 
+func unlessKnown(known bool, err error) error {
+	if known || err != nil {
+		return err
+	}
+	return kernelcache.ErrUnknown
+}
+
+// checkName is kernelcache.CheckName.
+func (k *cache) checkName(ctx context.Context, dir honeyant.Ino, name string, child honeyant.Ino) error {
+	if k.volume.NameLease(dir, name, child) > 0 {
+		return nil
+	}
+	a, err := k.volume.Lookup(ctx, dir, name)
+	switch {
+	case err != nil && honeyant.KindOf(err) != honeyant.NotExist:
+		return err
+	case a.Ino != child:
+		return kernelcache.ErrChanged
+	case k.volume.NameLease(dir, name, child) == 0:
+		return kernelcache.ErrUnleased
+	}
+	return nil
+}
+
 // cachedFile is a file as one front end sees it, whose own writes are no changes.
 type cachedFile struct {
 	*volume.File
@@ -116,6 +144,17 @@ type cachedFile struct {
 }
 
 func (f cachedFile) State() kernelcache.State { return kernelcache.State(f.Content(f.by)) }
+
+// Leased is also true where no lease is to be had: in snapshots, in linked buckets, and without a
+// name. Following such a file would never end.
+func (f cachedFile) Leased() bool {
+	ino := f.Ino()
+	if ino.InSnapshot() || meta.IsLinked(ino) || f.by.volume.InodeLease(ino) > 0 {
+		return true
+	}
+	a, _ := f.Settled() // uncommitted bytes change no link
+	return a.Ino != 0 && a.Nlink == 0
+}
 
 // threadOfProcess reports whether a thread belongs to a process.
 func threadOfProcess(thread uint32, pid int) bool {
@@ -128,7 +167,7 @@ func ownThread(thread uint32) bool { return threadOfProcess(thread, os.Getpid())
 type KeptStats struct {
 	Names, Attrs  bool   // whether it may cache them
 	Given         uint64 // replies with a timeout
-	Expiries      uint64 // times that all names were expired
+	Expiries      uint64 // invalidations of a name
 	Invalidations uint64 // invalidations of an inode's attributes or listing
 }
 

@@ -22,6 +22,8 @@ type call struct {
 	thread uint32          // the calling thread; 0 if it is outside this PID namespace
 	unique uint64          // the kernel's ID for the request
 
+	byStandIn bool // it is for a directory, through a descriptor of its stand-in; see moved.go
+
 	waits, over atomic.Bool
 }
 
@@ -33,9 +35,11 @@ func (fs *FS) begin(cancel <-chan struct{}, h *gofuse.InHeader) *call {
 	if waitedFor(h.Opcode) {
 		fs.cache.Asked(h.Pid)
 	}
-	fs.names.asked(h)
 	fs.under.Add(1)
 	c := &call{fs: fs, cancel: cancel, thread: h.Pid, unique: h.Unique}
+	if h.NodeId&standIn != 0 {
+		c.byStandIn = fs.admitStandIn(h)
+	}
 	c.Context.Begin(fs.root)
 	c.ctx, c.end = c, c.Context.End
 	return c

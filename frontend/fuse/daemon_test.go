@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -49,7 +50,8 @@ const (
 	uncached = uncachedEnv + "=1"
 	noLeases = noLeasesEnv + "=1"
 	one      = oneEnv + "=1"
-	notCalm  = calmEnv + "=-1ns" // the kernel keeps at once what has just changed
+	ownPIDs  = "HONEYANT_FUSE_OWN_PIDS=1" // as in a container: the daemon sees none of the test's threads
+	notCalm  = calmEnv + "=-1ns"          // the kernel keeps at once what has just changed
 )
 
 // TestMain runs the tests in a mount namespace of their own. Otherwise any other test that makes
@@ -240,6 +242,9 @@ func (d *daemon) start(env ...string) {
 	d.cmd = exec.Command(os.Args[0], "-test.run=^TestServe$", "-test.timeout=20m")
 	d.cmd.Env = append(append(os.Environ(), env...), serveEnv+"="+strings.Join(d.paths, ":"))
 	d.cmd.Stderr = os.Stderr
+	if slices.Contains(env, ownPIDs) {
+		d.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID}
+	}
 	if d.user != nil { // who may not enter the directory of the test's program
 		d.cmd.Path, d.cmd.Dir, d.cmd.SysProcAttr = "/proc/self/exe", "/", &syscall.SysProcAttr{Credential: d.user}
 	}

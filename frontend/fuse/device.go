@@ -3,8 +3,8 @@ package fuse
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,8 +19,8 @@ import (
 	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
-// device sends notifications over a mount's open /dev/fuse. It exists because go-fuse cannot send
-// FUSE_NOTIFY_INC_EPOCH. Each write is a whole message.
+// device sends notifications over a mount's open /dev/fuse. It exists because the mounts do not
+// use go-fuse's server. Each write is a whole message.
 type device struct {
 	fd     int
 	path   string
@@ -74,6 +74,16 @@ type notifyInode struct {
 	off, size int64
 }
 
+// notifyEntry precedes the name of a FUSE_NOTIFY_INVAL_ENTRY, which ends with a zero byte.
+type notifyEntry struct {
+	notifyHeader
+	dir         uint64
+	size, flags uint32
+}
+
+// expireOnly is FUSE_EXPIRE_ONLY. Kernels before Linux 6.2 ignore it, and drop the name.
+const expireOnly = 1
+
 // notifyStore precedes the data of a FUSE_NOTIFY_STORE.
 type notifyStore struct {
 	notifyHeader
@@ -84,8 +94,8 @@ type notifyStore struct {
 // Codes of enum fuse_notify_code.
 const (
 	notifyInvalInode = 2
+	notifyInvalEntry = 3
 	notifyStoreCode  = 4
-	notifyIncEpoch   = 8
 )
 
 func (d *device) write(message ...[]byte) error {
@@ -204,9 +214,15 @@ func (d *device) close() {
 	}
 }
 
-func (d *device) expireNames() error {
-	h := notifyHeader{length: uint32(unsafe.Sizeof(notifyHeader{})), code: notifyIncEpoch}
-	return d.write(unsafe.Slice((*byte)(unsafe.Pointer(&h)), h.length))
+func (d *device) expireName(dir uint64, name string) (known bool, err error) {
+	m := notifyEntry{dir: dir, size: uint32(len(name)), flags: expireOnly}
+	m.length, m.code = uint32(unsafe.Sizeof(m))+m.size+1, notifyInvalEntry
+	head := unsafe.Slice((*byte)(unsafe.Pointer(&m)), unsafe.Sizeof(m))
+	err = d.notify(slices.Concat(head, []byte(name), []byte{0}), true)
+	if err == unix.ENOENT {
+		return false, nil
+	}
+	return true, err
 }
 
 func (d *device) expireAttrs(ino uint64) (known bool, err error) {
@@ -235,9 +251,9 @@ func (d *device) expireInode(ino uint64, off, length int64, waits bool) (known b
 }
 
 // keep starts sending notifications over fd. With Options.KernelCache it lets the kernel cache
-// attributes, and also names if the kernel can expire them. stop invalidates everything, and calls
-// forget once the kernel caches nothing. held is nil if no holder has the connection.
-func (fs *FS) keep(fd int, path string, held *Outlive, forget func(), log *slog.Logger) (stop func(), err error) {
+// names and attributes. stop invalidates the attributes, and then calls forget. held is nil if no
+// holder has the connection.
+func (fs *FS) keep(fd int, path string, held *Outlive, forget func()) (stop func(), err error) {
 	minor, err := deviceOf(path)
 	if err != nil {
 		return nil, err
@@ -273,19 +289,8 @@ func (fs *FS) keep(fd int, path string, held *Outlive, forget func(), log *slog.
 	if !fs.options.KernelCache {
 		return end, nil
 	}
-	submounts := func() (inside, bound bool) {
-		use := tables.current()
-		return use.below(fs.layered.Load()), use.bound
-	}
-	// A resumed connection may have mounts below, which expiring names would detach.
-	if inside, bound := submounts(); !fs.resumed || !inside && !bound || !atLeast(linux(), expiresNames) {
-		if err := d.expireNames(); err != nil { // EINVAL before Linux 6.16
-			log.Info("fuse: the kernel keeps attributes, but no names: it cannot be told to forget them (Linux 6.16)", "error", err)
-			submounts = nil
-		}
-	}
 	if OldKernel() == "" { // older kernels take a late reply as newer than a notification (F8)
-		k.Enable(submounts)
+		k.Enable()
 	}
 	return func() {
 		// Programs may still use the mount.

@@ -27,6 +27,9 @@ func (fs *FS) OpenDir(cancel <-chan struct{}, in *gofuse.OpenIn, out *gofuse.Ope
 		return status(err)
 	}
 	kept, keep := fs.cache.OpenDir(d.Ino(), func() time.Duration { return fs.volume.InodeLease(d.Ino()) })
+	if c.byStandIn {
+		kept, keep = false, false
+	}
 	if kept {
 		out.OpenFlags = gofuse.FOPEN_CACHE_DIR
 	}
@@ -42,7 +45,6 @@ func (fs *FS) OpenDir(cancel <-chan struct{}, in *gofuse.OpenIn, out *gofuse.Ope
 func (fs *FS) ReleaseDir(in *gofuse.ReleaseIn) {
 	fs.count(in.Opcode)
 	if d, ok := fs.dirs.take(in.Fh); ok {
-		fs.cache.Arrived(kernelcache.Listing{Dir: d.open.Ino(), Handle: in.Fh})
 		d.open.Close()
 		fs.forgetDir(in.Fh)
 	}
@@ -69,7 +71,7 @@ func (fs *FS) ReadDir(cancel <-chan struct{}, in *gofuse.ReadIn, out *gofuse.Dir
 // them up.
 func (fs *FS) ReadDirPlus(cancel <-chan struct{}, in *gofuse.ReadIn, out *gofuse.DirEntryList) gofuse.Status {
 	var all []listed
-	rich := fs.cache.CachesNames()
+	rich := fs.cache.CachesNames() && in.NodeId&standIn == 0
 	d, status := fs.list(cancel, in, func(e gofuse.DirEntry) bool {
 		entry := out.AddDirLookupEntry(e) // node ID 0: "look it up yourself"
 		if entry != nil && e.Off > afterDotDot && rich {
@@ -92,20 +94,25 @@ type listed struct {
 
 // enrich adds attributes and timeouts to the entries that are cached under a lease.
 func (fs *FS) enrich(dir honeyant.Ino, in *gofuse.ReadIn, all []listed) {
-	since := fs.cache.Generation()
-	names := fs.cache.ListedNames(kernelcache.Listing{Dir: dir, Handle: in.Fh}, since, func() time.Duration { return fs.volume.InodeLease(dir) })
-	if names == 0 {
-		return
-	}
+	from := kernelcache.Request{Since: fs.cache.Generation(), Thread: in.Pid, Finds: true}
+	var last time.Duration
 	for _, e := range all {
 		a, left := fs.volume.EntryLease(dir, e.name, e.ino)
-		left = fs.cache.AttrTimeout(e.ino, kernelcache.Request{Since: since, Thread: in.Pid, Finds: true}, func() time.Duration { return left })
-		if left > 0 {
+		lease := func() time.Duration { return left }
+		name := fs.cache.NameTimeout(kernelcache.Name{Dir: dir, Name: e.name}, e.ino, from, lease)
+		if name == 0 {
+			continue
+		}
+		if attrs := fs.cache.AttrTimeout(e.ino, from, lease); attrs > 0 {
 			fs.names.found(e.ino, dir, e.name)
 			fs.entry(&a, e.out)
-			e.out.SetEntryTimeout(min(left, names))
-			e.out.SetAttrTimeout(left)
+			e.out.SetEntryTimeout(name)
+			e.out.SetAttrTimeout(attrs)
+			last = name
 		}
+	}
+	if last > 0 {
+		fs.cache.ListedNames(dir, last)
 	}
 }
 
@@ -117,7 +124,6 @@ func (fs *FS) list(cancel <-chan struct{}, in *gofuse.ReadIn, add func(gofuse.Di
 	if !ok {
 		return nil, fs.noHandle()
 	}
-	fs.cache.Arrived(kernelcache.Listing{Dir: d.open.Ino(), Handle: in.Fh})
 	if ino := d.open.Ino(); d.kept {
 		listed := func() {
 			fs.cache.carry(fs.cache.Listed(ino, func() time.Duration { return fs.volume.InodeLease(ino) }))

@@ -53,8 +53,17 @@ type pageNotices struct {
 	server *gofuse.Server
 }
 
+func (n pageNotices) expireName(dir uint64, name string) (known bool, err error) {
+	return knownBy(n.server.EntryNotify(dir, name))
+}
+
 func (n pageNotices) expireAttrs(ino uint64) (known bool, err error) {
-	switch s := n.server.InodeNotify(ino, -1, 0); s {
+	return knownBy(n.server.InodeNotify(ino, -1, 0))
+}
+
+// knownBy returns what the result of a notification tells.
+func knownBy(s gofuse.Status) (known bool, err error) {
+	switch s {
 	case gofuse.OK:
 		return true, nil
 	case gofuse.ENOENT:

@@ -24,7 +24,7 @@ func newDirectOn(t *testing.T, c *volumetest.Cluster) (*FS, *fakeKernel) {
 	t.Cleanup(fs.OnUnmount)
 	fs.cache.kernel = k
 	fs.cache.Connect()
-	fs.cache.Enable(func() (inside, bound bool) { return })
+	fs.cache.Enable()
 	fs.offered(gofuse.CAP_DIRECT_IO_ALLOW_MMAP)
 	return fs, k
 }

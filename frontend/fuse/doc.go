@@ -24,14 +24,12 @@
 //	F7  A reply gets a timeout only if a lease covers it and nothing in it was invalidated since
 //	    the request began. The timeout never outlasts the lease. An invalidation returns when the
 //	    kernel has processed it, or all timeouts have expired. [14, 15]
-//	F8  The kernel does not cache a reply that arrives after an invalidation
-//	    (doc/internals/fuse.md). It detects that by the epoch (names) or attr_version (attributes).
-//	    The invalidation is repeated for an inode that the kernel does not know yet, and after
-//	    READDIRPLUS. Attributes from SETATTR, or from a CREATE of an existing
-//	    file, get no timeout. These notifications take no lock that a request holds. [14]
+//	F8  The kernel does not cache attributes from a reply that arrives after an invalidation
+//	    (doc/internals/fuse.md). It detects that by attr_version. The invalidation is repeated for
+//	    an inode that the kernel does not know yet. Attributes from SETATTR, or from a CREATE of an
+//	    existing file, get no timeout. These notifications take no lock that a request holds. [14]
 //	F9  After a local change under an exclusive lease only attributes are invalidated; the kernel
-//	    updates its names itself (doc/decisions/0006). Names are not invalidated while anything
-//	    is mounted below, or a part is bound elsewhere (below.go).
+//	    updates its names itself (doc/decisions/0006).
 //	F10 Pages are pushed to the kernel only if nothing can have changed them since they were
 //	    read. Writers wait for a push in progress (doc/decisions/0020).
 //	F11 A write that bypasses the page cache runs after the dirty pages of mappings are written
@@ -45,6 +43,8 @@
 //	F14 No request of an inotify helper changes the volume, whichever daemon started it. What it is
 //	    told about a name expires at once (echo_front.go, doc/internals/inotify.md).
 //	F15 A file that is the root of a bind mount counts as open (bound.go). [22]
+//	F16 After a recall, no GETATTR of a directory is answered while the kernel has a name in it
+//	    that has changed. A name that has not changed is never invalidated. [14]
 //
 // doc/reference/posix.md lists where the kernel makes a mount differ from a local file system.
 package fuse

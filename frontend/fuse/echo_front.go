@@ -137,7 +137,9 @@ func (f front) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newN
 		if s == nil || !s.sawTo.Load() {
 			return refused
 		}
+		moved := f.FS.moveName(in, oldName, newName)
 		st := s.names(inotify.Rename, h, oldName)
+		moved(st.Ok())
 		if st == gofuse.OK && s.Ino != phantomIno { // or its next lookup may get a stand-in
 			f.FS.names.tell(s.Ino, s.ToDir, newName)
 		}

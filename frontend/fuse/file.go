@@ -67,9 +67,17 @@ func (fs *FS) Open(cancel <-chan struct{}, in *gofuse.OpenIn, out *gofuse.OpenOu
 	if _, ok := fs.openedBefore(c, out); ok {
 		return gofuse.OK
 	}
+	ino, flags := honeyant.Ino(in.NodeId), openFlags(in.Flags)
+	if flags.Truncate && !fs.mayTruncate(c.ctx, ino) {
+		return etxtbsy
+	}
 	f, err := fs.open(c, in)
 	if err != nil {
 		return status(err)
+	}
+	if flags.Write && !flags.Truncate && fs.runsElsewhere(c.ctx, ino, f.Mode()) {
+		_ = f.Release(c.ctx, 0) // nothing was written
+		return etxtbsy
 	}
 	commits := f.Flags().Write || f.Flags().Truncate
 	fs.openOut(c, f, !commits && !f.Locked() && !fs.lockable.has(f.Ino()), out)
@@ -127,18 +135,19 @@ func (fs *FS) Create(cancel <-chan struct{}, in *gofuse.CreateIn, name string, o
 		// The kernel believes that it makes the file. After ESTALE it looks the name up again.
 		Unchecked: true,
 	}
-	since := fs.cache.Generation()
 	exclusive := in.Flags&syscall.O_EXCL != 0
+	changed := c.changeName(&in.InHeader, name)
 	a, f, err := fs.volume.Create(c.ctx, n, openFlags(in.Flags), exclusive)
+	changed(err == nil)
 	if err != nil {
 		return status(err)
 	}
 	fs.names.tell(a.Ino, n.Parent, name)
 	fs.entry(&a, &out.EntryOut)
 	if f.Made() {
-		fs.keepEntry(&out.EntryOut, &a, n.Parent, name, since, fs.maker(in.Pid))
+		fs.keepEntry(&out.EntryOut, &a, n.Parent, name, c.requester())
 	} else {
-		out.SetEntryTimeout(fs.keepName(n.Parent, name, a.Ino, since))
+		out.SetEntryTimeout(fs.keepName(n.Parent, name, a.Ino, c.requester()))
 		if f.Flags().Truncate {
 			plan, done := fs.cache.BeforeTruncatingOpen(a.Ino)
 			fs.cache.carry(plan)

@@ -24,8 +24,7 @@ type Options struct {
 	// the volume's own deadline.
 	Deadline time.Duration
 	// KernelCache lets the kernel cache attributes and names while the volume's leases last. It
-	// takes effect only where they can be invalidated: on a mount made by root and, for names, on
-	// Linux 6.16 with nothing mounted below. See decision 0006.
+	// takes effect on a mount made by root. See decision 0006.
 	KernelCache bool
 	// LazyMtime lets stat on this mount show an earlier mtime for a file that programs both read
 	// and write, until it is closed or idle. Reads between writes then need no request.
@@ -66,8 +65,7 @@ type FS struct {
 
 	asksKillPriv bool // the kernel says when O_TRUNC clears setuid and setgid (Linux 5.11)
 
-	unnamed sync.Map    // set of honeyant.Ino: files from Tmpfile that have no name yet
-	layered atomic.Bool // an overlayfs has been seen to use it (below.go)
+	unnamed sync.Map // set of honeyant.Ino: files from Tmpfile that have no name yet
 
 	minor     atomic.Uint32 // of the mount's device, once it is known
 	lockable  lockable
@@ -95,7 +93,7 @@ func New(v *volume.Volume, o Options) *FS {
 	for range mostPushes {
 		fs.frames <- nil
 	}
-	fs.cache = newCache(&fs.options, &fs.minor)
+	fs.cache = newCache(v, &fs.options, &fs.minor)
 	fs.root, fs.stopAll = context.WithCancel(context.Background())
 	fs.bound = newBoundFiles(fs)
 	fs.echo = newEchoer(fs)

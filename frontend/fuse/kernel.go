@@ -16,8 +16,6 @@ const (
 	// replies (F8). The stable series of oldestLinux got that in discardsRepliesPatch.
 	discardsReplies      = "5.8"
 	discardsRepliesPatch = 69
-	// expiresNames is the first version that can expire names (FUSE_NOTIFY_INC_EPOCH).
-	expiresNames = "6.16"
 )
 
 // OldKernel returns a warning if the kernel is older than the oldest supported one, and otherwise

@@ -42,11 +42,11 @@ func (f *fakeKernel) wait() error {
 	return f.err
 }
 
-func (f *fakeKernel) expireNames() error {
+func (f *fakeKernel) expireName(uint64, string) (bool, error) {
 	f.mu.Lock()
 	f.names++
 	f.mu.Unlock()
-	return f.wait()
+	return true, f.wait()
 }
 
 func (f *fakeKernel) expireAttrs(ino uint64) (bool, error) {

@@ -192,7 +192,7 @@ func noDirectory(path string) error {
 // connect mounts fs, and enables the kernel's caching if it is configured.
 func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), err error) {
 	forget := hearRecalls(fs) // before the first request, which may be served before Connect returns
-	o.plus = fs.options.KernelCache && atLeast(linux(), expiresNames)
+	o.plus = fs.options.KernelCache
 	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log, cover: o.cover}
 	if o.Outlive != nil || !o.Transport.URing() {
 		c, err = connectFS(fs, path, *ServerOptions(o), with)
@@ -206,7 +206,7 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 	if c.leave == nil {
 		o.Outlive = nil
 	}
-	stop, err = fs.keep(c.device, path, o.Outlive, forget, o.Log)
+	stop, err = fs.keep(c.device, path, o.Outlive, forget)
 	if err != nil {
 		forget()
 		return nil, nil, takeBack(path, err)
@@ -230,9 +230,6 @@ func hearRecalls(fs *FS) (forget func()) {
 	return forget
 }
 
-// lookEvery is the number of sweeps between checks for mounts below this one.
-const lookEvery = 5
-
 func (m *Mount) serve() {
 	defer close(m.done)
 	defer m.stopKeeping()
@@ -241,16 +238,11 @@ func (m *Mount) serve() {
 	stop := make(chan struct{})
 	go func() {
 		defer close(swept)
-		var checked uint64 // timeouts given at the last check; an idle mount needs no new check
-		for n := 1; ; n++ {
+		for {
 			select {
 			case <-periodic.After(time.Second):
 				m.fs.Sweep()
 				m.fs.cache.carry(m.fs.cache.Tick())
-				if kept := m.fs.Kept(); n%lookEvery == 0 && (kept.Given != checked || !kept.Names) {
-					checked = kept.Given
-					m.fs.cache.CheckSubmounts()
-				}
 			case <-stop:
 				return
 			}

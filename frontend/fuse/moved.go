@@ -29,10 +29,11 @@ import (
 // involves the inode's previous name gets a stand-in too. And an inode that has moved twice may get
 // one under both names, so there are two stand-ins, which alternate.
 //
-// A thread whose system call is unknown gets a stand-in too. If it is not renaming, its next
-// request names the stand-in, which no volume knows, and fails with ESTALE. The kernel then looks
-// up the path again, but only once. In that retry the thread gets a stand-in only for an inode that
-// has moved since.
+// /proc only spares other calls the stand-in: a thread whose system call is unknown counts as
+// renaming. If it is not, its next request names the stand-in, which no volume knows, and fails
+// with ESTALE. The kernel then looks up the path again, but only once. In that retry the thread
+// gets a stand-in only for an inode that has moved since. A retry that names a directory's stand-in
+// again comes through a descriptor, and is served as if it named the directory.
 
 // Bits of a node ID that no inode number has.
 const (
@@ -54,13 +55,16 @@ type names struct {
 }
 
 type knownName struct {
-	ino  honeyant.Ino
-	told instant.Time
-	name uint32 // hash of directory and name
-	base uint32 // hash of the name alone
+	ino   honeyant.Ino
+	told  instant.Time
+	name  uint32 // hash of directory and name
+	base  uint32 // hash of the name alone
+	at    kernelcache.Name
+	isDir bool // valid once it has got a stand-in
 
 	moved  instant.Time // when a lookup found it under a new name
 	before uint32       // base until then
+	left   instant.Time // told until then
 
 	lent  uint32 // the last name that got a stand-in since then
 	lends uint8  // counts such names
@@ -70,6 +74,12 @@ type knownName struct {
 type retry struct {
 	thread uint32
 	began  instant.Time
+	dir    uint64 // the stand-in, if it is a directory's
+}
+
+// covers reports whether a thread's lookup may be the retry after an ESTALE that followed seen.
+func (r retry) covers(thread uint32, seen instant.Time) bool {
+	return r.thread == thread && r.began > seen && r.began.Age() < nameFor
 }
 
 const (
@@ -77,6 +87,9 @@ const (
 	// nameFor exceeds the time from a rename's first lookup to its last, including waits for the
 	// leader.
 	nameFor = time.Minute
+	// renameGap bounds the time that a rename needs to get from one lookup to the next. It is for
+	// unknown calls, all of which pay for it with a retry.
+	renameGap = 2 * time.Second
 )
 
 func newNames() *names { return &names{seed: maphash.MakeSeed(), renaming: proc.RenameNames} }
@@ -89,7 +102,8 @@ func (n *names) hash(name string) uint32 { return uint32(maphash.String(n.seed, 
 
 func (n *names) entry(ino, dir honeyant.Ino, name string) knownName {
 	base := n.hash(name)
-	return knownName{ino: ino, name: base ^ uint32(uint64(dir)*0x9e3779b97f4a7c15>>32), base: base, told: instant.Now()}
+	return knownName{ino: ino, name: base ^ uint32(uint64(dir)*0x9e3779b97f4a7c15>>32), base: base,
+		at: kernelcache.Name{Dir: dir, Name: name}, told: instant.Now()}
 }
 
 // tell records that the kernel has given an inode a name.
@@ -116,7 +130,7 @@ func (k *knownName) follow(e knownName) {
 	case k.name == e.name:
 		k.told = e.told
 	default:
-		e.moved, e.before, e.lends = e.told, k.base, k.lends
+		e.moved, e.before, e.left, e.lends = e.told, k.base, k.told, k.lends
 		*k = e
 	}
 }
@@ -147,15 +161,17 @@ func (n *names) standIn(a *honeyant.Attr, dir honeyant.Ino, name string, thread 
 		if a.IsDir() {
 			n.movedDirs.Add(1)
 		}
-		retrying := r.thread == thread && r.began > k.told && r.began.Age() < nameFor
-		if !retrying && n.mayRename(thread, name) {
-			return n.lend(e)
+		if !r.covers(thread, k.told) && n.mayRename(thread, name) {
+			return n.lend(e, a.IsDir())
 		}
 		n.found(a.Ino, dir, name)
 	case single && k.moved.Age() < nameFor:
-		both, _ := n.renaming(thread)
+		both, known := n.renaming(thread)
 		if i := slices.Index(both, name); i >= 0 && n.hash(both[1-i]) == k.before {
-			return n.lend(e)
+			return n.lend(e, a.IsDir())
+		}
+		if !known && k.moved.Age() < renameGap && !r.covers(thread, k.left) {
+			return n.lend(e, a.IsDir())
 		}
 	}
 	return 0
@@ -167,13 +183,14 @@ func (n *names) mayRename(thread uint32, name string) bool {
 }
 
 // lend returns the bits of a stand-in that differs from the last one of another name.
-func (n *names) lend(e knownName) uint64 {
+func (n *names) lend(e knownName, isDir bool) uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	k := n.at(e.ino)
 	if k.ino != e.ino {
 		return standIn
 	}
+	k.isDir = isDir
 	if k.lent != e.name {
 		k.lent = e.name
 		k.lends++
@@ -199,19 +216,65 @@ func (fs *FS) changed(ino, dir honeyant.Ino, name string) (elsewhere bool) {
 	return elsewhere
 }
 
-// asked inspects each request. It lets a rename check permissions on a stand-in, by substituting
-// the real inode. Any other request for a stand-in fails, and the thread retries.
-func (n *names) asked(h *gofuse.InHeader) {
-	if h.NodeId&standIn == 0 {
-		return
+func realNode(node uint64) uint64 {
+	if node&standIn == 0 {
+		return node
 	}
-	ino := h.NodeId &^ (standIn | secondStandIn)
-	if (h.Opcode == opGetAttr || h.Opcode == opGetXattr) && proc.Renaming(h.Pid) {
-		h.NodeId = ino
-		return
+	return node &^ (standIn | secondStandIn)
+}
+
+// admitStandIn handles a request that names a stand-in, and reports whether it has substituted the
+// real inode. It does so for a rename that checks permissions, and for a directory's descriptor.
+// Any other request fails, and the thread retries.
+func (fs *FS) admitStandIn(h *gofuse.InHeader) bool {
+	n, ino := fs.names, honeyant.Ino(realNode(h.NodeId))
+	n.mu.Lock()
+	k, r := *n.at(ino), *n.retryOf(h.Pid)
+	n.mu.Unlock()
+	reads := h.Opcode == opGetAttr || h.Opcode == opGetXattr
+	byDescriptor := r.thread == h.Pid && r.dir == h.NodeId && !changesAttrs(h.Opcode)
+	if byDescriptor || reads && proc.Renaming(h.Pid) {
+		h.NodeId = uint64(ino)
+		return true
 	}
-	n.forget(honeyant.Ino(ino))
+	r = retry{thread: h.Pid}
+	switch {
+	case k.ino != ino:
+	case k.isDir:
+		r.dir = h.NodeId
+	case h.Pid == 0 && k.lent != k.name:
+		fs.awaitRenames(k.at)
+	}
+	r.began = instant.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	*n.retryOf(h.Pid) = retry{h.Pid, instant.Now()}
+	*n.retryOf(h.Pid) = r
+	return false
+}
+
+// changesAttrs reports whether the kernel would apply a request's result to the stand-in alone.
+func changesAttrs(opcode uint32) bool {
+	return opcode == opSetAttr || opcode == opSetXattr || opcode == opRemoveXattr
+}
+
+// awaitRenames waits for a rename that has found an inode under its old name. Threads outside the
+// PID namespace cannot be told apart, so a retry by one ends the stand-ins for all. The rename
+// holds the directory's lock, which this notification needs.
+func (fs *FS) awaitRenames(old kernelcache.Name) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_, _ = fs.cache.expireName(uint64(old.Dir), old.Name) // only its wait matters
+	}()
+	select {
+	case <-done:
+	case <-time.After(renameGap):
+	}
+}
+
+// outdateReal follows a change that the kernel has applied only to the stand-ins of directories.
+func (fs *FS) outdateReal(dirs ...uint64) {
+	for _, dir := range dirs {
+		fs.cache.carry(fs.cache.Recalled([]honeyant.Ino{honeyant.Ino(dir)}, false))
+	}
 }

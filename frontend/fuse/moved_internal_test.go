@@ -128,14 +128,22 @@ func TestARenameNeverFindsOneNodeUnderBothNames(t *testing.T) {
 	for what, tc := range map[string]struct {
 		known   string // the directory in which the kernel knows the job
 		watched bool   // another program finds the new name first
+		hidden  bool   // /proc does not show the worker's call, as with io_uring
 	}{
-		"watched":                 {"todo", true},
-		"moved twice":             {"draft", false},
-		"moved twice and watched": {"draft", true},
+		"watched":                 {"todo", true, false},
+		"moved twice":             {"draft", false, false},
+		"moved twice and watched": {"draft", true, false},
+		"hidden":                  {"todo", false, true},
+		"hidden and watched":      {"todo", true, true},
 	} {
 		fs, _ := newDirect(t)
 		renames := map[uint32][]string{worker: {"job", "job"}}
-		fs.names.renaming = func(thread uint32) ([]string, bool) { return renames[thread], true }
+		fs.names.renaming = func(thread uint32) ([]string, bool) {
+			if tc.hidden && thread == worker {
+				return nil, false
+			}
+			return renames[thread], true
+		}
 		made := func(parent honeyant.Ino, name string, mode uint32) honeyant.Ino {
 			a, err := fs.volume.Make(t.Context(), volume.NewNode{Parent: parent, Name: name, Mode: mode})
 			if err != nil {
@@ -173,7 +181,7 @@ func TestARenameNeverFindsOneNodeUnderBothNames(t *testing.T) {
 				t.Errorf("%s: both names are node %#x", what, source)
 			}
 		}
-		if renames[worker] = []string{"job", "other"}; tc.watched && lookup("doing", worker) != node {
+		if renames[worker] = []string{"job", "other"}; tc.watched && !tc.hidden && lookup("doing", worker) != node {
 			t.Errorf("%s: an unrelated rename got a stand-in", what)
 		}
 	}

@@ -14,8 +14,14 @@ import (
 
 // TestOneWorkerTakesAJob: programs on two nodes claim jobs by renaming them to the same name, and
 // only one of them is told that it has got it.
-func TestOneWorkerTakesAJob(t *testing.T) {
-	d := serve(t, 2)
+func TestOneWorkerTakesAJob(t *testing.T) { withAndWithoutProc(t, oneWorkerTakesAJob) }
+
+func withAndWithoutProc(t *testing.T, test func(*testing.T, *daemon)) {
+	t.Run("known threads", func(t *testing.T) { test(t, serve(t, 2)) })
+	t.Run("own PID namespace", func(t *testing.T) { test(t, serve(t, 2, ownPIDs)) })
+}
+
+func oneWorkerTakesAJob(t *testing.T, d *daemon) {
 	const jobs = 200
 	for _, dir := range []string{"todo", "doing"} {
 		if err := os.Mkdir(filepath.Join(d.paths[0], dir), 0o755); err != nil {
@@ -69,8 +75,9 @@ func TestOneWorkerTakesAJob(t *testing.T) {
 }
 
 // While a worker renames a job, another program on its machine looks at the job's new name.
-func TestOneWorkerTakesAWatchedJob(t *testing.T) {
-	d := serve(t, 2)
+func TestOneWorkerTakesAWatchedJob(t *testing.T) { withAndWithoutProc(t, oneWorkerTakesAWatchedJob) }
+
+func oneWorkerTakesAWatchedJob(t *testing.T, d *daemon) {
 	todo, doing := "/todo/job", "/doing/job"
 	succeed(t, os.Mkdir(d.paths[0]+"/todo", 0o755), os.Mkdir(d.paths[0]+"/doing", 0o755), os.WriteFile(d.paths[0]+doing, nil, 0o644))
 	var over atomic.Bool
@@ -95,6 +102,7 @@ func TestOneWorkerTakesAWatchedJob(t *testing.T) {
 			t.Errorf("job %d: the workers got %v", n, got)
 		}
 	}
+	t.Log(d.ask("kept"))
 }
 
 // A path that exists is found by every call, however another machine has renamed its parts.
@@ -134,4 +142,21 @@ func TestPathsRenamedElsewhere(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+}
+
+// cp and mv open their target directory with O_PATH, which sends no request after the lookup.
+func TestDescriptorOfADirectoryThatWasRenamedElsewhere(t *testing.T) {
+	withAndWithoutProc(t, func(t *testing.T, d *daemon) {
+		here, there := d.paths[0], d.paths[1]
+		succeed(t, os.Mkdir(here+"/old", 0o755), os.WriteFile(here+"/moved", nil, 0o644), os.Rename(there+"/old", there+"/new"))
+		dir := int(openFor(t, here+"/new", unix.O_PATH|unix.O_DIRECTORY).Fd())
+		copied, err := unix.Openat(dir, "copied", unix.O_CREAT|unix.O_WRONLY, 0o644)
+		succeed(t, err, unix.Close(copied))
+		before, err := os.ReadDir(here + "/new")
+		succeed(t, err, unix.Renameat(unix.AT_FDCWD, here+"/moved", dir, "moved"))
+		after, err := os.ReadDir(here + "/new")
+		if len(before) != 1 || len(after) != 2 || facts(here+"/new") != facts(there+"/new") {
+			t.Errorf("the directory has %v, then %v, %v: %s", before, after, err, facts(here+"/new"))
+		}
+	})
 }

@@ -32,10 +32,10 @@ func (fs *FS) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, ou
 	if name == "." || name == ".." {
 		return fs.byNumber(c, parent, name, out)
 	}
-	since := fs.cache.Generation()
+	from := c.requester()
 	a, err := fs.volume.Lookup(c.ctx, parent, name)
 	if err != nil {
-		if d := keptNothing(err, func() time.Duration { return fs.keepName(parent, name, 0, since) }); d > 0 {
+		if d := keptNothing(err, func() time.Duration { return fs.keepName(parent, name, 0, from) }); d > 0 {
 			out.NodeId = 0
 			out.SetEntryTimeout(d)
 			return gofuse.OK
@@ -51,7 +51,7 @@ func (fs *FS) Lookup(cancel <-chan struct{}, h *gofuse.InHeader, name string, ou
 	c.beforeCheck(&a)
 	c.beforeAttrs(a.Ino)
 	fs.entry(&a, out)
-	fs.keepEntry(out, &a, parent, name, since, kernelcache.Request{Since: since, Thread: h.Pid})
+	fs.keepEntry(out, &a, parent, name, from)
 	return gofuse.OK
 }
 
@@ -72,8 +72,9 @@ func (fs *FS) byNumber(c *call, ino honeyant.Ino, name string, out *gofuse.Entry
 }
 
 // keepName returns the timeout for a reply that name refers to ino, or does not exist if ino is 0.
-func (fs *FS) keepName(parent honeyant.Ino, name string, ino honeyant.Ino, since uint64) time.Duration {
-	return fs.cache.NameTimeout(parent, since, func() time.Duration { return fs.volume.NameLease(parent, name, ino) })
+func (fs *FS) keepName(parent honeyant.Ino, name string, ino honeyant.Ino, from kernelcache.Request) time.Duration {
+	lease := func() time.Duration { return fs.volume.NameLease(parent, name, ino) }
+	return fs.cache.NameTimeout(kernelcache.Name{Dir: parent, Name: name}, ino, from, lease)
 }
 
 // keepAttr is keepName for attributes.
@@ -81,22 +82,36 @@ func (fs *FS) keepAttr(a *honeyant.Attr, from kernelcache.Request) time.Duration
 	return fs.cache.AttrTimeout(a.Ino, from, func() time.Duration { return fs.volume.AttrLease(a) })
 }
 
-// keepEntry sets the timeouts for a name and its attributes, for a request that began at generation
-// since. If the kernel caches names but may not cache this one, it forgets the inode at its last
-// close. A timeout on the attributes would then only cost an invalidation.
-func (fs *FS) keepEntry(out *gofuse.EntryOut, a *honeyant.Attr, dir honeyant.Ino, name string, since uint64, from kernelcache.Request) {
-	left := fs.keepName(dir, name, a.Ino, since)
-	out.SetEntryTimeout(left)
-	if from.Finds = true; left > 0 || !fs.cache.CachesNames() {
-		out.SetAttrTimeout(fs.keepAttr(a, from))
-	}
+// keepEntry sets the timeouts for a name and its attributes.
+func (fs *FS) keepEntry(out *gofuse.EntryOut, a *honeyant.Attr, dir honeyant.Ino, name string, from kernelcache.Request) {
+	from.Finds = true
+	out.SetEntryTimeout(fs.keepName(dir, name, a.Ino, from))
+	out.SetAttrTimeout(fs.keepAttr(a, from))
 }
 
-// maker returns the requester for a thread that has just created an inode. It uses a new
-// generation, because the creation itself counts as an invalidation. That is safe: a later change
-// either shows in the lease's attributes, or invalidates after this generation.
-func (fs *FS) maker(thread uint32) kernelcache.Request {
-	return kernelcache.Request{Since: fs.cache.Generation(), Thread: thread}
+// requester identifies a request from now on. One that creates an inode calls it afterwards,
+// because the creation itself counts as an invalidation. That is safe: a later change either shows
+// in what the lease covers, or invalidates after this generation.
+func (c *call) requester() kernelcache.Request {
+	if c.byStandIn { // its names would not be found under the real directory, so they get no timeout
+		return kernelcache.Request{Since: c.fs.cache.Generation()}
+	}
+	return kernelcache.Request{Since: c.fs.cache.Generation(), Thread: c.thread}
+}
+
+// changeName brackets the creation or removal of a name; see kernelcache.Cache.ChangeName.
+func (c *call) changeName(h *gofuse.InHeader, name string) (done func(ok bool)) {
+	if c.byStandIn {
+		return func(bool) { c.fs.outdateReal(h.NodeId) }
+	}
+	return c.fs.cache.ChangeName(kernelcache.Name{Dir: honeyant.Ino(h.NodeId), Name: name}, c.thread)
+}
+
+// moveName is changeName for a rename.
+func (fs *FS) moveName(in *gofuse.RenameIn, oldName, newName string) (done func(ok bool)) {
+	from := kernelcache.Name{Dir: honeyant.Ino(in.NodeId), Name: oldName}
+	to := kernelcache.Name{Dir: honeyant.Ino(in.Newdir), Name: newName}
+	return fs.cache.Rename(from, to, in.Flags == unix.RENAME_EXCHANGE, in.Pid)
 }
 
 // keptNothing returns the timeout for a negative lookup, or 0 if err is not NotExist.
@@ -136,14 +151,15 @@ func (fs *FS) make(cancel <-chan struct{}, h *gofuse.InHeader, n volume.NewNode,
 		return fs.madeBefore(c, ino, out)
 	}
 	n.Parent, n.UID, n.GID = honeyant.Ino(h.NodeId), h.Uid, h.Gid
-	since := fs.cache.Generation()
+	changed := c.changeName(h, n.Name)
 	a, err := fs.volume.Make(c.ctx, n)
+	changed(err == nil)
 	if err != nil {
 		return status(err)
 	}
 	fs.names.tell(a.Ino, n.Parent, n.Name)
 	fs.entry(&a, out)
-	fs.keepEntry(out, &a, n.Parent, n.Name, since, fs.maker(h.Pid))
+	fs.keepEntry(out, &a, n.Parent, n.Name, c.requester())
 	return gofuse.OK
 }
 
@@ -161,7 +177,9 @@ func (fs *FS) Link(cancel <-chan struct{}, in *gofuse.LinkIn, name string, out *
 	if _, unnamed := fs.unnamed.Load(ino); unnamed {
 		link = fs.volume.LinkUnnamed
 	}
+	changed := c.changeName(&in.InHeader, name)
 	a, err := link(c.ctx, ino, honeyant.Ino(in.NodeId), name)
+	changed(err == nil)
 	if err != nil {
 		return status(err)
 	}
@@ -183,7 +201,9 @@ func (fs *FS) Unlink(cancel <-chan struct{}, h *gofuse.InHeader, name string) go
 		return gofuse.OK
 	}
 	fs.bound.beforeRemoval(c.ctx)
+	changed := c.changeName(h, name)
 	a, err := fs.volume.Remove(c.ctx, honeyant.Ino(h.NodeId), name)
+	changed(err == nil)
 	if err != nil {
 		return status(err)
 	}
@@ -207,7 +227,10 @@ func (fs *FS) Rmdir(cancel <-chan struct{}, h *gofuse.InHeader, name string) gof
 	if mvEndsVolume(c.ctx, fs.volume, h, honeyant.Ino(h.NodeId), name) {
 		return gofuse.EBUSY
 	}
-	return status(fs.volume.Rmdir(c.ctx, honeyant.Ino(h.NodeId), name))
+	changed := c.changeName(h, name)
+	err := fs.volume.Rmdir(c.ctx, honeyant.Ino(h.NodeId), name)
+	changed(err == nil)
+	return status(err)
 }
 
 // Rename moves a name. It rejects combined flags. The only valid pair, RENAME_NOREPLACE with
@@ -221,6 +244,8 @@ func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newNa
 	if _, ok := c.doneBefore(); ok {
 		return gofuse.OK
 	}
+	byStandIn := c.byStandIn || in.Newdir&standIn != 0
+	in.Newdir = realNode(in.Newdir)
 	op := &meta.Rename{
 		OldParent: honeyant.Ino(in.NodeId), OldName: oldName,
 		NewParent: honeyant.Ino(in.Newdir), NewName: newName,
@@ -240,7 +265,12 @@ func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newNa
 		return gofuse.EINVAL
 	}
 	fs.bound.beforeRemoval(c.ctx)
+	moved := func(bool) { fs.outdateReal(in.NodeId, in.Newdir) }
+	if !byStandIn {
+		moved = fs.moveName(in, oldName, newName)
+	}
 	r, err := fs.volume.Move(c.ctx, op)
+	moved(err == nil)
 	if err != nil {
 		return status(err)
 	}

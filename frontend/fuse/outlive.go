@@ -210,7 +210,7 @@ func (h *Held) resumeDevice(fs *FS, s *server) (c *Connection, err error) {
 // keepAgain enables the kernel's caching on a resumed mount, as connect does on a new one.
 func (fs *FS) keepAgain(fd int, path string, o MountOptions) (stop func(), err error) {
 	forget := hearRecalls(fs)
-	if stop, err = fs.keep(fd, path, o.Outlive, forget, o.Log); err != nil {
+	if stop, err = fs.keep(fd, path, o.Outlive, forget); err != nil {
 		forget()
 	}
 	return stop, err
@@ -223,6 +223,7 @@ func (m *Mount) Leave(ctx context.Context) error {
 	if m.server.leave == nil {
 		return honeyant.E("fuse.Leave", honeyant.Unsupported, m.path, errors.New("nobody holds its connection"))
 	}
+	_ = m.fs.cache.run(ctx, m.fs.cache.EndNames()) // it serves on meanwhile; if ctx ends, leave fails
 	m.fs.echo.stop()
 	err := m.server.leave(ctx)
 	m.closeOnce.Do(func() {}) // the mount now belongs to the next daemon, so Close must not end it

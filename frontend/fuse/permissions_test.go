@@ -101,3 +101,13 @@ func TestCreateChecksTheFileThatItFinds(t *testing.T) {
 		}
 	}
 }
+
+// The write makes the daemon refresh the file, and so the kernel discard the reply with the mode.
+func TestACLOfAFileThatWasJustWritten(t *testing.T) {
+	const user = 1001
+	path := serve(t, 1).paths[0] + "/f"
+	succeed(t, os.WriteFile(path, []byte("text"), 0o600))
+	held := openFor(t, path, os.O_RDWR)
+	succeed(t, os.WriteFile(path, []byte("more text"), 0o600), held.Chmod(0))
+	succeed(t, unix.Setxattr(path, "system.posix_acl_access", acl(user, 6), 0), openAs(user, path, unix.O_RDONLY))
+}

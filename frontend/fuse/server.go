@@ -71,12 +71,15 @@ const (
 	opLookup      = 1
 	opForget      = 2
 	opGetAttr     = 3
+	opSetAttr     = 4
 	opRead        = 15
 	opWrite       = 16
 	opRelease     = 18
 	opFsync       = 20
+	opSetXattr    = 21
 	opGetXattr    = 22
 	opListXattr   = 23
+	opRemoveXattr = 24
 	opInit        = 26
 	opReadDir     = 28
 	opReleaseDir  = 29

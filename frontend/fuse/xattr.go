@@ -29,7 +29,6 @@ func (fs *FS) GetXAttr(cancel <-chan struct{}, h *gofuse.InHeader, name string, 
 	if strings.HasPrefix(name, aclXattrs) {
 		fs.cache.ACL(honeyant.Ino(h.NodeId))
 	}
-	fs.seeLayer(name)
 	value, err := fs.volume.GetXattr(c.ctx, honeyant.Ino(h.NodeId), name)
 	if err == nil && name == capsXattr {
 		if err = fs.volume.Publish(c.ctx, honeyant.Ino(h.NodeId)); err == nil {
@@ -44,13 +43,6 @@ func (fs *FS) GetXAttr(cancel <-chan struct{}, h *gofuse.InHeader, name string, 
 		return uint32(len(value)), gofuse.ERANGE
 	}
 	return uint32(copy(dest, value)), gofuse.OK
-}
-
-// seeLayer detects an overlayfs on this file system, by attribute names that only it uses.
-func (fs *FS) seeLayer(name string) {
-	if strings.HasPrefix(name, "trusted.overlay.") || strings.HasPrefix(name, "user.overlay.") {
-		fs.layered.Store(true)
-	}
 }
 
 // ListXAttr lists the names, each followed by a zero byte. Only root sees "trusted." names.
@@ -81,7 +73,6 @@ func (fs *FS) ListXAttr(cancel <-chan struct{}, h *gofuse.InHeader, dest []byte)
 func (fs *FS) SetXAttr(cancel <-chan struct{}, in *gofuse.SetXAttrIn, name string, value []byte) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	fs.seeLayer(name)
 	if _, ok := c.doneBefore(); ok {
 		return gofuse.OK
 	}

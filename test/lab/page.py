@@ -40,7 +40,7 @@ COSTS = 'test/on-colony.sh python3 -B test/lab/costs.py --tables'
 STORAGE = 'unshare --net --pid --kill-child --mount-proc python3 -B test/lab/storage.py'
 PARTS = {
     'distance': Part(840, 'MooseFS GlusterFS WordPress PHP MariaDB',
-                     f'{LAB} --tables distance --seconds 2 --systems honeyant,honeyant-no-names,moosefs,glusterfs', f'{SMALL} --rtt 0.5,1 --idle 0'),
+                     f'{LAB} --tables distance --seconds 2 --systems honeyant,moosefs,glusterfs', f'{SMALL} --rtt 0.5,1 --idle 0'),
     'paths': Part(60, '', 'python3 -B test/lab/paths.py'),
     'random': Part(120, 'MooseFS GlusterFS', f'{LAB} --tables random --mib 512 {SHARED}', SMALL),
     'peers': Part(1900, 'MooseFS GlusterFS SeaweedFS',

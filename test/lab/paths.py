@@ -1,7 +1,6 @@
-"""Prints what warm paths cost with and without the kernel's cache of names. Run `make bench-programs` first.
+"""Prints what warm paths cost, also in a container's volume. Run `make bench-programs` first.
 
-Linux 6.1 runs as a process here, so only its requests count. The times come from this kernel with
-a mount inside the colony, which turns the cache of names off in the same way.
+Linux 6.1 runs as a process here, so only its requests count.
 """
 import json
 import os
@@ -12,7 +11,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from machines import BIN, Failed, sh, until
+from machines import BIN, Failed, sh
 
 NOBODY = 65534
 
@@ -34,40 +33,49 @@ def cost(colony: str, call: Callable[[], object], user: int = 0) -> tuple[float,
     return 1e6 * statistics.median(times), (requests(colony) - before) / len(times)
 
 
-def measure(colony: str, covered: bool) -> dict:
+def after_a_pause(colony: str, call: Callable[[], object]) -> tuple[float, float]:
+    """Is cost for one call, when every timeout has run out."""
+    time.sleep(3)
+    before, began = requests(colony), time.monotonic()
+    call()
+    return 1e6 * (time.monotonic() - began), requests(colony) - before
+
+
+def measure(colony: str, bound: bool) -> dict:
     def read() -> None:
         os.read(fd := os.open(path, os.O_RDONLY), 4096)
         os.close(fd)
-    inside, deep = f'{colony}/m1/inside', f'{colony}/m1/a/b/c/d'
+    top, volume = f'{colony}/m1/app', f'{colony}/volume'
+    os.makedirs(f'{top}/a/b/c/d')
+    if bound:
+        sh(['mount', '--mkdir', '--bind', top, volume])
+    deep = f'{volume if bound else top}/a/b/c/d'
     path = f'{deep}/0'
-    os.makedirs(deep), os.mkdir(inside)
     for i in range(100):
         Path(deep, str(i)).write_bytes(bytes(4096))
-    if covered:
-        sh(['mount', '-t', 'tmpfs', 'lab', inside])
-        until('the daemon to see that mount', lambda: cost(colony, lambda: os.stat(path))[1] > 4.9)
     rows = {
         '`stat`': cost(colony, lambda: os.stat(path)),
         '`stat` by a user who owns no part of the path': cost(colony, lambda: os.stat(path), NOBODY),
         '`stat` of a missing name': cost(colony, lambda: os.path.exists(path + '.missing')),
         'open, read 4 KiB, close': cost(colony, read),
         'list 100 files and `stat` each': cost(colony, lambda: [entry.stat() for entry in os.scandir(deep)]),
+        'a page of 70 `stat`, 3 s after the last': after_a_pause(colony, lambda: [os.stat(f'{deep}/{i}') for i in range(70)]),
     }
-    if covered:
-        sh(['umount', inside])
+    if bound:
+        sh(['umount', volume])
     return rows
 
 
 def main() -> None:
     if colony := os.environ.get('COLONY'):
-        print(json.dumps(measure(colony, 'covered' in sys.argv)))
+        print(json.dumps(measure(colony, 'bound' in sys.argv)))
         return
     line = f'HONEYANT_BIN={BIN}/honeyant HONEYANT_NODES=1 {BIN}/on-colony {sys.executable} -B {Path(__file__).resolve()}'
-    runs = line, f'{line} covered', [BIN.parent / 'test/kernels/boot.sh', '6.1', line]
-    cached, uncached, old = (json.loads(re.search(r'\{.*\}', sh(run, timeout=300))[0]) for run in runs)
-    print('| warm, five names deep: µs (requests) | names cached | no names cached | requests on Linux 6.1 |\n|---|---|---|---|')
-    for row in cached:
-        print('|', row, '|', *(f'{us:,.0f} ({count:.0f}) |' for us, count in (cached[row], uncached[row])), f'{old[row][1]:.0f} |')
+    runs = line, f'{line} bound', [BIN.parent / 'test/kernels/boot.sh', '6.1', line]
+    plain, bound, old = (json.loads(re.search(r'\{.*\}', sh(run, timeout=300))[0]) for run in runs)
+    print('| warm, below five directories: µs (requests) | on the mount | through a bind mount | requests on Linux 6.1 |\n|---|---|---|---|')
+    for row in plain:
+        print('|', row, '|', *(f'{us:,.0f} ({count:.0f}) |' for us, count in (plain[row], bound[row])), f'{old[row][1]:.0f} |')
 
 
 if __name__ == '__main__':

@@ -95,16 +95,6 @@ class HoneyantURing(Honeyant):
     name, transport = 'Honeyant-uring', 'uring-direct'
 
 
-class HoneyantNoNames(Honeyant):
-    """For distance: the kernel caches no names, as before Linux 6.16, because of a mount inside."""
-    name = 'Honeyant-no-names'
-
-    def mount(self, node):
-        super().mount(node)
-        sh(['mount', '--mkdir', '-t', 'tmpfs', 'lab', inside := f'{self.m.mount_point(node)}/inside-{node}'])
-        self.m.callback(sh, ['umount', inside])
-
-
 class HoneyantOther(Honeyant):
     """Another build, to see what a change has done."""
     name, programs, install = 'Honeyant-other', [BIN / 'honeyant-other'], 'copy the build to compare with there'
@@ -234,5 +224,5 @@ class CeilingSync(Ceiling):
         return [self.programs[1], '-transport', self.transport, '-floor', ','.join(self.servers), path]
 
 
-ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, HoneyantNoNames, HoneyantOther,
+ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, HoneyantOther,
                                    MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing, CeilingSync)}

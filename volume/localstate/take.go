@@ -76,7 +76,8 @@ func (tk *taker) reserve(ctx context.Context, s *session.Session) bool {
 // missingLease is what an operation lacks to run locally: the lease on an inode, more names of a
 // held directory, or the leases on that directory's files.
 type missingLease struct {
-	ino honeyant.Ino
+	evenIfOpen bool // on other machines
+	ino        honeyant.Ino
 	// The name needed from a held directory; names arrive in parts, in cookie order.
 	name      string
 	withFiles bool   // also take the leases on the files in that range
@@ -185,7 +186,7 @@ func (tk *taker) take(ctx context.Context, s *session.Session, l missingLease) b
 		names = min(names, takeChildren)
 	}
 	tk.mu.Lock()
-	open, held := tk.usage.of(l.ino).locking(), tk.held.shadow.Holds(l.ino) && tk.held.shadow.IsDir(l.ino)
+	open, held := l.evenIfOpen || tk.usage.of(l.ino).locking(), tk.held.shadow.Holds(l.ino) && tk.held.shadow.IsDir(l.ino)
 	tk.mu.Unlock()
 	since, err := tk.awaitReturned(ctx, l.ino)
 	if err != nil {
@@ -443,4 +444,15 @@ func (tk *taker) TakePrivate(ctx context.Context, s *session.Session, ino honeya
 		return tk.held.leasesValid(s) && tk.held.shadow.Holds(ino) && !tk.held.shadow.Shared(ino)
 	}
 	return alone() || s.Exclusive && tk.takeMissing(ctx, s, missingLease{ino: ino}) && alone()
+}
+
+// TakeShared requests a file's exclusive lease even if other machines have it open, and reports
+// whether one of them did at the grant, other than a silent one. It is false without the lease.
+func (tk *taker) TakeShared(ctx context.Context, s *session.Session, ino honeyant.Ino) bool {
+	if s.Exclusive && !tk.held.Holds(ino) {
+		tk.takeMissing(ctx, s, missingLease{ino: ino, evenIfOpen: true})
+	}
+	tk.mu.Lock()
+	defer tk.mu.Unlock()
+	return tk.held.leasesValid(s) && tk.held.shadow.Holds(ino) && tk.held.shadow.UsedElsewhere(ino)
 }

@@ -17,8 +17,9 @@ import (
 // and answer those READs. The holder therefore writes these notifications. It also runs the
 // nudges, which wait likewise.
 
-// mostNotice is the maximum size of a notification.
-const mostNotice = 64
+// mostNotice is the maximum size of a notification: one with the longest name fits. A holder of
+// version 0.4.0 or earlier cuts it off after 64 bytes, and the kernel then refuses it.
+const mostNotice = 320
 
 // Unreadable returns memory that cannot be read, see WriteNotice.
 var Unreadable = sync.OnceValues(func() ([]byte, error) {

@@ -25,7 +25,7 @@ func Check() []Ability {
 	return []Ability{
 		{"the mounts", read(MountTable) != "", "/proc mounted", "nothing can be mounted"},
 		{"all processes", SeesAllProcesses(), "the machine's PID namespace (docker run --pid host)",
-			"changes on other machines raise no inotify events, the kernel caches no names, and programs outside this namespace are not inspected at all and wait for a commit at each new name"},
+			"changes on other machines raise no inotify events, and programs outside this namespace get no cached names, are not inspected at all, and wait for a commit at each new name"},
 		{"other users' processes", status.Number("CapEff", 16)&(1<<unix.CAP_SYS_PTRACE) != 0, "root with CAP_SYS_PTRACE",
 			"their inotify watches, open files and system calls are unknown"},
 		{"the state of threads", status.Text("State") != "", "/proc/PID/status",

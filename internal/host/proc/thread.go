@@ -17,9 +17,14 @@ func Idle(thread uint32) bool {
 	if err != nil {
 		return thread != 0 && unix.Kill(int(thread), 0) == unix.ESRCH
 	}
-	return slices.ContainsFunc([]string{"futex", "poll", "nanosleep", "do_wait", "pipe_read"}, func(sleep string) bool {
-		return strings.Contains(string(raw), sleep)
-	})
+	return slices.ContainsFunc(idleSleeps, func(sleep string) bool { return strings.Contains(string(raw), sleep) })
+}
+
+// idleSleeps are parts of the names of kernel functions that wait for a lock in user space, for
+// time, a child, a signal, a pipe, a terminal or a socket.
+var idleSleeps = []string{
+	"futex", "poll", "do_select", "nanosleep", "do_wait", "sigtimedwait", "sigsuspend", "pipe_read", "pipe_write",
+	"wait_woken", "accept", "unix_stream", "wait_for_more_packets",
 }
 
 // Runnable reports whether a thread is known to run, or to wait for a processor.

@@ -14,10 +14,9 @@ import (
 
 // Uses is what all mount namespaces make of some FUSE file systems.
 type Uses struct {
-	Mounts   []Mount  // those that show one of them, or a part of one
-	Inside   []string // the paths from their roots on which something is mounted
-	Overlays []Mount  // every overlayfs, since its layers may be anywhere
-	Lines    int      // of all tables, as a measure of the work
+	Mounts []Mount  // those that show one of them, or a part of one
+	Inside []string // the paths from their roots on which something is mounted
+	Lines  int      // of all tables, as a measure of the work
 }
 
 // MountsOf looks for the file systems with the given minor device numbers, in each mount namespace
@@ -33,8 +32,6 @@ func (u *Uses) add(p Process, table []Mount, minors []uint32) {
 	for _, m := range table {
 		if m.process = p; m.Major == 0 && slices.Contains(minors, m.Minor) {
 			ours[m.ID], u.Mounts = m, append(u.Mounts, m)
-		} else if m.Type == "overlay" {
-			u.Overlays = append(u.Overlays, m)
 		}
 	}
 	for _, m := range table {
@@ -45,7 +42,7 @@ func (u *Uses) add(p Process, table []Mount, minors []uint32) {
 }
 
 // PathOf turns a path below m.Point into the path from the root of m's file system. The kernel
-// calls m.Root deleted also while it looks the name up again (Linux 6.16 on), so that is ignored.
+// calls m.Root deleted also while it looks the name up again, so that is ignored.
 func (m Mount) PathOf(below string) string {
 	return path.Join("/", strings.TrimSuffix(m.Root, "//deleted"), strings.TrimPrefix(below, m.Point))
 }

@@ -11,10 +11,12 @@ import (
 type Op uint8
 
 const (
-	// ExpireNames makes the kernel look up every name again, even one with a reply in flight.
-	ExpireNames Op = iota
-	// ExpireAttrs does the same for the attributes of Ino. It returns ErrUnknown if the kernel has
-	// no such inode, though it may still create one from a reply in flight.
+	// ExpireName makes the kernel look up Name in the directory Ino again. It may wait for that
+	// directory's lock. It returns ErrUnknown if the kernel has no such name.
+	ExpireName Op = iota
+	// ExpireAttrs makes the kernel ask for the attributes of Ino again, and discard the replies in
+	// flight. It returns ErrUnknown if the kernel has no such inode, though it may still create one
+	// from such a reply.
 	ExpireAttrs
 	// ExpireListing drops the listing and the attributes of the directory Ino.
 	ExpireListing
@@ -32,6 +34,11 @@ const (
 	NudgeMtime
 	// Load fetches the state of an inherited File.
 	Load
+	// CheckName asks the volume whether Name in the directory Ino leads to Child, or is missing if
+	// that is 0. It returns ErrChanged if not, and ErrUnleased if no lease keeps it so.
+	CheckName
+	// Revalidate fetches the state of the open file Ino.
+	Revalidate
 	// Start carries out Plan in the background, after Time.
 	Start
 	// Wait returns when Done is closed, or ErrLate after Time. A Time of 0 sets no limit.
@@ -43,6 +50,8 @@ type Action struct {
 	Op        Op
 	Busy      bool
 	Ino       honeyant.Ino
+	Name      string
+	Child     honeyant.Ino
 	Off, Size uint64
 	Data      []byte
 	Threads   [2]uint32
@@ -54,9 +63,11 @@ type Action struct {
 
 // Results of actions. Any other error of a notification means that the connection has ended.
 var (
-	ErrUnknown = errors.New("the kernel does not know the inode")
-	ErrLarger  = errors.New("the kernel still has a larger size")
-	ErrLate    = errors.New("the kernel does not drop the pages of a file in time")
+	ErrUnknown  = errors.New("the kernel does not know the inode")
+	ErrLarger   = errors.New("the kernel still has a larger size")
+	ErrChanged  = errors.New("the name has changed")
+	ErrUnleased = errors.New("no lease covers the name")
+	ErrLate     = errors.New("the kernel does not drop the pages of a file in time")
 )
 
 // Plan is the actions that an event calls for. It hands them to do in order, since the result of

@@ -38,6 +38,7 @@ type Config struct {
 // Cache is safe for concurrent use. Set its fields before the first request.
 type Cache struct {
 	catalog
+	follower follower
 	// DropsPages means that the kernel writes back and drops pages before a direct write.
 	DropsPages  bool
 	protectFrom uint64 // how many cached bytes are worth keeping through stat and open
@@ -55,30 +56,27 @@ type catalog struct {
 	without safeguard // for tests
 
 	connected, namesOn, attrsOn atomic.Bool
-	submounts                   func() (inside, bound bool) // nil if names cannot be expired
 	threads                     threadProgress
 
 	expiries, invalidations, given atomic.Uint64
 
-	mu           spin.Mutex // guards the records, and what follows
-	of           map[honeyant.Ino]*inode
-	count        [kinds]int
-	gen          uint64 // rises with each invalidation
-	invalidated  [ofAttrs + 1]invalidated
-	namesExpired uint64        // gen when all names were last expired
-	namesGiven   bool          // a name has got a timeout since
-	notifying    chan struct{} // closed when the latest recall has notified the kernel
-	arriving     map[Listing]instant.Time
-	pushes       pushes
+	mu          spin.Mutex // guards the records, and what follows
+	of          map[honeyant.Ino]*inode
+	count       [kinds]int
+	gen         uint64 // rises with each invalidation
+	invalidated [ofAttrs + 1]invalidated
+	names       int                 // in all directories
+	quietFrom   [Slots]instant.Time // see quietCalms
+	notifying   chan struct{}       // closed when the latest recall has notified the kernel
+	pushes      pushes
 }
 
 // inode is the record of all that the kernel may have of an inode.
 type inode struct {
-	has      [kinds]bool
-	namesGen uint64       // catalog.gen when a name in this directory last got a timeout
-	namesEnd instant.Time // when those timeouts end
-	attrs    timeout
-	listing  *listing
+	has     [kinds]bool
+	dir     *directory
+	attrs   timeout
+	listing *listing
 
 	pushing busy
 	writers int    // opens for writing and truncations, which forbid pushes
@@ -99,7 +97,7 @@ const (
 const (
 	// Slots is the size of the tables that Slot indexes.
 	Slots = 4096
-	// maxCached bounds the inodes with each kind of metadata.
+	// maxCached bounds the names, and the inodes with each other kind of metadata.
 	maxCached = 32 << 10
 	// MaxTimeout is the longest timeout.
 	MaxTimeout = 2 * time.Second
@@ -119,16 +117,20 @@ type safeguard uint8
 const (
 	_ safeguard = iota
 	refuseLateTimeouts
-	expireNames
+	verifyNames
+	verifyNamesAgain
+	refuseTimeoutsInDoubt
+	spareUnchangedNames
+	keepUnleasedRecalled
+	keepLaterRecalls
+	awaitNameReplies
+	awaitOwnNames
+	outwaitAbsence
 	expireAttrs
 	trackACLs
 	queueRecalls
 	awaitNewInodes
-	awaitListedNames
-	keepLateNames
 	expireOwnChanges
-	spareInnerMounts
-	spareBoundParts
 	outwaitTimeouts
 	expireListings
 	expireListingsAgain
@@ -190,6 +192,7 @@ const (
 	holdForMtimeNudge
 	forcePermissions
 	refreshDuringWrites
+	followFiles
 	safeguards
 )
 
@@ -198,7 +201,8 @@ func (c *catalog) does(s safeguard) bool { return c.without != s }
 // New returns the cache of a mount that cannot notify its kernel yet.
 func New(config Config) *Cache {
 	c := &Cache{protectFrom: 1 << 20}
-	c.Config, c.of, c.arriving = config, map[honeyant.Ino]*inode{}, map[Listing]instant.Time{}
+	c.Config, c.of = config, map[honeyant.Ino]*inode{}
+	c.follower = follower{c: c, files: map[honeyant.Ino]struct{}{}}
 	for i := range c.closed {
 		c.closed[i] = map[honeyant.Ino]*pages{}
 	}
@@ -208,12 +212,10 @@ func New(config Config) *Cache {
 // Connect reports that the kernel can be notified from now on.
 func (c *catalog) Connect() { c.connected.Store(true) }
 
-// Enable lets the kernel cache attributes and listings. With submounts it may cache names too: that
-// tells whether something is mounted inside the mount, and whether a part is bound elsewhere.
-func (c *catalog) Enable(submounts func() (inside, bound bool)) {
-	c.submounts = submounts
+// Enable lets the kernel cache names, attributes and listings.
+func (c *catalog) Enable() {
 	c.attrsOn.Store(true)
-	c.CheckSubmounts()
+	c.namesOn.Store(true)
 }
 
 // Disable stops giving timeouts.
@@ -249,7 +251,7 @@ func (c *catalog) add(ino honeyant.Ino, k kind) *inode {
 	if in := c.of[ino]; in != nil && in.has[k] {
 		return in
 	}
-	if c.count[k] >= maxCached && k != ofACL { // which the kernel caches in any case; see Tick
+	if c.count[k] >= maxCached && k != ofACL && k != ofNames { // Tick and NameTimeout bound those
 		return nil
 	}
 	in := c.record(ino)
@@ -265,6 +267,9 @@ func (c *catalog) remove(ino honeyant.Ino, in *inode, ks ...kind) {
 			in.has[k] = false
 			c.count[k]--
 		}
+	}
+	if !in.has[ofNames] {
+		in.dir = nil
 	}
 	if !in.has[ofAttrs] {
 		in.attrs = timeout{}
@@ -284,14 +289,16 @@ func (c *Cache) Tick() Plan {
 		c.seal(p)
 	}
 	c.files.Unlock()
+	inherited := Plan(c.follower.schedule)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	past := instant.Now().Add(-timeoutSlack)
+	now := instant.Now()
+	past := now.Add(-timeoutSlack)
 	for ino, in := range c.of {
 		if c.count[ofNames]+c.count[ofAttrs] == 0 {
 			break
 		}
-		if in.namesEnd < past {
+		if in.dir != nil && c.sweepNames(in.dir, now) {
 			c.remove(ino, in, ofNames)
 		}
 		if in.attrs.ends < past {
@@ -299,7 +306,7 @@ func (c *Cache) Tick() Plan {
 		}
 	}
 	if max(c.count[ofACL], c.count[ofListing]) < maxCached {
-		return nil
+		return inherited
 	}
-	return one(Action{Op: Start, Plan: c.Recalled(nil, false)})
+	return inherited.then(one(Action{Op: Start, Plan: c.Recalled(nil, false)}))
 }

@@ -1,7 +1,6 @@
 package kernelcache
 
 import (
-	"maps"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -82,72 +81,7 @@ func (c *catalog) expireListing(dir honeyant.Ino, after time.Duration) Plan {
 	}
 }
 
-// A READDIRPLUS reply can carry names with timeouts. The kernel counts them as new when it
-// processes the reply, not when it sends the request, so a reply in flight survives ExpireNames. A
-// recall therefore expires the names again once the reply has been processed. That is certain when
-// the same open directory gets its next request, since those are serialized, or is released.
-
-// Listing is an open directory.
-type Listing struct {
-	Dir    honeyant.Ino
-	Handle uint64
-}
-
-// mostArriving limits the tracked replies in flight.
-const mostArriving = 1024
-
-// ListedNames is NameTimeout for all names in a READDIRPLUS reply. The caller must then send the
-// reply without blocking.
-func (c *catalog) ListedNames(l Listing, since uint64, lease Lease) time.Duration {
-	c.mu.Lock()
-	if len(c.arriving) >= mostArriving {
-		c.underway() // removes old entries
-	}
-	if len(c.arriving) >= mostArriving {
-		c.mu.Unlock()
-		return 0
-	}
-	c.arriving[l] = instant.Now()
-	c.mu.Unlock()
-	left := c.NameTimeout(l.Dir, since, lease)
-	if left == 0 {
-		c.Arrived(l)
-		return 0
-	}
-	c.withListing(l.Dir, func(l *listing) { l.names = instant.Now().Add(left) })
-	return left
-}
-
-// Arrived reports that the kernel has processed all replies for an open directory.
-func (c *catalog) Arrived(l Listing) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.arriving, l)
-}
-
-// underway lists the directories that may have replies in flight. It removes the entries older than
-// replyDelay. c.mu is held.
-func (c *catalog) underway() (dirs map[honeyant.Ino]bool) {
-	maps.DeleteFunc(c.arriving, func(_ Listing, sent instant.Time) bool { return sent.Age() > replyDelay })
-	dirs = make(map[honeyant.Ino]bool, len(c.arriving))
-	for l := range c.arriving {
-		dirs[l.Dir] = true
-	}
-	return dirs
-}
-
-// awaitListings waits until the kernel has processed the replies for dirs that are in flight now,
-// but at most replyDelay.
-func (c *catalog) awaitListings(do Do, dirs map[honeyant.Ino]bool) {
-	for start := instant.Now(); start.Age() < replyDelay; do.pause(replyRetry) {
-		c.mu.Lock()
-		waiting := false
-		for l, sent := range c.arriving {
-			waiting = waiting || dirs[l.Dir] && sent <= start
-		}
-		c.mu.Unlock()
-		if !waiting {
-			return
-		}
-	}
+// ListedNames reports that a READDIRPLUS reply has given names in dir this timeout.
+func (c *catalog) ListedNames(dir honeyant.Ino, left time.Duration) {
+	c.withListing(dir, func(l *listing) { l.names = instant.Now().Add(left) })
 }

@@ -16,6 +16,11 @@ const (
 	firstFile = honeyant.Ino(2)
 )
 
+// The directory's second name is missing at times. No program looks at its inode.
+var theName, otherName = Name{rootIno, "name"}, Name{rootIno, "other"}
+
+const otherIno = honeyant.Ino(9)
+
 var cell = pageSize / perPage
 
 func bytesOf(cells int) uint64 { return uint64(cells) * cell }
@@ -43,6 +48,16 @@ type world struct {
 	of    [firstFile + 2]content
 }
 
+func (w *world) child(name string) honeyant.Ino {
+	switch {
+	case name == theName.Name:
+		return w.name
+	case w.other:
+		return otherIno
+	}
+	return 0
+}
+
 // memory is a file that the volume has in memory. It implements File.
 type memory struct {
 	m              *model
@@ -62,6 +77,8 @@ func (f *memory) State() State {
 
 func (f *memory) Settled() (honeyant.Attr, bool) { return attrOf(f.ino, f.committed), !f.dirty() }
 func (f *memory) Private() bool                  { return f.m.trouble == private || f.m.trouble == privateWithoutNudges }
+
+func (f *memory) Leased() bool { return f.m.recalls[f.ino] == 0 }
 
 // opening gives each open a File of its own.
 type opening struct{ *memory }
@@ -159,8 +176,10 @@ func (m *model) do(a Action) error {
 		return nil
 	case Wait:
 		return m.await(a)
-	case Load:
+	case Load, Revalidate:
 		return nil
+	case CheckName:
+		return m.checkName(a)
 	}
 	if m.trouble == failingNotices && m.rng.IntN(2) == 0 && a.Op != RaiseSize || m.trouble == noNudges && a.Op == NudgeSize {
 		m.linger()
@@ -169,14 +188,21 @@ func (m *model) do(a Action) error {
 	if m.trouble == privateWithoutNudges && a.Op == NudgeMtime {
 		return errRefused
 	}
-	if a.Op == ExpireNames {
-		m.epoch++ // at once: a mount that is made after the check for mounts is a known gap
-		return nil
-	}
 	m.linger()
 	defer m.yield()
 	m.log("action %d on inode %d, from cell %d, size %d", a.Op, a.Ino, cellsOf(a.Off), cellsOf(a.Size))
 	return m.notify(a)
+}
+
+func (m *model) checkName(a Action) error {
+	defer m.linger()
+	switch {
+	case m.world().child(a.Name) != a.Child:
+		return ErrChanged
+	case m.recalls[rootIno] > 0:
+		return ErrUnleased
+	}
+	return nil
 }
 
 func (m *model) await(a Action) error {
@@ -190,7 +216,7 @@ func (m *model) await(a Action) error {
 	}, a.Time) {
 		return nil
 	}
-	if a.Done != nil && m.trouble != slowPushes {
+	if a.Done != nil && m.trouble != slowPushes && a.Ino == 0 { // a directory's names may run out
 		m.fail("a wait has reached its deadline")
 	}
 	return ErrLate
@@ -230,6 +256,9 @@ func (m *model) serveGetAttr(ino honeyant.Ino, h *Handle) (r attrReply) {
 	m.request("GETATTR", func() {
 		from := Request{Since: m.c.Generation(), Thread: m.now.id}
 		a, timeout := m.attr(ino), true
+		if plan := m.c.BeforeSearch(ino); plan != nil {
+			m.carry(plan)
+		}
 		if h == nil {
 			m.beforeCheck(&a)
 		}
@@ -255,15 +284,42 @@ func (m *model) serveLookup() (r attrReply) {
 		m.beforeCheck(&r.Attr)
 		m.carry(m.c.BeforeAttrs(r.Ino, from.Thread))
 		m.carry(m.c.Shown(&r.Attr))
-		r.name = m.c.NameTimeout(rootIno, from.Since, m.lease(rootIno, func() bool { return m.world().name == r.Ino }))
-		if r.name > 0 || !m.c.CachesNames() {
-			r.timeout = m.attrTimeout(r.Attr, from)
-		}
+		r.name = m.nameTimeout(theName, r.Ino, from)
+		r.timeout = m.attrTimeout(r.Attr, from)
 	})
 	return r
 }
 
-func (m *model) serveReadDirPlus(l Listing, cached bool) (other bool, r attrReply) {
+func (m *model) nameTimeout(name Name, ino honeyant.Ino, from Request) time.Duration {
+	return m.c.NameTimeout(name, ino, from, m.lease(rootIno, func() bool { return m.world().child(name.Name) == ino }))
+}
+
+func (m *model) serveLookupOther() (exists bool, timeout time.Duration) {
+	m.request("LOOKUP of the other name", func() {
+		from := Request{Since: m.c.Generation(), Thread: m.now.id}
+		ino := m.world().child(otherName.Name)
+		m.yield()
+		exists, timeout = ino != 0, m.nameTimeout(otherName, ino, from)
+	})
+	return exists, timeout
+}
+
+// serveToggle creates or removes the second name at the leader. Other machines see that at once.
+func (m *model) serveToggle() (exists bool, timeout time.Duration) {
+	m.request("MKNOD or UNLINK", func() {
+		done := m.c.ChangeName(otherName, m.now.id)
+		m.elsewhere(rootIno, func(w *world, _ *content) { w.other = !w.other })
+		exists = m.world().other
+		m.linger()
+		done(true)
+		if exists {
+			timeout = m.nameTimeout(otherName, otherIno, Request{Since: m.c.Generation(), Thread: m.now.id})
+		}
+	})
+	return exists, timeout
+}
+
+func (m *model) serveReadDirPlus(cached bool) (other bool, r attrReply) {
 	m.request("READDIRPLUS", func() {
 		listed := func() {
 			if cached {
@@ -276,7 +332,7 @@ func (m *model) serveReadDirPlus(l Listing, cached bool) (other bool, r attrRepl
 		m.linger()
 		listed()
 		from := Request{Since: m.c.Generation(), Thread: m.now.id, Finds: true}
-		if names := m.c.ListedNames(l, from.Since, m.lease(rootIno, nil)); names > 0 && m.recalls[rootIno] == 0 && m.world().name == w.name {
+		if names := m.nameTimeout(theName, w.name, from); names > 0 {
 			r.Attr = m.attr(w.name)
 			if r.timeout = m.attrTimeout(r.Attr, from); r.timeout > 0 {
 				r.name = names

@@ -14,16 +14,18 @@ import (
 type kernel struct {
 	inodes      [firstFile + 2]*kernelInode
 	attrVersion int
-	epoch       int
 	name        *dentry
+	other       *dentry // of world.other; negative if in is nil
 	lookingUp   bool
 	listing     *bool // the cached world.other
 	bound       *dentry
+
+	dropsNames   bool // it ignores FUSE_EXPIRE_ONLY, as before Linux 6.2
+	hidesAbsence bool // it finds no negative dentry to expire, as Linux 6.19 does
 }
 
 type dentry struct {
 	in      *kernelInode
-	epoch   int
 	until   instant.Time
 	mounted bool
 }
@@ -264,8 +266,9 @@ func (m *model) setAttr(in *kernelInode, truncates bool, serve func() (attrReply
 func (m *model) open(in *kernelInode, h *Handle) (state int) {
 	h.Ino = in.ino
 	in.users++
-	in.opens++
-	if state = m.serveOpen(h); h.Truncate {
+	state = m.serveOpen(h)
+	in.opens++ // until now, the daemon may have answered other threads as for a closed file
+	if h.Truncate {
 		m.touch(in)
 		in.size, in.until = 0, 0
 		m.truncatePages(in, 0)
@@ -307,37 +310,89 @@ func (m *model) instantiate(r attrReply, version int) *kernelInode {
 	return in
 }
 
+// mayLookUp is may_lookup, which precedes each use of a name.
+func (m *model) mayLookUp() { m.getAttr(m.inodes[rootIno], nil) }
+
 // walk is fuse_dentry_revalidate and fuse_lookup. The caller must take one from the inode's users.
 func (m *model) walk() *dentry {
+	m.mayLookUp()
 	for {
 		m.sleep(func() bool { return !m.lookingUp }, 0)
-		d, version, epoch := m.name, m.attrVersion, m.epoch
+		d, version := m.name, m.attrVersion
 		switch {
 		case d == nil:
 			m.lookingUp = true
 			r := m.serveLookup()
-			d = &dentry{in: m.instantiate(r, version), epoch: epoch, until: instant.Now().Add(r.name)}
+			d = &dentry{in: m.instantiate(r, version), until: instant.Now().Add(r.name)}
 			m.name, m.lookingUp = d, false
 			return d
-		case d.epoch == epoch && d.until.Age() < 0:
+		case d.until.Age() < 0:
 			d.in.users++
 			return d
-		case d.epoch == epoch:
-			d.in.users++
-			if r := m.serveLookup(); r.Ino == d.in.ino {
-				m.changeAttributes(d.in, r, version)
-				d.until = instant.Now().Add(r.name)
-				return d
-			}
-			d.in.users--
 		}
-		if d.mounted { // d_invalidate
-			m.fail("a mount has vanished")
+		d.in.users++
+		if r := m.serveLookup(); r.Ino == d.in.ino {
+			m.changeAttributes(d.in, r, version)
+			d.until = instant.Now().Add(r.name)
+			return d
 		}
-		if m.name == d {
-			m.name = nil
+		d.in.users--
+		m.invalidate(&m.name, d)
+	}
+}
+
+// invalidate is d_invalidate.
+func (m *model) invalidate(hashed **dentry, d *dentry) {
+	if d.mounted {
+		m.fail("a mount has vanished")
+	}
+	if *hashed == d {
+		*hashed = nil
+	}
+}
+
+// findOther is walk for the second name, which may be missing. locked means that the caller has the
+// directory's lock.
+func (m *model) findOther(locked bool) (exists bool) {
+	if d := m.other; d != nil && d.until.Age() < 0 {
+		return d.in != nil
+	}
+	if dir := m.inodes[rootIno]; !locked {
+		m.lock(&dir.locked)
+		defer func() { dir.locked = false }()
+	}
+	exists, timeout := m.serveLookupOther()
+	m.linger()
+	m.setOther(exists, timeout)
+	return exists
+}
+
+func (m *model) setOther(exists bool, timeout time.Duration) {
+	m.other = &dentry{until: instant.Now().Add(timeout)}
+	if exists {
+		m.other.in = new(kernelInode)
+	}
+}
+
+// expireName is fuse_reverse_inval_entry. It takes the lock only for a name that it has found.
+func (m *model) expireName(name string) error {
+	hashed := &m.name
+	if name == otherName.Name {
+		hashed = &m.other
+	}
+	if d := *hashed; d == nil || d.in == nil && m.hidesAbsence {
+		return ErrUnknown
+	}
+	dir := m.inodes[rootIno]
+	m.lock(&dir.locked)
+	dir.locked, dir.until = false, 0
+	if d := *hashed; d != nil {
+		d.until = 0
+		if m.dropsNames {
+			m.invalidate(hashed, d)
 		}
 	}
+	return nil
 }
 
 // openDir is fuse_dir_open.
@@ -355,19 +410,18 @@ func (m *model) list(cache bool) (other bool) {
 	if cache && m.listing != nil {
 		return *m.listing
 	}
-	l, version := Listing{rootIno, uint64(m.now.id)}, m.attrVersion
-	other, r := m.serveReadDirPlus(l, cache)
+	version := m.attrVersion
+	other, r := m.serveReadDirPlus(cache)
 	if cache {
 		m.listing = &other
 	}
 	if r.name > 0 && !m.lookingUp {
-		d := &dentry{epoch: m.epoch, until: instant.Now().Add(r.name)}
+		d := &dentry{until: instant.Now().Add(r.name)}
 		m.lookingUp = true
 		d.in = m.instantiate(r, version)
 		d.in.users--
 		m.name, m.lookingUp = d, false
 	}
-	m.c.Arrived(l)
 	return other
 }
 
@@ -395,6 +449,8 @@ func (m *model) notify(a Action) error {
 	defer func() { in.users-- }()
 	first := cellsOf(a.Off) / perPage
 	switch a.Op {
+	case ExpireName:
+		return m.expireName(a.Name)
 	case ExpireAttrs, ExpireListing, DropPages: // fuse_reverse_inval_inode
 		m.touch(in)
 		if in.until, in.acl = 0, nil; a.Op == DropPages {

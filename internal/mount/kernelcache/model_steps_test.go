@@ -142,6 +142,36 @@ func stat(p *program) {
 	p.named(func(in *kernelInode) { p.stat(in, floor) })
 }
 
+func statOther(p *program) {
+	floor := p.acknowledged
+	p.mayLookUp()
+	exists := p.findOther(false)
+	p.expect(floor, "the other name", exists, func(w *world) bool { return w.other == exists })
+}
+
+// toggleHere creates or removes the second name. may_create and may_delete check the permissions
+// again, under the directory's lock.
+func toggleHere(p *program) {
+	dir := p.inodes[rootIno]
+	p.mayLookUp()
+	p.lock(&dir.locked)
+	p.findOther(true)
+	p.mayLookUp()
+	exists, timeout := p.serveToggle()
+	p.linger()
+	p.setOther(exists, timeout)
+	dir.locked, dir.until = false, 0
+}
+
+// mapLater reads a mapping a second after the last change.
+func mapLater(p *program) {
+	read(p)
+	forgeThere(p)
+	floor := p.acknowledged
+	p.pause(time.Second)
+	p.readBy(p.readPages, floor)
+}
+
 func statDir(p *program) { p.stat(p.inodes[rootIno], p.acknowledged) }
 
 // permission is fuse_permission. It goes by the kernel's mode, not by the reply.
@@ -339,12 +369,6 @@ func createAndRest(p *program) {
 		createThere(p)
 	}
 	p.pause(2 * replyDelay)
-}
-
-// changeOtherDirectory expires all names for the sake of one that no program looks at.
-func changeOtherDirectory(p *program) {
-	p.c.NameTimeout(0, p.c.Generation(), p.lease(0, nil))
-	p.carry(p.c.Recalled([]honeyant.Ino{0}, false))
 }
 
 // forgeWithoutRecall is a change after the lease has run out.

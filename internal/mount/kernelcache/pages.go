@@ -14,6 +14,8 @@ type File interface {
 	Settled() (a honeyant.Attr, ok bool)
 	// Private reports whether no other machine uses the file.
 	Private() bool
+	// Leased reports whether a recall precedes each change by another machine.
+	Leased() bool
 }
 
 // State is the newest state of a file that the volume knows. Later reads return that state or a
@@ -136,6 +138,7 @@ type openFile struct {
 	paged     int    // opens through which the kernel may read or lock pages
 	opener    uint32 // the thread of the latest open
 	inherited bool
+	loaded    bool // the kernel may have pages; see follow
 	extending bool // cached.Size includes a write that the volume has not taken yet
 
 	running    *refresh
@@ -247,6 +250,7 @@ func (c *Cache) Inherit(h *Handle) {
 	defer c.files.Unlock()
 	c.admit(h)
 	f := h.of
+	c.follower.noteLoaded(f) // Tick starts the round, when requests are served
 	if f.inherited, f.written = true, (written{}); c.does(forgetInheritedPages) {
 		f.cached = State{}
 	}
@@ -283,6 +287,9 @@ func (c *Cache) Open(h *Handle, thread uint32) Plan {
 	}
 	if !h.Append && !h.Made {
 		f.noteOpen(unchanged)
+	}
+	if h.Keep && h.paged() {
+		plan = plan.then(c.follower.noteLoaded(f))
 	}
 	if f.opens > 1 && c.does(refreshForOpens) {
 		return plan.then(func(do Do) error {

@@ -124,10 +124,14 @@ func (c *Cache) PermissionsNudged(a *honeyant.Attr, thread uint32) Plan {
 	}
 }
 
-// ACLSet reports that a thread of this kernel has set an ACL, and perhaps the mode with it. No
-// nudge follows: programs that copy a file set its other attributes next, under the inode's lock.
+// ACLSet reports that a thread of this kernel has set an ACL, and perhaps the mode with it. A nudge
+// follows only if a refresh will make the kernel discard the next reply: programs that copy a file
+// set its other attributes next, under the inode's lock.
 func (c *Cache) ACLSet(ino honeyant.Ino) {
 	c.with(ino, func(f *openFile) {
+		if f.paged > 0 && c.behind(f) {
+			return
+		}
 		if a, _ := f.file.Settled(); a.UID == f.permissions.uid && a.GID == f.permissions.gid {
 			f.permissions.mode = a.Mode
 		}

@@ -13,15 +13,14 @@ import (
 // turns caching off and waits for all timeouts. wanted means that another machine will change them.
 func (c *catalog) Recalled(inos []honeyant.Ino, wanted bool) Plan {
 	return func(do Do) error {
+		any := c.mark(inos, wanted)
 		if c.attrsOn.Load() {
-			any := c.mark(inos, wanted)
 			c.awaitPushes(do, inos)
 			if do.wait(c.notify(do, inos, any), NotifyDeadline) != nil {
 				c.Disable()
 			}
 		}
 		if !c.attrsOn.Load() && c.does(outwaitTimeouts) { // another recall may have taken the entries and failed
-			c.awaitTimeouts(do, ofNames)
 			c.awaitTimeouts(do, ofAttrs)
 		}
 		return nil
@@ -29,7 +28,7 @@ func (c *catalog) Recalled(inos []honeyant.Ino, wanted bool) Plan {
 }
 
 // mark denies timeouts to the requests in progress for inos. With calm, it also denies them to new
-// requests for a short time. It reports whether the kernel may have any of inos cached.
+// requests for a short time. It reports whether the kernel needs a notification for any of inos.
 func (c *catalog) mark(inos []honeyant.Ino, calm bool) (any bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -38,7 +37,10 @@ func (c *catalog) mark(inos []honeyant.Ino, calm bool) (any bool) {
 		for i := range Slots {
 			c.invalidated[ofNames].gen[i], c.invalidated[ofAttrs].gen[i] = c.gen, c.gen
 		}
-		return c.count != [kinds]int{}
+		for _, in := range c.of {
+			any = in.recall() || any
+		}
+		return any
 	}
 	now := instant.Now()
 	for _, ino := range inos {
@@ -48,13 +50,23 @@ func (c *catalog) mark(inos []honeyant.Ino, calm bool) (any bool) {
 			c.invalidated[ofNames].backOff(slot, now, c.Calm/firstBackoff, c.Calm)
 			c.invalidated[ofAttrs].backOff(slot, now, c.Calm/firstBackoff, c.Calm/firstBackoff)
 		}
-		in := c.of[ino]
-		any = any || in != nil && (c.hasNames(in) || slices.Contains(in.has[ofAttrs:], true))
+		if calm && now < c.quietFrom[slot] {
+			c.pauseNames(slot, now)
+		}
+		if in := c.of[ino]; in != nil {
+			any = in.recall() || any
+		}
 	}
 	return any
 }
 
-func (c *catalog) hasNames(in *inode) bool { return in.has[ofNames] && in.namesGen >= c.namesExpired }
+// recall marks the inode's names, and reports whether the kernel may have anything else of it.
+func (in *inode) recall() bool {
+	if in.dir != nil {
+		in.dir.recall()
+	}
+	return slices.Contains(in.has[ofAttrs:], true)
+}
 
 // notify expires inos after the recalls before it, which may have taken their entries. It returns
 // a channel that is closed at the end, or nil. It works in the background, as the kernel may hang.
@@ -86,10 +98,8 @@ func (c *catalog) notify(do Do, inos []honeyant.Ino, any bool) <-chan struct{} {
 
 // taken is what a recall must expire.
 type taken struct {
-	names    bool
 	attrs    []givenAttr
 	listings []honeyant.Ino
-	late     map[honeyant.Ino]bool // directories with READDIRPLUS replies in flight
 }
 
 type givenAttr struct {
@@ -101,18 +111,14 @@ type givenAttr struct {
 func (c *catalog) take(inos []honeyant.Ino) (t taken) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t.late = c.underway()
-	all := inos == nil
-	if all {
+	if inos == nil {
 		inos = slices.Sorted(maps.Keys(c.of))
-		t.names = c.namesGiven && c.invalidated[ofNames].last.Age() < timeoutSlack
 	}
 	for _, ino := range inos {
 		in := c.of[ino]
 		if in == nil {
 			continue
 		}
-		t.names = t.names || c.hasNames(in)
 		if in.has[ofAttrs] || in.has[ofACL] {
 			t.attrs = append(t.attrs, givenAttr{ino, in.attrs.found})
 		}
@@ -121,16 +127,6 @@ func (c *catalog) take(inos []honeyant.Ino) (t taken) {
 		}
 		c.remove(ino, in, ofAttrs, ofACL, ofListing)
 	}
-	if t.names {
-		c.gen++
-		c.namesExpired, c.namesGiven = c.gen, len(t.late) > 0
-		for dir := range t.late { // their names survive this expiry
-			if in := c.of[dir]; in != nil && c.does(keepLateNames) {
-				in.namesGen = c.gen
-			}
-		}
-	}
-	maps.DeleteFunc(t.late, func(dir honeyant.Ino, _ bool) bool { return !all && !slices.Contains(inos, dir) })
 	return t
 }
 
@@ -145,13 +141,6 @@ func (c *catalog) expire(do Do, inos []honeyant.Ino) bool {
 		if c.does(expireListingsAgain) {
 			_ = c.expireListing(dir, replyDelay)(do)
 		}
-	}
-	if t.names && c.does(expireNames) {
-		ok = c.expireNames(do) && ok
-	}
-	if len(t.late) > 0 && c.does(awaitListedNames) {
-		c.awaitListings(do, t.late)
-		ok = c.expireNames(do) && ok
 	}
 	// The kernel may yet create an inode that it does not know from a reply in flight.
 	for look := false; len(t.attrs) > 0 && c.does(expireAttrs); look = true {
@@ -169,36 +158,6 @@ func (c *catalog) expire(do Do, inos []honeyant.Ino) bool {
 		}
 	}
 	return ok
-}
-
-// expireNames makes the kernel look up all names again. If that could harm a mount, it waits for
-// their timeouts instead, and gives no new ones until that mount is gone.
-func (c *catalog) expireNames(do Do) bool {
-	if c.mounted() {
-		c.SuspendNames()
-		c.awaitTimeouts(do, ofNames)
-		return true
-	}
-	c.expiries.Add(1)
-	return do(Action{Op: ExpireNames}) == nil
-}
-
-// mounted reports whether expiring the names could harm a mount. The next lookup of an expired name
-// detaches all that is mounted under it. Paths through a bind mount never look up its root, so that
-// would stay expired while more is mounted under it.
-func (c *catalog) mounted() bool {
-	inside, bound := c.submounts()
-	return inside && c.does(spareInnerMounts) || bound && c.does(spareBoundParts)
-}
-
-// SuspendNames gives names no timeouts until CheckSubmounts finds no mount.
-func (c *catalog) SuspendNames() { c.namesOn.Store(false) }
-
-// CheckSubmounts lets the kernel cache names unless that could harm a mount.
-func (c *catalog) CheckSubmounts() {
-	if c.attrsOn.Load() && c.submounts != nil {
-		c.namesOn.Store(!c.mounted())
-	}
 }
 
 // awaitTimeouts waits for at most MaxTimeout. No new ones may be given meanwhile.

@@ -29,7 +29,7 @@ const (
 	replyDelay = 500 * time.Millisecond
 	replyRetry = 5 * time.Millisecond
 	// A single change pauses caching for Config.Calm divided by firstBackoff. Attributes never
-	// pause for longer: they are invalidated one by one, but names for the whole mount.
+	// pause for longer: they are invalidated at once, while a program may have to wait for a name.
 	firstBackoff = 32
 )
 
@@ -78,54 +78,50 @@ func (c *catalog) Generation() uint64 {
 	return c.gen
 }
 
-// CachesNames reports whether names can get timeouts.
-func (c *catalog) CachesNames() bool { return c.namesOn.Load() }
-
-// NameTimeout returns the timeout for a reply about a name in dir, or 0 for none.
-func (c *catalog) NameTimeout(dir honeyant.Ino, since uint64, lease Lease) time.Duration {
-	return c.grant(ofNames, dir, since, lease, func(in *inode, _, ends instant.Time) {
-		in.namesGen, in.namesEnd, c.namesGiven = c.gen, max(in.namesEnd, ends), true
-	})
-}
-
-// AttrTimeout is NameTimeout for the attributes of an inode.
+// AttrTimeout returns the timeout for a reply with the attributes of an inode, or 0 for none.
 func (c *Cache) AttrTimeout(ino honeyant.Ino, from Request, lease Lease) time.Duration {
-	if !c.mayCache(ino) {
+	if !c.mayCache(ino) || !c.attrsOn.Load() {
 		return 0
 	}
-	return c.grant(ofAttrs, ino, from.Since, lease, func(in *inode, now, ends instant.Time) {
-		had := in.attrs
-		in.attrs = timeout{made: max(now, had.made), ends: max(ends, had.ends), by: from.Thread, found: had.found}
-		if from.Finds {
-			in.attrs.found = c.threads.add(had.found, entryReply{now, from.Thread})
-		}
-		if had.by != from.Thread && now < had.made.Add(replyDelay) {
-			in.attrs.by = 0
-		}
-	})
-}
-
-// grant decides a timeout, and calls note under the lock if it gives one.
-func (c *catalog) grant(k kind, ino honeyant.Ino, since uint64, lease Lease, note func(in *inode, now, ends instant.Time)) time.Duration {
-	on := func() bool { return c.attrsOn.Load() && (k != ofNames || c.namesOn.Load()) }
-	if !on() {
-		return 0
-	}
-	now, left := instant.Now(), min(lease(), MaxTimeout)
+	now := instant.Now()
+	left := min(lease(), MaxTimeout)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p, slot := &c.invalidated[k], Slot(ino)
-	if left < minTimeout || !on() || p.gen[slot] > since && c.does(refuseLateTimeouts) || now < p.backoff[slot] {
+	if !c.mayGrant(ofAttrs, ino, from.Since, now, left) {
 		return 0
 	}
-	in := c.add(ino, k)
+	in := c.add(ino, ofAttrs)
 	if in == nil {
 		return 0
 	}
-	note(in, now, now.Add(left))
-	p.last = max(p.last, now.Add(left))
-	c.given.Add(1)
+	had, ends := in.attrs, now.Add(left)
+	in.attrs = timeout{made: max(now, had.made), ends: max(ends, had.ends), by: from.Thread, found: had.found}
+	if from.Finds {
+		in.attrs.found = c.threads.add(had.found, entryReply{now, from.Thread})
+	}
+	if had.by != from.Thread && now < had.made.Add(replyDelay) {
+		in.attrs.by = 0
+	}
+	c.granted(ofAttrs, ends)
 	return left
+}
+
+// mayGrant reports whether an inode's attributes, or a name in it, may get the timeout left. c.mu
+// is held until granted is called.
+func (c *catalog) mayGrant(k kind, ino honeyant.Ino, since uint64, now instant.Time, left time.Duration) bool {
+	p, slot := &c.invalidated[k], Slot(ino)
+	switch {
+	case left < minTimeout, !c.attrsOn.Load(), now < p.backoff[slot],
+		p.gen[slot] > since && c.does(refuseLateTimeouts),
+		c.unverified(ino) != nil && c.does(refuseTimeoutsInDoubt):
+		return false
+	}
+	return true
+}
+
+func (c *catalog) granted(k kind, ends instant.Time) {
+	c.invalidated[k].last = max(c.invalidated[k].last, ends)
+	c.given.Add(1)
 }
 
 // ACL is due before an ACL is read for the kernel. The kernel caches it until the next lookup of

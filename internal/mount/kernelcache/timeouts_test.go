@@ -20,7 +20,8 @@ type fakeKernel struct {
 	stored, unstored [][2]int64
 	hang             chan struct{}
 	err              error
-	unknown          []honeyant.Ino // inodes that it does not know
+	unknown          []honeyant.Ino   // inodes that it does not know
+	checks           map[string]error // the results of CheckName
 }
 
 func (f *fakeKernel) do(a Action) (err error) {
@@ -28,6 +29,8 @@ func (f *fakeKernel) do(a Action) (err error) {
 	case Start:
 		time.AfterFunc(a.Time, func() { _ = a.Plan(f.do) })
 		return nil
+	case CheckName:
+		return f.checks[a.Name]
 	case Wait:
 		select {
 		case <-a.Done:
@@ -38,7 +41,7 @@ func (f *fakeKernel) do(a Action) (err error) {
 	}
 	f.mu.Lock()
 	switch off := int64(a.Off); a.Op {
-	case ExpireNames:
+	case ExpireName:
 		f.names++
 	case ExpireAttrs:
 		if f.attrs++; slices.Contains(f.unknown, a.Ino) {
@@ -71,13 +74,18 @@ type fakeCache struct {
 func newFake(f *fakeKernel) fakeCache {
 	c := New(Config{Calm: calmFor, Idle: func(uint32) bool { return false }})
 	c.Connect()
-	c.Enable(func() (inside, bound bool) { return })
+	c.Enable()
 	c.setPages(7, new(pages)) // as after an open
 	return fakeCache{c, f}
 }
 
 func (k fakeCache) carry(p Plan)                            { _ = p.Run(k.f.do) }
 func (k fakeCache) recall(inos []honeyant.Ino, wanted bool) { k.carry(k.Recalled(inos, wanted)) }
+
+// name gives a timeout to a name of the inode 100.
+func (k fakeCache) name(dir honeyant.Ino, name string, since uint64, lease Lease) time.Duration {
+	return k.NameTimeout(Name{dir, name}, 100, Request{Since: since, Thread: 1}, lease)
+}
 
 func good() time.Duration { return time.Minute }
 
@@ -86,10 +94,10 @@ func TestKeptGives(t *testing.T) {
 		f := &fakeKernel{}
 		k := newFake(f)
 		since := k.Generation()
-		if d := k.NameTimeout(1, since, good); d != MaxTimeout {
-			t.Errorf("timeout %v, want %v", d, MaxTimeout)
+		if d := k.name(1, "a", since, good); d != nameTimeout {
+			t.Errorf("timeout %v, want %v", d, nameTimeout)
 		}
-		if d := k.NameTimeout(1, since, func() time.Duration { return minTimeout / 2 }); d != 0 {
+		if d := k.name(1, "a", since, func() time.Duration { return minTimeout / 2 }); d != 0 {
 			t.Errorf("timeout %v at the end of a lease", d)
 		}
 		k.AttrTimeout(2, Request{Since: since}, good)
@@ -98,31 +106,32 @@ func TestKeptGives(t *testing.T) {
 			t.Errorf("told %d and %d of what it does not keep", names, attrs)
 		}
 		k.recall([]honeyant.Ino{1}, true)
-		if names, attrs := f.told(); names != 1 || attrs != 0 {
-			t.Errorf("told %d and %d, want names alone", names, attrs)
+		if names, attrs := f.told(); names != 0 || attrs != 0 {
+			t.Errorf("told %d and %d, though a recall only marks names", names, attrs)
 		}
-		if d := k.NameTimeout(1, since, good); d != 0 {
+		k.carry(k.BeforeSearch(1))
+		if d := k.name(1, "a", since, good); d != 0 {
 			t.Errorf("timeout %v for an answer from before it was dropped", d)
 		}
-		if d := k.NameTimeout(1, k.Generation(), good); d != 0 {
+		if d := k.name(1, "a", k.Generation(), good); d != 0 {
 			t.Errorf("timeout %v though it has just changed", d)
 		}
 		time.Sleep(calmFor)
-		if d := k.NameTimeout(1, since, good); d != 0 {
+		if d := k.name(1, "a", since, good); d != 0 {
 			t.Errorf("timeout %v for a late answer from before it was dropped", d)
 		}
-		if d := k.NameTimeout(1, k.Generation(), good); d != MaxTimeout {
-			t.Errorf("timeout %v, want %v again", d, MaxTimeout)
+		if d := k.name(1, "a", k.Generation(), good); d != nameTimeout {
+			t.Errorf("timeout %v, want %v again", d, nameTimeout)
 		}
 		k.ACL(9)
 		k.recall(nil, true)
-		if names, attrs := f.told(); names != 2 || attrs != 2 {
-			t.Errorf("told %d and %d, want all: 2 and 2", names, attrs)
+		if names, attrs := f.told(); names != 0 || attrs != 2 || k.BeforeSearch(1) == nil {
+			t.Errorf("told %d and %d, want all attributes, and all names marked", names, attrs)
 		}
 		k.AttrTimeout(5, Request{Since: k.Generation()}, good)
 		time.Sleep(MaxTimeout + timeoutSlack + time.Second)
 		k.Tick()
-		if n := k.count[ofAttrs]; n != 0 {
+		if n := k.count[ofAttrs] + k.count[ofNames] + k.names; n != 0 {
 			t.Errorf("%d of what ran out long ago", n)
 		}
 	})
@@ -140,7 +149,7 @@ func TestKeptWithoutTheKernelsHelp(t *testing.T) {
 				}
 				k := newFake(f)
 				start := time.Now()
-				k.NameTimeout(1, k.Generation(), good)
+				k.AttrTimeout(1, Request{Since: k.Generation()}, good)
 				var both sync.WaitGroup
 				for range 2 { // the second one finds the table empty
 					both.Go(func() {
@@ -153,7 +162,7 @@ func TestKeptWithoutTheKernelsHelp(t *testing.T) {
 					})
 				}
 				both.Wait()
-				if d := k.NameTimeout(7, k.Generation(), good); d != 0 {
+				if d := k.name(7, "a", k.Generation(), good); d != 0 {
 					t.Errorf("timeout %v by a kernel that cannot be told", d)
 				}
 			})
@@ -182,7 +191,7 @@ func TestKeptOwnChanges(t *testing.T) {
 				f := &fakeKernel{}
 				k := newFake(f)
 				since := k.Generation()
-				k.NameTimeout(1, since, good)
+				k.name(1, "a", since, good)
 				for _, thread := range c.givenTo {
 					if d := k.AttrTimeout(1, Request{Since: since, Thread: thread}, good); d != MaxTimeout {
 						t.Errorf("timeout %v, want %v", d, MaxTimeout)
@@ -199,8 +208,8 @@ func TestKeptOwnChanges(t *testing.T) {
 				if d := k.AttrTimeout(1, Request{Since: k.Generation(), Thread: c.changer}, good); d != MaxTimeout {
 					t.Errorf("timeout %v of attributes after the change, want %v", d, MaxTimeout)
 				}
-				if d := k.NameTimeout(1, since, good); d != MaxTimeout {
-					t.Errorf("timeout %v for a name, want %v", d, MaxTimeout)
+				if d := k.name(1, "a", since, good); d != nameTimeout {
+					t.Errorf("timeout %v for a name, want %v", d, nameTimeout)
 				}
 			})
 		})
@@ -267,37 +276,6 @@ func TestInvalidationWaitsForEachThread(t *testing.T) {
 	})
 }
 
-// TestKeptBelowMounts checks that names run out, and are not expired, while something is mounted
-// below.
-func TestKeptBelowMounts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := &fakeKernel{}
-		k := newFake(f)
-		below := true
-		k.submounts = func() (bool, bool) { return below, false }
-		start := time.Now()
-		k.NameTimeout(1, k.Generation(), good)
-		k.recall([]honeyant.Ino{1}, true)
-		if names, _ := f.told(); names != 0 {
-			t.Error("names were expired")
-		}
-		if took := time.Since(start); took != MaxTimeout {
-			t.Errorf("dropped after %v, want %v", took, MaxTimeout)
-		}
-		if d := k.NameTimeout(2, k.Generation(), good); d != 0 {
-			t.Errorf("timeout %v while something is mounted below", d)
-		}
-		if d := k.AttrTimeout(2, Request{Since: k.Generation()}, good); d != MaxTimeout {
-			t.Errorf("timeout %v of attributes, want %v", d, MaxTimeout)
-		}
-		below = false
-		k.CheckSubmounts()
-		if d := k.NameTimeout(2, k.Generation(), good); d != MaxTimeout {
-			t.Errorf("timeout %v when nothing is mounted below any more", d)
-		}
-	})
-}
-
 // What the volume lets go of for room may be kept again at once; what others want may not for a
 // moment.
 func TestRoomIsNotCalm(t *testing.T) {
@@ -305,11 +283,12 @@ func TestRoomIsNotCalm(t *testing.T) {
 		k := newFake(&fakeKernel{})
 		k.Calm = time.Hour
 		lease := func() time.Duration { return time.Second }
-		if k.NameTimeout(7, k.Generation(), lease) == 0 {
+		if k.name(7, "a", k.Generation(), lease) == 0 {
 			t.Fatal("nothing is kept")
 		}
 		k.recall([]honeyant.Ino{7}, why)
-		if again := k.NameTimeout(7, k.Generation(), lease) > 0; again != !why {
+		k.search(7)
+		if again := k.name(7, "a", k.Generation(), lease) > 0; again != !why {
 			t.Errorf("wanted %v: kept again %v", why, again)
 		}
 	}

@@ -69,7 +69,7 @@ func (c *Cache) AfterRead(h *Handle, t Transfer, n uint64) Plan {
 	if n < t.Size && c.does(noteShortReads) {
 		f.ended(t.Off + n)
 	}
-	return c.considerNudge(f)
+	return c.considerNudge(f).then(c.follower.noteLoaded(f))
 }
 
 // ended notes that the kernel's pages have zeros from size on.
@@ -103,7 +103,7 @@ func (c *Cache) BeforeWrite(h *Handle, t Transfer) (plan Plan) {
 		return plan
 	}
 	f.written.wrote, f.written.checks, f.written.cached = instant.Now(), 0, f.written.cached+t.Size
-	return c.considerNudge(f).then(plan)
+	return c.considerNudge(f).then(c.follower.noteLoaded(f)).then(plan)
 }
 
 // AfterWrite is due when the volume has taken n bytes of a WRITE.

@@ -2,8 +2,6 @@ package fuse
 
 import (
 	"fmt"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -68,14 +66,8 @@ func (t *mountTables) distrust() {
 
 // mountUse is one reading of all mount tables. It never changes.
 type mountUse struct {
-	lines    int
-	partial  bool // a table may be missing
-	confined bool // a PID namespace hides some processes
-
-	covered        bool // something is mounted inside
-	bound          bool // a part is bound elsewhere
-	overlays       bool // there is an overlayfs
-	overlaysInside bool // and it may have layers inside
+	lines   int
+	partial bool // a table may be missing
 
 	files    map[honeyant.Ino]bool // the roots of bind mounts, other than directories
 	hidden   map[string]bool       // the paths of roots whose inodes cannot be seen
@@ -84,22 +76,16 @@ type mountUse struct {
 
 func readMountUse(minor uint32) *mountUse {
 	found, err := proc.MountsOf(minor)
-	u := &mountUse{lines: found.Lines, confined: !proc.SeesAllProcesses(), covered: len(found.Inside) > 0, files: map[honeyant.Ino]bool{}, hidden: map[string]bool{}}
-	var points, layers []string
+	u := &mountUse{lines: found.Lines, partial: err != nil, files: map[honeyant.Ino]bool{}, hidden: map[string]bool{}}
 	for _, m := range found.Mounts {
-		if points = append(points, m.Point); m.Root != "/" {
+		if m.Root != "/" {
 			u.addBind(m)
 		}
 	}
-	for _, m := range found.Overlays {
-		layers = append(layers, layersOf(m)...)
-	}
-	u.partial, u.overlays, u.overlaysInside = err != nil, len(layers) > 0, anyBelow(layers, points)
 	return u
 }
 
 func (u *mountUse) addBind(m proc.Mount) {
-	u.bound = true
 	switch ino, mode, ok := m.RootInode(); {
 	case !ok && strings.HasSuffix(m.Root, "//deleted"):
 		u.nameless = true
@@ -108,39 +94,6 @@ func (u *mountUse) addBind(m proc.Mount) {
 	case mode&honeyant.ModeType != honeyant.ModeDir:
 		u.files[honeyant.Ino(ino)] = true
 	}
-}
-
-// below reports whether expiring the names could harm a mount inside. In doubt it is true.
-//
-//   - The next lookup of an expired name detaches all that is mounted under it.
-//   - An overlayfs keeps its layers' names for as long as it is mounted, and returns ESTALE once
-//     one has expired. layered means that an overlayfs has been seen using the file system.
-func (u *mountUse) below(layered bool) bool {
-	return u.partial || u.confined || u.covered || u.overlaysInside || u.overlays && layered
-}
-
-// layersOf lists the directories of an overlayfs, as given in its mount options.
-func layersOf(m proc.Mount) (dirs []string) {
-	for option := range strings.SplitSeq(m.Options, ",") {
-		switch name, value, _ := strings.Cut(option, "="); name {
-		case "lowerdir", "lowerdir+", "datadir+":
-			dirs = append(dirs, strings.Split(value, ":")...)
-		case "upperdir":
-			dirs = append(dirs, value)
-		}
-	}
-	// "::" precedes data-only layers.
-	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" })
-}
-
-// anyBelow reports whether any of dirs may be at or below one of the mount points. A relative path
-// may always be, since its base is unknown.
-func anyBelow(dirs, points []string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool {
-		return !filepath.IsAbs(dir) || slices.ContainsFunc(points, func(point string) bool {
-			return dir == point || strings.HasPrefix(dir, strings.TrimSuffix(point, "/")+"/")
-		})
-	})
 }
 
 // deviceOf returns the minor device number of the mount at path, without accessing the mount.

@@ -1,0 +1,120 @@
+package kernelcache
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant"
+)
+
+// sendfile and mappings use the kernel's pages without a request, so no reply can refresh them. The
+// daemon therefore follows an open file whose pages no lease may cover: it asks for the file's
+// state, which also brings a new lease, and refreshes the file if that has changed. It stops once
+// the pages are dropped or leased, so an idle reader costs a writer one recall.
+
+const (
+	// followDelay leaves half of the promised second for the leader's answer.
+	followDelay = 500 * time.Millisecond
+	// mostFollowed bounds the requests of one round. Further files lose their pages instead.
+	mostFollowed = 256
+)
+
+// follower has the files for the next round. catalog.mu guards its fields.
+type follower struct {
+	c     *Cache
+	files map[honeyant.Ino]struct{}
+	due   bool // that round is scheduled
+}
+
+// Recalled is catalog.Recalled, and also has the open files among inos followed.
+func (c *Cache) Recalled(inos []honeyant.Ino, wanted bool) Plan {
+	return c.catalog.Recalled(inos, wanted).then(func(do Do) error {
+		c.follower.addRecalled(inos)
+		return c.follower.schedule(do)
+	})
+}
+
+func (w *follower) addRecalled(inos []honeyant.Ino) {
+	w.c.mu.Lock()
+	defer w.c.mu.Unlock()
+	if inos == nil {
+		inos = slices.Collect(maps.Keys(w.c.of))
+	}
+	for _, ino := range inos {
+		if in := w.c.of[ino]; in != nil && in.pages != nil {
+			w.files[ino] = struct{}{}
+		}
+	}
+}
+
+// noteLoaded notes that the kernel may have pages of a file. Cache.files is held.
+func (w *follower) noteLoaded(f *openFile) Plan {
+	if f.loaded {
+		return nil
+	}
+	f.loaded = true
+	w.add(f.ino)
+	return w.schedule
+}
+
+func (w *follower) add(ino honeyant.Ino) {
+	w.c.mu.Lock()
+	defer w.c.mu.Unlock()
+	w.files[ino] = struct{}{}
+}
+
+// schedule is the Plan that starts the next round, if that has files and is not due yet.
+func (w *follower) schedule(do Do) error {
+	w.c.mu.Lock()
+	start := !w.due && len(w.files) > 0 && w.c.connected.Load() && w.c.does(followFiles)
+	w.due = w.due || start
+	w.c.mu.Unlock()
+	if !start {
+		return nil
+	}
+	return do(Action{Op: Start, Time: followDelay, Plan: w.round})
+}
+
+func (w *follower) round(do Do) error {
+	w.c.mu.Lock()
+	files := w.files
+	w.files, w.due = map[honeyant.Ino]struct{}{}, false
+	w.c.mu.Unlock()
+	asked := 0
+	for _, ino := range slices.Sorted(maps.Keys(files)) {
+		loaded, leased := w.state(ino)
+		switch {
+		case !loaded:
+		case leased:
+			w.revalidate(do, ino)
+		case asked < mostFollowed:
+			asked++
+			do.start(func(do Do) { w.revalidate(do, ino) })
+		default:
+			w.c.with(ino, func(f *openFile) { f.loaded = false })
+			_ = do(Action{Op: DropPages, Ino: ino}) // it fails only if the connection has ended
+		}
+	}
+	return nil
+}
+
+func (w *follower) state(ino honeyant.Ino) (loaded, leased bool) {
+	w.c.with(ino, func(f *openFile) {
+		loaded = f.loaded && f.paged > 0
+		leased = loaded && f.file.Leased()
+	})
+	return loaded, leased
+}
+
+// revalidate keeps the pages while the leader does not answer: running programs consist of them.
+func (w *follower) revalidate(do Do, ino honeyant.Ino) {
+	err := do(Action{Op: Revalidate, Ino: ino})
+	if refresh := w.c.refresh(ino, 0, w.c.behind, NotifyDeadline); err == nil && refresh != nil {
+		do.start(func(do Do) { _ = refresh(do) }) // a failed one is repeated by the next request
+	}
+	if loaded, leased := w.state(ino); loaded && (!leased || err != nil) {
+		w.add(ino)
+		_ = w.schedule(do)
+	}
+}
