@@ -192,6 +192,10 @@ func (t *Tracker) judge(n *honeyant.Node, now time.Time) meta.Op {
 	if moved.Zone != "" && moved.Zone != n.Zone { // one that is configured nowhere may have been labelled
 		set |= meta.SetNodeZone
 	}
+	// A machine that has got a store is no laptop, and that zone would draw a copy of every chunk.
+	if moved.Zone == "" && n.Zone == honeyant.LaptopZone && len(h.last.Report.Stores) > 0 {
+		set |= meta.SetNodeZone
+	}
 	if set == 0 {
 		return nil
 	}

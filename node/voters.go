@@ -47,6 +47,7 @@ type voterController struct {
 	members  func(context.Context) ([]consensus.Member, error) // with the judge's view of their health
 	fitness  func(ctx context.Context, fresh bool) map[honeyant.NodeID]fitness.Verdict
 	handOver func(context.Context) error
+	resigns  func(honeyant.NodeID) bool
 
 	shape   string // members and roles when last looked at
 	changed time.Time
@@ -68,7 +69,7 @@ func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error
 	if shape := shapeOf(members); shape != a.shape {
 		a.shape, a.changed = shape, time.Now()
 	}
-	view := consensus.View{Self: a.self, Members: members, Nodes: a.preferFit(ctx, candidates(m)), SinceChange: time.Since(a.changed)}
+	view := consensus.View{Self: a.self, Members: members, Nodes: relieve(a.preferFit(ctx, candidates(m)), a.resigns), SinceChange: time.Since(a.changed)}
 	a.mirror = consensus.Mirror(view, a.mirror)
 	a.quorum.SetMirror(a.mirror)
 	next := consensus.NextStep(view)
@@ -165,6 +166,24 @@ func (a *voterController) preferFit(ctx context.Context, nodes []honeyant.Node) 
 		}
 	}
 	return nodes
+}
+
+// relieve lets the machines that resign pass for far ones, whose votes consensus moves while they
+// still help with that. It does nothing unless enough others are up.
+func relieve(nodes []honeyant.Node, resigns func(honeyant.NodeID) bool) []honeyant.Node {
+	relieved, others := slices.Clone(nodes), 0
+	for i, one := range nodes {
+		switch {
+		case resigns(one.ID):
+			relieved[i].Far = true
+		case one.State == honeyant.NodeUp && !one.Far:
+			others++
+		}
+	}
+	if others < enoughVoters {
+		return nodes
+	}
+	return relieved
 }
 
 // tooSmall reports whether a machine without metadata lacks the room for a copy, with a quarter

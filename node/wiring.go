@@ -142,7 +142,8 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 		return staff{}, errors.Join(err, service.Close())
 	}
 	voters := &voterController{self: n.identity.Self(), log: n.log, outAfter: n.cfg.OutAfter, direct: n.leader.Direct(), tracker: n.tracker,
-		quorum: n.quorum, roll: n.roll, members: n.commands.Members, fitness: n.leadership.Fitness, handOver: n.leadership.HandOver}
+		quorum: n.quorum, roll: n.roll, members: n.commands.Members, fitness: n.leadership.Fitness, handOver: n.leadership.HandOver,
+		resigns: n.commands.Resigns}
 	group := &worker.Group{}
 	err = group.Start(ctx, worker.Job{Name: "voters", Every: time.Second, Run: voters.step})
 	seat := &leaderSeat{self: n.identity.Self(), log: n.log, writers: n.leader.TakeWriters, tracked: n.tracker.Map,

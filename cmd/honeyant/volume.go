@@ -3,13 +3,16 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"path"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
@@ -32,9 +35,25 @@ func newVolume(o *options) *cobra.Command {
 				rows = append(rows, []string{v.Name, fmt.Sprint(v.Inodes), human.Size(int64(v.Bytes)), human.Size(int64(v.InlineBytes)), fmt.Sprint(v.Chunks), human.Size(int64(v.ChunkBytes))})
 			}
 			command.PrintWideTable(os.Stdout, []string{"volume", "inodes", "data", "of it inline", "chunks", "in chunks"}, rows, "of it inline", "in chunks")
+			printClaims(cmd.Context(), o.client())
 			return nil
 		},
 	})
 	c.AddCommand(volumeLink(o), volumeUnlink(o), volumeLinks(o), volumeMark(o))
 	return c
+}
+
+// printClaims lists the volumes that Kubernetes has made, whose own names tell nothing.
+func printClaims(ctx context.Context, daemon volumes.Caller) {
+	all, _ := volumes.New("", daemon).List(ctx) // the first table has its use without them
+	var rows [][]string
+	for _, v := range all {
+		if v.Claim.Name != "" {
+			rows = append(rows, []string{v.Claim.Namespace, v.Claim.Name, path.Join(volumes.Dir, v.Name), human.Size(v.UsedBytes)})
+		}
+	}
+	if len(rows) > 0 {
+		fmt.Println()
+		command.PrintWideTable(os.Stdout, []string{"namespace", "claim", "directory", "data"}, rows)
+	}
 }

@@ -31,6 +31,7 @@ func (a *auditor) describers() map[string]describer {
 		"fsck.release":      logs("gave up the sync log of", "path"),
 		"node.drain":        reading(a.nodeDrain),
 		"node.label":        reading(a.nodeLabel),
+		"node.out":          logs("declared a machine out:", "node"),
 		"node.remove":       reading(a.nodeRemove),
 		"setup.open":        warns("read the stored sites and users of", "id"),
 		"snapshot.bring":    logs("restored from a snapshot:", "path", "name", "to"),
@@ -67,13 +68,14 @@ var quietMethods = slices.Concat(
 		patience.get ping policy.cost policy.get policy.reach policy.try quota.ls service.find service.list service.ls
 		setup.ls setup.names snapshot.having snapshot.ls snapshot.restored snapshot.schedules snapshot.versions status
 		store.ls token.ls trash.deletions trash.door.ls trash.list trash.ls trash.ls.start volume.links volume.ls
-		volumes.get volumes.ls volumes.stamp why worker.ls`),
+		node.survey volumes.get volumes.ls volumes.stamp why worker.ls`),
 	// They destroy nothing, or no more than a program on a mount can.
 	strings.Fields(`alerts.test backup.verify backup.verify.start cache.clear file.put mount node.meet owner.release
 		program scrub service.attend service.ended service.handover service.host service.note service.report
 		setup.save setup.seal silence.note snapshot.begin snapshot.create stock trash.carry trash.door.carry
 		trash.door.restore trash.restore trash.restore.start trash.undelete trash.undo umount upgrade.state
-		volumes.adopt volumes.create volumes.enter volumes.fill volumes.filled volumes.leave volumes.mark worker.resume`),
+		volumes.adopt volumes.create volumes.enter volumes.fill volumes.filled volumes.leave volumes.mark worker.resume
+		node.resign volumes.claim`),
 	// The leader logs the method or the operation that they send to it.
 	strings.Fields(`losses.ack owner.take policy.set quota.set setup.forget setup.get snapshot.restore snapshot.schedule
 		trash.door.purge trash.empty trash.empty.start upgrade volumes.resize`),

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -125,7 +126,8 @@ func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admi
 		return admin.None{}, err
 	}
 	if one.ID == nc.self {
-		return admin.None{}, nc.abdicate(ctx)
+		again := honeyant.E("node.Remove", honeyant.Unavailable, nc.self.String(), errors.New("it led the metadata and has handed that over; run the command again"))
+		return admin.None{}, cmp.Or(nc.abdicate(ctx), error(again))
 	}
 	if !req.Force { // files that were just closed may need its stores
 		if err := nc.flush(ctx); err != nil {
@@ -161,7 +163,7 @@ func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admi
 }
 
 // abdicate hands the leadership over, since a leader cannot lock itself out. The only voter first
-// makes its mirror vote, and the next leader takes the old one's vote. The error says what to do.
+// makes its mirror vote, and the next leader takes the old one's vote.
 func (nc *nodeCommands) abdicate(ctx context.Context) error {
 	fail := func(kind honeyant.Kind, err error) error {
 		return honeyant.E("node.Remove", kind, nc.self.String(), err)
@@ -182,7 +184,7 @@ func (nc *nodeCommands) abdicate(ctx context.Context) error {
 	if err := nc.handOver(ctx); err != nil {
 		return fail(honeyant.Conflict, fmt.Errorf("it is the leader and cannot transfer leadership: %w", err))
 	}
-	return fail(honeyant.Unavailable, errors.New("it led the metadata and has handed that over; run the command again"))
+	return nil
 }
 
 // heir returns a learner that can take over from the only voter, or 0.

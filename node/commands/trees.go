@@ -40,7 +40,7 @@ func (tr *treeReport) list(ctx context.Context, m *honeyant.Map) ([]tree, error)
 		if slices.ContainsFunc(all, func(t tree) bool { return t.policy.Equal(p.Policy) }) {
 			continue
 		}
-		t := tree{path: "/", policy: p.Policy, Keeping: p.Policy.On(m), roomy: roomy(m, p.Policy)}
+		t := tree{path: "/", policy: p.Policy, Keeping: p.Policy.On(m), roomy: len(withRoom(m, p.Policy))}
 		if p.At != 0 && p.At != honeyant.RootIno {
 			at, err := dirpath.Find(ctx, applied{tr.state}, p.At)
 			if err != nil || at.Orphan {
@@ -101,11 +101,11 @@ func (t *tree) inBucket() bool {
 // leastRoom is what a store must have left for a machine to count as one that takes new files.
 const leastRoom = honeyant.ChunkSize
 
-// roomy counts the machines that have room for new chunks under a policy.
-func roomy(m *honeyant.Map, p honeyant.Policy) int {
+// withRoom lists the machines that have room for new chunks under a policy.
+func withRoom(m *honeyant.Map, p honeyant.Policy) []honeyant.NodeID {
 	own := *m
 	own.Stores = slices.DeleteFunc(slices.Clone(m.Stores), func(s honeyant.Store) bool { return s.Available < leastRoom })
-	return len(p.On(&own).Open)
+	return p.On(&own).Open
 }
 
 // spare returns how many machines may fail together while new data stays readable and writes

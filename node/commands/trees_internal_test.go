@@ -61,7 +61,7 @@ func TestMayLose(t *testing.T) {
 		"two machines":                  {machines("up vs", "up ls"), honeyant.Policy{}, copied{counted: true, fewest: none}, 0},
 		"four store, three vote, 1 out": {machines("up vs", "up vs", "up vs", "down s"), honeyant.Policy{}, copied{counted: true, fewest: 2}, 1},
 	} {
-		trees := []tree{{path: "/", policy: c.p, Keeping: c.p.On(c.m), roomy: roomy(c.m, c.p)}}
+		trees := []tree{{path: "/", policy: c.p, Keeping: c.p.On(c.m), roomy: len(withRoom(c.m, c.p))}}
 		if got := mayLose(c.m, trees, &c.copied); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
@@ -74,7 +74,7 @@ func TestTreeThatIsFull(t *testing.T) {
 	whole := copied{counted: true, fewest: math.MaxInt}
 	var trees []tree
 	for _, p := range []honeyant.Policy{{}, {Placement: honeyant.PlacePinned, Pinned: []honeyant.StoreID{4}}} {
-		trees = append(trees, tree{policy: p, Keeping: p.On(m), roomy: roomy(m, p)})
+		trees = append(trees, tree{policy: p, Keeping: p.On(m), roomy: len(withRoom(m, p))})
 	}
 	if !fullAlone(trees, 1) || fullAlone(trees, 0) || mayLose(m, trees, &whole) != 0 || mayLose(m, trees[:1], &whole) != 1 {
 		t.Errorf("%+v", trees)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
@@ -30,10 +31,11 @@ type volumeCommands struct {
 
 // volumeMarker is the value of volumes.Marker (doc/format/meta.md).
 type volumeMarker struct {
-	Copies  int       `json:"copies,omitempty"`
-	Shared  bool      `json:"shared,omitempty"`
-	Created time.Time `json:"created"`
-	Origin  string    `json:"origin,omitempty"`
+	Copies  int           `json:"copies,omitempty"`
+	Shared  bool          `json:"shared,omitempty"`
+	Created time.Time     `json:"created"`
+	Origin  string        `json:"origin,omitempty"`
+	Claim   volumes.Claim `json:"claim,omitzero"`
 	// SizeText is volumes.Options.SizeText.
 	SizeText string `json:"size_text,omitempty"`
 	// Removing is the directory's inode number during a removal. The trash keeps the marker too,
@@ -108,7 +110,7 @@ func (d *volumeDir) readMarker(value []byte) error {
 func (d *volumeDir) describe() volumes.Volume {
 	m := d.marker
 	return volumes.Volume{Name: d.name, Options: volumes.Options{Copies: m.Copies, Shared: m.Shared}, Created: m.Created, Origin: m.Origin,
-		Removing: m.Removing == d.attr.Ino}
+		Claim: m.Claim, Removing: m.Removing == d.attr.Ino}
 }
 
 func noteQuota(v *volumes.Volume, q meta.QuotaState) {
@@ -220,6 +222,18 @@ func (vc *volumeCommands) resize(ctx context.Context, req volumes.Request) (volu
 		return volumes.Volume{}, err
 	}
 	return vc.get(ctx, req)
+}
+
+func (vc *volumeCommands) claim(ctx context.Context, req volumes.Request) (none admin.None, _ error) {
+	d, err := vc.find(ctx, req.Name)
+	if err != nil {
+		return none, err
+	}
+	d.marker.Claim = req.Claim
+	if err := d.mark(ctx); err != nil {
+		return none, err
+	}
+	return none, syncDirectory(ctx, d.v, d.attr.Ino)
 }
 
 // firstEntries lists a directory without "." and "..", up to a number of entries.

@@ -15,6 +15,7 @@ type Request struct {
 	Name string `json:"name"`
 	Options
 	Origin string `json:"origin,omitempty"` // for Adopt
+	Claim  Claim  `json:"claim,omitzero"`   // for SetClaim
 }
 
 // Client manages the volumes of a colony. Its errors have a honeyant.Kind: Invalid for a bad name
@@ -44,6 +45,11 @@ func (c *Client) Get(ctx context.Context, name string) (Volume, error) {
 // Resize sets the size of a volume; 0 lifts the limit.
 func (c *Client) Resize(ctx context.Context, name string, size int64) (Volume, error) {
 	return c.one(ctx, "volumes.resize", Request{Name: name, Options: Options{Size: size}})
+}
+
+// SetClaim records which claim a volume serves.
+func (c *Client) SetClaim(ctx context.Context, name string, claim Claim) error {
+	return c.daemon.Call(ctx, "volumes.claim", Request{Name: name, Claim: claim}, nil)
 }
 
 // Remove moves a volume to the trash. It returns Conflict while the volume has an owner that is

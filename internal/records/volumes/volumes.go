@@ -54,6 +54,7 @@ type Volume struct {
 	Created  time.Time `json:"created"`
 	Origin   string    `json:"origin,omitempty"`   // MadeEmpty or FromSnapshot; unknown before level 4
 	Removing bool      `json:"removing,omitempty"` // do not use it; Remove finishes the removal
+	Claim    Claim     `json:"claim,omitzero"`
 
 	Warning string `json:"warning,omitempty"` // about its options; List leaves it out
 
@@ -62,6 +63,14 @@ type Volume struct {
 	UsedFiles int64 `json:"used_files,omitempty"`
 
 	Path string `json:"-"` // on the client's mount
+}
+
+// Claim is the PersistentVolumeClaim that a volume serves, or served last.
+type Claim struct {
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	// Installation is the UID of the DaemonSet that ran the colony then, if one did.
+	Installation string `json:"installation,omitempty"`
 }
 
 // CheckName returns Invalid unless Docker would accept the name for a volume of its own.
