@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +16,9 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/deploy/csi"
 	"github.com/honeyant/honeyant/internal/deploy/csi/kube"
+	"github.com/honeyant/honeyant/internal/deploy/drain"
 	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 )
 
 func main() { program().Main() }
@@ -31,7 +34,7 @@ func newRoot() *cobra.Command {
 	driver := func() *csi.Driver { return csi.New(name, filepath.Clean(mount), admin.NewClient(dir)) }
 	root := &cobra.Command{
 		Use: "honeyant-csi", Short: "Give Kubernetes the volumes of a colony",
-		Long: "The manifests of a release run both commands as pods. See: honeyant help kubernetes",
+		Long: "The manifests of a release run these commands as pods. See: honeyant help kubernetes",
 		PersistentPreRunE: func(*cobra.Command, []string) error {
 			if !filepath.IsAbs(mount) {
 				return command.Usagef("--mount needs an absolute path, such as /srv/colony")
@@ -55,15 +58,24 @@ func newRoot() *cobra.Command {
 	node.Flags().StringVar(&name, "node", name, "this machine's name in Kubernetes")
 
 	root.AddCommand(node, &cobra.Command{
-		Use: "controller", Short: "Create, expand and delete the volumes and snapshots of a cluster", Args: cobra.NoArgs,
+		Use: "controller", Short: "Manage the volumes and snapshots of a cluster, and the drains of its nodes", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := kubeapi.InCluster()
 			if err != nil {
 				return command.Usage(err)
 			}
-			(&kube.Controller{API: api, Name: csi.Name, Driver: driver(), Log: log}).Run(cmd.Context())
+			daemon := admin.NewClient(dir)
+			claims := &kube.Controller{API: api, Name: csi.Name, Driver: driver(), Volumes: volumes.New(mount, daemon), Log: log}
+			drains := &drain.Controller{API: api, Call: daemon.Call, Log: log}
+			var both sync.WaitGroup
+			both.Go(func() { claims.Run(cmd.Context()) })
+			both.Go(func() { drains.Run(cmd.Context()) })
+			both.Wait()
 			return nil
 		},
+	}, &cobra.Command{
+		Use: "guard", Short: "Do nothing; a drain waits until this pod may be evicted", Args: cobra.NoArgs,
+		Run: func(cmd *cobra.Command, _ []string) { <-cmd.Context().Done() },
 	})
 	return root
 }

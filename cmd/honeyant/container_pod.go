@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/deploy/container"
 	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
 	"github.com/honeyant/honeyant/internal/deploy/muster"
@@ -35,10 +36,16 @@ func runPod(asked context.Context, o *options, name string) error {
 	ctx, stop := context.WithCancelCause(asked)
 	defer stop(nil)
 	p := container.Pod{Stop: stop, Daemon: muster.Daemon{API: api, Pod: name, Dir: o.dir, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}}
+	if err := p.Prepare(ctx); err != nil {
+		return err
+	}
 	if err := p.Attend(ctx); err != nil {
 		return err
 	}
 	err = runContainer(ctx, o.dir, p.Enter)
+	if err != nil && config.WasRemoved(o.dir) { // the daemon's own error would keep it stopped
+		return errors.New("this machine was removed from the colony; it joins anew at its next start")
+	}
 	if asked.Err() == nil {
 		err = errors.Join(context.Cause(ctx), err)
 	}

@@ -1,8 +1,8 @@
 # Honeyant: a daemon on each node, and the CSI driver. Each node needs two images:
 #   ctr -n k8s.io images import honeyant-image-amd64.tar
 #   ctr -n k8s.io images import honeyant-csi.tar
-# For other paths, replace /srv or /var/lib/kubelet throughout this file. To store on another disk,
-# change /var/lib/honeyant after each "hostPath".
+# k0s, MicroK8s and Talos need other paths: honeyant help kubernetes
+# To store on another disk, change /var/lib/honeyant after each "hostPath".
 ---
 # The daemons agree here on who founds the colony, and keep a join token here.
 apiVersion: v1
@@ -35,6 +35,70 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: daemon}
 subjects:
   - {kind: ServiceAccount, name: daemon, namespace: honeyant}
+---
+# A daemon reads its node's taints, and the controller sees cordons and deletions.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: honeyant-nodes
+rules:
+  - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: honeyant-nodes
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: honeyant-nodes}
+subjects:
+  - {kind: ServiceAccount, name: daemon, namespace: honeyant}
+  - {kind: ServiceAccount, name: controller, namespace: honeyant}
+---
+# The controller puts an idle pod, a guard, on each node that the colony needs. A drain waits for it.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: needed
+  namespace: honeyant
+spec:
+  minAvailable: 100000 # so none may be evicted
+  selector:
+    matchLabels: {app: honeyant-guard, honeyant/budget: needed}
+---
+# The controller sets minAvailable so that one of these may be evicted. Without it, none may.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: spare
+  namespace: honeyant
+spec:
+  selector:
+    matchLabels: {app: honeyant-guard, honeyant/budget: spare}
+---
+# The controller notes here which member is on which node.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: members
+  namespace: honeyant
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: drain
+  namespace: honeyant
+rules:
+  - {apiGroups: [""], resources: [pods], verbs: [list, watch, create, patch, delete]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [members], verbs: [get, patch]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], resourceNames: [spare], verbs: [get, patch]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: drain
+  namespace: honeyant
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: drain}
+subjects:
+  - {kind: ServiceAccount, name: controller, namespace: honeyant}
 ---
 # A holder keeps its node's mount open while the daemon is replaced, so an update must leave it alone.
 apiVersion: apps/v1
@@ -106,6 +170,7 @@ spec:
             - {name: HONEYANT_CAPACITY, value: auto} # how much of each disk to share, such as 20GiB
             - {name: HONEYANT_MOUNT, value: /srv/colony}
             - {name: HONEYANT_HOLDER, value: "yes"}
+            - {name: HONEYANT_RESTORE, value: "no"} # "yes": create no colony, and wait for a restore
             - name: HONEYANT_NAME
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - name: HONEYANT_ADVERTISE
@@ -127,8 +192,11 @@ spec:
             - {name: colony, mountPath: /srv, mountPropagation: Bidirectional}
             - {name: daemon, mountPath: /var/lib/honeyant}
             - {name: kubelet, mountPath: /var/lib/kubelet, readOnly: true}
+            - {name: disk-key, mountPath: /run/disk-key, readOnly: true}
       volumes:
         - {name: colony, hostPath: {path: /srv, type: DirectoryOrCreate}}
         - {name: daemon, hostPath: {path: /var/lib/honeyant, type: DirectoryOrCreate}}
         # It shows which disk the kubelet watches. The directory above would bring the pods' mounts along.
         - {name: kubelet, hostPath: {path: /var/lib/kubelet/plugins_registry, type: Directory}}
+        # If this Secret exists, a node that joins encrypts its disk with the entry "key".
+        - {name: disk-key, secret: {secretName: disk-key, optional: true, defaultMode: 0400}}

@@ -1,6 +1,6 @@
 # Honeyant's CSI driver. Each node needs the daemon, the colony at /srv/colony, and the image:
 #   ctr -n k8s.io images import honeyant-csi.tar
-# For other paths, replace /srv, /var/lib/honeyant or /var/lib/kubelet throughout this file.
+# For other paths, see: honeyant help kubernetes
 apiVersion: storage.k8s.io/v1
 kind: CSIDriver
 metadata:
@@ -23,6 +23,18 @@ metadata:
   name: honeyant
   labels:
     pod-security.kubernetes.io/enforce: privileged
+---
+# GKE admits the system's priority classes only in a namespace that has a quota for them.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: critical-pods
+  namespace: honeyant
+spec:
+  hard: {pods: 100k}
+  scopeSelector:
+    matchExpressions:
+      - {scopeName: PriorityClass, operator: In, values: [system-node-critical, system-cluster-critical]}
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -89,6 +101,23 @@ kind: ClusterRoleBinding
 metadata:
   name: honeyant-csi
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: honeyant-csi}
+subjects:
+  - {kind: ServiceAccount, name: controller, namespace: honeyant}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: controller
+  namespace: honeyant
+rules:
+  - {apiGroups: [apps], resources: [daemonsets], resourceNames: [daemon, node], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: controller
+  namespace: honeyant
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: controller}
 subjects:
   - {kind: ServiceAccount, name: controller, namespace: honeyant}
 ---

@@ -8,15 +8,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/deploy/muster"
 )
 
 // Pod is a container of the DaemonSet, whose Secret says which colony it belongs to.
 type Pod struct {
 	muster.Daemon
-	// Stop ends a daemon that turns out to be in another colony.
+	// Stop ends a daemon that turns out to be in another colony, or needs other settings.
 	Stop func(why error)
 }
 
@@ -32,6 +30,7 @@ func (p *Pod) Enter(ctx context.Context, s *Settings, log *slog.Logger) error {
 		return err
 	}
 	_, port, _ := net.SplitHostPort(c.Listen) // config has checked it
+	p.Restore = s.restore
 	found := func(ctx context.Context) error { return Enter(ctx, s, log) }
 	if err := p.Daemon.Enter(ctx, port, found, s.Join); err != nil {
 		return err
@@ -42,7 +41,7 @@ func (p *Pod) Enter(ctx context.Context, s *Settings, log *slog.Logger) error {
 // Attend refuses a directory of another colony than the Secret's. If it is a member's, it keeps
 // a token in the Secret until ctx ends.
 func (p *Pod) Attend(ctx context.Context) error {
-	id, err := cluster.LoadIdentity(config.Layout(p.Dir).Identity())
+	id, err := identity(p.Dir, keyFileHere())
 	if err != nil && !errors.Is(err, honeyant.NotExist) {
 		p.Log.Warn("this daemon cannot look after the Secret", "error", honeyant.Plain(err))
 	}

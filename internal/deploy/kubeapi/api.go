@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -127,10 +128,22 @@ func (a *API) Patch(ctx context.Context, path string, change map[string]any) err
 	return a.Call(ctx, http.MethodPatch, path, change, nil)
 }
 
-// AwaitChange returns when a collection has changed since version, or cannot be watched any more.
-func (a *API) AwaitChange(ctx context.Context, path, version string) {
-	if events, err := a.send(ctx, http.MethodGet, path+"?watch=1&resourceVersion="+version, nil); err == nil {
-		_, _ = events.Read(make([]byte, 1))
-		events.Close()
+// AwaitChange returns when one of the collections has changed since its version, or cannot be
+// watched any more, and at the latest after a pause.
+func (a *API) AwaitChange(ctx context.Context, versions map[string]string, pause time.Duration) {
+	idle, wake := context.WithTimeout(ctx, pause)
+	defer wake()
+	var watches sync.WaitGroup
+	for path, version := range versions {
+		watches.Go(func() {
+			defer wake()
+			events, err := a.send(idle, http.MethodGet, path+"?watch=1&resourceVersion="+version, nil)
+			if err == nil {
+				_, _ = events.Read(make([]byte, 1))
+				events.Close()
+			}
+		})
 	}
+	<-idle.Done()
+	watches.Wait()
 }

@@ -53,6 +53,9 @@ type Daemon struct {
 	Pod string
 	Dir string
 	Log *slog.Logger
+
+	MountOnly bool // it founds no colony, since that would have no store
+	Restore   bool // no daemon founds one, since one is to be restored
 }
 
 // secret has Empty and Claim while the daemons agree on a founder, and then only Token.
@@ -72,11 +75,9 @@ type pod struct {
 	Spec     struct{ NodeName string }
 	Status   struct {
 		HostIP     string
-		Conditions []condition
+		Conditions kubeapi.Conditions
 	}
 }
-
-type condition struct{ Type, Status string }
 
 func (d *Daemon) get(ctx context.Context, path string, result any) error {
 	return d.API.Get(ctx, fmt.Sprintf(path, d.API.Namespace), result)
@@ -129,6 +130,9 @@ func (d *Daemon) Enter(ctx context.Context, port string, found func(context.Cont
 		if len(s.Data.Token) > 0 {
 			return joinAny(ctx, s, pods.Items, port, join)
 		}
+		if d.Restore {
+			return errors.New("HONEYANT_RESTORE is set, so it waits for a restore; see: honeyant help disaster")
+		}
 		err = d.elect(ctx, s, pods.Items)
 		founder = err == nil
 		return err
@@ -159,7 +163,7 @@ func joinAny(ctx context.Context, s secret, pods []pod, port string, join func(c
 	}
 	err = errors.New("a colony exists, but none of its daemons is ready. " + anew)
 	for _, p := range pods {
-		if slices.Contains(p.Status.Conditions, condition{"Ready", "True"}) {
+		if p.Status.Conditions.Ready() {
 			if err = join(ctx, admin.Join{Address: net.JoinHostPort(p.Status.HostIP, port), Token: token.String()}); err == nil {
 				break
 			}
@@ -204,6 +208,8 @@ func (d *Daemon) elect(ctx context.Context, s secret, pods []pod) error {
 		missing = fmt.Errorf("the nodes of these pods may have a colony: %s. Start them, or take them out of the DaemonSet", strings.Join(silent, ", "))
 	case nodes == 0 || len(emptyNodes) < nodes:
 		missing = errors.New("the DaemonSet does not have all its pods yet")
+	case d.MountOnly:
+		missing = errors.New("this node only mounts, so another must found the colony. If all have taints, label some " + storeLabel + "=true")
 	default:
 		if len(mine) == 0 { // an earlier claim stays: its change of the Secret may still arrive
 			mine = []byte(rand.Text())

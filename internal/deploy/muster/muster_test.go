@@ -53,6 +53,8 @@ type machine struct {
 	failed      string // an earlier pod that is still listed
 	colony      pin    // zero: none
 	ready, dies bool   // dies: while it founds
+	mountOnly   bool
+	restore     bool
 	stop        func()
 }
 
@@ -154,7 +156,7 @@ func (w *world) start(machines ...*machine) {
 		m.stop()
 		ctx, cancel := context.WithCancel(context.Background())
 		d := &Daemon{API: &kubeapi.API{URL: "http://api", Namespace: "ns", HTTP: &http.Client{Transport: w}, TokenFile: os.DevNull},
-			Dir: m.dir, Log: slog.New(slog.NewTextHandler(w, nil))}
+			Dir: m.dir, MountOnly: m.mountOnly, Restore: m.restore, Log: slog.New(slog.NewTextHandler(w, nil))}
 		w.do(func() { w.pods++; m.pod = fmt.Sprint("daemon-", w.pods); d.Pod = m.pod })
 		var running sync.WaitGroup
 		running.Go(func() {
@@ -402,6 +404,33 @@ func TestARevokedTokenIsReplaced(t *testing.T) {
 		w.do(func() { w.tokens[string(w.data.Token)] = false })
 		w.wipe(w.nodes[2])
 		w.start(w.nodes[2])
+		w.expect(1, 3, "")
+	})
+}
+
+func TestANodeThatOnlyMountsFoundsNothing(t *testing.T) {
+	simulate(t, 1, 3, func(w *world) {
+		for _, m := range w.nodes {
+			m.mountOnly = true
+		}
+		w.start(w.nodes...)
+		w.expect(0, 0, storeLabel)
+		w.nodes[1].mountOnly = false
+		w.start(w.nodes[1])
+		w.expect(1, 3, "")
+	})
+}
+
+func TestDaemonsWaitForARestoreAndJoinIt(t *testing.T) {
+	simulate(t, 1, 3, func(w *world) {
+		for _, m := range w.nodes {
+			m.restore = true
+		}
+		w.start(w.nodes...)
+		w.expect(0, 0, "waits for a restore")
+		w.nodes[1].stop()
+		w.do(func() { w.founded, w.nodes[1].colony = 1, pin{1} })
+		w.start(w.nodes[1])
 		w.expect(1, 3, "")
 	})
 }

@@ -167,7 +167,7 @@ func Rejoin() string {
 		return "To add it again, run the line that `honeyant token create` prints on a member with `docker compose exec honeyant` before it, and then: " + Start() +
 			". To uninstall it: docker compose down --volumes"
 	case Kubernetes:
-		return "To add it again, move the content of /var/lib/honeyant on this node away, and delete this pod."
+		return "It joins anew when its pod starts again, and moves its old data aside."
 	}
 	return "To add it again, name it and a member in `honeyant up`, or run the line here that `honeyant token create` prints on a member. " +
 		"To uninstall it: honeyant down --force USER@HOST"

@@ -40,12 +40,16 @@ func (c *Controller) awaits(cl *claim) bool {
 }
 
 // provision makes the volume of a claim. Kubernetes then binds the two.
-func (c *Controller) provision(ctx context.Context, cl *claim) error {
+func (c *Controller) provision(ctx context.Context, stock *stock, cl *claim) error {
 	var sc class
 	if err := c.API.Get(ctx, classesPath+"/"+cl.Spec.StorageClassName, &sc); err != nil || sc.Provisioner != c.Name {
 		return err
 	}
 	size, err := cl.Spec.Resources.Requests.Storage.bytes()
+	if err != nil {
+		return err
+	}
+	earlier, err := stock.earlierVolume(cl)
 	if err != nil {
 		return err
 	}
@@ -55,7 +59,7 @@ func (c *Controller) provision(ctx context.Context, cl *claim) error {
 		return errors.New("a claim with a selector needs an existing volume; remove the selector to get a new one")
 	case cl.Spec.VolumeMode == "Block":
 		return errors.New("a volume is a directory; use volumeMode: Filesystem")
-	case source == nil:
+	case source == nil, earlier != "":
 	case source.APIGroup == "":
 		return errors.New("a claim cannot be cloned; make a VolumeSnapshot of it, and name that as dataSource")
 	case source.APIGroup != snapshotAPI:
@@ -74,18 +78,35 @@ func (c *Controller) provision(ctx context.Context, cl *claim) error {
 				AccessType: &spec.VolumeCapability_Mount{Mount: &spec.VolumeCapability_MountVolume{MountFlags: sc.MountOptions}}})
 		}
 	}
-	made, err := c.Driver.CreateVolume(ctx, req)
+	handle, err := c.obtain(ctx, req, earlier)
 	if err != nil {
 		return err
 	}
-	c.Log.Info("created a volume", "volume", req.Name, "namespace", cl.Metadata.Namespace, "claim", cl.Metadata.Name)
+	c.Log.Info("a claim has its volume", "volume", handle, "namespace", cl.Metadata.Namespace, "claim", cl.Metadata.Name, "new", earlier == "")
 	return kubeapi.Unless(http.StatusConflict, c.API.Call(ctx, http.MethodPost, volumesPath, fields{
 		"metadata": fields{"name": req.Name, "annotations": fields{provisionedBy: c.Name}, "finalizers": []string{volumeFinalizer}},
 		"spec": fields{
 			"accessModes": modes, "capacity": fields{"storage": cl.Spec.Resources.Requests.Storage}, "claimRef": cl.reference(),
-			"csi":              fields{"driver": c.Name, "volumeHandle": made.Volume.VolumeId},
+			"csi":              fields{"driver": c.Name, "volumeHandle": handle},
 			"storageClassName": cl.Spec.StorageClassName, "mountOptions": sc.MountOptions, "persistentVolumeReclaimPolicy": sc.ReclaimPolicy,
 		}}, nil))
+}
+
+// obtain makes the requested volume, or fits an earlier one to the request. It returns the handle.
+func (c *Controller) obtain(ctx context.Context, req *spec.CreateVolumeRequest, earlier string) (string, error) {
+	if earlier == "" {
+		made, err := c.Driver.CreateVolume(ctx, req)
+		return made.GetVolume().GetVolumeId(), err
+	}
+	fits, err := c.Driver.ValidateVolumeCapabilities(ctx, &spec.ValidateVolumeCapabilitiesRequest{VolumeId: earlier, VolumeCapabilities: req.VolumeCapabilities})
+	if err != nil {
+		return "", err
+	}
+	if fits.Confirmed == nil {
+		return "", fmt.Errorf("the volume %s has this claim's data, but %s; give the claim its former accessModes", earlier, fits.Message)
+	}
+	_, err = c.Driver.ControllerExpandVolume(ctx, &spec.ControllerExpandVolumeRequest{VolumeId: earlier, CapacityRange: req.CapacityRange})
+	return earlier, err
 }
 
 // expand gives a claim the size that it asks for now. Pods see it at once.

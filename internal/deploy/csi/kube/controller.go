@@ -6,14 +6,10 @@
 package kube
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
+	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -36,10 +33,14 @@ const (
 
 // Controller serves the claims and snapshots of one driver.
 type Controller struct {
-	API    *kubeapi.API
-	Name   string // of the driver
-	Driver spec.ControllerServer
-	Log    *slog.Logger
+	API     *kubeapi.API
+	Name    string // of the driver
+	Driver  spec.ControllerServer
+	Volumes interface {
+		List(context.Context) ([]volumes.Volume, error)
+		SetClaim(ctx context.Context, name string, claim volumes.Claim) error
+	}
+	Log *slog.Logger
 }
 
 // Run works until ctx ends.
@@ -53,17 +54,7 @@ func (c *Controller) Run(ctx context.Context) {
 		if !done {
 			pause = retryPause
 		}
-		idle, wake := context.WithTimeout(ctx, pause)
-		var watches sync.WaitGroup
-		for path, version := range versions {
-			watches.Go(func() {
-				c.API.AwaitChange(idle, path, version)
-				wake()
-			})
-		}
-		<-idle.Done()
-		wake()
-		watches.Wait()
+		c.API.AwaitChange(ctx, versions, pause)
 	}
 }
 
@@ -71,15 +62,15 @@ func (c *Controller) Run(ctx context.Context) {
 func (c *Controller) pass(ctx context.Context) (versions map[string]string, done bool) {
 	var (
 		claims   list[claim]
-		volumes  list[volume]
+		pvs      list[volume]
 		contents list[content]
 	)
 	// Claims come first: then the volumes include every one that was made for them.
-	if err := errors.Join(c.API.Get(ctx, claimsPath, &claims), c.API.Get(ctx, volumesPath, &volumes)); err != nil {
+	if err := errors.Join(c.API.Get(ctx, claimsPath, &claims), c.API.Get(ctx, volumesPath, &pvs)); err != nil {
 		c.Log.Warn("cannot list claims and volumes", "error", err)
 		return nil, false
 	}
-	versions = map[string]string{claimsPath: claims.Metadata.ResourceVersion, volumesPath: volumes.Metadata.ResourceVersion}
+	versions = map[string]string{claimsPath: claims.Metadata.ResourceVersion, volumesPath: pvs.Metadata.ResourceVersion}
 	if err := c.API.Get(ctx, contentsPath, &contents); err == nil {
 		versions[contentsPath] = contents.Metadata.ResourceVersion
 	} else if kubeapi.Unless(http.StatusNotFound, err) != nil { // snapshots are an optional part of Kubernetes
@@ -100,8 +91,13 @@ func (c *Controller) pass(ctx context.Context) (versions map[string]string, done
 			return nil
 		})
 	}
+	stock, unknown := c.takeStock(ctx, pvs.Items)
+	if unknown != nil {
+		failed.Store(true)
+		c.Log.Warn("cannot list the colony's volumes", "error", unknown)
+	}
 	ours := map[string]*volume{}
-	for _, v := range volumes.Items {
+	for _, v := range pvs.Items {
 		if v.Spec.CSI.Driver == c.Name {
 			ours[v.Metadata.Name] = v
 			do(v.Metadata.as("v1", "PersistentVolume"), "VolumeFailedDelete", func(ctx context.Context) error { return c.reclaim(ctx, v) })
@@ -110,8 +106,14 @@ func (c *Controller) pass(ctx context.Context) (versions map[string]string, done
 	for _, cl := range claims.Items {
 		if v := ours[cl.Spec.VolumeName]; v != nil {
 			do(cl.reference(), "VolumeResizeFailed", func(ctx context.Context) error { return c.expand(ctx, cl, v) })
+			do(cl.reference(), "ClaimNotRecorded", func(ctx context.Context) error { return c.recordClaim(ctx, stock, cl, v) })
 		} else if c.awaits(cl) && ours[cl.volumeName()] == nil {
-			do(cl.reference(), "ProvisioningFailed", func(ctx context.Context) error { return c.provision(ctx, cl) })
+			do(cl.reference(), "ProvisioningFailed", func(ctx context.Context) error {
+				if unknown != nil { // the colony may have its data
+					return unknown
+				}
+				return c.provision(ctx, stock, cl)
+			})
 		}
 	}
 	for _, s := range contents.Items {
@@ -123,19 +125,13 @@ func (c *Controller) pass(ctx context.Context) (versions map[string]string, done
 	return versions, !failed.Load()
 }
 
-// report shows an error in kubectl describe. The event is named after its text, so that a
-// repeated error makes no further one.
+// report shows an error in kubectl describe.
 func (c *Controller) report(ctx context.Context, about reference, reason string, cause error) {
 	if kubeapi.Unless(http.StatusConflict, cause) == nil || ctx.Err() != nil {
 		return // the object has changed, and the next pass sees how
 	}
-	text, now := status.Convert(cause).Message(), time.Now().UTC().Format(time.RFC3339)
-	namespace := cmp.Or(about.Namespace, "default")
-	err := c.API.Call(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/events", fields{
-		"metadata":       fields{"name": fmt.Sprintf("%s.%.12x", c.Name, sha256.Sum256([]byte(about.UID+text)))},
-		"involvedObject": about, "type": "Warning", "reason": reason, "message": text, "count": 1,
-		"source": fields{"component": c.Name}, "firstTimestamp": now, "lastTimestamp": now,
-	}, nil)
+	text := status.Convert(cause).Message()
+	err := c.API.Warn(ctx, about, reason, text)
 	if err == nil || kubeapi.Unless(http.StatusConflict, err) != nil {
 		c.Log.Warn(reason, "kind", about.Kind, "namespace", about.Namespace, "name", about.Name, "error", text)
 	}

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
 )
 
 // The collections, and those parts of their objects that the controller reads.
@@ -44,13 +46,7 @@ func (m *metadata) as(apiVersion, kind string) reference {
 	return reference{APIVersion: apiVersion, Kind: kind, Namespace: m.Namespace, Name: m.Name, UID: m.UID}
 }
 
-type reference struct {
-	APIVersion string `json:"apiVersion,omitempty"`
-	Kind       string `json:"kind"`
-	Namespace  string `json:"namespace,omitempty"`
-	Name       string `json:"name"`
-	UID        string `json:"uid"`
-}
+type reference = kubeapi.Reference
 
 type resources struct{ Storage quantity }
 
