@@ -511,15 +511,20 @@ csi-sanity.needs = $(mounting)
 csi-sanity: bin/honeyant bin/csi-sanity ## minutes | the conformance tests of CSI against the driver
 	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_CSI_SANITY=$(abspath bin/csi-sanity) $(TEST) -count=1 -v -timeout 15m -run Sanity ./internal/deploy/csi
 
+bin/csi-0.4.0:
+	work=$$(mktemp -d) && trap 'rm -r "$$work"' EXIT && git archive 4231448e | tar -x -C "$$work" && cd "$$work" && \
+	  export VERSION=0.4.0 LDFLAGS='-s -w -X github.com/honeyant/honeyant/internal/util/version.linked=0.4.0' ARCHS=$$($(GO) env GOHOSTARCH) && \
+	  $(GO) build -ldflags "$$LDFLAGS" -o bin/ ./cmd/honeyant && dist/kubernetes/build.sh out && \
+	  dist/container/build.sh out "$$ARCHS" bin/honeyant && mv out $(CURDIR)/$@
+
 # TESTFLAGS go to the test program, such as -test.run=Pods/Install.
-kubernetes.needs = $(mounting) micromamba
-kubernetes.packages = busybox-static containerd e2fsprogs iproute2 runc
-kubernetes: bin/honeyant bin/kubernetes bin/snapshot-controller ## 20 min | the images and manifests, with pods on real kubelets
-	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS=$$($(GO) env GOHOSTARCH) dist/kubernetes/build.sh bin/csi
-	VERSION='$(VERSION)' dist/container/build.sh bin/csi $$($(GO) env GOHOSTARCH) bin/honeyant
+# STEPS selects those of Lifetime, such as replace.
+kubernetes.needs = $(mounting) micromamba git-history
+kubernetes.packages = busybox-static containerd e2fsprogs iproute2 runc sqlite3
+kubernetes: kubernetes-images bin/csi-0.4.0 bin/kubernetes bin/snapshot-controller ## 40 min | the images and manifests, with pods on real kubelets
 	$(GO) build -o bin/ ./internal/deploy/ociimage
 	$(GO) test -c -o bin/ ./test/kubernetes
-	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 60m $(TESTFLAGS)
+	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 120m $(TESTFLAGS)
 
 release-check.needs = $(mounting)
 release-check.packages = debootstrap iproute2 openssh-client rpm
@@ -651,6 +656,10 @@ release: ## minutes | programs, packages, images, install.sh and checksums in bi
 
 image: build ## minutes | the image for this processor, and its Compose file, in bin/image
 	VERSION='$(VERSION)' dist/container/build.sh bin/image $$($(GO) env GOARCH) bin/honeyant bin/honeyant-gateway
+
+kubernetes-images: bin/honeyant ## minutes | images without the gateway, and manifests, in bin/csi
+	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS=$$($(GO) env GOHOSTARCH) dist/kubernetes/build.sh bin/csi
+	VERSION='$(VERSION)' dist/container/build.sh bin/csi $$($(GO) env GOHOSTARCH) bin/honeyant
 
 UNITS = honeyant.service honeyant-mount@.service honeyant-gateway.service honeyant-gateway.socket
 

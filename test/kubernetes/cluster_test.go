@@ -30,6 +30,18 @@ const (
 	pause    = "localhost/pause:1"
 )
 
+// admission limits the system's priority classes, as GKE does.
+const admission = `apiVersion: apiserver.config.k8s.io/v1
+kind: AdmissionConfiguration
+plugins:
+  - name: ResourceQuota
+    configuration:
+      apiVersion: apiserver.config.k8s.io/v1
+      kind: ResourceQuotaConfiguration
+      limitedResources:
+        - resource: pods
+          matchScopes: [{scopeName: PriorityClass, operator: In, values: [system-node-critical, system-cluster-critical]}]`
+
 // cluster has its control plane on n1.
 type cluster struct {
 	*testcolony.Colony
@@ -39,8 +51,8 @@ type cluster struct {
 	repository string
 }
 
-// newCluster makes three machines that run nothing.
-func newCluster(t *testing.T, needs ...string) *cluster {
+// newCluster makes machines that run nothing.
+func newCluster(t *testing.T, machines int, needs ...string) *cluster {
 	if os.Getenv("HONEYANT_BOX") == "" {
 		t.Skip("make kubernetes runs this: outside box.sh, a kubelet would change this machine's settings")
 	}
@@ -51,9 +63,9 @@ func newCluster(t *testing.T, needs ...string) *cluster {
 	}
 	k := &cluster{holders: map[*testcolony.Machine]int{}, kubelets: map[*testcolony.Machine]*testcolony.Process{}}
 	k.repository, _ = os.Getwd()
-	k.Colony = testcolony.New(t, testcolony.Options{Namespaces: true, NoMounts: true, DiskMiB: diskMiB, Prepare: func(m *testcolony.Machine) {
+	k.Colony = testcolony.New(t, testcolony.Options{Machines: machines, Namespaces: true, NoMounts: true, DiskMiB: diskMiB, Prepare: func(m *testcolony.Machine) {
 		m.Configure(func(c *config.Config) { c.MetadataReserve = diskMiB << 20 / 20 }) // as on a large disk
-		k.separate(m)
+		k.separate(m, m.Name)
 	}})
 	k.n1, k.n2, k.n3 = k.Machines[0], k.Machines[1], k.Machines[2]
 	return k
@@ -61,7 +73,7 @@ func newCluster(t *testing.T, needs ...string) *cluster {
 
 // start makes a colony on the machines themselves, with kubelets on n2 and n3.
 func start(t *testing.T) *cluster {
-	k := newCluster(t, "snapshot-controller")
+	k := newCluster(t, 3, "snapshot-controller")
 	k.Found()
 	for _, m := range k.Machines {
 		k.run(m, "", m.Program, "mount", "/srv/colony")
@@ -75,6 +87,7 @@ func (k *cluster) startKubernetes(nodes ...*testcolony.Machine) {
 	k.makeImages()
 	for _, m := range nodes {
 		k.startContainerd(m)
+		k.importImages(m, k.Dir+"/busybox.tar", k.Dir+"/busybox-pause.tar", k.repository+"/bin/csi/honeyant-csi.tar")
 		k.startKubelet(m)
 	}
 	k.await("ready nodes", k.onEachNode("True"), "get", "nodes", "-o", `jsonpath={..conditions[?(@.type=="Ready")].status}`)
@@ -86,13 +99,14 @@ func (k *cluster) onEachNode(value string) string {
 }
 
 // separate gives a machine its own name, /run, /srv and /var, so that all has its usual path.
-func (k *cluster) separate(m *testcolony.Machine) {
+func (k *cluster) separate(m *testcolony.Machine, name string) {
+	k.Must(os.RemoveAll(m.Dir + ".ready"))
 	const script = `hostname "$1"
-		mkdir -p "$2" "$2.var/lib/honeyant" "$2.var/log" && ln -s /run "$2.var/run"
+		mkdir -p "$2" "$2.var/lib/honeyant" "$2.var/log" && ln -sfn /run "$2.var/run"
 		mount --bind "$2.var" /var && mount --bind "$2" /var/lib/honeyant
 		mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /srv
 		mount --make-rshared / && touch "$2.ready" && exec sleep infinity`
-	p := m.Spawn(m.Command(context.Background(), "unshare", "--mount", "--uts", "sh", "-ec", script, "sh", m.Name, m.Dir), m.Log)
+	p := m.Spawn(m.Command(context.Background(), "unshare", "--mount", "--uts", "sh", "-ec", script, "sh", name, m.Dir), m.Log)
 	k.Until(patience, "the namespaces of "+m.Name, func() bool { _, err := os.Stat(m.Dir + ".ready"); return err == nil })
 	k.holders[m], m.Enter = p.Pid(), []string{"nsenter", "--target", strconv.Itoa(p.Pid()), "--mount", "--uts", "--"}
 }
@@ -104,8 +118,12 @@ func (k *cluster) path(m *testcolony.Machine, file string) string {
 
 func (k *cluster) command(ctx context.Context, m *testcolony.Machine, line ...string) *exec.Cmd {
 	cmd := m.Command(ctx, m.Enter[0], append(m.Enter[1:len(m.Enter):len(m.Enter)], line...)...)
-	cmd.Env = append(os.Environ(), "HOME="+k.Dir, "KUBECONFIG="+filepath.Join(k.Dir, "kubeconfig"))
+	cmd.Env = k.environ()
 	return cmd
+}
+
+func (k *cluster) environ() []string {
+	return append(os.Environ(), "HOME="+k.Dir, "KUBECONFIG="+filepath.Join(k.Dir, "kubeconfig"))
 }
 
 func (k *cluster) spawn(m *testcolony.Machine, line ...string) *testcolony.Process {
@@ -182,6 +200,7 @@ users: [{name: admin, user: {token: %q}}]`, apiHost, authority, token))
 	k.spawn(k.n1, "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir="+k.Dir, "--secure-port=443",
 		"--advertise-address="+apiHost, "--service-cluster-ip-range="+services, "--kubelet-preferred-address-types=InternalIP",
 		"--authorization-mode=RBAC", "--token-auth-file="+k.write("tokens", token+",admin,admin,system:masters"), "--allow-privileged",
+		"--admission-control-config-file="+k.write("admission.yaml", admission),
 		"--service-account-issuer=https://"+apiHost, "--service-account-key-file="+key, "--service-account-signing-key-file="+key)
 	k.await("the API server", "ok", "get", "--raw=/readyz")
 	k.spawn(k.n1, "kube-controller-manager", access, "--leader-elect=false", "--secure-port=0", "--root-ca-file="+authority,
@@ -210,10 +229,13 @@ disable_hugetlb_controller = true
 cni.conf_dir = "/var/lib/cni"
 `))
 	// No node is ready without a pod network. The pods use their machine's, so this one is idle.
-	k.Must(os.Mkdir(k.path(m, "/var/lib/cni"), 0o755))
+	k.Must(os.MkdirAll(k.path(m, "/var/lib/cni"), 0o755))
 	k.Must(os.WriteFile(k.path(m, "/var/lib/cni/idle.conf"), []byte(`{"cniVersion": "0.3.1", "name": "idle", "type": "loopback"}`), 0o644))
 	k.until("containerd", func() bool { _, err := k.try(m, "", "ctr", "version"); return err == nil })
-	for _, image := range []string{k.Dir + "/busybox.tar", k.Dir + "/busybox-pause.tar", k.repository + "/bin/csi/honeyant-csi.tar"} {
+}
+
+func (k *cluster) importImages(m *testcolony.Machine, images ...string) {
+	for _, image := range images {
 		k.run(m, "", "ctr", "-n", "k8s.io", "images", "import", image)
 	}
 }
@@ -242,13 +264,15 @@ func (k *cluster) step(t *testing.T, name string, f func(*testing.T)) bool {
 	defer func() { k.T = t }()
 	return t.Run(name, func(t *testing.T) {
 		k.T = t
-		t.Cleanup(func() {
-			if t.Failed() {
-				out, _ := k.try(k.n1, "", "sh", "-c", `kubectl get -A -o wide pods,pvc,pv; kubectl events -A --types=Warning
-					kubectl logs -n honeyant -l app --prefix --tail=20`)
-				t.Log(out)
-			}
-		})
+		t.Cleanup(func() { k.explain(t) })
 		f(t)
 	})
+}
+
+func (k *cluster) explain(t *testing.T) {
+	if t.Failed() {
+		out, _ := k.try(k.n1, "", "sh", "-c", `kubectl get -A -o wide nodes,pods,pvc,pv,pdb; kubectl events -A --types=Warning
+			kubectl logs -n honeyant -l app --prefix --tail=20 --ignore-errors`)
+		t.Log(out)
+	}
 }

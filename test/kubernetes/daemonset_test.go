@@ -24,13 +24,13 @@ type daemonSet struct {
 }
 
 func TestDaemonSet(t *testing.T) {
-	k := &daemonSet{cluster: newCluster(t)}
+	k := &daemonSet{cluster: newCluster(t, 3)}
 	for _, m := range k.Machines {
-		k.separate(m)
+		k.separate(m, m.Name)
 	}
 	k.startKubernetes(k.Machines...)
 	for _, m := range k.Machines {
-		k.run(m, "", "ctr", "-n", "k8s.io", "images", "import", k.repository+"/bin/csi/honeyant-image-"+runtime.GOARCH+".tar")
+		k.importImages(m, k.repository+"/bin/csi/honeyant-image-"+runtime.GOARCH+".tar")
 	}
 	raw, err := os.ReadFile("bin/csi/honeyant.yaml")
 	k.Must(err)
@@ -40,9 +40,11 @@ func TestDaemonSet(t *testing.T) {
 		k.step(t, "Install", k.install) &&
 		k.step(t, "Memory", k.memory) &&
 		k.step(t, "PodsWriteThroughUpdates", k.updates) &&
+		k.step(t, "TwoDrains", k.twoDrains) &&
 		k.step(t, "TheFounderComesBackEmpty", k.theFounderComesBackEmpty) &&
 		k.step(t, "AnEmptyNodeWaitsWhenTheSecretIsLost", k.theSecretIsLost) &&
-		k.step(t, "Remove", k.remove)
+		k.step(t, "ADeletedNodeReturns", k.aDeletedNodeReturns) &&
+		k.step(t, "Taints", k.taints)
 }
 
 func (k *daemonSet) uninstall() {
@@ -112,7 +114,11 @@ func (k *daemonSet) install(t *testing.T) {
 	k.apply(k.manifest)
 	k.awaitColony()
 	k.startClock()
-	k.kubectl("delete", "deployment/clock")
+	k.kubectl("delete", "deployment/clock", "--cascade=foreground")
+	k.until("the volume to know its claim", func() bool {
+		list := k.kubectl("exec", "-n", "honeyant", "daemonset/daemon", "--", "honeyant", "volume", "ls")
+		return regexp.MustCompile(`default +data +volumes/` + k.volumeOf("data")).MatchString(list)
+	})
 	out, _ := k.try(k.n1, "", "kubectl", "exec", "-n", "honeyant", "daemonset/daemon", "--", "honeyant", "doctor")
 	if t.Log(out); !strings.Contains(out, "so stores leave") {
 		t.Error("the daemon does not know the kubelet's disk")
@@ -125,7 +131,7 @@ func (k *daemonSet) memory(t *testing.T) {
 		for _, p := range []struct {
 			args    []string
 			request float64
-		}{{[]string{"container", "pod"}, 96}, {[]string{"container", "holder"}, 40}, {[]string{"node"}, 32}, {[]string{"controller"}, 32}} {
+		}{{[]string{"container", "pod"}, 96}, {[]string{"container", "holder"}, 40}, {[]string{"node"}, 32}, {[]string{"guard"}, 16}, {[]string{"controller"}, 32}} {
 			most := 0.0
 			for _, m := range k.Machines {
 				status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", process(m, p.args...)))
@@ -214,13 +220,17 @@ func (k *daemonSet) wipe(m *testcolony.Machine) {
 	k.run(m, "", "find", "/var/lib/honeyant", "-mindepth", "1", "-delete")
 }
 
-// forget follows the manual for a node that has joined anew, and reads old files there.
-func (k *daemonSet) forget(m *testcolony.Machine, id string) {
-	k.kubectl("rollout", "status", "-n", "honeyant", "daemonset/daemon")
-	k.kubectl("exec", "-n", "honeyant", "daemonset/daemon", "--", "honeyant", "node", "remove", "--yes", strings.TrimPrefix(id, "n"))
+// awaitReplacement waits until a machine that has joined anew has taken its predecessor's place.
+func (k *daemonSet) awaitReplacement(m *testcolony.Machine, id string) {
+	k.awaitRemoval(id)
 	k.awaitColony()
-	k.pod("reader", m, "shared", "grep -m 1 left /data/log; sleep 1000")
-	k.await("the old files", "left 1", "logs", "reader")
+	k.readOldFiles(m)
+}
+
+// readOldFiles reads what the step Install has written.
+func (k *daemonSet) readOldFiles(m *testcolony.Machine) {
+	k.pod("reader", m, "data", "head -n 1 /data/times; sleep 1000")
+	k.await("the old files", "UTC", "logs", "reader")
 	k.kubectl("delete", "pod", "reader")
 	k.until("all copies", func() bool {
 		s, err := m.Status()
@@ -237,19 +247,8 @@ func (k *daemonSet) idOf(m *testcolony.Machine) string {
 func (k *daemonSet) theFounderComesBackEmpty(t *testing.T) {
 	k.awaitColony()
 	founder := k.Machines[slices.IndexFunc(k.Machines, func(m *testcolony.Machine) bool { return k.idOf(m) == "n1" })]
-	// Its pods stay the same, as when a node is installed anew under its name.
-	k.kubelets[founder].Signal(syscall.SIGSTOP)
-	for _, pid := range []int{process(founder, "container", "pod"), process(founder, "container", "holder")} {
-		if pid == 0 {
-			t.Fatal("the founder lacks its daemon or holder")
-		}
-		k.Must(syscall.Kill(pid, syscall.SIGKILL))
-	}
-	k.until("the daemon to die", func() bool { return process(founder, "container") == 0 })
-	k.wipe(founder)
-	k.kubelets[founder].Signal(syscall.SIGCONT)
-	k.until("the founder to join", func() bool { _, err := founder.Status(); return err == nil })
-	k.forget(founder, "n1")
+	k.reinstall(founder)
+	k.awaitReplacement(founder, "n1")
 }
 
 // Removing the manifest takes the Secret along, and leaves the data.
@@ -265,18 +264,5 @@ func (k *daemonSet) theSecretIsLost(*testing.T) {
 	for _, m := range k.Machines[:2] {
 		k.kubelets[m].Signal(syscall.SIGCONT)
 	}
-	k.forget(k.n3, old)
-}
-
-// remove follows the manual's last commands.
-func (k *daemonSet) remove(t *testing.T) {
-	page, err := os.ReadFile("doc/access/kubernetes.md")
-	k.Must(err)
-	line := regexp.MustCompile(`(?m)^umount .*`).Find(page)
-	k.uninstall()
-	for _, m := range k.Machines {
-		if left := k.run(m, "", "sh", "-ec", string(line)+"\nls -A /srv"); left != "" {
-			t.Errorf("%s still has %s in /srv", m.Name, left)
-		}
-	}
+	k.awaitReplacement(k.n3, old)
 }
