@@ -114,11 +114,12 @@ func Abort(connection uint32) error {
 		return err
 	}
 	// The control file system is not mounted everywhere (containers).
-	if err := unix.Mount("fusectl", connections, "fusectl", 0, ""); err != nil {
+	err = unix.Mount("fusectl", connections, "fusectl", 0, "")
+	if err == nil { // unmount it again, as it was
+		defer func() { _ = unix.Unmount(connections, unix.MNT_DETACH) }()
+	} else if !errors.Is(err, unix.EBUSY) { // which says that it is mounted
 		return fmt.Errorf("%s: %w", connections, err)
 	}
-	// Unmount the control file system again, as it was.
-	defer func() { _ = unix.Unmount(connections, unix.MNT_DETACH) }()
 	if err := os.WriteFile(file, []byte("1"), 0); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
