@@ -142,7 +142,7 @@ ci: ## 40 min | what a change must pass: lint, desk, race-core and the three abo
 # It first checks that this machine has all that the tests need.
 all-tests = lint desk lint-scripts xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
   fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
-  torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases lifetime buckets object-lock \
+  differential torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases lifetime buckets object-lock \
   gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
@@ -362,6 +362,14 @@ torture.needs = $(cluster.needs)
 torture.packages = $(cluster.packages) postgresql sqlite3
 torture: $(PROGRAM) ## minutes | checked programs on machines that fail at random, for DURATION
 	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -count=1 -v -timeout 0 -run Torture ./test/torture $(TORTURE)
+
+# It takes DURATION, SEED and PROGRAM, and further flags of the test in TESTFLAGS. DURATION=0 runs
+# only fixed programs.
+differential.needs = $(mounting)
+differential.packages = e2fsprogs
+differential: $(PROGRAM) ## minutes | random programs must do the same on ext4 and on three mounts
+	HONEYANT_BIN=$(abspath $(PROGRAM)) $(TEST) -count=1 -v -timeout 0 -run AgainstExt4 ./test/differential \
+	  -duration=$(DURATION) $(SEED:%=-seed=%) $(TESTFLAGS)
 
 # It takes the variables of torture, with defaults of its own.
 torture-kernel.needs = $(kernels.needs)

@@ -1,0 +1,75 @@
+package differential
+
+import (
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/testing/testcolony"
+)
+
+const restartLimit = 2 * time.Minute
+
+// colony is the side under test.
+type colony struct {
+	*side
+	daemons    *testcolony.Colony
+	machines   []*testcolony.Machine // by the program's numbers
+	restarting *testcolony.Machine
+	launched   chan bool
+	disturbed  bool // since the machines were numbered
+}
+
+func newColony(t *testing.T) *colony {
+	daemons := testcolony.Start(t, testcolony.Options{})
+	c := &colony{side: newSide(t), daemons: daemons, disturbed: true}
+	// A busy host must not pass for a silent machine, which loses its leases and locks.
+	if *patience != "off" {
+		c.daemons.Machines[0].OK("patience", *patience)
+	}
+	t.Cleanup(c.awaitRestart)
+	return c
+}
+
+// begin makes the leader machine 1.
+func (c *colony) begin() {
+	if c.disturbed {
+		all := c.daemons.Machines
+		leader := slices.Index(all, c.daemons.Leader(all[0]))
+		c.machines, c.disturbed = slices.Concat(all[leader:], all[:leader]), false
+		for i, m := range c.machines {
+			c.mounts[i] = m.Mount
+		}
+	}
+	c.side.begin()
+}
+
+// restart ends a daemon by a signal, and starts the next in the background.
+func (c *colony) restart(machine int, how syscall.Signal) {
+	c.awaitRestart()
+	m := c.machines[machine-1]
+	c.restarting, c.launched, c.disturbed = m, make(chan bool, 1), true
+	m.Signal(how)
+	go func() {
+		exited := m.Exited(restartLimit)
+		if exited {
+			m.Launch()
+		}
+		c.launched <- exited
+	}()
+}
+
+// awaitRestart returns when all daemons serve.
+func (c *colony) awaitRestart() {
+	m := c.restarting
+	if m == nil {
+		return
+	}
+	c.restarting = nil
+	if !<-c.launched {
+		c.t.Fatalf("the daemon of %s did not end within %v", m.Name, restartLimit)
+	}
+	c.daemons.Until(restartLimit, m.Name+" to be back", func() bool { return m.Voters() == machines })
+	m.AwaitMount()
+}
