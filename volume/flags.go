@@ -19,8 +19,8 @@ type NewNode struct {
 	// Unnamed makes Create omit the name; LinkUnnamed may add one later. It requires format level 2
 	// on all members.
 	Unnamed bool
-	// Unchecked means that nobody checks the type or permissions of a file that Create finds. Unless
-	// UID owns that file and may open it, Create then returns Stale: the caller must look it up.
+	// Unchecked means that nobody checks the type or permissions of a file that Create finds.
+	// Unless UID owns it and may open it, Create then returns Stale: the caller must look it up.
 	Unchecked bool
 }
 
