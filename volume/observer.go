@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/wait"
@@ -40,17 +41,29 @@ func (o Observer) Alone(ctx context.Context, ino honeyant.Ino) bool {
 	return o.state.TakePrivate(ctx, o.link.Current(), ino)
 }
 
-// UsedElsewhere reports whether another machine that answers keeps a file open. It is false in
-// doubt. It asks twice, because the leader hears of a close a little late.
+// The leader hears of a close a little late, so UsedElsewhere asks again after each closePause.
+const (
+	closePause = 250 * time.Millisecond
+	closeTries = 4
+)
+
+// UsedElsewhere reports whether another machine that answers keeps a file open. It is false if the
+// leader does not tell.
 func (o Observer) UsedElsewhere(ctx context.Context, ino honeyant.Ino) bool {
 	ctx, cancel := o.o.within(ctx)
 	defer cancel()
-	o.state.AskAgainIfShared(ino)
-	if !o.state.TakeShared(ctx, o.link.Current(), ino) || wait.For(ctx, o.o.FlushInterval) != nil {
+	if used, _ := o.state.TakeShared(ctx, o.link.Current(), ino); !used {
 		return false
 	}
-	o.state.AskAgainIfShared(ino)
-	return o.state.TakeShared(ctx, o.link.Current(), ino)
+	for range closeTries {
+		if wait.For(ctx, closePause) != nil {
+			break
+		}
+		if used, known := o.state.TakeShared(ctx, o.link.Current(), ino); known && !used {
+			return false
+		}
+	}
+	return true
 }
 
 // Path returns a directory's path from the volume's root.

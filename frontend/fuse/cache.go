@@ -90,6 +90,9 @@ func (k *cache) do(ctx context.Context, a kernelcache.Action) error {
 		return k.checkName(ctx, a.Ino, a.Name, a.Child)
 	case kernelcache.Revalidate:
 		_, err := k.volume.GetAttr(ctx, a.Ino)
+		if kind := honeyant.KindOf(err); kind == honeyant.Stale || kind == honeyant.NotExist {
+			return kernelcache.ErrUnknown
+		}
 		return err
 	case kernelcache.Start:
 		if plan := a.Plan; a.Time > 0 {

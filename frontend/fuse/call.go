@@ -114,6 +114,7 @@ func (c *call) interruptible() (stop func()) {
 // waits for an unreachable cluster would take until the volume's deadline. Mount calls it every
 // second; another transport must do the same.
 func (fs *FS) Sweep() {
+	fs.names.sweep()
 	var interrupted []*call
 	fs.mu.Lock()
 	for c := range fs.calls {

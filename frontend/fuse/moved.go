@@ -2,6 +2,7 @@ package fuse
 
 import (
 	"hash/maphash"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -42,7 +43,7 @@ const (
 )
 
 // names remembers the name under which the kernel last learned of each inode. The table has a fixed
-// size, so newer entries replace older ones. A rename that outlasts its entry is still exposed to
+// size, so newer entries displace older ones. A rename that outlasts its entry is still exposed to
 // the race above.
 type names struct {
 	seed      maphash.Seed
@@ -52,6 +53,8 @@ type names struct {
 	mu      spin.Mutex // guards what follows
 	known   [namesKnown]knownName
 	retries [256]retry
+	// displaced keeps entries for displacedFor. A rename of a cached name does not look it up.
+	displaced map[honeyant.Ino]knownName
 }
 
 type knownName struct {
@@ -66,8 +69,9 @@ type knownName struct {
 	before uint32       // base until then
 	left   instant.Time // told until then
 
-	lent  uint32 // the last name that got a stand-in since then
-	lends uint8  // counts such names
+	lent    uint32       // the last name that got a stand-in since then
+	refused instant.Time // when a thread outside the PID namespace last got ESTALE for it
+	lends   uint8        // counts such names
 }
 
 // retry records when a thread last got ESTALE from a stand-in.
@@ -90,11 +94,39 @@ const (
 	// renameGap bounds the time that a rename needs to get from one lookup to the next. It is for
 	// unknown calls, all of which pay for it with a retry.
 	renameGap = 2 * time.Second
+	// displacedFor covers a name's timeout, and then renameGap.
+	displacedFor  = time.Second + renameGap
+	mostDisplaced = 32 << 10 // as many as can have timeouts
 )
 
 func newNames() *names { return &names{seed: maphash.MakeSeed(), renaming: proc.RenameNames} }
 
-func (n *names) at(ino honeyant.Ino) *knownName { return &n.known[kernelcache.Slot(ino)] }
+// at returns the slot of an inode, which has its entry or is empty. n.mu is held.
+func (n *names) at(ino honeyant.Ino) *knownName {
+	k := &n.known[kernelcache.Slot(ino)]
+	if k.ino == ino {
+		return k
+	}
+	if k.ino != 0 && k.told.Age() < displacedFor && len(n.displaced) < mostDisplaced {
+		if n.displaced == nil {
+			n.displaced = map[honeyant.Ino]knownName{}
+		}
+		n.displaced[k.ino] = *k
+	}
+	*k = n.displaced[ino]
+	delete(n.displaced, ino)
+	return k
+}
+
+// sweep is due about once a second.
+func (n *names) sweep() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	maps.DeleteFunc(n.displaced, func(_ honeyant.Ino, k knownName) bool { return k.told.Age() >= displacedFor })
+	if len(n.displaced) == 0 {
+		n.displaced = nil // a map never shrinks
+	}
+}
 
 func (n *names) retryOf(thread uint32) *retry { return &n.retries[thread%uint32(len(n.retries))] }
 
@@ -130,7 +162,8 @@ func (k *knownName) follow(e knownName) {
 	case k.name == e.name:
 		k.told = e.told
 	default:
-		e.moved, e.before, e.left, e.lends = e.told, k.base, k.told, k.lends
+		e.moved, e.before, e.left = e.told, k.base, k.told
+		e.lends, e.refused = k.lends, k.refused
 		*k = e
 	}
 }
@@ -150,6 +183,9 @@ func (n *names) standIn(a *honeyant.Attr, dir honeyant.Ino, name string, thread 
 	e := n.entry(a.Ino, dir, name)
 	n.mu.Lock()
 	k, r := *n.at(a.Ino), *n.retryOf(thread)
+	if thread == 0 && k.refused > r.began {
+		r = retry{began: k.refused}
+	}
 	single := k.ino == a.Ino && (a.IsDir() || a.Nlink == 1 && k.told.Age() < nameFor)
 	moved := single && k.name != e.name
 	if !moved {
@@ -237,18 +273,23 @@ func (fs *FS) admitStandIn(h *gofuse.InHeader) bool {
 		h.NodeId = uint64(ino)
 		return true
 	}
-	r = retry{thread: h.Pid}
-	switch {
-	case k.ino != ino:
-	case k.isDir:
-		r.dir = h.NodeId
-	case h.Pid == 0 && k.lent != k.name:
+	// Threads outside the PID namespace cannot be told apart. So a file's retry is noted with the
+	// file, and ends its stand-ins for all of them.
+	shared := h.Pid == 0 && k.ino == ino && !k.isDir
+	if shared && k.lent != k.name {
 		fs.awaitRenames(k.at)
 	}
-	r.began = instant.Now()
+	r = retry{thread: h.Pid, began: instant.Now()}
+	if k.isDir {
+		r.dir = h.NodeId
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	*n.retryOf(h.Pid) = r
+	if shared {
+		n.at(ino).refused = r.began
+	} else {
+		*n.retryOf(h.Pid) = r
+	}
 	return false
 }
 
@@ -257,9 +298,8 @@ func changesAttrs(opcode uint32) bool {
 	return opcode == opSetAttr || opcode == opSetXattr || opcode == opRemoveXattr
 }
 
-// awaitRenames waits for a rename that has found an inode under its old name. Threads outside the
-// PID namespace cannot be told apart, so a retry by one ends the stand-ins for all. The rename
-// holds the directory's lock, which this notification needs.
+// awaitRenames waits for a rename that has found an inode under its old name. That rename holds the
+// directory's lock, which this notification needs.
 func (fs *FS) awaitRenames(old kernelcache.Name) {
 	done := make(chan struct{})
 	go func() {

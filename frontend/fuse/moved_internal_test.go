@@ -4,6 +4,8 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
@@ -96,7 +98,7 @@ func TestStandInForWhatOthersHaveMoved(t *testing.T) {
 // through, but still get a stand-in for what moves later.
 func TestOneStandInPerPath(t *testing.T) {
 	fs, _ := newDirect(t)
-	root := gofuse.InHeader{NodeId: uint64(honeyant.RootIno)}
+	root := gofuse.InHeader{NodeId: uint64(honeyant.RootIno), Caller: gofuse.Caller{Pid: nudger}} // not in /proc
 	move := func(from, to string) {
 		t.Helper()
 		op := &meta.Rename{OldParent: honeyant.RootIno, OldName: from, NewParent: honeyant.RootIno, NewName: to}
@@ -115,11 +117,21 @@ func TestOneStandInPerPath(t *testing.T) {
 	move("a", "A")
 	move("b", "B")
 	expect("A", a|standIn)
-	fs.GetAttr(nil, &gofuse.GetAttrIn{InHeader: gofuse.InHeader{NodeId: a | standIn}}, new(gofuse.AttrOut))
+	fs.GetAttr(nil, &gofuse.GetAttrIn{InHeader: gofuse.InHeader{NodeId: a | standIn, Caller: root.Caller}}, new(gofuse.AttrOut))
 	expect("A", a)
 	expect("B", b)
 	move("B", "later")
 	expect("later", b|standIn)
+
+	// Outside the PID namespace, another thread's retry for one file says nothing about a second.
+	root.Pid = 0
+	c, d := create(t, fs, "c", syscall.O_WRONLY).NodeId, create(t, fs, "d", syscall.O_WRONLY).NodeId
+	move("c", "C")
+	move("d", "D")
+	expect("C", c|standIn)
+	fs.GetAttr(nil, &gofuse.GetAttrIn{InHeader: gofuse.InHeader{NodeId: c | standIn}}, new(gofuse.AttrOut))
+	expect("C", c)
+	expect("D", d|standIn)
 }
 
 // The kernel ends a rename by itself if its two lookups return one node.
@@ -185,4 +197,23 @@ func TestARenameNeverFindsOneNodeUnderBothNames(t *testing.T) {
 			t.Errorf("%s: an unrelated rename got a stand-in", what)
 		}
 	}
+}
+
+// A worker lists a long queue, and renames the first job by its cached name.
+func TestAListingDisplacesNoCachedName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNames()
+		n.renaming = func(uint32) ([]string, bool) { return []string{"job", "job"}, true }
+		for ino := range honeyant.Ino(4 * namesKnown) {
+			n.found(100+ino, 1, "job")
+		}
+		if n.standIn(&honeyant.Attr{Ino: 100, Mode: honeyant.ModeFile, Nlink: 1}, 2, "job", 1) == 0 {
+			t.Error("the rename finds one node under both names")
+		}
+		time.Sleep(displacedFor)
+		n.sweep()
+		if n.displaced != nil {
+			t.Errorf("%d entries stay for good", len(n.displaced))
+		}
+	})
 }

@@ -3,6 +3,7 @@ package fuse
 import (
 	"context"
 	"syscall"
+	"time"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
@@ -15,8 +16,9 @@ import (
 // not why. So a program that another machine has open counts as running.
 
 const (
-	etxtbsy  = gofuse.Status(syscall.ETXTBSY)
-	elfMagic = "\x7fELF"
+	etxtbsy       = gofuse.Status(syscall.ETXTBSY)
+	elfMagic      = "\x7fELF"
+	magicDeadline = 3 * time.Second // for reading that
 )
 
 // runsElsewhere reports whether a file with this mode is a program that another machine has open.
@@ -44,7 +46,9 @@ func (fs *FS) isSharedProgram(ctx context.Context, ino honeyant.Ino) bool {
 	if f.Private() {
 		return false // nobody else has it open, whatever it is
 	}
+	reading, cancel := context.WithTimeout(ctx, magicDeadline)
+	defer cancel()
 	magic := make([]byte, len(elfMagic))
-	n, err := f.ReadAt(ctx, magic, 0)
+	n, err := f.ReadAt(reading, magic, 0)
 	return err == nil && string(magic[:n]) == elfMagic
 }

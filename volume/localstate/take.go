@@ -446,13 +446,24 @@ func (tk *taker) TakePrivate(ctx context.Context, s *session.Session, ino honeya
 	return alone() || s.Exclusive && tk.takeMissing(ctx, s, missingLease{ino: ino}) && alone()
 }
 
-// TakeShared requests a file's exclusive lease even if other machines have it open, and reports
-// whether one of them did at the grant, other than a silent one. It is false without the lease.
-func (tk *taker) TakeShared(ctx context.Context, s *session.Session, ino honeyant.Ino) bool {
-	if s.Exclusive && !tk.held.Holds(ino) {
-		tk.takeMissing(ctx, s, missingLease{ino: ino, evenIfOpen: true})
+// TakeShared requests a file's exclusive lease anew, even if other machines have it open. used
+// reports whether one of them does, other than a silent one. Without a grant, known is false, and
+// used is what an earlier grant has told.
+func (tk *taker) TakeShared(ctx context.Context, s *session.Session, ino honeyant.Ino) (used, known bool) {
+	look := func() (used, held bool) {
+		tk.mu.Lock()
+		defer tk.mu.Unlock()
+		held = tk.held.leasesValid(s) && tk.held.shadow.Holds(ino)
+		return held && tk.held.shadow.UsedElsewhere(ino), held
 	}
-	tk.mu.Lock()
-	defer tk.mu.Unlock()
-	return tk.held.leasesValid(s) && tk.held.shadow.Holds(ino) && tk.held.shadow.UsedElsewhere(ino)
+	before, held := look()
+	if held && !before || !s.Exclusive {
+		return false, held
+	}
+	if held { // only the next grant can tell whether they have closed it
+		tk.returner.startReturn(s, []meta.OpenFile{{Volume: tk.o.Volume, Ino: ino}})
+	}
+	tk.takeMissing(ctx, s, missingLease{ino: ino, evenIfOpen: true})
+	used, known = look()
+	return used || !known && before, known
 }

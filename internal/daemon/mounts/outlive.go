@@ -426,9 +426,13 @@ func (m *Table) Leave(ctx context.Context) error {
 	if m.files != nil {
 		m.files.Close(ctx)
 	}
-	for _, one := range stay {
-		faults = append(faults, one.leave(ctx))
+	left := make([]error, len(stay))
+	var leaving sync.WaitGroup
+	for i, one := range stay { // side by side, since each first waits for the kernel's names to run out
+		leaving.Go(func() { left[i] = one.leave(ctx) })
 	}
+	leaving.Wait()
+	faults = append(faults, left...)
 	err := errors.Join(append(faults, v.Leave(ctx))...)
 	if err == nil {
 		err = session.Leave(ctx)

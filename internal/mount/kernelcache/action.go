@@ -37,7 +37,7 @@ const (
 	// CheckName asks the volume whether Name in the directory Ino leads to Child, or is missing if
 	// that is 0. It returns ErrChanged if not, and ErrUnleased if no lease keeps it so.
 	CheckName
-	// Revalidate fetches the state of the open file Ino.
+	// Revalidate fetches the state of the open file Ino. It returns ErrUnknown if that is gone.
 	Revalidate
 	// Start carries out Plan in the background, after Time.
 	Start

@@ -16,8 +16,10 @@ import (
 const (
 	// followDelay leaves half of the promised second for the leader's answer.
 	followDelay = 500 * time.Millisecond
-	// mostFollowed bounds the requests of one round. Further files lose their pages instead.
-	mostFollowed = 256
+	// A round asks about mostFollowed files, followedAtOnce at a time. Further files lose their pages
+	// instead, because so many leases would evict each other.
+	mostFollowed   = 4096
+	followedAtOnce = 128
 )
 
 // follower has the files for the next round. catalog.mu guards its fields.
@@ -81,22 +83,43 @@ func (w *follower) round(do Do) error {
 	files := w.files
 	w.files, w.due = map[honeyant.Ino]struct{}{}, false
 	w.c.mu.Unlock()
-	asked := 0
+	var unleased, leased []honeyant.Ino
 	for _, ino := range slices.Sorted(maps.Keys(files)) {
-		loaded, leased := w.state(ino)
-		switch {
-		case !loaded:
-		case leased:
-			w.revalidate(do, ino)
-		case asked < mostFollowed:
-			asked++
-			do.start(func(do Do) { w.revalidate(do, ino) })
+		if loaded, covered := w.state(ino); covered {
+			leased = append(leased, ino)
+		} else if loaded {
+			unleased = append(unleased, ino)
+		}
+	}
+	for first := range min(len(unleased), followedAtOnce) {
+		do.start(func(do Do) { w.ask(do, unleased, first) })
+	}
+	for _, ino := range leased { // which needs no request
+		w.revalidate(do, ino)
+	}
+	return nil
+}
+
+// ask handles one share of the files. While the leader does not answer, all keep their pages:
+// running programs consist of them.
+func (w *follower) ask(do Do, files []honeyant.Ino, first int) {
+	answered := true
+	for i := first; i < len(files); i += followedAtOnce {
+		switch ino := files[i]; {
+		case !answered:
+			w.add(ino)
+		case i < mostFollowed:
+			answered = w.revalidate(do, ino)
 		default:
-			w.c.with(ino, func(f *openFile) { f.loaded = false })
+			w.end(ino)
 			_ = do(Action{Op: DropPages, Ino: ino}) // it fails only if the connection has ended
 		}
 	}
-	return nil
+	_ = w.schedule(do)
+}
+
+func (w *follower) end(ino honeyant.Ino) {
+	w.c.with(ino, func(f *openFile) { f.loaded = false })
 }
 
 func (w *follower) state(ino honeyant.Ino) (loaded, leased bool) {
@@ -107,9 +130,13 @@ func (w *follower) state(ino honeyant.Ino) (loaded, leased bool) {
 	return loaded, leased
 }
 
-// revalidate keeps the pages while the leader does not answer: running programs consist of them.
-func (w *follower) revalidate(do Do, ino honeyant.Ino) {
+// revalidate refreshes a file that has changed, and reports whether the volume has answered.
+func (w *follower) revalidate(do Do, ino honeyant.Ino) (answered bool) {
 	err := do(Action{Op: Revalidate, Ino: ino})
+	if err == ErrUnknown {
+		w.end(ino)
+		return true
+	}
 	if refresh := w.c.refresh(ino, 0, w.c.behind, NotifyDeadline); err == nil && refresh != nil {
 		do.start(func(do Do) { _ = refresh(do) }) // a failed one is repeated by the next request
 	}
@@ -117,4 +144,5 @@ func (w *follower) revalidate(do Do, ino honeyant.Ino) {
 		w.add(ino)
 		_ = w.schedule(do)
 	}
+	return err == nil
 }

@@ -363,16 +363,17 @@ func (c *catalog) Rename(from, to Name, exchange bool, thread uint32) (done func
 	moved, other := source.cached(from.Name), target.cached(to.Name)
 	source.beginChange(moved != nil || other != nil)
 	target.beginChange(moved != nil || other != nil)
-	target.expect(moved, source)
-	if exchange {
-		source.expect(other, target)
-	} else {
+	if !exchange {
 		other = nil
 	}
+	target.expect(moved, source)
+	source.expect(other, target)
 	return func(ok bool) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if ok {
+			target.expect(moved, source) // another machine may have replaced it just before
+			source.expect(other, target)
 			c.setName(source, from.Name, other)
 			c.setName(target, to.Name, moved)
 		}

@@ -113,6 +113,14 @@ func TestADoubtMovesWithItsName(t *testing.T) {
 		t.Error("the new directory needs no verification")
 	}
 	done(true)
+
+	k.name(3, "a", k.Generation(), good)
+	done = k.Rename(Name{3, "a"}, Name{4, "b"}, false, 1)
+	k.recall([]honeyant.Ino{3}, false)
+	done(true)
+	if k.BeforeSearch(4) == nil {
+		t.Error("the new directory needs no verification after a recall during the rename")
+	}
 }
 
 // A lookup that began before a rename would give the old name a timeout, which the kernel moves.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,6 +23,8 @@ type fakeKernel struct {
 	err              error
 	unknown          []honeyant.Ino   // inodes that it does not know
 	checks           map[string]error // the results of CheckName
+	state            error            // the result of Revalidate
+	asked            atomic.Int64     // counts those
 }
 
 func (f *fakeKernel) do(a Action) (err error) {
@@ -29,6 +32,9 @@ func (f *fakeKernel) do(a Action) (err error) {
 	case Start:
 		time.AfterFunc(a.Time, func() { _ = a.Plan(f.do) })
 		return nil
+	case Revalidate:
+		f.asked.Add(1)
+		return f.state
 	case CheckName:
 		return f.checks[a.Name]
 	case Wait:
