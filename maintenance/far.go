@@ -46,6 +46,7 @@ type farCopier struct {
 type farRound struct {
 	next     time.Time        // of the next round, at the soonest
 	retry    time.Duration    // the rest after the last round, if that failed
+	failing  time.Time        // since when the rounds have failed
 	unsaved  bool             // the place has changed since its recovery point
 	after    honeyant.ChunkID // how far the pass through the live chunks is
 	pass     time.Time        // when it began; zero: none is under way
@@ -85,12 +86,26 @@ func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err er
 		default:
 			f.s.past.fail(place)
 			retry := wait.Next(r.retry, farRetry, f.s.o.FarEvery)
-			*r = farRound{next: later(r.next, time.Now().Add(retry)), retry: retry, unsaved: r.unsaved}
+			if r.retry == 0 {
+				r.failing = time.Now()
+			}
+			*r = farRound{next: later(r.next, time.Now().Add(retry)), retry: retry, failing: r.failing, unsaved: r.unsaved}
 			f.s.o.Log.Debug("the far copy is not up to date", "place", place, "error", err)
-			f.with(place, func(l *farLag) { l.Problem = honeyant.Plain(err) })
+			f.with(place, func(l *farLag) { l.Problem = farProblem(err, time.Since(r.failing)) })
 		}
 	}
 	return more, nil
+}
+
+// settleTime is how long a new policy may take to reach its files before that is a problem.
+const settleTime = 10 * time.Minute
+
+// farProblem returns what people are told of rounds that have failed for so long, or "".
+func farProblem(err error, failing time.Duration) string {
+	if errors.Is(err, errUnsettled) && failing < settleTime {
+		return ""
+	}
+	return honeyant.Plain(err)
 }
 
 func later(a, b time.Time) time.Time {
