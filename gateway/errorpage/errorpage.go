@@ -35,7 +35,10 @@ func Write(w http.ResponseWriter, r *http.Request, e Error) error {
 	base, _ := lang.Base()
 	says := sentence(e.Status, base.String())
 	cause, advice, _ := strings.Cut(e.Cause, "\n")
-	if cause != "" {
+	switch {
+	case cause != "" && advice != "": // the status's sentence would only discourage
+		says = strings.ToUpper(cause[:1]) + cause[1:] + "."
+	case cause != "":
 		says += " Cause: " + cause + "."
 	}
 	about := strconv.Itoa(e.Status)
