@@ -86,11 +86,30 @@ const (
 
 func (d *Details) fields(c *wire.Codec) {
 	c.String(&d.Target, honeyant.MaxSymlink)
-	wire.Slice(c, &d.Xattrs, maxDetailXattrs, func(c *wire.Codec, x *Xattr) {
+	xattrFields(c, &d.Xattrs)
+	toldFields(c, &d.Told, &d.Extents, &d.Chunks)
+}
+
+func xattrFields(c *wire.Codec, all *[]Xattr) {
+	wire.Slice(c, all, maxDetailXattrs, func(c *wire.Codec, x *Xattr) {
 		c.String(&x.Name, honeyant.MaxName)
 		c.Bytes(&x.Value, maxDetailBytes)
 	})
-	toldFields(c, &d.Told, &d.Extents, &d.Chunks)
+}
+
+// smallXattrs returns all extended attributes of an inode, or nil if they exceed the bounds.
+func smallXattrs(t *Tx, v honeyant.VolumeID, ino honeyant.Ino) (all []Xattr) {
+	left := maxDetailBytes
+	t.xattrs(v).each(ino, func(name string, value []byte) bool {
+		left -= len(value)
+		if left < 0 || len(all) == maxDetailXattrs {
+			all = nil
+			return false
+		}
+		all = append(all, Xattr{name, bytes.Clone(value)})
+		return true
+	})
+	return all
 }
 
 // detailsOf returns nil if they cannot be read. Nobody has asked for them yet, and a damaged file
@@ -98,15 +117,7 @@ func (d *Details) fields(c *wire.Codec) {
 func detailsOf(t *Tx, v honeyant.VolumeID, i *Inode) *Details {
 	d := &Details{Target: i.Target}
 	if i.Marks&record.MarkXattr != 0 {
-		left := maxDetailBytes
-		t.xattrs(v).each(i.Attr.Ino, func(name string, value []byte) bool {
-			if left -= len(value); left < 0 || len(d.Xattrs) == maxDetailXattrs {
-				d.Xattrs = nil
-				return false
-			}
-			d.Xattrs = append(d.Xattrs, Xattr{name, bytes.Clone(value)})
-			return true
-		})
+		d.Xattrs = smallXattrs(t, v, i.Attr.Ino)
 	}
 	if r := t.wholeFile(v, i, map[honeyant.ChunkID]honeyant.ChunkRef{}); r != nil {
 		d.Told, d.Extents, d.Chunks = true, r.Extents, r.Chunks

@@ -1,6 +1,7 @@
 package meta_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -53,6 +54,28 @@ func TestListingsTellLargeFilesFromLevel4(t *testing.T) {
 		r := b.ok(&meta.ReadDir{Volume: 1, Dir: honeyant.RootIno, Plus: true, Data: true}).(*meta.ReadDirReply)
 		if told := slices.ContainsFunc(r.Entries, func(e meta.DirEntry) bool { return e.Told }); told != (level == wire.Fourth) {
 			t.Errorf("level %d: told is %v", level, told)
+		}
+	}
+}
+
+func TestListedXattrsAreBounded(t *testing.T) {
+	b, _ := newBare(t, 2)
+	for i := range 140 {
+		made := b.ok(&meta.Make{Volume: 1, Parent: honeyant.RootIno, Name: fmt.Sprint(i), Mode: honeyant.ModeDir | 0o755}).(*meta.EntryReply)
+		b.ok(&meta.SetXattr{Volume: 1, Ino: made.Attr.Ino, Name: "user.a", Value: make([]byte, 4090)})
+	}
+	reply := b.ok(&meta.ReadDir{Volume: 1, Dir: honeyant.RootIno, Plus: true, Xattrs: true}).(*meta.ReadDirReply)
+	for level, want := range map[wire.Level]int{4: 0, 5: 128} {
+		var got meta.ReadDirReply
+		if err := wire.Unmarshal(level.Marshal(reply.Fields), got.Fields); err != nil {
+			t.Fatal(err)
+		}
+		told := 0
+		for _, e := range got.Entries {
+			told += len(e.Xattrs)
+		}
+		if told != want || len(got.Entries) != len(reply.Entries) {
+			t.Errorf("level %d: %d of %d entries have theirs, want %d", level, told, len(got.Entries), want)
 		}
 	}
 }

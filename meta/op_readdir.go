@@ -2,6 +2,7 @@ package meta
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/feature"
@@ -19,6 +20,7 @@ type ReadDir struct {
 	Plus   bool   // with attributes
 	Limit  uint32 // entries; 0: 1024
 	Data   bool   // with the extents of files that have few, while they fit; needs Plus
+	Xattrs bool   // with small extended attributes, while they fit; needs Plus
 }
 
 // Code implements Op.
@@ -35,6 +37,9 @@ func (o *ReadDir) Fields(c *wire.Codec) {
 	c.Bool(&o.Plus)
 	wire.Uint(c, &o.Limit)
 	c.Bool(&o.Data)
+	if c.Since(feature.ListedXattrs) {
+		c.Bool(&o.Xattrs)
+	}
 }
 
 func (o *ReadDir) eval(tx *Tx) (Reply, error) {
@@ -84,8 +89,29 @@ func (o *ReadDir) eval(tx *Tx) (Reply, error) {
 				left -= e.tell(tx.wholeFile(o.Volume, &i, chunks))
 			}
 		}
+		if o.Xattrs && tx.err == nil {
+			tellXattrs(tx, o.Volume, reply.Entries)
+		}
 	}
 	return reply, nil
+}
+
+// tellXattrs adds the extended attributes of the entries, up to maxDirData. Nobody has asked for
+// them yet, so those that cannot be read are left out.
+func tellXattrs(t *Tx, v honeyant.VolumeID, entries []DirEntry) {
+	for n, left := 0, maxDirData; n < len(entries) && left > 0; n++ {
+		e := &entries[n]
+		if e.Bare {
+			continue
+		}
+		e.Xattrs = smallXattrs(t, v, e.Ino)
+		if t.err != nil {
+			e.Xattrs, t.err = nil, nil
+		}
+		for _, x := range e.Xattrs {
+			left -= len(x.Name) + len(x.Value)
+		}
+	}
 }
 
 // wholeFile returns all extents of a regular file, or nil if they are too many. chunks caches chunk
@@ -162,6 +188,7 @@ type DirEntry struct {
 	Cookie uint64
 	Attr   honeyant.Attr // with Plus
 	Bare   bool          // with Plus: no extended attributes or ACLs; false: unknown
+	Xattrs []Xattr       // with Xattrs: all extended attributes, or none
 
 	Told    bool                // with Data: Extents and Chunks describe the whole file
 	Extents []honeyant.Extent   // ascending; gaps are zero
@@ -193,6 +220,10 @@ func (r *ReadDirReply) Fields(c *wire.Codec) {
 			toldFields(c, &e.Told, &e.Extents, &e.Chunks)
 		}
 	})
+	told := slices.ContainsFunc(r.Entries, func(e DirEntry) bool { return len(e.Xattrs) > 0 })
+	if (c.Decoding() || told) && c.Since(feature.ListedXattrs) {
+		wire.Extend(c, r.Entries, func(c *wire.Codec, e *DirEntry) { xattrFields(c, &e.Xattrs) })
+	}
 }
 
 func toldFields(c *wire.Codec, told *bool, extents *[]honeyant.Extent, chunks *[]honeyant.ChunkRef) {

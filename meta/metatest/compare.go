@@ -103,7 +103,7 @@ func (h *history) compareXattrs(ino honeyant.Ino, n *node) error {
 // compareDir lists a directory in pages of random length and compares it with the model.
 func (h *history) compareDir(ino honeyant.Ino, n *node) error {
 	seen := map[string]bool{}
-	ask1 := &meta.ReadDir{Volume: h.Volume, Dir: ino, Plus: h.rng.IntN(2) == 0, Data: h.rng.IntN(2) == 0}
+	ask1 := &meta.ReadDir{Volume: h.Volume, Dir: ino, Plus: h.rng.IntN(2) == 0, Data: h.rng.IntN(2) == 0, Xattrs: true}
 	for {
 		ask1.Limit = uint32(1 + h.rng.IntN(5))
 		got, err := ask(h, ask1)
@@ -122,6 +122,9 @@ func (h *history) compareDir(ino honeyant.Ino, n *node) error {
 			}
 			if err := h.compareTold(&e, ask1.Plus && ask1.Data); err != nil {
 				return err
+			}
+			if !allOrNone(e.Xattrs, child) {
+				return fmt.Errorf("listing of %q tells the extended attributes %v", e.Name, e.Xattrs)
 			}
 			seen[e.Name] = true
 			ask1.Cookie, ask1.After = e.Cookie, e.Name
@@ -159,14 +162,19 @@ func (h *history) compareDetails(name string, r *meta.EntryReply, n *node) error
 	if d == nil {
 		return nil
 	}
-	xattrs := map[string][]byte{}
-	for _, x := range d.Xattrs {
-		xattrs[x.Name] = x.Value
-	}
-	if d.Target != n.target || len(xattrs) > 0 && !maps.EqualFunc(xattrs, n.xattrs, bytes.Equal) {
+	if d.Target != n.target || !allOrNone(d.Xattrs, n) {
 		return fmt.Errorf("lookup of %q tells %+v", name, d)
 	}
 	return h.compareTold(&meta.DirEntry{Name: name, Ino: r.Attr.Ino, Attr: r.Attr, Told: d.Told, Extents: d.Extents, Chunks: d.Chunks}, true)
+}
+
+// allOrNone reports whether the extended attributes that were told are the model's, or none.
+func allOrNone(told []meta.Xattr, n *node) bool {
+	xattrs := map[string][]byte{}
+	for _, x := range told {
+		xattrs[x.Name] = x.Value
+	}
+	return len(xattrs) == 0 || maps.EqualFunc(xattrs, n.xattrs, bytes.Equal)
 }
 
 // compareTold compares the file contents in a listing with the result of Extents.

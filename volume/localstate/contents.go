@@ -76,13 +76,7 @@ func (n *cache) learnDetails(a *honeyant.Attr, d *meta.Details) {
 	}
 	cost := len(d.Target) - len(k.target)
 	k.target = d.Target
-	if len(d.Xattrs) > 0 && !k.allNames {
-		k.xattrs, k.names, k.allNames = map[string][]byte{}, nil, true
-		for _, x := range d.Xattrs {
-			k.xattrs[x.Name], k.names = append([]byte{}, x.Value...), append(k.names, x.Name)
-			cost += xattrCost + len(x.Name) + len(x.Value)
-		}
-	}
+	cost += k.setXattrs(d.Xattrs)
 	if k.extentsAsked, k.readsAlone = true, d.Told; d.Told {
 		n.setContents(a, d.Extents, d.Chunks)
 	}

@@ -126,6 +126,7 @@ func (n *cache) learnList(op *meta.ReadDir, r *meta.ReadDirReply, may func(honey
 			if e.Told {
 				n.setContents(&e.Attr, e.Extents, e.Chunks)
 			}
+			n.learnListedXattrs(e)
 		}
 	}
 	if !may(op.Dir) {

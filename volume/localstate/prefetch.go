@@ -190,7 +190,7 @@ func (pf *prefetcher) page(s *session.Session, op meta.Op) (p *dirPage, mine boo
 		return w.page, false
 	}
 	w.noteMiss()
-	ask := &meta.ReadDir{Volume: volumeAsked(op), Dir: key.dir, Plus: true, Data: key.data}
+	ask := &meta.ReadDir{Volume: volumeAsked(op), Dir: key.dir, Plus: true, Data: key.data, Xattrs: true}
 	if key.data {
 		ok = pf.dataPage(w, ask, cookie, pf.cache.inodes[InodeOf(op)].attr.Size > meta.SmallFile)
 	} else {

@@ -290,7 +290,7 @@ func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (m
 	op := st.prefetcher.withAttributes(asked)
 	for again := false; ; again = true {
 		since, began := st.cache.Generation(), time.Now()
-		r, held, err := s.Leases.DoLeased(ctx, op, meta.Want{})
+		r, held, err := s.Leases.DoLeased(ctx, withXattrs(op), meta.Want{})
 		st.tree.noteMiss(s, op, began)
 		st.cache.learn(s, op, r, err, held, since)
 		st.prefetcher.noteAttributes(asked, op, r, err)

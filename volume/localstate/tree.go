@@ -98,7 +98,7 @@ func (tp *treePrefetcher) prefetchTree(s *session.Session, top honeyant.Ino, con
 			}
 		}
 	}
-	fetch(meta.ReadDir{Volume: tp.o.Volume, Dir: top, Plus: true, Data: contents, Limit: max(tp.cache.dataLimit(), minPage)})
+	fetch(meta.ReadDir{Volume: tp.o.Volume, Dir: top, Plus: true, Data: contents, Xattrs: true, Limit: max(tp.cache.dataLimit(), minPage)})
 	group.Wait()
 	tp.mu.Lock()
 	defer tp.mu.Unlock()
@@ -113,6 +113,9 @@ func (b *treeBudget) spend(page *meta.ReadDirReply) {
 	for i := range page.Entries {
 		for _, x := range page.Entries[i].Extents {
 			cost += extentCost + len(x.Inline)
+		}
+		for _, x := range page.Entries[i].Xattrs {
+			cost += xattrCost + len(x.Name) + len(x.Value)
 		}
 	}
 	b.bytes.Add(-int64(cost))

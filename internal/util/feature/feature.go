@@ -79,5 +79,6 @@ const (
 	BucketPoints   = 5 // a bucket that holds copies gets the metadata promptly
 	KeptPoints     = 5 // a far place keeps older recovery points and their data
 	BucketEvidence = 5 // the colony records what it has put into buckets and let go there
+	ListedXattrs   = 5 // a listing may tell the extended attributes of its entries
 	ObjectLock     = 5 // objects stay locked while they are needed
 )

@@ -1,0 +1,36 @@
+package localstate
+
+import "github.com/honeyant/honeyant/meta"
+
+// withXattrs extends a listing with attributes by the extended ones. Programs such as ls -l and the
+// S3 gateway ask for them next, entry by entry.
+func withXattrs(op meta.Op) meta.Op {
+	list, ok := op.(*meta.ReadDir)
+	if !ok || !list.Plus {
+		return op
+	}
+	with := *list
+	with.Xattrs = true
+	return &with
+}
+
+// setXattrs caches all extended attributes of an inode, if there are any. It returns their cost.
+func (k *cachedInode) setXattrs(all []meta.Xattr) (cost int) {
+	if len(all) == 0 || k.allNames {
+		return 0
+	}
+	k.xattrs, k.names, k.allNames = map[string][]byte{}, nil, true
+	for _, x := range all {
+		k.xattrs[x.Name], k.names = append([]byte{}, x.Value...), append(k.names, x.Name)
+		cost += xattrCost + len(x.Name) + len(x.Value)
+	}
+	return cost
+}
+
+// learnListedXattrs caches those of an entry, if its attributes are cached at the same Version.
+func (n *cache) learnListedXattrs(e *meta.DirEntry) {
+	k := n.inodes[e.Ino]
+	if len(e.Xattrs) > 0 && k != nil && k.attr.Version == e.Attr.Version {
+		n.charge(k, int64(k.setXattrs(e.Xattrs)))
+	}
+}
