@@ -66,6 +66,9 @@ func (v *Volume) configured(ctx context.Context, ino honeyant.Ino) (bool, error)
 	if err != nil || !a.IsDir() {
 		return false, err
 	}
+	if v.state.Unconfigured(ino) {
+		return false, nil
+	}
 	if err := v.Publish(ctx, ino); err != nil {
 		return false, err
 	}

@@ -37,6 +37,7 @@ func TestOnTwoMounts(t *testing.T) {
 		"download":   downloadOneVersion,
 		"full quota": nameTheQuota,
 		"settings":   keepSettings,
+		"held":       keepSettingsOfHeldDirectories,
 		"room":       needNoDoubleRoom,
 		"trash":      trashOnlyObjects,
 		"expiry":     expireIntoTheTrash,
@@ -194,6 +195,25 @@ func keepSettings(t *testing.T, p pair) {
 	}
 	p.machine.OK("quota", "set", p.a.path(""), "1MiB")
 	p.b.same(p.b.signed("DELETE /pot", ""), "InvalidBucketState")
+}
+
+// A deletion takes the lease of its key's directory, and the mount then answers by itself.
+func keepSettingsOfHeldDirectories(t *testing.T, p pair) {
+	s, body := p.b, "<Delete>"
+	for name, command := range map[string][2]string{"a": {"quota", "1MiB"}, "b": {"policy", "copies=1"}, "c": {"policy", "trash=off"}, "d": {}} {
+		for i := range 10 {
+			key := fmt.Sprint(name, "/", i)
+			s.put(key, "")
+			body += "<Object><Key>" + key + "</Key></Object>"
+		}
+		if command[0] != "" {
+			p.machine.OK(command[0], "set", p.a.path(name), command[1])
+		}
+	}
+	s.same(fmt.Sprint(strings.Count(s.signed("POST /pot?delete", body+"</Delete>"), "<Deleted>")), "40")
+	kept := strings.Fields(s.tree())
+	slices.Sort(kept)
+	s.same(strings.Join(kept, " "), "a b c")
 }
 
 // Each case has a quota of its own, since a replaced file counts for some more seconds.

@@ -6,12 +6,10 @@ import (
 	"path"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
 	"github.com/rclone/gofakes3"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant/gateway/served"
 )
@@ -57,55 +55,9 @@ func (c *call) deleteObjects() error {
 	return c.reply("DeleteResult", result)
 }
 
-// removeAll deletes keys and returns the error of each. It syncs last, and each directory once. If
-// the client leaves, it still prunes what it has emptied, which lists would show as prefixes.
-func (c *call) removeAll(objects []gofakes3.ObjectID) []error {
-	failed := make([]error, len(objects))
-	emptied := map[string][]int{} // the deleted keys, by their directory
-	for i, o := range objects {
-		c.beat() // remove notices that the client has left
-		failed[i] = c.remove(o)
-		if failed[i] == nil {
-			dir := path.Dir(o.Key)
-			emptied[dir] = append(emptied[dir], i)
-		}
-	}
-	for dir, keys := range c.pruneAll(emptied) {
-		c.beat()
-		err := c.syncNearest(dir)
-		for _, i := range keys {
-			failed[i] = err
-		}
-	}
-	return failed
-}
-
-// pruneAll prunes directories, and regroups their keys by the directory that has stayed.
-func (c *call) pruneAll(emptied map[string][]int) map[string][]int {
-	const abreast = 8 // each mostly waits for a colony's leader
-	var (
-		group   errgroup.Group
-		mu      sync.Mutex // guards changed
-		changed = map[string][]int{}
-	)
-	group.SetLimit(abreast)
-	for dir, keys := range emptied {
-		c.beat()
-		group.Go(func() error {
-			stays, _ := prune(c.root, dir)
-			mu.Lock()
-			defer mu.Unlock()
-			changed[stays] = append(changed[stays], keys...)
-			return nil
-		})
-	}
-	group.Wait()
-	return changed
-}
-
 // remove deletes a key if it exists. A directory is left to prune.
 func (b bucketDir) remove(o gofakes3.ObjectID) error {
-	if err := errors.Join(checkKey(o.Key), b.work.Step()); err != nil {
+	if err := checkKey(o.Key); err != nil {
 		return err
 	}
 	if o.VersionID != "" && o.VersionID != "null" {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rclone/gofakes3"
 )
 
 // watching is the context of a request. It calls step whenever the work asks whether to go on.
@@ -71,4 +73,18 @@ func TestADeletionPrunesCommonParents(t *testing.T) {
 	}
 	answer := s.signed("POST /pot?delete", body+"</Delete>")
 	s.same(fmt.Sprint(strings.Count(answer, "<Deleted>"), s.tree()), "20")
+}
+
+func TestEachBatchKnowsItsOwnDirectory(t *testing.T) {
+	var objects []gofakes3.ObjectID
+	for _, key := range strings.Fields("f a/f a/1/x/f a/10/x/y/f a/10/x/y/g a-b/c/f b/ ../f") {
+		objects = append(objects, gofakes3.ObjectID{Key: key})
+	}
+	var got []string
+	for _, b := range byDirectory(objects) {
+		got = append(got, fmt.Sprint(b.dir, " ", b.own, b.keys))
+	}
+	if text := strings.Join(got, ", "); text != ".. ..[7], . .[0], a-b/c a-b[5], a a[1], a/1/x a/1[2], a/10/x/y a/10[3 4], b b[6]" {
+		t.Error(text)
+	}
 }

@@ -20,6 +20,7 @@ import (
 	xml "github.com/minio/xxml"
 	"github.com/rclone/gofakes3"
 	"github.com/rclone/gofakes3/signature"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
@@ -36,8 +37,9 @@ type Server struct {
 	dir     *served.Dir
 	users   *users.File
 	sorter  *sorter
-	bodies  chan struct{} // places for long lists in requests
-	huge    chan struct{} // and for the longest of them
+	bodies  chan struct{}       // places for long lists in requests
+	huge    chan struct{}       // and for the longest of them
+	threads *semaphore.Weighted // see spareThreads
 	commits commitLocks
 
 	newRules chan struct{} // wakes Expire
@@ -55,7 +57,7 @@ func (l *commitLocks) lock(key string) (unlock func()) {
 // New returns a server of dir for those who have a key in who.
 func New(dir *served.Dir, who *users.File) *Server {
 	return &Server{dir: dir, users: who, sorter: newSorter(), bodies: make(chan struct{}, largeBodies), huge: make(chan struct{}, hugeBodies),
-		newRules: make(chan struct{}, 1)}
+		threads: semaphore.NewWeighted(spareThreads), newRules: make(chan struct{}, 1)}
 }
 
 // Signed reports whether a request carries a signature of S3, valid or not, or is a browser's

@@ -119,8 +119,11 @@ func (c *colony) measure(row string, runs, times int, pause time.Duration, befor
 		c.trace.note("---- run %d ends", i)
 		sum, all = sum+took, append(all, fmt.Sprint(math.Round(10*float64(took)/float64(c.trip))/10))
 	}
-	count := float64(sum) / float64(c.trip) / float64(times)
-	c.TB.Logf("%-44s %7.2f  %v", row, count, slices.Compact(all))
+	c.record(row, float64(sum)/float64(c.trip)/float64(times), slices.Compact(all)...)
+}
+
+func (c *colony) record(row string, count float64, runs ...string) {
+	c.TB.Logf("%-44s %7.2f  %v", row, count, runs)
 	if best, ok := c.best[row]; !ok || count < best {
 		c.best[row] = count
 	}

@@ -4,5 +4,5 @@
 //
 // To list the messages of a row:
 //
-//	go test ./test/roundtrips -v -run /web -trace 'replace a cache'
+//	go test ./test/roundtrips -v -run /web -args -trace 'replace a cache'
 package roundtrips

@@ -34,4 +34,8 @@ var limits = map[string]float64{
 	"S3 put of 16 KiB":                   3.3,
 	"S3 puts, eight at a time, each":     0.85,
 	"the same after B listed the bucket": 1.8,
+
+	"cold S3 list of 400 objects":         10,
+	"DeleteObjects of 400 nested keys":    150,
+	"the same, in flushes of the journal": 30,
 }

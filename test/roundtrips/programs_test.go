@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"path"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -213,4 +214,55 @@ func (p thread) put(key string) {
 	p.rename(temp, key)
 	f.sync()
 	f.close()
+}
+
+const s3Record = "user.honeyant.s3"
+
+// object leaves what a put does: a file and directories with records.
+func (p thread) object(key string) {
+	p.mkdirAll(path.Dir(key))
+	p.create(key, 100)
+	for name := key; name != "."; name = path.Dir(name) {
+		p.check(p.v.SetXattr(p.ctx, &meta.SetXattr{Ino: p.stat(name).Ino, Name: s3Record, Value: noise()[:150]}))
+	}
+}
+
+// listObjects is the gateway's list of a flat bucket.
+func (p thread) listObjects(bucket string) {
+	p.getXattr(p.stat(bucket).Ino, s3Record)
+	var names []string
+	for _, e := range p.list(bucket) {
+		names = append(names, e.Name)
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		_, err := p.v.GetXattr(p.ctx, p.stat(path.Join(bucket, name)).Ino, s3Record)
+		p.check(err)
+	}
+}
+
+// deleteObjects is the gateway's, for keys in two directories of their own below a common one.
+func (p thread) deleteObjects(count int, key func(int) string) {
+	p.parallel(32, count, func(p thread, i int) {
+		p.remove(key(i))
+		p.prune(path.Dir(key(i)))
+	})
+	for i := range count {
+		own := path.Dir(path.Dir(key(i)))
+		p.prune(own)
+		p.list(path.Dir(own))
+	}
+	p.syncDir(".")
+}
+
+// prune makes sure that a directory is empty and has no settings, and removes it.
+func (p thread) prune(dir string) {
+	ino := p.stat(dir).Ino
+	p.getXattr(ino, s3Record)
+	p.list(dir)
+	p.getXattr(p.stat(path.Dir(dir)).Ino, record.XattrDefault)
+	for _, name := range []string{record.XattrDefault, record.XattrAccess, record.XattrConfigured} {
+		p.getXattr(ino, name)
+	}
+	p.remove(dir)
 }

@@ -15,7 +15,7 @@ func TestRoundTrips(t *testing.T) {
 	for _, group := range []struct {
 		name string
 		run  func(*colony)
-	}{{"git", git}, {"cold", cold}, {"web", web}, {"trees", trees}, {"media", media}, {"mail", mail}, {"s3", s3}} {
+	}{{"git", git}, {"cold", cold}, {"web", web}, {"trees", trees}, {"media", media}, {"mail", mail}, {"s3", s3}, {"bulk", s3Bulk}} {
 		t.Run(group.name, func(t *testing.T) { check(t, group.run) })
 	}
 }
@@ -161,4 +161,18 @@ func s3(c *colony) {
 	c.once("S3 puts, eight at a time, each", objects, together("many"))
 	c.b.list("bucket")
 	c.once("the same after B listed the bucket", objects, together("more"))
+}
+
+func s3Bulk(c *colony) {
+	const objects = 400
+	nested := func(i int) string { return fmt.Sprintf("files/%d/original/a.jpg", i) }
+	for i := range objects {
+		c.store.object(fmt.Sprint("flat/", i))
+		c.store.object("nested/" + nested(i))
+	}
+	c.spread(trip)
+	c.once("cold S3 list of 400 objects", 1, func() { c.a.listObjects("flat") })
+	before := c.a.v.Stats().Journal.Flushes
+	c.once("DeleteObjects of 400 nested keys", 1, func() { c.a.in("nested").deleteObjects(objects, nested) })
+	c.record("the same, in flushes of the journal", float64(c.a.v.Stats().Journal.Flushes-before))
 }
