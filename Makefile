@@ -143,7 +143,7 @@ ci: ## 40 min | what a change must pass: lint, desk, race-core and the three abo
 all-tests = lint desk lint-scripts xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
   fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
   differential torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases lifetime buckets object-lock \
-  gateway gateway-tools gateway-soak webdav doors doors-limits browser release-check \
+  gateway gateway-tools gateway-soak webdav doors minio doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
 test-all.packages = $(call packages-of,$(all-tests) torture)
@@ -567,6 +567,11 @@ doors.packages = awscli chromium curl openssh-client rclone restic s3cmd sshfs
 doors: build ## minutes | S3 and SFTP clients and a browser against a colony
 	$(GO) test -c -o bin/doors.test ./test/doors
 	HONEYANT_MOUNT_FLAGS=--once test/on-colony.sh test/doors/clients.sh
+
+# conda-forge has MinIO's two programs. MINIO='-seed 7 -requests 5000' repeats or lengthens a run.
+minio.needs = $(mounting) minio mc
+minio: build ## minutes | the same S3 requests to the gateway and to MinIO; moving a bucket over
+	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_GATEWAY_BIN=$(abspath bin/honeyant-gateway) $(TEST) -count=1 -timeout 30m -v ./test/minio -args $(MINIO)
 
 # The cap is a cgroup.
 doors-limits.needs = root

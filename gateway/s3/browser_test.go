@@ -17,7 +17,7 @@ func TestReadsIgnoreTheParametersOfApplications(t *testing.T) {
 	}
 	s.same(s.seen("prefix=www/&_=1"), "[<Key>www/a]")
 	s.same(s.visit("GET /pot/www/a?acl&v=17"), "AccessDenied")
-	for _, line := range []string{"PUT /pot/www/a?v=17", "DELETE /pot/www/a?v=17", "GET /pot/www/a?versionId=3", "GET /pot/www/a?retention", "GET /pot?replication"} {
+	for _, line := range []string{"PUT /pot/www/a?v=17", "DELETE /pot/www/a?v=17", "GET /pot/www/a?versionId=3", "GET /pot/www/a?torrent", "GET /pot?inventory"} {
 		s.same(line+s.signed(line, ""), line+"NotImplemented")
 	}
 }

@@ -228,6 +228,7 @@ var unset = map[string]gofakes3.ErrorCode{
 	"object-lock":       gofakes3.ErrObjectLockConfigurationNotFound,
 	"ownershipControls": gofakes3.ErrOwnershipControlsNotFound,
 	"publicAccessBlock": gofakes3.ErrNoSuchPublicAccessBlockConfiguration,
+	"replication":       "ReplicationConfigurationNotFoundError",
 	"website":           gofakes3.ErrNoSuchWebsiteConfiguration,
 }
 
@@ -236,11 +237,19 @@ func (a *answer) unconfigured(op string) error {
 	switch op {
 	case "GET bucket versioning":
 		return a.reply("VersioningConfiguration", struct{}{})
+	case "GET bucket accelerate":
+		return a.reply("AccelerateConfiguration", struct{}{})
+	case "GET bucket logging":
+		return a.reply("BucketLoggingStatus", struct{}{})
+	case "GET bucket notification":
+		return a.reply("NotificationConfiguration", struct{}{})
+	case "GET object retention", "GET object legal-hold":
+		return refuse(gofakes3.ErrInvalidRequest, "Bucket is missing Object Lock Configuration") // clients look for these words
 	case "GET bucket requestPayment":
 		return a.reply("RequestPaymentConfiguration", struct{ Payer string }{"BucketOwner"})
 	}
 	if code, ok := unset[strings.TrimPrefix(op, "GET bucket ")]; ok {
-		return refuse(code, "The bucket has no such configuration.")
+		return &failure{http.StatusNotFound, code, "The bucket has no such configuration."}
 	}
 	return refuse(gofakes3.ErrNotImplemented, "%q is not supported; see: honeyant gateway help s3", op)
 }

@@ -95,6 +95,7 @@ func (u *upload) completeUpload() error {
 
 func (u *upload) completed(r record) error {
 	u.removeUpload(u.parts) // the object is safe, and what stays expires
+	u.w.Header().Set("ETag", r.ETag)
 	return u.reply("CompleteMultipartUploadResult", struct {
 		Location, Bucket, Key, ETag string
 		Checksum                    []element

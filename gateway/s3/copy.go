@@ -128,6 +128,7 @@ func (c *call) copyObject() error {
 	if err != nil {
 		return err
 	}
+	c.w.Header().Set("ETag", r.ETag)
 	return c.copied("CopyObjectResult", r)
 }
 

@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"github.com/rclone/gofakes3"
+
+	"github.com/honeyant/honeyant/gateway/internal/access"
 )
 
 // Deletions mostly wait for a colony's leader, so those in different directories run side by side.
@@ -77,7 +79,7 @@ func (c *call) removeAll(objects []gofakes3.ObjectID) []error {
 			b.removed = b.removed || failed[i] == nil
 		}
 		if b.removed {
-			c.pruneOwn(b)
+			b.pruneOwn(c.root)
 		}
 	})
 	batches = slices.DeleteFunc(batches, func(b *batch) bool { return !b.removed })
@@ -99,12 +101,12 @@ func (c *call) removeAll(objects []gofakes3.ObjectID) []error {
 }
 
 // pruneOwn prunes below the batch's own directory.
-func (c *call) pruneOwn(b *batch) {
+func (b *batch) pruneOwn(root *access.View) {
 	below, ok := strings.CutPrefix(b.dir, b.own+"/")
 	if !ok {
 		return
 	}
-	own, err := c.root.Sub(b.own)
+	own, err := root.Sub(b.own)
 	if err != nil {
 		return // prune meets the same error
 	}

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/rclone/gofakes3"
 	"golang.org/x/sys/unix"
@@ -24,6 +25,9 @@ import (
 
 // checkKey refuses keys that cannot be paths. Cleaning them would make two keys one file.
 func checkKey(key string) error {
+	if strings.HasPrefix(key, "/") {
+		return refuse(gofakes3.ErrInvalidArgument, "A key cannot begin with a slash. Remove it from the application's prefix.")
+	}
 	name := strings.TrimSuffix(key, "/")
 	if !fs.ValidPath(name) || name == "." || strings.ContainsRune(name, 0) || served.Own(name) {
 		return refuse(gofakes3.ErrInvalidArgument, `A key is a path in UTF-8. No part of it may be empty, ".", ".." or a name of the gateway's own.`)
@@ -117,7 +121,10 @@ func (c *call) getObject() error {
 			c.r.Header.Set(name, o.ETag) // net/http insists on the quotes
 		}
 	}
-	w := &content{ResponseWriter: c.w, header: c.objectHeaders(o)}
+	if asked := c.r.Header.Get("Range"); !strings.HasPrefix(asked, "bytes=") || strings.Contains(asked, ",") {
+		c.r.Header.Del("Range") // S3 ignores other units, and several ranges
+	}
+	w := &content{ResponseWriter: c.w, header: c.objectHeaders(o), modified: o.info.ModTime()}
 	if c.query.Has("partNumber") {
 		if w.partSums, err = c.selectPart(o, w.header); err != nil {
 			return err
@@ -188,6 +195,7 @@ func (r record) setChecksums(h http.Header) {
 type content struct {
 	http.ResponseWriter
 	header   http.Header
+	modified time.Time
 	encoding []string
 	partSums map[string]string // of the range, if it is a part
 	err      error
@@ -209,6 +217,9 @@ func (w *content) WriteHeader(status int) {
 			if status == http.StatusPartialContent && checksums[name] != nil {
 				w.header.Set(name, value)
 			}
+		}
+		if status == http.StatusNotModified { // ServeContent drops it
+			w.header.Set("Last-Modified", w.modified.UTC().Format(http.TimeFormat))
 		}
 		if w.encoding != nil {
 			w.header["Content-Encoding"] = w.encoding
