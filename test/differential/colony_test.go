@@ -1,6 +1,8 @@
 package differential
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
@@ -22,6 +24,9 @@ type colony struct {
 }
 
 func newColony(t *testing.T) *colony {
+	if *oneDaemon {
+		return newColonyOfOne(t)
+	}
 	daemons := testcolony.Start(t, testcolony.Options{})
 	c := &colony{side: newSide(t), daemons: daemons, disturbed: true}
 	// A busy host must not pass for a silent machine, which loses its leases and locks.
@@ -29,6 +34,19 @@ func newColony(t *testing.T) *colony {
 		c.daemons.Machines[0].OK("patience", *patience)
 	}
 	t.Cleanup(c.awaitRestart)
+	return c
+}
+
+// newColonyOfOne cannot run programs with a restart, a reboot or a crash.
+func newColonyOfOne(t *testing.T) *colony {
+	daemons := testcolony.Start(t, testcolony.Options{Machines: 1})
+	c := &colony{side: newSide(t), daemons: daemons}
+	m := daemons.Machines[0]
+	c.mounts = [machines]string{m.Mount, filepath.Join(daemons.Dir, "m2"), filepath.Join(daemons.Dir, "m3")}
+	for _, mount := range c.mounts[1:] {
+		c.must(os.Mkdir(mount, 0o755))
+		m.OK("mount", mount)
+	}
 	return c
 }
 
@@ -47,6 +65,9 @@ func (c *colony) begin() {
 
 // restart ends a daemon by a signal, and starts the next in the background.
 func (c *colony) restart(machine int, how syscall.Signal) {
+	if c.machines == nil {
+		c.t.Fatal("-one_daemon needs programs without restart, reboot and crash")
+	}
 	c.awaitRestart()
 	m := c.machines[machine-1]
 	c.restarting, c.launched, c.disturbed = m, make(chan bool, 1), true

@@ -15,6 +15,7 @@ import (
 
 var (
 	patience    = flag.String("patience", "15s", "of the colony; 0.4.0 needs off")
+	oneDaemon   = flag.Bool("one_daemon", false, "serve all three mounts by one daemon, for slow kernels")
 	duration    = flag.Duration("duration", 0, "run new programs for this long, in place of the fixed ones")
 	seedFlag    = flag.Uint64("seed", 0, "of the first program; the next ones count up")
 	count       = flag.Int("programs", 6, "how many random programs run without -duration")
@@ -43,7 +44,9 @@ func TestAgainstExt4(t *testing.T) {
 	began, failed := time.Now(), 0
 	defer func() { b.summarise(t, time.Since(began)) }()
 	check := func(name string, p program) {
+		started := time.Now()
 		f := b.run(p)
+		t.Logf("%s: %d steps in %v", name, len(p), time.Since(started).Round(100*time.Millisecond))
 		if f == nil {
 			return
 		}

@@ -97,6 +97,18 @@ var excuses = []excuse{{
 		return slices.Equal(append(a.arguments("uid"), a.arguments("gid")...), []string{"-1", "-1"})
 	},
 }, {
+	quote:  "calls that only an owner may make can go by the former owner until the next `stat`",
+	remedy: prepare, apply: func(r *run, a *attempt) bool {
+		const calls = "chmod fchmod chown fchown utimes setacl setxattr removexattr unlink rmdir rename link flink"
+		return slices.Contains(strings.Fields(calls), a.name) && marked(r.chowned, a.files, a.machine) && r.statFirst(a)
+	},
+}, {
+	quote:  "`setxattr` and `removexattr` of an open file can go by its former mode too.",
+	remedy: prepare, apply: func(r *run, a *attempt) bool {
+		open := r.of(a.files, func(d *descriptor) bool { return d.machine == a.machine })
+		return (a.name == "setxattr" || a.name == "removexattr") && len(open) > 0 && marked(r.chmoded, a.files, a.machine) && r.statFirst(a)
+	},
+}, {
 	quote:  "A lock on a directory excludes only programs on the same mount",
 	remedy: skip, apply: func(_ *run, a *attempt) bool { return a.is(locks) && a.files[0].Dir && a.machine != 1 },
 }, {
@@ -146,6 +158,21 @@ func (r *run) behind(machine int, files []file) bool {
 func (r *run) refresh(a *attempt) bool {
 	r.sync(r.unsyncedElsewhere(a))
 	return r.behind(a.machine, a.files) && r.call(a.calls("fstat", a.args[0]))
+}
+
+// statFirst calls stat on all that an ordinary user's call names.
+func (r *run) statFirst(a *attempt) bool {
+	if a.user == "root" {
+		return false
+	}
+	for _, slot := range a.arguments("fd") {
+		r.call(a.calls("fstat", slot))
+	}
+	for _, path := range a.paths() {
+		r.call(a.calls("lstat", path))
+		r.call(a.calls("stat", path))
+	}
+	return true
 }
 
 // sync reports whether there was anything to sync.

@@ -20,14 +20,37 @@ type descriptor struct {
 
 // state follows a program as far as the excuses need it.
 type state struct {
-	open     []*descriptor
-	released map[string]bool // files of which a descriptor was closed after it had taken a lock
-	rebooted map[int]bool    // machines
-	moved    map[int]bool    // machines whose directories another machine has moved or removed
+	open             []*descriptor
+	released         map[string]bool // files of which a descriptor was closed after it had taken a lock
+	chowned, chmoded map[fileOn]bool // by another machine
+	rebooted         map[int]bool    // machines
+	moved            map[int]bool    // machines whose directories another machine has moved or removed
+}
+
+// fileOn is a file as one machine sees it. An empty ID stands for all that no call has shown yet.
+type fileOn struct {
+	id      string
+	machine int
+}
+
+// markElsewhere adds files to a set, for all machines but one.
+func markElsewhere(set map[fileOn]bool, files []file, but int) {
+	for machine := 1; machine <= machines; machine++ {
+		for _, f := range files {
+			if machine != but {
+				set[fileOn{f.ID, machine}] = true
+			}
+		}
+	}
+}
+
+func marked(set map[fileOn]bool, files []file, machine int) bool {
+	return slices.ContainsFunc(files, func(f file) bool { return set[fileOn{f.ID, machine}] || set[fileOn{"", machine}] })
 }
 
 func newState() state {
-	return state{released: map[string]bool{}, rebooted: map[int]bool{}, moved: map[int]bool{}}
+	return state{released: map[string]bool{}, chowned: map[fileOn]bool{}, chmoded: map[fileOn]bool{},
+		rebooted: map[int]bool{}, moved: map[int]bool{}}
 }
 
 func (s *state) descriptor(who actor, slot string) *descriptor {
@@ -133,6 +156,10 @@ func (s *state) note(c call, got answer, files []file) {
 	switch c.name {
 	case "reboot":
 		s.rebooted[c.machine] = true
+	case "chown", "fchown":
+		markElsewhere(s.chowned, files, c.machine)
+	case "chmod", "fchmod", "setacl":
+		markElsewhere(s.chmoded, files, c.machine)
 	case "setfl":
 		d.appends = c.args[1] == "append"
 	case "close":
