@@ -64,9 +64,9 @@ func ReadFacts(dir string) Facts {
 	}
 	var fs syscall.Statfs_t
 	if syscall.Statfs(dir, &fs) == nil {
-		f.DiskLow = int64(fs.Bavail) * fs.Bsize
-		f.DiskAll = int64(fs.Blocks-fs.Bfree)*fs.Bsize + f.DiskLow // as df reckons: without what only root may use
-		f.DiskNeeds = kubelet.Here.Needs(dir, int64(fs.Blocks)*fs.Bsize)
+		f.DiskLow = int64(fs.Bavail) * int64(fs.Bsize)
+		f.DiskAll = int64(fs.Blocks-fs.Bfree)*int64(fs.Bsize) + f.DiskLow // as df reckons: without what only root may use
+		f.DiskNeeds = kubelet.Here.Needs(dir, int64(fs.Blocks)*int64(fs.Bsize))
 	}
 	return f
 }
