@@ -74,6 +74,9 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 	if isMtimeNudge(in) {
 		return c.answerNudge(honeyant.Ino(in.NodeId), out)
 	}
+	if in.Valid&ownerOnly != 0 && c.byFormerOwner(honeyant.Ino(in.NodeId)) {
+		return estale
+	}
 	if ino := honeyant.Ino(in.NodeId); in.Valid&gofuse.FATTR_SIZE != 0 {
 		if in.Valid&gofuse.FATTR_FH == 0 && !fs.mayTruncate(c.ctx, ino) {
 			return etxtbsy
@@ -100,6 +103,22 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 	fs.fill(&a, &out.Attr)
 	out.SetTimeout(0) // F8
 	return gofuse.OK
+}
+
+const (
+	ownerOnly = gofuse.FATTR_MODE | gofuse.FATTR_UID | gofuse.FATTR_GID
+	estale    = gofuse.Status(syscall.ESTALE)
+)
+
+// byFormerOwner reports whether the kernel has allowed a change of permissions by a file's former
+// owner. It asks for no attributes before that check. After ESTALE it looks a path up again.
+func (c *call) byFormerOwner(ino honeyant.Ino) bool {
+	cached, known := c.fs.cache.Owner(ino)
+	if !known {
+		return false
+	}
+	a, err := c.fs.volume.GetAttr(c.ctx, ino)
+	return err == nil && a.UID != cached && !credentialsOf(c.thread).privileged()
 }
 
 // beforeAttrs is due before a reply with attributes. If it fails, the kernel discards the reply.

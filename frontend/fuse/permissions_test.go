@@ -111,3 +111,26 @@ func TestACLOfAFileThatWasJustWritten(t *testing.T) {
 	succeed(t, os.WriteFile(path, []byte("more text"), 0o600), held.Chmod(0))
 	succeed(t, unix.Setxattr(path, "system.posix_acl_access", acl(user, 6), 0), openAs(user, path, unix.O_RDONLY))
 }
+
+// Linux decides who may call chmod by the owner that it has cached.
+func TestFormerOwnerChangesNoPermissions(t *testing.T) {
+	const user = 1001
+	d := serve(t, 2, notCalm)
+	for name, change := range map[string]func(path string, fd int) error{
+		"chmod":     func(path string, _ int) error { return unix.Chmod(path, 0o777) },
+		"fchmod":    func(_ string, fd int) error { return unix.Fchmod(fd, 0o777) },
+		"fsetxattr": func(_ string, fd int) error { return unix.Fsetxattr(fd, "system.posix_acl_access", acl(user, 6), 0) },
+	} {
+		here, there := filepath.Join(d.paths[0], name), filepath.Join(d.paths[1], name)
+		succeed(t, os.WriteFile(here, []byte("text"), 0o600), os.Chown(here, user, 0))
+		fd := int(openFor(t, here, os.O_RDONLY).Fd())
+		succeed(t, os.Chown(there, 0, 0))
+		err := asUser(user, func() error { return change(here, fd) })
+		info, failed := os.Stat(there)
+		succeed(t, failed)
+		if err != unix.EPERM && err != unix.ESTALE || info.Mode() != 0o600 {
+			t.Errorf("%s by the former owner: %v, and the mode is %v", name, err, info.Mode())
+		}
+		succeed(t, os.Chown(there, user, 0), unix.Fchmod(fd, 0o640)) // root may
+	}
+}

@@ -79,6 +79,9 @@ func (fs *FS) SetXAttr(cancel <-chan struct{}, in *gofuse.SetXAttrIn, name strin
 	if record.IgnoredXattr(name, in.Flags&unix.XATTR_REPLACE != 0) {
 		return gofuse.OK
 	}
+	if strings.HasPrefix(name, aclXattrs) && c.byFormerOwner(honeyant.Ino(in.NodeId)) {
+		return estale
+	}
 	if name == capsXattr {
 		if err := fs.volume.Publish(c.ctx, honeyant.Ino(in.NodeId)); err != nil {
 			return status(err)

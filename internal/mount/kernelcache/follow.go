@@ -16,8 +16,8 @@ import (
 const (
 	// followDelay leaves half of the promised second for the leader's answer.
 	followDelay = 500 * time.Millisecond
-	// A round asks about mostFollowed files, followedAtOnce at a time. Further files lose their pages
-	// instead, because so many leases would evict each other.
+	// A round asks about mostFollowed files, followedAtOnce at a time. Further files lose their
+	// pages instead, because so many leases would evict each other.
 	mostFollowed   = 4096
 	followedAtOnce = 128
 )

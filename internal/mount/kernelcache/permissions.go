@@ -150,6 +150,17 @@ func (p *pages) showPermissions(a *honeyant.Attr) {
 	p.shown = instant.Now()
 }
 
+// Owner returns the owner that the kernel has of a file, if that is known.
+func (c *Cache) Owner(ino honeyant.Ino) (uid uint32, known bool) {
+	c.files.Lock()
+	defer c.files.Unlock()
+	p := c.pagesOf(ino)
+	if p == nil || p.permissions == (permissions{}) {
+		return 0, false
+	}
+	return p.permissions.uid, true
+}
+
 // permissionsSet notes those of the reply to a SETATTR.
 func (c *Cache) permissionsSet(a *honeyant.Attr) {
 	c.files.Lock()
