@@ -259,6 +259,24 @@ volumeStatsAggPeriod: 3s
 `))
 }
 
+// powerOff also removes the control groups of the machines' containers. A kubelet that finds them
+// empty takes so long to start that it may give up.
+func (k *cluster) powerOff(machines ...*testcolony.Machine) {
+	var containers []string
+	for _, m := range machines {
+		containers = append(containers, strings.Fields(k.run(m, "", "ctr", "-n", "k8s.io", "containers", "ls", "-q"))...)
+	}
+	for _, m := range machines {
+		m.Kill()
+	}
+	for _, id := range containers {
+		groups, _ := filepath.Glob("/sys/fs/cgroup/*/k8s.io/" + id) // the pattern is valid
+		for _, group := range groups {
+			_ = os.Remove(group) // one that stays costs a second
+		}
+	}
+}
+
 // step runs a subtest. A failed one shows what the cluster says.
 func (k *cluster) step(t *testing.T, name string, f func(*testing.T)) bool {
 	defer func() { k.T = t }()

@@ -70,6 +70,13 @@ func TestLifetime(t *testing.T) {
 
 func (k *pool) machine(i int) *testcolony.Machine { return k.Machines[1+i] }
 
+func (k *pool) machines(numbers []int) (all []*testcolony.Machine) {
+	for _, i := range numbers {
+		all = append(all, k.machine(i))
+	}
+	return all
+}
+
 func (k *pool) Begin(t *testing.T) {
 	k.T = t
 	if t != k.whole {
@@ -155,9 +162,7 @@ func (k *pool) Reboot(machines ...int) {
 			k.T.Errorf("a reboot moves data:\n%s", stores)
 		}
 	}
-	for _, i := range machines {
-		k.machine(i).Kill()
-	}
+	k.powerOff(k.machines(machines)...)
 	for _, i := range machines {
 		k.boot(i)
 		k.startKubelet(k.machine(i))
@@ -191,9 +196,7 @@ func (k *pool) Retire(i int) {
 }
 
 func (k *pool) Destroy(machines ...int) {
-	for _, i := range machines {
-		k.machine(i).Kill()
-	}
+	k.powerOff(k.machines(machines)...)
 	for _, i := range machines {
 		m := k.machine(i)
 		k.Must(testcolony.Run("rm", "-rf", "--one-file-system", m.Dir, m.Dir+".var"))
@@ -259,9 +262,10 @@ func (k *pool) StartDatabase() {
 	k.kubectl("rollout", "status", "deployment/db")
 }
 
-// SQL syncs the deletion of SQLite's journal too. Else a power cut may roll the last commit back,
-// on any file system.
+// SQL keeps SQLite's journal. It does not sync the deletion of one, so on any file system a power
+// cut could roll the last commit back.
 func (k *pool) SQL(statement string) (string, error) {
-	return k.output(statementDeadline, "", "kubectl", "exec", "deployment/db", "--", "/bin/sqlite3",
-		"-cmd", ".timeout 10000", "/data/life.db", "pragma synchronous = extra; "+statement)
+	out, err := k.output(statementDeadline, "", "kubectl", "exec", "deployment/db", "--", "/bin/sqlite3",
+		"-cmd", ".timeout 10000", "/data/life.db", "pragma journal_mode = truncate; "+statement)
+	return strings.TrimPrefix(out, "truncate\n"), err
 }

@@ -80,7 +80,7 @@ func (k *daemonSet) taints(t *testing.T) {
 // The machine of a deleted Node registers again after the colony has removed it.
 func (k *daemonSet) aDeletedNodeReturns(t *testing.T) {
 	old := k.idOf(k.n2)
-	k.n2.Kill()
+	k.powerOff(k.n2)
 	k.kubectl("delete", "node", k.n2.Name)
 	k.awaitRemoval(old)
 	k.separate(k.n2, k.n2.Name)
