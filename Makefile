@@ -529,7 +529,7 @@ bin/csi-0.4.0:
 # STEPS selects those of Lifetime, such as replace.
 kubernetes.needs = $(mounting) micromamba git-history
 kubernetes.packages = busybox-static containerd e2fsprogs iproute2 runc sqlite3
-kubernetes: kubernetes-images bin/csi-0.4.0 bin/kubernetes bin/snapshot-controller ## 40 min | the images and manifests, with pods on real kubelets
+kubernetes: kubernetes-images bin/csi-0.4.0 bin/kubernetes bin/snapshot-controller ## minutes | the images and manifests, with pods on real kubelets
 	$(GO) build -o bin/ ./internal/deploy/ociimage
 	$(GO) test -c -o bin/ ./test/kubernetes
 	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 120m $(TESTFLAGS)

@@ -36,7 +36,8 @@ func runPod(asked context.Context, o *options, name string) error {
 	ctx, stop := context.WithCancelCause(asked)
 	defer stop(nil)
 	p := container.Pod{Stop: stop, Daemon: muster.Daemon{API: api, Pod: name, Dir: o.dir, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}}
-	if err := p.Prepare(ctx); err != nil {
+	err = p.Prepare(ctx)
+	if err != nil {
 		return err
 	}
 	if err := p.Attend(ctx); err != nil {

@@ -230,7 +230,8 @@ func (vc *volumeCommands) claim(ctx context.Context, req volumes.Request) (none 
 		return none, err
 	}
 	d.marker.Claim = req.Claim
-	if err := d.mark(ctx); err != nil {
+	err = d.mark(ctx)
+	if err != nil {
 		return none, err
 	}
 	return none, syncDirectory(ctx, d.v, d.attr.Ino)

@@ -59,7 +59,8 @@ func (a *apiServer) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.URL.Query().Has("watch") {
 		pause = time.Second
 	}
-	if err := wait.For(req.Context(), pause); err != nil {
+	err := wait.For(req.Context(), pause)
+	if err != nil {
 		return nil, err
 	}
 	answer := httptest.NewRecorder()

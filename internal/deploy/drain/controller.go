@@ -146,7 +146,8 @@ func (c *Controller) take(ctx context.Context, s step) error {
 	case markOut:
 		return c.call(ctx, "node.out", admin.Target{Node: id}, nil)
 	}
-	if err := c.call(ctx, "node.remove", admin.RemoveRequest{Node: id}, nil); err != nil {
+	err := c.call(ctx, "node.remove", admin.RemoveRequest{Node: id}, nil)
+	if err != nil {
 		return err
 	}
 	// Backups are not healed, and a whole pool may be replaced before the next one is due.

@@ -95,7 +95,8 @@ func (c *Controller) create(ctx context.Context, o *objects, node, why string) e
 			}
 		}
 	}
-	if err := c.API.Get(ctx, c.API.DaemonSetPath("node"), &driver); err != nil {
+	err := c.API.Get(ctx, c.API.DaemonSetPath("node"), &driver)
+	if err != nil {
 		return err
 	}
 	like := driver.Spec.Template.Spec

@@ -79,11 +79,13 @@ func (c *Controller) read(ctx context.Context) (*objects, error) {
 		path string
 		to   any
 	}{{c.path(budgetPath), &o.budget}, {c.path(recordPath), &saved}, {c.path(podsPath), &pods}, {kubeapi.NodesPath, &nodes}} {
-		if err := c.API.Get(ctx, one.path, one.to); err != nil {
+		err := c.API.Get(ctx, one.path, one.to)
+		if err != nil {
 			return nil, err
 		}
 	}
-	if json.Unmarshal([]byte(saved.Data.Record), &o.record) != nil {
+	damaged := json.Unmarshal([]byte(saved.Data.Record), &o.record)
+	if damaged != nil {
 		o.record = record{} // it is made anew from the Nodes that are left
 	}
 	o.recordVersion = saved.Metadata.ResourceVersion
