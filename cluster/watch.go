@@ -193,7 +193,7 @@ func (t *Tracker) judge(n *honeyant.Node, now time.Time) meta.Op {
 		set |= meta.SetNodeZone
 	}
 	// A machine that has got a store is no laptop, and that zone would draw a copy of every chunk.
-	if moved.Zone == "" && n.Zone == honeyant.LaptopZone && len(h.last.Report.Stores) > 0 {
+	if moved.Zone == "" && n.Zone == honeyant.LaptopZone && t.published != nil && !t.published.Roams(*n) {
 		set |= meta.SetNodeZone
 	}
 	if set == 0 {
