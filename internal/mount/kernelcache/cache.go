@@ -193,6 +193,8 @@ const (
 	forcePermissions
 	refreshDuringWrites
 	followFiles
+	noteTailLoaders
+	doubtLateNudges
 	safeguards
 )
 

@@ -348,6 +348,8 @@ var needed = [safeguards]struct {
 	forcePermissions:       {"forcePermissions", "permissions", 0},
 	refreshDuringWrites:    {"refreshDuringWrites", "permissions", 3479},
 	followFiles:            {"followFiles", "idle mapping", 1},
+	noteTailLoaders:        {"noteTailLoaders", "log", 2959},
+	doubtLateNudges:        {"doubtLateNudges", "seen while closed", 2260},
 }
 
 const mostSeeds = 20_000

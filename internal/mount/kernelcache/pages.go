@@ -51,6 +51,9 @@ type pages struct {
 	open    *openFile    // nil if it is closed
 }
 
+// unknownSize is pages.largest if the kernel may have any size.
+const unknownSize = 1<<64 - 1
+
 // version stands in for State.Changes while the volume does not count. It includes the times,
 // because a Version that was assigned under a lost lease may be reused.
 type version struct {
@@ -255,7 +258,7 @@ func (c *Cache) Inherit(h *Handle) {
 		f.cached = State{}
 	}
 	if c.does(forgetInheritedSize) {
-		f.largest = 1<<64 - 1
+		f.largest = unknownSize
 	}
 }
 
@@ -362,6 +365,9 @@ func (c *Cache) Close(h *Handle) {
 	}
 	if f.opens--; f.opens > 0 {
 		return
+	}
+	if f.running != nil && f.running.lowers && !h.Nudge && c.does(doubtLateNudges) {
+		f.largest = unknownSize // the next open would not recognise that nudge
 	}
 	if f.open = nil; !c.does(rememberSizes) {
 		f.largest = 0

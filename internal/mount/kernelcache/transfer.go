@@ -69,6 +69,9 @@ func (c *Cache) AfterRead(h *Handle, t Transfer, n uint64) Plan {
 	if n < t.Size && c.does(noteShortReads) {
 		f.ended(t.Off + n)
 	}
+	if n < t.Size && c.does(noteTailLoaders) { // it may have passed its check under an old timeout
+		f.noteReader(t.Thread)
+	}
 	return c.considerNudge(f).then(c.follower.noteLoaded(f))
 }
 
