@@ -121,12 +121,13 @@ test-more: ## minutes | before a merge: daemon, front ends, gateway, commands, s
 test test-more: GOFLAGS += -vet=off '-toolexec=env GOGC=400'
 
 # With the packages in .ci/run, it runs the same tests as in CI.
-root-tests = mounts posix upgrade edges nat docker kills kernels tour
+root-tests = mounts posix differential upgrade edges nat docker kills kernels tour
 test-root.needs = $(call needs-of,$(root-tests))
 test-root.packages = $(call packages-of,$(root-tests)) libnfs-utils
 test-root: ## minutes | before a merge: mounts, kills, upgrades, Docker, Linux 6.1, NFS, faults
 	$(MAKE) test PACKAGES=./frontend/fuse
 	$(MAKE) mounts posix upgrade edges
+	$(MAKE) differential DURATION=0 TESTFLAGS=-without=crash,exec
 	$(MAKE) nat
 	$(MAKE) docker
 	$(MAKE) kills KILLS=3
@@ -304,8 +305,10 @@ kernels.packages = e2fsprogs iproute2 kmod
 kernels: build ## minutes | the POSIX suite and random I/O with one node on older Linux
 	$(GO) test -c -o bin/posix.test ./test/posix
 	$(GO) test -c -o bin/fsx.test ./test/fsx
+	$(GO) test -c -o bin/differential.test ./test/differential
 	$(GO) build -o bin/ ./test/on-colony
 	for k in $(KERNELS); do LIMIT=3600 test/kernels/boot.sh $$k 'test/kernels/suites.sh $(SUITES)' || exit 1; done
+	$(if $(filter 6.1,$(KERNELS)),LIMIT=3600 test/kernels/boot.sh 6.1 test/kernels/differential.sh)
 
 inotify-kernel.needs = $(kernels.needs)
 inotify-kernel.packages = $(kernels.packages) inotify-tools python3-watchdog

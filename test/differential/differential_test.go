@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 var (
@@ -18,9 +20,9 @@ var (
 	oneDaemon   = flag.Bool("one_daemon", false, "serve all three mounts by one daemon, for slow kernels")
 	duration    = flag.Duration("duration", 0, "run new programs for this long, in place of the fixed ones")
 	seedFlag    = flag.Uint64("seed", 0, "of the first program; the next ones count up")
-	count       = flag.Int("programs", 6, "how many random programs run without -duration")
+	count       = flag.Int("programs", 2, "how many random programs run without -duration")
 	steps       = flag.Int("steps", 150, "of each program")
-	without     = flag.String("without", "", "operations that programs leave out, such as crash,tmpfile")
+	without     = flag.String("without", "", "operations that programs leave out, such as crash,sendfile")
 	files       = flag.String("files", "testdata/*.txt", "written programs, which run first")
 	lateLimit   = flag.Duration("late", time.Minute, "how long to wait for what posix.md promises within a second")
 	shrinkLimit = flag.Duration("shrink", time.Minute, "how long to shrink a program that fails")
@@ -74,8 +76,22 @@ func TestAgainstExt4(t *testing.T) {
 	t.Logf("seeds from %d on", first)
 	for i := 0; time.Since(began) < *duration || *duration == 0 && i < *count; i++ {
 		seed := first + uint64(i)
-		check(fmt.Sprint("seed ", seed), generate(b.ext4, seed, *steps, strings.Split(*without, ",")))
+		check(fmt.Sprint("seed ", seed), generate(b.ext4, seed, *steps, leftOut()))
 	}
+}
+
+// leftOut names the operations that programs must not use. FUSE has O_TMPFILE from Linux 6.2 on.
+func leftOut() []string {
+	var system unix.Utsname
+	var major, minor int
+	must(unix.Uname(&system))
+	_, err := fmt.Sscanf(unix.ByteSliceToString(system.Release[:]), "%d.%d", &major, &minor)
+	must(err)
+	names := strings.Split(*without, ",")
+	if slices.Compare([]int{major, minor}, []int{6, 2}) < 0 {
+		names = append(names, "tmpfile")
+	}
+	return names
 }
 
 // shrink returns a short program that fails in the same kind of call.

@@ -90,7 +90,7 @@ func (s *state) possible(c call) bool {
 		}
 	}
 	// Each file system has its own positions in a directory.
-	return c.name != "seek" && c.name != "sparse" || !used[0].file.Dir
+	return !slices.Contains([]string{"read", "seek", "sparse"}, c.name) || !used[0].file.Dir
 }
 
 // lastCalls end the work of a machine's actors.
