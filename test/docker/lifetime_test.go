@@ -53,6 +53,8 @@ func TestLifetime(t *testing.T) {
 				log, _ := m.shell("timeout 20 docker compose logs --no-color --tail 30; docker ps -a; docker logs --tail 15 db-db-1")
 				t.Logf("containers of %s:\n%s", m.Name, log)
 			}
+		}
+		for _, m := range c.running() {
 			m.Kill()
 		}
 	})
@@ -205,13 +207,23 @@ func (c *composed) Retire(number int) {
 	if other == m {
 		other = c.running()[1]
 	}
-	c.sh(other, fmt.Sprintf("docker compose exec -T honeyant honeyant node drain --yes %s; docker compose exec -T honeyant honeyant node remove --yes %[1]s", id))
-	c.colony.Until(limit, "umount on "+m.Name, func() bool { // its container restarts when it learns of the removal
-		_, err := m.shell("docker compose exec -T honeyant honeyant umount /srv/colony")
-		return err == nil
-	})
+	c.repeat(other, "node drain --yes "+id)  // it goes on if the command runs out of time
+	c.repeat(other, "node remove --yes "+id) // a leader hands over, and asks for the command again
+	c.repeat(m, "umount /srv/colony")        // its container restarts when it learns of the removal
 	c.remove(m)
 	c.Destroy(number)
+}
+
+// repeat runs a command until it succeeds.
+func (c *composed) repeat(m *machine, command string) {
+	c.t.Helper()
+	c.colony.Until(5*limit, command+" on "+m.Name, func() bool {
+		out, err := m.shell("sleep 1; docker compose exec -T honeyant honeyant " + command)
+		if err != nil {
+			c.t.Logf("%s: %v: %s", command, err, out)
+		}
+		return err == nil
+	})
 }
 
 // remove follows umount, and checks that nothing is left.
@@ -270,14 +282,15 @@ func (c *composed) Serve(h http.Handler) string {
 }
 
 // StartDatabase starts the page's example, unless its machine is still there: then it has to come
-// back by itself. The test's engines have no bridge, and its image does not change the owner.
+// back by itself. The test's engines have no bridge, and its image sets neither the signal nor the
+// directory's owner.
 func (c *composed) StartDatabase() {
 	if c.withDatabase() == nil {
 		m := c.running()[0]
 		text, err := os.ReadFile("../../" + page)
 		c.colony.Must(err)
-		file := strings.Replace(yamlBlock(string(text), 1), `ports: ["127.0.0.1:5432:5432"]`, "network_mode: host", 1)
-		m.do("docker", "import", "-c", "USER 999:999", "-c", `CMD ["sh", "/start"]`, "-c", "STOPSIGNAL SIGINT",
+		file := strings.Replace(yamlBlock(string(text), 1), `ports: ["127.0.0.1:5432:5432"]`, "network_mode: host\n    stop_signal: SIGINT", 1)
+		m.do("docker", "import", "-c", "USER 999:999", "-c", `CMD ["sh", "/start"]`,
 			"-c", "ENV PATH=/bin TZ=UTC PGDATA=/var/lib/postgresql/data", c.postgres, "postgres:15")
 		c.awaitMount(m)
 		m.do("sh", "-ec", `mkdir -p /run/app/db /srv/colony/db; chown 999:999 /srv/colony/db; cd /run/app/db; echo "$0" >compose.yaml; docker compose up -d`, file)
