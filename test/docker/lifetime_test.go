@@ -35,8 +35,9 @@ type composed struct {
 	releases    map[lifetime.Release]string // directories with an image and its compose.yaml
 	release     lifetime.Release            // of new machines
 	switches    int
-	postgres    string // its image
-	database    atomic.Pointer[testcolony.Machine]
+	postgres    string                             // its image
+	database    atomic.Pointer[testcolony.Machine] // where it was started last
+	destroyed   bool                               // that machine; a new one may have its number
 }
 
 func TestLifetime(t *testing.T) {
@@ -168,7 +169,7 @@ func (c *composed) awaitStatus(m *machine, what string, ready func(admin.Status)
 // withDatabase returns nil if the database runs nowhere.
 func (c *composed) withDatabase() *machine {
 	for _, m := range c.running() {
-		if m.Machine == c.database.Load() {
+		if m.Machine == c.database.Load() && !c.destroyed {
 			return m
 		}
 	}
@@ -244,6 +245,7 @@ func (c *composed) Destroy(numbers ...int) {
 		m.Kill()
 		c.colony.Must(testcolony.Run("sh", "-c", `chattr -i "$0-srv"/*; rm -r "$0-srv" "$0-app" "$0-docker"`, m.Dir))
 		c.machines[n] = nil
+		c.destroyed = c.destroyed || m.Machine == c.database.Load()
 	}
 }
 
@@ -295,6 +297,7 @@ func (c *composed) StartDatabase() {
 		c.awaitMount(m)
 		m.do("sh", "-ec", `mkdir -p /run/app/db /srv/colony/db; chown 999:999 /srv/colony/db; cd /run/app/db; echo "$0" >compose.yaml; docker compose up -d`, file)
 		c.database.Store(m.Machine)
+		c.destroyed = false
 	}
 	c.awaitDatabase()
 }
