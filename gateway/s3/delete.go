@@ -22,6 +22,10 @@ func (c *call) deleteObject() error {
 			return refuse(gofakes3.ErrInvalidArgument, "X-Amz-If-Match-Size is no number.")
 		}
 	}
+	err := c.Step() // a client that gave up may have written a newer object since
+	if err != nil {
+		return err
+	}
 	if err := c.remove(id); err != nil {
 		return err
 	}

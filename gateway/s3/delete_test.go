@@ -62,6 +62,16 @@ func TestAnAbandonedDeletionLeavesNoEmptyPrefix(t *testing.T) {
 	s.same(s.tree(), "c c/1 c/1/f")
 }
 
+func TestAnAbandonedDeletionOfOneKeyKeepsIt(t *testing.T) {
+	s := serve(t)
+	s.put("a", "newer")
+	r := s.sign(s.request("DELETE /pot/a", ""))
+	r.Host = r.URL.Host
+	gone := watching{context.Background(), func() error { return context.Canceled }}
+	s.server.Load().Serve(httptest.NewRecorder(), r.WithContext(gone))
+	s.same(s.tree(), "a")
+}
+
 // The directories are pruned side by side, and the last must take their parents along.
 func TestADeletionPrunesCommonParents(t *testing.T) {
 	s := serve(t)
