@@ -46,7 +46,7 @@ type farCopier struct {
 type farRound struct {
 	next     time.Time        // of the next round, at the soonest
 	retry    time.Duration    // the rest after the last round, if that failed
-	failing  time.Time        // since when the rounds have failed
+	failing  time.Time        // since when the rounds have failed; zero: they have not
 	unsaved  bool             // the place has changed since its recovery point
 	after    honeyant.ChunkID // how far the pass through the live chunks is
 	pass     time.Time        // when it began; zero: none is under way
@@ -82,19 +82,29 @@ func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err er
 			return false, ctx.Err()
 		case err == nil:
 			more = more || !r.pass.IsZero()
+			r.succeed()
 			f.with(place, func(l *farLag) { l.Problem = "" })
 		default:
 			f.s.past.fail(place)
-			retry := wait.Next(r.retry, farRetry, f.s.o.FarEvery)
-			if r.retry == 0 {
-				r.failing = time.Now()
-			}
-			*r = farRound{next: later(r.next, time.Now().Add(retry)), retry: retry, failing: r.failing, unsaved: r.unsaved}
+			r.fail(f.s.o.FarEvery)
 			f.s.o.Log.Debug("the far copy is not up to date", "place", place, "error", err)
 			f.with(place, func(l *farLag) { l.Problem = farProblem(err, time.Since(r.failing)) })
 		}
 	}
 	return more, nil
+}
+
+// succeed notes a step without an error. A pass that is under way may still fail as the last did.
+func (r *farRound) succeed() {
+	if r.pass.IsZero() {
+		r.failing = time.Time{}
+	}
+}
+
+// fail ends the round, and puts the next one off by at most longest.
+func (r *farRound) fail(longest time.Duration) {
+	now, retry := time.Now(), wait.Next(r.retry, farRetry, longest)
+	*r = farRound{next: later(r.next, now.Add(retry)), retry: retry, failing: cmp.Or(r.failing, now), unsaved: r.unsaved}
 }
 
 // settleTime is how long a new policy may take to reach its files before that is a problem.
