@@ -13,6 +13,7 @@ import (
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
+	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/users"
 )
 
@@ -74,5 +75,14 @@ func TestAVisitWithoutHTTPSSaysWhatToDo(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestAFoldersNameIsNoAdvice(t *testing.T) {
+	r, w := httptest.NewRequest("PUT", "/", nil), httptest.NewRecorder()
+	full := caddyhttp.Error(http.StatusInsufficientStorage, &access.QuotaError{Dir: "a\nb"})
+	err := errorTextModule{}.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), caddyhttp.ErrorCtxKey, full)), nil)
+	if err != nil || !strings.Contains(w.Body.String(), "Cause: the quota of a b has no room") {
+		t.Errorf("%v: %s", err, w.Body)
 	}
 }

@@ -39,7 +39,8 @@ func (errorTextModule) ServeHTTP(w http.ResponseWriter, r *http.Request, _ caddy
 	if errors.As(err, &h) && h.StatusCode >= http.StatusBadRequest {
 		e.Status = h.StatusCode
 	}
-	e.Cause = strings.Join(append([]string{access.Cause(err)}, access.Advice(err)...), "\n")
+	cause := strings.ReplaceAll(access.Cause(err), "\n", " ") // a folder's name must not become advice
+	e.Cause = strings.Join(append([]string{cause}, access.Advice(err)...), "\n")
 	e.Request, _ = caddyhttp.GetVar(r.Context(), varRequest).(string)
 	e.Code, _ = caddyhttp.GetVar(r.Context(), varCode).(string)
 	// The request has left the ledger: nothing else bounds who does not take its answer.
