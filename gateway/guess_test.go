@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/caddyserver/caddy/v2"
 	"golang.org/x/crypto/ssh"
 )
 
@@ -79,5 +81,49 @@ func TestAllDoorsShareTheirGuesses(t *testing.T) {
 		if got := owner[name]("secret"); got != "in" {
 			t.Errorf("%s says %q to anna", name, got)
 		}
+	}
+}
+
+// Many proxies append the client's address to the X-Forwarded-For that the client has sent.
+func TestAGuesserCannotChooseHisAddress(t *testing.T) {
+	site, usersFile := free(t), t.TempDir()+"/users"
+	check(t, os.WriteFile(usersFile, []byte("anna s3:anna:secret\n"), 0o600))
+	config, err := adapt(fmt.Sprintf(`{
+		admin off
+		log {
+			output discard
+		}
+		default_bind 127.0.0.1
+		servers {
+			trusted_proxies static 127.0.0.1
+			trusted_proxies_strict
+		}
+	}
+	http://%s {
+		s3 %s {
+			users %s
+		}
+	}`, site, t.TempDir(), usersFile))
+	check(t, err)
+	check(t, caddy.Load(config, true))
+	t.Cleanup(func() { stopCaddy(t) })
+	list := func(forwarded, secret string) int {
+		r, err := http.NewRequest("GET", "http://"+site, nil)
+		check(t, err)
+		r.Close = true
+		r.Header = http.Header{"X-Forwarded-For": {forwarded}, "X-Amz-Content-Sha256": {"UNSIGNED-PAYLOAD"}}
+		check(t, v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: anna, SecretAccessKey: secret}, r, "UNSIGNED-PAYLOAD", "s3", "us-east-1", time.Now()))
+		resp, err := http.DefaultClient.Do(r)
+		check(t, err)
+		resp.Body.Close()
+		return resp.StatusCode
+	}
+	guesses := 0
+	until(t, "the guesser is refused", time.Minute, func() bool {
+		guesses++
+		return list("192.0.2.1, 198.51.100.1", fmt.Sprint("guess", guesses)) == http.StatusTooManyRequests
+	})
+	if status := list("192.0.2.1", "secret"); status != http.StatusOK {
+		t.Errorf("%d at the address that the guesser has named", status)
 	}
 }
