@@ -52,7 +52,8 @@ func Write(w http.ResponseWriter, r *http.Request, e Error) error {
 	kind := "text/plain; charset=utf-8"
 	if strings.Contains(r.Header.Get("Accept"), "text/html") {
 		kind = "text/html; charset=utf-8"
-		if err := page.Execute(&body, map[string]any{"Lang": base.String(), "Says": says, "Advice": paragraphs(advice), "About": about}); err != nil {
+		err := page.Execute(&body, map[string]any{"Lang": base.String(), "Says": says, "Advice": paragraphs(advice), "About": about})
+		if err != nil {
 			return err
 		}
 	} else {

@@ -135,7 +135,8 @@ func (c *call) inThreads(batches []*batch, work func(b *batch, progress func()))
 	}
 	var others sync.WaitGroup
 	for range min(len(batches)/dirsPerThread, maxThreads-1) {
-		if !c.threads.TryAcquire(1) {
+		spare := c.threads.TryAcquire(1)
+		if !spare {
 			break
 		}
 		others.Go(func() {

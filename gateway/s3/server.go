@@ -225,7 +225,8 @@ func (q *request) authenticate() (err error) {
 	e := signature.GetAPIError(code)
 	if code == signature.ErrNone || e.Code == wrongSignature {
 		said := q.r.Header.Get("Authorization") + "\x00" + q.query.Get("X-Amz-Signature")
-		if err := q.countGuess(key, said, code == signature.ErrNone); err != nil {
+		err = q.countGuess(key, said, code == signature.ErrNone)
+		if err != nil {
 			return err
 		}
 	}

@@ -140,7 +140,8 @@ func (d Desk) Create(ctx context.Context, f *Request, table *advice.Table, unit 
 	if err := times.Save(); err != nil {
 		fmt.Fprintln(os.Stderr, "honeyant: cannot save timings for the next estimate:", err)
 	}
-	if err := recordPlans(ctx, d, made, table, provider.Name(), plan); err != nil {
+	err = recordPlans(ctx, d, made, table, provider.Name(), plan)
+	if err != nil {
 		fmt.Fprintf(os.Stderr, "honeyant: the colony has not learnt the plan (%v); set it with honeyant price set\n", err)
 	}
 	return showMade(d, made, unit, plan)
