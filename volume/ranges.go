@@ -86,7 +86,7 @@ func (f *File) CopyRange(ctx context.Context, off int64, dst *File, dstOff, leng
 	const name = "volume.CopyRange"
 	v, to := f.v, dst.in
 	switch {
-	case !f.f.Read || !dst.f.Write || dst.f.Append:
+	case !f.f.Read || !dst.f.Write: // the kernel refuses O_APPEND, which fcntl may have cleared
 		return 0, honeyant.E(name, honeyant.BadHandle, f.object(), nil)
 	case dst.v != v:
 		return 0, honeyant.E(name, honeyant.CrossDevice, f.object(), nil)
