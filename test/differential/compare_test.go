@@ -47,7 +47,7 @@ func (p *pairing) addFile(want, got file) (difference string) {
 	if p.onColony[want.ID] != got.ID {
 		return fmt.Sprintf("inode %s is another file than on ext4", got.ID)
 	}
-	if got.Ctime == 0 {
+	if got.Mtime == 0 {
 		return ""
 	}
 	last := p.times[got.ID]

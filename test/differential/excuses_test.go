@@ -66,6 +66,17 @@ var excuses = []excuse{{
 		return a.blurTimes(func(f file) bool { return len(r.of([]file{f}, isUnsynced)) > 0 })
 	},
 }, {
+	quote:  "also advances when an extended attribute or an ACL is set to the value that it has",
+	remedy: blur, apply: func(r *run, a *attempt) (blurred bool) {
+		for i, f := range a.got.Files[:min(len(a.got.Files), len(a.want.Files))] {
+			last := r.times[f.ID]
+			if r.attributed[f.ID] && a.want.Files[i].Ctime == last[0].Ctime && f.Ctime > last[1].Ctime {
+				a.got.Files[i].Ctime, blurred = 0, true
+			}
+		}
+		return blurred
+	},
+}, {
 	quote:  "is set at creation and by `utimensat`, not by reading",
 	remedy: blur, apply: func(_ *run, a *attempt) (blurred bool) {
 		for i, f := range a.got.Files[:min(len(a.got.Files), len(a.want.Files))] {

@@ -104,9 +104,9 @@ func (g *generator) changeWhileOpen() {
 	for range 2 {
 		g.add(reader.calls(how, slot, 0, 70000))
 		if g.IntN(2) == 0 {
-			g.add(g.draw(writer, "put", path, 10))
+			g.add(g.draw(writer, "store", path, 0))
 		} else {
-			g.add(g.draw(writer, g.oneOf("put truncate store"), path))
+			g.add(g.draw(writer, g.oneOf("put truncate"), path))
 		}
 	}
 	g.add(reader.calls(how, slot, 0, 70000))

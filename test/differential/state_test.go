@@ -23,6 +23,7 @@ type state struct {
 	open             []*descriptor
 	released         map[string]bool // files of which a descriptor was closed after it had taken a lock
 	chowned, chmoded map[fileOn]bool // by another machine
+	attributed       map[string]bool // files of which an extended attribute was set
 	rebooted         map[int]bool    // machines
 	moved            map[int]bool    // machines whose directories another machine has moved or removed
 }
@@ -50,7 +51,7 @@ func marked(set map[fileOn]bool, files []file, machine int) bool {
 
 func newState() state {
 	return state{released: map[string]bool{}, chowned: map[fileOn]bool{}, chmoded: map[fileOn]bool{},
-		rebooted: map[int]bool{}, moved: map[int]bool{}}
+		attributed: map[string]bool{}, rebooted: map[int]bool{}, moved: map[int]bool{}}
 }
 
 func (s *state) descriptor(who actor, slot string) *descriptor {
@@ -127,6 +128,9 @@ func (s *state) note(c call, got answer, files []file) {
 	}
 	for _, d := range s.open {
 		for _, f := range files {
+			if c.name == "put" { // it truncates first
+				f.Size = 0
+			}
 			if f.ID == d.file.ID {
 				d.smallest = min(d.smallest, f.Size)
 			}
@@ -153,6 +157,9 @@ func (s *state) note(c call, got answer, files []file) {
 	d.unsynced = d.unsynced && !commits || c.is(buffers)
 	d.locked = d.locked || c.is(locks)
 	d.posixLock = d.posixLock || c.name == "setlk"
+	for _, f := range files {
+		s.attributed[f.ID] = s.attributed[f.ID] || c.name == "setxattr" || c.name == "setacl"
+	}
 	switch c.name {
 	case "reboot":
 		s.rebooted[c.machine] = true
