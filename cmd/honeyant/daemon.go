@@ -31,7 +31,11 @@ func newDaemon(o *options) *cobra.Command {
 			"On a host, the daemon starts again at the next boot. In a container, it stays stopped until `honeyant daemon start`, and the container stays up.",
 		Example: "  honeyant daemon stop\n  docker compose exec honeyant honeyant daemon stop",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return changeDaemon(cmd.Context(), o, stopDaemon, "The daemon is stopped.")
+			done := "The daemon is stopped."
+			if howto.InImage() {
+				done += " It stays stopped, even after a reboot, until you run: " + howto.Start()
+			}
+			return changeDaemon(cmd.Context(), o, stopDaemon, done)
 		},
 	}, &cobra.Command{
 		Use: "start", Short: "Start the daemon, now and at each boot", Args: cobra.NoArgs,

@@ -5,6 +5,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/cmd/command"
@@ -19,9 +20,12 @@ func TestOnlyTheImageStopsADaemonWithoutAService(t *testing.T) {
 		code  int
 	}{{"", command.Refused}, {"yes", command.Done}} {
 		t.Setenv("HONEYANT_IMAGE", c.image)
-		_, code := output(t, "daemon", "stop", "--dir", dir)
+		said, code := output(t, "daemon", "stop", "--dir", dir)
 		if code != c.code || container.Stopped(dir) != (code == command.Done) {
 			t.Errorf("HONEYANT_IMAGE=%s: exit code %d, stopped: %v", c.image, code, container.Stopped(dir))
+		}
+		if code == command.Done && !strings.Contains(said, "even after a reboot") {
+			t.Errorf("it does not say how long the daemon stays stopped: %q", said)
 		}
 	}
 }

@@ -49,6 +49,9 @@ func Enter(ctx context.Context, s *Settings, log *slog.Logger) error {
 	if s.join.Address == "" && s.restore {
 		return awaitRestore(ctx, log)
 	}
+	if s.join.Address == "" && betweenColonies(s.place.Dir) {
+		return config.ErrRemoved
+	}
 	if s.join.Address == "" {
 		log.Info("creating a colony")
 		return s.Found(ctx)

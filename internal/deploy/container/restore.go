@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"os"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
+	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -21,10 +24,21 @@ func awaitRestore(ctx context.Context, log *slog.Logger) error {
 	return ctx.Err()
 }
 
+// betweenColonies reports whether a removed machine has put its data aside, and has not joined
+// again. For a pod, the Secret decides what comes next.
+func betweenColonies(dir string) bool {
+	aside, _ := fs.Glob(os.DirFS(dir), "removed-*") // the pattern is valid
+	return len(aside) > 0 && howto.Current() != howto.Kubernetes
+}
+
 // SetUp lets restore make a member of a container that is none yet. The entry point stands aside
 // meanwhile, and then starts anew.
 func SetUp(ctx context.Context, p node.Place, restore func(node.Place) error) error {
-	p, err := complete(p)
+	environ := os.Environ()
+	if howto.Current() == howto.Kubernetes {
+		environ = append(environ, podVariables(secretKeyFile)...)
+	}
+	p, err := complete(p, environ)
 	if err != nil {
 		return err
 	}
@@ -40,9 +54,20 @@ func SetUp(ctx context.Context, p node.Place, restore func(node.Place) error) er
 	return errors.Join(err, Start(p.Dir))
 }
 
+// podVariables returns the name and the disk key of a new pod. Prepare sets them only in the entry
+// point, which `exec` does not inherit from.
+func podVariables(keyFile string) []string {
+	all := []string{prefix + "NAME=" + kubeapi.MemberName(os.Getenv(prefix+"NAME"))}
+	_, noKey := os.Stat(keyFile)
+	if noKey == nil {
+		all = append(all, prefix+"KEY_FILE="+cmp.Or(keyFileHere(), keyFile))
+	}
+	return all
+}
+
 // complete adds what the container's variables say to the place of a restored machine.
-func complete(p node.Place) (node.Place, error) {
-	s, err := Read(p.Dir, os.Environ())
+func complete(p node.Place, environ []string) (node.Place, error) {
+	s, err := Read(p.Dir, environ)
 	if err != nil {
 		return p, err
 	}

@@ -4,9 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -33,7 +38,8 @@ func TestAStoppedDaemonLeavesItsDirectoryUntilItIsStarted(t *testing.T) {
 		}
 		return d.Close()
 	})
-	if err = errors.Join(err, <-stopped); err != nil || !again {
+	err = errors.Join(err, <-stopped)
+	if err != nil || !again {
 		t.Fatalf("%v, %v", again, err)
 	}
 
@@ -42,12 +48,14 @@ func TestAStoppedDaemonLeavesItsDirectoryUntilItIsStarted(t *testing.T) {
 	end()
 	ran := false
 	run := func(context.Context) error { ran = true; return nil }
-	if _, err = supervise(ended, dir, unheard, run); err != nil || ran || !Stopped(dir) {
+	_, err = supervise(ended, dir, unheard, run)
+	if err != nil || ran || !Stopped(dir) {
 		t.Fatalf("it has not stayed stopped: %v", err)
 	}
 	go func() { stopped <- Start(dir) }()
 	again, err = supervise(t.Context(), dir, unheard, run)
-	if err = errors.Join(err, <-stopped); err != nil || again || !ran {
+	err = errors.Join(err, <-stopped)
+	if err != nil || again || !ran {
 		t.Errorf("again %v, ran %v, %v", again, ran, err)
 	}
 }
@@ -62,7 +70,8 @@ func TestOnlyAnErrorThatNeedsAPersonKeepsTheDaemonStopped(t *testing.T) {
 		}
 		ended, end := context.WithCancel(t.Context())
 		end()
-		if _, err = supervise(ended, dir, unheard, nil); err != nil || Stopped(dir) {
+		_, err = supervise(ended, dir, unheard, nil)
+		if err != nil || Stopped(dir) {
 			t.Errorf("%v: the next container would not try again: %v", cause, err)
 		}
 	}
@@ -76,7 +85,8 @@ func TestAMachineThatAwaitsARestoreCreatesNoColony(t *testing.T) {
 	}
 	ended, end := context.WithCancel(t.Context())
 	end()
-	if err := Enter(ended, s, unheard); !errors.Is(err, context.Canceled) || node.IsMember(dir) {
+	err = Enter(ended, s, unheard)
+	if !errors.Is(err, context.Canceled) || node.IsMember(dir) {
 		t.Errorf("%v, member: %v", err, node.IsMember(dir))
 	}
 }
@@ -95,7 +105,50 @@ func TestARestoreTakesTheVariablesAndRestartsTheEntryPoint(t *testing.T) {
 		close(waits)
 		return awaitRestore(ctx, unheard)
 	})
-	if err = errors.Join(err, <-restored); err != nil || !again || Stopped(dir) || got.Name != "web" || got.Zone != "cellar" {
+	err = errors.Join(err, <-restored)
+	if err != nil || !again || Stopped(dir) || got.Name != "web" || got.Zone != "cellar" {
 		t.Errorf("again %v, stopped %v, %+v, %v", again, Stopped(dir), got, err)
+	}
+}
+
+func TestAFailedRejoinCreatesNoColony(t *testing.T) {
+	t.Setenv("KUBERNETES_SERVICE_HOST", "")
+	dir := t.TempDir()
+	layout := config.Layout(dir)
+	err := errors.Join(os.WriteFile(layout.RemovedFile(), nil, 0o600), os.WriteFile(layout.MapFile(), nil, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = node.SetAsideRemoved(dir) // the first step of `honeyant join`
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := Read(dir, []string{"HONEYANT_ADVERTISE=127.0.0.1:1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = Enter(t.Context(), s, unheard)
+	if !node.Lasting(err) || node.IsMember(dir) {
+		t.Errorf("%v, member: %v", err, node.IsMember(dir))
+	}
+}
+
+func TestARestoreInAPodTakesTheSecretsKeyAndAShortName(t *testing.T) {
+	long := strings.Repeat("n", 100)
+	for name, value := range map[string]string{"TMPDIR": t.TempDir(), "HONEYANT_IMAGE": "yes", "KUBERNETES_SERVICE_HOST": "127.0.0.1", "HONEYANT_NAME": long} {
+		t.Setenv(name, value)
+	}
+	var got node.Place
+	err := SetUp(t.Context(), node.Place{Dir: t.TempDir()}, func(p node.Place) error { got = p; return nil })
+	if err != nil || got.Name != kubeapi.MemberName(long) {
+		t.Errorf("%+v, %v", got, err)
+	}
+	key := filepath.Join(t.TempDir(), "key")
+	if slices.Contains(podVariables(key), "HONEYANT_KEY_FILE="+key) {
+		t.Error("a pod without the Secret has a key")
+	}
+	err = os.WriteFile(key, nil, 0o400)
+	if !slices.Contains(podVariables(key), "HONEYANT_KEY_FILE="+key) {
+		t.Errorf("the restored disk would not be encrypted: %v", err)
 	}
 }
