@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/fitness"
 	"github.com/honeyant/honeyant/internal/util/limit"
 )
@@ -57,12 +58,7 @@ type Machine struct {
 }
 
 // displayName returns how messages name a machine.
-func (m *Machine) displayName() string {
-	if m.Name == "" || m.Name == m.ID.String() {
-		return m.ID.String()
-	}
-	return m.ID.String() + " (" + m.Name + ")"
-}
+func (m *Machine) displayName() string { return human.Machine(m.ID.String(), m.Name) }
 
 // Plan is what a machine costs.
 type Plan struct {

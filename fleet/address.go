@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // A machine announces the address of its default route. Across clouds or inside a VPN the others
@@ -158,13 +159,13 @@ func (f *fleet) unreachedFrom(ctx context.Context, node, address string) (from *
 
 // meet checks that a node proves its identity to this machine at an address.
 func (h *host) meet(ctx context.Context, node, address string) error {
-	var met struct{ Node string }
+	var met struct{ Node, Name string }
 	err := h.ask(ctx, &met, call{words: []string{"present", "node", "meet", address, "--json"}})
 	switch exit := new(exitError); {
 	case errors.As(err, &exit) && strings.Contains(exit.said, "unknown command"):
 		return nil // version 0.1.0 cannot check
 	case err == nil && met.Node != node:
-		return fmt.Errorf("%s answers at %s", met.Node, address)
+		return fmt.Errorf("%s answers at %s", human.Machine(met.Node, met.Name), address)
 	}
 	return err
 }

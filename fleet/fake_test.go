@@ -179,7 +179,7 @@ func (m fakeMachine) status() admin.Status {
 	s := admin.Status{Health: "ok", Cluster: m.read(member), Self: m.name(), Leader: m.read(member), CanLose: 1, Nodes: []admin.NodeStatus{}}
 	s.Heal.Current = true
 	for _, one := range m.fleetOf() {
-		n := admin.NodeStatus{ID: one.name(), Name: one.name(), Address: one.address(), State: "down", Leader: one.name() == s.Leader, Voter: true}
+		n := admin.NodeStatus{ID: one.name(), Name: cmp.Or(one.read("host name"), one.name()), Address: one.address(), State: "down", Leader: one.name() == s.Leader, Voter: true}
 		if one.runs() {
 			n.State, n.LastHeartbeatOK = "up", true
 		} else {
@@ -351,7 +351,7 @@ func actHoneyant(args []string) int {
 			return refuse(2, `unknown command "meet"`)
 		}
 		if one, ok := m.dial(args[2]); ok {
-			return print(map[string]string{"node": one.name()})
+			return print(map[string]string{"node": one.name(), "name": one.read("host name")})
 		}
 		return refuse(3, "i/o timeout")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // findDead returns the node that Plan.Replace names, before anything is changed. It returns "" if
@@ -45,20 +46,23 @@ func (f *fleet) findDead(ctx context.Context, first *host, name string) (node st
 
 // removeDead locks a dead node out. The leader refuses if that node has the last copy of anything.
 func (f *fleet) removeDead(ctx context.Context, first *host, node string) error {
+	machine := node
 	err := first.until(ctx, joinTime, func() error {
 		s, err := first.status(ctx)
-		switch i := slices.IndexFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == node }); {
-		case err != nil, i < 0:
+		i := slices.IndexFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == node })
+		if err != nil || i < 0 {
 			return err
-		case s.Nodes[i].State == "up":
+		}
+		machine = human.Machine(node, s.Nodes[i].Name)
+		if s.Nodes[i].State == "up" {
 			return final{errors.New("it has come back")}
 		}
 		_, err = first.do(ctx, call{words: []string{"present", "node", "remove", node, "--yes"}})
 		return unlessUnanswered(err)
 	})
 	if err != nil {
-		return fmt.Errorf("the new machines have joined, but %s was not removed: %w", node, err)
+		return fmt.Errorf("the new machines have joined, but %s was not removed: %w", machine, err)
 	}
-	f.say(nil, "%s is locked out permanently. The others copy its data again.", node)
+	f.say(nil, "%s is locked out permanently. The others copy its data again.", machine)
 	return nil
 }

@@ -243,10 +243,14 @@ func TestUpReplacesADeadMachine(t *testing.T) {
 	if err := os.Remove(machines[3].at("fails/join")); err != nil {
 		t.Fatal(err)
 	}
+	machines[1].write("host name", "web")
 	for range 2 {
 		if s, err := Up(t.Context(), o, Plan{Replace: "two"}); err != nil || len(s.Nodes) != 3 || s.Health != "ok" {
 			t.Errorf("%v, %+v", err, s)
 		}
+	}
+	if !strings.Contains(said.String(), "two (web) is locked out") {
+		t.Errorf("it has not named the machine:\n%s", said)
 	}
 }
 
@@ -283,5 +287,28 @@ func (m fakeMachine) kill(t *testing.T) {
 	}
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestAnotherMachineAtAnAddressIsCalledByItsName(t *testing.T) {
+	_, machines := newMachines(t, "one", "two")
+	o := options(t, machines)
+	_, err := Up(t.Context(), o, Plan{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := newFleet(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.close()
+	err = f.look(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	machines[1].write("host name", "web")
+	err = f.hosts[0].meet(t.Context(), "three", "two:7268")
+	if err == nil || !strings.Contains(err.Error(), "two (web) answers") {
+		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
@@ -102,8 +103,6 @@ func (t *trust) troubleText() string {
 }
 
 func nameOf(m *honeyant.Map, id honeyant.NodeID) string {
-	if one, _ := m.Node(id); one.Name != "" && one.Name != id.String() {
-		return fmt.Sprintf("%s (%s)", id, one.Name)
-	}
-	return id.String()
+	one, _ := m.Node(id)
+	return human.Machine(id.String(), one.Name)
 }

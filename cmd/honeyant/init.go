@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/host/ephemeral"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
 	"github.com/honeyant/honeyant/node"
@@ -151,7 +152,7 @@ func newJoin(o *options) *cobra.Command {
 			if joined.Client {
 				fmt.Println("The token makes this machine a client: it uses files, and shares no disk.")
 			}
-			fmt.Printf("This machine is %s of the colony now.\n%s\n", joined.Node, startHint(cmd.Context(), o))
+			fmt.Printf("This machine is %s of the colony now.\n%s\n", ownName(o.dir, joined.Node), startHint(cmd.Context(), o))
 			return nil
 		},
 	}
@@ -159,6 +160,15 @@ func newJoin(o *options) *cobra.Command {
 	c.Flags().BoolVar(&laptop, "laptop", false, "only mount, never vote, and raise no alert when off")
 	flags.add(c)
 	return c
+}
+
+// ownName names the machine in dir, which is the node id.
+func ownName(dir, id string) string {
+	c, err := config.Load(dir)
+	if err != nil {
+		return id
+	}
+	return human.Machine(id, c.Name)
 }
 
 // warnAddress tells why the other machines may not reach this one.

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/commands"
@@ -109,6 +110,18 @@ func watchDrain(ctx context.Context, o *options, target string) error {
 	return err
 }
 
+// nameOf returns the ID and name of the machine that was typed, or else what was typed.
+func (o *options) nameOf(ctx context.Context, typed string) string {
+	ctx, cancel := context.WithTimeout(ctx, warningDeadline)
+	defer cancel()
+	var shown node.ShowReply
+	err := o.client().Call(ctx, "node.show", node.Target{Node: typed}, &shown)
+	if err != nil {
+		return typed
+	}
+	return human.Machine(shown.Node.ID, shown.Node.Name)
+}
+
 func nodeRemove(o *options) *cobra.Command {
 	var yes, force bool
 	c := &cobra.Command{
@@ -118,7 +131,8 @@ func nodeRemove(o *options) *cobra.Command {
 			"The join tokens that it made are revoked. The command lists the secrets to replace if the machine is in other hands.",
 		Example: "  honeyant node drain n3 && honeyant node remove n3",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			plan := fmt.Sprintf("Removing %s locks it out permanently: its certificate is never accepted again.", args[0])
+			machine := o.nameOf(cmd.Context(), args[0])
+			plan := fmt.Sprintf("Removing %s locks it out permanently: its certificate is never accepted again.", machine)
 			if force {
 				plan += "\nWith --force: chunks whose only copy is there are LOST."
 			}
@@ -132,7 +146,7 @@ func nodeRemove(o *options) *cobra.Command {
 			if err := o.client().Call(cmd.Context(), "node.remove", node.RemoveRequest{Node: args[0], Force: force}, &r); err != nil {
 				return err
 			}
-			fmt.Fprintf(os.Stderr, "%s is locked out permanently.\n", args[0])
+			fmt.Fprintf(os.Stderr, "%s is locked out permanently.\n", machine)
 			if yes {
 				warn(warning)
 			}

@@ -96,5 +96,5 @@ func longestSilenceText(s *admin.SilenceStatus) string {
 		return "none recorded this week"
 	}
 	age := max(0, time.Since(s.Ended))
-	return fmt.Sprintf("the week's longest was %s, of %s, %s ago", human.Duration(seconds(s.Seconds)), s.Node, human.About(age))
+	return fmt.Sprintf("the week's longest was %s, of %s, %s ago", human.Duration(seconds(s.Seconds)), human.Machine(s.Node, s.Name), human.About(age))
 }

@@ -24,10 +24,10 @@ func TestPatienceArgument(t *testing.T) {
 }
 
 func TestStatusShowsTheLongestSilence(t *testing.T) {
-	longest := &admin.SilenceStatus{Node: "n2", Seconds: 6.2, Ended: time.Now().Add(-3 * time.Hour)}
+	longest := &admin.SilenceStatus{Node: "n2", Name: "web", Seconds: 6.2, Ended: time.Now().Add(-3 * time.Hour)}
 	var out strings.Builder
 	showColony(&out, &admin.Status{Patience: &admin.PatienceStatus{Seconds: 10, Longest: longest}})
-	if !strings.Contains(out.String(), "silence the week's longest was 6.2s, of n2, 3 hours ago; patience 10s\n") {
+	if !strings.Contains(out.String(), "silence the week's longest was 6.2s, of n2 (web), 3 hours ago; patience 10s\n") {
 		t.Error(out.String())
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/records/safeguard"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
@@ -112,7 +113,7 @@ func (a *auditor) members() *honeyant.Map {
 
 func (a *auditor) name(id honeyant.NodeID) string {
 	one, _ := a.members().Node(id)
-	return nodeText(id.String(), typed.Clean(one.Name))
+	return human.Machine(id.String(), typed.Clean(one.Name))
 }
 
 // alert tells of an act, unless it has succeeded and weakened nothing.

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/fitness"
 )
 
@@ -49,7 +50,7 @@ func doubts(m *honeyant.Map, found verdicts) (list []string, brief bool) {
 			v.Doubt = "has not been checked yet"
 		}
 		if v.Doubt != "" {
-			list, brief = append(list, fmt.Sprintf("%s %s.", nodeText(one.ID.String(), one.Name), v.Doubt)), brief || !v.Older
+			list, brief = append(list, fmt.Sprintf("%s %s.", human.Machine(one.ID.String(), one.Name), v.Doubt)), brief || !v.Older
 		}
 	}
 	return list, brief

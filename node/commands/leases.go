@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -112,14 +113,14 @@ func waitSentence(w admin.LeaseWait, root string) string {
 	if w.SilentSeconds >= silent.Seconds() {
 		silence = fmt.Sprintf(", and has been silent for %.1f s", w.SilentSeconds)
 	}
-	return fmt.Sprintf("%s keeps others waiting for %s: it has not given it back for %.1f s%s.", nodeText(w.Node, w.Name), what, w.WaitedSeconds, silence)
+	return fmt.Sprintf("%s keeps others waiting for %s: it has not given it back for %.1f s%s.", human.Machine(w.Node, w.Name), what, w.WaitedSeconds, silence)
 }
 
 // leaseSentences say who has leases on a file.
 func leaseSentences(list []admin.LeaseHolder, self string) (out []string) {
 	var sharing []string
 	for _, l := range list {
-		who := nodeText(l.Node, l.Name)
+		who := human.Machine(l.Node, l.Name)
 		switch {
 		case l.Exclusive && l.Node == self:
 			out = append(out, "This machine holds an exclusive lease on it.")
@@ -136,14 +137,6 @@ func leaseSentences(list []admin.LeaseHolder, self string) (out []string) {
 		out = append(out, strings.Join(sharing[:last], ", ")+" and "+sharing[last]+" have it cached under shared leases.")
 	}
 	return out
-}
-
-// nodeText names a node as people know it.
-func nodeText(id, name string) string {
-	if name == "" || name == id {
-		return id
-	}
-	return fmt.Sprintf("%s (%s)", id, name)
 }
 
 // readApplied answers atLeader.

@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/records/lossbook"
 	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/fitness"
 	"github.com/honeyant/honeyant/internal/util/job"
@@ -186,7 +187,7 @@ func (n *Node) NewWatcher() *alerts.Watcher { return n.families().health.newWatc
 
 // NewSurvivor returns what sends this node's alert if no leader is left. own reads its metadata.
 func (n *Node) NewSurvivor(own meta.Doer) *alerts.Survivor {
-	return &alerts.Survivor{Name: nodeText(n.Identity.Self().String(), n.Config.Name), Meta: own, Heard: n.Agent.Heard,
+	return &alerts.Survivor{Name: human.Machine(n.Identity.Self().String(), n.Config.Name), Meta: own, Heard: n.Agent.Heard,
 		Look: n.families().outage.look, File: filepath.Join(n.Dir, "outage-told"), Log: n.Log}
 }
 

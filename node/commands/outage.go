@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/fitness"
 	"github.com/honeyant/honeyant/placement"
 )
@@ -138,7 +139,7 @@ func (o *outage) facts(cause error) *alerts.Outage {
 	}
 	voters, abstain := 0, 0
 	for _, one := range o.m.Nodes {
-		name := nodeText(one.ID.String(), one.Name)
+		name := human.Machine(one.ID.String(), one.Name)
 		voter := one.Role == honeyant.RoleVoter
 		switch {
 		case one.State == honeyant.NodeRemoved, o.m.IsLaptop(one):
@@ -184,7 +185,7 @@ func (o *outage) missedRelays() (names []string) {
 		case o.answers[one.ID]:
 			return nil
 		default:
-			names = append(names, nodeText(one.ID.String(), one.Name))
+			names = append(names, human.Machine(one.ID.String(), one.Name))
 		}
 	}
 	if !cutOff {

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/patience"
 	"github.com/honeyant/honeyant/internal/util/worker"
@@ -64,7 +65,7 @@ func (pc *patienceCommands) checkDeadlines(ctx context.Context, wait time.Durati
 			return honeyant.E("", honeyant.Invalid, "", fmt.Errorf(
 				"%s has a call_deadline of %s, so its programs could get EIO while the colony waits; "+
 					"set at least %s in its honeyant.toml and restart its daemon, or ask for less patience",
-				nodeText(one.ID.String(), one.Name), f.CallDeadline, wait+patience.Headroom))
+				human.Machine(one.ID.String(), one.Name), f.CallDeadline, wait+patience.Headroom))
 		}
 	}
 	return nil
@@ -131,7 +132,7 @@ func describePatience(ctx context.Context, d meta.Doer, m *honeyant.Map) (*admin
 		status.Longest = describeSilence(silences.Longest(), m)
 	}
 	who := describeSilence(reason, m)
-	facts := alerts.Patience{Wait: now.Wait, Advised: advised, Machine: nodeText(who.Node, who.Name), Silence: reason.Length, Ended: reason.Ended}
+	facts := alerts.Patience{Wait: now.Wait, Advised: advised, Machine: human.Machine(who.Node, who.Name), Silence: reason.Length, Ended: reason.Ended}
 	return status, facts, nil
 }
 

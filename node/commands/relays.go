@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/daemon/nat"
+	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // countRelays lowers the machines that may fail to what the relays allow. seen is the map without
@@ -31,7 +32,7 @@ func (p *picture) countRelays(seen, fit *honeyant.Map, reports []cluster.NodeRep
 	}
 	name := func(id honeyant.NodeID) string {
 		one, _ := seen.Node(id)
-		return nodeText(id.String(), one.Name)
+		return human.Machine(id.String(), one.Name)
 	}
 	weakest = alerts.Path{From: name(path.From), To: name(path.To), Broken: path.Kind == nat.None}
 	if len(path.Via) > 0 {

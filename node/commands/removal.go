@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/daemon/setup"
 	"github.com/honeyant/honeyant/internal/records/setting"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/bucketlinks"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -78,7 +79,7 @@ func (rm *removal) adviseOnUsers(ctx context.Context, r *RemoveReply, m *honeyan
 	for _, one := range m.Nodes {
 		// It fails for a machine that serves nothing.
 		if s, err := rm.setups.Names(ctx, setup.Machine{ID: one.ID.String()}); err == nil && s.HasUsers() {
-			gateways = append(gateways, nodeText(one.ID.String(), one.Name))
+			gateways = append(gateways, human.Machine(one.ID.String(), one.Name))
 		}
 	}
 	if len(gateways) > 0 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -156,7 +157,7 @@ func (lu *leaderUpgrade) upgradeState(ctx context.Context, req UpgradeRequest) (
 	if m := lu.tracker.Map(); m != nil {
 		for _, one := range m.Nodes {
 			if (one.State == honeyant.NodeDown || one.State == honeyant.NodeOut) && m.IsLaptop(one) {
-				r.Off = append(r.Off, nodeText(one.ID.String(), one.Name))
+				r.Off = append(r.Off, human.Machine(one.ID.String(), one.Name))
 			}
 		}
 	}

@@ -175,7 +175,7 @@ func (wc *whyCommands) walkAtLeader(ctx context.Context, rel string) ([]step, er
 func (wc *whyCommands) aloneWith(ctx context.Context, ino honeyant.Ino) string {
 	list, err := wc.holders(ctx, ino)
 	if err == nil && len(list) > 0 && list[0].Exclusive && list[0].Node != wc.self.String() {
-		return nodeText(list[0].Node, list[0].Name)
+		return human.Machine(list[0].Node, list[0].Name)
 	}
 	return ""
 }

@@ -1,4 +1,4 @@
-// Package human writes sizes and durations for people. All of it is rounded, and nothing parses it:
+// Package human writes sizes, durations and machines for people. Numbers are rounded:
 // config.Size and config.DurationText write what can be read back.
 package human
 
@@ -53,4 +53,12 @@ func Duration(d time.Duration) string {
 		return d.Round(100 * time.Millisecond).String()
 	}
 	return d.Round(time.Second).String()
+}
+
+// Machine writes a node's ID with its name, if it has one: n2 (web).
+func Machine(id, name string) string {
+	if name == "" || name == id {
+		return id
+	}
+	return id + " (" + name + ")"
 }
