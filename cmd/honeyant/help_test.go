@@ -35,7 +35,7 @@ func TestHelpFindsWords(t *testing.T) {
 		"docker": "Docker, Compose and Swarm", "compose": "docker ", "swarm": "docker ", "inotify": "Watching files",
 		"databases": "Databases", "database": "databases ", "postgres": "databases ", "mariadb": "databases ", "mysql": "databases ", "redis": "databases ", "sqlite": "databases ",
 		"kubernetes": "Kubernetes", "k8s": "kubernetes ", "csi": "kubernetes ", "ReadWriteMany": "kubernetes ",
-		"minio": "moving ", "gluster": "moving ", "glusterfs": "moving ", "migrate from nfs": "moving ", "witness": "Two stores and a witness", "laptop": "Laptops", "waits for its key": "encryption ",
+		"minio": "Coming from MinIO", "gluster": "moving ", "glusterfs": "moving ", "migrate from nfs": "moving ", "witness": "Two stores and a witness", "laptop": "Laptops", "waits for its key": "encryption ",
 	} {
 		out, code := output(t, append([]string{"help"}, strings.Fields(words)...)...)
 		first, _, _ := strings.Cut(out, "\n")
