@@ -491,7 +491,7 @@ compose: bin/honeyant bin/compose ## minutes | from three bare machines to a Com
 
 container.needs = $(mounting) micromamba
 container.packages = $(docker.packages)
-container: image bin/compose ## 5 min | the image and the manual's Compose file on three real engines
+container: image bin/compose ## minutes | the image and the manual's Compose file on three real engines
 	test/docker/unpack.sh $(DOCKER)
 	for plugin in '' $(COMPOSE); do HONEYANT_TEST_COMPOSE=$$plugin HONEYANT_TEST_IMAGE=$(abspath bin/image) HONEYANT_TEST_DOCKER=$(DOCKER) \
 	  HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 30m -run TestImage ./test/docker || exit; done
@@ -499,7 +499,7 @@ container: image bin/compose ## 5 min | the image and the manual's Compose file 
 # STEPS selects some, such as reboot-one,quorum.
 container-lifetime.needs = $(container.needs)
 container-lifetime.packages = $(docker.packages) postgresql
-container-lifetime: image bin/compose ## 15 min | PostgreSQL under Compose through reboots, upgrades and disasters
+container-lifetime: image bin/compose ## minutes | PostgreSQL under Compose through reboots, upgrades and disasters
 	test/docker/unpack.sh $(DOCKER)
 	STEPS='$(STEPS)' HONEYANT_TEST_COMPOSE=$(COMPOSE) HONEYANT_TEST_IMAGE=$(abspath bin/image) HONEYANT_TEST_DOCKER=$(DOCKER) \
 	  HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 60m -run TestLifetime ./test/docker

@@ -113,7 +113,22 @@ func (l *life) loseEverything() {
 	l.t.Log(l.honeyant(access+key, append([]string{"backup", "restore", "--yes", "--from"}, bucket...)...))
 	l.honeyant("", "daemon", "start")
 	l.awaitLeader()
+	l.giveUpTrash()
 	l.rebuild()
+}
+
+// giveUpTrash ends the alarm about files that were deleted before the bucket had them. No other
+// file may be lost.
+func (l *life) giveUpTrash() {
+	var out string
+	l.until("fsck --give-up", func() (err error) {
+		out, err = l.in.Honeyant(l.machines[0], "", "fsck", "--give-up", "--yes")
+		return err
+	})
+	l.t.Log(out)
+	if strings.Count(out, "lost: ") != strings.Count(out, "lost: /.trash/") {
+		l.t.Fatal("files outside the trash are lost")
+	}
 }
 
 // awaitRecoveryPoint returns how many rows the bucket has for certain. All machines have this
