@@ -19,8 +19,8 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
 	"github.com/honeyant/honeyant/test/internal/engine"
+	"github.com/honeyant/honeyant/test/internal/lifetime"
 	"github.com/honeyant/honeyant/test/internal/released"
-	"github.com/honeyant/honeyant/test/lifetime"
 )
 
 const page = "doc/guides/containers.md"

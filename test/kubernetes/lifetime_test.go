@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/test/lifetime"
+	"github.com/honeyant/honeyant/test/internal/lifetime"
 )
 
 const (

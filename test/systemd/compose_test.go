@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/test/internal/engine"
-	"github.com/honeyant/honeyant/test/lifetime"
+	"github.com/honeyant/honeyant/test/internal/lifetime"
 )
 
 const composeLimit = 5 * time.Minute // for each step; it measures nothing

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/test/lifetime"
+	"github.com/honeyant/honeyant/test/internal/lifetime"
 )
 
 // database is a recipe of doc/guides/databases.md. The requests replace the example at the end of

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/test/internal/lifetime"
 	"github.com/honeyant/honeyant/test/internal/released"
-	"github.com/honeyant/honeyant/test/lifetime"
 )
 
 // TestLifetime runs the scenario on machines with systemd, which a person looks after over ssh.

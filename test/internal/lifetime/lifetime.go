@@ -103,7 +103,7 @@ func selected(list string) (chosen []step, unknown []string) {
 func Run(t *testing.T, in Installation) {
 	chosen, unknown := selected(os.Getenv(StepsEnv))
 	if len(unknown) > 0 {
-		t.Fatalf("%s: there are no steps %q; test/lifetime/lifetime.go lists them", StepsEnv, unknown)
+		t.Fatalf("%s: there are no steps %q; test/internal/lifetime/lifetime.go lists them", StepsEnv, unknown)
 	}
 	first := Current
 	if chosen[0].name == "upgrade" {
