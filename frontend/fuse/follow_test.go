@@ -46,3 +46,22 @@ func TestSendfileAndMappingsSeeCommits(t *testing.T) {
 		})
 	}
 }
+
+// While the file is empty, sendfile loads no page.
+func TestSendfileFollowsAnOverwriteThroughItsTruncation(t *testing.T) {
+	d := serve(t, 2)
+	there, here := d.paths[0]+"/f", d.paths[1]+"/f"
+	succeed(t, os.WriteFile(there, []byte("old"), 0o644))
+	fd, sink := int(openFor(t, here, os.O_RDONLY).Fd()), int(openFor(t, os.DevNull, os.O_WRONLY).Fd())
+	sends := func(want int) func() bool {
+		return func() bool {
+			n, err := unix.Sendfile(sink, fd, new(int64), 10)
+			return n == want && err == nil
+		}
+	}
+	until(t, "the old bytes", sends(3))
+	succeed(t, os.Truncate(there, 0))
+	until(t, "no bytes", sends(0))
+	succeed(t, os.WriteFile(there, []byte("newer"), 0o644))
+	until(t, "the new bytes", sends(5))
+}

@@ -55,7 +55,7 @@ func (w *follower) noteLoaded(f *openFile) Plan {
 	if f.loaded {
 		return nil
 	}
-	f.loaded = true
+	f.loaded, f.loadedSize = true, f.cached.Size
 	w.add(f.ino)
 	return w.schedule
 }

@@ -135,14 +135,15 @@ func (c *Cache) remember(ino honeyant.Ino, p *pages, class int) {
 // openFile is the state of an inode's pages from its first open to its last close.
 type openFile struct {
 	*pages
-	file      File // any of its open files
-	ino       honeyant.Ino
-	opens     int
-	paged     int    // opens through which the kernel may read or lock pages
-	opener    uint32 // the thread of the latest open
-	inherited bool
-	loaded    bool // the kernel may have pages; see follow
-	extending bool // cached.Size includes a write that the volume has not taken yet
+	file       File // any of its open files
+	ino        honeyant.Ino
+	opens      int
+	paged      int    // opens through which the kernel may read or lock pages
+	opener     uint32 // the thread of the latest open
+	inherited  bool
+	loaded     bool   // the kernel may have pages; see follow
+	loadedSize uint64 // of the file, when loaded was set
+	extending  bool   // cached.Size includes a write that the volume has not taken yet
 
 	running    *refresh
 	restless   instant.Time // until then it is expected to change again

@@ -183,7 +183,7 @@ func (c *Cache) renew(f *openFile, caller uint32) func(Do) {
 	}
 	f.cached, f.largest = now, max(f.largest, now.Size)
 	f.written.wrote, f.written.cached = 0, 0
-	f.loaded = false
+	f.loaded = f.loaded && now.Size < f.loadedSize // no READ would tell of the rest of an overwrite
 	return func(do Do) {
 		if c.does(blockPushesToRefresh) {
 			_ = c.blockPushes(f.ino, 0).Run(do)
