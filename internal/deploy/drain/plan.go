@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -37,6 +38,7 @@ type record struct {
 
 type entry struct {
 	Node    string `json:"node"`
+	Sure    bool   `json:"sure,omitempty"`    // it has had both the name and an address of that Node
 	Keeps   bool   `json:"keeps,omitempty"`   // data or metadata, so it needs a guard
 	Emptied bool   `json:"emptied,omitempty"` // the controller, not a person, has drained its stores
 }
@@ -136,19 +138,13 @@ func (p *planner) holdAll() {
 // match finds the Node of each member, and renews the record. A member that never was on a Node
 // is none of the controller's business.
 func (p *planner) match() {
-	old := p.record.Members
-	if p.record.Colony != p.survey.Colony {
-		old = nil
-	}
-	now := map[honeyant.NodeID]entry{}
+	now := p.locate()
 	tenant := map[string]reliance.Member{} // of several members on a Node: one that is up, or else the newest
 	for _, m := range p.survey.Members {
-		e := old[m.ID]
-		e.Node = p.nodeOf(m, e.Node)
-		if e.Node == "" {
+		e, ours := now[m.ID]
+		if !ours {
 			continue
 		}
-		now[m.ID] = e
 		other, taken := tenant[e.Node]
 		up, otherUp := m.State == honeyant.NodeUp, other.State == honeyant.NodeUp
 		if !taken || up && !otherUp || up == otherUp && m.ID > other.ID {
@@ -173,19 +169,45 @@ func (p *planner) match() {
 	p.plan.record = record{Colony: p.survey.Colony, Members: now}
 }
 
-// nodeOf trusts an address only while the member answers there, since providers reuse addresses.
-func (p *planner) nodeOf(m reliance.Member, recorded string) string {
+// locate returns the entries of the members that are or were on a Node. A machine elsewhere may
+// share a name or a private address with a Node, and must not pass for its member's successor.
+func (p *planner) locate() map[honeyant.NodeID]entry {
+	old := p.record.Members
+	if p.record.Colony != p.survey.Colony {
+		old = nil
+	}
+	now := map[honeyant.NodeID]entry{}
+	taken := map[string]bool{}
+	for _, m := range p.survey.Members {
+		e := old[m.ID]
+		name, sure := p.nodeOf(m, e.Node)
+		e.Sure = sure || e.Sure && e.Node == name
+		e.Node = name
+		now[m.ID] = e
+		taken[name] = taken[name] || e.Sure
+	}
+	maps.DeleteFunc(now, func(_ honeyant.NodeID, e entry) bool { return e.Node == "" || taken[e.Node] && !e.Sure })
+	return now
+}
+
+// nodeOf trusts an address alone only while the member answers there and the Node is ready, since
+// providers reuse addresses.
+func (p *planner) nodeOf(m reliance.Member, recorded string) (_ string, sure bool) {
 	host, _, _ := net.SplitHostPort(m.Address)
-	found := recorded
+	var byAddress, byName string
 	for _, name := range slices.Sorted(maps.Keys(p.nodes)) {
-		if m.Fit && slices.Contains(p.nodes[name].addresses, host) {
-			return name
-		}
-		if recorded == "" && kubeapi.MemberName(name) == m.Name {
-			found = name
+		n := p.nodes[name]
+		named, there := kubeapi.MemberName(name) == m.Name, slices.Contains(n.addresses, host)
+		switch {
+		case named && there:
+			return name, true
+		case named:
+			byName = name
+		case there && m.Fit && n.ready:
+			byAddress = name
 		}
 	}
-	return found
+	return cmp.Or(byAddress, recorded, byName), false
 }
 
 // guard decides on a member's guard, and reports whether a drain may be waiting for it.

@@ -98,6 +98,12 @@ func (f *facts) change(t *testing.T, text string) {
 		delete(f.record.Members, m.ID)
 	case "reinstalled":
 		s.Members = append(s.Members, reliance.Member{ID: 9, Name: m.Name, Address: m.Address, State: honeyant.NodeUp, Fit: true, Stores: true})
+	case "namesake": // outside the cluster
+		s.Members = append(s.Members, reliance.Member{ID: 9, Name: m.Name, Address: "192.0.2.9:7268", State: honeyant.NodeUp, Fit: true, Stores: true})
+	case "mirrored": // by the private address of a machine outside the cluster
+		s.Members = append(s.Members, reliance.Member{ID: 9, Name: "far", Address: m.Address, State: honeyant.NodeUp, Fit: true, Stores: true})
+	case "readdressed": // it has the address of a dead Node
+		f.nodes["0"] = node{addresses: n.addresses}
 	case "healing":
 		s.Healing = true
 	case "uncounted":
@@ -164,6 +170,11 @@ func TestDecide(t *testing.T) {
 		"a node has come back empty":         {3, "down a, reinstalled a", "abc", "", "markOut 1"},
 		"a machine outside the cluster":      {4, "deleted d, unrecorded d, down d", "abc", "", ""},
 		"the record is another colony's":     {4, "deleted d, down d, anew", "abc", "", ""},
+		"one outside has a node's name":      {4, "namesake a", "abcd", "", ""},
+		"also while that node reboots":       {3, "down a, namesake a", "abc", "", ""},
+		"one outside has a node's address":   {3, "down a, mirrored a", "abc", "", ""},
+		"a dead node had the same address":   {3, "readdressed a", "abc", "", ""},
+		"and the member has another name":    {3, "readdressed a, renamed a", "abc", "", ""},
 		"a member has another name":          {3, "renamed a, unrecorded a, cordoned a", "Abc", "", ""},
 		"a member is down before it's known": {3, "unrecorded a, down a", "abc", "", ""},
 	} {
@@ -194,5 +205,17 @@ func TestDecide(t *testing.T) {
 				t.Errorf("guards %s and steps %q, want %s and %q, and %q in %q", guards, steps, c.guards, c.steps, c.why, p.guards)
 			}
 		})
+	}
+}
+
+func TestANamesakeIsNotReplacedWithADeletedNode(t *testing.T) {
+	f := sound(4)
+	f.change(t, "namesake d")
+	f.record = decide(f).record
+	f.change(t, "deleted d")
+	f.change(t, "down d")
+	f.survey.Members[4].State = honeyant.NodeDown
+	if steps := decide(f).steps; !slices.Equal(steps, []step{{markOut, 4}}) {
+		t.Errorf("the steps are %v", steps)
 	}
 }
