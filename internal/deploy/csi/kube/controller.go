@@ -66,7 +66,8 @@ func (c *Controller) pass(ctx context.Context) (versions map[string]string, done
 		contents list[content]
 	)
 	// Claims come first: then the volumes include every one that was made for them.
-	if err := errors.Join(c.API.Get(ctx, claimsPath, &claims), c.API.Get(ctx, volumesPath, &pvs)); err != nil {
+	err := errors.Join(c.API.Get(ctx, claimsPath, &claims), c.API.Get(ctx, volumesPath, &pvs))
+	if err != nil {
 		c.Log.Warn("cannot list claims and volumes", "error", err)
 		return nil, false
 	}

@@ -153,6 +153,7 @@ func TestOnePass(t *testing.T) {
 		"in another namespace":        {claim: pending, stock: had("other", "old", "h"), want: created},
 		"a claim that is made again":  {claim: pending, stock: had("ns", "now", "h"), want: created},
 		"another cluster's claim":     {claim: pending, stock: had("ns", "old", "h"), onHosts: true, want: created},
+		"one of a cluster on hosts":   {claim: pending, stock: had("ns", "", "h"), want: created},
 		"a new snapshot":              {content: fresh, want: []string{"snapshot h snapshot-s", "readyToUse:true"}},
 		"an imported snapshot":        {content: with(fresh, `'volumeHandle': 'h'`, `'snapshotHandle': 'nightly'`), want: []string{"snapshotHandle:nightly"}},
 		"an import of nothing":        {content: with(fresh, "volumeHandle", "snapshotHandle"), want: []string{"no volume has a snapshot"}},
@@ -178,7 +179,8 @@ func TestOnePass(t *testing.T) {
 			server := httptest.NewServer(r)
 			defer server.Close()
 			api := &kubeapi.API{URL: server.URL, Namespace: "honeyant", HTTP: server.Client(), TokenFile: os.DevNull}
-			if versions, _ := (&Controller{API: api, Name: "honeyant", Driver: r, Volumes: r, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}).pass(t.Context()); versions == nil {
+			versions, _ := (&Controller{API: api, Name: "honeyant", Driver: r, Volumes: r, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}).pass(t.Context())
+			if versions == nil {
 				t.Fatal("the objects were not read")
 			}
 			if len(r.notes) != len(c.want) {

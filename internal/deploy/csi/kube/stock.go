@@ -49,13 +49,14 @@ func (c *Controller) recordClaim(ctx context.Context, s *stock, cl *claim, v *vo
 }
 
 // earlierVolume returns the volume that a claim of this name had in an earlier installation, or "".
-// Within one installation a new claim wants a new volume. And a colony that no DaemonSet runs may
-// serve another cluster, whose volumes must not be taken.
+// Within one installation a new claim wants a new volume. A cluster without the DaemonSet may share
+// the colony with others, so it neither takes volumes nor loses its own.
 func (s *stock) earlierVolume(cl *claim) (string, error) {
 	var found []string
 	for _, v := range s.volumes {
 		same := v.Claim.Namespace == cl.Metadata.Namespace && v.Claim.Name == cl.Metadata.Name
-		if same && s.installation != "" && v.Claim.Installation != s.installation && s.used[v.Name] == 0 && !v.Removing {
+		earlier := s.installation != "" && v.Claim.Installation != "" && v.Claim.Installation != s.installation
+		if same && earlier && s.used[v.Name] == 0 && !v.Removing {
 			found = append(found, v.Name)
 		}
 	}
