@@ -2,9 +2,11 @@ package clustertest_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/records/volumes"
@@ -52,5 +54,30 @@ func TestAVolumeKeepsItsClaim(t *testing.T) {
 		if !slices.ContainsFunc(all, func(v volumes.Volume) bool { return v.Claim == req.Claim }) {
 			c.TB.Errorf("the volumes are %+v", all)
 		}
+	})
+}
+
+func TestARefusedRemovalNamesTheTrash(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 4}, func(c *clustertest.Cluster) {
+		awaitSafe(c)
+		awaitTrash(c)
+		setPolicy(c, "/", "copies=1", "placement=local")
+		clustertest.Sleep(10 * time.Second) // until new files follow it
+		files := clustertest.Files{Host: c.Host(4)}
+		succeed(c, files.Create(c.TB.Context(), "deleted", []byte(strings.Repeat("data", 1<<16))))
+		succeed(c, files.Remove(c.TB.Context(), "deleted"))
+		c.Eventually("the file in the trash", 5*time.Minute, func() bool { // until then its machine keeps it
+			var trash struct{ Files int }
+			succeed(c, c.Leader().Command("trash.ls", nil, &trash))
+			return trash.Files == 1
+		})
+		c.PowerOff(4)
+		remove := func() error { return c.Leader().Command("node.remove", admin.RemoveRequest{Node: "n4"}, nil) }
+		c.Eventually("the advice", time.Minute, func() bool {
+			err := remove()
+			return err != nil && strings.Contains(err.Error(), "honeyant trash empty")
+		})
+		emptyTrash(c)
+		c.Eventually("the removal", 2*time.Minute, func() bool { return remove() == nil })
 	})
 }

@@ -152,7 +152,8 @@ func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admi
 	_, err = meta.Do(ctx, nc.direct, &meta.RemoveNode{ID: one.ID, Force: req.Force})
 	if errors.Is(err, honeyant.Conflict) {
 		return admin.None{}, fmt.Errorf("%w, so files would be lost. Start it if it is down, and move its data first: honeyant node drain %s. "+
-			"If it is gone for good, add --force; honeyant fsck then lists the lost files", err, one.ID)
+			"If it is gone for good, add --force; honeyant fsck then lists the lost files. "+
+			"Deleted files count too, until honeyant trash empty has freed them, and so do snapshots", err, one.ID)
 	}
 	if err != nil {
 		return admin.None{}, err

@@ -44,6 +44,7 @@ func (l *life) loseQuorum() {
 	for _, n := range members(&s) {
 		if n.ID != s.Self {
 			l.until("the removal of "+n.ID, func() error {
+				l.honeyant("", "trash", "empty", "--yes") // files that were deleted before the policy lack a copy here
 				_, err := l.in.Honeyant(survivor, "", "node", "remove", "--yes", n.ID)
 				return err
 			})
