@@ -236,6 +236,25 @@ func TestJournalSurvives(t *testing.T) {
 	}
 }
 
+// SQLite commits by deleting its journal, and by default does not sync that. Outside bulk work,
+// neither the leader nor a replay of the log may bring the journal back.
+func TestADeletedJournalStaysDeleted(t *testing.T) {
+	withJournal(t, func(c *clustertest.Cluster, j *journaled) {
+		clustertest.Sleep(300 * time.Millisecond) // this ends the bulk work
+		mustAll(c, j.transaction())
+		if len(logsOn(c)) == 0 {
+			c.TB.Fatal("the database has no log")
+		}
+		c.PowerOff(1, 2, 3, 4)
+		for _, h := range c.Hosts() {
+			c.Start(h.ID)
+		}
+		awaitSafe(c)
+		j.may = [][]byte{nil}
+		j.check(4)
+	})
+}
+
 // The power fails at any step, while machines die and links fail.
 func TestJournalsUnderTrouble(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -218,7 +219,8 @@ func (k *pool) Uninstall() {
 	k.kubectl("delete", "deployment/db", "--cascade=foreground")
 	k.run(k.n1, k.manifest(k.release), "kubectl", "delete", "-f", "-")
 	for i, name := range k.names {
-		if left := k.run(k.machine(i), "", "sh", "-ec", string(line)+"\nls -A /srv"); left != "" {
+		left := k.run(k.machine(i), "", "sh", "-ec", string(line)+"\nls -A /srv")
+		if left != "" {
 			k.T.Errorf("%s still has %s in /srv", name, left)
 		}
 	}
@@ -262,10 +264,14 @@ func (k *pool) StartDatabase() {
 	k.kubectl("rollout", "status", "deployment/db")
 }
 
-// SQL keeps SQLite's journal. It does not sync the deletion of one, so on any file system a power
-// cut could roll the last commit back.
+// SQL uses SQLite's defaults, so a commit is the deletion of its journal. Only the last line shows
+// that it has ended: kubectl exec also exits with 0 when the node dies.
 func (k *pool) SQL(statement string) (string, error) {
 	out, err := k.output(statementDeadline, "", "kubectl", "exec", "deployment/db", "--", "/bin/sqlite3",
-		"-cmd", ".timeout 10000", "/data/life.db", "pragma journal_mode = truncate; "+statement)
-	return strings.TrimPrefix(out, "truncate\n"), err
+		"-cmd", ".timeout 10000", "/data/life.db", statement+"; select 'ended'")
+	out, ended := strings.CutSuffix(out, "ended\n")
+	if err == nil && !ended {
+		err = errors.New("kubectl exec has lost its connection")
+	}
+	return out, err
 }
