@@ -40,7 +40,8 @@ func runPod(asked context.Context, o *options, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := p.Attend(ctx); err != nil {
+	err = p.Attend(ctx)
+	if err != nil {
 		return err
 	}
 	err = runContainer(ctx, o.dir, p.Enter)

@@ -46,7 +46,8 @@ func TestATaintDecidesOnlyForAMachineWithoutAStore(t *testing.T) {
 		if err != nil || fmt.Sprint(settings) != c.want {
 			t.Errorf("%+v: %v, %v", c, settings, err)
 		}
-		if cfg, _ = config.Load(p.Dir); !c.tainted && cfg.Zone != "" {
+		cfg, _ = config.Load(p.Dir)
+		if !c.tainted && cfg.Zone != "" {
 			t.Errorf("%+v: it stays in the zone %s", c, cfg.Zone)
 		}
 	}

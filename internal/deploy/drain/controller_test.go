@@ -255,7 +255,8 @@ func TestADeletedNodeWithTheLastCopiesMayReturn(t *testing.T) {
 			err := p.Host(1).Command("node.show", admin.Target{Node: "3"}, &shown)
 			return err == nil && shown.Node.State == "out"
 		})
-		if err := p.Host(1).Command("node.out", admin.Target{Node: "2"}, nil); !errors.Is(err, honeyant.Conflict) {
+		err := p.Host(1).Command("node.out", admin.Target{Node: "2"}, nil)
+		if !errors.Is(err, honeyant.Conflict) {
 			t.Errorf("a node that is up was declared out: %v", err)
 		}
 		clustertest.Sleep(30 * time.Second)

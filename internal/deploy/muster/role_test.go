@@ -24,7 +24,8 @@ func TestWhichNodesStore(t *testing.T) {
 		{"yes", "spot", "PreferNoSchedule", false},
 	} {
 		var n kubeapi.Node
-		if err := json.Unmarshal([]byte(`{"spec": {"taints": [{"key": "`+c.taint+`", "effect": "`+c.effect+`"}]}}`), &n); err != nil {
+		err := json.Unmarshal([]byte(`{"spec": {"taints": [{"key": "`+c.taint+`", "effect": "`+c.effect+`"}]}}`), &n)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if c.label != "" {
