@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -28,9 +29,10 @@ import (
 const colonyType = "fuse.honeyant"
 
 // besideApplications reports whether other containers can have the mount, and be seen. In
-// Kubernetes, the kubelet orders and restarts them.
+// Kubernetes, the kubelet orders and restarts them. Outside the image, nobody has granted the
+// engine's socket.
 func (s *Settings) besideApplications() bool {
-	return s.Held && s.mount != "" && howto.Current() != howto.Kubernetes
+	return s.Held && s.mount != "" && howto.Current() == howto.Compose
 }
 
 // liveMount returns what is on top at the mount point.
@@ -62,11 +64,16 @@ func (s *Settings) ReviveApplications(ctx context.Context, log *slog.Logger) {
 			return err
 		},
 	}
-	for pause := firstPause; s.awaitMount(ctx) == nil; pause = wait.Next(pause, firstPause, longestPause) {
+	for pause := firstPause; ; pause = wait.Next(pause, firstPause, longestPause) {
+		err = s.awaitMount(ctx)
+		if err != nil {
+			return
+		}
 		if live, mounted := s.liveMount(); mounted {
 			r.revive(ctx, live)
 		}
-		if wait.For(ctx, pause) != nil {
+		err = wait.For(ctx, pause)
+		if err != nil {
 			return
 		}
 	}
@@ -94,11 +101,11 @@ type application struct {
 // revive makes one round. It tells of the containers first, because a restart may take minutes.
 func (r *reviver) revive(ctx context.Context, live proc.Mount) {
 	all, err := r.stranded(ctx, live)
+	if ctx.Err() != nil {
+		return
+	}
 	if err != nil {
-		if ctx.Err() == nil && err.Error() != r.complaint {
-			r.log.Warn("cannot ask the engine for containers that lack the mount", "error", err)
-		}
-		r.complaint = err.Error()
+		r.complain(err)
 		return
 	}
 	var found []alerts.Finding
@@ -109,9 +116,6 @@ func (r *reviver) revive(ctx context.Context, live proc.Mount) {
 	var starts sync.WaitGroup
 	defer starts.Wait()
 	for i, a := range all {
-		if !a.revivable() {
-			continue
-		}
 		lacking, err := r.lackingDir(ctx, a)
 		if lacking != "" { // the engine would make it, and the application would begin anew
 			found = slices.Clone(found)
@@ -121,7 +125,11 @@ func (r *reviver) revive(ctx context.Context, live proc.Mount) {
 		verb := a.verb()
 		attempt := verb + " " + a.id + " " + live.Device()
 		again := r.tried[attempt]
-		if err != nil || again && verb == "restart" { // whatever is wrong, it must not be interrupted for ever
+		if err != nil || !a.revivable() || again && verb == "restart" { // whatever is wrong, it must not be interrupted for ever
+			continue
+		}
+		now, err := r.engine.inspect(ctx, a.id)
+		if err != nil || now.State != a.State || now.HostConfig != a.HostConfig { // its owner acted while the colony was asked
 			continue
 		}
 		r.tried[attempt] = true
@@ -134,6 +142,18 @@ func (r *reviver) revive(ctx context.Context, live proc.Mount) {
 			}
 		})
 	}
+}
+
+// complain replaces what is known of the containers, since that may no longer hold.
+func (r *reviver) complain(err error) {
+	f := alerts.Finding{Key: "engine", Level: alerts.Warning, Shown: true,
+		Title: "The daemon cannot look for containers that lack the mount.", Cause: "Asking the engine has failed: " + err.Error() + ".",
+		Do: "If this lasts, check the volume " + engineSocket + ", and run: docker compose restart honeyant"}
+	r.tell([]alerts.Finding{f})
+	if f.Cause != r.complaint {
+		r.log.Warn(f.Text())
+	}
+	r.complaint = f.Cause
 }
 
 // stranded lists the containers that run without the live mount, or have failed to start for lack
@@ -156,7 +176,7 @@ func (r *reviver) stranded(ctx context.Context, live proc.Mount) (all []applicat
 		a := application{c, one.ID, dirs}
 		switch a.State.Status {
 		case "created", "exited":
-			if len(dirs) > 0 && strings.Contains(a.State.Error, live.Point) {
+			if len(dirs) > 0 && mentions(a.State.Error, live.Point) {
 				all = append(all, a)
 			}
 		case "running", "paused":
@@ -167,6 +187,11 @@ func (r *reviver) stranded(ctx context.Context, live proc.Mount) (all []applicat
 		}
 	}
 	return all, nil
+}
+
+// mentions reports whether text has the path dir, or one below it.
+func mentions(text, dir string) bool {
+	return regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(dir) + `($|[^\w.-])`).MatchString(text)
 }
 
 // binds returns the directories that c binds of the colony at point, and whether one is above.

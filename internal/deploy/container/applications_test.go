@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/honeyant/honeyant"
@@ -40,12 +41,14 @@ var neighbours = []struct {
 	{"well", "/srv/colony/app", "always", "running", "", liveColony},
 	{"stopped", "/srv/colony/app", "unless-stopped", "exited", "", proc.Mount{}},
 	{"port", "/srv/colony/app", "always", "exited", "port is already allocated", proc.Mount{}},
+	{"other", "/srv/colony/app", "always", "exited", "bind source path does not exist: /srv/colony2", proc.Mount{}},
+	{"manual", "/srv/colony/gone", "no", "exited", noSource, proc.Mount{}},
 	{"beside", "/srv/colony2", "always", "running", "", deadColony},
 	{"linked", "/srv/colony/app", "always", "running", "", proc.Mount{Major: 8, Root: "/elsewhere"}},
 }
 
-// fakeEngine serves the neighbours, which never change. calls returns the new starts.
-func fakeEngine(t *testing.T) (_ engine, calls func() []string) {
+// fakeEngine serves the neighbours, as exited if stopped says so. calls returns the new starts.
+func fakeEngine(t *testing.T, stopped *atomic.Bool) (_ engine, calls func() []string) {
 	mux := http.NewServeMux()
 	var list []string
 	for pid, n := range neighbours {
@@ -54,7 +57,11 @@ func fakeEngine(t *testing.T) (_ engine, calls func() []string) {
 		}
 		list = append(list, fmt.Sprintf(`{"Id":%q,"Mounts":[{"Type":"bind","Source":%q}]}`, n.name, n.source))
 		mux.HandleFunc("GET /containers/"+n.name+"/json", func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprintf(w, `{"Name":"/%s","State":{"Status":%q,"Pid":%d,"Error":%q},"HostConfig":{"RestartPolicy":{"Name":%q}}}`, n.name, n.status, pid, n.failure, n.policy)
+			status, pid := n.status, pid
+			if stopped.Load() {
+				status, pid = "exited", 0
+			}
+			fmt.Fprintf(w, `{"Name":"/%s","State":{"Status":%q,"Pid":%d,"Error":%q},"HostConfig":{"RestartPolicy":{"Name":%q}}}`, n.name, status, pid, n.failure, n.policy)
 		})
 	}
 	mux.HandleFunc("GET /containers/json", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, "[%s]", strings.Join(list, ",")) })
@@ -81,7 +88,7 @@ func fakeEngine(t *testing.T) (_ engine, calls func() []string) {
 }
 
 func TestOnlyContainersThatLackTheMountAreStarted(t *testing.T) {
-	api, calls := fakeEngine(t)
+	api, calls := fakeEngine(t, new(atomic.Bool))
 	var found []alerts.Finding
 	var outage error = honeyant.E("stat", honeyant.Unavailable, "", nil)
 	r := reviver{
@@ -110,13 +117,59 @@ func TestOnlyContainersThatLackTheMountAreStarted(t *testing.T) {
 	for _, f := range found {
 		named = append(named, strings.TrimPrefix(f.Key, "container/"))
 	}
-	if got := strings.Join(named, " "); got != "failed dead bare once paused above emptied" {
+	if got := strings.Join(named, " "); got != "failed dead bare once paused above emptied manual" {
 		t.Fatalf("status names %s", got)
 	}
 	if found[3].Do != "Run: docker restart once" || !strings.HasPrefix(found[6].Do, "/srv/colony/gone does not exist") {
 		t.Errorf("the advice: %q and %q", found[3].Do, found[6].Do)
 	}
+	if found[7].Do != found[6].Do {
+		t.Errorf("the advice leads to a start on an empty directory: %q", found[7].Do)
+	}
 	if v := alerts.Sum(found, alerts.Spare{}); v.Health != "critical" {
 		t.Errorf("%s: %s", v.Health, v.Headline)
+	}
+}
+
+func TestAContainerThatItsOwnerStopsMeanwhileStaysStopped(t *testing.T) {
+	var stopped atomic.Bool
+	api, calls := fakeEngine(t, &stopped)
+	r := reviver{
+		engine: api, log: quiet, tried: map[string]bool{}, tell: func([]alerts.Finding) {},
+		mountsOf: func(pid int) ([]proc.Mount, error) { return []proc.Mount{neighbours[pid].has}, nil },
+		stat: func(context.Context, string) error {
+			stopped.Store(true)
+			return nil
+		},
+	}
+	r.revive(t.Context(), liveColony)
+	if got := strings.Join(calls(), ", "); strings.Contains(got, "restart") {
+		t.Errorf("calls: %s", got)
+	}
+}
+
+func TestStatusTellsOfAnEngineThatDoesNotAnswer(t *testing.T) {
+	var found []alerts.Finding
+	r := reviver{
+		engine: engine{socket.New(filepath.Join(t.TempDir(), "none"), socket.Options{})},
+		log:    quiet, tell: func(f []alerts.Finding) { found = f },
+	}
+	r.revive(t.Context(), liveColony)
+	if len(found) != 1 || !strings.Contains(found[0].Title, "cannot look for containers") {
+		t.Errorf("findings: %v", found)
+	}
+}
+
+func TestOnlyTheImageOutsideKubernetesLooksAfterApplications(t *testing.T) {
+	s := &Settings{Held: true, mount: liveColony.Point}
+	for _, c := range []struct {
+		image, kubernetes string
+		want              bool
+	}{{"", "", false}, {"yes", "", true}, {"yes", "10.0.0.1", false}} {
+		t.Setenv("HONEYANT_IMAGE", c.image)
+		t.Setenv("KUBERNETES_SERVICE_HOST", c.kubernetes)
+		if s.besideApplications() != c.want {
+			t.Errorf("%+v", c)
+		}
 	}
 }
