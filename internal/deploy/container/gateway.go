@@ -157,6 +157,9 @@ func (s *Settings) RunGateway(ctx context.Context, log *slog.Logger) {
 		if time.Since(began) > longestPause {
 			pause = firstPause
 		}
+		if pause > firstPause {
+			s.gatewayFailed.Store(new(time.Now()))
+		}
 		log.Error("the gateway has failed", "error", err, "retry", pause)
 		_ = wait.For(ctx, pause) // awaitMount sees the end too
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -69,6 +70,11 @@ func AwaitKey(ctx context.Context, dir string, log *slog.Logger) error {
 // checkKey refuses a key that is missing, or that does not unlock this machine.
 func (s *Settings) checkKey(f *faults) {
 	if s.place.KeyFile == "" {
+		return
+	}
+	if !filepath.IsAbs(s.place.KeyFile) { // it may be the key, which an error would quote
+		f.add("key_file", "give the whole path of a file, such as /run/honeyant/key, and not the key itself")
+		s.place.KeyFile = ""
 		return
 	}
 	_, err := diskkey.Load(s.place.KeyFile)

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -46,6 +47,8 @@ type Settings struct {
 	refused  bool // the stored settings stay
 	warnings []alerts.Finding
 	stranded atomic.Pointer[[]alerts.Finding] // about other containers
+
+	gatewayFailed atomic.Pointer[time.Time] // when it last failed twice in a row
 }
 
 // Read checks the variables in environ, for the node in dir. It stores nothing. Its error lists
@@ -202,7 +205,7 @@ func fill(environ []string, known map[string]*string) (unknown faults) {
 
 // notASetting matches empty variables, those of the programs themselves, and those that Kubernetes
 // sets for a service whose name begins with "honeyant".
-var notASetting = regexp.MustCompile(`^\w*=$|^(DIR|IMAGE|VERSION|GATEWAY_\w+|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_)\w*)=|^(\w+_)?PORT=\w+://`)
+var notASetting = regexp.MustCompile(`^\w*=$|^(DIR|IMAGE|VERSION|GATEWAY_DIR|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_)\w*)=|^(\w+_)?PORT=\w+://`)
 
 func (f *faults) yes(setting, text string) bool {
 	if text != "" && text != "yes" && text != "no" {

@@ -33,6 +33,8 @@ func TestBadSettingsAreNamedAndStoreNothing(t *testing.T) {
 	for settings, want := range map[string]string{
 		"JION=10.0.0.1":                              "did you mean HONEYANT_JOIN?",
 		"KEY_FILE=/run/key":                          "it must be on a volume of the container",
+		"KEY_FILE=very-secret-key":                   "HONEYANT_KEY_FILE: give the whole path",
+		"GATEWAY_PORT=9000":                          "HONEYANT_GATEWAY_PORT: there is no such setting",
 		"JOIN_ADDRESS=10.0.0.1":                      "HONEYANT_JOIN_ADDRESS: there is no such setting",
 		"JOIN_TOKEN=" + token + "=":                  "HONEYANT_JOIN_TOKEN: there is no such setting",
 		"METRICS_PORT=9100":                          "HONEYANT_METRICS_PORT: there is no such setting",

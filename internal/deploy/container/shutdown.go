@@ -70,7 +70,7 @@ func (s *Settings) OutlastApplications(log *slog.Logger) {
 func outlast(dir string, used func() bool, log *slog.Logger) {
 	const pace = 250 * time.Millisecond
 	began := time.Now()
-	for said := false; used(); _ = wait.For(context.Background(), pace) {
+	for said := false; used(); {
 		switch waited := time.Since(began); {
 		case waited < signalSpread:
 		case holderStays(dir):
@@ -82,6 +82,7 @@ func outlast(dir string, used func() bool, log *slog.Logger) {
 			log.Info("serving until the other containers on the mount have stopped", "limit", saveDeadline)
 			said = true
 		}
+		_ = wait.For(context.Background(), pace) // that context never ends
 	}
 }
 

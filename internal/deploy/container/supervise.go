@@ -121,9 +121,10 @@ func Stop(ctx context.Context, dir string) error {
 		if err == nil {
 			return d.Close()
 		}
-		if !errors.Is(err, honeyant.Conflict) || wait.For(ctx, lookPace) != nil {
+		if !errors.Is(err, honeyant.Conflict) || ctx.Err() != nil {
 			return err
 		}
+		_ = wait.For(ctx, lookPace) // the next round sees the end
 	}
 }
 

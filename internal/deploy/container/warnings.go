@@ -7,24 +7,34 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/internal/ui/typed/saved"
+	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/node"
 )
 
 // A member does not stop for a wrong setting: that would cut its applications off, and take a vote
 // from the colony. It warns in `status` instead.
 
-// Findings returns what `status` has to say about the settings and the other containers.
+// Findings returns what `status` says about the settings, the gateway and the other containers.
 func (s *Settings) Findings() []alerts.Finding {
-	if stranded := s.stranded.Load(); stranded != nil {
-		return slices.Concat(s.warnings, *stranded)
+	all := slices.Clone(s.warnings)
+	// A gateway that cannot start fails again after longestPause.
+	if failed := s.gatewayFailed.Load(); failed != nil && time.Since(*failed) < 2*longestPause {
+		all = append(all, alerts.Finding{Key: "gateway", Level: alerts.Warning, Shown: true,
+			Title: "S3 and the drive keep failing on this machine.", Cause: "Another program may have the port of " + prefix + "SITE.",
+			Do: "The log says why: " + howto.Log(howto.Here)})
 	}
-	return s.warnings
+	if stranded := s.stranded.Load(); stranded != nil {
+		all = append(all, *stranded...)
+	}
+	return all
 }
 
 // LogWarnings writes what is wrong with the settings to the log.
@@ -51,9 +61,17 @@ func (s *Settings) warnOfUnknown(unknown faults) {
 
 // warnOfToken is about a machine that has founded a colony, and was then told to join another.
 func (s *Settings) warnOfToken() {
-	token, unread := cluster.ParseToken(saved.Trim(s.join.Token))
+	if s.join.Token == "" {
+		return
+	}
+	token, err := cluster.ParseToken(saved.Trim(s.join.Token))
+	if err != nil {
+		s.warn("token", "This machine may be in another colony than you meant.",
+			fmt.Sprintf("%sTOKEN: %s.", prefix, honeyant.Plain(err)), "Correct the variable, or remove it.")
+		return
+	}
 	id, err := identity(s.place.Dir, s.place.KeyFile)
-	if unread == nil && err == nil && token.Pin != id.Pin() {
+	if err == nil && token.Pin != id.Pin() {
 		s.warn("token", "This machine is in another colony than its token's, and has other files.",
 			fmt.Sprintf("%s was in a colony before %sTOKEN was set.", s.place.Dir, prefix),
 			"To stay, remove the variable. To join, copy your files out, and start with an empty volume; see: honeyant help containers#remove")

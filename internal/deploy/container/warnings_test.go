@@ -27,6 +27,7 @@ func TestAMemberWarnsOfWrongSettingsAndGoesOn(t *testing.T) {
 		{"ZONE=attic;COPIES=3", "HONEYANT_COPIES: there is no such setting", "attic"},
 		{"MEMROY=1GiB", "did you mean HONEYANT_MEMORY?", "attic"},
 		{"JOIN=10.0.0.1;TOKEN=" + foreign, "another colony", "attic"},
+		{"JOIN=10.0.0.1;TOKEN=" + foreign[:60], "HONEYANT_TOKEN: the join token is not whole", "attic"},
 		{"JOIN=10.0.0.1;TOKEN=" + own, "", "attic"},
 	} {
 		s, err := Read(dir, environ(good+c.settings))
