@@ -28,7 +28,7 @@ var layers = map[string][][]string{
 		{"invalidate", "hitrate cached"},
 		{"runs", "usage pace", "removals", "record journal pass ledger request"},
 		{"held opening"},
-		{"cache contents answer learn change patch downgrade"},
+		{"cache contents answer learn change patch downgrade xattrs"},
 		{"leases", "prefetch tree", "gallery", "return return_deleted recall"},
 		{"evict", "take ahead await"},
 		{"flusher lost retake full flush late carry"},
