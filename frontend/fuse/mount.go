@@ -318,13 +318,15 @@ func (m *Mount) end() error {
 	if err := m.detach(ctx); err != nil {
 		return honeyant.E("fuse.Close", honeyant.Unavailable, m.path, err)
 	}
-	m.fs.interruptAll()
+	// Requests are interrupted only once no reply can arrive. A program repeats a call after EINTR,
+	// and each repeated append might be stored.
 	if m.waitFor(ctx, elsewhere) != nil {
 		m.log.Warn("fuse: the mount lives on in another mount namespace, ending its connection", "path", m.path)
 		if err := Abort(m.minor); err != nil {
 			return honeyant.E("fuse.Close", honeyant.Unavailable, m.path, err)
 		}
 	}
+	m.fs.interruptAll()
 	if err := m.Wait(ctx); err != nil {
 		return honeyant.E("fuse.Close", honeyant.Unavailable, m.path, fmt.Errorf("requests are still under way after %v", m.fs.options.Deadline))
 	}

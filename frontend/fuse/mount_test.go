@@ -610,3 +610,27 @@ func TestCloseWithACopyElsewhere(t *testing.T) {
 		t.Errorf("the other namespace has no copy of the mount (%v): nothing was tested", err)
 	}
 }
+
+// Programs repeat a write after EINTR. An append that the leader has taken would be stored again.
+func TestEndOfAMountInterruptsNoAppend(t *testing.T) {
+	d := serve(t, 1, noLeases)
+	other := exec.Command("sleep", "600")
+	other.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+	succeed(t, other.Start())
+	defer other.Wait()
+	defer other.Process.Kill()
+	log := openFor(t, fmt.Sprintf("/proc/%d/root%s/log", other.Process.Pid, d.paths[0]), os.O_WRONLY|os.O_CREATE|os.O_APPEND)
+	failed := make(chan error)
+	go func() {
+		for fd := int(log.Fd()); ; {
+			if _, err := unix.Write(fd, []byte("line\n")); err != nil {
+				failed <- err
+				return
+			}
+		}
+	}()
+	d.stop()
+	if err := <-failed; err != unix.ENOTCONN && err != unix.ECONNABORTED && err != unix.ECANCELED {
+		t.Errorf("an append fails with %v before the connection has ended", err)
+	}
+}
