@@ -124,7 +124,7 @@ var edges = map[string][]edge{
 		{what: "headers", untried: inMemory},
 		{what: "XML", untried: inMemory},
 		{what: "an upload", untried: inMemory},
-		{what: "names that a COPY", untried: inMemory},
+		{what: "file names in one COPY", untried: inMemory},
 		{what: "the same", untried: inMemory},
 		{what: "requests at a time", untried: inMemory},
 		{what: "locks", untried: inMemory},
