@@ -6,6 +6,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/meta"
@@ -65,6 +66,20 @@ func (fs *FS) unmapFenced() {
 			h.unmap()
 		}
 	}
+}
+
+// onlyFencedWriters reports whether all programs that can have changed a file's mapped pages are
+// fenced. A refused writeback then needs no error, since their own msync fails anyway. The kernel
+// would keep that error for the fsync of the next program, on which a database stops.
+func (fs *FS) onlyFencedWriters(ino honeyant.Ino) bool {
+	fs.files.mu.RLock()
+	defer fs.files.mu.RUnlock()
+	for _, h := range fs.files.open {
+		if h.Ino() == ino && h.Flags().Write && h.FenceState() == fence.Clear {
+			return false
+		}
+	}
+	return true
 }
 
 // locking records who requests a lock through a handle.

@@ -270,6 +270,9 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 	if done += n; n > 0 || err == nil {
 		return uint32(done), gofuse.OK
 	}
+	if cached && fs.onlyFencedWriters(f.Ino()) {
+		return uint32(len(data)), gofuse.OK
+	}
 	if Errno(err) == syscall.EINTR { // the bytes may be stored, so the program must not just repeat it
 		return 0, gofuse.EIO
 	}
