@@ -40,6 +40,7 @@ func (l *life) loseQuorum() {
 		l.t.Fatal(err)
 	}
 	s := l.awaitLeader()
+	l.honeyant("", "mount", "--wait", "/srv/colony") // it comes a moment after the leader
 	l.honeyant("", "policy", "set", "/srv/colony", "copies=2")
 	for _, n := range members(&s) {
 		if n.ID != s.Self {
