@@ -80,7 +80,9 @@ func (c *colony) stage(name string, do func()) {
 	began := time.Now()
 	do()
 	c.mustRun()
-	c.t.Logf("%s: %.1f s", name, time.Since(began).Seconds())
+	if !c.t.Failed() { // the errors stay the last messages
+		c.t.Logf("%s: %.1f s", name, time.Since(began).Seconds())
+	}
 }
 
 func (c *colony) each(samples []*sample, what string, do func(*sample) error) {

@@ -9,8 +9,10 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"strings"
 )
 
 func main() {
@@ -53,7 +55,9 @@ func goTest(logName string, args []string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	err = record(events, os.Stdout, log)
+	var printed strings.Builder
+	err = record(events, io.MultiWriter(os.Stdout, &printed), log)
+	fmt.Print(recap(printed.String()))
 	events.Close() // else go test would block on a reader that gave up
 	return errors.Join(cmd.Wait(), err)
 }

@@ -65,3 +65,15 @@ func TestASkipNeedsAnExcuseOrAnotherRun(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestTheRecapHasTheSeedAndTheErrorButNoLogs(t *testing.T) {
+	printed := "    a_test.go:1: SEED=7\n" + strings.Repeat("    a_test.go:2: a step\n", 20) +
+		"    a_test.go:3: wrong bytes\n    colony.go:4: log of n1:\n        level=INFO\n--- FAIL: TestA\n"
+	want := "In short:\n  a_test.go:1: SEED=7\n" + strings.Repeat("  a_test.go:2: a step\n", recapLines-2) + "  a_test.go:3: wrong bytes\n"
+	if got := recap(printed); got != want {
+		t.Errorf("got %q", got)
+	}
+	if got := recap("ok  \tnode\t1s\n"); got != "" {
+		t.Errorf("after a success: %q", got)
+	}
+}

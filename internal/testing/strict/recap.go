@@ -1,0 +1,31 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const recapLines = 10
+
+// message matches the first line of what a test has logged, unless it only announces further lines.
+var message = regexp.MustCompile(`(?m)^ +\w+\.go:\d+: .*[^:\n]$`)
+
+// recap repeats the messages of failed tests: the first, which often has the seed, and the last ones.
+// The logs of daemons follow them, and a CI service may show only the end of the output.
+func recap(printed string) string {
+	messages := message.FindAllString(printed, -1)
+	if len(messages) == 0 {
+		return ""
+	}
+	if len(messages) > recapLines {
+		messages = slices.Delete(messages, 1, 1+len(messages)-recapLines)
+	}
+	var text strings.Builder
+	text.WriteString("In short:\n")
+	for _, m := range messages {
+		fmt.Fprintf(&text, "  %.500s\n", strings.TrimSpace(m))
+	}
+	return text.String()
+}
