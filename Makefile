@@ -91,8 +91,9 @@ demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill
 
 # make test runs these. With an empty build cache it must stay within 9 minutes of processor time,
 # most of which is compiling. make test-more runs all other packages.
-core-packages = . ./chunk ./meta ./meta/acl ./meta/filelock ./meta/lease ./meta/shadow ./replica ./volume \
-  ./volume/dirty ./volume/extents ./volume/locks ./clustertest/internal/years ./test/roundtrips
+core-packages = . ./chunk ./consensus ./internal/mount/kernelcache ./meta ./meta/acl ./meta/filelock \
+  ./meta/lease ./meta/shadow ./replica ./volume ./volume/dirty ./volume/extents ./volume/locks \
+  ./clustertest/internal/years ./test/roundtrips
 
 # make test-more also runs these slow tests of the core.
 slow-tests = $(addprefix Test,AMillionEntries AppendsInTurns AttrsAreKeptOverCommits ChainsInACircle \
@@ -159,8 +160,10 @@ test-all: needs-test-all ## hours | before a release: all the tests above and be
 
 ##@ Tests of the source
 
-lint: ## 30 s | gofmt, vet, staticcheck
+lint.needs = git-history
+lint: ## 30 s | gofmt, vet, staticcheck, and no change of state in the head of a new if
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not gofmt-ed:'; gofmt -l $$(git ls-files '*.go'); exit 1; }
+	set -o pipefail; git diff-index -p -U0 -M --diff-filter=d 4231448e -- '*.go' | $(GO) run ./internal/testing/ifheads
 	$(GO) vet ./...
 	$(GO) build -tags demo -o /dev/null ./cmd/honeyant
 	$(GO) tool staticcheck ./...
@@ -215,7 +218,7 @@ race race-core: export GORACE ?= atexit_sleep_ms=50
 # These take minutes under the race detector. `make test`, `test-more` and `race` run them.
 BULK_TESTS := ^Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|ClosedBytes|LeasesAreHeld|$\
   LocksHoldNo|WhatIsSynced|AttrsAreKept|RenameReplaces|AcceptedWrites|LetGoOf|NumbersDoNot|ChangesSurvive|$\
-  UnknownReplicas|RepairUsesTheWhole|DefragCrash|RepackCrash)
+  UnknownReplicas|RepairUsesTheWhole|DefragCrash|RepackCrash|CrashAfterEveryRecord)
 
 # It takes PACKAGES, PATIENCE and TESTFLAGS.
 race-core.packages = $(race.packages)
