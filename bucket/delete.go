@@ -56,7 +56,8 @@ func (c *Client) remove(ctx context.Context, key string, version *string) error 
 		out, err := c.delete(ctx, &s3.DeleteObjectInput{Bucket: &c.location.Bucket, Key: c.key(key), VersionId: version})
 		if err == nil {
 			hidden := version == nil && aws.ToBool(out.DeleteMarker)
-			if c.options.Hides.Store(hidden); hidden {
+			c.options.Hides.Store(hidden)
+			if hidden {
 				c.unversioned.Store(false)
 			}
 		}

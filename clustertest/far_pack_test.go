@@ -134,7 +134,8 @@ func TestFarPacksAreMergedAndDeleted(t *testing.T) {
 		f.awaitPacks(1)
 
 		merged := f.packs()
-		if audit(); !slices.Equal(f.packs(), merged) {
+		audit()
+		if !slices.Equal(f.packs(), merged) {
 			t.Errorf("a pack without waste was rewritten: %q", f.packs())
 		}
 		for round := range 14 {

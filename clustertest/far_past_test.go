@@ -204,7 +204,8 @@ func TestThePastEndsWithAge(t *testing.T) {
 // The past fills a far zone. The copy goes on, and the oldest point stays.
 func TestAFullZoneGivesUpPoints(t *testing.T) {
 	tune := func(c *config.Config) {
-		if c.FarEvery = farEvery; c.Name == "n2" {
+		c.FarEvery = farEvery
+		if c.Name == "n2" {
 			c.Zone = "Osaka"
 		}
 	}

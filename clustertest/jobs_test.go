@@ -109,7 +109,8 @@ func (s jobStory) run(t *testing.T, choose func(seed uint64, site callSite) mish
 		j.disarm()
 		j.checkRest()
 	})
-	if t.Logf("%d calls; failed: %q", len(faults.seen), faults.struck); len(faults.seen) == 0 {
+	t.Logf("%d calls; failed: %q", len(faults.seen), faults.struck)
+	if len(faults.seen) == 0 {
 		t.Error("no job has made a call")
 	}
 	return faults.seen
@@ -166,7 +167,8 @@ func (j *jobColony) checkRest() {
 		troubled := slices.ContainsFunc(s.Buckets, func(b admin.BucketStatus) bool { return b.Problem != "" })
 		return len(r.Intents) == 0 && len(j.failing()) == 0 && s.Chunks.UnderReplicated == 0 && !troubled
 	})
-	if j.faults.locked(func() { hired = j.faults.hired }); hired != j.hired {
+	j.faults.locked(func() { hired = j.faults.hired })
+	if hired != j.hired {
 		j.TB.Error("the leader has changed")
 	}
 	j.readAll(j.Leader())
@@ -309,7 +311,8 @@ func (j *jobColony) replay() {
 	writer := j.other().ID
 	d := newDatabase(j.Cluster, writer)
 	for i := 0; i < 20 || d.h.Volume().Stats().DirtyBytes == 0; i++ {
-		if j.must(d.try()); i > 100 {
+		j.must(d.try())
+		if i > 100 {
 			j.TB.Fatal("each fsync commits")
 		}
 	}

@@ -81,7 +81,8 @@ func TestAPackWaitsForEachMember(t *testing.T) {
 		expect(1, "while a dead member is listed")
 		release()
 		expect(1, "just after the last member has gone")
-		if g.waitAgain(); g.since[pack] != 0 {
+		g.waitAgain()
+		if g.since[pack] != 0 {
 			t.Error("the last member waits for the backup of the first")
 		}
 		expect(0, "in the end")

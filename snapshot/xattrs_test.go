@@ -31,7 +31,8 @@ func TestMoreXattrsThanFitInAnOperation(t *testing.T) {
 			a, err := r.b.Stat(name)
 			r.ok(err)
 			list, err := meta.Do(t.Context(), leader, &meta.ListXattr{Volume: honeyant.MainVolume, Ino: a.Ino})
-			if r.ok(err); len(list.Names) != count {
+			r.ok(err)
+			if len(list.Names) != count {
 				t.Errorf("%s has %q", name, list.Names)
 			}
 		}

@@ -46,14 +46,16 @@ func (r *restoring) fillTarget(ctx context.Context, d *target, at string) {
 	defer close(d.ready)
 	defer defect.Catch(ctx, &d.err)
 	parent := &target{ino: honeyant.RootIno}
-	if d.ino = parent.ino; at != "/" {
+	d.ino = parent.ino
+	if at != "/" {
 		parent = r.dir(ctx, path.Dir(at))
 		d.ino, d.made, d.err = r.findDir(ctx, parent, at)
 	}
 	if d.err == nil {
 		d.gate, d.err = meta.GateOf(ctx, r.Meta, r.Volume, d.ino)
 	}
-	if d.gates = parent.gates.With(d.gate); d.err == nil && r.As != nil && !d.gate.Allows(*r.As, acl.Search) {
+	d.gates = parent.gates.With(d.gate)
+	if d.err == nil && r.As != nil && !d.gate.Allows(*r.As, acl.Search) {
 		d.err = errDenied
 	}
 }

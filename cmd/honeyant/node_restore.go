@@ -149,7 +149,8 @@ func printSteps(w io.Writer, title string, steps []admin.Step) {
 		fmt.Fprintf(w, "\n%s\n", title)
 	}
 	for _, s := range steps {
-		if command.PrintText(w, "* ", command.Clean(s.What)); s.Command != "" {
+		command.PrintText(w, "* ", command.Clean(s.What))
+		if s.Command != "" {
 			fmt.Fprintf(w, "    %s\n", s.Command)
 		}
 	}

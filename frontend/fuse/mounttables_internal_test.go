@@ -26,7 +26,8 @@ func TestUnchangedTablesAreNotRead(t *testing.T) {
 		if now == before {
 			return
 		}
-		if before = now; time.Now().After(end) {
+		before = now
+		if time.Now().After(end) {
 			t.Fatal("each look reads the tables")
 		}
 	}

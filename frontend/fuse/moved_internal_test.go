@@ -193,7 +193,8 @@ func TestARenameNeverFindsOneNodeUnderBothNames(t *testing.T) {
 				t.Errorf("%s: both names are node %#x", what, source)
 			}
 		}
-		if renames[worker] = []string{"job", "other"}; tc.watched && !tc.hidden && lookup("doing", worker) != node {
+		renames[worker] = []string{"job", "other"}
+		if tc.watched && !tc.hidden && lookup("doing", worker) != node {
 			t.Errorf("%s: an unrelated rename got a stand-in", what)
 		}
 	}

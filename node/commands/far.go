@@ -67,7 +67,8 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 		return s, err
 	}
 	kept = slices.DeleteFunc(kept.In(place), func(p retention.Point) bool { return !p.Stands(m) })
-	if s.PastPoints = len(kept); len(kept) > 0 {
+	s.PastPoints = len(kept)
+	if len(kept) > 0 {
 		s.PastFrom = kept[0].Made
 	}
 	now := time.Now()

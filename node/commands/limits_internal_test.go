@@ -69,7 +69,8 @@ func TestStatusSeesThePolicyOfATooDeepDirectory(t *testing.T) {
 		}
 		r.ok(meta.Do(r.ctx, r.direct, &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: at, Policy: honeyant.Policy{Copies: 1}}))
 		trees, err := (&treeReport{state: r}).list(r.ctx, r.tracker.m)
-		if r.ok(trees, err); len(trees) != 2 || trees[1].spare() != 0 {
+		r.ok(trees, err)
+		if len(trees) != 2 || trees[1].spare() != 0 {
 			t.Errorf("%+v", trees)
 		}
 	})

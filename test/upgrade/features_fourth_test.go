@@ -44,7 +44,8 @@ func checkFourthLevel(t *testing.T, m featured) {
 		t.Errorf("losses: %s", out)
 	}
 	var s admin.Status
-	if m.JSON(&s, "status"); s.Drill == nil {
+	m.JSON(&s, "status")
+	if s.Drill == nil {
 		t.Error("the drill is forgotten")
 	}
 	for _, far := range []string{"far=far", "far=off"} {

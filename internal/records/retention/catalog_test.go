@@ -30,7 +30,8 @@ func (c *crashing) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
 	if err != nil || changes.Len() == 0 {
 		return reply, err
 	}
-	if c.commits++; c.fails() || c.db.Apply(changes) != nil || c.fails() {
+	c.commits++
+	if c.fails() || c.db.Apply(changes) != nil || c.fails() {
 		return nil, honeyant.Unavailable
 	}
 	return reply, nil
@@ -76,7 +77,8 @@ func TestCatalogSurvivesCrashes(t *testing.T) {
 	release := func(id honeyant.ChunkID, r honeyant.Replica) bool {
 		mu.Lock()
 		defer mu.Unlock()
-		if delete(held, stored{id, r.Store}); needed(stored{id, r.Store}) {
+		delete(held, stored{id, r.Store})
+		if needed(stored{id, r.Store}) {
 			t.Errorf("%s is released", id)
 		}
 		return true
@@ -93,7 +95,8 @@ func TestCatalogSurvivesCrashes(t *testing.T) {
 		}
 		slices.SortFunc(live, func(a, b honeyant.ChunkID) int { return bytes.Compare(a[:], b[:]) })
 		p := pointIn(honeyant.StoreID(1+random.IntN(2)), number)
-		if had[number] = slices.Clone(live); enter(ctx, c, p, live) == nil {
+		had[number] = slices.Clone(live)
+		if enter(ctx, c, p, live) == nil {
 			for _, id := range live {
 				held[stored{id, p.Stores[0]}] = true
 			}
@@ -107,7 +110,8 @@ func TestCatalogSurvivesCrashes(t *testing.T) {
 		}
 		sweep()
 	}
-	if leader.random = nil; len(held) == 0 {
+	leader.random = nil
+	if len(held) == 0 {
 		t.Fatal("nothing was kept")
 	}
 	for _, place := range listed().Places() {
