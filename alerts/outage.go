@@ -19,7 +19,7 @@ type Outage struct {
 	Earlier []string  // the others of Silent that were down while there was a leader
 	Missed  int       // so many of Keepers must come back; 0: enough are there
 	Blocked bool      // even with all of them, too few voters could trust their metadata
-	Heirs   []string  // who answers and has the metadata
+	Heirs   []string  // machines that answer and have the metadata, so they can be promoted
 	Relays  []string  // all of Silent that are not behind NAT, if the others cannot be asked without them
 	Since   time.Time // a leader was heard last; zero: not since this daemon began
 	Reason  string    // why nobody leads, as far as it is known

@@ -234,7 +234,7 @@ func TestNoHandOverAmongEquals(t *testing.T) {
 	}
 }
 
-// The only voter of two has no heir. Both machines then say why nothing works.
+// The only voter of two has no successor. Both machines then say why nothing works.
 func TestHungVoterOfTwoIsNamed(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{Nodes: 2}, func(c *clustertest.Cluster) {
 		lead := c.Leader()

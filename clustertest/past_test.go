@@ -108,11 +108,11 @@ func restart(c *clustertest.Cluster, id honeyant.NodeID) {
 
 // takeOver follows the advice to promote a machine. It restarts those that stop at the news, as
 // systemd does.
-func takeOver(c *clustertest.Cluster, heir honeyant.NodeID) {
+func takeOver(c *clustertest.Cluster, successor honeyant.NodeID) {
 	c.TB.Helper()
-	_ = c.TryStop(heir) // it had no leader
-	c.Promote(heir)
-	c.Start(heir)
+	_ = c.TryStop(successor) // it had no leader
+	c.Promote(successor)
+	c.Start(successor)
 	for _, h := range c.Hosts() {
 		n := h.Node()
 		c.Eventually("all have heard of it", 20*time.Second, func() bool { return n.Map().Incarnation == 2 || n.Fault() != nil })

@@ -114,8 +114,8 @@ func TestTransferFromRest(t *testing.T) {
 	})
 }
 
-// A transfer whose heir dies before it asks for votes ends, also if it began at rest. Until then
-// raft refuses all changes.
+// A transfer whose successor dies before it asks for votes ends, also if it began at rest.
+// Until then raft refuses all changes.
 func TestFailedTransferFromRestEnds(t *testing.T) {
 	inBubble(t, func(c *cluster) {
 		delays := slowSyncs(c)
@@ -142,7 +142,7 @@ func TestFailedTransferFromRestEnds(t *testing.T) {
 		select {
 		case err := <-ended:
 			if err == nil {
-				c.t.Error("the transfer to a dead heir succeeded")
+				c.t.Error("the transfer to a dead successor succeeded")
 			}
 		case <-time.After(10 * time.Second):
 			c.t.Fatal("the transfer does not end")

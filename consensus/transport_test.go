@@ -22,17 +22,17 @@ func TestVotesPassStaleConnections(t *testing.T) {
 			}
 			return time.Since(began)
 		}
-		heir := c.leader().id
-		next, third := heir%3+1, (heir+1)%3+1
+		successor := c.leader().id
+		next, third := successor%3+1, (successor+1)%3+1
 		c.propose("first")
 		handOver(next)
 		c.propose("second")
-		c.world.Break(heir, next)
-		c.world.Break(heir, third)
+		c.world.Break(successor, next)
+		c.world.Break(successor, third)
 		time.Sleep(10 * time.Second)
 		c.propose("third")
 		term := c.leader().node.Stats().Term
-		took := handOver(heir)
+		took := handOver(successor)
 		if now := c.leader().node.Stats().Term; now != term+1 || took > 300*time.Millisecond {
 			c.t.Errorf("it took %d elections and %v", now-term, took)
 		}

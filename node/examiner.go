@@ -432,14 +432,14 @@ func (e *examiner) log(one honeyant.Node, v fitness.Verdict) {
 
 // handOver reports whether this node has given the leadership to a better one.
 func (e *examiner) handOver(all []fitness.Facts, own fitness.Verdict) bool {
-	heir := fitness.Heir(all[0], all[1:])
-	if heir == 0 {
+	successor := fitness.Successor(all[0], all[1:])
+	if successor == 0 {
 		return false
 	}
 	if !own.Stalled {
 		ctx, cancel := context.WithTimeout(e.nodeCtx, handOverWait)
 		defer cancel()
-		if err := e.quorum.HandOver(ctx, heir); err == nil || own.MayVote() {
+		if err := e.quorum.HandOver(ctx, successor); err == nil || own.MayVote() {
 			return err == nil // the next round tries again
 		}
 	}

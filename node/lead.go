@@ -211,8 +211,8 @@ func (l *leadership) HandOver(ctx context.Context) error {
 		for i := range all {
 			all[i].Age = 0 // there is no time to ask: the last answer is the best guess
 		}
-		if heir := fitness.Heir(all[0], all[1:]); heir != 0 {
-			return l.quorum.HandOver(ctx, heir)
+		if successor := fitness.Successor(all[0], all[1:]); successor != 0 {
+			return l.quorum.HandOver(ctx, successor)
 		}
 	}
 	return l.quorum.TransferLeadership(ctx)

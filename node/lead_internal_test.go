@@ -17,12 +17,12 @@ import (
 
 // stage plays the leader of package meta, the tracker and consensus for a leadership of node 1.
 type stage struct {
-	m       *honeyant.Map
-	epoch   atomic.Uint64
-	opened  chan struct{}
-	tracked atomic.Uint64 // the epoch that the tracker leads in
-	heir    atomic.Uint32
-	reports map[honeyant.NodeID]fitness.Report
+	m         *honeyant.Map
+	epoch     atomic.Uint64
+	opened    chan struct{}
+	tracked   atomic.Uint64 // the epoch that the tracker leads in
+	successor atomic.Uint32
+	reports   map[honeyant.NodeID]fitness.Report
 }
 
 type stageLeader struct{ *stage }
@@ -40,7 +40,7 @@ func (s *stage) StepAside(uint64)                             {}
 func (s *stage) TransferLeadership(context.Context) error     { return nil }
 
 func (s *stage) HandOver(_ context.Context, to honeyant.NodeID) error {
-	s.heir.Store(uint32(to))
+	s.successor.Store(uint32(to))
 	return nil
 }
 
@@ -108,8 +108,8 @@ func TestUnfitLeaderHandsOverToAFitVoter(t *testing.T) {
 		s.reports = map[honeyant.NodeID]fitness.Report{1: failed, 2: {Disks: []fitness.Disk{{Metadata: true, Full: true}}}}
 		l.begin(1)
 		time.Sleep(2 * examTick)
-		if found := l.Fitness(t.Context(), false); s.heir.Load() != 3 || found[2].Fault != fitness.DiskFull || found[3].Unfit() {
-			t.Errorf("handed over to node %d; verdicts: %+v", s.heir.Load(), found)
+		if found := l.Fitness(t.Context(), false); s.successor.Load() != 3 || found[2].Fault != fitness.DiskFull || found[3].Unfit() {
+			t.Errorf("handed over to node %d; verdicts: %+v", s.successor.Load(), found)
 		}
 	})
 }

@@ -12,9 +12,9 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/deploy/bootstrap"
 	"github.com/honeyant/honeyant/internal/deploy/container"
 	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
-	"github.com/honeyant/honeyant/internal/deploy/muster"
 )
 
 func containerPod(o *options) *cobra.Command {
@@ -35,7 +35,7 @@ func runPod(asked context.Context, o *options, name string) error {
 	}
 	ctx, stop := context.WithCancelCause(asked)
 	defer stop(nil)
-	p := container.Pod{Stop: stop, Daemon: muster.Daemon{API: api, Pod: name, Dir: o.dir, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}}
+	p := container.Pod{Stop: stop, Daemon: bootstrap.Daemon{API: api, Pod: name, Dir: o.dir, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}}
 	err = p.Prepare(ctx)
 	if err != nil {
 		return err

@@ -42,14 +42,14 @@ func hold(ctx context.Context, dir string) error {
 	memcap.ReleaseText()
 	ctx = context.WithoutCancel(ctx)
 	orphaned := false // the engine is left without its driver
-	meanwhile := func(ctx context.Context, kept map[string]*os.File) {
-		if !docker.Meanwhile(ctx, mounts.NodeDir(dir), kept) {
+	interim := func(ctx context.Context, kept map[string]*os.File) {
+		if !docker.ServeWithoutDaemon(ctx, mounts.NodeDir(dir), kept) {
 			<-ctx.Done()
 		}
 		orphaned = context.Cause(ctx) == holder.ErrLetGo
 	}
 	err := holder.Serve(ctx, dir,
-		holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Meanwhile: meanwhile, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+		holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Meanwhile: interim, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if orphaned {
 		err = errors.Join(err, startStandIn(ctx, mounts.NodeDir(dir)))
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/daemon/setup"
 	"github.com/honeyant/honeyant/internal/deploy/container"
-	"github.com/honeyant/honeyant/internal/deploy/heir"
+	"github.com/honeyant/honeyant/internal/deploy/noderestore"
 	"github.com/honeyant/honeyant/internal/util/howto"
 )
 
@@ -115,31 +115,31 @@ func findSetup(all []setup.Machine, text string) (setup.Machine, error) {
 }
 
 func restoreSetup(ctx context.Context, o *options, m setup.Machine) error {
-	h := &heir.Heir{Places: setup.PlacesOf(o.dir), Call: o.client().Call, Gateway: runGateway, Copies: filepath.Join(o.dir, "restored", m.ID)}
+	r := &noderestore.Restorer{Places: setup.PlacesOf(o.dir), Call: o.client().Call, Gateway: runGateway, Copies: filepath.Join(o.dir, "restored", m.ID)}
 	if howto.InImage() {
-		h.Image, h.Login = true, container.Login(o.dir)
+		r.Image, r.Login = true, container.Login(o.dir)
 	}
-	if err := h.Call(ctx, "setup.get", m, &h.Setup); err != nil {
+	if err := r.Call(ctx, "setup.get", m, &r.Setup); err != nil {
 		return err
 	}
-	if err := h.Run(ctx); err != nil {
+	if err := r.Run(ctx); err != nil {
 		return err
 	}
 	var err error
-	if len(h.Missing) > 0 {
+	if len(r.Missing) > 0 {
 		err = errors.New("the restore is incomplete. Remove the causes and run it again, or use the commands that it lists")
 	} else if m.Removed {
-		err = h.Call(ctx, "setup.forget", m, nil)
+		err = r.Call(ctx, "setup.forget", m, nil)
 	}
 	if o.json {
-		return errors.Join(command.PrintJSON(os.Stdout, h), err)
+		return errors.Join(command.PrintJSON(os.Stdout, r), err)
 	}
-	for _, what := range h.Restored {
+	for _, what := range r.Restored {
 		command.Printf(os.Stdout, "Restored %s.\n", what)
 	}
-	command.Printf(os.Stdout, "Copies of the files of %s, with its honeyant.toml, are in %s.\n", m.Name, h.Copies)
-	printSteps(os.Stdout, "Left to do:", h.Again)
-	printSteps(os.Stdout, "Missing:", h.Missing)
+	command.Printf(os.Stdout, "Copies of the files of %s, with its honeyant.toml, are in %s.\n", m.Name, r.Copies)
+	printSteps(os.Stdout, "Left to do:", r.Again)
+	printSteps(os.Stdout, "Missing:", r.Missing)
 	return err
 }
 

@@ -128,7 +128,7 @@ func (d *departures) resign(ctx context.Context, req Target) (admin.None, error)
 		return admin.None{}, err
 	}
 	d.resigned.Store(one.ID, time.Now())
-	if one.ID != nc.self || nc.heir(ctx) == 0 {
+	if one.ID != nc.self || nc.successor(ctx) == 0 {
 		return admin.None{}, nil
 	}
 	return admin.None{}, nc.abdicate(ctx)

@@ -174,11 +174,11 @@ func (nc *nodeCommands) abdicate(ctx context.Context) error {
 	}
 	defer nc.roll.Give()
 	if nc.voters.spare(ctx) == 0 {
-		heir := nc.heir(ctx)
-		if heir == 0 {
+		successor := nc.successor(ctx)
+		if successor == 0 {
 			return fail(honeyant.Conflict, errors.New("too few metadata voters would remain; first add machines or start those that are down. To end the whole colony, name all its machines in honeyant down --force"))
 		}
-		if err := nc.promote(ctx, heir); err != nil {
+		if err := nc.promote(ctx, successor); err != nil {
 			return err
 		}
 	}
@@ -188,8 +188,8 @@ func (nc *nodeCommands) abdicate(ctx context.Context) error {
 	return nil
 }
 
-// heir returns a learner that can take over from the only voter, or 0.
-func (nc *nodeCommands) heir(ctx context.Context) (heir honeyant.NodeID) {
+// successor returns a learner that can take over from the only voter, or 0.
+func (nc *nodeCommands) successor(ctx context.Context) (successor honeyant.NodeID) {
 	members, _ := nc.voters.members(ctx)                         // none: consensus has stopped
 	committed, err := meta.Do(ctx, nc.direct, &meta.ListNodes{}) // a removed learner is locked out
 	if err != nil {
@@ -202,10 +202,10 @@ func (nc *nodeCommands) heir(ctx context.Context) (heir honeyant.NodeID) {
 		case one.Role == honeyant.RoleVoter:
 			return 0
 		case one.Healthy && one.CaughtUp && ok && known.State != honeyant.NodeRemoved:
-			heir = one.Node
+			successor = one.Node
 		}
 	}
-	return heir
+	return successor
 }
 
 func (nc *nodeCommands) labelNode(ctx context.Context, req LabelRequest) (admin.None, error) {

@@ -73,8 +73,9 @@ type Options struct {
 	Abort func(connection uint32) error
 	// Plug sends depth requests to a mount from each CPU, without waiting for the answers.
 	Plug func(path string, cpus []int, depth int)
-	// Meanwhile may serve the descriptors under KeptPrefix, and add to them, while no daemon does.
-	// It returns when ctx ends. May be nil.
+	// Meanwhile is the interim server, which runs between two daemons. It gets the descriptors
+	// under KeptPrefix, without that prefix, and may add to them. It must return when ctx ends: the
+	// cause is ErrLetGo if no daemon takes over. May be nil.
 	Meanwhile func(ctx context.Context, kept map[string]*os.File)
 	// Quit delivers signals to exit, such as SIGTERM. They are ignored while a daemon is connected:
 	// that daemon ends the holder once it has flushed and unmounted.
@@ -100,7 +101,7 @@ type custody struct {
 	since    time.Time // since when no daemon serves; zero while one does
 	went     time.Time // when the last daemon went; zero while there is one
 
-	giveBack func(why error) // ends Options.Meanwhile; nil unless that runs
+	endInterim func(why error) // ends Options.Meanwhile; nil unless that runs
 }
 
 // Serve holds the descriptors that the daemon of dir hands over. It returns when it has neither
@@ -205,7 +206,7 @@ func (c *custody) take(e event) {
 	answer := message{Do: isDone}
 	switch e.Do {
 	case doTake:
-		c.reclaim(nil)
+		c.stopInterim(nil)
 		c.daemon, c.went, answer.Left, c.expected = e.from, time.Time{}, c.expected, false
 		answer.Answers = c.o.Meanwhile != nil
 		for name, h := range c.held {
@@ -234,7 +235,7 @@ func (c *custody) take(e event) {
 			answer.Error = err.Error()
 		}
 	case doAway:
-		c.lend()
+		c.startInterim()
 	case doLeave:
 		c.expected = true
 	case doEnd:
@@ -254,7 +255,7 @@ func (c *custody) gone() {
 	if !c.expected && !c.outlive {
 		c.letGo()
 	} else {
-		c.lend()
+		c.startInterim()
 	}
 }
 
@@ -275,7 +276,7 @@ func (c *custody) drop(name string) {
 }
 
 func (c *custody) letGo() {
-	c.reclaim(ErrLetGo)
+	c.stopInterim(ErrLetGo)
 	c.end(c.held)
 }
 

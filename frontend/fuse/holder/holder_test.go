@@ -22,23 +22,23 @@ type running struct {
 	quit    chan os.Signal
 	done    chan error
 	aborted atomic.Int32
-	lent    chan map[string]*os.File // to Meanwhile
+	interim chan map[string]*os.File // to Meanwhile
 	ends    chan error               // why that ended
 }
 
 func serve(t *testing.T, dir string) *running { return serveFor(t, dir, Patience) }
 
 func serveFor(t *testing.T, dir string, patience time.Duration) *running {
-	r := &running{quit: make(chan os.Signal), done: make(chan error, 1), lent: make(chan map[string]*os.File, 9), ends: make(chan error, 9)}
-	meanwhile := func(ctx context.Context, kept map[string]*os.File) {
-		r.lent <- maps.Clone(kept)
+	r := &running{quit: make(chan os.Signal), done: make(chan error, 1), interim: make(chan map[string]*os.File, 9), ends: make(chan error, 9)}
+	serve := func(ctx context.Context, kept map[string]*os.File) {
+		r.interim <- maps.Clone(kept)
 		<-ctx.Done()
 		kept["call"], _ = os.Open(os.DevNull)
 		r.ends <- context.Cause(ctx)
 	}
 	abort := func(uint32) error { r.aborted.Add(1); return nil }
 	go func() {
-		r.done <- Serve(t.Context(), dir, Options{Abort: abort, Meanwhile: meanwhile, Quit: r.quit, Patience: patience, Log: slog.New(slog.DiscardHandler)})
+		r.done <- Serve(t.Context(), dir, Options{Abort: abort, Meanwhile: serve, Quit: r.quit, Patience: patience, Log: slog.New(slog.DiscardHandler)})
 	}()
 	return r
 }
@@ -206,8 +206,8 @@ func TestWhatIsKeptIsServedBetweenDaemons(t *testing.T) {
 	c := holdPipe(t, dir)
 	must(t, c.Hold(KeptPrefix+"socket", 0, os.Stdin))
 	must(t, c.Away())
-	if kept := <-r.lent; len(kept) != 1 || kept["socket"] == nil {
-		t.Errorf("lent: %v", kept)
+	if kept := <-r.interim; len(kept) != 1 || kept["socket"] == nil {
+		t.Errorf("interim: %v", kept)
 	}
 	first := c
 	c, left, err := Connect(dir)
@@ -217,7 +217,7 @@ func TestWhatIsKeptIsServedBetweenDaemons(t *testing.T) {
 		t.Errorf("%v; the next daemon gets %v", why, left.Held)
 	}
 	must(t, c.Close()) // a crash
-	<-r.lent
+	<-r.interim
 	r.quit <- syscall.SIGTERM
 	if must(t, r.ended(t)); <-r.ends != ErrLetGo {
 		t.Error("it is not told that no daemon follows")
@@ -232,7 +232,7 @@ func TestWhatIsKeptOutlastsTheMounts(t *testing.T) {
 	crashed := holdPipe(t, dir)
 	must(t, crashed.Hold(KeptPrefix+"socket", 0, os.Stdin))
 	must(t, crashed.Close())
-	<-r.lent
+	<-r.interim
 	c, _, err := Connect(dir)
 	must(t, err)
 	<-r.ends
@@ -246,8 +246,8 @@ func TestWhatIsKeptOutlastsTheMounts(t *testing.T) {
 	}
 	went := time.Now()
 	must(t, c.Close()) // another crash
-	if kept := <-r.lent; kept["socket"] == nil {
-		t.Errorf("lent: %v", kept)
+	if kept := <-r.interim; kept["socket"] == nil {
+		t.Errorf("interim: %v", kept)
 	}
 	if must(t, r.ended(t)); <-r.ends != ErrLetGo || time.Since(went) < patience {
 		t.Errorf("the holder has ended %v after the daemon, or has not said that none follows", time.Since(went))

@@ -22,7 +22,7 @@ import (
 type Holder interface {
 	Keep(name string, c syscall.Conn) error
 	Drop(name string)
-	Away() // this daemon has stopped answering; see Meanwhile
+	Away() // this daemon has stopped answering; see ServeWithoutDaemon
 }
 
 // Names at the holder (doc/format/ledger.md).

@@ -127,7 +127,7 @@ func TestTheHolderAnswersAnEngineWithoutVolumes(t *testing.T) {
 	s.learn("data")
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan bool)
-	go func() { served <- Meanwhile(ctx, s.dir, s.holder.files) }()
+	go func() { served <- ServeWithoutDaemon(ctx, s.dir, s.holder.files) }()
 	var calls sync.WaitGroup
 	s.begin(&calls, "data", `"/srv/volumes/data"`)
 	for call, want := range map[string]string{getCall: "restarts", listCall: "restarts", "/Plugin.Activate": "VolumeDriver"} {
@@ -141,7 +141,7 @@ func TestTheHolderAnswersAnEngineWithoutVolumes(t *testing.T) {
 	p := s.daemon("/srv")
 	calls.Wait()
 	s.until("the holder to have only the socket", func() bool { return slices.Equal(s.holder.names(), []string{socketName}) })
-	if p.Leave(); Meanwhile(ctx, s.dir, s.holder.files) {
+	if p.Leave(); ServeWithoutDaemon(ctx, s.dir, s.holder.files) {
 		t.Error("it serves an engine with a volume of the colony")
 	}
 }

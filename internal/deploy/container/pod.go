@@ -8,12 +8,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/deploy/muster"
+	"github.com/honeyant/honeyant/internal/deploy/bootstrap"
 )
 
 // Pod is a container of the DaemonSet, whose Secret says which colony it belongs to.
 type Pod struct {
-	muster.Daemon
+	bootstrap.Daemon
 	// Stop ends a daemon that turns out to be in another colony, or needs other settings.
 	Stop func(why error)
 }
@@ -48,7 +48,7 @@ func (p *Pod) Attend(ctx context.Context) error {
 	if err != nil || id.Founding() {
 		return nil
 	}
-	m := muster.Member{Daemon: &p.Daemon, Pin: id.Pin(), Call: admin.NewClient(p.Dir).Call}
+	m := bootstrap.Member{Daemon: &p.Daemon, Pin: id.Pin(), Call: admin.NewClient(p.Dir).Call}
 	if err := m.Check(ctx); err != nil {
 		return err
 	}

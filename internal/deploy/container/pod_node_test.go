@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/deploy/bootstrap"
 	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
-	"github.com/honeyant/honeyant/internal/deploy/muster"
 )
 
 func TestATaintDecidesOnlyForAMachineWithoutAStore(t *testing.T) {
@@ -33,7 +33,7 @@ func TestATaintDecidesOnlyForAMachineWithoutAStore(t *testing.T) {
 	} {
 		tainted.Store(c.tainted)
 		api := &kubeapi.API{URL: server.URL, HTTP: server.Client(), TokenFile: os.DevNull}
-		p := &Pod{Daemon: muster.Daemon{API: api, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}, Stop: func(error) {}}
+		p := &Pod{Daemon: bootstrap.Daemon{API: api, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}, Stop: func(error) {}}
 		cfg, err := config.Load(p.Dir)
 		if err == nil && !c.stores {
 			cfg.Stores, cfg.Zone = []config.Store{}, "laptop"

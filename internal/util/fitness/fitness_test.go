@@ -95,7 +95,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestHeir(t *testing.T) {
+func TestSuccessor(t *testing.T) {
 	hung, closed := hangs(0, 5*time.Second), misses(2, 5*time.Second)
 	for _, c := range []struct {
 		name   string
@@ -114,7 +114,7 @@ func TestHeir(t *testing.T) {
 		{"hung among full ones", hung, [][]change{{full}, {full}}, 2},
 		{"closed, so no heartbeats come", closed, [][]change{{silent}, {silent}}, 2},
 		{"closed like the others", closed, [][]change{{closed}, {closed}}, 0},
-		{"full, and votes for the only heir", full, [][]change{{stale}, {}}, 3},
+		{"full, and votes for the only successor", full, [][]change{{stale}, {}}, 3},
 		{"full, and the others answered before", full, [][]change{{earlier}, {earlier}}, 0},
 		{"full, and the others answered since", func(f *fitness.Facts) { full(f); f.FullFor = time.Minute }, [][]change{{earlier}, {earlier}}, 2},
 		{"all are full", full, [][]change{{full}, {full}}, 0},
@@ -129,7 +129,7 @@ func TestHeir(t *testing.T) {
 		for i, changes := range c.others {
 			others = append(others, voter(honeyant.NodeID(i+2), changes...))
 		}
-		if got := fitness.Heir(voter(1, c.leader), others); got != c.want {
+		if got := fitness.Successor(voter(1, c.leader), others); got != c.want {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}

@@ -8,10 +8,15 @@ import (
 	"strings"
 )
 
+// Between two daemons nobody would answer on the sockets that the holder keeps, such as that of the
+// Docker driver. So the holder runs an interim server, Options.Meanwhile. Each kept descriptor is
+// either in custody.held or with that server, never in both.
+
 // KeptPrefix begins the names of descriptors that do not belong to the mounts.
 const KeptPrefix = "kept:"
 
-// ErrLetGo is why Options.Meanwhile ends if no daemon takes over.
+// ErrLetGo means that no daemon takes over, so the holder gives up its descriptors. It is then the
+// cause of the context that Options.Meanwhile got.
 var ErrLetGo = errors.New("the holder lets go")
 
 // ofMounts returns all that is not under KeptPrefix.
@@ -21,9 +26,9 @@ func (c *custody) ofMounts() map[string]held {
 	return all
 }
 
-// lend starts Options.Meanwhile, unless it runs.
-func (c *custody) lend() {
-	if c.o.Meanwhile == nil || c.giveBack != nil {
+// startInterim passes the kept descriptors to Options.Meanwhile, unless that runs already.
+func (c *custody) startInterim() {
+	if c.o.Meanwhile == nil || c.endInterim != nil {
 		return
 	}
 	kept := map[string]*os.File{}
@@ -42,7 +47,7 @@ func (c *custody) lend() {
 		defer close(done)
 		c.o.Meanwhile(ctx, kept)
 	}()
-	c.giveBack = func(why error) {
+	c.endInterim = func(why error) {
 		cancel(why)
 		<-done
 		for name, file := range kept {
@@ -51,12 +56,12 @@ func (c *custody) lend() {
 	}
 }
 
-func (c *custody) empty() bool { return len(c.held) == 0 && c.giveBack == nil }
+func (c *custody) empty() bool { return len(c.held) == 0 && c.endInterim == nil }
 
-// reclaim undoes lend.
-func (c *custody) reclaim(why error) {
-	if c.giveBack != nil {
-		c.giveBack(why)
-		c.giveBack = nil
+// stopInterim ends Options.Meanwhile, waits for it, and takes the kept descriptors back.
+func (c *custody) stopInterim(why error) {
+	if c.endInterim != nil {
+		c.endInterim(why)
+		c.endInterim = nil
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// quickerBy is how much quicker than a hanging disk that of an heir must have been, also since the
-// hang began. Among equally slow machines a new leader gains nothing.
+// quickerBy is how many times quicker than the leader's hanging disk the disk of a successor must
+// have been, also since the hang began. Among equally slow machines a new leader gains nothing.
 const quickerBy = 4
 
 // MayVote reports whether the machine can help the leader to commit. A full one takes deletes.
@@ -18,9 +18,9 @@ func (v Verdict) MayVote() bool { return !v.Unfit() || v.Fault == DiskFull || v.
 // be at the other end.
 func (v Verdict) MayLead() bool { return !v.Unfit() || v.Fault == Cut }
 
-// Heir returns the voter that should lead after leader, or 0 if none would do better. Heartbeats do
-// not count here: they are missing if the leader's own port is closed.
-func Heir(leader Facts, others []Facts) honeyant.NodeID {
+// Successor returns the voter that should lead after leader, or 0 if none would do better.
+// Heartbeats do not count here: they are missing if the leader's own port is closed.
+func Successor(leader Facts, others []Facts) honeyant.NodeID {
 	own := leader.fault()
 	voters := 1
 	var able []Facts

@@ -1,5 +1,5 @@
-// Package muster lets the daemons of a DaemonSet form one colony through a Secret. It decides who
-// founds the colony and where the others join; package container does both.
+// Package bootstrap lets the daemons of a DaemonSet form one colony through a Secret. It decides
+// who founds the colony and where the others join; package container does both.
 //
 // Invariants:
 //
@@ -9,7 +9,7 @@
 //	    Secret starts no second colony.
 //	M3  A claim is a random text on the founder's disk. It outlasts a crash, but not that disk.
 //	M4  No timeout decides anything. A daemon that cannot know waits, and logs what for.
-package muster
+package bootstrap
 
 import (
 	"context"

@@ -12,10 +12,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Meanwhile runs in the holder between two daemons of the node in dir, until ctx ends. For an
-// engine without volumes of the colony, it answers the calls that are about none. It adds the other
-// calls to kept, which has what the daemon gave to Holder. It reports whether it has served.
-func Meanwhile(ctx context.Context, dir string, kept map[string]*os.File) bool {
+// ServeWithoutDaemon runs in the holder between two daemons of the node in dir, until ctx ends. It
+// serves only an engine that uses no volume of the colony, and answers only calls that are not
+// about such a volume. The other calls wait for the next daemon in kept, beside what the last
+// daemon gave to Holder. It reports whether it has served.
+func ServeWithoutDaemon(ctx context.Context, dir string, kept map[string]*os.File) bool {
 	if kept[socketName] == nil || len(UsedVolumes(dir)) > 0 {
 		return false
 	}

@@ -1,4 +1,4 @@
-package heir
+package noderestore
 
 import (
 	"context"
@@ -18,7 +18,7 @@ func TestAnHeirOverwritesNothingAndListsTheRest(t *testing.T) {
 	if err := os.WriteFile(users, []byte("otto"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	h := &Heir{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(),
+	r := &Restorer{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(),
 		Setup: setup.Setup{Files: map[string][]byte{
 			setup.Users: []byte("anna"), setup.Sites: []byte(`[{"site":["a.example"],"dav":"/srv/colony/$x"}]`),
 			setup.Exports: []byte(`[{"protocol":"nfs","path":"/srv/colony/a b","name":"/a b","to":["10.0.0.0/24"],"listen":"192.0.2.1:2050","read_only":true},
@@ -36,14 +36,14 @@ func TestAnHeirOverwritesNothingAndListsTheRest(t *testing.T) {
 			return "", nil
 		},
 	}
-	if err := h.Run(t.Context()); err != nil || len(h.Missing) != 4 || len(h.Restored) > 0 {
-		t.Fatalf("%+v, %v", h, err)
+	if err := r.Run(t.Context()); err != nil || len(r.Missing) != 4 || len(r.Restored) > 0 {
+		t.Fatalf("%+v, %v", r, err)
 	}
 	for i, want := range []string{
 		"refused; honeyant export '/srv/colony/a b' --listen=:2050 --read-only --to=10.0.0.0/24", "in another way; honeyant export /srv/colony/taken",
 		"gateway/gateway-users", "honeyant gateway add '--dav=/srv/colony/$x' --site=a.example",
 	} {
-		if got := h.Missing[i].What + "; " + h.Missing[i].Command; !strings.HasSuffix(got, want) {
+		if got := r.Missing[i].What + "; " + r.Missing[i].Command; !strings.HasSuffix(got, want) {
 			t.Errorf("%s\nlacks %s", got, want)
 		}
 	}
@@ -63,15 +63,15 @@ func TestAMergedUsersFileBringsTheSitesBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		files := map[string][]byte{setup.Users: []byte("anna:y\n\nanna reads:/a\n"), setup.Sites: []byte(`[{"site":["a.example"]}]`)}
-		h := &Heir{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files},
+		r := &Restorer{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files},
 			Call: func(context.Context, string, any, any) error { return nil },
 			Gateway: func(context.Context, ...string) (string, error) {
 				added = true
 				return "", nil
 			},
 		}
-		if err := h.Run(t.Context()); err != nil || added != merged || merged && len(h.Missing) > 0 {
-			t.Errorf("%q: added %v, missing %v, %v", there, added, h.Missing, err)
+		if err := r.Run(t.Context()); err != nil || added != merged || merged && len(r.Missing) > 0 {
+			t.Errorf("%q: added %v, missing %v, %v", there, added, r.Missing, err)
 		}
 	}
 }
@@ -85,13 +85,13 @@ func TestAContainerTakesTheUsersBesideItsOwnLogin(t *testing.T) {
 			t.Fatal(err)
 		}
 		files := map[string][]byte{setup.Users: []byte("admin:old\nadmin s3:admin:old\n" + others), setup.Caddyfile: []byte(generated + "\n:80")}
-		h := &Heir{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files}, Image: true, Login: "admin",
+		r := &Restorer{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files}, Image: true, Login: "admin",
 			Call: func(context.Context, string, any, any) error { return nil }}
 		for range 2 {
-			err := h.Run(t.Context())
+			err := r.Run(t.Context())
 			got, _ := os.ReadFile(users)
-			if err != nil || string(got) != want || len(h.Again) > 0 || (len(h.Missing) == 0) != (there == own) {
-				t.Errorf("%q has become %q: %v, %v, %v", there, got, h.Missing, h.Again, err)
+			if err != nil || string(got) != want || len(r.Again) > 0 || (len(r.Missing) == 0) != (there == own) {
+				t.Errorf("%q has become %q: %v, %v, %v", there, got, r.Missing, r.Again, err)
 			}
 		}
 	}
@@ -99,8 +99,8 @@ func TestAContainerTakesTheUsersBesideItsOwnLogin(t *testing.T) {
 
 func TestAContainerLeavesServicesAndSambaToAHost(t *testing.T) {
 	files := map[string][]byte{setup.Services + "db.service": []byte("[Unit]"), setup.Exports: []byte(`[{"protocol":"smb","path":"/srv/colony"}]`)}
-	h := &Heir{Copies: t.TempDir(), Setup: setup.Setup{Files: files}, Image: true, Call: func(context.Context, string, any, any) error { return nil }}
-	if err := h.Run(t.Context()); err != nil || len(h.Missing) != 2 || len(h.Again)+len(h.Restored) > 0 {
-		t.Errorf("%+v, %v", h, err)
+	r := &Restorer{Copies: t.TempDir(), Setup: setup.Setup{Files: files}, Image: true, Call: func(context.Context, string, any, any) error { return nil }}
+	if err := r.Run(t.Context()); err != nil || len(r.Missing) != 2 || len(r.Again)+len(r.Restored) > 0 {
+		t.Errorf("%+v, %v", r, err)
 	}
 }
