@@ -10,9 +10,14 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
+// Jobs that move data keep the old chunks until a newer backup no longer needs them. So they ask
+// for that backup early, and it takes only a bounded share of the time. Full stores must not wait
+// forever for a backup that does not fit: after crampedTries failures the Maker gives way, but only
+// once the list has an alarm that says so.
+
 const (
-	// Backups that jobs ask for are askGap apart, and take at most one part of askShare of the
-	// time. Urgent ones follow each other hurry times as fast.
+	// Backups that jobs ask for are at least askGap apart, and take at most 1/askShare of the time.
+	// For an urgent one, the pause is divided by hurry.
 	askGap   = 2 * time.Minute
 	askShare = 20
 	hurry    = 10
@@ -32,7 +37,7 @@ type asking struct {
 	ended   time.Time // the last attempt
 	took    time.Duration
 	failed  int // attempts in a row
-	cramped int // the last so many of them had no room
+	cramped int // how many of the last failed for lack of room
 	gaveWay bool
 }
 
@@ -44,15 +49,16 @@ func (a *asking) due() bool {
 	return a.after != 0 && time.Since(a.ended) >= rest
 }
 
-// Ask wants a backup with a number above after, sooner than the next hourly one. It reports whether
-// that is due, so that the caller can wake the Job. Ask again until the backup is listed.
+// Ask requests a backup with a number above after, sooner than the next hourly one. It reports
+// whether that is due, so that the caller can wake the Job. Ask again until the backup is listed.
 func (m *Maker) Ask(after uint32, urgent bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if after < m.newest {
 		return false
 	}
-	m.ask.after, m.ask.urgent = max(m.ask.after, after), urgent
+	m.ask.after = max(m.ask.after, after)
+	m.ask.urgent = urgent
 	return m.ask.due()
 }
 
@@ -71,7 +77,7 @@ func (m *Maker) asked() (waits, due bool) {
 	return m.ask.after != 0, m.ask.due()
 }
 
-// answer notes how an attempt has ended. made is nil unless it is listed.
+// answer records how an attempt has ended. made is nil unless the new backup is in the list.
 func (w *writer) answer(life context.Context, made *Kept, err error) {
 	m := w.m
 	m.mu.Lock()
@@ -79,15 +85,19 @@ func (w *writer) answer(life context.Context, made *Kept, err error) {
 	was := *a
 	*a = asking{after: a.after, urgent: a.urgent}
 	if w.asked {
-		a.ended, a.took = time.Now(), time.Since(w.began)
+		a.ended = time.Now()
+		a.took = time.Since(w.began)
 	}
 	if made != nil {
-		if m.newest = made.Number; a.after < made.Number {
+		m.newest = made.Number
+		if a.after < made.Number {
 			a.after = 0
 		}
 	} else if err != nil && w.asked {
-		if a.failed = was.failed + 1; w.lacksRoom() {
-			a.cramped, a.gaveWay = was.cramped+1, was.gaveWay
+		a.failed = was.failed + 1
+		if w.lacksRoom() {
+			a.cramped = was.cramped + 1
+			a.gaveWay = was.gaveWay
 		}
 	}
 	giveWay := a.cramped >= crampedTries && !a.gaveWay
@@ -117,7 +127,7 @@ func (w *writer) lacksRoom() bool {
 	return len(up) >= w.least && len(roomy) < w.least
 }
 
-// giveWay puts on record that the newest backup will not stay whole.
+// giveWay saves the alarm that chunks which the newest backup needs will be deleted.
 func (m *Maker) giveWay(ctx context.Context, level wire.Level) error {
 	ctx, cancel := context.WithTimeout(ctx, discardDeadline)
 	defer cancel()

@@ -9,19 +9,26 @@ import (
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
-// A chain is a full backup and differential ones, each on top of the one before. Below level 4 it
-// has two links at most.
+// A full backup of large metadata costs too much for every hour. So most backups are differential:
+// they hold the changes since their base. A chain is a full backup and the differential ones on top
+// of it, its links. Below level 4 it has two links at most.
+//
+// This file decides which links a new backup builds on. It uses only links that each of the chain's
+// stores holds, so that any one of them is enough for a restore. Otherwise the backup is a full
+// one.
+
 const (
-	// A new link takes in each link at the end that is at most so many times as large as itself.
-	// So the links shrink geometrically, and a change is written only a few times.
+	// A new link absorbs the last link if that is at most linkRatio times as large, and then the
+	// one before, and so on. So the links shrink geometrically, and a change is written only a few
+	// times.
 	linkRatio = 4
 	maxLinks  = 8 // bounds the memory of a reader
 
 	fullEvery      = 30 * 24 * time.Hour
 	fullEveryEarly = 7 * 24 * time.Hour // below level 4
 	checkEvery     = 7 * 24 * time.Hour // all replicas of a chain are read back within it
-	// renewShare: full backups that only make up for stores take at most one part of so many of the
-	// time. A store that refuses them would otherwise cause one each hour.
+	// Full backups that are made only to reach more stores take at most 1/renewShare of the time. A
+	// store that refuses them would otherwise cause one each hour.
 	renewShare = 25
 )
 
@@ -32,15 +39,17 @@ func chainOf(all []Kept) (chain []Kept) {
 		if len(chain) > 0 && !k.isBaseOf(chain[0]) {
 			continue
 		}
-		if chain = slices.Insert(chain, 0, k); k.Base == 0 {
+		chain = slices.Insert(chain, 0, k)
+		if k.Base == 0 {
 			return chain
 		}
 	}
 	return nil
 }
 
-// small reports whether independent backups are worth more than a chain on this full one. A point
-// in a bucket is sent and downloaded every minute, and those bytes are paid for.
+// small reports whether a full backup is so small that the next one should be full too. The limit
+// is lower for a recovery point in a bucket: it is sent and downloaded every minute, and those
+// bytes are paid for.
 func (w *writer) small(full *Kept) bool {
 	point := w.track != w.m.tracks[honeyant.FarPlace{}]
 	if point && w.level >= feature.BucketPacks && slices.ContainsFunc(w.stores, w.colony.IsBucket) {
@@ -53,21 +62,24 @@ func (w *writer) small(full *Kept) bool {
 type needs struct {
 	fit    func(honeyant.Store) bool
 	wanted []honeyant.StoreID // a full backup is made if one of these lacks the chain
-	must   bool               // and no backup counts without them
+	must   bool               // a backup fails unless all of wanted take it
 }
 
 // findChain lets the backup continue the chain of the newest earlier one, if that is recent, and
 // sound on as many stores as a full one would get. It then goes to the same stores, so that each of
 // them is enough for a restore.
 func (w *writer) findChain(earlier []Kept, n needs) error {
-	chain, maxAge := chainOf(earlier), fullEvery
+	chain := chainOf(earlier)
+	maxAge := fullEvery
 	if chain == nil || w.level < feature.DifferentialBackups || w.track.doubt || earlier[0].Holds.Incarnation != w.colony.Incarnation {
 		return nil
 	}
 	full, most := &chain[0], chain[0].Length/2
 	above := lengthOf(chain[1:])
 	if w.level < feature.BackupChains {
-		chain, maxAge, most = chain[:1], fullEveryEarly, full.Length/linkRatio
+		chain = chain[:1]
+		maxAge = fullEveryEarly
+		most = full.Length / linkRatio
 	}
 	if w.small(full) || !w.tight && (w.kept.Made.Sub(full.Made).Abs() > maxAge || above > most) {
 		return nil
@@ -86,7 +98,8 @@ func (w *writer) findChain(earlier []Kept, n needs) error {
 	if len(up) < w.least || n.must && !covers(up, n.wanted) || lacking && !time.Now().Before(w.track.renew) {
 		return nil
 	}
-	w.chain, w.chainStores = chain, up
+	w.chain = chain
+	w.chainStores = up
 	for w.links < len(chain) && !slices.ContainsFunc(holders, func(s honeyant.StoreID) bool { return !w.track.holds(s, &chain[w.links]) }) {
 		w.links++
 	}
@@ -116,39 +129,45 @@ func (w *writer) chooseBase(fresh uint64) {
 			w.links--
 			size += w.chain[w.links].Length
 		}
-		if !w.tight && w.kept.Holds.Bytes < full.Holds.Bytes/2 { // its space is to come back
+		// The state has halved: free that space.
+		if !w.tight && w.kept.Holds.Bytes < full.Holds.Bytes/2 {
 			w.links = 0
 		}
 	}
 	if w.links > 0 {
-		w.stores, w.kept.Base = w.chainStores, w.chain[w.links-1].Number
+		w.stores = w.chainStores
+		w.kept.Base = w.chain[w.links-1].Number
 	}
 }
 
 // soundStores returns the stores that hold the full backup of a chain, and those of them that
-// answer. It reads back the manifest, and of the rest a share for the time that has passed; all of
-// it if this leader does not know the chain.
+// answer. It checks the manifest, and as many other chunks as needed to get through the chain once
+// in checkEvery. If this leader does not know the chain yet, it checks them all.
 func (w *writer) soundStores(chain []Kept, fit func(honeyant.Store) bool) (holders, up []honeyant.StoreID, _ error) {
 	t := w.track
 	for _, id := range chain[0].holders() {
 		s, ok := w.colony.Store(id)
 		if n, _ := w.colony.Node(s.Node); ok && fit(s) && s.Takes() && n.State != honeyant.NodeOut && s.Available >= w.room {
-			if holders = append(holders, id); w.colony.StoreUp(id) {
+			holders = append(holders, id)
+			if w.colony.StoreUp(id) {
 				up = append(up, id)
 			}
 		}
 	}
 	refs, chunks := make([]refReader, len(chain)), 0
 	for i := range chain {
-		refs[i], chunks = refReader{d: w.m.o.Meta, k: &chain[i]}, chunks+chain[i].Chunks()
+		refs[i] = refReader{d: w.m.o.Meta, k: &chain[i]}
+		chunks = chunks + chain[i].Chunks()
 	}
 	check := func(link *refReader, ref honeyant.ChunkRef) {
 		up = slices.DeleteFunc(up, func(s honeyant.StoreID) bool { return t.holds(s, link.k) && !w.check(link.k, ref, s) })
 	}
 	all := w.since == nil || t.checked.IsZero()
 	t.credit += float64(lengthOf(chain)) * min(1, float64(time.Since(t.checked))/float64(checkEvery))
-	if t.checked = time.Now(); all {
-		t.credit, t.next = 0, 0
+	t.checked = time.Now()
+	if all {
+		t.credit = 0
+		t.next = 0
 	}
 	first, err := refs[0].get(w.ctx, 0)
 	if err == nil && !all {
@@ -160,10 +179,12 @@ func (w *writer) soundStores(chain []Kept, fit func(honeyant.Store) bool) (holde
 			part -= chain[link].Chunks()
 		}
 		var ref honeyant.ChunkRef
-		if ref, err = refs[link].get(w.ctx, part); err != nil || !all && t.credit < float64(ref.Sum.Length) {
+		ref, err = refs[link].get(w.ctx, part)
+		if err != nil || !all && t.credit < float64(ref.Sum.Length) {
 			break
 		}
-		t.credit, t.next = max(0, t.credit-float64(ref.Sum.Length)), (t.next+1)%chunks
+		t.credit = max(0, t.credit-float64(ref.Sum.Length))
+		t.next = (t.next + 1) % chunks
 		check(&refs[link], ref)
 		err = w.advance("checking the earlier backups", uint64(done+1), uint64(chunks))
 	}
@@ -182,8 +203,11 @@ func (w *writer) check(k *Kept, ref honeyant.ChunkRef, store honeyant.StoreID) b
 		var sum honeyant.ChunkSum
 		if c, ok := w.m.o.Chunks.(objectChecker); ok && w.colony.IsBucket(store) {
 			err = c.CheckObject(w.ctx, ref.ID, ref.Replicas[i])
-		} else if sum, err = w.m.o.Chunks.Verify(w.ctx, store, ref.ID, ref.Replicas[i].Generation); err == nil && sum != ref.Sum {
-			err = honeyant.Corrupt
+		} else {
+			sum, err = w.m.o.Chunks.Verify(w.ctx, store, ref.ID, ref.Replicas[i].Generation)
+			if err == nil && sum != ref.Sum {
+				err = honeyant.Corrupt
+			}
 		}
 	}
 	if errors.Is(err, honeyant.Unavailable) || w.ctx.Err() != nil {

@@ -120,7 +120,8 @@ func TestChainSurvivesAFailureAtEachStep(t *testing.T) {
 			}
 			c.change(2)
 			k := c.hour()
-			if c.wantRestores(k, 1); k.Base == 0 || c.maker.Problem() != "" || c.list().Unfinished() != 0 {
+			c.wantRestores(k, 1)
+			if k.Base == 0 || c.maker.Problem() != "" || c.list().Unfinished() != 0 {
 				t.Errorf("after %d steps: base %d, %q", budget, k.Base, c.maker.Problem())
 			}
 			c.wantTidy(false)
@@ -181,7 +182,8 @@ func TestLossInAChainIsFound(t *testing.T) {
 		}
 		c.hour()
 		full := lose()
-		if time.Sleep(8*24*time.Hour + time.Hour); c.list().Names(full.Refs[0].ID) && c.list().Newest().Base == full.Number {
+		time.Sleep(8*24*time.Hour + time.Hour)
+		if c.list().Names(full.Refs[0].ID) && c.list().Newest().Base == full.Number {
 			t.Error("the damaged backup is still built upon")
 		}
 		c.wantRestores(c.list().Newest(), 2)
@@ -317,7 +319,8 @@ func TestScaleBackupOfFewChanges(t *testing.T) {
 				})
 				// The bytes depend on which links are taken in, so they get a bound of their own.
 				t.Logf("%s at %d files: %d bytes written, %d read, %.2f processor seconds", name, files, spent.written, spent.read, seconds)
-				if all[name+": keys read"] = float64(spent.keys); spent.written+spent.read > hours*(16<<10+changes<<11) {
+				all[name+": keys read"] = float64(spent.keys)
+				if spent.written+spent.read > hours*(16<<10+changes<<11) {
 					t.Errorf("%s move too many bytes", name)
 				}
 				return spent

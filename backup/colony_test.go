@@ -78,7 +78,8 @@ func inColony(t *testing.T, level wire.Level, near int, test func(*colony)) {
 		c.o = backup.Options{Meta: c, Chunks: c, Map: c.colonyMap, Copy: c.copy, Watcher: &c.watcher, PartSize: 4096,
 			Tight: func() bool { return locked(c, &c.tight) }}
 		defer func() {
-			if c.resign(); len(c.checkpoints()) > 0 {
+			c.resign()
+			if len(c.checkpoints()) > 0 {
 				t.Errorf("checkpoints are left: %q", c.checkpoints())
 			}
 			db.Close()
@@ -100,7 +101,8 @@ func (c *colony) set(change func()) {
 }
 
 func (c *colony) must(err error) {
-	if c.t.Helper(); err != nil {
+	c.t.Helper()
+	if err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -180,7 +182,8 @@ func (c *colony) grow(n int) {
 		for _, key := range fileKeys(c.files) {
 			b.Put(key, c.bytes(24))
 		}
-		if c.files++; b.Len() > 2000 || i == n-1 {
+		c.files++
+		if b.Len() > 2000 || i == n-1 {
 			c.set(func() { c.must(c.db.Apply(b)) })
 			b = &kv.Batch{}
 		}
@@ -231,7 +234,8 @@ func (c *colony) colonyMap() *honeyant.Map {
 	c.must(err)
 	m := &r.Map
 	for i := range m.Nodes {
-		if m.Nodes[i].State = honeyant.NodeUp; m.Stores[i].ID == locked(c, &c.down) {
+		m.Nodes[i].State = honeyant.NodeUp
+		if m.Stores[i].ID == locked(c, &c.down) {
 			m.Nodes[i].State = honeyant.NodeDown
 		}
 		m.Stores[i].Available = m.Stores[i].Capacity

@@ -11,6 +11,10 @@ import (
 	"github.com/honeyant/honeyant/chunk"
 )
 
+// After the metadata are lost, nothing lists the backups. Find rebuilds that list from the IDs of
+// the chunks in the stores. A backup counts only if its manifest can be read (B1), and is whole
+// only if no part of it or of its bases is missing.
+
 // Store is a store of chunks that is being searched; *chunk.Store is one.
 type Store interface {
 	// Bucket lists the chunks of one of chunk.Buckets buckets. Where sums cost a download, it may
@@ -46,9 +50,9 @@ func (p place) has(sum honeyant.ChunkSum) bool {
 	return p.info.Sum == sum || p.info.Sum == honeyant.ChunkSum{Length: sum.Length}
 }
 
-// Find searches stores for backups; the newest one comes first: that of the highest incarnation, of
-// these the one with the highest number. A backup without a readable manifest was never finished,
-// or is being deleted, and is none (B1). Of a great many, it returns the newest and the kept ones.
+// Find searches stores for backups, and returns them newest first: by incarnation, then by number.
+// It ignores a backup without a readable manifest, which was never finished or is being deleted
+// (B1). If there are very many, it returns only the newest and the kept ones.
 func Find(stores []Store) []*Found {
 	type name struct{ incarnation, number uint32 }
 	all := map[name]map[int][]place{}
@@ -149,9 +153,9 @@ func (f *Found) manifest() *Manifest {
 	return nil
 }
 
-// Read hands out the pairs that the backup holds, in the order of the keys; each may be nil, and
-// must not keep its arguments. Only when Read returns without an error is the backup what it was
-// when it was made. Kinds: Corrupt, NotExist (parts are missing), those of each.
+// Read calls each with the pairs of the backup, in the order of the keys. each may be nil, and must
+// not keep its arguments. The pairs are known to be right only once Read has returned nil. Kinds:
+// Corrupt, NotExist (parts are missing), those of each.
 func (f *Found) Read(each func(key, value []byte) error) error {
 	var links []link
 	for at := f; at != nil; at = at.base {
@@ -170,7 +174,8 @@ func (f *Found) Check(progress Progress) error {
 	if f.checked {
 		return f.fault
 	}
-	f.checked, f.fault = true, f.lacksBase()
+	f.checked = true
+	f.fault = f.lacksBase()
 	if f.base != nil {
 		f.fault = f.base.Check(progress)
 	}

@@ -68,7 +68,7 @@ func TestThinKeepsTheNewestInABucket(t *testing.T) {
 		store := honeyant.StoreID(1 + 2/number) // only the two oldest have reached another store
 		all = append(all, Kept{Number: number, Refs: []honeyant.ChunkRef{{Replicas: []honeyant.Replica{{Store: min(store, 2)}}}}})
 	}
-	if stay, _ := thin(all, nil, 2); len(stay) != 3 || stay[2].Number != 2 {
+	if stay, _ := expire(all, nil, 2); len(stay) != 3 || stay[2].Number != 2 {
 		t.Errorf("stay %v", stay)
 	}
 }
@@ -81,7 +81,7 @@ func TestThin(t *testing.T) {
 		"midnight": {[]Kept{at(3, 0), at(2, 23), at(2, 22), at(1, 23), at(1, 22)}, []Kept{at(3, 0), at(2, 23), at(2, 22), at(1, 23)}},
 		"days":     {[]Kept{at(9, 9), at(9, 8), at(8, 23), at(8, 5), at(7, 23), at(6, 23)}, []Kept{at(9, 9), at(9, 8), at(8, 23), at(7, 23)}},
 	} {
-		stay, gone := thin(c.all, nil)
+		stay, gone := expire(c.all, nil)
 		if !reflect.DeepEqual(stay, c.stay) || len(stay)+len(gone) != len(c.all) {
 			t.Errorf("%s: stay %v, go %v", name, stay, gone)
 		}

@@ -7,21 +7,24 @@ import (
 	"sync"
 )
 
-// holdAhead is how many later backups a hold covers too. A search of the stores may find them.
+// holdAhead is how many backups after the listed ones a hold covers too, since the reader may find
+// them when it searches the stores.
 const holdAhead = 64
 
 // hold keeps replaced backups in their stores while somebody reads them.
 type hold struct {
 	mu   sync.Mutex
 	upTo uint32 // the highest number that is held; 0: none
-	late []Kept
+	late []Kept // replaced during the hold, and deleted at its end
 }
 
 func (h *hold) set(upTo uint32) (released []Kept) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.upTo = upTo; upTo == 0 {
-		released, h.late = h.late, nil
+	h.upTo = upTo
+	if upTo == 0 {
+		released = h.late
+		h.late = nil
 	}
 	return released
 }

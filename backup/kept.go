@@ -14,6 +14,10 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
+// The metadata list their own backups in one setting. This file reads and writes that list, and
+// decides which backups expire. Each save is a compare-and-swap, so no change of the list
+// overwrites another. The newest backup never expires (B4), nor does the base of one that stays.
+
 // setting is where the metadata list their backups (doc/format/backup.md).
 const setting = "backups"
 
@@ -54,7 +58,7 @@ func (k *Kept) isBaseOf(other Kept) bool {
 	return other.Base != 0 && other.Base == k.Number && other.Holds.Incarnation == k.Holds.Incarnation
 }
 
-// Copies is on how many stores all of it is.
+// Copies returns how many stores hold all of the backup.
 func (k *Kept) Copies() int { return len(k.holders()) }
 
 // List is what the metadata know of their backups.
@@ -124,7 +128,8 @@ func (l *List) FullLength() uint64 {
 	return chain[0].packed(l.Kept[0].Holds.Bytes)
 }
 
-// packed estimates to what so many bytes of keys and values compress, from a full backup.
+// packed estimates the compressed size of so many bytes of keys and values, by the ratio of the
+// full backup k.
 func (k *Kept) packed(bytes uint64) uint64 {
 	return uint64(float64(bytes) * float64(k.Length) / float64(max(1, k.Holds.Bytes)))
 }
@@ -137,10 +142,10 @@ func (l *List) Newest() *Kept {
 	return &l.Kept[0]
 }
 
-// Garbage tells of a chunk of a backup that the list does not name whether it may go: it is what an
-// attempt before the newest backup left behind, or of a backup that was thinned out while its store
-// was away; or it was made before an incarnation that a person has confirmed. One that is being
-// made, and everything while there is no backup, stays (B4).
+// Garbage reports whether a backup's chunk that the list does not name may be deleted. That is so
+// if its backup is older than the newest one: the attempt failed, or it expired while its store was
+// away. It is also so if it was made before an incarnation that a person has confirmed. A backup
+// that is being made stays, and so does everything while the list is empty (B4).
 func (l *List) Garbage(id honeyant.ChunkID, confirmed uint32) bool {
 	n := l.Newest()
 	if n == nil {
@@ -214,15 +219,15 @@ func (l *List) save(ctx context.Context, d meta.Doer, level wire.Level) error {
 	return nil
 }
 
-// How many backups are kept: the newest ones, and of earlier days the last one each.
+// The keptNewest newest backups stay, and the last one of each of keptDays earlier days.
 const (
 	keptNewest = 2
 	keptDays   = 2
 )
 
-// thin parts backups, newest first, into those that stay and those that may go. The newest in each
-// bucket stays, however old it is, and so do those with the numbers in keep.
-func thin(all []Kept, keep []uint32, buckets ...honeyant.StoreID) (stay, gone []Kept) {
+// expire splits backups, newest first, into those that stay and those that may be deleted. The
+// newest in each bucket stays, however old it is, and so do those with the numbers in keep.
+func expire(all []Kept, keep []uint32, buckets ...honeyant.StoreID) (stay, gone []Kept) {
 	for _, b := range buckets {
 		if k := (&List{Kept: all}).NewestIn(b); k != nil {
 			keep = append(keep, k.Number)

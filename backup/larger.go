@@ -6,16 +6,16 @@ import (
 )
 
 const (
-	// shrinkFloor is how many files or names a backup holds more than for a smaller one to be
-	// suspicious.
+	// Backups with at most shrinkFloor files or names skip the check for shrinking.
 	shrinkFloor = 1000
-	// keepLarger is up to what age the backup from before a large loss of files stays. It lasts
-	// through a weekend.
+	// keepLarger is how long the backup from before a large loss of files stays. It lasts through a
+	// weekend.
 	keepLarger = 3 * 24 * time.Hour
 )
 
-// larger returns the backups after which most files went and have not come back, and the alarm
-// about them (B3). all is newest first. Unless an alarm stands, only a new loss counts.
+// larger returns the backups to keep because most of their files were gone in the next one and have
+// not come back, and the alarm about that (B3). all is newest first. stands means that the alarm is
+// on already; otherwise only a loss since the previous backup counts.
 func larger(all []Kept, stands bool) (numbers []uint32, alarm string) {
 	for i := 1; i < len(all); i++ {
 		k := &all[i]
@@ -30,8 +30,8 @@ func larger(all []Kept, stands bool) (numbers []uint32, alarm string) {
 	return numbers, alarm
 }
 
-// shrunk says that a backup holds much less than an older one, or nothing. Chunks and bytes are no
-// sign of it: they go with a snapshot, which a person or a schedule deletes.
+// shrunk returns the alarm if a backup has less than half the files or names of an older one, and
+// "" otherwise. Chunks and bytes do not count: they also fall when a snapshot is deleted.
 func shrunk(was, now *Kept) string {
 	for _, c := range []struct {
 		what     string

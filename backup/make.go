@@ -20,6 +20,11 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
+// The Maker decides when a backup is due, has it written and verified, and puts it into the list. A
+// failure at any step must not cost an older backup. So those are deleted only after the list that
+// replaces them is saved (B2), and a backup is left alone if it is unknown whether that save took
+// effect.
+
 // Chunks is what a Maker does to stores; replica.Client implements it. Safe for concurrent use.
 type Chunks interface {
 	// Write returns when data are on stable storage in every store of the answer, which may be
@@ -51,8 +56,8 @@ type Options struct {
 	Tight func() bool
 	// Spared reports whether a replica of a replaced backup must stay. Default: never.
 	Spared func(honeyant.ChunkID, honeyant.Replica) bool
-	// Before is called before each backup, to put into the state what belongs into it. Default:
-	// nothing.
+	// Before is called before each backup, to store in the metadata what the backup should include.
+	// Default: nothing.
 	Before func(ctx context.Context)
 	Log    *slog.Logger
 
@@ -84,7 +89,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// mostCopies is on how many nodes a backup is at most: it is small, and any one of them is enough.
+// mostCopies bounds the nodes that get a backup. Any one of them is enough for a restore.
 const mostCopies = 5
 
 // Maker makes backups while this node leads. Safe for concurrent use.
@@ -146,8 +151,8 @@ func (m *Maker) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	return false, nil
 }
 
-// due reports whether it is time. The clock of the leader that made the last backup is believed
-// only within what Every and First allow.
+// due reports whether the next hourly backup is due. A new leader goes by the time of the newest
+// backup. That came from another clock, so it waits at least First and at most Every.
 func (m *Maker) due(ctx context.Context) (bool, error) {
 	now := time.Now()
 	m.mu.Lock()
@@ -184,7 +189,8 @@ func (m *Maker) Make(ctx context.Context, smaller bool) (*Kept, error) {
 
 func (m *Maker) make(ctx context.Context, p *worker.Pace, smaller bool) (made *Kept, _ error) {
 	const op = "backup.Make"
-	// One that a job has asked for turns no person away.
+	// A backup that a job has asked for or hurried does not take m.turn, so it never makes a
+	// person's request fail with Conflict.
 	if asked, _ := m.asked(); p == nil || !asked && !m.hurried() {
 		if !m.turn.TryLock() {
 			return nil, honeyant.E(op, honeyant.Conflict, "", errors.New("a backup is running; wait until it ends"))
@@ -212,8 +218,8 @@ func (m *Maker) make(ctx context.Context, p *worker.Pace, smaller bool) (made *K
 
 var errStalled = errors.New("the backup has stopped making progress")
 
-// attempt calls run with a new writer, and tidies up. life outlasts the writer's deadline. The
-// caller has the turn to write.
+// attempt calls run with a new writer, and cleans up afterwards. The context that run gets outlasts
+// the writer's deadline. The caller holds m.writing.
 func (m *Maker) attempt(life context.Context, run func(life context.Context, w *writer, list *List) error) error {
 	if m.life.Err() != nil {
 		return honeyant.E("backup.Make", honeyant.NotLeader, "", nil)
@@ -232,12 +238,14 @@ func (m *Maker) attempt(life context.Context, run func(life context.Context, w *
 	if m.o.Before != nil {
 		m.o.Before(ctx)
 	}
-	if w.colony = m.o.Map(); w.colony == nil || w.colony.Incarnation == 0 {
+	w.colony = m.o.Map()
+	if w.colony == nil || w.colony.Incarnation == 0 {
 		return honeyant.E("backup.begin", honeyant.Unavailable, "", errors.New("no cluster map yet"))
 	}
 	w.level = wire.LevelOf(w.colony)
 	err = run(life, w, list)
-	if w.next.drop(); w.lost { // the next attempt relies on less
+	w.next.drop()
+	if w.lost { // the next attempt reads all of the state
 		w.track.doubt = w.since == nil
 		w.track.forget()
 	}
@@ -247,7 +255,7 @@ func (m *Maker) attempt(life context.Context, run func(life context.Context, w *
 	return err
 }
 
-// backUp makes an hourly backup, or without a pace one that a person has asked for.
+// backUp makes one backup. w.pace is nil if a person has asked for it, who always gets a full one.
 func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, error) {
 	const op = "backup.Make"
 	m := w.m
@@ -255,7 +263,8 @@ func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, 
 	if err == nil {
 		err = w.begin(list)
 	}
-	if w.follow(honeyant.FarPlace{}, list.Kept); err == nil && w.pace != nil {
+	w.follow(honeyant.FarPlace{}, list.Kept)
+	if err == nil && w.pace != nil {
 		err = w.findChain(list.Kept, needs{fit: func(s honeyant.Store) bool { return !s.Far }, wanted: nearBuckets(w.colony)})
 	}
 	if err != nil {
@@ -302,10 +311,11 @@ func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, 
 	return &w.kept, nil
 }
 
-// take makes the backup the newest one, and answers the backups that nothing names any more: older
-// ones, or with an error itself.
+// take puts the backup at the head of the list, expires older ones, and saves the list. It returns
+// the backups to delete: the expired ones, or the new one if the list certainly lacks it.
 func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
-	m, now := w.m, w.m.o.Map()
+	m := w.m
+	now := w.m.o.Map()
 	if now != nil { // a bucket keeps its point until it has a backup again
 		unnamed = list.dropPoints(func(p *Point) bool {
 			return !slices.Contains(now.FarPlaces(), p.Place) && (!now.IsBucket(p.Place.Bucket) || w.kept.In(p.Place.Bucket))
@@ -315,13 +325,15 @@ func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 	all := append([]Kept{w.kept}, list.Kept...)
 	keep, alarm := larger(all, list.Alarm != "")
 	if smaller {
-		keep, alarm = nil, ""
+		keep = nil
+		alarm = ""
 	}
 	if alarm != "" && list.Alarm == "" {
 		m.o.Log.Warn("most files are gone since the last backup", "detail", alarm)
 	}
-	stay, gone := thin(all, append(keep, m.hourly(all)...), buckets...)
-	list.Kept, list.Alarm = stay, alarm
+	stay, gone := expire(all, append(keep, m.hourly(all)...), buckets...)
+	list.Kept = stay
+	list.Alarm = alarm
 	problem := ""
 	err = list.save(w.ctx, m.o.Meta, w.level)
 	for errors.Is(err, honeyant.TooLarge) { // rather fewer backups than none
@@ -340,7 +352,7 @@ func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 	switch {
 	case errors.Is(err, honeyant.Conflict), errors.Is(err, honeyant.TooLarge):
 		return []Kept{w.kept}, err
-	case err != nil: // it may have been taken: what is not listed in the end, the inventory finds
+	case err != nil: // the save may have worked; if not, the inventory finds the chunks
 		return nil, err
 	}
 	m.later(time.Now().Add(m.o.Every))
@@ -384,8 +396,8 @@ func (m *Maker) discard(life context.Context, all ...Kept) {
 	}
 }
 
-// chooseStores chooses those of a full backup. It prefers stores with room for one like the last.
-// One that is to free space makes do with less.
+// chooseStores chooses the stores for a full backup. It prefers stores with room for one like the
+// last. A backup that a job waits for to free space accepts stores with less room.
 func (w *writer) chooseStores(list *List) error {
 	keep := honeyant.Policy{}.On(w.colony)
 	choose := func(size int64) ([]honeyant.StoreID, error) {
@@ -401,7 +413,9 @@ func (w *writer) chooseStores(list *List) error {
 		w.room = TightRoom
 		stores, err = choose(w.room)
 	}
-	if w.stores, w.least = append(stores, nearBuckets(w.colony)...), keep.Least; len(w.stores) == 0 {
+	w.stores = append(stores, nearBuckets(w.colony)...)
+	w.least = keep.Least
+	if len(w.stores) == 0 {
 		return err
 	}
 	if len(w.stores) < w.least {
@@ -410,8 +424,8 @@ func (w *writer) chooseStores(list *List) error {
 	return nil
 }
 
-// begin takes a number that was never used. The commit proves that the state has all that was
-// acknowledged before the backup's time.
+// begin reserves a number that was never used, by saving the list. That commit also proves that the
+// state has all that was acknowledged before the time of the backup.
 func (w *writer) begin(list *List) error {
 	list.Last++
 	w.m.noteChanges(list)

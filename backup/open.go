@@ -46,7 +46,8 @@ type runningStores struct {
 func (s *runningStores) add(id honeyant.ChunkID, replicas []honeyant.Replica) (err error) {
 	ref := honeyant.ChunkRef{ID: id, Replicas: replicas}
 	for _, r := range replicas {
-		if ref.Sum, err = s.chunks.Verify(s.ctx, r.Store, id, r.Generation); err == nil {
+		ref.Sum, err = s.chunks.Verify(s.ctx, r.Store, id, r.Generation)
+		if err == nil {
 			s.refs[id] = ref
 			break
 		}

@@ -12,12 +12,13 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// From level 4 on, the references of a large backup stand in settings of their own, its pages. The
-// list then stays small whatever the size of the metadata.
+// The list must fit into one setting, whatever the size of the metadata. So from level 4 on, the
+// chunk references of a large backup are in settings of their own, its pages. Pages are written
+// before the list names them, and deleted only when it no longer does.
 const (
 	pagePrefix = setting + "."
 	pageRefs   = 200 // they fit into a setting with the most replicas that a chunk can have
-	listedRefs = 4   // so few stay in the list, while that is less than half full
+	listedRefs = 4   // up to so many stay in the list, while it is at most half full
 )
 
 func pageName(number uint32, page int) string {
@@ -94,7 +95,9 @@ func (r *refReader) get(ctx context.Context, part int) (none honeyant.ChunkRef, 
 		if err != nil {
 			return none, err
 		}
-		if r.page, r.at = nil, page; wire.Unmarshal(stored.Value, pageFields(&r.page)) != nil {
+		r.page = nil
+		r.at = page
+		if wire.Unmarshal(stored.Value, pageFields(&r.page)) != nil {
 			r.page = nil
 		}
 	}
@@ -107,7 +110,8 @@ func (r *refReader) get(ctx context.Context, part int) (none honeyant.ChunkRef, 
 // fill reads all pages.
 func (l *List) fill(ctx context.Context, d meta.Doer) error {
 	for _, k := range l.entries() {
-		r, refs := refReader{d: d, k: k}, make([]honeyant.ChunkRef, k.Chunks())
+		r := refReader{d: d, k: k}
+		refs := make([]honeyant.ChunkRef, k.Chunks())
 		for i := range refs {
 			var err error
 			if refs[i], err = r.get(ctx, i); err != nil {

@@ -14,6 +14,10 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
+// A far place must be enough to restore the colony by itself. So it gets recovery points in place
+// of ordinary backups: first the file data that a copy of the state needs goes there, and then that
+// copy (B6). The previous point is deleted only after the list names the new one.
+
 // Point is a recovery point: a backup in a far place, which also holds all the file data that
 // policies ask of it as of that backup (B6).
 type Point struct {
@@ -31,8 +35,8 @@ func (p *Point) fields(c *wire.Codec, version uint8) {
 	wire.Uint(c, &p.Scope.Dirs)
 }
 
-// Stands reports whether the place still has all the stores of the point, and whether the point is
-// of this colony's history. A machine that is away may be well, so its stores count.
+// Stands reports whether the point can still be restored: the place has all its stores, and it is
+// of the present incarnation. The stores of a machine that is down count, since it may return.
 func (p *Point) Stands(m *honeyant.Map) bool {
 	return p.Holds.Incarnation == m.Incarnation && !slices.ContainsFunc(p.Stores, func(id honeyant.StoreID) bool {
 		s, _ := m.Store(id)
@@ -107,7 +111,8 @@ func (m *Maker) MakePoint(life context.Context, plan PointPlan) error {
 				return err
 			}
 			w.stall.Reset(m.o.Deadline)
-			listed, tidied = true, plan.Made(w.ctx, db)
+			listed = true
+			tidied = plan.Made(w.ctx, db)
 			return nil
 		})
 		if listed && err == nil { // only now is the copy on the disk as it was read
@@ -147,7 +152,8 @@ func (w *writer) point(life context.Context, db kv.DB, list *List, plan *PointPl
 func (w *writer) beginPoint(list *List, plan *PointPlan) (far []honeyant.StoreID, err error) {
 	far = plan.Stores[:min(len(plan.Stores), mostCopies)]
 	near, _ := placement.Choose(w.colony, honeyant.Policy{}, honeyant.Policy{}.Asked(), placement.Options{Size: 2 * partSize})
-	w.stores, w.least = append(near, far...), 1
+	w.stores = append(near, far...)
+	w.least = 1
 	if err := w.begin(list); err != nil {
 		return nil, err
 	}
@@ -181,8 +187,8 @@ func (w *writer) writePoint(db kv.Reader, far []honeyant.StoreID) error {
 	return nil
 }
 
-// nearBuckets are those that get ordinary backups. In a far one, a restore would prefer such a
-// backup to the recovery point, and lack its data.
+// nearBuckets returns the buckets that get ordinary backups. A far bucket gets none: a restore
+// would prefer that backup to the recovery point, and lack its file data.
 func nearBuckets(m *honeyant.Map) []honeyant.StoreID {
 	return slices.DeleteFunc(m.Buckets(), func(id honeyant.StoreID) bool { return !m.FarPlaceOf(id).IsZero() })
 }

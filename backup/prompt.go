@@ -7,16 +7,19 @@ import (
 	"time"
 )
 
+// A bucket that holds copies of files is only as useful as its newest backup. So a job may hurry
+// the next backup after each change. Hurried backups take a bounded share of the time, and do not
+// push the hourly ones out of the list.
+
 const (
-	// Backups that follow changes take at most one part of promptShare of the time, but rest for
-	// promptRest at most.
+	// Hurried backups take at most 1/promptShare of the time, but pause for at most promptRest.
 	promptShare = 5
 	promptRest  = 5 * time.Minute
-	// keptPeriods is of how many periods of Options.Every the first backup stays meanwhile.
+	// The first backup in each of the last keptPeriods periods of Options.Every stays.
 	keptPeriods = keptNewest + 1
 )
 
-// prompting is what a Maker knows for the backups that follow changes.
+// prompting is the state of the hurried backups.
 type prompting struct {
 	on      bool // Hurry was called
 	running bool
@@ -106,7 +109,8 @@ func (m *Maker) Recheck(ctx context.Context) (after uint32, _ error) {
 	}
 	defer m.writing.Give()
 	for _, t := range m.tracks {
-		t.checked, t.renew = time.Time{}, time.Time{}
+		t.checked = time.Time{}
+		t.renew = time.Time{}
 	}
 	list, err := Summary(ctx, m.o.Meta)
 	if err != nil {

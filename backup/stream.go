@@ -97,7 +97,8 @@ type cutter packer
 
 // Write implements io.Writer.
 func (c *cutter) Write(b []byte) (int, error) {
-	p, n := (*packer)(c), len(b)
+	p := (*packer)(c)
+	n := len(b)
 	for len(b) > 0 {
 		take := min(len(b), p.most-len(p.part))
 		p.part = append(p.part, b[:take]...)
@@ -234,8 +235,10 @@ func (r *partReader) Read(p []byte) (int, error) {
 		if err := r.load(r.next+1, r.buf[:n], r.off); err != nil {
 			return 0, err
 		}
-		if r.off += n; r.off == length {
-			r.next, r.off = r.next+1, 0
+		r.off += n
+		if r.off == length {
+			r.next = r.next + 1
+			r.off = 0
 		}
 		r.left = r.buf[:n]
 		r.digest.Write(r.left)

@@ -12,6 +12,13 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
+// Reading all of the metadata for each differential backup would cost too much. So the leader keeps
+// the copy of the state that the last backup was made from, and watches which keys change. The next
+// backup compares only those keys.
+//
+// The watch begins before the copy is made, so it misses no change (B7). All of this is lost with
+// the leadership, and dropped after any doubt. The next backup then reads everything.
+
 // Keeper is a copy of the state that can outlast the call of Options.Copy.
 type Keeper interface {
 	// Keep saves the copy as it will be when that call returns.
@@ -24,8 +31,8 @@ type Saved interface {
 	Drop()
 }
 
-// track is what this leader knows of one chain: that of the hourly backups, or of a far place. It
-// belongs to whoever has the turn to write.
+// track is what this leader knows of one chain: that of the hourly backups, or of a far place.
+// Maker.writing guards it.
 type track struct {
 	last *mark // nil: the next backup reads all of the state, and all of the chain
 
@@ -56,7 +63,8 @@ func (k *mark) drop() {
 	if k == nil {
 		return
 	}
-	if k.changes.Close(); k.state != nil {
+	k.changes.Close()
+	if k.state != nil {
 		k.state.Drop()
 	}
 }
@@ -79,7 +87,8 @@ func (w *writer) follow(place honeyant.FarPlace, earlier []Kept) {
 	if t.last != nil && (len(earlier) == 0 || earlier[0].Number != t.last.number || t.last.holds.Incarnation != w.colony.Incarnation) {
 		t.forget()
 	}
-	w.track, w.since = t, t.last
+	w.track = t
+	w.since = t.last
 }
 
 // copyState calls use with a copy of the state. If that makes the backup the newest of its chain,
@@ -99,20 +108,23 @@ func (w *writer) copyState(use func(kv.Reader) error) error {
 // remember lets the next backup begin from this one.
 func (w *writer) remember() {
 	t := w.track
-	if t.forget(); w.kept.Base == 0 {
+	t.forget()
+	if w.kept.Base == 0 {
 		*t = track{checked: time.Now()}
 		if w.level >= feature.BackupChains {
 			t.renew = time.Now().Add((renewShare - 1) * time.Since(w.began))
 		}
 	}
 	if w.next != nil && w.next.state != nil && (w.kept.Base != 0 || !w.small(&w.kept)) {
-		w.next.number, w.next.holds = w.kept.Number, w.kept.Holds
-		t.last, w.next = w.next, nil
+		w.next.number = w.kept.Number
+		w.next.holds = w.kept.Holds
+		t.last = w.next
+		w.next = nil
 	}
 }
 
-// changes hands out what differs between the last backup and db, as the pairs of a differential
-// backup, and returns what db holds. It reads only the keys in w.spans.
+// changes calls each with what differs between the last backup and db, as the pairs of a
+// differential backup. It returns the counts of db. It reads only the keys in w.spans.
 func (w *writer) changes(db kv.Reader, each func(key, value []byte) error) (meta.Holdings, error) {
 	var was, is meta.Holdings
 	var refused error // by each, and so no fault of the saved state
@@ -157,7 +169,8 @@ func (m *Maker) forget() {
 	}
 }
 
-// Watch is that of Options.Watcher, or nil without one. It ends with the Maker at the latest.
+// Watch begins a watch of Options.Watcher, or returns nil if there is none. The watch ends with the
+// Maker at the latest.
 func (m *Maker) Watch(tables ...byte) *Watch {
 	if m.o.Watcher == nil {
 		return nil

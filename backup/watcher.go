@@ -10,6 +10,10 @@ import (
 	"github.com/honeyant/honeyant/kv"
 )
 
+// A backup needs to know which keys have changed, in bounded memory. A Watch keeps them as ranges,
+// and merges neighbours when there are too many. So it may report keys that have not changed, but
+// never misses one that has.
+
 const (
 	// maxSpans bounds the memory of a Watch to about 2 MiB.
 	maxSpans = 1 << 15
@@ -38,7 +42,7 @@ type Watch struct {
 	tables  string
 	release func() bool
 	spans   []Span
-	sorted  int // so many spans at the beginning are in order and apart
+	sorted  int // the first so many spans are sorted and do not overlap
 }
 
 // Wrap returns db with its changes noted. It must get one batch at a time.
@@ -94,7 +98,8 @@ func (wr *Watcher) watch(ctx context.Context, tables []byte) *Watch {
 	wr.mu.Lock()
 	defer wr.mu.Unlock()
 	w := &Watch{wr: wr, tables: string(tables)}
-	wr.watches, w.release = append(wr.watches, w), context.AfterFunc(ctx, w.Close)
+	wr.watches = append(wr.watches, w)
+	w.release = context.AfterFunc(ctx, w.Close)
 	if wr.replaced > 0 {
 		w.lose()
 	} else if wr.applying != nil {
@@ -115,7 +120,11 @@ func (w *Watch) Close() {
 	w.lose() // it would miss what comes now
 }
 
-func (w *Watch) lose() { w.spans, w.sorted = []Span{everything}, 1 }
+// lose makes all keys count as changed.
+func (w *Watch) lose() {
+	w.spans = []Span{everything}
+	w.sorted = 1
+}
 
 // Spans covers, in order, each key that a reader could have seen change since the watch began.
 // After very many changes it also covers keys between them.
@@ -147,13 +156,14 @@ func (w *Watch) note(key []byte) {
 	} else {
 		s = Span{string(key[:spanKey]), string(kv.PrefixEnd(key[:spanKey]))}
 	}
-	if w.spans = append(w.spans, s); len(w.spans) >= maxSpans {
+	w.spans = append(w.spans, s)
+	if len(w.spans) >= maxSpans {
 		w.unite()
 	}
 }
 
 // unite sorts the spans and joins those that touch. If too many remain, it also joins the
-// neighbours that have the longest beginning in common.
+// neighbours that have the longest common prefix.
 func (w *Watch) unite() {
 	if w.sorted == len(w.spans) {
 		return
@@ -163,7 +173,7 @@ func (w *Watch) unite() {
 	if len(w.spans) <= maxSpans*3/4 {
 		return
 	}
-	var gaps [spanKey + 2]int // by the length of that beginning
+	var gaps [spanKey + 2]int // pairs of neighbours, by the length of their common prefix
 	for i := range w.spans[1:] {
 		gaps[shared(w.spans[i].Upper, w.spans[i+1].Lower)]++
 	}
@@ -192,7 +202,8 @@ func (w *Watch) join(close func(a, b Span) bool) {
 		}
 	}
 	clear(w.spans[n+1:])
-	w.spans, w.sorted = w.spans[:n+1], n+1
+	w.spans = w.spans[:n+1]
+	w.sorted = n + 1
 }
 
 func shared(a, b string) (n int) {
@@ -202,7 +213,7 @@ func shared(a, b string) (n int) {
 	return n
 }
 
-// within is a database of which a scan of everything, as meta.Export makes, sees only some spans.
+// within is a database whose full scan, as meta.Export makes it, sees only the keys in spans.
 type within struct {
 	kv.Reader
 	spans []Span

@@ -16,6 +16,10 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
+// A writer takes one backup through its passes: it counts the state, writes the parts, writes the
+// manifest last (B1), and reads all of it back (B2). Each pass over the state must give the same
+// counts, or the backup fails.
+
 // writer is one backup being written; for one goroutine.
 type writer struct {
 	m      *Maker
@@ -29,7 +33,7 @@ type writer struct {
 	least  int // copies of each chunk
 
 	asked bool  // a job waits for it
-	tight bool  // and there is little room: it continues its chain if it can
+	tight bool  // it is asked for and room is short: it continues its chain if it can
 	room  int64 // that a store must have
 	full  int64 // about the bytes of a full backup
 
@@ -40,12 +44,12 @@ type writer struct {
 	since       *mark  // the last backup, if only the changes since then need to be read
 	spans       []Span // these changes
 	next        *mark  // this backup, for the next one
-	lost        bool   // what the track knows has proved useless
+	lost        bool   // the saved state or the chain could not be read
 
 	manifest Manifest
 	kept     Kept   // Refs without the manifest until the end
 	pairs    uint64 // read in this pass
-	pass     string // what it is for
+	pass     string // what this pass does, for the progress
 }
 
 // advance reports progress, and rests as the pace wants.
@@ -64,7 +68,8 @@ const tellEvery = 1 << 14
 
 // tick counts a pair that was read. total is 0 if it is not known.
 func (w *writer) tick(total uint64) error {
-	if w.pairs++; w.pairs%tellEvery != 0 {
+	w.pairs++
+	if w.pairs%tellEvery != 0 {
 		return w.ctx.Err()
 	}
 	return w.advance(w.pass, w.pairs, total)
@@ -91,7 +96,8 @@ func (w *writer) export(db kv.Reader, holds *meta.Holdings) source {
 func (w *writer) count(db kv.Reader) (err error) {
 	var holds meta.Holdings
 	var fresh uint64
-	w.pass, w.pairs = "counting the metadata", 0
+	w.pass = "counting the metadata"
+	w.pairs = 0
 	if w.since == nil {
 		err = w.export(db, &holds)(func(_, _ []byte) error { return nil })
 	} else {
@@ -132,9 +138,12 @@ func (w *writer) contents(db kv.Reader, holds *meta.Holdings) (source, error) {
 
 // write writes the parts, and when all of them are on stable storage the manifest (B1).
 func (w *writer) write(db kv.Reader) error {
-	w.manifest.Number, w.manifest.Base = w.kept.Number, w.kept.Base
-	w.manifest.Made, w.manifest.Holds = w.kept.Made, w.kept.Holds
-	w.pass, w.pairs = "writing the backup", 0
+	w.manifest.Number = w.kept.Number
+	w.manifest.Base = w.kept.Base
+	w.manifest.Made = w.kept.Made
+	w.manifest.Holds = w.kept.Holds
+	w.pass = "writing the backup"
+	w.pairs = 0
 	p, err := newPacker(w.m.o.PartSize, w.part)
 	if err != nil {
 		return err
@@ -159,7 +168,8 @@ func (w *writer) write(db kv.Reader) error {
 	if err := p.finish(); err != nil {
 		return err
 	}
-	w.manifest.Length, w.manifest.Digest = p.length, [32]byte(p.digest.Sum(nil))
+	w.manifest.Length = p.length
+	w.manifest.Digest = [32]byte(p.digest.Sum(nil))
 	w.kept.Length = p.length
 	ref, err := w.put(0, w.manifest.encode())
 	w.kept.Refs = append([]honeyant.ChunkRef{ref}, w.kept.Refs...)
@@ -188,7 +198,8 @@ func (w *writer) part(data []byte) error {
 // storeStart is how long after an election a node that has just started may still refuse chunks.
 const storeStart = time.Second
 
-// put answers what is in the stores also with an error.
+// put writes one chunk. Even with an error it returns the replicas that were stored, so that they
+// can be deleted.
 func (w *writer) put(part int, data []byte) (honeyant.ChunkRef, error) {
 	id := chunkID(w.kept.Holds.Incarnation, w.kept.Number, part)
 	ref, err := w.m.o.Chunks.Write(w.ctx, id, data, w.stores, nil)
@@ -239,7 +250,8 @@ func (w *writer) verify() error {
 			return err
 		}
 	}
-	w.pass, w.pairs = "decoding the backup", 0
+	w.pass = "decoding the backup"
+	w.pairs = 0
 	if w.since != nil && w.links > 0 { // the links below were decoded when they were made
 		own, err := w.open(&w.kept)
 		if err != nil {

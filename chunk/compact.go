@@ -10,9 +10,16 @@ import (
 	"github.com/honeyant/honeyant/disk"
 )
 
-// compaction is one step of giving space back: the live records of some segments are copied into a
-// new one, a checkpoint says so, and the old ones go [C11]. If the first has more than there is
-// room for, only its last records are copied, and it is cut short.
+// Deletes leave dead records in segments. Compaction gives that space back while reads and deletes
+// go on, and a crash may come at any step.
+//
+// Two things hold throughout [C11]. An original is removed only after its copy is synced and a
+// checkpoint names the copy. And a record that is deleted meanwhile is marked dead in the copy too,
+// so it never comes back.
+
+// compaction is one step: it copies the live records of some segments into a new one, makes a
+// checkpoint, and removes the old ones. If there is no room for all records of the first segment,
+// it copies only the last ones, and truncates that segment.
 type compaction struct {
 	*keeper
 	room  room
@@ -25,7 +32,7 @@ type compaction struct {
 	written int64
 }
 
-// part is the end of a segment, from a byte on; from 0 it is all of it.
+// part is what a step takes of a segment: all bytes from the offset from on.
 type part struct {
 	*row
 	from int64
@@ -55,7 +62,8 @@ func (k *keeper) compact(victims []*row, space room) (err error) {
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.index.gone, s.copied = nil, 0
+		s.index.gone = nil
+		s.copied = 0
 	}()
 	for _, r := range victims {
 		more, err := c.take(r)
@@ -88,7 +96,8 @@ func (c *compaction) take(r *row) (bool, error) {
 	}
 	first, size := len(records), c.to.end-sectorSize
 	for ; first > 0 && len(c.moves)+len(records)-first < packedMost; first-- {
-		if size += records[first-1].weight(); size > c.room.step {
+		size += records[first-1].weight()
+		if size > c.room.step {
 			if first == len(records) && len(c.parts) == 0 && size <= c.room.most {
 				first--
 			}
@@ -118,7 +127,7 @@ func (c *compaction) take(r *row) (bool, error) {
 	return first == 0, nil
 }
 
-// pacedReader reads for long work.
+// pacedReader pauses between reads, as keeper.pace does.
 type pacedReader struct {
 	io.ReaderAt
 	k *keeper
@@ -200,7 +209,8 @@ func (c *compaction) copy(seg *segment, rec *record) error {
 		}
 	}
 	to := *rec
-	to.at, to.head = c.to.address(c.to.end), headSize(rec.sum.Length, rec.flags)
+	to.at = c.to.address(c.to.end)
+	to.head = headSize(rec.sum.Length, rec.flags)
 	head, err := c.next(int64(to.head))
 	if err != nil {
 		return err
@@ -222,14 +232,17 @@ func (c *compaction) copy(seg *segment, rec *record) error {
 }
 
 func (c *compaction) create() (err error) {
-	if c.to.number, err = c.s.newNumber(); err != nil {
+	c.to.number, err = c.s.newNumber()
+	if err != nil {
 		return err
 	}
 	h := newSegmentHeader(c.s.key, c.to.number, true)
-	if c.file, err = c.s.fs.Create(copyName(c.to.number)); err != nil {
+	c.file, err = c.s.fs.Create(copyName(c.to.number))
+	if err != nil {
 		return c.blame(err)
 	}
-	c.to.salt, c.buf = h.salt, append(make([]byte, 0, 2*slabBody), h.encode()...)
+	c.to.salt = h.salt
+	c.buf = append(make([]byte, 0, 2*slabBody), h.encode()...)
 	return nil
 }
 
@@ -240,7 +253,8 @@ func (c *compaction) next(n int64) ([]byte, error) {
 			return nil, err
 		}
 	}
-	c.buf, c.to.end = append(c.buf, zeros[:n]...), c.to.end+n
+	c.buf = append(c.buf, zeros[:n]...)
+	c.to.end = c.to.end + n
 	return c.buf[len(c.buf)-int(n):], nil
 }
 
@@ -253,15 +267,17 @@ func (c *compaction) write() error {
 	if err != nil {
 		return c.blame(err)
 	}
-	c.buf, c.written = c.buf[:0], c.to.end
+	c.buf = c.buf[:0]
+	c.written = c.to.end
 	c.s.mu.Lock()
 	c.s.copied = c.written
 	c.s.mu.Unlock()
 	return c.pace(n)
 }
 
-// commit makes the copies count. No delete runs from the moment the copies' marks are right until
-// the originals are gone for good, so that no dead record ever has a live twin.
+// commit switches the store to the copies, and removes the originals. Deletes wait from markGone
+// until the originals are gone for good. Otherwise a record could be dead in one place and live in
+// the other.
 func (c *compaction) commit() error {
 	s := c.s
 	if c.file != nil {
@@ -330,7 +346,7 @@ func (c *compaction) markGone() error {
 	return c.file.Sync()
 }
 
-// amend makes a draft tell of the moves, and returns what becomes of the parts' rows.
+// amend enters the moves into the draft of a checkpoint. It returns the new rows of the parts.
 func (c *compaction) amend(d *draft) (after []*row) {
 	for _, p := range c.parts {
 		after = append(after, d.rows[slices.IndexFunc(d.rows, func(r *row) bool { return r.number == p.number })])
@@ -346,9 +362,11 @@ func (c *compaction) amend(d *draft) (after []*row) {
 		d.changes = append(d.changes, m.entry)
 	}
 	if r, from := after[0], c.parts[0].from; from > 0 {
-		// All of the end that was not copied counts as a hole, so the rest never seems too small.
+		// What was cut off and not copied is assumed to have been holes. So the space that the rest
+		// of the segment takes is never underestimated.
 		r.punched = max(0, r.punched-max(0, r.end-from-c.to.payload))
-		r.end, d.cut = from, r.number
+		r.end = from
+		d.cut = r.number
 	}
 	if c.file != nil {
 		d.rows = append(d.rows, &c.to)
@@ -356,12 +374,18 @@ func (c *compaction) amend(d *draft) (after []*row) {
 	return after
 }
 
-// apply does in memory what amend did to the draft; Store.mu.
+// apply does in memory what amend did to the draft. Store.mu is held.
 func (c *compaction) apply(after []*row) {
 	t := &c.s.segments
 	for i, p := range c.parts {
 		a := after[i]
-		t.change(p.row, func() { p.end, p.punched, p.payload, p.sum, p.live = a.end, a.punched, a.payload, a.sum, a.live })
+		t.change(p.row, func() {
+			p.end = a.end
+			p.punched = a.punched
+			p.payload = a.payload
+			p.sum = a.sum
+			p.live = a.live
+		})
 		c.emptied = c.emptied || p.from > 0 && p.live == 0
 	}
 	for _, m := range c.moves {

@@ -10,6 +10,10 @@ import (
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
+// After a crash, a store reads all that was written since its last checkpoint. The keeper bounds
+// that by making checkpoints, and gives back the space of deleted chunks. It does one piece of work
+// at a time. Long work calls pace, so a checkpoint that is due never waits for it to end.
+
 const (
 	// maxDebt bounds what a start after a crash reads, in bytes. A large record counts as
 	// smallChunk, since only its head is read: 256 seeks.
@@ -21,8 +25,8 @@ const (
 	calmBytes   = 1 << 20 // put or deleted in a tick, up to which the store is at rest
 	paceBytes   = 4 << 20 // of background work between two pauses
 
-	// A checkpoint is made for the sake of deletes once they have freed freedPart times its
-	// size. A crash before makes them count as used until the next inventory.
+	// Deletes cause a checkpoint once they have freed freedPart times its size. After a crash
+	// before that, the deleted chunks count as used until the next inventory.
 	freedPart = 32
 )
 
@@ -38,7 +42,7 @@ type keeper struct {
 	merged    []*run // still named by the checkpoint on disk
 	postponed map[uint64]postponement
 	paced     int64     // bytes since the last pause
-	resumed   time.Time // its end
+	resumed   time.Time // the end of that pause
 	reported  time.Time
 
 	// Guarded by Store.mu.
@@ -79,7 +83,7 @@ func (s *Store) Upgrade() error {
 	return nil
 }
 
-// note counts a put or a delete of n bytes; Store.mu.
+// note counts a put or a delete of n bytes. Store.mu is held.
 func (k *keeper) note(n int64) {
 	k.debt += min(n, smallChunk)
 	k.traffic += max(n, 1)
@@ -91,7 +95,7 @@ func (k *keeper) note(n int64) {
 
 func (k *keeper) nudge() { wait.Wake(k.wake) }
 
-// due reports whether a checkpoint cannot wait; Store.mu.
+// due reports whether a checkpoint cannot wait. Store.mu is held.
 func (k *keeper) due() bool {
 	return !k.blocked && (k.debt >= maxDebt || k.s.index.unsaved() >= maxUnsaved || k.size == 0 && k.dirty && k.s.index.count > 0)
 }
@@ -103,14 +107,16 @@ func (k *keeper) run() {
 		k.resumed = time.Now()
 		k.report(k.maintain())
 		if ticked {
-			again, tick = k.tidy(), nil
+			again = k.tidy()
+			tick = nil
 		}
 		k.turn.Give()
 		if again && tick == nil {
 			tick = time.After(tidyEvery)
 		}
 		k.s.mu.Lock()
-		if k.ticking = again; !again && k.traffic > 0 {
+		k.ticking = again
+		if !again && k.traffic > 0 {
 			k.nudge()
 		}
 		k.s.mu.Unlock()
@@ -118,7 +124,8 @@ func (k *keeper) run() {
 		case <-k.stop:
 			return
 		case <-k.wake:
-			again, ticked = true, false
+			again = true
+			ticked = false
 		case <-tick:
 			ticked = true
 		}
@@ -179,7 +186,8 @@ func (k *keeper) tidy() bool {
 	s.mu.Lock()
 	traffic := k.traffic
 	due := k.blocked || k.freed > freedPart*k.size
-	k.traffic, k.blocked = 0, false
+	k.traffic = 0
+	k.blocked = false
 	s.mu.Unlock()
 	var err error
 	if due {
@@ -207,12 +215,14 @@ func (k *keeper) pace(n int64) error {
 	if k.stopped() {
 		return errClosed("chunk.Store")
 	}
-	if k.paced += n; k.paced >= paceBytes {
+	k.paced += n
+	if k.paced >= paceBytes {
 		select {
 		case <-time.After(min(time.Since(k.resumed), time.Second)):
 		case <-k.stop:
 		}
-		k.paced, k.resumed = 0, time.Now()
+		k.paced = 0
+		k.resumed = time.Now()
 	}
 	k.s.mu.RLock()
 	due := k.due()
@@ -243,7 +253,7 @@ func (k *keeper) close() {
 	}
 }
 
-// bytes returns what the index takes on disk; Store.mu.
+// bytes returns what the index takes on disk. Store.mu is held.
 func (k *keeper) bytes() int64 {
 	n := k.size
 	for _, r := range k.s.index.runs {

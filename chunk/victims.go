@@ -9,13 +9,18 @@ import (
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
-// Waste is left alone up to a part of the live bytes plus a slack. A busy store with room allows
-// more, since much of what it would copy dies soon.
+// Compaction pays for free space by copying live bytes. This file chooses the segments that are
+// worth it, the victims: those that free the most for each byte copied come first. Only sealed
+// segments are compacted, and a step's size is bounded by the space that is left [C8].
+
+// A store tolerates waste up to its live bytes divided by a part, plus a slack. A busy store with
+// room tolerates more, since much of what it would copy dies soon.
 const (
 	calmPart, calmSlack = 8, 1 << 20
 	busyPart, busySlack = 2, 8 << 20
 
-	// A segment with more than calmSlack and cheapFactor times its live bytes of waste always goes.
+	// A segment is always compacted if its waste exceeds cheapFactor times its live bytes, plus
+	// calmSlack.
 	cheapFactor = 4
 
 	// Each start begins new segments. Those below tinySegment bytes are joined when there are many.
@@ -45,10 +50,12 @@ func (k *keeper) postpone(number uint64) {
 	k.postponed[number] = postponement{time.Now().Add(pause), pause}
 }
 
-// roomNow takes a step out of the part of the capacity that puts leave free [C8]; Store.mu.
+// roomNow returns how much a step may write. That comes out of the capacity that puts leave free
+// [C8]. Store.mu is held.
 func (k *keeper) roomNow(free int64) room {
 	s := k.s
-	capacity, taken := s.capacity(free), s.used()+s.spare
+	capacity := s.capacity(free)
+	taken := s.used() + s.spare
 	r := room{most: min(s.options.SegmentSize, maxPacked) - sectorSize}
 	if s.options.Capacity > taken { // a store that is over its capacity has to shrink, too
 		r.most = min(r.most, s.options.Capacity-taken-sectorSize)
@@ -69,15 +76,18 @@ func (k *keeper) pick(calm bool) ([]*row, room) {
 	s.deactivate(func(_ int, seg *segment) bool { return slices.Contains(victims, seg.row) })
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return slices.DeleteFunc(victims, func(r *row) bool { return !r.sealed }), space // writers are left
+	// Unsealed: it still has writers.
+	return slices.DeleteFunc(victims, func(r *row) bool { return !r.sealed }), space
 }
 
-// choose needs Store.mu.
+// choose returns the victims for a step of so many bytes: wasteful segments, or else tiny ones to
+// join. thorough tolerates less waste. Store.mu is held.
 func (k *keeper) choose(thorough bool, step int64) (victims []*row) {
 	t := &k.s.segments
 	part, slack := int64(busyPart), int64(busySlack)
 	if thorough {
-		part, slack = calmPart, calmSlack
+		part = calmPart
+		slack = calmSlack
 	}
 	excess := t.used - sectorSize*int64(len(t.rows)) - t.payload - t.payload/part - slack
 	cheap := func(r *row) bool { return r.sealed && r.waste() > calmSlack+cheapFactor*r.payload }
@@ -97,7 +107,8 @@ func (k *keeper) choose(thorough bool, step int64) (victims []*row) {
 	slices.SortStableFunc(wasteful, func(a, b *row) int { return cmp.Compare(cost(a), cost(b)) })
 	bytes, records := int64(0), int32(0)
 	fits := func(r *row) bool {
-		bytes, records = bytes+r.payload, records+r.live
+		bytes = bytes + r.payload
+		records = records + r.live
 		return bytes <= step && records <= packedMost && len(victims) < victimsMost
 	}
 	for _, r := range wasteful {
@@ -107,7 +118,8 @@ func (k *keeper) choose(thorough bool, step int64) (victims []*row) {
 		if !fits(r) && len(victims) > 0 {
 			break
 		}
-		victims, excess = append(victims, r), excess-r.waste()
+		victims = append(victims, r)
+		excess = excess - r.waste()
 	}
 	if len(victims) > 0 || len(tiny) <= tinyMost {
 		return victims

@@ -15,6 +15,13 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
+// A chunk cannot change, and lives as long as any extent uses it. So deleted small files and
+// overwritten ranges leave sparse chunks, which waste space. This file decides which of them to
+// rewrite and when; repack_move.go does it (J6).
+//
+// The job keeps no state that must last. The metadata list the sparse chunks, and an interrupted
+// rewrite leaves only a new chunk that no extent uses.
+
 // Data reads and writes the bytes of chunks; replica.Client implements it. Safe for concurrent use.
 type Data interface {
 	// Read fills p with the chunk's bytes from off on, verified.
@@ -26,10 +33,7 @@ type Data interface {
 		next func(bad []honeyant.StoreID) (honeyant.StoreID, bool)) (honeyant.ChunkRef, error)
 }
 
-// repacker moves what is used of sparse chunks into new ones (J6): packs of small files of which
-// some are deleted, and chunks that were overwritten in places. It keeps nothing that must last:
-// the metadata list what is sparse, and a rewrite that was broken off leaves a chunk that nobody
-// lists.
+// repacker is the job that moves the used bytes of sparse chunks into new chunks.
 type repacker struct {
 	packWriter
 	seen    *sightings[sparse]
@@ -38,7 +42,7 @@ type repacker struct {
 	none    uint64    // Options.Applied when no chunk was sparse
 }
 
-// sparse is what is noted of a chunk on that list.
+// sparse is what the job remembers of a sparse chunk.
 type sparse struct {
 	unused   int64     // as last listed
 	changed  time.Time // when that was first seen
@@ -69,18 +73,21 @@ type PackState struct {
 
 // less takes rewritten chunks off the counts.
 func (s *PackState) less(chunks, bytes uint64) {
-	s.Sparse, s.SparseBytes = s.Sparse-min(s.Sparse, chunks), s.SparseBytes-min(s.SparseBytes, bytes)
+	s.Sparse = s.Sparse - min(s.Sparse, chunks)
+	s.SparseBytes = s.SparseBytes - min(s.SparseBytes, bytes)
 }
 
 // step goes through the list of sparse chunks once, and rewrites those whose time has come.
 func (r *repacker) step(ctx context.Context, p *worker.Pace) (bool, error) {
-	m, applied := r.s.o.Map(), r.s.applied()
+	m := r.s.o.Map()
+	applied := r.s.applied()
 	if m == nil || r.s.o.Data == nil || applied != 0 && applied == r.none && (r.indexed || wire.LevelOf(m) < feature.Uses) {
 		return false, nil
 	}
 	if !r.indexed && wire.LevelOf(m) >= feature.Uses {
 		reply, err := meta.Do(ctx, r.s.o.Meta, &meta.IndexExtents{Volume: r.s.o.Volume})
-		if r.indexed = err == nil && !reply.More; !r.indexed {
+		r.indexed = err == nil && !reply.More
+		if !r.indexed {
 			p.Progress("indexing the extents of an earlier version", 0, 0)
 			return err == nil, err
 		}
@@ -107,11 +114,14 @@ func (r *repacker) step(ctx context.Context, p *worker.Pace) (bool, error) {
 			return false, err
 		}
 	}
-	if r.seen.end(); len(r.seen.of) == 0 {
+	r.seen.end()
+	if len(r.seen.of) == 0 {
 		r.none = applied
 	}
 	r.s.update(func(st *State) {
-		if st.Packs.Sparse, st.Packs.SparseBytes = r.left.Sparse, r.left.SparseBytes; r.left.Sparse == 0 {
+		st.Packs.Sparse = r.left.Sparse
+		st.Packs.SparseBytes = r.left.SparseBytes
+		if r.left.Sparse == 0 {
 			st.Packs.Stuck = ""
 		}
 	})
@@ -129,7 +139,8 @@ func (r *repacker) measure(ctx context.Context, page *meta.ChunksReply) error {
 		if one := r.seen.see(c.ID, time.Now()); one == nil {
 			changed = append(changed, c.ID)
 		} else if time.Since(one.notes.measured) >= r.s.o.SparseDelay/4 {
-			changed, one.notes.measured = append(changed, c.ID), time.Now()
+			changed = append(changed, c.ID)
+			one.notes.measured = time.Now()
 		}
 	}
 	for len(changed) > 0 {
@@ -149,9 +160,11 @@ func (r *repacker) note(page *meta.ChunksReply) (due []sparseChunk) {
 	if m == nil {
 		return nil
 	}
-	now, delay := time.Now(), r.s.delay(m, r.s.o.SparseDelay)
+	now := time.Now()
+	delay := r.s.delay(m, r.s.o.SparseDelay)
 	for i, c := range page.Chunks {
-		use, one := page.Uses[i], r.seen.see(c.ID, now)
+		use := page.Uses[i]
+		one := r.seen.see(c.ID, now)
 		if !record.Wasteful(use.Waste, c.Sum.Length) {
 			continue // it waits to be measured
 		}
@@ -160,7 +173,8 @@ func (r *repacker) note(page *meta.ChunksReply) (due []sparseChunk) {
 		if one != nil {
 			n := &one.notes
 			if n.changed.IsZero() || n.unused != use.Unused {
-				n.unused, n.changed = use.Unused, now
+				n.unused = use.Unused
+				n.changed = now
 			}
 			since := n.changed
 			if 2*use.Waste > uint64(c.Sum.Length) {
@@ -203,7 +217,7 @@ func (r *repacker) rewriteAll(ctx context.Context, p *worker.Pace, due []sparseC
 		p.Progress("rewriting sparse chunks", 0, uint64(len(due)))
 		var batch []sparseChunk
 		first := due[0]
-		due = slices.DeleteFunc(due, func(c sparseChunk) bool { // what shares a chunk has one policy
+		due = slices.DeleteFunc(due, func(c sparseChunk) bool { // a new chunk has a single policy
 			fits := c.PolicyAt == first.PolicyAt && c.Policy.Equal(first.Policy) && len(batch) < repackAtOnce
 			if fits {
 				batch = append(batch, c)
@@ -223,7 +237,7 @@ func (r *repacker) rewriteAll(ctx context.Context, p *worker.Pace, due []sparseC
 	return nil
 }
 
-// rest lets a chunk alone for a while, longer each time.
+// rest leaves a chunk alone for a while, longer each time.
 func (r *repacker) rest(id honeyant.ChunkID) {
 	if one := r.seen.of[id]; one != nil {
 		n := &one.notes

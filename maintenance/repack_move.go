@@ -12,10 +12,14 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
+// A rewrite reads the used ranges of sparse chunks into a pack, stores that as a new chunk, and
+// then points the extents at it. Files may change meanwhile. So each extent moves by
+// compare-and-swap (meta.Repack), and an old chunk dies only with its last extent.
+
 // A new chunk is full at repackSize. It is larger only if it comes from a single old one.
 const repackSize = honeyant.ChunkSize / 2
 
-// rewrite moves what is used of chunks, which have one policy.
+// rewrite moves the used bytes of a batch of chunks, which all have the same policy.
 func (r *repacker) rewrite(ctx context.Context, p *worker.Pace, batch []sparseChunk) error {
 	var unlisted []honeyant.ChunkID
 	for _, c := range batch {
@@ -46,7 +50,8 @@ func (r *repacker) rewrite(ctx context.Context, p *worker.Pace, batch []sparseCh
 
 // add puts what is used of a chunk into the pack. It first stores a pack that is full.
 func (r *repacker) add(ctx context.Context, p *worker.Pace, pack *newPack, c *meta.ChunkInfo, extents []meta.PlacedExtent) error {
-	parts, used := usedParts(extents), 0
+	parts := usedParts(extents)
+	used := 0
 	for _, part := range parts {
 		used += int(part.to - part.from)
 	}
@@ -84,18 +89,21 @@ func (r *repacker) find(ctx context.Context, p *worker.Pace, ids []honeyant.Chun
 		for _, e := range page.Found {
 			found[e.Chunk] = append(found[e.Chunk], e)
 		}
-		for n += len(page.Found); n > repackExtents; {
+		n += len(page.Found)
+		for n > repackExtents {
 			last := scan.Chunks[len(scan.Chunks)-1]
 			n -= len(found[last])
 			delete(found, last)
-			if scan.Chunks = scan.Chunks[:len(scan.Chunks)-1]; len(scan.Chunks) == 0 {
-				r.rest(last) // clones without number
+			scan.Chunks = scan.Chunks[:len(scan.Chunks)-1]
+			if len(scan.Chunks) == 0 {
+				r.rest(last) // this chunk alone has too many extents
 			}
 		}
 		if page.EOF {
 			break
 		}
-		scan.From, scan.Offset = page.Next, page.Offset
+		scan.From = page.Next
+		scan.Offset = page.Offset
 		if err := p.Wait(ctx); err != nil {
 			return nil, err
 		}
@@ -134,7 +142,8 @@ func (r *repacker) gather(ctx context.Context, pack *newPack, c *meta.ChunkInfo,
 	if v.lost() {
 		return honeyant.E("maintenance.repack", honeyant.Unavailable, c.ID.String(), errors.New("no copy can be read now"))
 	}
-	ref, data := v.ref(c), pack.data
+	ref := v.ref(c)
+	data := pack.data
 	moves := make([]meta.Move, 0, len(extents))
 	for len(parts) > 0 {
 		n := 1 // a store reads whole frames, so the gaps within them come along
@@ -155,7 +164,9 @@ func (r *repacker) gather(ctx context.Context, pack *newPack, c *meta.ChunkInfo,
 		}
 		parts = parts[n:]
 	}
-	pack.data, pack.moves, pack.from = data, append(pack.moves, moves...), append(pack.from, *c)
+	pack.data = data
+	pack.moves = append(pack.moves, moves...)
+	pack.from = append(pack.from, *c)
 	for _, r := range v.sources {
 		pack.follow(r.Store)
 	}
@@ -166,7 +177,12 @@ var errNoMap = honeyant.E("maintenance.repack", honeyant.Unavailable, "", errors
 
 // finish stores a pack, commits it, and empties it for the next one.
 func (r *repacker) finish(ctx context.Context, p *worker.Pace, pack *newPack) error {
-	defer func() { pack.data, pack.moves, pack.from, pack.buckets = pack.data[:0], nil, nil, nil }()
+	defer func() {
+		pack.data = pack.data[:0]
+		pack.moves = nil
+		pack.from = nil
+		pack.buckets = nil
+	}()
 	if len(pack.moves) == 0 {
 		return nil
 	}
@@ -177,7 +193,7 @@ func (r *repacker) finish(ctx context.Context, p *worker.Pace, pack *newPack) er
 	moved, err := r.move(ctx, m, pack)
 	freed := -int64(len(pack.data))
 	for _, c := range pack.from {
-		r.rest(c.ID) // what of it has changed meanwhile is looked at later
+		r.rest(c.ID) // extents that did not move are tried again later
 		freed += int64(c.Sum.Length)
 	}
 	if err != nil {
@@ -189,7 +205,8 @@ func (r *repacker) finish(ctx context.Context, p *worker.Pace, pack *newPack) er
 	}
 	p.Count("rewritten", emptied)
 	r.s.update(func(st *State) {
-		if st.Packs.Stuck = ""; emptied > 0 {
+		st.Packs.Stuck = ""
+		if emptied > 0 {
 			r.left.less(emptied, uint64(max(0, freed)))
 			st.Packs.less(emptied, uint64(max(0, freed)))
 			st.Packs.Rewritten += emptied

@@ -432,7 +432,8 @@ func TestRepackRace(t *testing.T) {
 			}
 		})
 	}
-	if t.Logf("%d extents moved, %d had changed", moved, skipped); moved == 0 || skipped == 0 {
+	t.Logf("%d extents moved, %d had changed", moved, skipped)
+	if moved == 0 || skipped == 0 {
 		t.Error("nothing came between")
 	}
 }
