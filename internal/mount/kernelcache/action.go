@@ -128,7 +128,8 @@ type busy struct {
 func (b *busy) begin() { b.n++ }
 
 func (b *busy) end() {
-	if b.n--; b.n == 0 && b.done != nil {
+	b.n--
+	if b.n == 0 && b.done != nil {
 		close(b.done)
 		b.done = nil
 	}

@@ -43,10 +43,11 @@ type Cache struct {
 	DropsPages  bool
 	protectFrom uint64 // how many cached bytes are worth keeping through stat and open
 
-	// files guards all pages and what follows. It is taken before the volume's locks, and mu after.
+	// files guards all pages records and the fields below. The order of the locks is files, those
+	// of the volume, mu.
 	files  sync.Mutex
 	closed [len(mostClosed)]map[honeyant.Ino]*pages
-	warned instant.Time // of a failed nudge
+	warned instant.Time // when a failed nudge was last logged as a warning
 }
 
 // catalog is the part of a Cache that needs no open file: the records, timeouts, listings, recalls
@@ -83,7 +84,7 @@ type inode struct {
 	pages   *pages // written under both locks
 }
 
-// kind is a kind of metadata. The kernel caches the last two without a timeout.
+// kind is a kind of metadata. The kernel caches ACLs and listings without a timeout.
 type kind uint8
 
 const (
@@ -110,91 +111,91 @@ func Slot(ino honeyant.Ino) uint64 { return uint64(ino) * 0x9e3779b97f4a7c15 >> 
 
 var pageSize = uint64(os.Getpagesize())
 
-// safeguard is a step that keeps a byte or a name right. The tests demand that the model fails
-// without it.
+// safeguard names a step that keeps a byte or a name right. c.does(s) is always true in the
+// product. The tests turn each step off in turn, and demand that the model then fails.
 type safeguard uint8
 
 const (
-	_ safeguard = iota
-	refuseLateTimeouts
-	verifyNames
-	verifyNamesAgain
-	refuseTimeoutsInDoubt
-	spareUnchangedNames
-	keepUnleasedRecalled
-	keepLaterRecalls
-	awaitNameReplies
-	awaitOwnNames
-	outwaitAbsence
-	expireAttrs
-	trackACLs
-	queueRecalls
-	awaitNewInodes
-	expireOwnChanges
-	outwaitTimeouts
-	expireListings
-	expireListingsAgain
-	expireUnleasedListings
-	dropInheritedListings
-	countChanges
-	compareVersions
-	sealOnlyUnchanged
-	doubtTentative
-	doubtOwnChanges
-	doubtFailedChanges
-	spoilChanged
-	spoilByWrites
-	spoilUnfinished
-	awaitFirstDrop
-	forgetInheritedPages
-	dropFenced
-	refreshForAttrs
-	refreshForLocks
-	refreshForOpens
-	raiseAtFirstOpen
-	raiseAfterDrop
-	awaitEarlierRefresh
-	repeatFailedRefresh
-	dropAfterFailure
-	awaitReaders
-	awaitSiblings
-	awaitReadersOfRefresh
-	askWhileRefreshing
-	askWhileBehind
-	noteShortReads
-	holdForForcedAttrs
-	refuseOldForcedAttrs
-	lowerByNudge
-	discardForNudge
-	discardAtFirstOpen
-	askWhileOversized
-	leaveShrunkToReply
-	rememberSizes
-	noteWrittenSizes
-	forgetInheritedSize
-	noteFailedWrites
-	dropBeforeDirect
-	dropAfterDirect
-	dropOvertaken
-	awaitOvertakenPage
-	awaitOvertakenDrops
-	filterWriteback
-	awaitWritebacks
-	refuseLatePushes
-	refusePushesToWriters
-	blockPushesToRefresh
-	blockPushesToResize
-	awaitPushes
-	dropLatePushes
-	showNewAccess
-	askAgainForMtime
-	refuseMtimeNudges
-	holdForMtimeNudge
-	forcePermissions
-	refreshDuringWrites
-	followFiles
-	noteTailLoaders
-	doubtLateNudges
+	_                      safeguard = iota
+	refuseLateTimeouts               // no timeout if an invalidation came after the request began
+	verifyNames                      // check a recalled directory's names before its GETATTR reply
+	verifyNamesAgain                 // a verification that was already running does not count
+	refuseTimeoutsInDoubt            // no timeout while a directory's names are unverified
+	spareUnchangedNames              // expire only the names that have changed
+	keepUnleasedRecalled             // a name without a lease leaves its directory unverified
+	keepLaterRecalls                 // so does a recall during the verification
+	awaitNameReplies                 // expire a name only after the kernel has processed its replies
+	awaitOwnNames                    // verify only after the kernel has applied its own change
+	outwaitAbsence                   // wait for the timeout of a missing name that was not expired
+	expireAttrs                      // a recall expires the attributes
+	trackACLs                        // and the ACLs
+	queueRecalls                     // a recall waits for the notifications of earlier ones
+	awaitNewInodes                   // expire again while a reply in flight may create the inode
+	expireOwnChanges                 // a local change expires the replies in flight to other threads
+	outwaitTimeouts                  // if notifications fail, a recall waits for all timeouts
+	expireListings                   // a recall expires the listing
+	expireListingsAgain              // and again after the replies in flight
+	expireUnleasedListings           // expire a listing that was read without a lease
+	dropInheritedListings            // the first open drops what an earlier daemon may have listed
+	countChanges                     // detect a change by the volume's count, not by the mtime
+	compareVersions                  // and that of a closed file by its version
+	sealOnlyUnchanged                // a closed file that has changed gets no version
+	doubtTentative                   // an open drops the pages if a change may be uncounted
+	doubtOwnChanges                  // a local change keeps the pages valid only if it was alone
+	doubtFailedChanges               // and only if it succeeded
+	spoilChanged                     // a first open drops the pages of a changed file
+	spoilByWrites                    // an open after a write drops the pages, unless protected
+	spoilUnfinished                  // so does one after a close during a refresh or a drop
+	awaitFirstDrop                   // an open's drop counts only after a request on that handle
+	forgetInheritedPages             // pages from an earlier daemon count as stale
+	dropFenced                       // drop the pages when a program loses its lock
+	refreshForAttrs                  // refresh before a reply with attributes
+	refreshForLocks                  // refresh before a lock is granted
+	refreshForOpens                  // refresh before another open of an open file
+	raiseAtFirstOpen                 // a first open raises the kernel's size
+	raiseAfterDrop                   // a refresh raises the size after it has dropped the pages
+	awaitEarlierRefresh              // a refresh that was already running does not count
+	repeatFailedRefresh              // a failed refresh leaves the pages marked as stale
+	dropAfterFailure                 // an open whose refresh failed drops the pages
+	awaitReaders                     // raise the size only when no thread holds the last page
+	awaitSiblings                    // after a timeout, wait for all threads of those processes
+	awaitReadersOfRefresh            // a direct write during a refresh waits for the readers too
+	askWhileRefreshing               // no timeout during a refresh or a drop
+	askWhileBehind                   // no timeout while the pages are stale
+	noteShortReads                   // a short READ leaves zeros in the last page
+	holdForForcedAttrs               // other replies wait until the kernel has taken a forced size
+	refuseOldForcedAttrs             // never force a size that is out of date
+	lowerByNudge                     // lower the size by a short READ, not by a reply
+	discardForNudge                  // the kernel discards a reply whose refresh has not succeeded
+	discardAtFirstOpen               // a first open ends earlier replies that would lower the size
+	askWhileOversized                // no timeout while the kernel's size may be too large
+	leaveShrunkToReply               // without a nudge, let the reply lower the size
+	rememberSizes                    // remember the sizes shown of closed files
+	noteWrittenSizes                 // a write raises the size that the kernel may have
+	forgetInheritedSize              // the size from an earlier daemon is unknown
+	noteFailedWrites                 // a short write leaves the pages stale
+	dropBeforeDirect                 // drop the range before a direct write, if the kernel does not
+	dropAfterDirect                  // drop it afterwards, since a reader may have loaded it
+	dropOvertaken                    // drop a written range if a READ may have overtaken the WRITE
+	awaitOvertakenPage               // a write that ends with a whole page waits for that drop
+	awaitOvertakenDrops              // a refresh waits for it too
+	filterWriteback                  // ignore the writeback of pages from before an O_TRUNC
+	awaitWritebacks                  // an open with O_TRUNC waits for the writebacks in progress
+	refuseLatePushes                 // no push of bytes that were read before an invalidation
+	refusePushesToWriters            // no push to a file that is open for writing
+	blockPushesToRefresh             // a refresh stops the pushes first
+	blockPushesToResize              // so does a truncation
+	awaitPushes                      // wait for the pushes in progress
+	dropLatePushes                   // a push that outlasts that wait drops its own pages
+	showNewAccess                    // a new mode, owner or link count ends the pages' protection
+	askAgainForMtime                 // a reply with the previous mtime gets no timeout
+	refuseMtimeNudges                // refuse a nudge's SETATTR if the file has changed otherwise
+	holdForMtimeNudge                // other replies wait until the kernel has taken its reply
+	forcePermissions                 // a nudge brings new permissions before the kernel checks them
+	refreshDuringWrites              // refresh a shrunk file while a write extends it
+	followFiles                      // keep checking open files whose pages no lease covers
+	noteTailLoaders                  // a thread that got a short READ counts as a reader
+	doubtLateNudges                  // a nudge that outlasts the last close leaves the size unknown
 	safeguards
 )
 
@@ -203,7 +204,8 @@ func (c *catalog) does(s safeguard) bool { return c.without != s }
 // New returns the cache of a mount that cannot notify its kernel yet.
 func New(config Config) *Cache {
 	c := &Cache{protectFrom: 1 << 20}
-	c.Config, c.of = config, map[honeyant.Ino]*inode{}
+	c.Config = config
+	c.of = map[honeyant.Ino]*inode{}
 	c.follower = follower{c: c, files: map[honeyant.Ino]struct{}{}}
 	for i := range c.closed {
 		c.closed[i] = map[honeyant.Ino]*pages{}

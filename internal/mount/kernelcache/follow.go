@@ -55,7 +55,8 @@ func (w *follower) noteLoaded(f *openFile) Plan {
 	if f.loaded {
 		return nil
 	}
-	f.loaded, f.loadedSize = true, f.cached.Size
+	f.loaded = true
+	f.loadedSize = f.cached.Size
 	w.add(f.ino)
 	return w.schedule
 }
@@ -81,7 +82,8 @@ func (w *follower) schedule(do Do) error {
 func (w *follower) round(do Do) error {
 	w.c.mu.Lock()
 	files := w.files
-	w.files, w.due = map[honeyant.Ino]struct{}{}, false
+	w.files = map[honeyant.Ino]struct{}{}
+	w.due = false
 	w.c.mu.Unlock()
 	var unleased, leased []honeyant.Ino
 	for _, ino := range slices.Sorted(maps.Keys(files)) {

@@ -21,7 +21,8 @@ type listing struct {
 // OpenDir reports whether the kernel may cache a directory's listing, and keep the one that it has.
 // It fetches the listing again if that renews names which it would otherwise look up one by one.
 func (c *catalog) OpenDir(dir honeyant.Ino, lease Lease) (cache, keep bool) {
-	if cache = c.mayList(dir, lease); cache {
+	cache = c.mayList(dir, lease)
+	if cache {
 		c.withListing(dir, func(l *listing) {
 			keep = (l.opened || !c.does(dropInheritedListings)) && !(c.namesOn.Load() && l.searched && l.names.Age() > 0)
 			l.opened = true

@@ -115,7 +115,8 @@ func (m *model) change(ino honeyant.Ino, ownWrite bool, fn func(*world, *content
 	fn(w, c)
 	m.log("state %d: inode %d is %v", len(m.history)-1, ino, *c)
 	if f := m.memory[ino]; f != nil {
-		if f.known = *c; !ownWrite {
+		f.known = *c
+		if !ownWrite {
 			f.changes, f.committed = f.changes+1, *c
 			m.forget(f)
 		}
@@ -228,7 +229,8 @@ func (m *model) request(name string, serve func()) {
 	t := m.now
 	t.asking = true
 	m.yield()
-	if m.log("%s", name); name != "READ" && name != "WRITE" && name != "RELEASE" {
+	m.log("%s", name)
+	if name != "READ" && name != "WRITE" && name != "RELEASE" {
 		m.c.Asked(t.id)
 	}
 	serve()
@@ -263,7 +265,8 @@ func (m *model) serveGetAttr(ino honeyant.Ino, h *Handle) (r attrReply) {
 			m.beforeCheck(&a)
 		}
 		m.carry(m.c.BeforeAttrs(ino, from.Thread))
-		if r.Attr = a; h != nil {
+		r.Attr = a
+		if h != nil {
 			var plan Plan
 			timeout, plan = m.c.Revalidated(h, from.Thread, &r.Attr)
 			m.carry(plan)
@@ -357,13 +360,15 @@ func (m *model) serveOpen(h *Handle) (state int) {
 			m.memory[h.Ino] = f
 		}
 		f.opens++
-		if h.File = (&opening{f}); h.Truncate {
+		h.File = (&opening{f})
+		if h.Truncate {
 			state = m.change(h.Ino, false, func(_ *world, c *content) { c.resize(0) })
 		}
 		m.yield()
 		done(h.File)
 		plan := m.c.Open(h, m.now.id)
-		if m.yield(); m.sizing != nil && !h.Nudge {
+		m.yield()
+		if m.sizing != nil && !h.Nudge {
 			_ = m.await(Action{Done: m.sizing})
 		}
 		m.carry(plan)
@@ -377,7 +382,8 @@ func (m *model) serveRelease(h *Handle) {
 		m.c.Close(h)
 		m.yield()
 		f := h.File.(*opening).memory
-		if f.opens--; m.trouble != private || m.rng.IntN(2) == 0 {
+		f.opens--
+		if m.trouble != private || m.rng.IntN(2) == 0 {
 			m.commit(h.Ino)
 		}
 		m.forget(f)
@@ -393,7 +399,8 @@ func (m *model) serveRead(h *Handle, off, n int, uncached bool) (data []int) {
 		m.yield()
 		c := m.world().of[h.Ino]
 		data = c.cells[min(off, c.size):min(off+n, c.size)]
-		if m.yield(); push {
+		m.yield()
+		if push {
 			plan := m.c.Push(h.Ino, since, 0, frame[:bytesOf(c.size)], t.Off, t.Off+t.Size)
 			m.spawn(func() {
 				m.pushed[m.now] = c.cells[:]
@@ -415,7 +422,8 @@ var (
 func (m *model) serveWrite(h *Handle, t Transfer, data []int) (state int, err error) {
 	m.request("WRITE", func() {
 		data := append([]int(nil), data...)
-		if t.Thread = m.now.id; m.carry(m.c.BeforeWrite(h, t)) != nil {
+		t.Thread = m.now.id
+		if m.carry(m.c.BeforeWrite(h, t)) != nil {
 			return
 		}
 		if t.Mapped {

@@ -92,7 +92,8 @@ func (m *model) changeAttributes(in *kernelInode, r attrReply, version int) {
 // withPage calls fn once page n is not locked, if there is one.
 func (m *model) withPage(in *kernelInode, n int, fn func(*page)) {
 	if p := in.pages[n]; p != nil {
-		if m.sleep(func() bool { return !p.locked }, 0); in.pages[n] == p {
+		m.sleep(func() bool { return !p.locked }, 0)
+		if in.pages[n] == p {
 			fn(p)
 		}
 	}
@@ -141,7 +142,8 @@ func (m *model) lockPage(in *kernelInode, n int) *page {
 			in.pages[n] = new(page)
 		}
 		p := in.pages[n]
-		if m.lock(&p.locked); in.pages[n] == p {
+		m.lock(&p.locked)
+		if in.pages[n] == p {
 			m.sleep(func() bool { return !in.writing[n] }, 0)
 			return p
 		}
@@ -254,7 +256,8 @@ func (m *model) setAttr(in *kernelInode, truncates bool, serve func() (attrReply
 			in.resized[i]++
 		}
 		m.log("the kernel takes the size %d for %d", in.size, size)
-		if m.yield(); size != cellsOf(r.Size) {
+		m.yield()
+		if size != cellsOf(r.Size) {
 			m.truncatePages(in, cellsOf(r.Size))
 			m.invalidatePages(in, 0, len(in.pages))
 		}
@@ -429,7 +432,8 @@ func (m *model) list(cache bool) (other bool) {
 func (m *model) evict() {
 	for ino, in := range m.inodes {
 		if in != nil && in.ino != rootIno && in.users == 0 {
-			if m.inodes[ino] = nil; m.name != nil && m.name.in == in {
+			m.inodes[ino] = nil
+			if m.name != nil && m.name.in == in {
 				m.name = nil
 			}
 		}
@@ -453,7 +457,8 @@ func (m *model) notify(a Action) error {
 		return m.expireName(a.Name)
 	case ExpireAttrs, ExpireListing, DropPages: // fuse_reverse_inval_inode
 		m.touch(in)
-		if in.until, in.acl = 0, nil; a.Op == DropPages {
+		in.until, in.acl = 0, nil
+		if a.Op == DropPages {
 			m.linger()
 		}
 		if a.Op == ExpireListing {
@@ -472,7 +477,8 @@ func (m *model) notify(a Action) error {
 		end := cellsOf(a.Off + uint64(len(a.Data)))
 		m.grow(in, end)
 		for n := first; n < end/perPage; n++ {
-			if m.linger(); m.trouble == slowPushes && m.rng.IntN(2) == 0 {
+			m.linger()
+			if m.trouble == slowPushes && m.rng.IntN(2) == 0 {
 				m.pause(time.Duration(1+m.rng.IntN(10)) * time.Second)
 			}
 			p := m.lockPage(in, n)

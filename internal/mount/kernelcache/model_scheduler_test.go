@@ -109,7 +109,8 @@ func (s *scheduler) linger() {
 func (s *scheduler) sleep(until func() bool, patience time.Duration) bool {
 	t := s.now
 	if !until() {
-		if t.until, t.wake = until, 0; patience > 0 {
+		t.until, t.wake = until, 0
+		if patience > 0 {
 			t.wake = instant.Now().Add(patience)
 		}
 		t.suspend(struct{}{})

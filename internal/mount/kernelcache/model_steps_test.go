@@ -66,7 +66,8 @@ func peek(p *program) {
 func lockAndMap(p *program) {
 	floor := p.acknowledged
 	var err error
-	if p.request("SETLK", func() { err = p.carry(p.c.Locked(p.in.ino, p.now.id, time.Minute)) }); err == nil {
+	p.request("SETLK", func() { err = p.carry(p.c.Locked(p.in.ino, p.now.id, time.Minute)) })
+	if err == nil {
 		p.readBy(p.readPages, floor)
 	}
 }
@@ -99,7 +100,8 @@ func writeAndRead(p *program) { write(p); read(p) }
 
 // seekEnd goes by the kernel's size, not by the reply.
 func seekEnd(p *program) {
-	if p.getAttr(p.in, p.h); p.in.size != p.file().size {
+	p.getAttr(p.in, p.h)
+	if p.in.size != p.file().size {
 		p.fail("the end is at %d, not %d", p.in.size, p.file().size)
 	}
 }
@@ -109,7 +111,8 @@ func (p *program) writeAt(off int, data []int) {
 	p.writes[data[0]] = -1
 	state := p.write(p.in, p.h, off, data)
 	p.writes[data[0]] = state
-	if p.acknowledge(state); state > 0 && !p.h.Append && !slices.Equal(p.history[state].of[p.in.ino].cells[off:][:len(data)], data) {
+	p.acknowledge(state)
+	if state > 0 && !p.h.Append && !slices.Equal(p.history[state].of[p.in.ino].cells[off:][:len(data)], data) {
 		p.fail("a write of %v has stored other bytes", data)
 	}
 }
@@ -441,7 +444,8 @@ func (p *program) extend(h Handle) {
 		if h.Truncate {
 			p.want.resize(0)
 		}
-		if p.clock++; p.want.size < mostCells {
+		p.clock++
+		if p.want.size < mostCells {
 			data := []int{p.clock}
 			p.write(p.in, p.h, p.want.size, data)
 			p.want.write(p.want.size, data)

@@ -159,7 +159,8 @@ func (m *model) startDaemon() {
 		Siblings: func(uint32) []int { return m.programs },
 	})
 	m.c.without, m.c.protectFrom, m.c.DropsPages = m.without, pageSize, m.dropsPages
-	if m.c.Connect(); m.rng.IntN(8) > 0 {
+	m.c.Connect()
+	if m.rng.IntN(8) > 0 {
 		m.c.Enable()
 	}
 }
@@ -202,7 +203,8 @@ func play(s scenario, seed uint64, without safeguard, trace *strings.Builder) st
 	for i, r := range s.roles {
 		act := func(p *program) {
 			for range 16 / len(s.roles) {
-				if m.yield(); rng.IntN(2) == 0 {
+				m.yield()
+				if rng.IntN(2) == 0 {
 					m.pause(time.Duration(1+rng.IntN(30)) * tick)
 				}
 				r.steps[rng.IntN(len(r.steps))](p)
@@ -227,7 +229,8 @@ func play(s scenario, seed uint64, without safeguard, trace *strings.Builder) st
 	}
 	m.run()
 	m.trouble = 0
-	if m.spawn(func() { m.sync(m.walk().in); cat(&program{model: m}) }); m.failure == "" {
+	m.spawn(func() { m.sync(m.walk().in); cat(&program{model: m}) })
+	if m.failure == "" {
 		m.acknowledge(len(m.history) - 1)
 	}
 	m.run()
@@ -253,7 +256,8 @@ func TestModel(t *testing.T) {
 					}
 					var trace strings.Builder
 					failed = append(failed, seed)
-					if trace.WriteString(play(s, seed, 0, &trace)); shortest == "" || trace.Len() < len(shortest) {
+					trace.WriteString(play(s, seed, 0, &trace))
+					if shortest == "" || trace.Len() < len(shortest) {
 						shortest = trace.String()
 					}
 				}

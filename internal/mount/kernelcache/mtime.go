@@ -17,7 +17,9 @@ import (
 //   - Other replies have the true mtime, but the kernel is made to discard them. stat shows their
 //     values all the same.
 //
-// Each read and stat then costs a request, until a nudge brings the mtime.
+// Each read and stat then costs a request, until a nudge brings the mtime. A nudge is a system call
+// that the daemon makes on its own mount. The previous mtime is shown only while the file has
+// changed in no other way than through these pages.
 
 // written is the state of a file that is written through its pages.
 type written struct {
@@ -49,7 +51,10 @@ const (
 )
 
 func (w *written) set(a *honeyant.Attr) {
-	w.mtime, w.access, w.checks, w.seen = a.Mtime, accessOf(a), 0, false
+	w.mtime = a.Mtime
+	w.access = accessOf(a)
+	w.checks = 0
+	w.seen = false
 }
 
 // protected reports whether the pages are to be kept through stat and open, if they are good.
@@ -66,8 +71,8 @@ func (c *Cache) protectedAndGood(f *openFile) bool {
 	return c.protected(f.pages) && f.reads.drops.n == 0 && (f.running == nil || f.running.keeps) && c.good(f)
 }
 
-// Revalidated is due after BeforeAttrs for the GETATTR before a read. It may put the previous mtime
-// into a, and reports whether the reply may have a timeout.
+// Revalidated is due after BeforeAttrs, for the GETATTR that precedes a read. It may put the
+// previous mtime into a, and reports whether the reply may have a timeout.
 func (c *Cache) Revalidated(h *Handle, thread uint32, a *honeyant.Attr) (timeout bool, plan Plan) {
 	c.files.Lock()
 	defer c.files.Unlock()
@@ -80,8 +85,11 @@ func (c *Cache) Revalidated(h *Handle, thread uint32, a *honeyant.Attr) (timeout
 		return true, nil
 	}
 	stuck := c.LazyMtime && w.seen && f.nudge.paused() // only the true mtime brings timeouts back
-	if w.checks++; stuck || !c.good(f) || w.checks > min(w.cached, a.Size)/checkCost {
-		w.mtime, w.cached, w.seen = a.Mtime, 0, false
+	w.checks++
+	if stuck || !c.good(f) || w.checks > min(w.cached, a.Size)/checkCost {
+		w.mtime = a.Mtime
+		w.cached = 0
+		w.seen = false
 		return true, nil
 	}
 	a.Mtime = w.mtime
@@ -96,7 +104,8 @@ func (c *Cache) Shown(a *honeyant.Attr) (plan Plan) {
 	}
 	c.files.Lock()
 	defer c.files.Unlock()
-	ino, p := a.Ino, c.pagesOf(a.Ino)
+	ino := a.Ino
+	p := c.pagesOf(a.Ino)
 	if p == nil && a.Size > 0 {
 		p = new(pages)
 		c.setPages(ino, p)
@@ -119,13 +128,18 @@ func (c *Cache) Shown(a *honeyant.Attr) (plan Plan) {
 		return nil
 	}
 	if !c.protected(p) || p.open != nil && !c.good(p.open) || !c.unchanged(p, a) {
-		if w.cached = 0; w.mtime.Before(a.Mtime) { // else the reply may be late
-			w.mtime, w.seen = a.Mtime, false
+		w.cached = 0
+		if w.mtime.Before(a.Mtime) { // else the reply may be late
+			w.mtime = a.Mtime
+			w.seen = false
 		}
 		return nil
 	}
 	// A stat costs this request whether or not anyone reads the pages again.
-	if w.cached, w.checks, w.seen = w.cached-checkCost, w.checks+1, true; p.open != nil {
+	w.cached = w.cached - checkCost
+	w.checks = w.checks + 1
+	w.seen = true
+	if p.open != nil {
 		plan = c.considerNudge(p.open)
 	}
 	return plan.then(func(do Do) error {
@@ -176,7 +190,9 @@ func (c *Cache) considerNudge(f *openFile) Plan {
 		if err != nil || n.answer == nil {
 			n.failed = instant.Now()
 		} else {
-			w.mtime, w.access, w.checks = n.attr.Mtime, accessOf(&n.attr), 0
+			w.mtime = n.attr.Mtime
+			w.access = accessOf(&n.attr)
+			w.checks = 0
 		}
 		if n.answer != nil {
 			f.end(n.answer)
@@ -193,8 +209,11 @@ func (c *Cache) MtimeNudged(a *honeyant.Attr) (ok bool) {
 	c.with(a.Ino, func(f *openFile) {
 		n := &f.nudge
 		current := c.good(f) && a.Size == f.cached.Size || !c.does(refuseMtimeNudges)
-		if ok = n.running.n > 0 && f.running == nil && current; ok && c.does(holdForMtimeNudge) {
-			n.answer, n.attr, f.written.seen = f.begin(refresh{partial: true, keeps: true}), *a, false
+		ok = n.running.n > 0 && f.running == nil && current
+		if ok && c.does(holdForMtimeNudge) {
+			n.answer = f.begin(refresh{partial: true, keeps: true})
+			n.attr = *a
+			f.written.seen = false
 		}
 	})
 	return ok

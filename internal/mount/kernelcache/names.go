@@ -26,7 +26,7 @@ const (
 	// kernelTicks is how much later a timeout may end: two ticks of the slowest kernels.
 	kernelTicks = 20 * time.Millisecond
 	// Once a cached name has changed, its directory's names get no timeout until it has been quiet
-	// for so many times Config.Calm. Programs that share a queue would otherwise keep waiting.
+	// for quietCalms times Config.Calm. Programs that share a queue would otherwise keep waiting.
 	quietCalms = 20
 )
 
@@ -47,8 +47,8 @@ type directory struct {
 
 	// The kernel locks the directory for each change, and corrects the name when it gets the reply.
 	changing bool       // a change is in progress
-	replaces bool       // and concerns a cached name
-	replaced entryReply // the reply to the last change, if that did
+	replaces bool       // that change concerns a cached name
+	replaced entryReply // the reply to the last change of a cached name
 }
 
 type cachedName struct {
@@ -78,7 +78,7 @@ func (d *directory) cached(name string) *cachedName {
 }
 
 // directory returns the record of a directory's names, which it makes if need be. c.mu is held, as
-// for the next three.
+// for setName, unverified and sweepNames.
 func (c *catalog) directory(dir honeyant.Ino) *directory {
 	in := c.add(dir, ofNames)
 	if in.dir == nil {
@@ -323,7 +323,9 @@ func (c *catalog) awaitReplies(do Do, replies entryReplies) {
 func (c *catalog) awaitOwnChange(do Do, d *directory) {
 	for pause := threadPoll; c.does(awaitOwnNames); pause = wait.Next(pause, 0, replyRetry) {
 		c.mu.Lock()
-		replaces, replaced, ends := d.replaces, d.replaced, d.ends
+		replaces := d.replaces
+		replaced := d.replaced
+		ends := d.ends
 		c.mu.Unlock()
 		if ends.Age() >= 0 || !replaces && !c.inFlight(entryReplies{replaced}, true) {
 			return
@@ -359,8 +361,10 @@ func (c *catalog) Rename(from, to Name, exchange bool, thread uint32) (done func
 	if !c.namesOn.Load() && c.names == 0 {
 		return func(bool) {}
 	}
-	source, target := c.directory(from.Dir), c.directory(to.Dir)
-	moved, other := source.cached(from.Name), target.cached(to.Name)
+	source := c.directory(from.Dir)
+	target := c.directory(to.Dir)
+	moved := source.cached(from.Name)
+	other := target.cached(to.Name)
 	source.beginChange(moved != nil || other != nil)
 	target.beginChange(moved != nil || other != nil)
 	if !exchange {
@@ -385,11 +389,13 @@ func (c *catalog) Rename(from, to Name, exchange bool, thread uint32) (done func
 }
 
 func (d *directory) beginChange(replaces bool) {
-	d.changing, d.replaces = true, replaces
+	d.changing = true
+	d.replaces = replaces
 	d.replaced = entryReply{} // the kernel has unlocked the directory since
 }
 
-// expect notes that a name may come from another directory, with all doubts about it.
+// expect prepares for a name that a rename may move here. The directory takes over its timeout, and
+// counts as recalled if the source does.
 func (d *directory) expect(n *cachedName, from *directory) {
 	if n == nil {
 		return
@@ -405,7 +411,8 @@ func (c *catalog) endChange(dir honeyant.Ino, d *directory, thread uint32) {
 	if d.replaces {
 		d.replaced = entryReply{instant.Now(), thread}
 	}
-	d.changing, d.replaces = false, false
+	d.changing = false
+	d.replaces = false
 	c.gen++
 	c.invalidated[ofNames].gen[Slot(dir)] = c.gen
 }

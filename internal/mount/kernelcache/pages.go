@@ -7,6 +7,13 @@ import (
 	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
+// The kernel keeps a file's pages after its close, and uses them again unless the next open says
+// otherwise. This file records which state of the file those pages hold, and decides at each open
+// whether they may stay.
+//
+// They stay only if the file is known to have changed in no other way than through this kernel. If
+// the record is missing or in doubt, the open drops them.
+
 // File is an open file of the volume. Its methods also work after its close.
 type File interface {
 	State() State
@@ -39,7 +46,8 @@ type pages struct {
 	file    File   // counts the changes; nil once the volume may forget the closed file
 	sealed  version
 
-	// An open keeps the pages only if one has dropped them since they were last spoiled.
+	// spoiled counts the reasons to drop the pages, and cleaned is its value at the last open that
+	// did. An open keeps the pages only if the two are equal, or the pages are protected.
 	spoiled, cleaned uint64
 	written          written
 
@@ -66,7 +74,8 @@ func versionOf(a *honeyant.Attr) version { return version{a.Version, a.Size, a.M
 // unchanged reports whether the file has changed only through this kernel since it was cached. The
 // mtime does not tell, since programs set it back. a are the attributes of a closed file, or nil.
 func (c *Cache) unchanged(p *pages, a *honeyant.Attr) bool {
-	if c.seal(p); p.file == nil {
+	c.seal(p)
+	if p.file == nil {
 		return a != nil && p.sealed != version{} && (p.sealed == versionOf(a) || !c.does(compareVersions))
 	}
 	now := p.file.State()
@@ -76,21 +85,27 @@ func (c *Cache) unchanged(p *pages, a *honeyant.Attr) bool {
 	return now.Changes == p.cached.Changes && now.Size <= p.cached.Size
 }
 
-// seal lets go of a closed file once it has a version. That stays zero if the file has changed.
+// seal replaces the reference to a closed file by its version, once that is settled. If the file
+// has changed, the version stays zero, which matches nothing.
 func (c *Cache) seal(p *pages) {
 	if p.open != nil || p.file == nil {
 		return
 	}
 	a, settled := p.file.Settled() // before the changes, so that these cover it
-	if now := p.file.State(); (now.Changes != p.cached.Changes || now.Size > p.cached.Size) && c.does(sealOnlyUnchanged) {
+	now := p.file.State()
+	if (now.Changes != p.cached.Changes || now.Size > p.cached.Size) && c.does(sealOnlyUnchanged) {
 		p.file = nil
 	} else if settled {
-		p.file, p.sealed = nil, versionOf(&a)
+		p.file = nil
+		p.sealed = versionOf(&a)
 	}
 }
 
 // spoil makes the next open drop the pages.
-func (p *pages) spoil() { p.spoiled, p.written.wrote = p.spoiled+1, 0 }
+func (p *pages) spoil() {
+	p.spoiled = p.spoiled + 1
+	p.written.wrote = 0
+}
 
 // The classes of closed files, by what is remembered of them. Each has a bound of its own, so that
 // a scan of many files does not cost a database its pages.
@@ -102,7 +117,8 @@ const (
 
 var mostClosed = [...]int{closedSize: 4 << 10, closedPages: 8 << 10, closedProtected: 1 << 10}
 
-// pagesOf returns the pages of an inode, or nil. c.files is held, as for the next two.
+// pagesOf returns the record of an inode's pages, or nil. c.files is held, as for setPages and
+// remember.
 func (c *Cache) pagesOf(ino honeyant.Ino) *pages {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -156,6 +172,7 @@ type openFile struct {
 // restlessFor is how long after a change from elsewhere a file is expected to change again.
 const restlessFor = 5 * time.Second
 
+// stir notes that the file is expected to change again.
 func (f *openFile) stir() { f.restless = instant.Now().Add(restlessFor) }
 
 // with calls fn under the lock if the inode is open.
@@ -198,14 +215,15 @@ type Handle struct {
 // paged counts a readable direct handle, because it can be mapped.
 func (h *Handle) paged() bool { return h.Read || !h.Direct }
 
-// used is for each request on a handle. The kernel drops the pages in the thread that opens, when
-// that processes the reply. Only a later request proves that it has. c.files is held.
+// used records a request on a handle, and returns its file. The kernel drops the pages only when
+// the opening thread processes the reply, so only a later request proves that it has. c.files is
+// held.
 func (h *Handle) used() *openFile {
 	h.of.cleaned = max(h.of.cleaned, h.cleans)
 	return h.of
 }
 
-// admit counts a handle, and reports whether the file is unchanged. c.files is held.
+// admit registers a handle, and reports whether the file is unchanged. c.files is held.
 func (c *Cache) admit(h *Handle) (pushes Plan, unchanged bool) {
 	writers := 0
 	if h.Write {
@@ -220,7 +238,8 @@ func (c *Cache) admit(h *Handle) (pushes Plan, unchanged bool) {
 	if p.open != nil {
 		unchanged = c.unchanged(p, nil)
 	} else {
-		now, settled := h.File.State(), (*honeyant.Attr)(nil)
+		now := h.File.State()
+		var settled *honeyant.Attr
 		a, ok := h.File.Settled() // after the state, so that it covers that
 		if ok {
 			settled = &a
@@ -228,7 +247,8 @@ func (c *Cache) admit(h *Handle) (pushes Plan, unchanged bool) {
 		if p.shown == 0 {
 			p.permissions = permissionsOf(&a)
 		}
-		if unchanged = c.unchanged(p, settled); !unchanged && c.does(spoilChanged) {
+		unchanged = c.unchanged(p, settled)
+		if !unchanged && c.does(spoilChanged) {
 			p.spoil()
 		}
 		if !unchanged || !c.protected(p) {
@@ -237,10 +257,14 @@ func (c *Cache) admit(h *Handle) (pushes Plan, unchanged bool) {
 		for _, class := range c.closed {
 			delete(class, h.Ino)
 		}
-		p.cached, p.largest, p.file, p.sealed = now, max(p.largest, now.Size), h.File, version{}
+		p.cached = now
+		p.largest = max(p.largest, now.Size)
+		p.file = h.File
+		p.sealed = version{}
 		p.open = &openFile{pages: p, file: h.File, ino: h.Ino, readers: tailReaders{tails: 1, timeouts: 1}}
 	}
-	if h.of = p.open; h.paged() {
+	h.of = p.open
+	if h.paged() {
 		h.of.paged++
 	}
 	h.of.opens++
@@ -255,7 +279,9 @@ func (c *Cache) Inherit(h *Handle) {
 	c.admit(h)
 	f := h.of
 	c.follower.noteLoaded(f) // Tick starts the round, when requests are served
-	if f.inherited, f.written = true, (written{}); c.does(forgetInheritedPages) {
+	f.inherited = true
+	f.written = written{}
+	if c.does(forgetInheritedPages) {
 		f.cached = State{}
 	}
 	if c.does(forgetInheritedSize) {
@@ -278,14 +304,17 @@ func (c *Cache) Open(h *Handle, thread uint32) Plan {
 	}
 	plan, unchanged := c.admit(h)
 	f := h.of
-	if h.Nudge = f.running != nil && f.running.lowers && c.Nudges(thread); h.Nudge {
-		return plan // it must find no last page, and load it
+	h.Nudge = f.running != nil && f.running.lowers && c.Nudges(thread)
+	if h.Nudge {
+		return plan // the nudge's read must reach the daemon, so the pages are not kept
 	}
 	f.opener = thread
 	doubtful := f.file.State().Tentative && c.does(doubtTentative)
 	h.Keep = unchanged && !doubtful && !h.Append && !h.Made && (f.cleaned == f.spoiled || c.protectedAndGood(f))
 	if !h.Keep {
-		if h.cleans, f.written.cached = f.spoiled, 0; !c.does(awaitFirstDrop) {
+		h.cleans = f.spoiled
+		f.written.cached = 0
+		if !c.does(awaitFirstDrop) {
 			h.used()
 		}
 	}
@@ -312,7 +341,8 @@ func (c *Cache) Open(h *Handle, thread uint32) Plan {
 	}
 	// No page is in use, and the kernel drops them itself. Other opens wait for the size. This
 	// also makes the kernel discard an earlier reply that would lower the size under a write.
-	r, size := f.begin(refresh{partial: true, first: true}), f.cached.Size
+	r := f.begin(refresh{partial: true, first: true})
+	size := f.cached.Size
 	return plan.then(func(do Do) error {
 		defer c.locked(func() { f.end(r) })
 		return do(Action{Op: RaiseSize, Ino: h.Ino, Size: size})
@@ -324,7 +354,8 @@ func (f *openFile) noteOpen(unchanged bool) {
 	if !unchanged && f.opened.Age() < restlessFor {
 		f.changed = instant.Now()
 	}
-	if f.opened = instant.Now(); f.changed.Age() < restlessFor && !f.file.Private() {
+	f.opened = instant.Now()
+	if f.changed.Age() < restlessFor && !f.file.Private() {
 		f.stir()
 	}
 }
@@ -343,7 +374,8 @@ func (c *Cache) Flush(h *Handle) (plan Plan) {
 	f := h.used()
 	f.truncation.closed(h)
 	if c.LazyMtime && h.Write && !h.Direct { // stat must show the true mtime from now on
-		f.written.seen, plan = true, c.Outdated(h.Ino)
+		f.written.seen = true
+		plan = c.Outdated(h.Ino)
 	}
 	if done := f.nudge.running.ended(); done != nil { // it would make an umount fail with EBUSY
 		plan = plan.then(one(Action{Op: Wait, Done: done, Time: NotifyDeadline}))
@@ -364,24 +396,29 @@ func (c *Cache) Close(h *Handle) {
 	if h.paged() {
 		f.paged--
 	}
-	if f.opens--; f.opens > 0 {
+	f.opens--
+	if f.opens > 0 {
 		return
 	}
 	if f.running != nil && f.running.lowers && !h.Nudge && c.does(doubtLateNudges) {
 		f.largest = unknownSize // the next open would not recognise that nudge
 	}
-	if f.open = nil; !c.does(rememberSizes) {
+	f.open = nil
+	if !c.does(rememberSizes) {
 		f.largest = 0
 	}
 	if protected {
 		c.remember(h.Ino, f.pages, closedProtected)
 		return
 	}
-	if f.written = (written{}); (f.running != nil || f.reads.drops.n > 0) && c.does(spoilUnfinished) {
+	f.written = written{}
+	if (f.running != nil || f.reads.drops.n > 0) && c.does(spoilUnfinished) {
 		f.spoil()
 	}
-	if c.seal(f.pages); f.pages.file != nil { // it is not worth holding until its commit
-		f.pages.file, f.opened = nil, 0
+	c.seal(f.pages)
+	if f.pages.file != nil { // uncommitted: forget it, so the next open drops the pages
+		f.pages.file = nil
+		f.opened = 0
 	}
 	c.remember(h.Ino, f.pages, closedPages)
 }
@@ -389,7 +426,8 @@ func (c *Cache) Close(h *Handle) {
 // Fenced reports that a handle's program has lost its lock. Its mappings may have bytes that the
 // file lacks, and their next access must send a request.
 func (c *Cache) Fenced(h *Handle) Plan {
-	if c.locked(h.of.spoil); !c.connected.Load() || !c.does(dropFenced) {
+	c.locked(h.of.spoil)
+	if !c.connected.Load() || !c.does(dropFenced) {
 		return nil
 	}
 	return one(Action{Op: Start, Plan: one(Action{Op: DropPages, Ino: h.Ino})})

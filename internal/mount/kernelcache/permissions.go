@@ -23,7 +23,9 @@ const permissionsWait = time.Second
 
 // BeforeCheck is due before BeforeAttrs, for a reply by which the kernel may check permissions.
 func (c *Cache) BeforeCheck(a *honeyant.Attr, thread uint32) Plan {
-	ino, want, doubt := a.Ino, permissionsOf(a), false
+	ino := a.Ino
+	want := permissionsOf(a)
+	doubt := false
 	c.with(ino, func(f *openFile) { doubt = f.inDoubt(want) })
 	if !doubt || !c.connected.Load() || c.Nudges(thread) || !c.does(forcePermissions) {
 		return nil
@@ -103,7 +105,10 @@ func (c *Cache) again(f *openFile) bool {
 func (c *Cache) PermissionsNudged(a *honeyant.Attr, thread uint32) Plan {
 	var f *openFile
 	var taken <-chan struct{}
-	c.with(a.Ino, func(open *openFile) { f, taken = open, open.nudge.forced })
+	c.with(a.Ino, func(open *openFile) {
+		f = open
+		taken = open.nudge.forced
+	})
 	if taken == nil {
 		return nil
 	}

@@ -97,7 +97,8 @@ func (c *catalog) blockPushes(ino honeyant.Ino, writers int) Plan {
 	c.pushes.blocked[Slot(ino)] = c.gen
 	in := c.record(ino)
 	in.writers += writers
-	if c.remove(ino, in); in.pushing.n == 0 {
+	c.remove(ino, in)
+	if in.pushing.n == 0 {
 		return nil
 	}
 	return func(do Do) error {

@@ -8,6 +8,12 @@ import (
 	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
+// Another machine may change an inode as soon as this one gives up its lease. So a recall ends only
+// when the kernel can no longer use the inode's attributes, ACLs or listing. It marks the inodes,
+// so that replies in flight get no timeout, and then notifies the kernel. If that fails, caching is
+// turned off and the recall waits for the timeouts. names.go handles cached names, and follow.go
+// open files.
+
 // Recalled is due before the volume gives up the leases of inos. nil means all inodes. The plan
 // ends when the kernel has stopped using what it cached of them. If the kernel fails or hangs, it
 // turns caching off and waits for all timeouts. wanted means that another machine will change them.
@@ -35,7 +41,8 @@ func (c *catalog) mark(inos []honeyant.Ino, calm bool) (any bool) {
 	c.gen++
 	if inos == nil {
 		for i := range Slots {
-			c.invalidated[ofNames].gen[i], c.invalidated[ofAttrs].gen[i] = c.gen, c.gen
+			c.invalidated[ofNames].gen[i] = c.gen
+			c.invalidated[ofAttrs].gen[i] = c.gen
 		}
 		for _, in := range c.of {
 			any = in.recall() || any
@@ -45,7 +52,8 @@ func (c *catalog) mark(inos []honeyant.Ino, calm bool) (any bool) {
 	now := instant.Now()
 	for _, ino := range inos {
 		slot := Slot(ino)
-		c.invalidated[ofNames].gen[slot], c.invalidated[ofAttrs].gen[slot] = c.gen, c.gen
+		c.invalidated[ofNames].gen[slot] = c.gen
+		c.invalidated[ofAttrs].gen[slot] = c.gen
 		if calm {
 			c.invalidated[ofNames].backOff(slot, now, c.Calm/firstBackoff, c.Calm)
 			c.invalidated[ofAttrs].backOff(slot, now, c.Calm/firstBackoff, c.Calm/firstBackoff)
@@ -68,8 +76,9 @@ func (in *inode) recall() bool {
 	return slices.Contains(in.has[ofAttrs:], true)
 }
 
-// notify expires inos after the recalls before it, which may have taken their entries. It returns
-// a channel that is closed at the end, or nil. It works in the background, as the kernel may hang.
+// notify expires inos, in the background because the kernel may hang. It first waits for earlier
+// recalls, which may have taken the same entries. It returns a channel that is closed at the end,
+// or nil if there is nothing to wait for.
 func (c *catalog) notify(do Do, inos []honeyant.Ino, any bool) <-chan struct{} {
 	c.mu.Lock()
 	before := c.notifying
@@ -89,7 +98,8 @@ func (c *catalog) notify(do Do, inos []honeyant.Ino, any bool) <-chan struct{} {
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if close(done); c.notifying == done {
+		close(done)
+		if c.notifying == done {
 			c.notifying = nil
 		}
 	})
@@ -132,7 +142,8 @@ func (c *catalog) take(inos []honeyant.Ino) (t taken) {
 
 // expire notifies the kernel, and reports whether that succeeded.
 func (c *catalog) expire(do Do, inos []honeyant.Ino) bool {
-	t, ok := c.take(inos), true
+	t := c.take(inos)
+	ok := true
 	for _, dir := range t.listings {
 		c.invalidations.Add(1)
 		if c.does(expireListings) {

@@ -12,9 +12,12 @@ import (
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
-// The kernel may discard a reply with attributes, and keep using old pages and an old size. If it
-// accepts the reply, it raises the size before it drops the pages. So before replying, the daemon
-// does both itself, in the safe order. This is called refreshing the inode.
+// A reply with attributes is no safe way to tell the kernel that a file has changed elsewhere. The
+// kernel may discard it, and keep old pages and an old size. If it accepts the reply, it raises the
+// size before it drops the pages, and a reader sees zeros in between.
+//
+// So before the reply, the daemon drops the pages itself and then raises the size. This is called
+// refreshing the inode. An inode has one refresh at a time, and replies wait for it.
 
 // refresh is work on an inode's pages or size that replies must wait for.
 type refresh struct {
@@ -37,11 +40,12 @@ func (f *openFile) end(r *refresh) {
 	close(r.done)
 }
 
+// behind reports whether the kernel's pages may be older than the file.
 func (c *Cache) behind(f *openFile) bool { return !c.unchanged(f.pages, nil) }
 
-// behindForAttrs is behind for a reply with attributes. Where no nudge can lower the size, only
-// that reply can, and a refresh would make the kernel discard it. So for a file that has shrunk,
-// the refresh is left to the next reply.
+// behindForAttrs reports whether a reply with attributes needs a refresh first. It does not if the
+// file has shrunk: where no nudge has lowered the size, only this reply can, and a refresh would
+// make the kernel discard it. The next reply then gets the refresh.
 func (c *Cache) behindForAttrs(f *openFile) bool {
 	if f.paged == 0 || !c.behind(f) {
 		return false
@@ -53,7 +57,8 @@ func (c *Cache) behindForAttrs(f *openFile) bool {
 	if f.extending && c.does(refreshDuringWrites) { // the kernel takes no reply until that write ends
 		return true
 	}
-	if f.cached.Size = size; !f.file.Private() {
+	f.cached.Size = size
+	if !f.file.Private() {
 		f.stir()
 	}
 	return false
@@ -76,7 +81,8 @@ func (c *Cache) BeforeAttrs(ino honeyant.Ino, thread uint32) Plan {
 
 // Locked is due when a lock was granted. The program must not get it if the plan fails.
 func (c *Cache) Locked(ino honeyant.Ino, thread uint32, patience time.Duration) Plan {
-	if c.with(ino, func(f *openFile) { f.noteReader(thread) }); !c.does(refreshForLocks) {
+	c.with(ino, func(f *openFile) { f.noteReader(thread) })
+	if !c.does(refreshForLocks) {
 		return nil
 	}
 	return c.refresh(ino, thread, c.behind, patience)
@@ -92,7 +98,8 @@ func (c *Cache) BeforeForcedAttrs(a *honeyant.Attr, thread uint32, patience time
 		var err error
 		var hold func(Do)
 		ready := false // a first open's refresh may be among those held back
-		if c.with(a.Ino, func(f *openFile) { ready = f.running == nil || !f.running.first }); ready {
+		c.with(a.Ino, func(f *openFile) { ready = f.running == nil || !f.running.first })
+		if ready {
 			err = c.refresh(a.Ino, thread, c.behindForAttrs, patience).Run(do)
 		}
 		c.with(a.Ino, func(f *openFile) {
@@ -149,9 +156,11 @@ func (c *Cache) refresh(ino honeyant.Ino, thread uint32, needed func(*openFile) 
 				case f.oversized(f.file.State().Size) && c.does(lowerByNudge):
 					work = c.lower(f, thread)
 				case needed(f):
-					work, earlier = c.renew(f, thread), false
+					work = c.renew(f, thread)
+					earlier = false
 				}
-				if r = f.running; r != nil {
+				r = f.running
+				if r != nil {
 					done = r.done
 				}
 			})
@@ -176,23 +185,28 @@ func (c *Cache) refresh(ino honeyant.Ino, thread uint32, needed func(*openFile) 
 
 // renew begins a whole refresh, and returns its work. c.files is held.
 func (c *Cache) renew(f *openFile, caller uint32) func(Do) {
-	r, now := f.begin(refresh{}), f.file.State()
+	r := f.begin(refresh{})
+	now := f.file.State()
 	grew := now.Size > f.cached.Size
 	if f.paged > 0 && (grew || !f.file.Private()) {
 		f.stir()
 	}
-	f.cached, f.largest = now, max(f.largest, now.Size)
-	f.written.wrote, f.written.cached = 0, 0
+	f.cached = now
+	f.largest = max(f.largest, now.Size)
+	f.written.wrote = 0
+	f.written.cached = 0
 	f.loaded = f.loaded && now.Size < f.loadedSize // no READ would tell of the rest of an overwrite
 	return func(do Do) {
 		if c.does(blockPushesToRefresh) {
 			_ = c.blockPushes(f.ino, 0).Run(do)
 		}
-		if r.err = c.drop(do, f, 0, 0, grew, caller); r.err == nil && c.does(raiseAfterDrop) {
+		r.err = c.drop(do, f, 0, 0, grew, caller)
+		if r.err == nil && c.does(raiseAfterDrop) {
 			r.err = do(Action{Op: RaiseSize, Ino: f.ino, Size: min(now.Size, f.file.State().Size), Busy: true})
 		}
 		c.locked(func() {
-			if f.end(r); r.err != nil && c.does(repeatFailedRefresh) {
+			f.end(r)
+			if r.err != nil && c.does(repeatFailedRefresh) {
 				f.cached = State{}
 			}
 		})
@@ -227,8 +241,9 @@ func (c *Cache) mayCache(ino honeyant.Ino) bool {
 type tailReaders struct {
 	threads map[uint32]struct{} // opened or locked the file, or sent a GETATTR before a read
 
-	// tails counts the times that the kernel got a last page, and timeouts those from which other
-	// threads may read without a request. The other two say how many were waited for.
+	// tails counts the times that the kernel got a last page. timeouts counts the times from which
+	// unknown threads may read without a request. tailsGone and timeoutsGone are their values when
+	// the readers were last waited for.
 	tails, timeouts         uint64
 	tailsGone, timeoutsGone uint64
 }
@@ -246,7 +261,8 @@ func (f *openFile) noteReader(thread uint32) {
 		return
 	}
 	if r.threads == nil || len(r.threads) >= mostTailReaders {
-		r.threads, r.timeouts = map[uint32]struct{}{}, r.timeouts+1
+		r.threads = map[uint32]struct{}{}
+		r.timeouts = r.timeouts + 1
 	}
 	r.threads[thread] = struct{}{}
 }
@@ -316,8 +332,9 @@ func (c *Cache) awaitThreads(do Do, threads map[uint32]struct{}) {
 
 // No notification lowers a file's size, and a reply must not. The kernel would zero the rest of the
 // last page without the inode's lock (fuse_change_attributes), even while that page carries another
-// thread's write to the daemon. A short READ lowers the size and zeroes nothing. So a nudge reads
-// at the new end, and replies with attributes wait for it.
+// thread's write to the daemon. A short READ lowers the size and zeroes nothing. So the daemon
+// makes a system call on its own mount, a nudge, that reads at the new end. Replies with attributes
+// wait for it.
 
 // oversized reports whether a reply with this size may shorten a file whose pages are in use.
 func (f *openFile) oversized(size uint64) bool { return f.paged > 0 && size < f.largest }
@@ -326,7 +343,8 @@ func (f *openFile) oversized(size uint64) bool { return f.paged > 0 && size < f.
 // refresh may raise it again. c.files is held.
 func (c *Cache) cut(ino honeyant.Ino, size uint64) {
 	if p := c.pagesOf(ino); p != nil && (p.open == nil || p.open.running == nil) {
-		p.largest, p.cached.Size = size, min(p.cached.Size, size)
+		p.largest = size
+		p.cached.Size = min(p.cached.Size, size)
 	}
 }
 
@@ -337,18 +355,24 @@ const (
 	warnEvery = time.Hour
 )
 
-// lower is renew for nudges until the kernel has the file's size. The kernel ignores a READ that a
-// write has overtaken, so it may take several. If none succeeds, the next reply lowers the size.
+// lower begins a refresh that lowers the kernel's size by nudges, and returns its work. The kernel
+// ignores a READ that a write has overtaken, so it may take several. If none succeeds, the next
+// reply lowers the size. c.files is held.
 func (c *Cache) lower(f *openFile, caller uint32) func(Do) {
-	r, nudge := f.begin(refresh{partial: true, lowers: true}), Action{Op: NudgeSize, Ino: f.ino, Threads: [2]uint32{caller, f.opener}}
+	r := f.begin(refresh{partial: true, lowers: true})
+	nudge := Action{Op: NudgeSize, Ino: f.ino, Threads: [2]uint32{caller, f.opener}}
 	return func(do Do) {
-		began, err, level := instant.Now(), ErrLarger, slog.LevelDebug
+		began := instant.Now()
+		err := ErrLarger
+		level := slog.LevelDebug
 		for pause := time.Duration(0); err == ErrLarger && began.Age() < NotifyDeadline; pause = wait.Next(pause, threadPoll, replyRetry) {
 			do.pause(pause)
 			c.locked(func() {
-				if err = nil; f.opens > 0 { // else the volume may have forgotten the file
+				err = nil
+				if f.opens > 0 { // else the volume may have forgotten the file
 					f.largest = f.file.State().Size
-					nudge.Size, err = f.largest, ErrLarger
+					nudge.Size = f.largest
+					err = ErrLarger
 				}
 			})
 			if err != nil {
@@ -361,7 +385,8 @@ func (c *Cache) lower(f *openFile, caller uint32) func(Do) {
 		}
 		c.locked(func() {
 			if f.paged > 0 && c.warned.Age() >= warnEvery { // a closed file takes no harm
-				c.warned, level = instant.Now(), slog.LevelWarn
+				c.warned = instant.Now()
+				level = slog.LevelWarn
 			}
 		})
 		c.Log.Log(context.Background(), level, nudgeFailed, "inode", uint64(f.ino), "error", err)

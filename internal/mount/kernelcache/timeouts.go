@@ -65,7 +65,8 @@ func (p *invalidated) backOff(slot uint64, now instant.Time, least, most time.Du
 	if now < p.backoff[slot].Add(most) {
 		pause = wait.Next(p.pause[slot], 0, most)
 	}
-	p.pause[slot], p.backoff[slot] = pause, now.Add(pause)
+	p.pause[slot] = pause
+	p.backoff[slot] = now.Add(pause)
 }
 
 // Generation returns Request.Since for a request that begins.
@@ -94,7 +95,8 @@ func (c *Cache) AttrTimeout(ino honeyant.Ino, from Request, lease Lease) time.Du
 	if in == nil {
 		return 0
 	}
-	had, ends := in.attrs, now.Add(left)
+	had := in.attrs
+	ends := now.Add(left)
 	in.attrs = timeout{made: max(now, had.made), ends: max(ends, had.ends), by: from.Thread, found: had.found}
 	if from.Finds {
 		in.attrs.found = c.threads.add(had.found, entryReply{now, from.Thread})
@@ -109,7 +111,8 @@ func (c *Cache) AttrTimeout(ino honeyant.Ino, from Request, lease Lease) time.Du
 // mayGrant reports whether an inode's attributes, or a name in it, may get the timeout left. c.mu
 // is held until granted is called.
 func (c *catalog) mayGrant(k kind, ino honeyant.Ino, since uint64, now instant.Time, left time.Duration) bool {
-	p, slot := &c.invalidated[k], Slot(ino)
+	p := &c.invalidated[k]
+	slot := Slot(ino)
 	switch {
 	case left < minTimeout, !c.attrsOn.Load(), now < p.backoff[slot],
 		p.gen[slot] > since && c.does(refuseLateTimeouts),
@@ -147,7 +150,8 @@ func (c *catalog) Asked(thread uint32) {
 	slot := &c.threads[thread%uint32(len(c.threads))]
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	slot.thread, slot.began = thread, instant.Now()
+	slot.thread = thread
+	slot.began = instant.Now()
 }
 
 // askedSince reports whether a thread is known to have begun a request after a moment.

@@ -50,7 +50,8 @@ func (f *fakeKernel) do(a Action) (err error) {
 	case ExpireName:
 		f.names++
 	case ExpireAttrs:
-		if f.attrs++; slices.Contains(f.unknown, a.Ino) {
+		f.attrs++
+		if slices.Contains(f.unknown, a.Ino) {
 			err = ErrUnknown
 		}
 	case PushPages:
@@ -58,7 +59,8 @@ func (f *fakeKernel) do(a Action) (err error) {
 	case DropPages:
 		f.unstored = append(f.unstored, [2]int64{off, off + int64(a.Size)})
 	}
-	if f.mu.Unlock(); f.hang != nil {
+	f.mu.Unlock()
+	if f.hang != nil {
 		<-f.hang
 	}
 	return cmp.Or(f.err, err)
@@ -304,7 +306,8 @@ func TestBackoffGrowsWhileChangesGoOn(t *testing.T) {
 	p, now := new(invalidated), instant.Now()
 	for _, step := range []struct{ after, want time.Duration }{{0, 10}, {15, 20}, {5, 40}, {80, 50}, {100, 10}} {
 		now = now.Add(step.after)
-		if p.backOff(1, now, 10, 50); p.backoff[1] != now.Add(step.want) {
+		p.backOff(1, now, 10, 50)
+		if p.backoff[1] != now.Add(step.want) {
 			t.Fatalf("a change after %v backs off for %v, want %v", step.after, p.pause[1], step.want)
 		}
 	}

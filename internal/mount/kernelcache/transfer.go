@@ -8,6 +8,10 @@ import (
 	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
+// Reads, writes and truncations on this machine change the kernel's pages and size too, and they
+// race with each other. This file keeps the record of the pages true through them. Where the kernel
+// could keep old bytes after a write, the written range is dropped.
+
 // Transfer is a READ or a WRITE.
 type Transfer struct {
 	Off, Size uint64
@@ -23,7 +27,7 @@ type Transfer struct {
 // may have come after the copy. The kernel makes one such write at a time, so earlier READs than
 // the previous WRITE do not matter.
 
-// pageReads are the READs into the pages since the last WRITE from them.
+// pageReads are the READs into the page cache since the last WRITE from it.
 type pageReads struct {
 	recent []pageRead
 	drops  busy
@@ -48,7 +52,9 @@ func (c *Cache) BeforeRead(h *Handle, t Transfer) {
 	defer c.files.Unlock()
 	all := h.of.reads.recent
 	if n := len(all) - 1; len(all) == mostPageReads {
-		r.from, r.to, r.began = min(r.from, all[n].from), max(r.to, all[n].to), max(r.began, all[n].began)
+		r.from = min(r.from, all[n].from)
+		r.to = max(r.to, all[n].to)
+		r.began = max(r.began, all[n].began)
 		if r.thread != all[n].thread {
 			r.thread = 0
 		}
@@ -62,7 +68,8 @@ func (c *Cache) AfterRead(h *Handle, t Transfer, n uint64) Plan {
 	c.files.Lock()
 	defer c.files.Unlock()
 	f := h.used()
-	if f.truncation.load(t.Off, n); t.Uncached {
+	f.truncation.load(t.Off, n)
+	if t.Uncached {
 		return nil
 	}
 	f.written.cached += n
@@ -105,7 +112,9 @@ func (c *Cache) BeforeWrite(h *Handle, t Transfer) (plan Plan) {
 		f.written.wrote = 0
 		return plan
 	}
-	f.written.wrote, f.written.checks, f.written.cached = instant.Now(), 0, f.written.cached+t.Size
+	f.written.wrote = instant.Now()
+	f.written.checks = 0
+	f.written.cached = f.written.cached + t.Size
 	return c.considerNudge(f).then(c.follower.noteLoaded(f)).then(plan)
 }
 
@@ -130,7 +139,8 @@ func (c *Cache) AfterWrite(h *Handle, t Transfer, n uint64) Plan {
 		f.largest = max(f.largest, t.Off+n)
 	}
 	if h.Direct { // a reader may have brought the old pages back meanwhile
-		// A running refresh may count the new size already, and still wait for readers.
+		// A running refresh may have recorded the new size already, but still be waiting for
+		// readers. So this write waits for them too.
 		return c.dropWritten(f, t, t.Off+n > f.cached.Size || f.running != nil && c.does(awaitReadersOfRefresh), t.Off+n)
 	}
 	return c.dropOvertaken(f, t)
@@ -168,7 +178,8 @@ func (c *Cache) dropOvertaken(f *openFile, t Transfer) Plan {
 		earlier := r.thread != 0 && r.thread == t.Thread || c.threads.askedSince(t.Thread, r.began)
 		return r.from < end && t.Off < r.to && !earlier
 	})
-	if f.reads.recent = f.reads.recent[:0]; !overtaken || !c.connected.Load() || !c.does(dropOvertaken) {
+	f.reads.recent = f.reads.recent[:0]
+	if !overtaken || !c.connected.Load() || !c.does(dropOvertaken) {
 		return nil
 	}
 	f.reads.drops.begin()
@@ -194,11 +205,15 @@ func (c *Cache) dropOvertaken(f *openFile, t Transfer) Plan {
 func (c *Cache) Change(ino honeyant.Ino) (done func(error)) {
 	var before State
 	current := false
-	c.with(ino, func(f *openFile) { before, current = f.cached, f.file.Private() && !c.behind(f) })
+	c.with(ino, func(f *openFile) {
+		before = f.cached
+		current = f.file.Private() && !c.behind(f)
+	})
 	return func(err error) {
 		c.with(ino, func(f *openFile) {
 			now := f.file.State()
-			if f.largest = max(f.largest, now.Size); err != nil && c.does(doubtFailedChanges) {
+			f.largest = max(f.largest, now.Size)
+			if err != nil && c.does(doubtFailedChanges) {
 				return
 			}
 			only := current && f.running == nil && f.cached.Changes == before.Changes && now.Changes == before.Changes+1 && f.file.Private()
@@ -260,8 +275,10 @@ func (c *Cache) BeforeTruncatingOpen(ino honeyant.Ino) (plan Plan, done func(Fil
 		done = func(by File) {
 			c.files.Lock()
 			defer c.files.Unlock()
-			if t.opens.end(); by != nil {
-				t.by, t.loaded = by, map[uint64]uint64{}
+			t.opens.end()
+			if by != nil {
+				t.by = by
+				t.loaded = map[uint64]uint64{}
 			}
 		}
 	})
@@ -298,6 +315,7 @@ func (t *truncation) load(off, n uint64) {
 // closed ends the filter that the open of h began.
 func (t *truncation) closed(h *Handle) {
 	if t.by == h.File {
-		t.by, t.loaded = nil, nil
+		t.by = nil
+		t.loaded = nil
 	}
 }
