@@ -190,9 +190,36 @@ func TestCheapScansAreKeptOnlyWhenRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := start(t, disk.NewMemory(0), diskcache.Options{Limit: 10 * length})
 		r.cheap = true
-		missed := [...]bool{r.misses(0), r.misses(0), r.misses(0), r.read(1, 0, 4096), r.read(1, 0, 4096)}
+		missed := [...]bool{r.misses(0), r.misses(0), r.misses(0), r.read(1, 0, 20_000), r.read(1, 0, 20_000)}
 		if missed != [...]bool{true, true, false, true, false} {
-			t.Errorf("three scans and two small reads missed: %v", missed)
+			t.Errorf("three scans and two shorter reads missed: %v", missed)
+		}
+	})
+}
+
+func TestSmallReadsBringTheirFrameOnlyIfNearbyOrDear(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const page, frame = 4096, honeyant.FrameSize
+		r := start(t, disk.NewMemory(0), diskcache.Options{Limit: 10 * length})
+		for i, step := range []struct {
+			chunk, off, fetched int
+			cheap               bool
+		}{
+			{0, page, page, true},
+			{0, 4*frame + page, page, true},
+			{1, page, page, true},
+			{0, frame + page, frame, true},
+			{0, frame, 0, true},
+			{2, page, frame, false},
+			{2, 2 * page, 0, true},
+		} {
+			before := r.Stats()
+			r.cheap = step.cheap
+			r.read(step.chunk, step.off, page)
+			after := r.Stats()
+			if fetched := int(after.Misses - before.Misses); fetched != step.fetched || (after.Used > before.Used) != (fetched == frame) {
+				t.Errorf("read %d fetched %d bytes and stored %d", i, fetched, after.Used-before.Used)
+			}
 		}
 	})
 }

@@ -2,13 +2,13 @@ package diskcache
 
 import (
 	"context"
-	"hash/maphash"
 	"math/bits"
 	"sync"
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/util/nearby"
 )
 
 // Source is a chunk and the ways to get it.
@@ -16,7 +16,7 @@ type Source struct {
 	Name       Name
 	Length     uint32
 	Neighbours []honeyant.NodeID // whose caches are nearer than the origin
-	Cheap      bool              // the origin is about as fast as the disk: large reads are kept only when repeated
+	Cheap      bool              // the origin is about as fast as the disk: scans and small reads are kept only when repeated
 	Origin     func(ctx context.Context, p []byte, off uint32) error
 }
 
@@ -27,8 +27,8 @@ type Reader struct {
 	Neighbours *Neighbours
 
 	hits, borrowed, misses atomic.Int64
-	seen                   [16 << 10]atomic.Uint64 // hashes of the ranges that were read once
-	buffers                [7]sync.Pool            // of 1, 2, 4 ... 64 frames
+	seen                   nearby.Reads
+	buffers                [7]sync.Pool // of 1, 2, 4 ... 64 frames
 }
 
 // Stats are in bytes, except Damaged. The counters run from the start of the process.
@@ -54,7 +54,7 @@ func (r *Reader) Read(ctx context.Context, s Source, p []byte, off uint32) error
 	frames := chunk.Frames(uint32(end)) - first
 	size := min(frames*frameSize, int(s.Length)-first*frameSize)
 	if size == len(p) {
-		return r.readFrames(ctx, s, first, p)
+		return r.complete(ctx, s, first, p, r.Cache.get(s.Name, first, p))
 	}
 	class := bits.Len(uint(frames - 1))
 	wide, ok := r.buffers[class].Get().(*[]byte)
@@ -62,15 +62,22 @@ func (r *Reader) Read(ctx context.Context, s Source, p []byte, off uint32) error
 		wide = new(make([]byte, frameSize<<class))
 	}
 	defer r.buffers[class].Put(wide)
-	if err := r.readFrames(ctx, s, first, (*wide)[:size]); err != nil {
+	cached := r.Cache.get(s.Name, first, (*wide)[:size])
+	if cached < size && s.Cheap && len(p) <= smallRead {
+		again := r.seen.Note(s.Name, off)
+		if !again {
+			return r.fromOrigin(ctx, s, p, off)
+		}
+	}
+	if err := r.complete(ctx, s, first, (*wide)[:size], cached); err != nil {
 		return err
 	}
 	copy(p, (*wide)[off%frameSize:])
 	return nil
 }
 
-func (r *Reader) readFrames(ctx context.Context, s Source, first int, p []byte) error {
-	n := r.Cache.get(s.Name, first, p)
+// complete fetches the whole frames in p, of which the cache had n bytes, and keeps them.
+func (r *Reader) complete(ctx context.Context, s Source, first int, p []byte, n int) error {
 	r.hits.Add(int64(n))
 	if n == len(p) {
 		return nil
@@ -79,25 +86,32 @@ func (r *Reader) readFrames(ctx context.Context, s Source, first int, p []byte) 
 	n = r.Neighbours.get(ctx, s, first, p)
 	r.borrowed.Add(int64(n))
 	if n < len(p) {
-		if err := s.Origin(ctx, p[n:], uint32(first*frameSize+n)); err != nil {
+		if err := r.fromOrigin(ctx, s, p[n:], uint32(first*frameSize+n)); err != nil {
 			return err
 		}
-		r.misses.Add(int64(len(p) - n))
 	}
-	if !s.Cheap || len(p) < streamRead || r.seenBefore(s.Name, first) {
+	keep := !s.Cheap || len(p) < streamRead
+	if !keep {
+		keep = r.seen.Note(s.Name, uint32(first*frameSize))
+	}
+	if keep {
 		r.Cache.put(s.Name, first, p)
 	}
 	return nil
 }
 
-// streamRead is the size from which a read belongs to a scan. Most scans are not repeated, and
-// writing one to the disk slows it by a third.
-const streamRead = 256 << 10
-
-var seenSeed = maphash.MakeSeed()
-
-// seenBefore notes a read, and reports whether there was one like it recently.
-func (r *Reader) seenBefore(name Name, frame int) bool {
-	hash := maphash.Comparable(seenSeed, name) + uint64(frame*frameSize/streamRead)
-	return r.seen[hash%uint64(len(r.seen))].Swap(hash) == hash
+func (r *Reader) fromOrigin(ctx context.Context, s Source, p []byte, off uint32) error {
+	err := s.Origin(ctx, p, off)
+	if err == nil {
+		r.misses.Add(int64(len(p)))
+	}
+	return err
 }
+
+const (
+	// streamRead is the size from which a read belongs to a scan. Most scans are not repeated, and
+	// writing one to the disk slows it by a third.
+	streamRead = nearby.Span
+	// smallRead is the size up to which the rest of a frame costs far more than the read itself.
+	smallRead = frameSize / 4
+)

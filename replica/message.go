@@ -21,6 +21,7 @@ const (
 	msgReady               // the server is ready for the data of a put
 	msgDone
 	msgFault
+	msgPart // some bytes of a frame
 	msgEnd
 )
 
@@ -37,8 +38,8 @@ const (
 type head struct {
 	length uint32 // bytes that follow
 	kind   messageKind
-	arg    uint32 // of msgData: the frame's number
-	crc    uint32 // of msgData: chunk.FrameCRC; else CRC-32C of the payload
+	arg    uint32 // of msgData and msgPart: the frame's number
+	crc    uint32 // of those two: chunk.FrameCRC; else CRC-32C of the payload
 }
 
 func (h *head) put(b []byte) {
@@ -90,6 +91,7 @@ const (
 	opCopyAll // this and the following need level 4
 	opVerifyAll
 	opDeleteAll
+	opReadParts // needs level 5
 	opLimit
 )
 
@@ -107,8 +109,8 @@ type request struct {
 	store       honeyant.StoreID
 	chunk       honeyant.ChunkID
 	generation  honeyant.Generation // append: the record's number
-	length      uint32              // put: the chunk's length; read: number of frames
-	first       uint32              // read: the first frame; bucket: which hash bucket
+	length      uint32              // put: the chunk's length; read: number of frames; parts: of bytes
+	first       uint32              // read: the first frame; parts: the first byte; bucket: which hash bucket
 	eager       bool                // put: the data follows without waiting for msgReady; append: restart
 	hops        []hop               // put: the rest of the chain
 	ref         honeyant.ChunkRef
@@ -134,7 +136,7 @@ func (r *request) fields(c *wire.Codec) {
 	if r.op == opLogAppend {
 		c.View(&r.record, maxMessage)
 	}
-	if r.op >= opCopyAll {
+	if r.op >= opCopyAll && r.op <= opDeleteAll {
 		wire.Slice(c, &r.refs, MaxBatch, wire.ChunkRef)
 	}
 }

@@ -38,7 +38,7 @@ func (c *Client) Read(ctx context.Context, ref honeyant.ChunkRef, p []byte, off 
 	if uint64(off)+uint64(len(p)) > uint64(ref.Sum.Length) {
 		return honeyant.E(op, honeyant.Invalid, ref.ID.String(), fmt.Errorf("%d bytes at %d of %d", len(p), off, ref.Sum.Length))
 	}
-	rd := &reading{c: c, r: request{op: opRead, chunk: ref.ID}, ref: ref, p: p, off: off}
+	rd := &reading{c: c, r: request{chunk: ref.ID}, ref: ref, p: p, off: off}
 	if err := c.stamp(&rd.r); err != nil {
 		return err
 	}
@@ -161,8 +161,11 @@ func (rd *reading) from(ctx context.Context, rep honeyant.Replica, limit time.Du
 // remote reads a replica from another node.
 func (rd *reading) remote(ctx context.Context, to hop, rep honeyant.Replica, limit time.Duration) error {
 	c, r := rd.c, &rd.r
-	r.store, r.generation = rep.Store, rep.Generation
+	r.op, r.store, r.generation = opRead, rep.Store, rep.Generation
 	r.first, r.length = rd.frames()
+	if rd.inParts(rep.Store) {
+		r.op, r.first, r.length = opReadParts, rd.off, uint32(len(rd.p))
+	}
 	peer := c.peer(to.node)
 	dial := min(limit, c.o.Silence) // only slow disks get more time, not connecting
 	if !c.o.Map().StoreUp(rep.Store) {
@@ -218,7 +221,8 @@ func (rd *reading) stream(s *stream, peer *peer, limit time.Duration) (heard boo
 		heard = true
 		peer.answered(0) // the time was the bucket's
 	}
-	for n := r.first; n < r.first+r.length; n++ {
+	first, count := rd.frames()
+	for n := first; n < first+count; n++ {
 		if err := s.wait(limit); err != nil {
 			return heard, err
 		}
@@ -230,7 +234,6 @@ func (rd *reading) stream(s *stream, peer *peer, limit time.Duration) (heard boo
 			heard = true
 			peer.answered(time.Since(start))
 		}
-		size := expectedFrame(n, rd.ref.Sum.Length)
 		switch {
 		case h.kind == msgFault:
 			b, err := s.payload(h)
@@ -238,18 +241,24 @@ func (rd *reading) stream(s *stream, peer *peer, limit time.Duration) (heard boo
 				return heard, err
 			}
 			return heard, remoteError{faultOf(b, peer.node)}
-		case h.kind != msgData || h.arg != n || int(h.length) != size:
-			return heard, corrupt("message %d, frame %d of %d bytes; frame %d of %d bytes is due", h.kind, h.arg, h.length, n, size)
+		case r.op == opReadParts:
+			err = rd.takePart(s, h, n)
+		default:
+			err = rd.take(s, h, n)
 		}
-		if err := rd.take(s, h); err != nil {
+		if err != nil {
 			return heard, err
 		}
 	}
 	return heard, nil
 }
 
-// take receives one frame. If p covers all of it, it is read directly into p.
-func (rd *reading) take(s *stream, h head) error {
+// take receives frame n. If p covers all of it, it is read directly into p.
+func (rd *reading) take(s *stream, h head, n uint32) error {
+	size := expectedFrame(n, rd.ref.Sum.Length)
+	if h.kind != msgData || h.arg != n || int(h.length) != size {
+		return corrupt("message %d, frame %d of %d bytes; frame %d of %d bytes is due", h.kind, h.arg, h.length, n, size)
+	}
 	at := int64(h.arg)*honeyant.FrameSize - int64(rd.off) // where in p the frame begins
 	if at >= 0 && at+int64(h.length) <= int64(len(rd.p)) {
 		return s.frame(h, rd.ref.ID, rd.p[at:at+int64(h.length)])

@@ -115,6 +115,9 @@ func (s *Server) answer(ctx context.Context, st *stream, r *request) error {
 	if r.op == opRead {
 		return s.read(ctx, st, r, store)
 	}
+	if r.op == opReadParts {
+		return s.readParts(ctx, st, r, store)
+	}
 	quiet := s.alive(st)
 	var answer []byte
 	if r.op >= opLogCreate && r.op <= opLogList {

@@ -21,6 +21,7 @@ const (
 // clientAccess lists the operations that are not refused.
 var clientAccess = map[operation]access{
 	opRead:      anyFile,
+	opReadParts: anyFile,
 	opVerify:    anyFile,
 	opPut:       ownSession,
 	opLogCreate: ownSession,

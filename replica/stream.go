@@ -63,6 +63,11 @@ func (s *stream) request(level wire.Level, r *request, limit time.Duration) erro
 	payload := message[headSize:]
 	h := head{length: uint32(len(payload)), kind: msgRequest, crc: payloadCRC(payload)}
 	h.put(message)
+	return s.write(message, limit)
+}
+
+// write sends a whole message, with its head.
+func (s *stream) write(message []byte, limit time.Duration) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.conn.SetWriteDeadline(time.Now().Add(limit)); err != nil {

@@ -39,10 +39,10 @@ func (f *File) ReadAt(ctx context.Context, p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// ReadAround is ReadAt, but also returns the rest of the frame, which has to be fetched anyway to
-// verify the checksum. It puts more bytes into wide, starting at file offset at. more is 0 if the
-// bytes are already in memory, are not within one frame of a chunk, or the file is being read
-// sequentially.
+// ReadAround is ReadAt, but also returns the rest of the frame, if the read is at the file's start
+// or near an earlier miss. It puts more bytes into wide, starting at file offset at. more is also 0
+// if the bytes are already in memory, are not within one frame of a chunk, or the file is being
+// read sequentially.
 func (f *File) ReadAround(ctx context.Context, p []byte, off int64, wide []byte) (n int, at int64, more int, err error) {
 	s := f.v.reader.around(f.in, &f.ahead, off, len(p))
 	if s.from >= s.to || s.to-s.from > int64(len(wide)) {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/nearby"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/extents"
@@ -19,6 +20,7 @@ type reader struct {
 	state  *localstate.State
 	cache  *readcache.Cache
 	loader *loader
+	missed nearby.Reads // by ReadAround
 }
 
 // maxRefetch is how often a read fetches the extents again because chunks are gone (rule 25).
@@ -166,6 +168,10 @@ func (rd *reader) around(in *inode, ahead *readahead.Window, off int64, n int) s
 	p := parts[0]
 	first := p.Off / honeyant.FrameSize * honeyant.FrameSize
 	if p.Off+p.Length > first+honeyant.FrameSize || rd.cache.Has(p.Ref.ID, int(p.Off)) {
+		return span{}
+	}
+	again := rd.missed.Note(p.Ref.ID, p.Off)
+	if !again && off > 0 { // whoever reads a file's start mostly reads on
 		return span{}
 	}
 	e, _ := in.ext.At(off) // parts shows that the extent exists

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/extents"
+	"github.com/honeyant/honeyant/volume/readahead"
 	"github.com/honeyant/honeyant/volume/readcache"
 )
 
@@ -28,6 +29,18 @@ func (p *parts) stored() (*reader, honeyant.ChunkRef) {
 }
 
 func TestReader(t *testing.T) {
+	withParts(t, "widens a read only near an earlier miss", func(t *testing.T, p *parts) {
+		rd, _ := p.stored()
+		in := p.inodes.hold(7)
+		if _, err := rd.read(t.Context(), in, nil, make([]byte, 1), 0); err != nil {
+			t.Fatal(err)
+		}
+		first := rd.around(in, new(readahead.Window), 2, 1)
+		second := rd.around(in, new(readahead.Window), 4, 1)
+		if first != (span{}) || second != (span{1, 6}) {
+			t.Errorf("first %v, then %v", first, second)
+		}
+	})
 	withParts(t, "lays dirty bytes over chunks and holes", func(t *testing.T, p *parts) {
 		rd, _ := p.stored()
 		in := p.inodes.hold(7)

@@ -208,7 +208,7 @@ const (
 	pushedRead = 16 << 10 // the largest read that pushes the rest of its frame
 )
 
-// read reads from f. After a small read, it pushes the rest of the frame into the kernel's pages.
+// read reads from f. After a small read, it may push the rest of the frame into the kernel's pages.
 func (fs *FS) read(c *call, f *volume.File, p []byte, off int64) (n int, err error) {
 	if len(p) > pushedRead || f.Flags().Append || f.Flags().Direct {
 		return f.ReadAt(c.ctx, p, off)

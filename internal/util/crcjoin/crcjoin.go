@@ -1,0 +1,30 @@
+// Package crcjoin computes the CRC-32C of joined byte strings from their own CRCs.
+package crcjoin
+
+import "hash/crc32"
+
+// A uint32 stands for a polynomial over GF(2), with x^0 in the highest bit as in hash/crc32.
+const (
+	one     = 1 << 31
+	oneByte = one >> 8 // x^8
+)
+
+// Join returns the CRC of A followed by B, where a and b are their CRCs and B has n bytes.
+func Join(a, b uint32, n int) uint32 {
+	for power := uint32(oneByte); n > 0; n >>= 1 {
+		if n&1 != 0 {
+			a = multiply(a, power)
+		}
+		power = multiply(power, power)
+	}
+	return a ^ b
+}
+
+// multiply returns the product modulo the Castagnoli polynomial.
+func multiply(p, q uint32) (product uint32) {
+	for ; p != 0; p <<= 1 {
+		product ^= q & -(p >> 31)
+		q = q>>1 ^ crc32.Castagnoli&-(q&1)
+	}
+	return product
+}
