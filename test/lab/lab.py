@@ -34,6 +34,8 @@ LARGE = [
     ('stale', False, 'old content read after a rewrite, %'),
     ('beside', False, 'new file of 8 KiB and fsync beside `tar x`, 90th percentile ms'),
 ]
+# the workload whose files another one uses
+AFTER = {'stat': 'create', 'read': 'create', 'remove': 'create', 'scan': 'write', 'randwrite': 'write'}
 # multiples of the time limit; tar must reach its end, because its files differ in size
 LONGER = {'write': 2, 'untar': 60, 'beside': 2}
 # rows of ../sharing
@@ -108,7 +110,8 @@ def speed(system, m, args):
         memory.append(sum(m.usage(node)[1] for node in NODES))
         return result
     for workload, cold, row in SMALL + (LARGE if system.shared else []):
-        report('speed', row, lambda: measure(workload, cold))
+        if workload in args.rows or workload in map(AFTER.get, args.rows):
+            report('speed', row, lambda: measure(workload, cold))
     if system.shared and memory:
         report('speed', 'memory of all processes, highest after any row, MiB', lambda: figure(max(memory) / 2**20))
 
@@ -136,6 +139,8 @@ def databases(m: Machines, args: argparse.Namespace, with_floor: bool) -> None:
 
 def sharing(m, args):
     for name, row in SHARING.items():
+        if name not in args.rows:
+            continue
         command = [BIN / 'sharing', '-json', '-only', f'^{name}$', '-files', args.files // 5, '-limit', f'{args.seconds / 3}s',
                    m.mount_point('n4'), m.mount_point('n1')]
         report('sharing', row, lambda: figure(json.loads(sh(command, timeout=3 * args.patience))[name]))
@@ -270,6 +275,8 @@ def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     p.add_argument('--systems', type=some_of(systems.ALL), default='honeyant,moosefs,glusterfs,seaweedfs,ext4,ceiling', help=', '.join(systems.ALL))
     p.add_argument('--tables', type=some_of(TITLES), default='speed,random,commits,sharing,faults', help=', '.join(TITLES))
+    rows = [workload for workload, _, _ in SMALL + LARGE] + list(SHARING)
+    p.add_argument('--rows', type=some_of(rows), default=','.join(rows), help='the rows of speed and sharing')
     p.add_argument('--passes', type=int, default=1, help='print the medians of so many passes; faults and distance have one')
     p.add_argument('--files', type=int, default=5000, help='small files per row; a fifth of it for sharing, and up to two fifths for distance')
     p.add_argument('--mib', type=int, default=1024, help='size of the large file')
