@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/ui/errtext"
 )
 
@@ -60,6 +61,7 @@ func listen(path string, mode os.FileMode, server *http.Server, log *slog.Logger
 	}
 	s := &Server{http: server, ln: ln, done: make(chan struct{})}
 	server.ReadHeaderTimeout, server.ErrorLog = 10*time.Second, slog.NewLogLogger(log.Handler(), slog.LevelWarn)
+	socket.AnnounceShutdown(server)
 	go func() {
 		defer close(s.done)
 		if err := s.http.Serve(ln); !errors.Is(err, http.ErrServerClosed) {

@@ -34,6 +34,7 @@ type oneService struct {
 type serviceRunner struct {
 	signals chan os.Signal
 	dead    atomic.Bool // its calls go nowhere
+	calls   atomic.Int32
 	done    chan struct{}
 	code    int
 	err     error
@@ -95,6 +96,7 @@ func (s *oneService) start(id honeyant.NodeID, d time.Duration) *fakeCommand {
 func (s *oneService) run(id honeyant.NodeID) *serviceRunner {
 	h, r := s.c.Host(id), &serviceRunner{signals: make(chan os.Signal, 1), done: make(chan struct{})}
 	client := failover.Client{Timeout: failover.DefaultTimeout, Call: func(ctx context.Context, method string, params, result any) error {
+		r.calls.Add(1)
 		if n := h.Node(); n != nil && !r.dead.Load() {
 			if s.older.Load() {
 				return s.asOlder(ctx, n.Command, method, params, result)
@@ -332,6 +334,40 @@ func TestServiceEndsWithItsDirectory(t *testing.T) {
 			if <-r.done; !errors.Is(r.err, honeyant.NotExist) || s.now.Load() != nil && id == first.node {
 				t.Errorf("the runner of %s: %v", id, r.err)
 			}
+		}
+	})
+}
+
+func TestStandbyReportsSeldomAndStillTakesOverAtOnce(t *testing.T) {
+	for i := range 4 { // at different moments of a held report
+		withService(t, i%2 == 0, func(s *oneService, first *fakeCommand) {
+			for _, r := range s.runners {
+				r.calls.Store(0)
+			}
+			clustertest.Sleep(15*time.Second + time.Duration(i)*190*time.Millisecond)
+			for id, r := range s.runners {
+				most := int32(22)
+				if id == first.node {
+					most = 43
+				}
+				if r.calls.Load() > most {
+					t.Errorf("the runner of %s has made %d calls", id, r.calls.Load())
+				}
+			}
+			first.end(killer.Outcome{})
+			s.awaitOther(first, 350*time.Millisecond)
+		})
+	}
+}
+
+func TestCommandOutlastsFiveSecondsWithoutItsDaemon(t *testing.T) {
+	withService(t, false, func(s *oneService, first *fakeCommand) {
+		for range 15 { // each at another moment between two reports
+			s.runners[first.node].dead.Store(true)
+			clustertest.Sleep(4980 * time.Millisecond)
+			s.runners[first.node].dead.Store(false)
+			clustertest.Sleep(1045 * time.Millisecond)
+			s.stays(first)
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -111,6 +112,9 @@ func (f *runFlags) run(ctx context.Context, o *options, spec killer.Spec) (code 
 		return 0, err
 	}
 	go stayInMemory()
+	// With more processors, each report would also wake a thread to look for work.
+	before := runtime.GOMAXPROCS(1)
+	defer runtime.GOMAXPROCS(before)
 	stderr := logqueue.New(os.Stderr)
 	defer stderr.Flush()
 	say := func(text string) { fmt.Fprintln(stderr, command.Clean("honeyant: "+dir+": "+text)) }

@@ -14,10 +14,12 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/daemon/failover"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/rights"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc"
 )
 
 const (
@@ -102,6 +104,7 @@ func (ls *leaderServices) attend(ctx context.Context, r failover.Report) (failov
 		owner = failover.Owner{Node: o.Node, Holder: o.Holder, Epoch: o.Epoch}
 	}
 	verb, owner := board.Report(r, owner, asked)
+	board.Hold(ctx, r, owner)
 	return failover.Order{Verb: verb, Epoch: owner.Epoch, Owner: ls.name(owner.Node), Board: board.Epoch, Timeout: patience.ServiceGrant()}, nil
 }
 
@@ -203,18 +206,42 @@ func (sc *serviceCommands) report(ctx context.Context, r failover.Report) (o fai
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go func(leader honeyant.NodeID) {
-		for wait.For(ctx, leaderLookPace) == nil {
-			if sc.leaderNow() != leader {
-				cancel()
-			}
-		}
-	}(sc.leaderNow())
-	r.Node = sc.self
-	if err = sc.ask(ctx, "service.attend", r, &o); err != nil && ctx.Err() != nil {
-		err = errNewLeader("")
+	var held time.Duration
+	if !r.Running { // a ping or a look while the board holds the answer would wake the daemons
+		ctx, held = rpc.WithoutPings(ctx), failover.LongestHold
 	}
-	return o, err
+	leader := sc.leaderNow()
+	go func() {
+		defer cancel()
+		sc.awaitChange(ctx, leader, held)
+	}()
+	r.Node = sc.self
+	err = sc.ask(ctx, "service.attend", r, &o)
+	switch {
+	case err == nil || ctx.Err() == nil:
+		return o, err
+	case wait.Over(socket.ShuttingDown(ctx)):
+		return o, honeyant.E("", honeyant.Unavailable, "", errors.New("the daemon is stopping"))
+	}
+	return o, errNewLeader("")
+}
+
+// awaitChange returns when another node leads, which it checks only after a delay. With a delay,
+// it also returns when the daemon stops.
+func (sc *serviceCommands) awaitChange(ctx context.Context, leader honeyant.NodeID, delay time.Duration) {
+	if delay > 0 {
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+		case <-socket.ShuttingDown(ctx):
+			return
+		}
+	}
+	for wait.For(ctx, leaderLookPace) == nil {
+		if sc.leaderNow() != leader {
+			return
+		}
+	}
 }
 
 func (sc *serviceCommands) list(ctx context.Context, _ admin.None) (all []admin.ServiceStatus, err error) {

@@ -82,6 +82,7 @@ type Board struct {
 
 	mu       sync.Mutex
 	services map[honeyant.Ino]*service
+	held     map[honeyant.NodeID]int // calls of Hold
 }
 
 type service struct {
@@ -89,7 +90,8 @@ type service struct {
 	learned time.Time // when the board first saw this owner
 	ousted  bool      // the last one lost the directory while its command ran
 	runners map[honeyant.NodeID]heard
-	last    heard // the latest report
+	last    heard         // the latest report
+	changed chan struct{} // closed and replaced when the owner changes
 
 	heir    honeyant.NodeID // the only one that may force, for a timeout from chosen
 	chosen  time.Time
@@ -101,7 +103,8 @@ type service struct {
 
 type heard struct {
 	Report
-	at time.Time
+	at    time.Time
+	waits int // reports in a row without a command that were told to wait
 }
 
 func (s *service) present(id honeyant.NodeID) bool {
@@ -119,21 +122,28 @@ func (b *Board) Report(r Report, owner Owner, asked time.Time) (Verb, Owner) {
 	switch {
 	case s == nil:
 		if b.forget(); b.services == nil {
-			b.services = map[honeyant.Ino]*service{}
+			b.services, b.held = map[honeyant.Ino]*service{}, map[honeyant.NodeID]int{}
 		}
-		s = &service{owner: owner, learned: now, runners: map[honeyant.NodeID]heard{}}
+		s = &service{owner: owner, learned: now, runners: map[honeyant.NodeID]heard{}, changed: make(chan struct{})}
 		b.services[r.Dir] = s
 	case owner != s.owner && !asked.Before(s.learned): // an earlier read may be out of date
 		s.ousted = owner.Node == 0 && s.runners[s.owner.Node].Running
 		s.owner, s.learned, s.leaving = owner, now, false
+		close(s.changed)
+		s.changed = make(chan struct{})
 		if owner.Node != 0 {
 			s.heir, s.next = 0, 0
 		}
 	}
-	s.last = heard{r, now}
+	waits := s.runners[r.Node].waits
+	s.last = heard{Report: r, at: now}
 	s.runners[r.Node] = s.last
 	s.expire()
-	return s.order(r), s.owner
+	verb := s.order(r)
+	if verb == Wait && !r.Running {
+		s.runners[r.Node] = heard{r, now, waits + 1}
+	}
+	return verb, s.owner
 }
 
 func (s *service) order(r Report) Verb {

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/killer"
 	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/util/worker"
 )
 
 const (
@@ -24,8 +25,12 @@ const (
 	// DefaultStopTimeout is how long a process may take to stop.
 	DefaultStopTimeout = 30 * time.Second
 
-	// pace is the pause between reports.
+	// pace is the least time between a standby's reports.
 	pace = 250 * time.Millisecond
+	// The owner reports at each ownerPace, and retryPace after a failure. The command outlasts an
+	// absence of the colony for its timeout less these two and the margin.
+	ownerPace = worker.Pulse / 2
+	retryPace = 125 * time.Millisecond
 	// margin is how long before the timeout the command is killed, so that it is gone by then.
 	margin = 500 * time.Millisecond
 	// releaseDeadline bounds the release. If that fails, another runner takes over by force.
@@ -148,6 +153,7 @@ func (r *Runner) standBy(ctx context.Context) (t *tenure, err error) {
 // starts.
 func (r *Runner) awaitTenure(ctx context.Context, epoch *uint64) (*tenure, error) {
 	for {
+		next := time.Now().Add(pace) // the board may use that time up
 		a := r.report(ctx, false)
 		r.tellKill(ctx, a)
 		err := a.err
@@ -173,7 +179,7 @@ func (r *Runner) awaitTenure(ctx context.Context, epoch *uint64) (*tenure, error
 		if err != nil && ctx.Err() == nil {
 			r.say("waiting for the colony: %s", honeyant.Plain(err))
 		}
-		if err := wait.For(ctx, pace); err != nil {
+		if err := wait.For(ctx, time.Until(next)); err != nil {
 			return nil, err
 		}
 	}
@@ -265,10 +271,15 @@ func (t *tenure) follow(ctx context.Context, p Process) killer.Outcome {
 	defer cancel()
 	answers := make(chan answer)
 	go func() {
-		for wait.For(ctx, pace) == nil {
+		for pause := pace; wait.For(ctx, pause) == nil; {
+			a := t.report(ctx, t.running.Load())
 			select {
-			case answers <- t.report(ctx, t.running.Load()):
+			case answers <- a:
 			case <-ctx.Done():
+			}
+			pause = untilNext(ownerPace)
+			if a.err != nil {
+				pause = retryPace
 			}
 		}
 	}()
