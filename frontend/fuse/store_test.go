@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Who reads a page here and there asks for each frame of 64 KiB once.
+// Who reads a page here and there gets only that. Near it, each frame of 64 KiB comes at once.
 func TestSmallReadsBringTheirFrame(t *testing.T) {
 	d := serve(t, 2)
 	const size, frame, page = 64 << 20, 64 << 10, 4096
@@ -62,7 +62,7 @@ func TestSmallReadsBringTheirFrame(t *testing.T) {
 	}
 	frames := rng.Perm(size/(4<<20) - 1) // far from each other: nobody reads on
 	for _, n := range frames {           // asks for the lease on the file, and where its chunks are
-		read(n*(4<<20) + 2<<20)
+		read((n+1)*(4<<20) + frame)
 	}
 	all := d.requests(func() {
 		for _, n := range frames {
@@ -83,6 +83,11 @@ func TestSmallReadsBringTheirFrame(t *testing.T) {
 			}
 		}
 	})
+	for _, n := range frames {
+		if pages := resident((n+1)*(4<<20) + frame); pages > 1 {
+			t.Errorf("a first read has brought %d pages", pages)
+		}
+	}
 	if all["READ"] > 2*len(frames) {
 		t.Errorf("%v for %d frames", all, len(frames))
 	}
