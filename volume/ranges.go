@@ -3,73 +3,12 @@ package volume
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/setid"
 	"github.com/honeyant/honeyant/meta"
 )
-
-// Allocate is fallocate(2), with the Falloc mode bits. It reserves no space. Collapse, insert and
-// unshare return Unsupported.
-func (f *File) Allocate(ctx context.Context, mode uint32, off, length int64) error {
-	const name = "volume.Allocate"
-	in, v := f.in, f.v
-	keep, setID := mode&FallocKeepSize != 0, setid.Kept(ctx)
-	var op func(off, length uint64) meta.Request[*meta.AttrReply]
-	switch {
-	case !f.f.Write:
-		return honeyant.E(name, honeyant.BadHandle, f.object(), nil)
-	case off < 0 || length <= 0:
-		return honeyant.E(name, honeyant.Invalid, f.object(), fmt.Errorf("range %d+%d", off, length))
-	case off > honeyant.MaxFileSize-length:
-		return honeyant.E(name, honeyant.TooLarge, f.object(), nil)
-	case mode&^FallocKeepSize == 0:
-		op = func(off, length uint64) meta.Request[*meta.AttrReply] {
-			return &meta.Allocate{Volume: v.o.Volume, Ino: in.ino, Offset: off, Length: length, KeepSize: keep, KeepSetID: setID}
-		}
-	case mode == FallocPunchHole|FallocKeepSize, mode&^FallocKeepSize == FallocZeroRange:
-		op = func(off, length uint64) meta.Request[*meta.AttrReply] {
-			return &meta.Punch{Volume: v.o.Volume, Ino: in.ino, Offset: off, Length: length, KeepSize: keep, KeepSetID: setID}
-		}
-	default:
-		return honeyant.E(name, honeyant.Unsupported, f.object(), fmt.Errorf("mode %#x", mode))
-	}
-	if mode&^FallocKeepSize == 0 && !v.admission.fits(ctx, in, length) {
-		return honeyant.E(name, honeyant.NoSpace, f.object(), nil)
-	}
-	if err := in.lockWriter(ctx); err != nil {
-		return fault(ctx, name, f.object(), err)
-	}
-	defer in.write.Give()
-	if err := f.settle(ctx, name, committed); err != nil {
-		return err
-	}
-	ctx, cancel := v.o.within(f.Through(ctx))
-	defer cancel()
-	return in.inParts(ctx, name, uint64(off), uint64(length), op)
-}
-
-// Seek finds the next data or hole at or after off, like lseek(2) with SEEK_DATA or SEEK_HOLE. It
-// returns NoDevice at or beyond the end of the file.
-func (f *File) Seek(ctx context.Context, off int64, hole bool) (int64, error) {
-	const name = "volume.Seek"
-	if off < 0 {
-		return 0, honeyant.E(name, honeyant.NoDevice, f.object(), nil)
-	}
-	if err := f.v.writer.flush(ctx, f.in, committed); err != nil {
-		return 0, fault(ctx, name, f.object(), err)
-	}
-	r, err := ask(ctx, f.v.client, name, &meta.Seek{Volume: f.v.o.Volume, Ino: f.in.ino, Offset: uint64(off), Hole: hole})
-	if err == nil {
-		err = f.checkRead(ctx)
-	}
-	if err != nil {
-		return 0, err
-	}
-	return int64(r.Offset), nil
-}
 
 const (
 	shareFrom  = 256<<10 + 1 // bytes from which it is quicker to commit that extents are shared than to copy what is known

@@ -85,7 +85,7 @@ func TestRemovedFileIsCommittedFirst(t *testing.T) {
 		mkdir(t, b, honeyant.RootIno, "e") // the directories are not a's alone any more
 		save(t, b, d, "g", nil)
 		// Only the leader counts the file as held after this.
-		if err := f.Allocate(bg, 0, 0, 1000); err != nil {
+		if err := f.Allocate(bg, volume.FallocZeroRange, 0, 1000); err != nil {
 			t.Fatal(err)
 		}
 		if h := c.Leader.Holders(meta.OpenFile{Volume: 1, Ino: f.Ino()}); len(h) != 1 || !h[0].Exclusive || h[0].Session != s.ID() {

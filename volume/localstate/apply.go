@@ -11,8 +11,10 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
+	"github.com/honeyant/honeyant/internal/mount/setid"
 	"github.com/honeyant/honeyant/internal/util/spin"
 	"github.com/honeyant/honeyant/meta"
+	keys "github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
@@ -114,7 +116,7 @@ func (ap *applier) takeAndApply(ctx context.Context, s *session.Session, op meta
 func canEvaluate(op meta.Op) bool {
 	switch op := op.(type) {
 	case *meta.Make, *meta.Link, *meta.Unlink, *meta.Rmdir, *meta.Rename, *meta.SetAttr, *meta.SetXattr, *meta.RemoveXattr,
-		*meta.Lookup, *meta.GetAttr, *meta.ReadDir, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.Extents:
+		*meta.Allocate, *meta.Lookup, *meta.GetAttr, *meta.ReadDir, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.Extents:
 		return true
 	case *meta.Commit:
 		return !op.Append
@@ -163,8 +165,13 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 		with := *o
 		with.Value = bytes.Clone(o.Value) // the record outlives the caller's buffer
 		l.Op = &with
+	case *meta.Allocate:
+		l.Op = ap.asSetAttr(o)
+		if l.Op == nil {
+			return evaluation{}
+		}
 	}
-	premise, tree := ap.basisOf(op)
+	premise, tree := ap.basisOf(l.Op)
 	r, touched, err := ap.held.shadow.Do(l)
 	if errors.Is(err, meta.ErrNotHeld) {
 		if ino := ap.held.deletedInode(op); ino != 0 {
@@ -208,6 +215,20 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	}
 	ap.local.Add(1)
 	return result
+}
+
+// asSetAttr returns a change with the effect of op that a journal may have. It is right only while
+// the file is held. It returns nil if the file is not, or has privileges to lose. mu is held.
+func (ap *applier) asSetAttr(op *meta.Allocate) meta.Op {
+	i, held := ap.held.shadow.Inode(op.Volume, op.Ino)
+	if !held || i.Attr.Mode&setid.Bits != 0 || i.Marks&keys.MarkCaps != 0 {
+		return nil
+	}
+	size := i.Attr.Size
+	if !op.KeepSize {
+		size = max(size, op.Offset+op.Length)
+	}
+	return &meta.SetAttr{Volume: op.Volume, Ino: op.Ino, Valid: meta.SetSize, Size: size}
 }
 
 // authorsOf returns who makes a change. It may read /proc.

@@ -1,0 +1,145 @@
+package volume_test
+
+import (
+	"bytes"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/setid"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/volume"
+)
+
+func allocate(t *testing.T, f *volume.File, mode uint32, off, length int64) {
+	t.Helper()
+	if err := f.Allocate(bg, mode, off, length); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAllocateUnderALeaseIsLocal(t *testing.T) {
+	const keep, page = volume.FallocKeepSize, 4096
+	synctest.Test(t, func(t *testing.T) {
+		c := synclogtest.NewCluster(t, 2, 1<<30)
+		a, s := c.OpenLeased(t, nil)
+		b, _ := c.OpenLeased(t, nil)
+		f := create(t, a, "f")
+		defer closeFile(t, f)
+		last := lookup(t, a, honeyant.RootIno, "f")
+		step := func(mode uint32, off, length, size int64) {
+			t.Helper()
+			time.Sleep(time.Millisecond)
+			allocate(t, f, mode, off, length)
+			now := lookup(t, a, honeyant.RootIno, "f")
+			if int64(now.Size) != size || !last.Mtime.Before(now.Mtime) || !last.Ctime.Before(now.Ctime) {
+				t.Fatalf("mode %d, %d+%d: %+v after %+v", mode, off, length, now, last)
+			}
+			last = now
+		}
+		want := pattern(8*page, 1)
+		for off := int64(0); off < 8*page; off += page {
+			step(keep, off, page, off)
+			step(0, off, page, off+page)
+			step(0, 0, 1, off+page)
+			write(t, f, want[off:off+page], off)
+			last = lookup(t, a, honeyant.RootIno, "f")
+		}
+		step(0, 7*page, 2*page, 9*page) // overlaps what is written
+		if n := c.Chunks.Writes.Load(); n != 0 {
+			t.Errorf("%d uploads", n)
+		}
+		step(0, 1<<20, page, 1<<20+page)
+		step(keep, 0, 1<<22, 1<<20+page)
+		write(t, f, want[:page], 0)
+		last = lookup(t, a, honeyant.RootIno, "f")
+		step(keep, 0, page, 1<<20+page)
+		if n := s.Calls[meta.CodeAllocate].Load(); n != 0 {
+			t.Errorf("%d requests", n)
+		}
+		if seen := lookup(t, b, honeyant.RootIno, "f"); seen.Size != last.Size || seen.Mtime != last.Mtime {
+			t.Errorf("committed %+v, but showed %+v", seen, last)
+		}
+		want = append(want, make([]byte, 1<<20+page-len(want))...)
+		if !bytes.Equal(load(t, b, f.Ino()), want) {
+			t.Error("wrong bytes")
+		}
+	})
+}
+
+// The journal has an allocation as a new size, which must never cut another machine's bytes.
+func TestAllocateKeepsWhatOthersHaveAdded(t *testing.T) {
+	for _, cutOff := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := synclogtest.NewCluster(t, 2, 1<<30)
+			a, cut := wire(t, c)
+			b, _ := c.OpenLeased(t, nil)
+			f := create(t, a, "f")
+			if err := f.Fsync(bg, false); err != nil {
+				t.Fatal(err)
+			}
+			cut.Store(cutOff)
+			allocate(t, f, 0, 0, 10)
+			want := pattern(50_000, 1)
+			g := open(t, b, "f", volume.OpenFlags{Write: true})
+			write(t, g, want, 0)
+			closeFile(t, g)
+			if err := b.Sync(bg); err != nil {
+				t.Fatal(err)
+			}
+			cut.Store(false)
+			time.Sleep(5 * time.Second)
+			if cutOff {
+				_ = f.Flush(bg, 0) // reports the conflict
+			}
+			allocate(t, f, 0, 0, 20)
+			closeFile(t, f)
+			if !bytes.Equal(load(t, b, f.Ino()), want) {
+				t.Errorf("cut off: %t: wrong bytes", cutOff)
+			}
+		})
+	}
+}
+
+func TestAllocateClearsPrivileges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, _ := synclogtest.NewCluster(t, 2, 1<<30).OpenLeased(t, nil)
+		f, g := create(t, v, "setuid"), create(t, v, "capable")
+		defer closeFile(t, f)
+		defer closeFile(t, g)
+		if _, err := v.SetAttr(bg, &meta.SetAttr{Ino: f.Ino(), Valid: meta.SetMode, Mode: 0o4755}); err != nil {
+			t.Fatal(err)
+		}
+		if err := v.SetXattr(bg, &meta.SetXattr{Ino: g.Ino(), Name: record.XattrCaps, Value: []byte("all")}); err != nil {
+			t.Fatal(err)
+		}
+		write(t, f, pattern(9000, 1), 0)
+		write(t, g, pattern(9000, 2), 0)
+		allocate(t, f, volume.FallocKeepSize, 0, 1)
+		if a := lookup(t, v, honeyant.RootIno, "setuid"); a.Mode&setid.Bits != 0 {
+			t.Errorf("mode %o", a.Mode)
+		}
+		if err := g.Allocate(setid.Keep(bg), volume.FallocKeepSize, 0, 1); err != nil {
+			t.Fatal(err)
+		}
+		_, err := v.GetXattr(bg, g.Ino(), record.XattrCaps)
+		kindIs(t, err, honeyant.NoAttr)
+	})
+}
+
+func TestAllocateBehindDirtyBytesPaysItsQuota(t *testing.T) {
+	withQuota(t, meta.Amount{Bytes: 100_000}, func(r *quotaRig) {
+		_, f, err := r.v[0].Create(bg, volume.NewNode{Parent: r.q, Name: "f", Mode: 0o600}, volume.OpenFlags{Write: true}, true)
+		r.want(nil, err)
+		write(r.t, f, pattern(10_000, 1), 0)
+		r.want(nil, f.Allocate(bg, 0, 10_000, 80_000))
+		write(r.t, f, pattern(80_000, 2), 10_000) // is paid for
+		r.want(honeyant.Quota, f.Allocate(bg, 0, 90_000, 10_001))
+		r.want(nil, f.Allocate(bg, 0, 90_000, 10_000))
+		r.want(honeyant.Quota, f.Allocate(bg, 0, 100_000, 1))
+		closeFile(r.t, f)
+	})
+}
