@@ -25,6 +25,7 @@ const maxKeptPages = 4
 type keptInode struct {
 	inode    meta.Inode
 	contents *meta.ExtentsReply // may be nil
+	xattrs   []meta.Xattr       // all, or none
 	pages    []keptPage
 }
 
@@ -61,6 +62,9 @@ func (h *holdings) copyState(inos []honeyant.Ino) (kept []keptInode) {
 			continue
 		}
 		k := keptInode{inode: i}
+		if i.Marks&keys.MarkXattr != 0 {
+			k.xattrs = h.smallXattrs(ino)
+		}
 		if i.Attr.IsFile() && i.Attr.Size <= meta.SmallFile {
 			k.contents, _ = h.shadow.Read(&meta.Extents{Volume: h.volume, Ino: ino, Length: uint64(honeyant.MaxFileSize)}).(*meta.ExtentsReply)
 		}
@@ -92,7 +96,7 @@ func (n *cache) stage(s *session.Session, kept []keptInode) (attrs []honeyant.At
 		n.busy[a.Ino]++
 		c := n.setAttr(a)
 		c.noXattrs, c.target, c.dirUse = k.inode.Marks&keys.MarkXattr == 0, k.inode.Target, dirUse{}
-		n.charge(c, int64(len(c.target)))
+		n.charge(c, int64(len(c.target)+c.setXattrs(k.xattrs)))
 		if k.contents != nil {
 			n.learnExtents(0, k.contents)
 		}

@@ -1,6 +1,9 @@
 package localstate
 
-import "github.com/honeyant/honeyant/meta"
+import (
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
+)
 
 // withXattrs extends a listing with attributes by the extended ones. Programs such as ls -l and the
 // S3 gateway ask for them next, entry by entry.
@@ -33,4 +36,28 @@ func (n *cache) learnListedXattrs(e *meta.DirEntry) {
 	if len(e.Xattrs) > 0 && k != nil && k.attr.Version == e.Attr.Version {
 		n.charge(k, int64(k.setXattrs(e.Xattrs)))
 	}
+}
+
+// maxKeptXattrs bounds the cost of the extended attributes that move to the cache with an inode.
+const maxKeptXattrs = 8 << 10
+
+// smallXattrs returns all extended attributes of a held inode, or nil if they are large. mu is held.
+func (h *holdings) smallXattrs(ino honeyant.Ino) (all []meta.Xattr) {
+	list, ok := h.shadow.Read(&meta.ListXattr{Volume: h.volume, Ino: ino}).(*meta.XattrListReply)
+	if !ok {
+		return nil
+	}
+	cost := 0
+	for _, name := range list.Names {
+		x, ok := h.shadow.Read(&meta.GetXattr{Volume: h.volume, Ino: ino, Name: name}).(*meta.XattrReply)
+		if !ok {
+			return nil
+		}
+		cost += xattrCost + len(name) + len(x.Value)
+		if cost > maxKeptXattrs {
+			return nil
+		}
+		all = append(all, meta.Xattr{Name: name, Value: x.Value})
+	}
+	return all
 }
