@@ -133,7 +133,7 @@ func TestLeaseViewPromisesWhatIsCached(t *testing.T) {
 func TestPrefetcherListsAfterRepeatedMisses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, pages := newTestCache(t), 0
-		pf := &prefetcher{mu: c.mu, held: c.held, cache: c.cache, pageCached: func(*meta.ReadDirReply) { pages++ }}
+		pf := &prefetcher{mu: c.mu, held: c.held, cache: c.cache, tree: &treePrefetcher{mu: c.mu, cache: c.cache}, pageCached: func(*meta.ReadDirReply) { pages++ }}
 		c.leases.do = func(meta.Op) meta.Reply {
 			return &meta.ReadDirReply{EOF: true, Plus: true, Entries: []meta.DirEntry{{Name: "a", Ino: 7, Attr: fileAttr(7, 1)}}}
 		}

@@ -25,6 +25,15 @@ type dirPrefetch struct {
 
 	upTo     uint64 // with lastName: where the consecutive pages so far ended
 	lastName string
+
+	below pagesBelow
+}
+
+// pagesBelow is a run of pages of names in a directory's subdirectories.
+type pagesBelow struct {
+	first   honeyant.Ino
+	last    time.Time
+	fetched bool // the run has started a prefetch of the whole tree
 }
 
 // noteMiss counts a call that no page has answered.

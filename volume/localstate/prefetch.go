@@ -16,6 +16,7 @@ type prefetcher struct {
 	mu         *spin.Mutex // the State's lock
 	held       *holdings
 	cache      *cache
+	tree       *treePrefetcher
 	pageCached func(*meta.ReadDirReply) // Files.PageCached
 }
 
@@ -46,6 +47,9 @@ func (pf *prefetcher) prefetch(ctx context.Context, s *session.Session, op meta.
 		return false
 	}
 	if mine {
+		if p.names {
+			pf.tree.noteNamePage(s, p.op.Dir)
+		}
 		pf.fetchPage(ctx, s, p)
 		return true
 	}

@@ -75,12 +75,13 @@ func New(options Options) *State {
 	ev := &evictor{o: o, mu: mu, journal: j, held: h, cache: n, watchers: ws, returner: rt, running: turn.New(1)}
 	tk := &taker{o: o, mu: mu, journal: j, held: h, cache: n, usage: us, returner: rt, reserving: turn.New(1)}
 	fl := &flusher{o: o, mu: mu, journal: j, requests: q, held: h, cache: n, usage: us, returner: rt, evictor: ev, taker: tk, sending: turn.New(1)}
+	tree := &treePrefetcher{o: o, mu: mu, cache: n, treePages: turn.New(treePagesAtOnce)}
 	st := &State{
 		o: o, mu: mu, usage: us, watchers: ws, requests: q, journal: j, holdings: h, cache: n, returner: rt, taker: tk, flusher: fl,
 		gallery:    &gallery{mu: mu, cache: n},
 		leaseView:  &leaseView{mu: mu, held: h, cache: n},
-		prefetcher: &prefetcher{mu: mu, held: h, cache: n, pageCached: o.Files.PageCached},
-		tree:       &treePrefetcher{o: o, mu: mu, cache: n, treePages: turn.New(treePagesAtOnce)},
+		prefetcher: &prefetcher{mu: mu, held: h, cache: n, tree: tree, pageCached: o.Files.PageCached},
+		tree:       tree,
 		applier:    &applier{o: o, mu: mu, journal: j, requests: q, held: h, watchers: ws, usage: us, taker: tk, flusher: fl},
 	}
 	left := handover.Take(&o.Left, o.Ledger)

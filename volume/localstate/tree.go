@@ -66,10 +66,37 @@ func (tp *treePrefetcher) noteMiss(s *session.Session, op meta.Op, began time.Ti
 	case w.top == 0 || w.slow < slowReplies || w.running > 1:
 	case reading && !w.contents, listing && list.Dir != w.top && !w.names:
 		w.names, w.contents = true, reading
-		top := w.top
-		if tp.o.Start(func() { tp.prefetchTree(s, top, reading) }) {
-			w.running++
-		}
+		tp.start(s, w.top, reading)
+	}
+}
+
+// noteNamePage is called when lookups have missed so often in dir that its names are fetched. A
+// program that knows its paths, such as git, walks a tree without a listing. So the second such
+// directory starts a prefetch of the names below their parent, if recent pages were mostly used.
+func (tp *treePrefetcher) noteNamePage(s *session.Session, dir honeyant.Ino) {
+	tp.mu.Lock()
+	defer tp.mu.Unlock()
+	k := tp.cache.inodes[dir]
+	if k == nil || k.dir == 0 {
+		return
+	}
+	below := &tp.cache.prefetches.of(prefetchKey{k.dir, false}).below
+	if time.Since(below.last) > prefetchPause {
+		*below = pagesBelow{first: dir}
+	}
+	below.last = time.Now()
+	if dir == below.first || below.fetched || !tp.cache.prefetches.nameHits.good() || tp.walk.slow < slowReplies || tp.walk.running > 1 {
+		return
+	}
+	below.fetched = true
+	tp.start(s, k.dir, false)
+}
+
+// start runs prefetchTree in the background. mu is held.
+func (tp *treePrefetcher) start(s *session.Session, top honeyant.Ino, contents bool) {
+	started := tp.o.Start(func() { tp.prefetchTree(s, top, contents) })
+	if started {
+		tp.walk.running++
 	}
 }
 
