@@ -15,6 +15,7 @@ import (
 	"github.com/rclone/gofakes3"
 
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/door"
 )
 
 // An upload is a directory in the bucket's served.Uploads. It has a manifest, and a file with a
@@ -82,23 +83,20 @@ func (c *call) createUpload() error {
 
 // writeWhole makes a file of an upload.
 func (b bucketDir) writeWhole(name string, r *record, fill func(*os.File) error) error {
-	temp := served.Beside(name, served.TempPrefix)
+	temp := served.Beside(name, door.PutPrefix)
 	f, err := b.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	if err = fill(f); err == nil {
-		err = b.seal(f, temp, r, f.Sync)
-	}
+	err = fill(f)
 	if err == nil {
-		err = b.root.Rename(temp, name)
+		err = b.finishPlain(f, temp, name, r)
 	}
 	if err != nil {
 		b.root.Remove(temp) // or it goes with the upload
-		return err
 	}
-	return b.root.SyncDir(path.Dir(name))
+	return err
 }
 
 func (b bucketDir) readManifest(id string) (m manifest, err error) {
