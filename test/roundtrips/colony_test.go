@@ -15,6 +15,8 @@ import (
 
 const trip = 20 * time.Millisecond
 
+const machineA, machineB = 4, 5
+
 // colony is the machines of one group of rows. Its links are fast until spread.
 type colony struct {
 	*clustertest.Cluster
@@ -26,7 +28,7 @@ type colony struct {
 
 // check compares a group's rows with their limits. Goroutines run in any order, which may cost a
 // row some round trips. So a row fails only if it is above its limit in three colonies.
-func check(t *testing.T, group func(*colony)) {
+func check(t *testing.T, limits map[string]float64, group func(*colony)) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // steadier, and cheaper
 	best := map[string]float64{}
 	for tries := 1; ; tries++ {
@@ -34,13 +36,14 @@ func check(t *testing.T, group func(*colony)) {
 		var over []string
 		for row, count := range best {
 			if most, ok := limits[row]; !ok || count > most {
-				over = append(over, fmt.Sprintf("%s: %.2f round trips, want at most %g", row, count, most))
+				over = append(over, fmt.Sprintf("%s: %.2f, want at most %g", row, count, most))
 			}
 		}
 		if len(over) == 0 || t.Failed() {
 			return
 		}
 		if tries == 3 || *traced != "" {
+			slices.Sort(over)
 			t.Fatal(strings.Join(over, "\n"))
 		}
 	}
@@ -55,11 +58,12 @@ func simulate(t *testing.T, best map[string]float64, group func(*colony)) {
 	clustertest.Run(t, o, func(cluster *clustertest.Cluster) {
 		c := &colony{Cluster: cluster, best: best}
 		mount(c.Host(1), c.TB, ".").mkdirAll("work")
-		c.store, c.a, c.b = mount(c.Host(1), c.TB, "work"), mount(c.Host(4), c.TB, "work"), mount(c.Host(5), c.TB, "work")
+		c.store, c.a, c.b = mount(c.Host(1), c.TB, "work"), mount(c.Host(machineA), c.TB, "work"), mount(c.Host(machineB), c.TB, "work")
 		for _, h := range c.Hosts() {
 			h.Disk.SetSyncTime(0)
 		}
 		c.warmUp()
+		c.trace.tap(cluster)
 		group(c)
 		for _, p := range []thread{c.store, c.a, c.b} {
 			p.closing.Wait()
@@ -124,6 +128,10 @@ func (c *colony) measure(row string, runs, times int, pause time.Duration, befor
 
 func (c *colony) record(row string, count float64, runs ...string) {
 	c.TB.Logf("%-44s %7.2f  %v", row, count, runs)
+	c.keepBest(row, count)
+}
+
+func (c *colony) keepBest(row string, count float64) {
 	if best, ok := c.best[row]; !ok || count < best {
 		c.best[row] = count
 	}

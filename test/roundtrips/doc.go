@@ -2,6 +2,9 @@
 // that store, and two, A and B, that only mount. All are 20 ms apart. Time is virtual and local
 // work takes none, so the time of a row, divided by 20 ms, is its count.
 //
+// It also holds each request of FUSE and each operation of S3 to a budget of round trips, commits
+// and bytes.
+//
 // To list the messages of a row:
 //
 //	go test ./test/roundtrips -v -run /web -args -trace 'replace a cache'

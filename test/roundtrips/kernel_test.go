@@ -26,6 +26,7 @@ type kernel struct {
 	v       *volume.Volume
 	numbers atomic.Uint32 // of threads and lock owners
 	closing sync.WaitGroup
+	kept    []*file // see keepOpen
 
 	mu    sync.Mutex
 	locks map[honeyant.Ino]chan struct{} // of directories
@@ -147,9 +148,27 @@ func (p thread) mkdirAll(name string) {
 	}
 	name, p.dir = path.Join(p.dir, name), "."
 	p.mkdirAll(path.Dir(name))
-	dir, base := p.parent(name)
+	p.make(name, volume.NewNode{Mode: honeyant.ModeDir | 0o755})
+}
+
+func (p thread) make(name string, n volume.NewNode) {
+	n.Parent, n.Name = p.parent(name)
+	defer p.lock(n.Parent)()
+	p.lookup(n.Parent, n.Name)
+	_, err := p.v.Make(p.ctx, n)
+	p.check(err)
+}
+
+func (p thread) symlink(name string) {
+	p.make(name, volume.NewNode{Mode: honeyant.ModeSymlink | 0o777, Target: "target"})
+}
+
+func (p thread) link(from, to string) {
+	ino := p.stat(from).Ino
+	dir, base := p.parent(to)
 	defer p.lock(dir)()
-	_, err := p.v.Make(p.ctx, volume.NewNode{Parent: dir, Name: base, Mode: honeyant.ModeDir | 0o755})
+	p.lookup(dir, base)
+	_, err := p.v.Link(p.ctx, ino, dir, base)
 	p.check(err)
 }
 
@@ -189,16 +208,22 @@ func (p thread) getXattr(ino honeyant.Ino, name string) {
 	}
 }
 
+func (p thread) setXattr(ino honeyant.Ino, name string) {
+	p.check(p.v.SetXattr(p.ctx, &meta.SetXattr{Ino: ino, Name: name, Value: noise()[:150]}))
+}
+
 func (p thread) openDir(name string) *volume.Dir {
 	d, err := p.v.OpenDir(p.ctx, p.getAttr(p.stat(name).Ino).Ino)
 	p.check(err)
 	return d
 }
 
-func (p thread) list(name string) (entries []meta.DirEntry) {
+func (p thread) list(name string) []meta.DirEntry { return p.readDir(name, false) }
+
+func (p thread) readDir(name string, plus bool) (entries []meta.DirEntry) {
 	d := p.openDir(name)
 	defer d.Close()
-	p.check(d.Read(p.ctx, 0, false, func(e meta.DirEntry) bool {
+	p.check(d.Read(p.ctx, 0, plus, func(e meta.DirEntry) bool {
 		entries = append(entries, e)
 		return true
 	}))
@@ -215,8 +240,28 @@ func (p thread) syncDir(name string) {
 type file struct {
 	thread
 	*volume.File
-	flush bool   // its close sends FLUSH
-	flock uint64 // the owner of its lock, or 0
+	flush  bool   // its close sends FLUSH
+	flock  uint64 // the owner of its lock, or 0
+	closed bool
+}
+
+// processOwner owns all POSIX locks.
+const processOwner = math.MaxUint64
+
+// keepOpen opens a file for reading and writing until closeAll. Only one thread may use the two.
+func (p thread) keepOpen(name string) *file {
+	f := p.open(name, syscall.O_RDWR)
+	p.kept = append(p.kept, f)
+	return f
+}
+
+func (k *kernel) closeAll() {
+	for _, f := range k.kept {
+		if !f.closed {
+			f.close()
+		}
+	}
+	k.kept = nil
 }
 
 func (p thread) open(name string, mode int) *file {
@@ -261,14 +306,32 @@ func (f *file) pread(off, size uint64) {
 	}
 }
 
-// pwrite writes at the start. Only descriptors that can read too use the page cache, before which
-// Linux looks for capabilities to remove.
-func (f *file) pwrite(size int) {
+func (f *file) pwrite(size int) { f.writeAt(0, size) }
+
+// writeAt is pwrite(2). Only descriptors that can read too use the page cache, before which Linux
+// looks for capabilities to remove.
+func (f *file) writeAt(off int64, size int) {
 	if f.Flags().Read {
 		f.getXattr(f.Ino(), "security.capability")
 	}
-	_, err := f.WriteAt(f.ctx, noise()[:size], 0, volume.WriteFlags{At: true, By: f.kernel})
+	_, err := f.WriteAt(f.ctx, noise()[off%(4<<20):][:size], off, volume.WriteFlags{At: true, By: f.kernel})
 	f.check(err)
+}
+
+func (f *file) seek(off int64, hole bool) int64 {
+	at, err := f.Seek(f.ctx, off, hole)
+	f.check(err)
+	return at
+}
+
+func (f *file) copyTo(dst *file, off int64) (size int64) {
+	size = int64(f.getAttr(f.Ino()).Size)
+	n, err := f.CopyRange(f.ctx, 0, dst.File, off, size)
+	f.check(err)
+	if n != size {
+		f.t.Fatalf("copied %d bytes of %d", n, size)
+	}
+	return size
 }
 
 func (f *file) lockWhole() {
@@ -280,8 +343,9 @@ func (f *file) sync() { f.check(f.Fsync(f.ctx, false)) }
 
 // close waits for FLUSH. No program waits for RELEASE.
 func (f *file) close() {
+	f.closed = true
 	if f.flush {
-		f.check(f.Flush(f.ctx, math.MaxUint64))
+		f.check(f.Flush(f.ctx, processOwner))
 	}
 	f.closing.Go(func() { f.check(f.Release(context.Background(), f.flock)) })
 	clustertest.Sleep(time.Nanosecond) // lets it begin

@@ -1,10 +1,11 @@
 package roundtrips
 
-// limits has the most round trips that each row may take. They leave a little room.
+// limits has the most round trips, or what else its name says, that each row may take.
+// They leave a little room.
 var limits = map[string]float64{
 	"git clone, per file":                     0.08,
 	"git status, warm":                        4.5,
-	"git status, cold":                        160,
+	"git status, cold":                        60,
 	"git status after another machine ran it": 12,
 
 	"cold ls -lR, per directory":         0.3,
@@ -27,6 +28,13 @@ var limits = map[string]float64{
 
 	"a photo's stat and first 64 KB, cold": 0.5,
 	"random read of 4 KiB, cold":           1.1,
+
+	"1 MiB with fallocate before each write":                   20,
+	"1 MiB with fallocate before each write, in commits":       4,
+	"1 MiB with posix_fallocate before each write":             20,
+	"1 MiB with posix_fallocate before each write, in commits": 4,
+	"seeks through 300 pieces, cold":                           3,
+	"seeks through 300 pieces, again":                          0.01,
 
 	"maildir delivery":               7.3,
 	"maildir delivery while B reads": 8,

@@ -156,6 +156,30 @@ func (p thread) gitStatus(names []string) {
 	p.remove(".git/index.lock")
 }
 
+// writeAllocating writes a new file as gocryptfs does, and syncs it.
+func (p thread) writeAllocating(name string, mode uint32, size int64) {
+	f := p.open(name, syscall.O_RDWR|syscall.O_CREAT|syscall.O_EXCL)
+	for off := int64(0); off < size; off += pageSize {
+		f.check(f.Allocate(f.ctx, mode, off, pageSize))
+		f.writeAt(off, pageSize)
+	}
+	f.sync()
+	f.close()
+}
+
+// findPieces makes the seeks of cp for a sparse file.
+func (p thread) findPieces(name string, pieces int) {
+	f := p.open(name, syscall.O_RDONLY)
+	defer f.close()
+	off := int64(0)
+	for range pieces {
+		off = f.seek(f.seek(off, false), true)
+	}
+	if size := f.getAttr(f.Ino()).Size; off != int64(size) {
+		p.t.Fatalf("%d pieces end at %d of %d bytes", pieces, off, size)
+	}
+}
+
 // runCode is what PHP does for a page whose scripts it has compiled before.
 func (p thread) runCode(names []string) {
 	for i, name := range names {
@@ -202,14 +226,16 @@ func (p thread) readMail() {
 }
 
 // put is the gateway's PutObject. Its goroutines have no thread of their own.
-func (p thread) put(key string) {
+func (p thread) put(key string) { p.putFrom(key, func(f *file) { f.pwrite(16 << 10) }) }
+
+func (p thread) putFrom(key string, fill func(*file)) {
 	p = p.fork()
 	temp := record.PutPrefix + key
 	p.stat(key)
 	f := p.open(temp, newFile)
-	f.pwrite(16 << 10)
+	fill(f)
 	p.touch(temp)
-	p.check(p.v.SetXattr(p.ctx, &meta.SetXattr{Ino: f.Ino(), Name: "user.record", Value: noise()[:100]}))
+	p.setXattr(f.Ino(), s3Record)
 	p.getXattr(f.Ino(), record.XattrUpload)
 	p.rename(temp, key)
 	f.sync()
@@ -223,7 +249,7 @@ func (p thread) object(key string) {
 	p.mkdirAll(path.Dir(key))
 	p.create(key, 100)
 	for name := key; name != "."; name = path.Dir(name) {
-		p.check(p.v.SetXattr(p.ctx, &meta.SetXattr{Ino: p.stat(name).Ino, Name: s3Record, Value: noise()[:150]}))
+		p.setXattr(p.stat(name).Ino, s3Record)
 	}
 }
 

@@ -9,14 +9,16 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/volume"
 )
 
 func TestRoundTrips(t *testing.T) {
 	for _, group := range []struct {
 		name string
 		run  func(*colony)
-	}{{"git", git}, {"cold", cold}, {"web", web}, {"trees", trees}, {"media", media}, {"mail", mail}, {"s3", s3}, {"bulk", s3Bulk}} {
-		t.Run(group.name, func(t *testing.T) { check(t, group.run) })
+	}{{"git", git}, {"cold", cold}, {"web", web}, {"trees", trees}, {"media", media}, {"mail", mail}, {"s3", s3}, {"bulk", s3Bulk},
+		{"ranges", ranges}} {
+		t.Run(group.name, func(t *testing.T) { check(t, limits, group.run) })
 	}
 }
 
@@ -135,6 +137,24 @@ func media(c *colony) {
 	table := c.a.open("table", syscall.O_RDONLY)
 	defer table.close()
 	c.each("random read of 4 KiB, cold", 60, 0, nil, func(i int) { table.pread(uint64(i*37%128<<16+pageSize), pageSize) })
+}
+
+func ranges(c *colony) {
+	const pieces = 300
+	sparse := c.store.open("sparse", newFile)
+	for i := range int64(pieces) {
+		sparse.writeAt(i<<16, pageSize)
+	}
+	sparse.close()
+	c.spread(trip)
+	for row, mode := range map[string]uint32{"fallocate": volume.FallocKeepSize, "posix_fallocate": 0} {
+		row = "1 MiB with " + row + " before each write"
+		before := c.trace.commits.Load()
+		c.once(row, 1, func() { c.a.writeAllocating(row, mode, 1<<20) })
+		c.record(row+", in commits", float64(c.trace.commits.Load()-before))
+	}
+	c.once("seeks through 300 pieces, cold", 1, func() { c.a.findPieces("sparse", pieces) })
+	c.once("seeks through 300 pieces, again", 1, func() { c.a.findPieces("sparse", pieces) })
 }
 
 func mail(c *colony) {
