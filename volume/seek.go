@@ -35,8 +35,8 @@ const (
 	seekExtents = 1024 // per request; the most that a reply has
 )
 
-// seek answers from the cached extents while a lease proves them. It fetches more of them once, also
-// for the next seeks. If those do not reach the answer, the leader searches.
+// seek answers from the cached extents while a lease proves them. It fetches more of them once,
+// also for the next seeks. If those do not reach the answer, the leader searches.
 func (in *inode) seek(ctx context.Context, off int64, hole bool) (int64, error) {
 	at, known, limit := off, false, uint32(openExtents) // without a lease they serve only this call
 	if in.leased() {

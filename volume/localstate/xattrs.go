@@ -41,7 +41,8 @@ func (n *cache) learnListedXattrs(e *meta.DirEntry) {
 // maxKeptXattrs bounds the cost of the extended attributes that move to the cache with an inode.
 const maxKeptXattrs = 8 << 10
 
-// smallXattrs returns all extended attributes of a held inode, or nil if they are large. mu is held.
+// smallXattrs returns all extended attributes of a held inode, or nil if they are large. mu is
+// held.
 func (h *holdings) smallXattrs(ino honeyant.Ino) (all []meta.Xattr) {
 	list, ok := h.shadow.Read(&meta.ListXattr{Volume: h.volume, Ino: ino}).(*meta.XattrListReply)
 	if !ok {
