@@ -267,3 +267,95 @@ func TestNameOfAnUnknownThreadHasOneHolder(t *testing.T) {
 		}
 	})
 }
+
+// beginRemovals lets the other machine list some files, and removes enough of them for a run. Each
+// removal has its own thread.
+func (r *rivals) beginRemovals(more ...string) (process context.Context) {
+	const run = 8
+	for n := range run {
+		save(r.T, r.a, r.dir, fmt.Sprint(n), nil)
+	}
+	for _, name := range more {
+		save(r.T, r.a, r.dir, name, nil)
+	}
+	names(r.T, r.b, r.dir)
+	time.Sleep(2 * time.Second)
+	process = context.WithValue(bg, fence.ProcessKey{}, uint32(100))
+	for n := range run {
+		r.ok(r.a.Unlink(context.WithValue(process, volume.ThreadKey{}, uint32(1+n)), r.dir, fmt.Sprint(n)))
+	}
+	return process
+}
+
+func TestOnlyARunOfRemovalsDoesNotWait(t *testing.T) {
+	const commit = 10 * time.Millisecond
+	for name, c := range map[string]struct {
+		before func(r *rivals, process context.Context) context.Context
+		name   string
+		waits  bool
+	}{
+		"in the run":        {name: "x"},
+		"named like a lock": {name: "x.lock", waits: true},
+		"after a pause": {name: "x", waits: true, before: func(_ *rivals, process context.Context) context.Context {
+			time.Sleep(250 * time.Millisecond)
+			return process
+		}},
+		"after a name was made": {name: "x", waits: true, before: func(r *rivals, process context.Context) context.Context {
+			_, err := r.a.Make(process, volume.NewNode{Parent: r.dir, Name: "y", Mode: honeyant.ModeDir})
+			r.ok(err)
+			return process
+		}},
+		"another process": {name: "x", waits: true, before: func(*rivals, context.Context) context.Context {
+			return context.WithValue(bg, fence.ProcessKey{}, uint32(200))
+		}},
+		"an unknown thread": {name: "x", waits: true, before: func(_ *rivals, process context.Context) context.Context {
+			return context.WithValue(process, fence.UnknownThreadKey{}, true)
+		}},
+	} {
+		withRivals(t, name, func(r *rivals) {
+			ctx := r.beginRemovals(c.name)
+			if c.before != nil {
+				ctx = c.before(r, ctx)
+			}
+			r.c.SlowCommits(commit)
+			began := time.Now()
+			r.ok(r.a.Unlink(ctx, r.dir, c.name))
+			if took := time.Since(began); took >= commit != c.waits {
+				r.Errorf("the removal took %v, and a commit takes %v", took, commit)
+			}
+			_, err := r.b.Lookup(bg, r.dir, c.name)
+			kindIs(r.T, err, honeyant.NotExist)
+		})
+	}
+}
+
+func TestRunOfRemovalsGivesNoLockASecondHolder(t *testing.T) {
+	for how, take := range nameLocks {
+		withRivals(t, "taken again/"+how, func(r *rivals) {
+			r.ok(r.a.Unlink(r.beginRemovals("x"), r.dir, "x"))
+			r.ok(take(r.a, r.dir, "x", "a"))
+			r.cutOff()
+			kindIs(r.T, take(r.b, r.dir, "x", "b"), honeyant.Exist)
+		})
+		// The other machine breaks the stale lock. The late removal must spare the new one.
+		withRivals(t, "broken meanwhile/"+how, func(r *rivals) {
+			r.ok(r.a.Unlink(r.beginRemovals("x"), r.dir, "x"))
+			r.cut.Store(true)
+			taken := make(chan error)
+			go func() { taken <- take(r.a, r.dir, "x", "a") }()
+			r.cutOff()
+			kindIs(r.T, take(r.b, r.dir, "x", "b"), honeyant.Exist)
+			r.ok(r.b.Unlink(bg, r.dir, "x"))
+			r.ok(take(r.b, r.dir, "x", "b"))
+			held := lookup(r.T, r.b, r.dir, "x").Ino
+			r.cut.Store(false)
+			if err := <-taken; err == nil {
+				r.Error("both machines have the lock")
+			}
+			time.Sleep(5 * time.Second)
+			if got := lookup(r.T, r.a, r.dir, "x").Ino; got != held {
+				r.Errorf("the lock is inode %d, want %d", got, held)
+			}
+		})
+	}
+}

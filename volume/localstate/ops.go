@@ -98,6 +98,17 @@ func mayLock(op meta.Op) bool {
 	return makes
 }
 
+// isRemoval reports whether an operation only removes a name.
+func isRemoval(op meta.Op) bool {
+	return op.Code() == meta.CodeUnlink || op.Code() == meta.CodeRmdir
+}
+
+// makesPut reports whether an operation creates the file of an S3 put.
+func makesPut(op meta.Op) bool {
+	mk, ok := op.(*meta.Make)
+	return ok && IsPut(mk.Name)
+}
+
 // namesFile reports whether an operation gives an existing file a name.
 func namesFile(op meta.Op) bool {
 	return op.Code() == meta.CodeLink || op.Code() == meta.CodeRename

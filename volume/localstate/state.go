@@ -45,8 +45,9 @@ type State struct {
 	mu *spin.Mutex // the one lock of all parts; held for microseconds
 
 	// Each part uses only those above it. Embedding exports their exported methods.
-	usage *usage
-	runs  runs
+	usage       *usage
+	runs        runs
+	removalRuns removalRuns
 	*watchers
 	*requests
 	*journal
@@ -324,16 +325,24 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	if r, done, err := st.applier.finishPut(ctx, s, op); done {
 		return r, err
 	}
-	thread := ThreadOf(ctx)
+	thread, process := ThreadOf(ctx), processOf(ctx)
 	w := st.runs.waitingOf(thread, op)
 	// One such call may take a lock while another program unpacks an archive.
 	unknown, _ := ctx.Value(fence.UnknownThreadKey{}).(bool)
 	if unknown && w == ifShared {
 		w = always
 	}
+	removing := !unknown && st.removalRuns.bulk(process, op)
+	if removing {
+		w = never
+	}
+	// Removals that do not wait gain by a turn, unless they are slow and must recall others for it.
+	worthTurn := func() bool {
+		return !st.taker.crowded(op) || removing && (st.taker.hurried(ctx) || st.holdings.Holds(InodeOf(op)))
+	}
 	r, done, err := st.applier.apply(ctx, s, op, w)
 	hurried := !done && (w == never || st.taker.hurried(ctx))
-	for n := 0; n < maxTakes && !done && !st.taker.crowded(op) && st.taker.takeFor(ctx, s, op, hurried); n++ {
+	for n := 0; n < maxTakes && !done && worthTurn() && st.taker.takeFor(ctx, s, op, hurried); n++ {
 		r, done, err = st.applier.apply(ctx, s, op, w)
 	}
 	if !done {
@@ -341,6 +350,7 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	}
 	if err == nil && !unknown {
 		st.runs.note(thread, op)
+		st.removalRuns.note(process, op)
 	}
 	return r, err
 }

@@ -99,7 +99,7 @@ const (
 // Programs take and release locks by creating, moving and removing names. A change in the journal
 // is lost if its lease is revoked, and another machine may then create the same name. So such a
 // change returns only when the leader has confirmed it, except for bulk work in a directory that no
-// other machine has wanted for usedFor. That is a guarantee (V17).
+// other machine has wanted for usedFor, and for removalRuns. That is a guarantee (V17).
 const usedFor = time.Minute
 
 const (
