@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/door"
 )
 
 // steadyFiles shows one request one version of each local file. The file server opens a name once
@@ -31,7 +32,7 @@ func (s *steadyFiles) Open(name string) (fs.File, error) {
 		if v.file, ok = f.(*os.File); !ok {
 			return f, err
 		}
-		if v.info, err = f.Stat(); err != nil || !v.info.Mode().IsRegular() {
+		if v.info, err = door.Stat(v.file); err != nil || !v.info.Mode().IsRegular() {
 			return f, nil
 		}
 		if s.open == nil {

@@ -45,6 +45,7 @@ type Commit struct {
 
 	due      time.Time // see ExpectFrom; not encoded
 	fallback Content
+	replayed bool // it comes from a sync log, and reuses the file's version
 }
 
 // ExpectFrom makes an unconditional commit expect a content from a time on: see AsOf.
@@ -119,7 +120,7 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Exist, record.InoString(o.Ino), errors.New("another machine changed the file while this one was cut off"))
 	}
 	tx.prepaid = true // write(2) has reserved the quota
-	base := uint64(0)
+	base, since := uint64(0), grownSince(i)
 	if o.Append {
 		base = i.Attr.Size
 	}
@@ -148,6 +149,8 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 	if err := o.write(op, tx, i, base); err != nil {
 		return nil, err
 	}
+	// A first commit does not count, which keeps the records of most files short.
+	appends := !o.replayed && i.Attr.Size > 0 && (len(o.Extents) == 0 || base+o.Extents[0].Offset >= i.Attr.Size)
 	i.Attr.Size = max(i.Attr.Size, end)
 	switch {
 	case o.KeepTimes && o.At != (honeyant.Time{}):
@@ -159,8 +162,21 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 	default:
 		tx.written(i)
 	}
+	i.GrownFrom, i.GrownTo = 0, 0
+	if appends && tx.Level >= feature.GrowingFiles {
+		i.GrownFrom, i.GrownTo = since, i.Attr.Version
+	}
 	tx.putInode(o.Volume, i)
 	return o.reply(tx, i, base)
+}
+
+// grownSince returns the oldest version from which, as far as is known, only appends led to the
+// present one.
+func grownSince(i *Inode) uint64 {
+	if i.GrownTo == i.Attr.Version && i.GrownTo != 0 {
+		return i.GrownFrom
+	}
+	return i.Attr.Version
 }
 
 func (o *Commit) reply(tx *Tx, i *Inode, base uint64) (Reply, error) {

@@ -218,7 +218,7 @@ func (o *ReplayLog) eval(tx *Tx) (Reply, error) {
 // gone.
 func (o *ReplayLog) write(tx *Tx, l *record.SyncLog) error {
 	commit := o.Commit
-	commit.Extents = nil
+	commit.Extents, commit.replayed = nil, true
 	for _, e := range o.Commit.Extents {
 		if e.End() > l.Below {
 			skip := uint32(max(e.Offset, l.Below) - e.Offset)

@@ -1,12 +1,15 @@
 package meta
 
 import (
+	"strconv"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-// GetXattr returns one extended attribute, or NoAttr.
+// GetXattr returns one extended attribute, or NoAttr. For record.XattrGrown it returns the version,
+// which must not be cached.
 type GetXattr struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
@@ -33,6 +36,9 @@ func (o *GetXattr) eval(tx *Tx) (Reply, error) {
 	i, err := tx.inode(op, o.Volume, o.Ino)
 	if err != nil {
 		return nil, err
+	}
+	if o.Name == record.XattrGrown {
+		return &XattrReply{Value: strconv.AppendUint(nil, grownSince(i), 10)}, nil
 	}
 	if i.Marks&record.MarkXattr != 0 {
 		if value, ok := tx.get(record.XattrKey(o.Volume, o.Ino, o.Name)); ok {

@@ -71,6 +71,9 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 	n := 0
 	for n < len(p) {
 		at := off + int64(n)
+		if in.changes.growth != 0 && at != in.size() {
+			in.changes.growth = 0
+		}
 		in.log.noteOverwrite(in.dirty, p[n:], at)
 		took, grown := in.dirty.Write(p[n:], at)
 		if took > 0 {

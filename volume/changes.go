@@ -6,6 +6,7 @@ type changeCounts struct {
 	number  uint64 // rises with each change that bypassed cache
 	cache   any    // used by the last write; see WriteFlags.Through
 	version uint64 // the last file version that number accounts for
+	growth  uint64 // see growthMark; set to 0 when shown bytes change or go
 
 	switches uint64         // rises of number caused only by a switch of cache
 	writes   uint64         // all local writes

@@ -2,12 +2,16 @@ package volume
 
 import (
 	"context"
+	"fmt"
+	"math/rand/v2"
 	"os"
 	"strconv"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // The gateway reaches files through a mount. It makes its few requests as extended attributes.
@@ -49,6 +53,9 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 			return nil, true, fault(ctx, "volume.GetXattr", name, err)
 		}
 		return []byte("1"), true, nil
+	case name == record.XattrVersion || name == record.XattrGrown:
+		value, err = v.version(ctx, ino, name)
+		return value, true, err
 	case name != record.XattrConfigured:
 		return nil, false, nil
 	}
@@ -56,6 +63,38 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 		err = honeyant.E("volume.GetXattr", honeyant.NoAttr, name, nil)
 	}
 	return []byte("1"), true, err
+}
+
+// version answers record.XattrVersion and record.XattrGrown.
+func (v *Volume) version(ctx context.Context, ino honeyant.Ino, name string) ([]byte, error) {
+	const op = "volume.GetXattr"
+	in := v.inodes.peek(ino)
+	if in != nil {
+		defer in.release()
+	}
+	if in == nil || meta.IsLinked(ino) || wire.LevelOf(v.o.Map()) < feature.GrowingFiles {
+		return nil, honeyant.E(op, honeyant.NoAttr, name, nil)
+	}
+	if name == record.XattrVersion {
+		a, err := v.GetAttr(ctx, ino)
+		return fmt.Appendf(nil, "%x %d", in.growthMark(), a.Version), err
+	}
+	r, err := ask(ctx, v.client, op, &meta.GetXattr{Volume: v.o.Volume, Ino: ino, Name: name})
+	if err != nil {
+		return nil, err
+	}
+	return fmt.Appendf(nil, "%x %s", in.growthMark(), r.Value), nil
+}
+
+// growthMark returns a number that lasts while this volume only adds bytes at the end of the file.
+// It is random, so that the next daemon has another.
+func (in *inode) growthMark() uint64 {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for in.changes.growth == 0 {
+		in.changes.growth = rand.Uint64()
+	}
+	return in.changes.growth
 }
 
 // configured reports whether a directory has a policy, a quota or a trash time of its own. It uses

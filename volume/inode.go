@@ -287,6 +287,7 @@ func (in *inode) timesKept() bool {
 func (in *inode) recordLoss(l losses.Loss) {
 	l.Ino, l.Dir, l.Name = in.ino, in.parent, in.name
 	in.changes.number++
+	in.changes.growth = 0
 	in.t.losses.record(l)
 }
 

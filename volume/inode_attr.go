@@ -103,6 +103,7 @@ func (in *inode) unlearn() {
 func (in *inode) forgetContent() {
 	in.known = false
 	in.changes.number++
+	in.changes.growth = 0
 	in.ext.Reset()
 }
 

@@ -298,6 +298,7 @@ func (wr *writer) reportShort() {
 func (wr *writer) trim(in *inode, size int64) (gone int64) {
 	in.dirty, gone = in.dirty.Cut(size, wr.pool.Put)
 	in.dirtyBytes -= gone
+	in.changes.growth = 0
 	wr.unstored.dirty.Add(-gone)
 	if in.deferred && len(in.dirty) == 0 {
 		in.deferred = false

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/contenttype"
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/door"
 )
 
 // tree is the directory as one request sees it. Names are as the request has them; path makes those
@@ -375,7 +376,7 @@ func (t *tree) get(w http.ResponseWriter, page func(http.ResponseWriter) error) 
 		return failure(err, http.StatusNotFound)
 	}
 	defer f.Close()
-	opened, err := f.Stat()
+	opened, err := door.Stat(f)
 	if err != nil {
 		return failure(err, http.StatusInternalServerError)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/door"
 )
 
 // zipCost is the memory of an entry besides its name: a ZIP file ends with a list of all.
@@ -118,7 +119,8 @@ func (c *call) pack(archive *zip.Writer, buf []byte, name, as string, info fs.Fi
 			return err
 		}
 		defer f.Close()
-		if info, err = f.Stat(); err != nil {
+		info, err = door.Stat(f)
+		if err != nil {
 			return err
 		}
 		content = io.NewSectionReader(served.Steady(f, info), 0, info.Size())

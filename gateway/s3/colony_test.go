@@ -141,12 +141,19 @@ func downloadOneVersion(t *testing.T, p pair) {
 	}
 	p.a.same(code(nil, download(func() { p.b.put("big", "another file") })), "OK")
 	p.a.same(code(nil, download(func() { p.b.same(p.b.signed("DELETE /pot/big", ""), "204") })), "OK")
-	if download(func() {
-		f := must(os.OpenFile(p.b.path("big"), os.O_WRONLY, 0))
-		defer f.Close()
-		must(f.WriteAt([]byte("new"), size-3))
-	}) == nil {
-		t.Error("a download of two versions has succeeded")
+	writeAt := func(s *site, at int64) func() {
+		return func() {
+			f := must(os.OpenFile(s.path("big"), os.O_WRONLY, 0))
+			defer f.Close()
+			must(f.WriteAt([]byte("new"), at))
+		}
+	}
+	p.a.same(code(nil, download(writeAt(p.a, size))), "OK")
+	p.a.same(code(nil, download(writeAt(p.b, size))), "OK")
+	for _, at := range []int64{size - 3, size - 1} { // the second also makes it grow
+		if download(writeAt(p.b, at)) == nil {
+			t.Error("a download of two versions has succeeded")
+		}
 	}
 }
 

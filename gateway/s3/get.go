@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/contenttype"
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/door"
 )
 
 // checkKey refuses keys that cannot be paths. Cleaning them would make two keys one file.
@@ -88,7 +89,7 @@ func openOnce(root *access.View, key string) (*object, error) {
 
 // describe makes an object of f, or closes f.
 func describe(f *os.File) (*object, error) {
-	info, err := f.Stat()
+	info, err := door.Stat(f)
 	o := &object{File: f, info: info}
 	if err == nil {
 		o.record, err = readRecord(f, "", info)

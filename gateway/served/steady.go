@@ -10,13 +10,16 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/door"
 )
 
 // ErrChanged says that a file was written to while it was read.
 var ErrChanged = errors.New("the file changed during the download; fetch it again")
 
 // Steady returns a reader of one version of f. Its reads fail with ErrChanged once size or mtime
-// differ from opened. Renaming, replacing or deleting the file changes neither.
+// differ from opened. Renaming, replacing or deleting the file changes neither. If opened comes
+// from door.Stat, a file on a colony may also grow.
 func Steady(f *os.File, opened fs.FileInfo) io.ReaderAt { return steady{f, opened} }
 
 type steady struct {
@@ -36,7 +39,8 @@ func (s steady) ReadAt(p []byte, at int64) (int, error) {
 	return n, err
 }
 
-// Unchanged fails with ErrChanged if f has another size or mtime than opened.
+// Unchanged fails with ErrChanged if f has another size or mtime than opened, unless it has only
+// grown: see Steady.
 func Unchanged(f *os.File, opened fs.FileInfo) error {
 	raw, err := f.SyscallConn()
 	if err != nil {
@@ -52,10 +56,11 @@ func Unchanged(f *os.File, opened fs.FileInfo) error {
 	if err := errors.Join(closed, err); err != nil {
 		return err
 	}
-	if int64(now.Size) != opened.Size() || !time.Unix(now.Mtime.Sec, int64(now.Mtime.Nsec)).Equal(opened.ModTime()) {
-		return ErrChanged
+	size, mtime := int64(now.Size), time.Unix(now.Mtime.Sec, int64(now.Mtime.Nsec))
+	if size == opened.Size() && mtime.Equal(opened.ModTime()) || door.OnlyGrown(f, opened, door.State{Size: size, Mtime: mtime.UnixNano()}) {
+		return nil
 	}
-	return nil
+	return ErrChanged
 }
 
 // Send is http.ServeContent for one version of f. If a read fails, it ends the handler with

@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/door"
 )
 
 // file is an open file or directory.
@@ -65,6 +66,9 @@ func (s *session) open(name string, flags int) (*file, error) {
 				f.parent, err = root.OpenDir(served.Parent(name))
 			}
 		}
+		if err == nil && !f.writes && !s.isWriting(f.opened) {
+			f.version, err = door.Stat(f.f)
+		}
 		if err != nil {
 			f.f.Close()
 		}
@@ -75,8 +79,6 @@ func (s *session) open(name string, flags int) (*file, error) {
 	}
 	if f.writes {
 		s.changes(f.opened)
-	} else if !s.isWriting(f.opened) {
-		f.version = f.opened
 	}
 	s.opened = f
 	s.handles.Add(1)
@@ -104,7 +106,7 @@ func (s *session) isWriting(info fs.FileInfo) bool {
 // stat moves the handle on to the version that the client is told of, so that sshfs can follow a
 // growing file.
 func (f *file) stat() (fs.FileInfo, error) {
-	info, err := f.f.Stat()
+	info, err := door.Stat(f.f)
 	if err == nil && f.version != nil {
 		f.version = info
 	}

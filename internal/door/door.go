@@ -1,5 +1,6 @@
 // Package door has what the gateway needs of a colony beyond system calls on its mount: the trash,
-// owners, and replacing a file without twice the quota. All of it may be used on any directory.
+// owners, replacing a file without twice the quota, and whether a file has only grown. All of it
+// may be used on any directory.
 package door
 
 import (

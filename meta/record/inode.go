@@ -39,6 +39,10 @@ type Inode struct {
 
 	Names Tags // of its names that have one; the others have PolicyAt
 
+	// Only appends led from version GrownFrom to GrownTo. Any other change raises Attr.Version
+	// beyond that, so it need not know of these.
+	GrownFrom, GrownTo uint64
+
 	rest string // see wire.Codec.Keep
 }
 
@@ -64,10 +68,15 @@ func (i *Inode) Fields(c *wire.Codec) {
 		c.Bool(&i.QuotaRoot)
 		wire.Int(c, &i.Retention)
 	}
-	if (c.Decoding() || i.Names != "" || i.XattrBytes != 0 || i.Staged != 0 || i.rest != "") && c.Since(feature.Tags) {
+	grown := c.Decoding() || i.GrownTo != 0 || i.rest != ""
+	if (grown || i.Names != "" || i.XattrBytes != 0 || i.Staged != 0) && c.Since(feature.Tags) {
 		i.Names.Fields(c)
 		wire.Uint(c, &i.XattrBytes)
 		wire.Uint(c, &i.Staged)
+	}
+	if grown && c.Since(feature.GrowingFiles) {
+		wire.Uint(c, &i.GrownFrom)
+		wire.Uint(c, &i.GrownTo)
 	}
 	c.Keep(&i.rest)
 }

@@ -9,7 +9,7 @@ const XattrVolume = "trusted.honeyant.volume"
 // neither list nor change it, so no tool that copies attributes carries it off or forges it.
 func OwnXattr(name string) bool {
 	switch name {
-	case XattrVolume, XattrSnapshot, XattrStage, XattrSocket, XattrConfigured, XattrUpload:
+	case XattrVolume, XattrSnapshot, XattrStage, XattrSocket, XattrConfigured, XattrUpload, XattrVersion, XattrGrown:
 		return true
 	}
 	return false

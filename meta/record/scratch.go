@@ -9,6 +9,11 @@ const (
 	XattrSocket     = "user.honeyant.socket"     // get: the path of the daemon's socket
 	XattrConfigured = "user.honeyant.configured" // get: exists on a directory with settings of its own
 	XattrUpload     = "user.honeyant.upload"     // get: stores a file's bytes; see PutPrefix
+
+	// These two have a mark, a space and a version of an open file. The mark is new whenever this
+	// machine has changed or dropped bytes that it had shown before their commit.
+	XattrVersion = "user.honeyant.version" // get: the present version
+	XattrGrown   = "user.honeyant.grown"   // get: the version since which it has only grown
 )
 
 // PutPrefix begins the scratch names of files whose writer calls fsync after their rename. Such a

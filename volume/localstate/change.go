@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	keys "github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
@@ -36,9 +37,11 @@ func (n *cache) noteReleased(inos []honeyant.Ino) {
 
 // cacheable reports whether the reply to a read can be cached.
 func cacheable(op meta.Op) bool {
-	switch op.(type) {
-	case *meta.Lookup, *meta.GetAttr, *meta.ReadDir, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.Open, *meta.Extents:
+	switch op := op.(type) {
+	case *meta.Lookup, *meta.GetAttr, *meta.ReadDir, *meta.ReadLink, *meta.ListXattr, *meta.Open, *meta.Extents:
 		return true
+	case *meta.GetXattr:
+		return op.Name != keys.XattrGrown
 	}
 	return false
 }

@@ -79,6 +79,7 @@ const (
 	BucketPoints   = 5 // a bucket that holds copies gets the metadata promptly
 	KeptPoints     = 5 // a far place keeps older recovery points and their data
 	BucketEvidence = 5 // the colony records what it has put into buckets and let go there
+	GrowingFiles   = 5 // an inode tells since which version it has only grown
 	ListedXattrs   = 5 // a listing may tell the extended attributes of its entries
 	PartialFrames  = 5 // a store sends only the wanted bytes of a frame
 	ObjectLock     = 5 // objects stay locked while they are needed
