@@ -107,10 +107,14 @@ func (in *inode) forgetContent() {
 	in.ext.Reset()
 }
 
-// ownEnd returns the end of the file. ok is false if another machine might append to it. in.write
+// ownEnd returns the end of the file. ok is false if the leader must make the next append. in.write
 // is held.
 func (in *inode) ownEnd(ctx context.Context) (end int64, ok bool) {
-	if !in.t.state.Private(in.ino) {
+	in.mu.Lock()
+	run := in.appends
+	in.mu.Unlock()
+	private := in.t.state.Private(in.ino)
+	if !private && !run.alone() {
 		return 0, false
 	}
 	for range 2 {
@@ -125,7 +129,7 @@ func (in *inode) ownEnd(ctx context.Context) (end int64, ok bool) {
 			break
 		}
 	}
-	return end, ok
+	return end, ok && (private || end == run.end)
 }
 
 // shown returns the attributes that programs see, given the committed ones in a. ok is false if

@@ -25,8 +25,13 @@ var limits = map[string]float64{
 	"rm -r that only A has seen, per file":       0.07,
 	"rm -r a minute after B listed it, per file": 0.7,
 	"mv a minute after B listed it, per file":    0.75,
-	"rm -r that B has just listed, per file":     0.7,
+	"rm -r that B has just listed, per file":     0.45,
 	"that rm -r, in flushes of the journal":      20,
+
+	"a log line while B follows the log":    0.5,
+	"300 such lines, in commits":            22,
+	"ls -l of logs that A writes, per file": 1.5,
+	"a second stat of such a log":           8,
 
 	"a photo's stat and first 64 KB, cold": 0.5,
 	"random read of 4 KiB, cold":           1.1,

@@ -26,6 +26,50 @@ func line(id int64) []byte {
 // growAndRead appends lines to the machine's own file and to a common one, while several readers
 // read the neighbour's or the common one.
 func growAndRead(p *program) {
+	growBy(p, func(path string, line []byte) error {
+		f, err := openLog(path)
+		if err != nil {
+			return err
+		}
+		return errors.Join(appendSynced(f, line, 0), f.Close())
+	})
+}
+
+// growKeptOpen is growAndRead for a program that keeps its logs open, and so appends to its own
+// under a lease. Readers find its lines in the buffer.
+func growKeptOpen(p *program) {
+	logs := map[string]*os.File{}
+	growBy(p, func(path string, line []byte) (err error) {
+		if logs[path] == nil {
+			logs[path], err = openLog(path)
+		}
+		if err == nil {
+			err = appendSynced(logs[path], line, time.Duration(p.chance.IntN(20))*time.Millisecond)
+		}
+		if err != nil {
+			logs[path].Close()
+			delete(logs, path)
+		}
+		return err
+	})
+	for _, f := range logs {
+		f.Close() // all is synced
+	}
+}
+
+func openLog(path string) (*os.File, error) {
+	return os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+}
+
+func appendSynced(f *os.File, line []byte, pause time.Duration) error {
+	if _, err := f.Write(line); err != nil {
+		return err
+	}
+	time.Sleep(pause)
+	return f.Sync()
+}
+
+func growBy(p *program, grow func(path string, line []byte) error) {
 	log := func(machine string, draw int) string {
 		if draw == 0 {
 			machine = "all"
@@ -49,14 +93,7 @@ func growAndRead(p *program) {
 	}
 	for !p.stopped() {
 		p.do(op{Do: add, Key: log(p.Machine, p.chance.IntN(8)), Value: unique()}, func(o *op) error {
-			f, err := os.OpenFile(p.path(o.Key), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-			if err != nil {
-				return err
-			}
-			if _, err = f.Write(line(o.Value)); err == nil {
-				err = f.Sync()
-			}
-			return errors.Join(err, f.Close())
+			return grow(p.path(o.Key), line(o.Value))
 		})
 		p.rest(20 * time.Millisecond)
 	}

@@ -40,6 +40,7 @@ var workloads = []workload{
 	{name: "files", prepare: machineDirs, step: replaceAndRead, audit: auditFiles},
 	{name: "moves", prepare: prepareMoves, step: moveAndLook, audit: auditMoves},
 	{name: "growing", step: growAndRead, audit: auditGrowing},
+	{name: "tails", step: growKeptOpen, audit: auditGrowing},
 	{name: "appends", prepare: machineDirs, step: appendAndSync, audit: auditGrowing},
 	{name: "scraps", prepare: withoutTrash, step: leaveScraps, audit: auditNew},
 	{name: "churn", prepare: prepareChurn, step: churn, audit: auditFiles},

@@ -63,7 +63,7 @@ var tour = []stop{
 	{"stop", 3, "follower", "300ms", "git,trees"},
 	{"starve", 3, "leader", "2s", "pages"},
 	{"starve-programs", 2, "leader", "1s", "rewrites"},
-	{"none", 2, "leader", "0s", "growing,times"},
+	{"none", 2, "leader", "0s", "growing,tails,times"},
 }
 
 // name has the size only where a fault has several stops.

@@ -17,6 +17,10 @@ func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
 		if u := rt.usage.of(f.Ino); u.locks.n > 0 {
 			u.wanted = time.Now()
 		}
+		if u := rt.usage.of(f.Ino); u.logTurn > 0 {
+			granted, _ := rt.held.shadow.Turn(f.Ino)
+			u.noteLook(granted)
+		}
 	}
 	rt.noteWanted(files)
 	rt.mu.Unlock()
@@ -41,7 +45,7 @@ func (rt *returner) returnIdle(s *session.Session, files []meta.OpenFile) (busy 
 	for _, f := range files {
 		switch since, recalled := rt.held.recalled[f.Ino]; {
 		case !recalled: // returned meanwhile
-		case time.Since(since) < turnMost && rt.inTurn(f.Ino):
+		case time.Since(since) < turnMost && rt.inTurn(f.Ino), rt.inLogTurn(f.Ino):
 			busy = append(busy, f)
 		default:
 			idle = append(idle, f)
@@ -92,6 +96,14 @@ func (rt *returner) inTurn(ino honeyant.Ino) bool {
 	pause := max(rt.usage.handOver/2, turnIdle)
 	sinceGrant := time.Since(rt.usage.granted)
 	return sinceGrant < turn && min(time.Since(changed), sinceGrant) < pause
+}
+
+// inLogTurn reports whether readers must wait for more appends to a recalled file. mu is held.
+func (rt *returner) inLogTurn(ino honeyant.Ino) bool {
+	granted, changed := rt.held.shadow.Turn(ino)
+	u := rt.usage.of(ino)
+	followed := u.looks >= followAfter && rt.held.read[ino] && rt.held.shadow.Holds(ino)
+	return followed && time.Since(granted) < u.logTurn && time.Since(changed) < u.logTurn/logTurnParts
 }
 
 // ExpectRecall reports whether others have lately recalled a directory after each change. It

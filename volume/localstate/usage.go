@@ -49,6 +49,9 @@ type guess struct {
 	opens streak        // for appending, or for one more lock
 	retry time.Time     // another machine keeps the file open: do not wait until then
 	pause time.Duration // length of the last such pause
+
+	logTurn time.Duration // how long readers wait for a file that this machine appends to alone
+	looks   int           // its recalls in a row that came within logTurnMost of the grant
 }
 
 // streak counts calls without a pause of rareChange.
@@ -91,6 +94,12 @@ const (
 	// wait, the pause before the next one doubles, up to maxClosePause.
 	closeWait     = 60 * time.Millisecond
 	maxClosePause = 8 * time.Second
+	// A machine that appends alone lets readers wait logTurnParts times as long as it has waited
+	// for the lease, up to logTurnMost. A pause of one such part ends the turn. Only readers that
+	// follow the file wait, from their followAfter-th look on.
+	logTurnParts = 4
+	logTurnMost  = 400 * time.Millisecond
+	followAfter  = 3
 	// crowdedFor is how long after others wanted a directory its names are changed at the leader. A
 	// lease would be recalled after each change, and each grant transfers all its names.
 	crowdedFor = time.Second
@@ -200,6 +209,14 @@ func (us *usage) noteGrant(ino honeyant.Ino, records int) {
 	us.granted, us.fetch = time.Now(), max(us.fetch*7/8, time.Duration(records)*recordFetch)
 	if u := us.of(ino); u.locks.n > 0 { // waiting for the turn does not count as a pause
 		u.locks.last = us.granted
+	}
+}
+
+// noteLook counts the recall of a lease. granted is zero if the recall has overtaken the grant.
+func (u *inodeUse) noteLook(granted time.Time) {
+	u.looks++
+	if !granted.IsZero() && time.Since(granted) >= logTurnMost {
+		u.looks = 1
 	}
 }
 

@@ -1,0 +1,153 @@
+package volume_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/volume"
+)
+
+// sharedLog is a file that both rivals have open for appending.
+type sharedLog struct {
+	*rivals
+	f, g    *volume.File // of a and b
+	written []byte
+}
+
+func withSharedLog(t *testing.T, name string, test func(*sharedLog)) {
+	withRivals(t, name, func(r *rivals) {
+		flags := volume.OpenFlags{Read: true, Write: true, Append: true}
+		closeFile(r, create(r, r.a, "log"))
+		l := &sharedLog{rivals: r, f: open(r, r.a, "log", flags), g: open(r, r.b, "log", flags)}
+		defer l.f.Release(bg, 0)
+		defer l.g.Release(bg, 0)
+		r.c.SlowCommits(logCommit)
+		test(l)
+	})
+}
+
+const logCommit = 10 * time.Millisecond
+
+// add appends lines, and returns how long that took.
+func (l *sharedLog) add(f *volume.File, lines int) time.Duration {
+	began := time.Now()
+	for range lines {
+		line := fmt.Appendln(nil, len(l.written))
+		write(l, f, line, 0)
+		l.written = append(l.written, line...)
+	}
+	return time.Since(began)
+}
+
+// has checks what the second machine sees.
+func (l *sharedLog) has(want []byte) {
+	l.Helper()
+	a, err := l.b.GetAttr(bg, l.g.Ino())
+	l.ok(err)
+	if got := readAll(l.T, l.g); !bytes.Equal(got, want) || a.Size != uint64(len(want)) {
+		l.Fatalf("the log has the size %d and the bytes %q, want %q", a.Size, got, want)
+	}
+}
+
+func TestAppendingAlone(t *testing.T) {
+	withSharedLog(t, "waits for no commit, and is visible on return", func(l *sharedLog) {
+		l.add(l.f, 4)
+		for range 90 { // until the file has too many extents for a lease
+			if took := l.add(l.f, 50); took >= logCommit {
+				l.Fatalf("50 lines took %v", took)
+			}
+			l.has(l.written)
+		}
+	})
+	withSharedLog(t, "ends for a minute when another machine appends", func(l *sharedLog) {
+		l.add(l.f, 20)
+		l.add(l.g, 1)
+		l.add(l.f, 20)
+		time.Sleep(50 * time.Second)
+		l.add(l.f, 1)
+		l.cutOff()
+		l.has(l.written)
+		l.cut.Store(false)
+		time.Sleep(10 * time.Second)
+		if took := l.add(l.f, 50); took >= logCommit {
+			l.Errorf("a minute later, 50 lines took %v", took)
+		}
+	})
+	withSharedLog(t, "is durable after a close", func(l *sharedLog) {
+		l.add(l.f, 20)
+		l.ok(l.f.Flush(bg, 0))
+		l.cutOff()
+		l.has(l.written)
+	})
+	withSharedLog(t, "outlives a silence beside a reader", func(l *sharedLog) {
+		l.add(l.f, 4)
+		early := l.written
+		l.add(l.f, 20)
+		l.cutOff()
+		l.has(early)
+		l.cut.Store(false)
+		l.add(l.f, 20)
+		l.ok(l.f.Fsync(bg, false))
+		l.has(l.written)
+	})
+	for name, stores := range map[string]error{"journal": nil, "buffer": honeyant.Unavailable} {
+		withSharedLog(t, "overwrites nothing after a silence/"+name, func(l *sharedLog) {
+			write(l, l.f, make([]byte, 2*honeyant.InlineLimit), 0)
+			l.add(l.f, 3)
+			early := slices.Concat(make([]byte, 2*honeyant.InlineLimit), l.written)
+			l.add(l.f, 20)
+			failWrites(l.c, stores)
+			l.cutOff()
+			_, err := l.b.GetAttr(bg, l.g.Ino())
+			l.ok(err)
+			failWrites(l.c, nil)
+			write(l, l.g, []byte("other"), 0)
+			l.cut.Store(false)
+			if l.f.Fsync(bg, false) == nil {
+				l.Error("fsync reports no conflict")
+			}
+			l.has(append(early, "other"...))
+		})
+	}
+}
+
+// Machines append in bursts, with pauses after which each counts as alone again.
+func TestAppendersLoseNoLine(t *testing.T) {
+	withSharedLog(t, "bursts", func(l *sharedLog) {
+		const bursts, lines = 12, 40
+		var all sync.WaitGroup
+		for n, f := range []*volume.File{l.f, l.g} {
+			all.Go(func() {
+				chance := rand.New(rand.NewPCG(uint64(n), 1))
+				start := time.Now()
+				for i := range bursts * lines {
+					if i%lines == 0 {
+						time.Sleep(time.Until(start.Add(time.Duration(i/lines)*62*time.Second + time.Duration(chance.IntN(300))*time.Millisecond)))
+					}
+					write(l, f, []byte{byte(n), byte(i)}, 0)
+					time.Sleep(time.Duration(chance.IntN(5)) * time.Millisecond)
+				}
+				l.ok(f.Flush(bg, 0))
+			})
+		}
+		all.Wait()
+		_, err := l.b.GetAttr(bg, l.g.Ino())
+		l.ok(err)
+		var seen [2]int
+		for line := range slices.Chunk(readAll(l.T, l.g), 2) {
+			if line[1] != byte(seen[line[0]]) {
+				l.Fatalf("line %v follows %v", line, seen)
+			}
+			seen[line[0]]++
+		}
+		if seen != [2]int{bursts * lines, bursts * lines} {
+			l.Errorf("lines of each machine: %v", seen)
+		}
+	})
+}
