@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/mount/setid"
 	"github.com/honeyant/honeyant/meta"
@@ -81,7 +82,7 @@ func (c *call) beforeRange(f *volume.File, uid uint32) (context.Context, error) 
 // addSetID adds to a truncation or a chown the bits that it clears beyond those that the kernel
 // asks for.
 func (c *call) addSetID(op *meta.SetAttr) error {
-	if op.Valid&(meta.SetSize|meta.SetUID|meta.SetGID) == 0 {
+	if op.Valid&(meta.SetSize|meta.SetUID|meta.SetGID) == 0 || c.knownWithoutSetID(op.Ino) {
 		return nil
 	}
 	who := credentialsOf(c.thread)
@@ -95,4 +96,14 @@ func (c *call) addSetID(op *meta.SetAttr) error {
 		op.Valid |= caller.ChownClears(a.Mode)
 	}
 	return err
+}
+
+// knownWithoutSetID reports whether this machine knows, without the leader, that an inode has
+// neither bit. Reading /proc costs more than the rest of a chown, and tar makes one for each file.
+func (c *call) knownWithoutSetID(ino honeyant.Ino) bool {
+	if c.fs.volume.InodeLease(ino) == 0 {
+		return false
+	}
+	a, err := c.fs.volume.GetAttr(c.ctx, ino)
+	return err == nil && a.Mode&setid.Bits == 0
 }
