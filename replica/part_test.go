@@ -44,7 +44,8 @@ func TestSmallReadsMoveOnlyTheirBytes(t *testing.T) {
 			size := len(data)
 			for _, r := range [][2]int{{0, 1}, {frame, 4096}, {frame + 77, 4096}, {2*frame - 4096, 4096}, {frame - 1, 2}, {3*frame - 9, frame / 2}, {size - 4096, 4096}, {size - 5000, 1}} {
 				c.mustRead(ref, data, r[0], r[1])
-				if n := int(sent.Swap(0)); (n <= r[1]+48) != (tc.level >= feature.PartialFrames) {
+				n := int(sent.Swap(0))
+				if (n <= r[1]+48) != (tc.level >= feature.PartialFrames) {
 					t.Errorf("%+v: %d bytes were sent for %d at %d", tc, n, r[1], r[0])
 				}
 			}

@@ -36,7 +36,8 @@ func TestOnlyOldNewsToAStandbyIsHeld(t *testing.T) {
 			{Report{Node: 2}, true},
 			{Report{Node: 2}, false}, // the owner has fallen silent
 		} {
-			if d := answerTime(t, b, step.Report); (d > 0) != step.held || d > LongestHold {
+			d := answerTime(t, b, step.Report)
+			if (d > 0) != step.held || d > LongestHold {
 				t.Errorf("report %d was answered after %v", i, d)
 			}
 		}
@@ -53,7 +54,8 @@ func TestHoldsLeaveRoomForHeartbeats(t *testing.T) {
 			var all sync.WaitGroup
 			for range 2 * mostHolds {
 				all.Go(func() {
-					if answerTime(t, b, Report{Node: 2}) > 0 {
+					d := answerTime(t, b, Report{Node: 2})
+					if d > 0 {
 						held.Add(1)
 					}
 				})
