@@ -51,6 +51,6 @@ var limits = map[string]float64{
 	"the same after B listed the bucket": 1.8,
 
 	"cold S3 list of 400 objects":         10,
-	"DeleteObjects of 400 nested keys":    150,
-	"the same, in flushes of the journal": 30,
+	"DeleteObjects of 400 nested keys":    100,
+	"the same, in flushes of the journal": 10,
 }

@@ -269,6 +269,7 @@ func (p thread) listObjects(bucket string) {
 
 // deleteObjects is the gateway's, for keys in two directories of their own below a common one.
 func (p thread) deleteObjects(count int, key func(int) string) {
+	p = p.process()
 	p.parallel(32, count, func(p thread, i int) {
 		p.remove(key(i))
 		p.prune(path.Dir(key(i)))
