@@ -12,7 +12,7 @@ const recapLines = 10
 // message matches the first line of what a test has logged, unless it only announces further lines.
 var message = regexp.MustCompile(`(?m)^ +\w+\.go:\d+: .*[^:\n]$`)
 
-// recap repeats the messages of failed tests: the first, which often has the seed, and the last ones.
+// recap repeats the messages of failed tests: the first, which often has the seed, and the last.
 // The logs of daemons follow them, and a CI service may show only the end of the output.
 func recap(printed string) string {
 	messages := message.FindAllString(printed, -1)
