@@ -6,6 +6,11 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
+// No reply may reveal a change while another session can still read the old state from its cache.
+// So each change has a barrier, which counts what it waits for: its own application, the
+// acknowledgements of its recalls, and earlier changes to the same inodes. The changes of one inode
+// complete in the order in which they were evaluated.
+
 // Barrier delays a reply until changes are complete. The table's lock guards all but done.
 type Barrier struct {
 	seq        uint64 // of the proposal that carries the change
@@ -111,7 +116,8 @@ func (t *Table) release(barriers []*Barrier) {
 	for len(barriers) > 0 {
 		b := barriers[len(barriers)-1]
 		barriers = barriers[:len(barriers)-1]
-		if b.need--; b.need > 0 {
+		b.need--
+		if b.need > 0 {
 			continue
 		}
 		for _, f := range b.touched {
@@ -131,7 +137,8 @@ func (t *Table) release(barriers []*Barrier) {
 		for _, f := range b.touched {
 			t.prune(f)
 		}
-		b.touched, b.gone = nil, nil // slots keep b alive
+		b.touched = nil
+		b.gone = nil // slots keep b alive
 		close(b.done)
 		if len(b.dependents) > 0 { // clone, because the caller may own barriers
 			barriers = append(slices.Clone(barriers), b.dependents...)

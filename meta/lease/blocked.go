@@ -12,7 +12,8 @@ import (
 // would starve if each holder could take its own again. Guarded by the table's lock.
 type blockedCalls map[*waitingCall]map[OpenFile]struct{}
 
-// yieldMost bounds how long a Take lets them go first: they may wait for a sick machine.
+// yieldMost bounds how long a Take lets blocked calls go first, since they may be waiting for a
+// machine that does not answer.
 const yieldMost = 500 * time.Millisecond
 
 // waitingCall is a blocked call. Its channel is closed when no lease blocks it any more.

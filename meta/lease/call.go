@@ -8,6 +8,10 @@ import (
 	"github.com/honeyant/honeyant/internal/util/faultpoint"
 )
 
+// The leader evaluates a call first, and only then knows which inodes it used. The table then
+// accepts that evaluation, or has it repeated later. It accepts none that used an inode under
+// another session's exclusive lease, since that session may have newer state than the leader.
+
 // Call holds the parts of a call to the leader that concern leases.
 type Call struct {
 	Session honeyant.SessionID

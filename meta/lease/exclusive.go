@@ -7,6 +7,10 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
+// The holder of an exclusive lease changes an inode without asking the leader. So an inode has at
+// most one such holder, and no other session has a lease on it meanwhile. The table revokes the
+// lease only after the holder's term has ended, when the holder has stopped using it.
+
 // exclusives holds a Table's exclusive leases. Unlike shared leases, they outlive their session's
 // term. While the session has no term they are suspect, and go to the first session that wants them
 // (rule 18). Guarded by the table's lock.
@@ -79,7 +83,7 @@ func (t *Table) recallExclusive(x *exclusive, wanted bool) (lasts bool) {
 	if !x.recalled {
 		x.recalled = true
 		t.x.recalled++
-		if s != nil { // or else in its next term
+		if s != nil { // without a term, recallSpared sends it later
 			x.seq = s.push(recallItem{file: x.file, exclusive: true})
 		}
 	}
@@ -101,7 +105,8 @@ func (t *Table) grantExclusive(id honeyant.SessionID, f OpenFile, stamp uint64) 
 		t.inodes[f] = e
 	}
 	if e.owner != nil {
-		e.owner.stamp, e.owner.versionUnknown = max(e.owner.stamp, stamp), false
+		e.owner.stamp = max(e.owner.stamp, stamp)
+		e.owner.versionUnknown = false
 		return
 	}
 	x := &exclusive{id: id, file: f, stamp: stamp, ended: make(chan struct{})}
@@ -259,7 +264,8 @@ func (t *Table) Downgrade(id honeyant.SessionID, stamp uint64, files []OpenFile,
 	kept := map[OpenFile]bool{}
 	for _, f := range files {
 		if x := t.x.sessions[id][f]; x != nil && x.stamp <= stamp {
-			if t.endExclusive(x, false); keep[f] {
+			t.endExclusive(x, false)
+			if keep[f] {
 				kept[f] = true
 			}
 		}
@@ -276,7 +282,7 @@ func (t *Table) Downgrade(id honeyant.SessionID, stamp uint64, files []OpenFile,
 	return grant
 }
 
-// disown ends the session's exclusive leases for which fit is true.
+// disown ends those of the session's exclusive leases for which fit returns true.
 func (t *Table) disown(id honeyant.SessionID, fit func(*exclusive) bool) {
 	for _, x := range t.x.sessions[id] {
 		if fit(x) && t.owns(x) {

@@ -24,7 +24,9 @@ type implicitOpens struct {
 func (t *Table) BeginChange(call *Call) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.implicit.asker, t.implicit.cover, t.implicit.reaping = call.Session, call.Cover, call.Kind == Reap
+	t.implicit.asker = call.Session
+	t.implicit.cover = call.Cover
+	t.implicit.reaping = call.Kind == Reap
 }
 
 // Accepted notes that the change will be proposed.
@@ -41,7 +43,11 @@ func (t *Table) EndChange() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	u := &t.implicit
-	u.asker, u.cover, u.reaping, u.closed, u.kept = 0, nil, false, nil, nil
+	u.asker = 0
+	u.cover = nil
+	u.reaping = false
+	u.closed = nil
+	u.kept = nil
 }
 
 // mayBeOpen reports whether a session has a shared lease on an inode, ignoring the caller's if the

@@ -6,8 +6,9 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// Patience makes a Table wait longer for silent sessions. It delays only what the table may do
-// already, and sessions use their leases no longer for it. So any answer is safe at any time.
+// Patience makes a Table wait longer for silent sessions. It only delays a revocation that would be
+// allowed already, and sessions do not use their leases any longer because of it. So every answer
+// is safe.
 type Patience interface {
 	// Wait returns how long after its last renewal a session keeps its exclusive leases.
 	Wait() time.Duration
@@ -15,7 +16,7 @@ type Patience interface {
 	Expects(honeyant.SessionID) bool
 }
 
-// patiencePoll is how often the table asks again while calls wait out of patience.
+// patiencePoll is how often the table asks Patience again while calls wait for it.
 const patiencePoll = 100 * time.Millisecond
 
 // reprieves applies a table's Patience. Guarded by the table's lock.
@@ -34,7 +35,8 @@ func (r *reprieves) spares(x *exclusive) bool {
 	return time.Since(renewed) < t.o.Patience.Wait() && waited(x.since) < t.o.RecallLimit
 }
 
-// revokeOverdue revokes the wanted leases that are spared no longer. It reports whether any are.
+// revokeOverdue revokes the wanted leases of silent sessions that are no longer spared. It reports
+// whether any wanted lease is still spared.
 func (r *reprieves) revokeOverdue() (spared bool) {
 	t := r.table
 	for x := range t.x.wanted {

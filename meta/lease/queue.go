@@ -25,7 +25,7 @@ type turn struct {
 	Request
 	session honeyant.SessionID
 	first   chan struct{} // closed when it reaches the front
-	yielded bool          // it has let the calls go first that the last holder blocked
+	yielded bool          // it has waited for the calls that the last holder blocked
 	shared  bool          // shared leases on the directory's files were recalled for it
 	wanted  bool          // others were queued, or had leases on the inode that were not idle
 }
@@ -56,7 +56,8 @@ func (t *Table) Dequeue(call *Call) {
 	over := call.turn
 	queue := t.x.queues[over.File]
 	at := slices.Index(queue, over)
-	if queue = slices.Delete(queue, at, at+1); len(queue) == 0 {
+	queue = slices.Delete(queue, at, at+1)
+	if len(queue) == 0 {
 		delete(t.x.queues, over.File)
 		return
 	}

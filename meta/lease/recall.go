@@ -7,6 +7,10 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
+// The leader cannot call a session, so recalls wait in a queue for the session's next poll. They
+// are numbered, and sent again until acknowledged. A recalled shared lease stays in the table until
+// then, or until its term ends. An exclusive one ends with Return.
+
 // Recall lists the inodes that a session must drop from its cache. The session then acknowledges
 // Seq in its next poll.
 type Recall struct {
@@ -104,7 +108,8 @@ func (t *Table) Answer(id honeyant.SessionID, term uint64, ack Ack) (Recall, <-c
 	if s == nil || s.term != term {
 		return r, nil
 	}
-	r.Term, s.patches = s.term, ack.Tells
+	r.Term = s.term
+	s.patches = ack.Tells
 	t.acknowledge(s, ack)
 	s.notify(false)
 	if len(s.queue) == 0 {
@@ -122,7 +127,8 @@ func (t *Table) Answer(id honeyant.SessionID, term uint64, ack Ack) (Recall, <-c
 				r.Read = append(r.Read, item.file)
 			}
 		case item.patch != nil && t.inodes[item.file].keeps(s):
-			if r.Patches = append(r.Patches, *item.patch); !item.patch.Complete {
+			r.Patches = append(r.Patches, *item.patch)
+			if !item.patch.Complete {
 				r.Files = append(r.Files, item.file)
 			}
 		default:

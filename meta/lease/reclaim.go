@@ -7,6 +7,11 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
+// Leases live only in the leader's memory, but a session may have unsent changes under its
+// exclusive ones. So after a change of leader, or a silence, it claims them again. A lease that the
+// table does not know is granted only if the inode is as the session left it. The session is told
+// which ones are lost.
+
 // ReclaimedFile is an inode on which a session claims the exclusive lease.
 type ReclaimedFile struct {
 	OpenFile
@@ -27,8 +32,10 @@ const AnyVersion = ^uint64(0)
 
 // SetInFlight records the state in which the Flush in flight leaves the inode.
 func (f *ReclaimedFile) SetInFlight(t *record.Touched) {
-	if f.InFlight = true; !t.Deleted {
-		f.Next, f.NextCtime = t.Version, t.Ctime
+	f.InFlight = true
+	if !t.Deleted {
+		f.Next = t.Version
+		f.NextCtime = t.Ctime
 	}
 }
 
@@ -67,7 +74,8 @@ func (t *Table) Reclaim(id honeyant.SessionID, c *Claim, attr func(OpenFile) (*h
 		f := &c.Files[n]
 		e := t.inodes[f.OpenFile]
 		if e != nil && e.owner != nil && e.owner.id == id && !t.x.closed[id] && !t.retired[id] {
-			e.owner.stamp, e.owner.reclaimed = max(e.owner.stamp, c.Stamp), true
+			e.owner.stamp = max(e.owner.stamp, c.Stamp)
+			e.owner.reclaimed = true
 			continue
 		}
 		vague := f.Version == AnyVersion
@@ -84,12 +92,13 @@ func (t *Table) Reclaim(id honeyant.SessionID, c *Claim, attr func(OpenFile) (*h
 				t.endExclusive(e.owner, false)
 			}
 			t.grantExclusive(id, f.OpenFile, c.Stamp)
-			t.inodes[f.OpenFile].owner.versionUnknown, t.inodes[f.OpenFile].owner.reclaimed = vague, true
+			t.inodes[f.OpenFile].owner.versionUnknown = vague
+			t.inodes[f.OpenFile].owner.reclaimed = true
 		case there:
 			lost = append(lost, f.OpenFile)
 		} // otherwise the flush that creates it grants the lease
 	}
-	if len(lost) > 0 { // it may not get this reply
+	if len(lost) > 0 { // the session may miss this reply, and claim them again
 		t.o.Revocations.note(id)
 	}
 	if c.Last {

@@ -37,7 +37,8 @@ func (r *Revocations) note(id honeyant.SessionID) {
 	if _, known := r.sessions[id]; known {
 		return
 	}
-	if r.sessions[id] = struct{}{}; r.listed == nil {
+	r.sessions[id] = struct{}{}
+	if r.listed == nil {
 		r.listed = make(chan struct{})
 	}
 	r.changed()
@@ -57,7 +58,8 @@ func (r *Revocations) endGrace(unheard map[honeyant.SessionID]struct{}) {
 	r.changed()
 }
 
-// bars reports whether a session must not use the leases that it has reclaimed yet.
+// bars reports whether a session must wait for the end of the grace period before it uses the
+// leases that it has reclaimed.
 func (r *Revocations) bars(id honeyant.SessionID) bool {
 	if r == nil {
 		return false

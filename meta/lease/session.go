@@ -8,6 +8,10 @@ import (
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
+// A session that has died or is cut off acknowledges no recall, so leases must also end by time.
+// The table keeps them longer than the session may use them (see life). A new leader does not know
+// the earlier leases. It waits until every session has answered, or those leases have run out.
+
 // session holds a session's leases for one term. A term lasts from a first renewal until the
 // session is silent for too long.
 type session struct {

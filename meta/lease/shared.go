@@ -9,6 +9,10 @@ import (
 	"github.com/honeyant/honeyant/internal/util/faultpoint"
 )
 
+// A shared lease lets a session answer from its cache. No new one is granted while the inode has an
+// incomplete change or an exclusive holder, or while a session queues for it. The table is bounded,
+// so a session that has its share loses its oldest leases, by a recall like any other.
+
 // A Grant lists the shared leases that come with a reply. The session may cache every inode that
 // the reply describes, except those in Except, until it is recalled or the session's leases expire.
 type Grant struct {
@@ -66,7 +70,8 @@ func (t *Table) grantOne(s *session, f OpenFile, now time.Duration) bool {
 		}
 		if h := t.inodes[f].holder(s); h != nil {
 			s.grants++
-			s.files[f], h.granted = s.grants, now
+			s.files[f] = s.grants
+			h.granted = now
 			return h.recall == 0
 		}
 		if len(e.barriers) > 0 {
