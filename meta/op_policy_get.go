@@ -76,7 +76,7 @@ func (r *PolicyReply) Fields(c *wire.Codec) {
 	if c.Since(feature.Tags) {
 		wire.Slice(c, &r.Also, 2*record.MaxTags, wire.Policy)
 	}
-	if c.Since(feature.Heirs) {
+	if c.Since(feature.Inheritance) {
 		wire.Uint(c, &r.Named)
 	}
 }

@@ -32,7 +32,7 @@ func (o *SetPolicy) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Ino)
 	c.Bool(&o.Remove)
 	wire.Policy(c, &o.Policy)
-	if c.Since(feature.Heirs) {
+	if c.Since(feature.Inheritance) {
 		wire.Uint(c, &o.Named)
 	}
 }
@@ -51,13 +51,13 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	if err := tx.checkBuckets(&o.Policy); err != nil {
 		return nil, err
 	}
-	was := heirsIn(tx, o.Volume).inside(o.Ino).heritage
+	was := inheritanceIn(tx, o.Volume).inside(o.Ino).inherited
 	reply, err := o.set(op, tx)
 	if err != nil {
 		return nil, err
 	}
-	if h := heirsIn(tx, o.Volume); tx.Level >= feature.Heirs && h.inside(o.Ino).heritage != was {
-		tx.policies(o.Volume).queueRetag(allHeirs)
+	if h := inheritanceIn(tx, o.Volume); tx.Level >= feature.Inheritance && h.inside(o.Ino).inherited != was {
+		tx.policies(o.Volume).queueRetag(allPolicies)
 		h.step(nil) // most colonies need no second one
 	}
 	if !o.Policy.Far.IsZero() || len(tx.far().entries()) > 0 {
@@ -100,7 +100,7 @@ func (o *SetPolicy) set(op string, tx *Tx) (Reply, error) {
 			dir.PolicyAt = parent.PolicyAt
 		}
 	} else {
-		h := heirsIn(tx, o.Volume)
+		h := inheritanceIn(tx, o.Volume)
 		parent, _ := h.parent(o.Ino)
 		own := h.settle(ownPolicy{o.Policy, o.Named}, parent)
 		tx.store(k, own.fields)

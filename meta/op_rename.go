@@ -241,7 +241,7 @@ func (l lifted) move(tx *Tx, v honeyant.VolumeID, to *Inode, name string) {
 		}
 	}
 	if i.Attr.IsDir() {
-		moveHeirs(tx, v, from.Attr.Ino, to.Attr.Ino)
+		inheritAfterMove(tx, v, from.Attr.Ino, to.Attr.Ino)
 		from.Attr.Nlink--
 		to.Attr.Nlink++
 		i.Parent, i.Name = to.Attr.Ino, name

@@ -42,8 +42,8 @@ func (o *Retag) eval(tx *Tx) (Reply, error) {
 		tx.policies(o.Volume).retagged(o.Ino, o.After, nil)
 		return &RetagReply{}, nil
 	}
-	if o.Ino == allHeirs {
-		return heirsIn(tx, o.Volume).step(o.After), nil
+	if o.Ino == allPolicies {
+		return inheritanceIn(tx, o.Volume).step(o.After), nil
 	}
 	w := &retagging{tx: tx, op: o, left: int(o.Limit)}
 	if w.left == 0 || w.left > maxRetag {

@@ -56,8 +56,8 @@ func (o *PutSetting) eval(tx *Tx) (Reply, error) {
 		if was < feature.Tags && level >= feature.Tags {
 			tx.retagOlderFiles()
 		}
-		if was < feature.Heirs && level >= feature.Heirs {
-			queueOlderHeirs(tx)
+		if was < feature.Inheritance && level >= feature.Inheritance {
+			inheritAfterUpgrade(tx)
 		}
 	}
 	switch {

@@ -86,7 +86,7 @@ func (x trashLog) resettle(dir *Inode, parent honeyant.Ino, d *record.Deleted) {
 		x.tx.fail(wire.Unmarshal([]byte(d.Origin.Policy), p.fields))
 	}
 	if had {
-		p = heirsIn(x.tx, x.v).settle(p, parent)
+		p = inheritanceIn(x.tx, x.v).settle(p, parent)
 	}
 	if had && x.tx.hasStores(&p.Policy) {
 		dir.PolicyAt = dir.Attr.Ino

@@ -47,8 +47,8 @@ func (t *Tx) retagOlderFiles() {
 // nextRetag returns the next queued Retag step.
 func nextRetag(tx *Tx) (job *Retag, ok bool, err error) {
 	for _, v := range tx.volumes() {
-		if after, ok := tx.get(record.InoKey(record.TabRetag, v, allHeirs)); ok {
-			return &Retag{Volume: v, Ino: allHeirs, After: bytes.Clone(after)}, true, nil
+		if after, ok := tx.get(record.InoKey(record.TabRetag, v, allPolicies)); ok {
+			return &Retag{Volume: v, Ino: allPolicies, After: bytes.Clone(after)}, true, nil
 		}
 	}
 	prefix := []byte{record.TabRetag}

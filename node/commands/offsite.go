@@ -105,7 +105,7 @@ func whyUncovered(level wire.Level, d *meta.PolicyDir, above honeyant.Policy) st
 	case d.At <= honeyant.RootIno:
 		return "it has no far= or bucket="
 	case above.Far.IsZero() && above.Bucket == 0:
-	case level < feature.Heirs:
+	case level < feature.Inheritance:
 		return "its policy inherits far= and bucket= only from format level 4"
 	case !above.Far.IsZero() && named&meta.NamesFar != 0:
 		return "far=off"

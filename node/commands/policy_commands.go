@@ -146,7 +146,7 @@ func (pc *policyCommands) applyWords(ctx context.Context, c *policyChange, words
 		if bit == 0 || value != "auto" || pc.hasPlace(key, value, names) {
 			continue
 		}
-		if pc.level() < feature.Heirs {
+		if pc.level() < feature.Inheritance {
 			return was, honeyant.E("node.SetPolicy", honeyant.Unsupported, "", fmt.Errorf("%s needs format level 4; upgrade all machines, then run `honeyant upgrade --finish`", word))
 		}
 		words[i], c.Named = key+"=off", c.Named&^bit // the leader fills it in

@@ -39,7 +39,7 @@ func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cos
 		return cost, err
 	}
 	was, p := now.Policy, r.Policy
-	elsewhere := r.Heirs || was.Bucket != p.Bucket || was.Tier != p.Tier || was.Far != p.Far || !slices.Equal(was.Pinned, p.Pinned)
+	elsewhere := r.ChangesBelow || was.Bucket != p.Bucket || was.Tier != p.Tier || was.Far != p.Far || !slices.Equal(was.Pinned, p.Pinned)
 	if elsewhere || was.Asked() != p.Asked() {
 		if err := pc.ask(ctx, "policy.cost", c, &cost); err != nil {
 			return cost, err
@@ -55,7 +55,7 @@ func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cos
 	if note != "" {
 		s.Notes = append(s.Notes, note)
 	}
-	if pc.level() >= feature.Heirs {
+	if pc.level() >= feature.Inheritance {
 		noteNaming(s, p, c.Named)
 	}
 	pc.explain(ctx, s, before, c, &r)
@@ -79,7 +79,7 @@ func (pc *policyCommands) inherited(ctx context.Context, dir honeyant.Ino) (hone
 	return r.Policy, nil
 }
 
-// policyCost counts on the leader, in the directory and in its heirs.
+// policyCost counts on the leader, in the directory and in the policies that inherit from it.
 func (tr *treeReport) policyCost(ctx context.Context, c policyChange) (cost admin.PolicyCost, err error) {
 	m, end := tr.tracker.Map(), time.Now().Add(costDeadline)
 	if m == nil {
@@ -89,7 +89,7 @@ func (tr *treeReport) policyCost(ctx context.Context, c policyChange) (cost admi
 	if err != nil {
 		return cost, err
 	}
-	trees := append([]meta.PolicyDir{{PolicyReply: meta.PolicyReply{At: c.Dir, Policy: f.own}}}, f.heirs()...)
+	trees := append([]meta.PolicyDir{{PolicyReply: meta.PolicyReply{At: c.Dir, Policy: f.own}}}, f.changedBelow()...)
 	w := meta.Walk{Volume: honeyant.MainVolume}
 	w.Skip = func(i *meta.Inode) bool { return i.PolicyAt == i.Attr.Ino || i.Attr.Ino.InSnapshot() }
 	w.File = func(f *meta.WalkedFile) bool {

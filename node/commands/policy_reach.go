@@ -38,11 +38,11 @@ func (c *policyChange) op() *meta.SetPolicy {
 
 // policyReach is what a change does to its directory and to the policies below.
 type policyReach struct {
-	Policy    honeyant.Policy         `json:"policy"`
-	Heirs     bool                    `json:"heirs"`     // policies below change with it
-	Unreached []admin.UnreachedPolicy `json:"unreached"` // with paths from the directory
-	More      int                     `json:"more"`
-	Places    []honeyant.FarPlace     `json:"places"` // that are far afterwards
+	Policy       honeyant.Policy         `json:"policy"`
+	ChangesBelow bool                    `json:"heirs"`     // policies below change with it
+	Unreached    []admin.UnreachedPolicy `json:"unreached"` // with paths from the directory
+	More         int                     `json:"more"`
+	Places       []honeyant.FarPlace     `json:"places"` // that are far afterwards
 }
 
 // forecast is the tree of policies before and after a change.
@@ -57,7 +57,7 @@ type forecast struct {
 // forecast runs on the leader. Its work follows the number of policies.
 func (tr *treeReport) forecast(c *policyChange) (f forecast, err error) {
 	set := c.op()
-	if c.Remove { // the same for the heirs, and it keeps the directory in the tree
+	if c.Remove { // the same for those that inherit, and it keeps the directory in the tree
 		set.Remove, set.Named = false, meta.NamingTold
 	}
 	after, err := meta.PolicyTreeAfter(tr.state.View(), set)
@@ -87,8 +87,8 @@ func (tr *treeReport) forecast(c *policyChange) (f forecast, err error) {
 	return f, err
 }
 
-// heirs lists the policies below that change.
-func (f *forecast) heirs() []meta.PolicyDir {
+// changedBelow lists the policies below that change.
+func (f *forecast) changedBelow() []meta.PolicyDir {
 	return slices.DeleteFunc(slices.Clone(f.below), func(d meta.PolicyDir) bool { return d.Policy.Equal(f.was[d.At]) })
 }
 
@@ -106,7 +106,7 @@ func (tr *treeReport) policyReach(ctx context.Context, c policyChange) (r policy
 	if err != nil {
 		return r, err
 	}
-	r = policyReach{Policy: f.own, Heirs: len(f.heirs()) > 0, Places: f.places}
+	r = policyReach{Policy: f.own, ChangesBelow: len(f.changedBelow()) > 0, Places: f.places}
 	var differ, alike []meta.PolicyDir // the first matter more
 	for _, d := range f.below {
 		if slices.ContainsFunc(c.Keys, func(key string) bool { return policyWord(key, d.Policy, names) != policyWord(key, f.own, names) }) {
@@ -244,7 +244,7 @@ func (pc *policyCommands) explain(ctx context.Context, s *admin.PolicyStatus, be
 		s.Unreached = append(s.Unreached, u)
 	}
 	s.MoreUnreached = r.More
-	if pc.level() < feature.Heirs {
+	if pc.level() < feature.Inheritance {
 		s.Notes = append(s.Notes, pc.notesBelowFourth(ctx, c, r)...)
 	}
 	if before == nil {

@@ -103,7 +103,7 @@ func TestPolicySetListsWhatItDoesNotReach(t *testing.T) {
 	})
 }
 
-func TestDryRunCountsTheHeirs(t *testing.T) {
+func TestDryRunCountsInheritingPolicies(t *testing.T) {
 	withRig(t, func(r *rig) {
 		const size = 100_000
 		cold := r.addBucket()

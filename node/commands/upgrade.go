@@ -110,7 +110,7 @@ func (uc *upgradeCommands) upgrade(ctx context.Context, req UpgradeRequest) (r U
 // inheritanceNote warns that level 4 may send more files to a bucket or a far zone.
 func inheritanceNote(m *honeyant.Map) string {
 	offSite := func(s honeyant.Store) bool { return s.State != honeyant.StoreRemoved && (s.Far || s.IsBucket()) }
-	if m == nil || wire.LevelOf(m) >= feature.Heirs || !slices.ContainsFunc(m.Stores, offSite) {
+	if m == nil || wire.LevelOf(m) >= feature.Inheritance || !slices.ContainsFunc(m.Stores, offSite) {
 		return ""
 	}
 	return "With the new formats, a directory with far=off or bucket=off inherits the value above it, and its files are copied there. " +

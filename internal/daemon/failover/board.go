@@ -93,10 +93,10 @@ type service struct {
 	last    heard         // the latest report
 	changed chan struct{} // closed and replaced when the owner changes
 
-	heir    honeyant.NodeID // the only one that may force, for a timeout from chosen
-	chosen  time.Time
-	next    honeyant.NodeID // of a hand-over
-	leaving bool            // the owner is to hand over
+	successor honeyant.NodeID // the only one that may force, for a timeout from chosen
+	chosen    time.Time
+	next      honeyant.NodeID // of a hand-over
+	leaving   bool            // the owner is to hand over
 
 	history
 }
@@ -132,7 +132,7 @@ func (b *Board) Report(r Report, owner Owner, asked time.Time) (Verb, Owner) {
 		close(s.changed)
 		s.changed = make(chan struct{})
 		if owner.Node != 0 {
-			s.heir, s.next = 0, 0
+			s.successor, s.next = 0, 0
 		}
 	}
 	waits := s.runners[r.Node].waits
@@ -150,8 +150,8 @@ func (s *service) order(r Report) Verb {
 	active := s.runners[s.owner.Node]
 	timeout := max(r.Timeout, active.Timeout)
 	switch {
-	case s.heir != 0 && time.Since(s.chosen) < timeout:
-		if s.heir != r.Node {
+	case s.successor != 0 && time.Since(s.chosen) < timeout:
+		if s.successor != r.Node {
 			return Wait // also the owner, if it has come back
 		}
 		return Force
@@ -170,7 +170,7 @@ func (s *service) order(r Report) Verb {
 	case s.owner.Holder != Holder:
 		return Take // such an owner sends no reports
 	}
-	s.heir, s.chosen = r.Node, time.Now()
+	s.successor, s.chosen = r.Node, time.Now()
 	return Force
 }
 

@@ -188,7 +188,7 @@ func (r *Runner) awaitTenure(ctx context.Context, epoch *uint64) (*tenure, error
 // take ends in time for the next report. The first take of a large tree needs several calls.
 func (r *Runner) take(ctx context.Context, force bool) (uint64, error) {
 	limit := r.Timeout / 2
-	if force { // the board waits that long for its heir
+	if force { // the board waits that long for its successor
 		limit = r.Timeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)

@@ -53,7 +53,7 @@ const (
 	TrashIndex       = 4
 	Losses           = 4 // the record of losses
 	ViewOutsiders    = 4 // a view counts its files' names outside its tree
-	Heirs            = 4 // far= and bucket= are inherited each by itself
+	Inheritance      = 4 // far= and bucket= are inherited each by itself
 	VolumeUsers      = 4 // named volumes record their users and their origin
 	HeldDockerSocket = 4 // the holder keeps the socket of the Docker driver
 	AgreedLocks      = 4 // the ledger notes that the leader has the same locks

@@ -68,7 +68,7 @@ func TestLevel4LetsOlderPoliciesInherit(t *testing.T) {
 	b.wantPolicy("after off", mail, honeyant.Policy{Far: quito})
 }
 
-func TestHeirsTakeOnlyWhatCanWork(t *testing.T) {
+func TestPoliciesInheritOnlyWhatCanWork(t *testing.T) {
 	b, _ := newBare(t, 3)
 	b.raise(4)
 	cold, other := b.bucket("cold"), b.bucket("other")
@@ -88,7 +88,7 @@ func TestHeirsTakeOnlyWhatCanWork(t *testing.T) {
 	b.wantPolicy("below a far bucket", belowFar, honeyant.Policy{Copies: 3, Far: honeyant.FarPlace{Bucket: cold}})
 }
 
-func TestManyHeirsAreReachedInSteps(t *testing.T) {
+func TestManyInheritingPoliciesAreReachedInSteps(t *testing.T) {
 	b, _ := newBare(t, 1)
 	b.raise(4)
 	b.retag()
@@ -105,7 +105,7 @@ func TestManyHeirsAreReachedInSteps(t *testing.T) {
 			walk.After = b.ok(walk).(*meta.RetagReply).Next
 		}
 		if _, settled, err := meta.FarScopeOf(b.db, 1, far); settled || err != nil {
-			t.Errorf("a recovery point could be made before the last heir has its place: %v", err)
+			t.Errorf("a recovery point could be made before the last policy has its place: %v", err)
 		}
 		b.retag()
 		for _, dir := range dirs {
@@ -118,7 +118,7 @@ func TestManyHeirsAreReachedInSteps(t *testing.T) {
 }
 
 // A policy with a bucket outlives its directory, where nobody can change it.
-func TestDeletedHeirKeepsNoPlaceFar(t *testing.T) {
+func TestDeletedInheritingPolicyKeepsNoPlaceFar(t *testing.T) {
 	b, _ := newBare(t, 3)
 	b.raise(4)
 	cold, far := b.bucket("cold"), honeyant.FarPlace{Bucket: b.bucket("far")}
@@ -133,7 +133,7 @@ func TestDeletedHeirKeepsNoPlaceFar(t *testing.T) {
 }
 
 // The trash and snapshots keep the far copy of a deleted directory, and get none that it refused.
-func TestDataOfDeletedHeirsStaysCovered(t *testing.T) {
+func TestDataOfDeletedInheritingPoliciesStaysCovered(t *testing.T) {
 	for level, want := range map[wire.Level]honeyant.FarPlace{3: {}, 4: osaka} {
 		b, kept := newBare(t, 3)
 		b.raise(level)
@@ -158,7 +158,7 @@ func TestDataOfDeletedHeirsStaysCovered(t *testing.T) {
 }
 
 // After any sets, removals and moves, each key has the value that is named nearest above.
-func TestHeirsFollowTheTree(t *testing.T) {
+func TestInheritanceFollowsTheTree(t *testing.T) {
 	b, _ := newBare(t, 3)
 	b.raise(4)
 	rng, cold := rand.New(rand.NewPCG(1, 2)), b.bucket("cold")

@@ -42,7 +42,7 @@ func (n Naming) For(p honeyant.Policy) Naming {
 
 // Own returns a policy without what it has inherited.
 func (n Naming) Own(p honeyant.Policy) honeyant.Policy {
-	return ownPolicy{p, n}.under(heritage{}).Policy
+	return ownPolicy{p, n}.under(inherited{}).Policy
 }
 
 // ownPolicy is the record of a directory's policy. It is always rewritten whole.
@@ -53,7 +53,7 @@ type ownPolicy struct {
 
 func (o *ownPolicy) fields(c *wire.Codec) {
 	wire.Policy(c, &o.Policy)
-	if c.Since(feature.Heirs) {
+	if c.Since(feature.Inheritance) {
 		wire.Uint(c, &o.named)
 	}
 	c.Keep(new(string))
@@ -68,57 +68,65 @@ func policyFields(p *honeyant.Policy) func(*wire.Codec) {
 	}
 }
 
-// heritage is what a directory passes on: of each key, the value that is named nearest above.
-type heritage struct {
+// inherited is what a directory passes on: of each key, the value that is named nearest above.
+type inherited struct {
 	far    honeyant.FarPlace
 	bucket honeyant.StoreID
 }
 
 // then adds what a policy further down names. A bucket cannot be far and waited for at once, so
 // the nearer of the two holds.
-func (h heritage) then(o ownPolicy) heritage {
+func (h inherited) then(o ownPolicy) inherited {
 	named := o.named.For(o.Policy)
 	if named&NamesFar != 0 {
-		if h.far = o.Far; h.bucket == o.Far.Bucket {
+		h.far = o.Far
+		if h.bucket == o.Far.Bucket {
 			h.bucket = 0
 		}
 	}
 	if named&NamesBucket != 0 {
-		if h.bucket = o.Bucket; o.Bucket != 0 && o.Bucket == h.far.Bucket {
+		h.bucket = o.Bucket
+		if o.Bucket != 0 && o.Bucket == h.far.Bucket {
 			h.far = honeyant.FarPlace{}
 		}
 	}
 	return h
 }
 
-// under returns the policy as it is below a heritage. It takes no bucket that checkBuckets would
-// refuse.
-func (o ownPolicy) under(h heritage) ownPolicy {
-	h, o.named = h.then(o), o.named.For(o.Policy)
-	if o.Far, o.Bucket = h.far, h.bucket; o.Copies == 1 || o.Tier != 0 && o.Tier != h.bucket {
+// under returns the policy with the inherited values filled in. It takes no bucket that
+// checkBuckets would refuse.
+func (o ownPolicy) under(h inherited) ownPolicy {
+	h = h.then(o)
+	o.named = o.named.For(o.Policy)
+	o.Far = h.far
+	o.Bucket = h.bucket
+	if o.Copies == 1 || o.Tier != 0 && o.Tier != h.bucket {
 		o.Bucket = 0
 	}
 	return o
 }
 
-// heirs works out heritages. It follows the parents, since PolicyAt lags behind while Retag runs,
-// and it recalls no leases. It is outdated once a named key or a parent changes.
-type heirs struct {
+// inheritance computes what each directory inherits. It follows the parents, since PolicyAt lags
+// behind while Retag runs, and it recalls no leases. It is outdated once a named key or a parent
+// changes.
+type inheritance struct {
 	tx    *Tx
 	v     honeyant.VolumeID
-	known map[honeyant.Ino]lineage
+	known map[honeyant.Ino]policyScope
 }
 
-// lineage is what holds inside a directory.
-type lineage struct {
-	heritage
+// policyScope is what applies inside a directory.
+type policyScope struct {
+	inherited
 	at honeyant.Ino // the nearest directory with a policy; 0: none
 }
 
-func heirsIn(tx *Tx, v honeyant.VolumeID) heirs { return heirs{tx, v, map[honeyant.Ino]lineage{}} }
+func inheritanceIn(tx *Tx, v honeyant.VolumeID) inheritance {
+	return inheritance{tx, v, map[honeyant.Ino]policyScope{}}
+}
 
 // parent returns the directory above, or 0 for the root. ok is false if dir was deleted.
-func (h heirs) parent(dir honeyant.Ino) (_ honeyant.Ino, ok bool) {
+func (h inheritance) parent(dir honeyant.Ino) (_ honeyant.Ino, ok bool) {
 	var i Inode
 	if dir == honeyant.RootIno || !h.tx.peek(record.InoKey(record.TabInode, h.v, dir), i.Fields) || i.Attr.Nlink == 0 {
 		return 0, dir == honeyant.RootIno
@@ -126,8 +134,8 @@ func (h heirs) parent(dir honeyant.Ino) (_ honeyant.Ino, ok bool) {
 	return i.Parent, true
 }
 
-// inside returns the lineage of a directory's entries. 0 stands for the volume's default.
-func (h heirs) inside(dir honeyant.Ino) lineage {
+// inside returns what applies to a directory's entries. 0 stands for the volume's default.
+func (h inheritance) inside(dir honeyant.Ino) policyScope {
 	l, ok := h.known[dir]
 	if ok {
 		return l
@@ -135,11 +143,12 @@ func (h heirs) inside(dir honeyant.Ino) lineage {
 	h.known[dir] = l // ends a loop in damaged metadata
 	var own ownPolicy
 	if dir == 0 {
-		l.heritage = l.then(ownPolicy{Policy: h.tx.policies(h.v).at(0)})
+		l.inherited = l.then(ownPolicy{Policy: h.tx.policies(h.v).at(0)})
 	} else {
 		parent, _ := h.parent(dir)
-		if l = h.inside(parent); h.tx.load(record.InoKey(record.TabPolicy, h.v, dir), own.fields) {
-			l = lineage{l.then(own), dir}
+		l = h.inside(parent)
+		if h.tx.load(record.InoKey(record.TabPolicy, h.v, dir), own.fields) {
+			l = policyScope{l.then(own), dir}
 		}
 	}
 	h.known[dir] = l
@@ -147,39 +156,40 @@ func (h heirs) inside(dir honeyant.Ino) lineage {
 }
 
 // settle returns a policy as it is in a directory with that parent.
-func (h heirs) settle(own ownPolicy, parent honeyant.Ino) ownPolicy {
-	if h.tx.Level < feature.Heirs {
+func (h inheritance) settle(own ownPolicy, parent honeyant.Ino) ownPolicy {
+	if h.tx.Level < feature.Inheritance {
 		return own
 	}
-	return own.under(h.inside(parent).heritage)
+	return own.under(h.inside(parent).inherited)
 }
 
-// allHeirs is where a Retag begins that goes through the policies, and gives each what it inherits.
-// It runs before the other trees: it is short, and protects the most.
-const allHeirs = allInodes - 1
+// allPolicies is the Ino of a Retag that goes through the policies, and gives each what it
+// inherits. It runs before the other trees: it is short, and protects the most.
+const allPolicies = allInodes - 1
 
-// moveHeirs is called when a directory moves from one parent to another.
-func moveHeirs(tx *Tx, v honeyant.VolumeID, from, to honeyant.Ino) {
-	if tx.Level < feature.Heirs || tx.Shadow || from == to {
+// inheritAfterMove is called when a directory moves from one parent to another.
+func inheritAfterMove(tx *Tx, v honeyant.VolumeID, from, to honeyant.Ino) {
+	if tx.Level < feature.Inheritance || tx.Shadow || from == to {
 		return
 	}
-	if h := heirsIn(tx, v); h.inside(from).heritage != h.inside(to).heritage {
-		tx.policies(v).queueRetag(allHeirs)
+	if h := inheritanceIn(tx, v); h.inside(from).inherited != h.inside(to).inherited {
+		tx.policies(v).queueRetag(allPolicies)
 	}
 }
 
-// queueOlderHeirs is called when level 4 comes.
-func queueOlderHeirs(tx *Tx) {
+// inheritAfterUpgrade is called when level 4 comes.
+func inheritAfterUpgrade(tx *Tx) {
 	for _, v := range tx.volumes() {
 		all, err := Policies(tx.reader(), v)
-		if tx.fail(err); slices.ContainsFunc(all, func(p PolicyReply) bool { return p.Policy.Bucket != 0 || !p.Policy.Far.IsZero() }) {
-			tx.policies(v).queueRetag(allHeirs)
+		tx.fail(err)
+		if slices.ContainsFunc(all, func(p PolicyReply) bool { return p.Policy.Bucket != 0 || !p.Policy.Far.IsZero() }) {
+			tx.policies(v).queueRetag(allPolicies)
 		}
 	}
 }
 
 // step is one step of that Retag. The cursor is the last directory done.
-func (h heirs) step(after []byte) *RetagReply {
+func (h inheritance) step(after []byte) *RetagReply {
 	tx, reply := h.tx, &RetagReply{}
 	var dirs []honeyant.Ino
 	table := record.VolumeKey(record.TabPolicy, h.v, 0)
@@ -204,19 +214,20 @@ func (h heirs) step(after []byte) *RetagReply {
 	if far {
 		tx.far().update()
 	}
-	tx.policies(h.v).retagged(allHeirs, after, reply.Next)
+	tx.policies(h.v).retagged(allPolicies, after, reply.Next)
 	return reply
 }
 
 // current returns what a stored policy should be. One that has outlived its directory stays as it
 // was, but an inherited place does not stay far for its sake alone.
-func (h heirs) current(dir honeyant.Ino, own ownPolicy) ownPolicy {
+func (h inheritance) current(dir honeyant.Ino, own ownPolicy) ownPolicy {
 	if parent, alive := h.parent(dir); alive {
 		return h.settle(own, parent)
 	}
 	if !own.Far.IsZero() && own.named.For(own.Policy)&NamesFar == 0 {
 		all, err := Policies(h.tx.reader(), h.v)
-		if h.tx.fail(err); !slices.ContainsFunc(all, func(p PolicyReply) bool { return p.Named.Own(p.Policy).Far == own.Far }) {
+		h.tx.fail(err)
+		if !slices.ContainsFunc(all, func(p PolicyReply) bool { return p.Named.Own(p.Policy).Far == own.Far }) {
 			own.Far = honeyant.FarPlace{}
 		}
 	}
@@ -227,17 +238,18 @@ func (h heirs) current(dir honeyant.Ino, own ownPolicy) ownPolicy {
 // policy has gone with it: from level 4 on that of the root. Readers have no level in their Env.
 func farOfDeleted(tx *Tx, v honeyant.VolumeID, older honeyant.FarPlace) honeyant.FarPlace {
 	level, err := tx.level()
-	if tx.fail(err); level < feature.Heirs {
+	tx.fail(err)
+	if level < feature.Inheritance {
 		return older
 	}
-	return heirsIn(tx, v).inside(honeyant.RootIno).far
+	return inheritanceIn(tx, v).inside(honeyant.RootIno).far
 }
 
 // staysNear reports whether a deleted directory's policy must stay, because it keeps its data from
 // that place.
 func staysNear(tx *Tx, v honeyant.VolumeID, dir honeyant.Ino) bool {
 	var own ownPolicy
-	if tx.Level < feature.Heirs || !tx.load(record.InoKey(record.TabPolicy, v, dir), own.fields) || !own.Far.IsZero() {
+	if tx.Level < feature.Inheritance || !tx.load(record.InoKey(record.TabPolicy, v, dir), own.fields) || !own.Far.IsZero() {
 		return false
 	}
 	return own.named&NamesFar != 0 || !farOfDeleted(tx, v, own.Far).IsZero()
@@ -253,22 +265,23 @@ type PolicyDir struct {
 // PolicyTree is Policies with the place of each. settled is false while policies are on their way
 // to the chunks.
 func PolicyTree(db kv.Reader, v honeyant.VolumeID) (tree []PolicyDir, settled bool, err error) {
-	h := heirsIn(newTx(db, Env{}), v)
+	h := inheritanceIn(newTx(db, Env{}), v)
 	tree, settled = h.tree(), !h.tx.policies(v).retagging()
 	return tree, settled, h.tx.err
 }
 
-// PolicyTreeAfter returns the tree as it will be once an operation has reached all heirs. It
-// changes nothing.
+// PolicyTreeAfter returns the tree as it will be once an operation has reached all policies that
+// inherit from it. It changes nothing.
 func PolicyTreeAfter(db kv.Reader, op *SetPolicy) (_ []PolicyDir, err error) {
 	tx := newTx(db, Env{})
-	if tx.Level, err = tx.level(); err == nil {
+	tx.Level, err = tx.level()
+	if err == nil {
 		_, err = op.eval(tx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	h := heirsIn(tx, op.Volume)
+	h := inheritanceIn(tx, op.Volume)
 	tree := h.tree()
 	for n, d := range tree {
 		if d.At != 0 {
@@ -278,7 +291,7 @@ func PolicyTreeAfter(db kv.Reader, op *SetPolicy) (_ []PolicyDir, err error) {
 	return tree, tx.err
 }
 
-func (h heirs) tree() (tree []PolicyDir) {
+func (h inheritance) tree() (tree []PolicyDir) {
 	all, err := Policies(h.tx.reader(), h.v)
 	h.tx.fail(err)
 	for _, p := range all {
