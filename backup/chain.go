@@ -157,7 +157,7 @@ func (w *writer) soundStores(chain []Kept, fit func(honeyant.Store) bool) (holde
 	refs, chunks := make([]refReader, len(chain)), 0
 	for i := range chain {
 		refs[i] = refReader{d: w.m.o.Meta, k: &chain[i]}
-		chunks = chunks + chain[i].Chunks()
+		chunks += chain[i].Chunks()
 	}
 	check := func(link *refReader, ref honeyant.ChunkRef) {
 		up = slices.DeleteFunc(up, func(s honeyant.StoreID) bool { return t.holds(s, link.k) && !w.check(link.k, ref, s) })

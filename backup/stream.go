@@ -237,7 +237,7 @@ func (r *partReader) Read(p []byte) (int, error) {
 		}
 		r.off += n
 		if r.off == length {
-			r.next = r.next + 1
+			r.next++
 			r.off = 0
 		}
 		r.left = r.buf[:n]

@@ -254,7 +254,7 @@ func (c *compaction) next(n int64) ([]byte, error) {
 		}
 	}
 	c.buf = append(c.buf, zeros[:n]...)
-	c.to.end = c.to.end + n
+	c.to.end += n
 	return c.buf[len(c.buf)-int(n):], nil
 }
 

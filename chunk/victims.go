@@ -107,8 +107,8 @@ func (k *keeper) choose(thorough bool, step int64) (victims []*row) {
 	slices.SortStableFunc(wasteful, func(a, b *row) int { return cmp.Compare(cost(a), cost(b)) })
 	bytes, records := int64(0), int32(0)
 	fits := func(r *row) bool {
-		bytes = bytes + r.payload
-		records = records + r.live
+		bytes += r.payload
+		records += r.live
 		return bytes <= step && records <= packedMost && len(victims) < victimsMost
 	}
 	for _, r := range wasteful {
@@ -119,7 +119,7 @@ func (k *keeper) choose(thorough bool, step int64) (victims []*row) {
 			break
 		}
 		victims = append(victims, r)
-		excess = excess - r.waste()
+		excess -= r.waste()
 	}
 	if len(victims) > 0 || len(tiny) <= tinyMost {
 		return victims

@@ -73,8 +73,8 @@ type PackState struct {
 
 // less takes rewritten chunks off the counts.
 func (s *PackState) less(chunks, bytes uint64) {
-	s.Sparse = s.Sparse - min(s.Sparse, chunks)
-	s.SparseBytes = s.SparseBytes - min(s.SparseBytes, bytes)
+	s.Sparse -= min(s.Sparse, chunks)
+	s.SparseBytes -= min(s.SparseBytes, bytes)
 }
 
 // step goes through the list of sparse chunks once, and rewrites those whose time has come.

@@ -29,7 +29,7 @@ var layers = map[string][][]string{
 		{"runs", "usage pace", "removals", "record journal pass ledger request"},
 		{"held opening"},
 		{"cache contents answer learn change patch downgrade xattrs"},
-		{"leases", "prefetch tree", "gallery", "return return_deleted recall"},
+		{"leases", "prefetch tree", "siblings", "return return_deleted recall"},
 		{"evict", "take ahead await"},
 		{"flusher lost retake full flush late carry"},
 		{"apply"},

@@ -18,6 +18,11 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// Under exclusive leases an operation needs no request: it runs on the shadow, with the leader's
+// own code. The change and its journal record are made under one hold of the lock, so the shadow
+// never has a change that neither the journal nor the leader has. A change that may act as a lock
+// can also have to wait until the leader has confirmed it (see waiting).
+
 // applier runs operations on the held state, and records the changes in the journal.
 type applier struct {
 	o        *Options
@@ -52,7 +57,8 @@ func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, w 
 			return nil, true, err
 		}
 	}
-	lost, request := ap.flusher.Lost(), ap.requests.requestOf(ctx)
+	lost := ap.flusher.Lost()
+	request := ap.requests.requestOf(ctx)
 	e := ap.evaluate(ctx, s, op, request, w, by)
 	for ; e.early; e = ap.evaluate(ctx, s, op, request, w, by) {
 		if err := ap.journal.Flush(ctx); err != nil {
@@ -74,14 +80,15 @@ func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, w 
 	return e.reply, true, e.err
 }
 
-// finishPut makes the rename of a put in the journal, where it is refused together with the file's
-// bytes. If it lacks a lease for that, done is false and the bytes are durable. It does nothing for
-// other calls.
+// finishPut runs the rename that ends a put (see put.go) in the journal, so that the leader refuses
+// it if it refuses the file's bytes. If a lease is missing, it flushes those bytes and done is
+// false. It does nothing for other calls.
 func (ap *applier) finishPut(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, done bool, err error) {
 	if ctx.Value(putKey{}) == nil {
 		return nil, false, nil
 	}
-	if r, done, err = ap.apply(ctx, s, op, hidden); done {
+	r, done, err = ap.apply(ctx, s, op, hidden)
+	if done {
 		return r, true, err
 	}
 	if err = ap.journal.Flush(ctx); err == nil {
@@ -153,7 +160,8 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	case *meta.Make:
 		with := *o
 		with.Open = false
-		l.Op, l.Ino = &with, ap.held.inodes.next
+		l.Op = &with
+		l.Ino = ap.held.inodes.next
 	case *meta.Commit:
 		if ap.held.diverged[o.Ino] {
 			return evaluation{}
@@ -191,7 +199,8 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	if err == nil && !meta.ReadOnly(op) {
 		rec := ap.append(s, l, touched, request)
 		if rec != nil {
-			rec.premise, rec.origin = premise, Origin{by, tree}
+			rec.premise = premise
+			rec.origin = Origin{by, tree}
 		}
 		switch {
 		case rec == nil:

@@ -59,7 +59,8 @@ func (tk *taker) BeforeAppend(ctx context.Context, s *session.Session, ino honey
 		}
 		// A refused request may have been queued for another machine's whole turn. That does not
 		// mean that the file stays open, so cap what one attempt counts.
-		if waited += min(time.Since(began), closeWait/3); waited >= closeWait {
+		waited += min(time.Since(began), closeWait/3)
+		if waited >= closeWait {
 			tk.mu.Lock()
 			tk.usage.edit(ino).noteKeptOpen()
 			tk.mu.Unlock()

@@ -110,7 +110,8 @@ func (n *cache) noteReturned(inos []honeyant.Ino) {
 // adopt empties the cache and makes s its owner.
 func (n *cache) adopt(s *session.Session) {
 	n.mu.Lock()
-	n.owner, n.era = s, 0
+	n.owner = s
+	n.era = 0
 	clear(n.busy)
 	n.clear()
 	n.mu.Unlock()
@@ -135,7 +136,8 @@ func (n *cache) clear() {
 	clear(n.inodes)
 	n.lru.Init()
 	n.contentsLRU.Init()
-	n.bytes, n.contentsBytes = 0, 0
+	n.bytes = 0
+	n.contentsBytes = 0
 }
 
 func (n *cache) drop(ino honeyant.Ino) {
@@ -153,7 +155,8 @@ func (n *cache) usable(ino honeyant.Ino) *cachedInode {
 	if k == nil || n.busy[ino] > 0 {
 		return nil
 	}
-	if k.noteUse(); k.last != 0 {
+	k.noteUse()
+	if k.last != 0 {
 		return nil
 	}
 	n.lru.MoveToFront(k.at)
@@ -193,14 +196,22 @@ func (n *cache) shrink(k *cachedInode) {
 	n.bytes -= k.bytes - inodeCost
 	k.bytes = inodeCost
 	k.shrunk++
-	k.entries, k.order, k.complete, k.listed = nil, nil, false, false
-	k.xattrs, k.names, k.allNames, k.noXattrs, k.target = nil, nil, false, false, ""
+	k.entries = nil
+	k.order = nil
+	k.complete = false
+	k.listed = false
+	k.xattrs = nil
+	k.names = nil
+	k.allNames = false
+	k.noXattrs = false
+	k.target = ""
 }
 
 func (n *cache) setAttr(a honeyant.Attr) *cachedInode {
 	k := n.entry(a.Ino)
 	if !k.known || a.Version >= k.attr.Version {
-		k.attr, k.known = a, true
+		k.attr = a
+		k.known = true
 		if k.contents != nil && k.contents.version != a.Version {
 			n.dropContents(k)
 		}
@@ -270,7 +281,8 @@ func (n *cache) CachedChild(dir honeyant.Ino, name string) honeyant.Ino {
 // setPlace notes where an inode was found. n.mu is held.
 func (n *cache) setPlace(ino, dir honeyant.Ino, cookie uint64) {
 	if k := n.inodes[ino]; k != nil {
-		k.dir, k.cookieIn = dir, cookie
+		k.dir = dir
+		k.cookieIn = cookie
 	}
 }
 
@@ -284,7 +296,8 @@ func (n *cache) dropContents(k *cachedInode) {
 	if k.contents != nil {
 		n.contentsLRU.Remove(k.contentsAt)
 		n.contentsBytes -= k.contents.bytes
-		k.contents, k.contentsAt = nil, nil
+		k.contents = nil
+		k.contentsAt = nil
 	}
 }
 

@@ -83,7 +83,8 @@ func TestCacheServesOnlyUnderALease(t *testing.T) {
 func TestCacheLeavesChangedInodesToTheJournal(t *testing.T) {
 	c := newTestCache(t)
 	c.held.journal.chmod(7)
-	if c.found("a", 7, c.Generation()); c.version(7) != 0 {
+	c.found("a", 7, c.Generation())
+	if c.version(7) != 0 {
 		t.Error("the leader's older attributes are served")
 	}
 }
@@ -125,7 +126,8 @@ func TestLeaseViewPromisesWhatIsCached(t *testing.T) {
 	if lv.NameLease(root, "a", 8) != 0 || lv.NameLease(root, "b", 0) != 0 || lv.SharedAt(7, 2) {
 		t.Error("a lease on what is not cached")
 	}
-	if c.leases.era++; lv.InodeLease(7) != 0 {
+	c.leases.era++
+	if lv.InodeLease(7) != 0 {
 		t.Error("the time of a new era covers the old one's state")
 	}
 }
@@ -139,7 +141,8 @@ func TestPrefetcherListsAfterRepeatedMisses(t *testing.T) {
 		}
 		miss := func() bool { return pf.prefetch(t.Context(), c.owner, lookup(root, "a")) }
 		miss()
-		if time.Sleep(2 * prefetchPause); miss() || pages != 0 {
+		time.Sleep(2 * prefetchPause)
+		if miss() || pages != 0 {
 			t.Fatal("rare misses fetched a page")
 		}
 		if !miss() || pages != 1 || c.version(7) != 1 {
@@ -169,7 +172,8 @@ func TestTreePrefetcherNeedsASlowLink(t *testing.T) {
 				time.Sleep(roundTrip)
 				tp.noteMiss(c.owner, &meta.ReadDir{Dir: root + n}, began)
 			}
-			if synctest.Wait(); pages.Load() != want {
+			synctest.Wait()
+			if pages.Load() != want {
 				t.Errorf("%d pages were fetched, want %d", pages.Load(), want)
 			}
 		})
@@ -190,10 +194,12 @@ func TestDetailsOfAnOlderVersionAreNotCached(t *testing.T) {
 		return ""
 	}
 	c.learn(c.owner, &meta.GetAttr{Ino: 7}, &meta.AttrReply{Attr: fileAttr(7, 2)}, nil, meta.Held{Era: 1}, c.Generation())
-	if found(1, "old"); cached() != "" {
+	found(1, "old")
+	if cached() != "" {
 		t.Errorf("version 2 has the value %q of version 1", cached())
 	}
-	if found(2, "new"); cached() != "new" {
+	found(2, "new")
+	if cached() != "new" {
 		t.Errorf("version 2 has the value %q", cached())
 	}
 }

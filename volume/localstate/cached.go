@@ -37,10 +37,12 @@ type cachedInode struct {
 	dirUse
 
 	// Of a file with few extents.
-	contents     *contents
-	contentsAt   *list.Element // in cache.contentsLRU
-	extentsAsked bool          // a large file is worth no further page
-	readsAlone   bool          // they came with a Lookup, so their first use counts as a miss for pages
+	contents   *contents
+	contentsAt *list.Element // in cache.contentsLRU
+	// A page was considered for its extents; a large file gets no second one.
+	extentsAsked bool
+	// Its extents came with a Lookup, so their first use counts as a prefetch miss.
+	readsAlone bool
 
 	// Where it was found, and which prefetches loaded it, until its first use.
 	dir          honeyant.Ino // 0 if unknown
@@ -51,10 +53,10 @@ type cachedInode struct {
 
 // dirUse is how a cached directory follows other machines' changes; see lease.Patch.
 type dirUse struct {
-	used   time.Time // by a program here; zero: not since it was held
+	used   time.Time // last use by a program here; zero: none since it was held
 	unused uint8     // notices since then
-	// The versions whose notices have come, but not their patches. Until then the directory is
-	// neither served nor filled by replies.
+	// first and last bound the versions whose notices have come, but not their patches. While last
+	// is not 0, the directory is neither served nor filled by replies.
 	first, last uint64
 }
 
@@ -65,7 +67,8 @@ func (k *cachedInode) isDir() bool { return k.attr.IsDir() || k.entries != nil }
 // noteUse records that a program has used the inode, if it is a directory.
 func (k *cachedInode) noteUse() {
 	if k.isDir() {
-		k.used, k.unused = time.Now(), 0
+		k.used = time.Now()
+		k.unused = 0
 	}
 }
 

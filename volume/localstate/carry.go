@@ -9,8 +9,9 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// The journal of an expired session is carried over to the next one, without the records that
-// relied on what was lost with it.
+// A session may expire while its journal still has changes. The next session takes them over,
+// except those that relied on a lock or an owned directory that is lost. Until the rest is flushed,
+// no call uses the new session's exclusive leases.
 
 // MarkFenced marks the records of an ended session for which fenced is true. It calls fenced
 // without the lock, with the inode that a record changes, or 0 for a new one.
@@ -55,7 +56,8 @@ func (fl *flusher) DropFenced(ctx context.Context, s *session.Session, cause err
 	for _, r := range lost {
 		j.settle(s, r)
 	}
-	j.sent, j.resend = 0, 0
+	j.sent = 0
+	j.resend = 0
 	j.takeOff(0)
 	return nil
 }

@@ -11,6 +11,11 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// A change that goes to the leader also outdates this volume's own cache, and others may see it
+// before the reply arrives. So its inodes are busy from before the request until its outcome is
+// known, and the cache does not serve them. Afterwards the cache takes over what the reply fully
+// describes, and drops the rest.
+
 // overtaken reports whether the reply to a request sent at generation since may predate local
 // changes. That is so if the journal has since released an inode that the reply found by name: the
 // leader may have replied before it had that inode's last flush.
@@ -143,7 +148,8 @@ func (n *cache) unmarkBusy(s *session.Session, inos []honeyant.Ino) {
 		return
 	}
 	for _, ino := range inos {
-		if n.busy[ino]--; n.busy[ino] <= 0 {
+		n.busy[ino]--
+		if n.busy[ino] <= 0 {
 			delete(n.busy, ino)
 		}
 	}
@@ -197,7 +203,8 @@ func (e *changeEffect) name(dir *honeyant.Attr, name string, to *honeyant.Attr) 
 	}
 	next := cachedEntry{at: dir.Version}
 	if to != nil {
-		next.ino, next.kind = to.Ino, to.Mode&honeyant.ModeType
+		next.ino = to.Ino
+		next.kind = to.Mode & honeyant.ModeType
 	}
 	k := e.n.entry(dir.Ino)
 	old, had := k.entries[name]
@@ -217,7 +224,9 @@ func (e *changeEffect) xattrs(ino honeyant.Ino, all bool) {
 	if k == nil {
 		return
 	}
-	k.names, k.allNames, k.noXattrs = nil, false, k.noXattrs && !all
+	k.names = nil
+	k.allNames = false
+	k.noXattrs = k.noXattrs && !all
 	maps.DeleteFunc(k.xattrs, func(_ string, value []byte) bool { return all || value != nil })
 }
 

@@ -77,7 +77,9 @@ func (n *cache) learnDetails(a *honeyant.Attr, d *meta.Details) {
 	cost := len(d.Target) - len(k.target)
 	k.target = d.Target
 	cost += k.setXattrs(d.Xattrs)
-	if k.extentsAsked, k.readsAlone = true, d.Told; d.Told {
+	k.extentsAsked = true
+	k.readsAlone = d.Told
+	if d.Told {
 		n.setContents(a, d.Extents, d.Chunks)
 	}
 	n.charge(k, int64(cost))

@@ -13,7 +13,7 @@ import (
 // If another machine only reads what this one holds, the exclusive lease becomes a shared one. The
 // held state moves to the cache, where it is busy until the leader has granted that lease.
 
-// downgrader is a session that can do so; see remote.Session.
+// downgrader is a session that can exchange exclusive leases for shared ones; see remote.Session.
 type downgrader interface {
 	Downgrade(ctx context.Context, files []meta.OpenFile, keep []honeyant.Attr) (meta.Held, error)
 }
@@ -73,7 +73,8 @@ func (h *holdings) copyState(inos []honeyant.Ino) (kept []keptInode) {
 			if !ok {
 				break
 			}
-			if k.pages = append(k.pages, keptPage{op, page}); page.EOF {
+			k.pages = append(k.pages, keptPage{op, page})
+			if page.EOF {
 				break
 			}
 			last := page.Entries[len(page.Entries)-1]
@@ -95,7 +96,9 @@ func (n *cache) stage(s *session.Session, kept []keptInode) (attrs []honeyant.At
 		attrs = append(attrs, a)
 		n.busy[a.Ino]++
 		c := n.setAttr(a)
-		c.noXattrs, c.target, c.dirUse = k.inode.Marks&keys.MarkXattr == 0, k.inode.Target, dirUse{}
+		c.noXattrs = k.inode.Marks&keys.MarkXattr == 0
+		c.target = k.inode.Target
+		c.dirUse = dirUse{}
 		n.charge(c, int64(len(c.target)+c.setXattrs(k.xattrs)))
 		if k.contents != nil {
 			n.learnExtents(0, k.contents)

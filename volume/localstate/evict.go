@@ -11,6 +11,10 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// Held state takes memory, and each lease takes room at the leader. So the least recently used
+// state is dropped in the background. An inode is never dropped while the journal needs it or a
+// program uses it. Such an inode can only be returned, as after a recall.
+
 const (
 	// maxOverBudget is how many times Options.Memory a directory may take while a program fills it.
 	// Without its lease each new file costs a commit.
@@ -23,7 +27,7 @@ const (
 	// lockBatch is how many inodes are dropped per acquisition of the lock, which blocks the
 	// programs' changes.
 	lockBatch = 64
-	// manyOpen is from how many idle open files on their leases are returned.
+	// The leases on idle open files are returned once there are manyOpen of them.
 	manyOpen = 1024
 )
 

@@ -82,7 +82,8 @@ func TestApplier(t *testing.T) {
 			_, _, err := m.applier.apply(t.Context(), m.s, mkfile("lock"), always)
 			returned <- err
 		}()
-		if synctest.Wait(); len(returned) > 0 {
+		synctest.Wait()
+		if len(returned) > 0 {
 			t.Fatal("returned early")
 		}
 		m.flushNow()
@@ -99,14 +100,16 @@ func TestHoldings(t *testing.T) {
 		if h := m.holdings; !h.Private(ino) || !h.MadeHere(ino) || h.MadeHere(root) || h.drop(m.s, []honeyant.Ino{ino}) {
 			t.Fatal("want a private new file that cannot be dropped")
 		}
-		if m.flushNow(); !m.holdings.drop(m.s, []honeyant.Ino{ino}) || m.Keeps(ino) {
+		m.flushNow()
+		if !m.holdings.drop(m.s, []honeyant.Ino{ino}) || m.Keeps(ino) {
 			t.Error("kept after the flush")
 		}
 	})
 	inFakeTime(t, "end with the session", func(t *testing.T) {
 		m := newMachine(t)
 		ino := m.create("a")
-		if m.s.End(); m.Holds(ino) || m.TakesCommits(ino) {
+		m.s.End()
+		if m.Holds(ino) || m.TakesCommits(ino) {
 			t.Error("still held")
 		}
 	})
@@ -124,7 +127,8 @@ func TestFlusher(t *testing.T) {
 			}
 			return nil, nil
 		})
-		if m.flushNow(); m.Stats().Records != 2 || m.Lost() != 0 {
+		m.flushNow()
+		if m.Stats().Records != 2 || m.Lost() != 0 {
 			t.Errorf("%d records are left, %d lost", m.Stats().Records, m.Lost())
 		}
 	})

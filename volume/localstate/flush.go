@@ -12,6 +12,11 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// The leader must get the journal's records in order, and may refuse some. One batch is in flight
+// at a time, and a record stays in the journal until its outcome is known or the journal is given
+// up. A loss is reported before anybody who waits for that record wakes, so no fsync succeeds over
+// it.
+
 // Run flushes the journal whenever records are due, until the volume is closed.
 func (fl *flusher) Run() {
 	timer := time.NewTimer(time.Hour)
@@ -183,7 +188,8 @@ func (fl *flusher) takeOffDecided(s *session.Session, batch []*record, refused m
 	if fl.held.owner != s || len(fl.journal.records) < len(batch) || fl.journal.records[0] != batch[0] {
 		return nil, false
 	}
-	if lost = fl.journal.markLost(fl.held.shadow, len(batch), refused); len(lost) > 0 {
+	lost = fl.journal.markLost(fl.held.shadow, len(batch), refused)
+	if len(lost) > 0 {
 		return lost, true
 	}
 	if full {

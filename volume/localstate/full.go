@@ -31,7 +31,8 @@ func (fl *flusher) metadataFullFor(op meta.Op) bool {
 // It asks the leader before it refuses: there may be room again, or another leader.
 func (fl *flusher) Full(ino honeyant.Ino) error {
 	fl.mu.Lock()
-	s, paused := fl.held.owner, !fl.fullUntil.IsZero() && time.Now().Before(fl.fullUntil) && fl.held.shadow.Has(ino)
+	s := fl.held.owner
+	paused := !fl.fullUntil.IsZero() && time.Now().Before(fl.fullUntil) && fl.held.shadow.Has(ino)
 	fl.mu.Unlock()
 	if !paused || s == nil {
 		return nil

@@ -11,6 +11,11 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// For a held inode, this volume may have newer state than the leader. So the shadow answers for it,
+// not the cache. Its state is not dropped while the journal has changes of it, unless the inode is
+// deleted or the session's leases are gone. A read that goes to the leader first flushes the
+// changes that it could see.
+
 // holdings is the state under exclusive leases: which inodes are held, their records, and which
 // leases are on their way in or out. It sends no request.
 type holdings struct {
@@ -36,7 +41,7 @@ type holdings struct {
 
 	// unleased are the inodes whose leases may be lost. Their records are flushed with premises.
 	unleased map[honeyant.Ino]bool
-	diverged map[honeyant.Ino]bool // those with a conflict; they take no more commits
+	diverged map[honeyant.Ino]bool // unleased inodes with a conflict; they take no more commits
 }
 
 func newHoldings(o *Options, j *journal) *holdings {
@@ -49,9 +54,13 @@ func newHoldings(o *Options, j *journal) *holdings {
 func (h *holdings) clear() {
 	h.shadow = meta.NewShadow(h.volume, h.files.IsOpen, h.inodes.take)
 	h.shadow.Credit = h.credit
-	h.unleased, h.diverged = map[honeyant.Ino]bool{}, map[honeyant.Ino]bool{}
-	h.returning, h.unreturned = map[honeyant.Ino]int{}, map[honeyant.Ino]int{}
-	h.base, h.recalled, h.read = map[honeyant.Ino]uint64{}, map[honeyant.Ino]time.Time{}, map[honeyant.Ino]bool{}
+	h.unleased = map[honeyant.Ino]bool{}
+	h.diverged = map[honeyant.Ino]bool{}
+	h.returning = map[honeyant.Ino]int{}
+	h.unreturned = map[honeyant.Ino]int{}
+	h.base = map[honeyant.Ino]uint64{}
+	h.recalled = map[honeyant.Ino]time.Time{}
+	h.read = map[honeyant.Ino]bool{}
 }
 
 // leasesValid reports whether s is the owner and its exclusive leases may be used. mu is held.
@@ -199,7 +208,8 @@ func (h *holdings) isUnreturned(ino honeyant.Ino) bool {
 // held.
 func (h *holdings) clearUnreturned(inos []honeyant.Ino) {
 	for _, ino := range inos {
-		if h.unreturned[ino]--; h.unreturned[ino] <= 0 {
+		h.unreturned[ino]--
+		if h.unreturned[ino] <= 0 {
 			delete(h.unreturned, ino)
 		}
 	}
@@ -278,7 +288,8 @@ func (h *holdings) Renamed(op *meta.Rename) (source honeyant.Ino, exposed bool) 
 func (h *holdings) ForgetExtents(ctx context.Context, ino honeyant.Ino) {
 	for {
 		h.mu.Lock()
-		held, pending := h.shadow.Has(ino), h.journal.pending[ino] > 0
+		held := h.shadow.Has(ino)
+		pending := h.journal.pending[ino] > 0
 		if held && !pending {
 			h.shadow.DropExtents(ino)
 		}
@@ -292,7 +303,8 @@ func (h *holdings) ForgetExtents(ctx context.Context, ino honeyant.Ino) {
 // clearReturning removes the returning mark from inodes. mu is held.
 func (h *holdings) clearReturning(inos []honeyant.Ino) {
 	for _, ino := range inos {
-		if h.returning[ino]--; h.returning[ino] <= 0 {
+		h.returning[ino]--
+		if h.returning[ino] <= 0 {
 			delete(h.returning, ino)
 		}
 	}

@@ -39,7 +39,9 @@ type pagesBelow struct {
 // noteMiss counts a call that no page has answered.
 func (w *dirPrefetch) noteMiss() {
 	if time.Since(w.last) > prefetchPause {
-		w.misses, w.upTo, w.lastName = 0, 0, ""
+		w.misses = 0
+		w.upTo = 0
+		w.lastName = ""
 	}
 	w.last = time.Now()
 	w.misses++
@@ -62,8 +64,10 @@ const (
 )
 
 func (h *hitRate) noteFetched() {
-	if h.fetched++; h.fetched > hitRateWindow {
-		h.fetched, h.used = h.fetched/2, h.used/2
+	h.fetched++
+	if h.fetched > hitRateWindow {
+		h.fetched /= 2
+		h.used /= 2
 	}
 }
 

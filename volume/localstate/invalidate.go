@@ -135,7 +135,8 @@ func (ws *watchers) invalidateTouched(ctx context.Context, changed []meta.Touche
 // invalidateWritten is invalidateChange for a write. The caller's own kernel already knows about
 // it, unless back is set: writing back pages does not raise the kernel inode's attr_version.
 func (ws *watchers) invalidateWritten(ctx context.Context, ino honeyant.Ino, back bool) {
-	inos, own := []honeyant.Ino{ino}, []honeyant.Ino(nil)
+	inos := []honeyant.Ino{ino}
+	var own []honeyant.Ino
 	if back {
 		own = inos
 	}

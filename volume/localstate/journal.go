@@ -14,6 +14,11 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// Programs have seen these changes succeed, but the leader does not have them yet. Records leave
+// the journal in order, except lost ones: all up to done are acknowledged or lost. Size and age are
+// bounded, since a crash of the machine loses the journal. If the leader refuses a record, those
+// that build on it are lost with it.
+
 // journal holds the local changes that the leader has not acknowledged yet. Flush, flushUpTo and
 // StartFlush take mu; for the other methods it is held.
 type journal struct {
@@ -64,8 +69,15 @@ func newJournal(o *Options, mu *spin.Mutex) *journal {
 
 // clear discards all records and wakes their waiters.
 func (j *journal) clear() {
-	j.records, j.pending, j.bytes, j.sent, j.resend = nil, map[honeyant.Ino]int{}, 0, 0, 0
-	j.reads, j.awaited, j.taken, j.passes = map[honeyant.Ino]int{}, nil, false, 0
+	j.records = nil
+	j.pending = map[honeyant.Ino]int{}
+	j.bytes = 0
+	j.sent = 0
+	j.resend = 0
+	j.reads = map[honeyant.Ino]int{}
+	j.awaited = nil
+	j.taken = false
+	j.passes = 0
 	j.notes.clear()
 	j.setOldest(time.Time{})
 	j.done = j.made
@@ -74,7 +86,8 @@ func (j *journal) clear() {
 
 // setOldest sets the time of the oldest record. Zero means that there is none.
 func (j *journal) setOldest(at time.Time) {
-	if j.oldest = at; at.IsZero() {
+	j.oldest = at
+	if at.IsZero() {
 		j.backlog.Done(&j.item)
 	} else {
 		j.backlog.Set(&j.item, at, 0)
@@ -158,7 +171,8 @@ func (j *journal) count(touched []meta.Touched, n int) {
 		if t.Changed {
 			counts = j.pending
 		}
-		if counts[t.Ino] += n; counts[t.Ino] <= 0 {
+		counts[t.Ino] += n
+		if counts[t.Ino] <= 0 {
 			delete(counts, t.Ino)
 		}
 	}
@@ -225,7 +239,9 @@ func (j *journal) takeOff(n int) {
 	left := len(j.records)
 	j.records = append(j.records[:0], slices.DeleteFunc(j.records[n:], func(r *record) bool { return r.lost })...)
 	clear(j.records[len(j.records):left])
-	j.done, j.taken, j.passes = j.made, false, 0
+	j.done = j.made
+	j.taken = false
+	j.passes = 0
 	if len(j.records) > 0 {
 		j.done = j.records[0].seq - 1
 	}
@@ -302,7 +318,8 @@ func (j *journal) settle(s *session.Session, r *record) {
 
 // await marks a record whose caller waits for the leader's confirmation. mu is held.
 func (j *journal) await(r *record, request uint64) {
-	r.awaited, r.request = true, request
+	r.awaited = true
+	r.request = request
 	j.awaited = append(j.awaited, r)
 }
 
@@ -378,7 +395,8 @@ func (j *journal) markLost(shadow *meta.Shadow, n int, refused map[*record]honey
 		if r.lost {
 			continue
 		}
-		r.lost, r.refused = true, true
+		r.lost = true
+		r.refused = true
 		more = append(more, r)
 		for i := range r.touched {
 			shadow.Leave(r.touched[i].Ino)

@@ -42,7 +42,8 @@ func TestJournal(t *testing.T) {
 		if batch, _ = j.nextBatch(); len(batch) != 1 || j.late() {
 			t.Errorf("after the wait: %d records due, late %v", len(batch), j.late())
 		}
-		if time.Sleep(MostLate * j.interval); !j.late() {
+		time.Sleep(MostLate * j.interval)
+		if !j.late() {
 			t.Error("not late")
 		}
 	})
@@ -72,7 +73,8 @@ func TestJournal(t *testing.T) {
 			j.settle(nil, j.records[0])
 			j.takeOff(1)
 			j.mu.Unlock()
-			if synctest.Wait(); len(flushed) != want {
+			synctest.Wait()
+			if len(flushed) != want {
 				t.Errorf("%d of 2 records are done; Flush returned: %v", want+1, len(flushed) > 0)
 			}
 		}
@@ -97,14 +99,17 @@ func TestJournal(t *testing.T) {
 			j.mu.Unlock()
 		}
 		j.chmod(7)
-		if wait(); due() {
+		wait()
+		if due() {
 			t.Error("due after a wait for one record")
 		}
-		if wait(); !due() {
+		wait()
+		if !due() {
 			t.Error("not due after a wait behind many records")
 		}
 		wait()
-		if time.Sleep(shortFor); due() {
+		time.Sleep(shortFor)
+		if due() {
 			t.Error("due although nobody waits any more")
 		}
 	})
@@ -119,7 +124,8 @@ func TestJournal(t *testing.T) {
 		if !slices.Equal(lost, []*record{refused, copied, after}) {
 			t.Errorf("lost %v", lost)
 		}
-		if j.takeOff(2); len(j.records) != 1 || j.records[0].seq != 3 || j.done != 2 {
+		j.takeOff(2)
+		if len(j.records) != 1 || j.records[0].seq != 3 || j.done != 2 {
 			t.Errorf("%d records are left, done up to %d", len(j.records), j.done)
 		}
 	})
@@ -129,7 +135,8 @@ func TestJournal(t *testing.T) {
 		if !j.seesUnconfirmed(lookup(root, "lock")) || !j.seesUnconfirmed(&meta.ReadDir{Dir: root}) || j.seesUnconfirmed(lookup(root, "other")) {
 			t.Error("want just the name and the listing hidden")
 		}
-		if j.takeOff(1); j.seesUnconfirmed(lookup(root, "lock")) {
+		j.takeOff(1)
+		if j.seesUnconfirmed(lookup(root, "lock")) {
 			t.Error("hidden after the confirmation")
 		}
 	})

@@ -11,8 +11,10 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// Records outlive their leases (doc/internals/late.md). They then go to the leader with their
-// premises, and the held state that they were made on is given up.
+// A silent machine can lose its leases while its journal still has changes (doc/internals/late.md).
+// Such records go to the leader with their premises: the state that they were made on. The leader
+// applies one only if that still holds, and otherwise reports a conflict. The held state of their
+// inodes is given up, since it may no longer be true.
 
 // ErrConflict is the cause of a change that did not take effect because of another machine's.
 var ErrConflict = errors.New("another machine changed it while this one was silent; see `honeyant losses`")
@@ -30,7 +32,8 @@ func (fl *flusher) unleased(batch []*record) (some []*record) {
 	return some
 }
 
-// distrust returns the leases of the records' inodes, which may turn out otherwise at the leader.
+// distrust returns the leases on the records' inodes, since the leader's result may differ from the
+// held state.
 func (fl *flusher) distrust(s *session.Session, records []*record) {
 	fl.mu.Lock()
 	fresh := fl.returner.markUnleased(s, fl.inodesOf(records))
@@ -46,13 +49,15 @@ func (fl *flusher) lateFlush(s *session.Session, batch []*record) *meta.Flush {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
 	for _, r := range batch {
-		rec, premise := r.rec, *r.premise
+		rec := r.rec
+		premise := *r.premise
 		premise.Awaited = r.awaited
 		premise.Dir, premise.Name = fl.o.NameOf(premise.Subject.Ino)
 		commit, _ := rec.Op.(*meta.Commit)
 		switch {
 		case r.copy != nil && r.copy.ino != 0:
-			rec.Op, premise = meta.Redirect(rec.Op, r.copy.ino), meta.Premise{}
+			rec.Op = meta.Redirect(rec.Op, r.copy.ino)
+			premise = meta.Premise{}
 		case commit != nil && r.seq <= fl.journal.carried:
 			rec.Op = meta.Redirect(commit, commit.Ino) // without the old session's sync log
 		}
@@ -81,7 +86,7 @@ func (fl *flusher) resolve(s *session.Session, r *record, k *meta.Conflict) {
 			later.follow(r, ino, k)
 		}
 	}
-	// The leader has changed directories of its own choice, and this session may hold them.
+	// To keep both versions, the leader has changed directories that this session may hold.
 	stale := fl.returner.markUnleased(s, fl.freezeLeases())
 	for _, t := range r.touched {
 		if fl.held.unleased[t.Ino] {
@@ -122,7 +127,7 @@ func (r *record) follow(earlier *record, ino honeyant.Ino, k *meta.Conflict) {
 		}
 	case k.Dir == 0:
 		if namesFile(earlier.rec.Op) && !earlier.awaited && r.rec.Op.Code() == meta.CodeUnlink {
-			p.Broken = true // it could be the last name now
+			p.Broken = true // after that conflict, it could remove the file's last name
 		}
 	default:
 		names := namedBy(earlier.rec.Op)
@@ -132,20 +137,23 @@ func (r *record) follow(earlier *record, ino honeyant.Ino, k *meta.Conflict) {
 	}
 }
 
-// withSource returns a removal or a rename of another name.
+// withSource returns a copy of a removal or a rename that acts on the name n.
 func withSource(op meta.Op, n named) meta.Op {
 	switch o := op.(type) {
 	case *meta.Unlink:
 		other := *o
-		other.Parent, other.Name = n.ino, n.name
+		other.Parent = n.ino
+		other.Name = n.name
 		return &other
 	case *meta.Rmdir:
 		other := *o
-		other.Parent, other.Name = n.ino, n.name
+		other.Parent = n.ino
+		other.Name = n.name
 		return &other
 	case *meta.Rename:
 		other := *o
-		other.OldParent, other.OldName = n.ino, n.name
+		other.OldParent = n.ino
+		other.OldName = n.name
 		return &other
 	}
 	return op
@@ -161,7 +169,8 @@ func (fl *flusher) CommitAside(s *session.Session, op *meta.Commit, was meta.See
 	}
 	// It names no inode, so that no later process applies it to the original.
 	r := fl.journal.newRecord(s, meta.Local{Op: meta.Redirect(op, 0), Now: honeyant.TimeOf(time.Now())}, nil)
-	r.premise, r.copy = &meta.Premise{Subject: was, Broken: true}, to
+	r.premise = &meta.Premise{Subject: was, Broken: true}
+	r.copy = to
 	fl.journal.notes.record(r, nil, 0)
 	fl.journal.push(r)
 	fl.journal.wantAll()

@@ -8,6 +8,10 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// A reply may be out of date when it arrives: a recall, a patch or a change by this volume can
+// overtake it. So an inode is cached only if the reply came with its lease in the present era, and
+// none of these has touched it since the request was sent.
+
 // learn caches the reply to a read that was sent at generation since.
 func (n *cache) learn(s *session.Session, op meta.Op, r meta.Reply, err error, held meta.Held, since uint64) {
 	n.mu.Lock()
@@ -37,7 +41,8 @@ func (n *cache) learn(s *session.Session, op meta.Op, r meta.Reply, err error, h
 	case *meta.ListXattr:
 		if r, ok := r.(*meta.XattrListReply); ok && err == nil && may(op.Ino) && len(r.Names) < 64 {
 			k := n.entry(op.Ino)
-			k.names, k.allNames = slices.Clone(r.Names), true
+			k.names = slices.Clone(r.Names)
+			k.allNames = true
 			n.charge(k, int64(len(r.Names))*xattrCost)
 		}
 	case *meta.ReadLink:
@@ -150,7 +155,8 @@ func (n *cache) learnList(op *meta.ReadDir, r *meta.ReadDirReply, may func(honey
 	k.listed = true
 	if len(r.Entries) > 0 {
 		last := &r.Entries[len(r.Entries)-1]
-		k.cookie, k.lastName = last.Cookie, last.Name
+		k.cookie = last.Cookie
+		k.lastName = last.Name
 	}
 	k.complete = k.complete || r.EOF
 }

@@ -29,7 +29,8 @@ func (n *notes) record(r *record, base map[honeyant.Ino]uint64, request uint64) 
 	}
 	for i := range r.touched {
 		ino := r.touched[i].Ino
-		if n.rests[ino]++; n.rests[ino] == 1 {
+		n.rests[ino]++
+		if n.rests[ino] == 1 {
 			if version, ok := base[ino]; ok {
 				n.write().Base(ino, version)
 			}
@@ -46,7 +47,8 @@ func (n *notes) settle(r *record) {
 	n.write().DropChange(r.seq)
 	for i := range r.touched {
 		ino := r.touched[i].Ino
-		if n.rests[ino]--; n.rests[ino] <= 0 {
+		n.rests[ino]--
+		if n.rests[ino] <= 0 {
 			delete(n.rests, ino)
 			n.write().DropBase(ino)
 		}
@@ -95,7 +97,8 @@ func (n *notes) clear() {
 func recordsOf(changes []handover.Change) (all []*record) {
 	for _, c := range changes {
 		r := &record{rec: c.JournalRecord, seq: c.Seq, at: time.Now(), bytes: recordCost + int64(c.Size), touched: c.Touched}
-		if r.repeated = c.Request == handover.Repeated; !r.repeated && mayLock(r.rec.Op) {
+		r.repeated = c.Request == handover.Repeated
+		if !r.repeated && mayLock(r.rec.Op) {
 			r.request = c.Request
 		}
 		all = append(all, r)

@@ -12,6 +12,10 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// A change can be lost after its call has returned: the leader refuses it, or the session ends. No
+// such loss may be silent. It is reported on each inode that the record changed, before the record
+// leaves the journal and its waiters wake.
+
 // decidedBy returns the records that the reply to a Flush decides, and which of them were refused
 // and why. A reply holds a limited number of refusals. If it is full, the leader did not evaluate
 // the records after the last one, and they are flushed again.
@@ -22,7 +26,8 @@ func decidedBy(batch []*record, reply *meta.FlushReply) (these []*record, refuse
 	refused = map[*record]honeyant.Kind{}
 	last := 0
 	for _, r := range reply.Refused {
-		if last = int(r.Index); last < len(batch) {
+		last = int(r.Index)
+		if last < len(batch) {
 			refused[batch[last]] = r.Kind
 		}
 	}
@@ -90,7 +95,8 @@ func lossesOf(lost []*record) map[honeyant.Ino]losses.Loss {
 					l.Bytes += int64(commit.Extents[n].Length)
 				}
 			case mk != nil && ino == r.rec.Ino:
-				l.Dir, l.Name = mk.Parent, mk.Name
+				l.Dir = mk.Parent
+				l.Name = mk.Name
 				fallthrough
 			default:
 				l.Changes++

@@ -27,7 +27,8 @@ func (h *holdings) Opening(ctx context.Context) (_ context.Context, opened func(
 // keep counts a held inode as open for the create in ctx. mu is held.
 func (h *holdings) keep(ctx context.Context, s *session.Session, ino honeyant.Ino) {
 	if o, ok := ctx.Value(openingKey{}).(*opening); ok && (o.s == nil || o.s == s) {
-		o.s, o.inos = s, append(o.inos, ino)
+		o.s = s
+		o.inos = append(o.inos, ino)
 		h.opening[ino] = true
 		s.Leases.OpenLeased(meta.OpenFile{Volume: h.volume, Ino: ino})
 	}

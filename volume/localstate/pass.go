@@ -7,9 +7,12 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// A sync log can carry its passes at the head of the journal (meta.PassLen), so that they are
-// durable without a Flush. The leader must then always have one of their files under the name: a
-// lookup of that file starts the replay. So one Flush takes all of them or none.
+// A database such as SQLite replaces its rollback journal for each transaction. The changes that
+// move the name and the sync log to the next file are called a pass (meta.PassLen). The sync log
+// can store the passes at the head of the journal, so that they are durable without a Flush.
+//
+// The leader must then always have one of those files under the name, since a lookup of it starts
+// the replay. So one Flush takes all of these passes or none.
 
 // maxPassRecords bounds the records of those passes. They must fit in one batch, and a recall waits
 // for their Flush.
@@ -49,7 +52,9 @@ func (j *journal) findPasses() (last []meta.JournalRecord) {
 		if j.passes > 0 && j.records[j.passes-1].rec.Op.(*meta.Commit).Ino != from {
 			break // it is another log's
 		}
-		last, rest, j.passes = rest[:n], rest[n:], j.passes+n
+		last = rest[:n]
+		rest = rest[n:]
+		j.passes += n
 	}
 	return last
 }

@@ -89,7 +89,8 @@ func TestCarriedPasses(t *testing.T) {
 			}
 			return nil, nil
 		})
-		if m.flushNow(); !slices.Equal(sent, []int{10, 9}) || m.Lost() != 0 {
+		m.flushNow()
+		if !slices.Equal(sent, []int{10, 9}) || m.Lost() != 0 {
 			t.Errorf("batches of %v; %d records are lost", sent, m.Lost())
 		}
 	})

@@ -5,6 +5,10 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
+// A recall would cost this volume a whole cached directory for one changed name. So the leader
+// sends a patch instead: first a notice, then the completed change (lease.Patch). Between the two,
+// the directory is neither served nor filled by replies.
+
 // maxUnusedPatches is how many changes a directory takes without a use before it is given up. Each
 // makes another machine wait for this one.
 const maxUnusedPatches = 8
@@ -96,7 +100,8 @@ func (n *cache) applyPatch(p *meta.Patch) {
 		}
 	}
 	if version >= k.last {
-		k.first, k.last = 0, 0
+		k.first = 0
+		k.last = 0
 	}
 	if k.shrunk > 0 { // it has forgotten the versions of its names
 		n.drop(k.ino)

@@ -50,7 +50,8 @@ func TestADirectoryIsSilentUntilItsLastPatch(t *testing.T) {
 	c.hears(asComplete, root, 2, "a", 8)
 	c.wantChild(t, "a", 0, false)
 	c.hears(asComplete, root, 3, "a", 9)
-	if c.wantChild(t, "a", 9, true); c.version(root) != 3 {
+	c.wantChild(t, "a", 9, true)
+	if c.version(root) != 3 {
 		t.Errorf("version %d", c.version(root))
 	}
 }
@@ -60,10 +61,12 @@ func TestAReplyThatCrossesAPatchIsNotCached(t *testing.T) {
 	for _, sentAfterNotice := range []bool{false, true} {
 		c := cacheWithRoot(t)
 		since := c.Generation()
-		if c.hears(asNotice, root, 2, "a", 8); sentAfterNotice {
+		c.hears(asNotice, root, 2, "a", 8)
+		if sentAfterNotice {
 			c.found("b", 9, c.Generation())
 		}
-		if c.hears(asComplete, root, 2, "a", 8); !sentAfterNotice {
+		c.hears(asComplete, root, 2, "a", 8)
+		if !sentAfterNotice {
 			c.found("a", 7, since)
 		}
 		c.wantChild(t, "a", 8, true)
@@ -81,7 +84,8 @@ func TestALatePatchLeavesOurLaterChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.hears(asComplete, root, 2, "a", 8)
-	if c.wantChild(t, "a", 0, true); c.version(root) != 3 {
+	c.wantChild(t, "a", 0, true)
+	if c.version(root) != 3 {
 		t.Errorf("version %d", c.version(root))
 	}
 }
@@ -148,7 +152,8 @@ func TestFrontEndsHearOfBothStepsOfAPatch(t *testing.T) {
 	c.watchers.Watch(func(_ context.Context, inos []honeyant.Ino, _ Cause) { heard = append(heard, inos...) })
 	for _, step := range []bool{asNotice, asComplete} {
 		heard = nil
-		if c.hears(step, root, 2, "a", 8); !slices.Equal(heard, []honeyant.Ino{root}) {
+		c.hears(step, root, 2, "a", 8)
+		if !slices.Equal(heard, []honeyant.Ino{root}) {
 			t.Errorf("complete: %v; invalidated %v", step, heard)
 		}
 	}
@@ -170,7 +175,8 @@ func TestADowngradeKeepsOnlyWhatIsGranted(t *testing.T) {
 		if c.version(7) != 0 {
 			t.Error("it is served before the leader has answered")
 		}
-		if c.unstage(c.owner, []honeyant.Ino{7}, staged, tc.held); c.version(7) != tc.want {
+		c.unstage(c.owner, []honeyant.Ino{7}, staged, tc.held)
+		if c.version(7) != tc.want {
 			t.Errorf("%s: version %d, want %d", tc.name, c.version(7), tc.want)
 		}
 	}

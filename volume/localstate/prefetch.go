@@ -11,6 +11,10 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// A program that walks a directory would pay a round trip for each name. So after a few misses, a
+// page of the listing is fetched with attributes. It enters the cache through learn, like any
+// reply, so a wrong guess costs only time and memory.
+
 // prefetcher fills the cache with pages of a directory in which calls miss (see dirPrefetch).
 type prefetcher struct {
 	mu         *spin.Mutex // the State's lock
@@ -86,7 +90,8 @@ func (pf *prefetcher) fetchPage(ctx context.Context, s *session.Session, p *dirP
 // notePage updates the statistics after a page. names means that the page is judged by whether its
 // names are used.
 func (pf *prefetcher) notePage(op *meta.ReadDir, r *meta.ReadDirReply, names bool) {
-	w, data := pf.cache.prefetches.of(prefetchKey{op.Dir, false}), pf.cache.prefetches.of(prefetchKey{op.Dir, true})
+	w := pf.cache.prefetches.of(prefetchKey{op.Dir, false})
+	data := pf.cache.prefetches.of(prefetchKey{op.Dir, true})
 	for i := range r.Entries {
 		e := &r.Entries[i]
 		k := pf.cache.inodes[e.Ino]
@@ -102,9 +107,11 @@ func (pf *prefetcher) notePage(op *meta.ReadDir, r *meta.ReadDirReply, names boo
 		}
 	}
 	if count := len(r.Entries); op.Cookie == w.upTo && op.After == w.lastName {
-		w.upTo, w.lastName = math.MaxUint64, ""
+		w.upTo = math.MaxUint64
+		w.lastName = ""
 		if !r.EOF && count > 0 {
-			w.upTo, w.lastName = r.Entries[count-1].Cookie, r.Entries[count-1].Name
+			w.upTo = r.Entries[count-1].Cookie
+			w.lastName = r.Entries[count-1].Name
 		}
 	}
 	if count := len(r.Entries); op.Cookie == 0 && op.After == "" && !r.EOF && count > 0 {
@@ -132,7 +139,8 @@ func (pf *prefetcher) withAttributes(op meta.Op) meta.Op {
 		return op
 	}
 	with := *o
-	with.Plus, with.Data = true, pf.cache.prefetches.dataHits.good() && o.Limit <= pf.cache.dataLimit()
+	with.Plus = true
+	with.Data = pf.cache.prefetches.dataHits.good() && o.Limit <= pf.cache.dataLimit()
 	return &with
 }
 
@@ -227,17 +235,20 @@ func (pf *prefetcher) namePage(w *dirPrefetch, ask *meta.ReadDir, cookie uint64)
 	data := pf.cache.prefetches.byKey[prefetchKey{w.key.dir, true}]
 	reading := data != nil && time.Since(data.last) <= prefetchPause && data.misses+1 >= dataMisses(data)
 	if most := pf.cache.dataLimit(); (reading || pf.cache.prefetches.dataHits.good()) && most >= minPage {
-		ask.Data, ask.Limit = true, min(ask.Limit, most)
+		ask.Data = true
+		ask.Limit = min(ask.Limit, most)
 	}
 	switch {
 	case whole && len(dir.entries) <= int(ask.Limit):
 	case (fits || !w.large && pf.held.has(w.key.dir)) && cookie > w.upTo:
 		// The journal knows the names of a held directory.
-		ask.Cookie, ask.After = w.upTo, w.lastName
+		ask.Cookie = w.upTo
+		ask.After = w.lastName
 	case w.large || dir != nil && dir.complete || pf.held.has(w.key.dir):
 		ask.Cookie = cookie - 1
 	case dir != nil && dir.listed:
-		ask.Cookie, ask.After = dir.cookie, dir.lastName
+		ask.Cookie = dir.cookie
+		ask.After = dir.lastName
 	}
 	return true
 }

@@ -9,6 +9,11 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// If each recall were obeyed at once, machines that change the same inode would pass its lease back
+// and forth for every change. So a lease that is still in use stays for a turn. That ends at most
+// turnMost after the recall, or logTurnMost after the grant for a log that others follow. This file
+// also handles lost leases, and lists those to claim from a new leader.
+
 // recalled handles a recall: it returns each lease when its turn is over.
 func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
 	rt.mu.Lock()
@@ -131,10 +136,12 @@ func (rt *returner) noteWanted(files []meta.OpenFile) {
 func (rt *returner) AfterLock(ino honeyant.Ino) {
 	rt.mu.Lock()
 	if u := rt.usage.of(ino); u.locks.n > 0 {
-		u.locks.last, u.holding = time.Now(), false
+		u.locks.last = time.Now()
+		u.holding = false
 	}
 	rt.held.shadow.Touch(ino)
-	s, stale := rt.held.owner, rt.sharedLongAgo(ino)
+	s := rt.held.owner
+	stale := rt.sharedLongAgo(ino)
 	_, recalled := rt.held.recalled[ino]
 	rt.mu.Unlock()
 	switch files := []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}}; {
@@ -150,7 +157,8 @@ func (rt *returner) AfterLock(ino honeyant.Ino) {
 // lock it: AfterLock then finds a better moment.
 func (rt *returner) AskAgainIfShared(ino honeyant.Ino) {
 	rt.mu.Lock()
-	s, stale := rt.held.owner, rt.sharedLongAgo(ino) && !rt.usage.of(ino).locking()
+	s := rt.held.owner
+	stale := rt.sharedLongAgo(ino) && !rt.usage.of(ino).locking()
 	rt.mu.Unlock()
 	if s != nil && stale {
 		rt.startReturn(s, []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}})

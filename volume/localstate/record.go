@@ -16,7 +16,7 @@ type record struct {
 	bytes   int64
 	touched []meta.Touched
 	chunks  []honeyant.ChunkID
-	lost    bool   // and the loss is reported
+	lost    bool   // it will not be applied, and that is reported
 	refused bool   // lost, and certainly not applied
 	awaited bool   // its caller waits for the leader
 	request uint64 // the program's call that may still await a reply, or 0

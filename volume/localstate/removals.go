@@ -29,7 +29,8 @@ func (o *removalOrder) learnOrder(shadow *meta.Shadow, removed *meta.Rmdir) bool
 		o.byName = o.nextNamed == removed.Name || o.byName && o.nextListed != removed.Name
 	}
 	listed, named := shadow.Following(removed.Parent, removed.Name)
-	o.nextListed, o.nextNamed = listed.Name, named.Name
+	o.nextListed = listed.Name
+	o.nextNamed = named.Name
 	return listed.Ino != 0 || named.Ino != 0
 }
 

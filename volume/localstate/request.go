@@ -42,7 +42,9 @@ type requests struct {
 }
 
 func (q *requests) resume(l *ledger.Ledger, left handover.Requests) {
-	q.ledger, q.ring, q.earlier = l, handover.To(l).Ring(left), left.ByNumber
+	q.ledger = l
+	q.ring = handover.To(l).Ring(left)
+	q.earlier = left.ByNumber
 }
 
 // undo notes that a call's change was lost, so that the call runs again if it is repeated.
@@ -69,7 +71,8 @@ func (q *requests) trackChange(ctx context.Context, op meta.Op, w *meta.Want) fu
 		return func(meta.Reply, error) {}
 	}
 	w.Sending = func(slot uint32, seq uint64) {
-		n.Slot, n.Value = slot, seq
+		n.Slot = slot
+		n.Value = seq
 		q.ring.Add(n)
 	}
 	return func(r meta.Reply, err error) { q.ring.Add(n.Answered(r, err)) }

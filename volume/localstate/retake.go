@@ -38,7 +38,8 @@ func (fl *flusher) retake(s *session.Session) {
 	}
 	fl.mu.Lock()
 	lost := fl.journal.revoked
-	fl.journal.inherited, fl.journal.revoked = false, nil
+	fl.journal.inherited = false
+	fl.journal.revoked = nil
 	fl.mu.Unlock()
 	var group errgroup.Group
 	group.SetLimit(retakesAtOnce)

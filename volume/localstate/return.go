@@ -14,6 +14,10 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// Once a lease is back at the leader, other machines see the inode as the leader has it. So local
+// changes stop first. Then the written bytes, the journal, the opens and the locks go to the
+// leader, and only then the lease (V12).
+
 // returner gives exclusive leases back: when they are recalled, lost or unused.
 type returner struct {
 	o        *Options
@@ -43,7 +47,8 @@ func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 		}
 	}
 	rt.mu.Lock()
-	changed, keep := false, rt.held.onlyRead(inos)
+	changed := false
+	keep := rt.held.onlyRead(inos)
 	for _, ino := range inos {
 		rt.leave(ino)
 		changed = changed || rt.journal.pending[ino] > 0
@@ -133,8 +138,9 @@ func (rt *returner) drop(s *session.Session, inos []honeyant.Ino, keep bool) (st
 	return rt.cache.stage(s, kept), true
 }
 
-// unlistLogs spares other machines the wait for a replay. This volume could take the lease again
-// during that wait, and so keep them out for ever.
+// unlistLogs ends the sync logs of files whose leases are returned. Otherwise other machines would
+// wait for a replay. This volume could take the lease again during that wait, and so keep them out
+// for ever.
 func (rt *returner) unlistLogs(ctx context.Context, inos []honeyant.Ino) {
 	if rt.o.UnlistLogs == nil {
 		return

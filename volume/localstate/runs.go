@@ -71,7 +71,8 @@ func (rs *runs) note(thread uint32, op meta.Op) {
 	r.last = time.Now()
 	r.changes++
 	if n, ok := nameMadeBy(op); ok {
-		r.made[r.next], r.next = n, (r.next+1)%runStart
+		r.made[r.next] = n
+		r.next = (r.next + 1) % runStart
 	}
 }
 
@@ -129,11 +130,11 @@ const (
 	ifShared waiting = iota // if it may act as a lock in a directory that other machines use
 	always
 	never
-	// hidden: it does not wait, but the calls that could see it do.
+	// hidden means that the change does not wait, but calls that could see it do.
 	hidden
 )
 
-// waitingOf decides that for a change that may act as a lock.
+// waitingOf decides whether a change that may act as a lock waits for the leader.
 func (rs *runs) waitingOf(thread uint32, op meta.Op) waiting {
 	if makesPut(op) {
 		return never

@@ -13,8 +13,8 @@
 //	taker        requests exclusive leases
 //	evictor      bounds the held state
 //	returner     gives exclusive leases back
-//	prefetcher   fills the cache with a directory; treePrefetcher does so with a tree
-//	gallery      tells which large files are read next
+//	prefetcher   fills the cache with a directory, and treePrefetcher with a tree;
+//	             siblingPrefetcher tells which large files are read next
 //	leaseView    tells front ends how long they may cache
 //	cache        the state under shared leases
 //	holdings     the state under exclusive leases
@@ -56,7 +56,7 @@ type State struct {
 	*leaseView
 	prefetcher *prefetcher
 	tree       *treePrefetcher
-	*gallery
+	*siblingPrefetcher
 	*returner
 	*taker
 	*flusher
@@ -68,7 +68,9 @@ type State struct {
 // New returns a State without leases. Call Adopt with a session, and then Run.
 func New(options Options) *State {
 	o, mu := &options, new(spin.Mutex)
-	ws, q, us := new(watchers), new(requests), new(usage)
+	ws := new(watchers)
+	q := new(requests)
+	us := new(usage)
 	j := newJournal(o, mu)
 	h := newHoldings(o, j)
 	n := newCache(o, h, ws, q, us)
@@ -79,11 +81,11 @@ func New(options Options) *State {
 	tree := &treePrefetcher{o: o, mu: mu, cache: n, treePages: turn.New(treePagesAtOnce)}
 	st := &State{
 		o: o, mu: mu, usage: us, watchers: ws, requests: q, journal: j, holdings: h, cache: n, returner: rt, taker: tk, flusher: fl,
-		gallery:    &gallery{mu: mu, cache: n},
-		leaseView:  &leaseView{mu: mu, held: h, cache: n},
-		prefetcher: &prefetcher{mu: mu, held: h, cache: n, tree: tree, pageCached: o.Files.PageCached},
-		tree:       tree,
-		applier:    &applier{o: o, mu: mu, journal: j, requests: q, held: h, watchers: ws, usage: us, taker: tk, flusher: fl},
+		siblingPrefetcher: &siblingPrefetcher{mu: mu, cache: n},
+		leaseView:         &leaseView{mu: mu, held: h, cache: n},
+		prefetcher:        &prefetcher{mu: mu, held: h, cache: n, tree: tree, pageCached: o.Files.PageCached},
+		tree:              tree,
+		applier:           &applier{o: o, mu: mu, journal: j, requests: q, held: h, watchers: ws, usage: us, taker: tk, flusher: fl},
 	}
 	left := handover.Take(&o.Left, o.Ledger)
 	st.inherited = left.Journal
@@ -100,7 +102,8 @@ func (st *State) Adopt(s *session.Session) {
 	if !ok || st.o.NoLeases {
 		return
 	}
-	s.Leases, s.Exclusive = leased, !st.o.NoExclusive
+	s.Leases = leased
+	s.Exclusive = !st.o.NoExclusive
 	st.cache.adopt(s)
 	st.mu.Lock()
 	left := st.inherited
@@ -156,7 +159,9 @@ func (st *State) Adopt(s *session.Session) {
 // The notes stay in the ledger, except those of acknowledged records. mu is held.
 func (st *State) resume(s *session.Session, l *handover.Journal, records []*record) {
 	j := st.journal
-	st.holdings.base, j.made, j.done = l.Base, l.Done, l.Done
+	st.holdings.base = l.Base
+	j.made = l.Done
+	j.done = l.Done
 	var inos []honeyant.Ino
 	for _, r := range records {
 		j.count(r.touched, 1)
@@ -187,7 +192,8 @@ func (st *State) resume(s *session.Session, l *handover.Journal, records []*reco
 	if len(j.records) == 0 {
 		return
 	}
-	j.wanted, j.inherited = j.made, true
+	j.wanted = j.made
+	j.inherited = true
 	j.setOldest(j.records[0].at)
 	j.sent = int(l.Flush.Changes)
 	j.resend = j.sent
@@ -261,7 +267,8 @@ func (st *State) change(ctx context.Context, s *session.Session, op meta.Op) (me
 
 // cached serves a read from the cache, possibly after prefetching a page. ok is false on a miss.
 func (st *State) cached(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, err error, ok bool) {
-	if r, err, ok = st.cache.answer(s, op); !ok && st.prefetcher.prefetch(ctx, s, op) {
+	r, err, ok = st.cache.answer(s, op)
+	if !ok && st.prefetcher.prefetch(ctx, s, op) {
 		r, err, ok = st.cache.answer(s, op)
 	}
 	if ok {
@@ -291,7 +298,8 @@ func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (m
 	st.cache.misses.Add(1)
 	op := st.prefetcher.withAttributes(asked)
 	for again := false; ; again = true {
-		since, began := st.cache.Generation(), time.Now()
+		since := st.cache.Generation()
+		began := time.Now()
 		r, held, err := s.Leases.DoLeased(ctx, withXattrs(op), meta.Want{})
 		st.tree.noteMiss(s, op, began)
 		st.cache.learn(s, op, r, err, held, since)
@@ -325,7 +333,8 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	if r, done, err := st.applier.finishPut(ctx, s, op); done {
 		return r, err
 	}
-	thread, process := ThreadOf(ctx), processOf(ctx)
+	thread := ThreadOf(ctx)
+	process := processOf(ctx)
 	w := st.runs.waitingOf(thread, op)
 	// One such call may take a lock while another program unpacks an archive.
 	unknown, _ := ctx.Value(fence.UnknownThreadKey{}).(bool)

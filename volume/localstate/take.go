@@ -14,6 +14,11 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
+// An exclusive lease costs a request and may cost others a recall, so it is requested only where
+// more changes are likely. That choice affects only speed. The installation affects safety: a grant
+// is not used for an inode that this volume has changed at the leader since the request, has
+// deleted, or is returning.
+
 // taker decides which exclusive leases are worth having, requests them and installs them.
 type taker struct {
 	o        *Options
@@ -67,7 +72,8 @@ func (tk *taker) reserve(ctx context.Context, s *session.Session) bool {
 	tk.mu.Lock()
 	defer tk.mu.Unlock()
 	if tk.held.owner == s {
-		tk.held.inodes.next, tk.held.inodes.end = r.First, r.First+reserveInodes
+		tk.held.inodes.next = r.First
+		tk.held.inodes.end = r.First + reserveInodes
 		tk.held.inodes.ranges = append(tk.held.inodes.ranges, inodeRange{r.First, r.First + reserveInodes})
 	}
 	return true
@@ -186,7 +192,8 @@ func (tk *taker) take(ctx context.Context, s *session.Session, l missingLease) b
 		names = min(names, takeChildren)
 	}
 	tk.mu.Lock()
-	open, held := l.evenIfOpen || tk.usage.of(l.ino).locking(), tk.held.shadow.Holds(l.ino) && tk.held.shadow.IsDir(l.ino)
+	open := l.evenIfOpen || tk.usage.of(l.ino).locking()
+	held := tk.held.shadow.Holds(l.ino) && tk.held.shadow.IsDir(l.ino)
 	tk.mu.Unlock()
 	since, err := tk.awaitReturned(ctx, l.ino)
 	if err != nil {
@@ -429,6 +436,7 @@ func (tk *taker) awaitReturned(ctx context.Context, ino honeyant.Ino) (generatio
 	}
 }
 
+// crowded reports whether another machine has just wanted a directory in which op changes a name.
 func (tk *taker) crowded(op meta.Op) bool {
 	tk.mu.Lock()
 	defer tk.mu.Unlock()

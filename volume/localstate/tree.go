@@ -56,7 +56,9 @@ func (tp *treePrefetcher) noteMiss(s *session.Session, op meta.Op, began time.Ti
 	list, listing := op.(*meta.ReadDir)
 	exhausted := listing && w.names && w.running == 0
 	if w.slow == 0 || exhausted || began.Sub(w.last) > prefetchPause {
-		w.top, w.names, w.contents = 0, false, false
+		w.top = 0
+		w.names = false
+		w.contents = false
 	}
 	w.last = time.Now()
 	reading := op.Code() == meta.CodeOpen || op.Code() == meta.CodeExtents
@@ -65,7 +67,8 @@ func (tp *treePrefetcher) noteMiss(s *session.Session, op meta.Op, began time.Ti
 		w.top = list.Dir
 	case w.top == 0 || w.slow < slowReplies || w.running > 1:
 	case reading && !w.contents, listing && list.Dir != w.top && !w.names:
-		w.names, w.contents = true, reading
+		w.names = true
+		w.contents = reading
 		tp.start(s, w.top, reading)
 	}
 }
@@ -115,12 +118,15 @@ func (tp *treePrefetcher) prefetchTree(s *session.Session, top honeyant.Ino, con
 		for n, e := range page.Entries {
 			if e.Type == honeyant.ModeDir && e.Ino.InSnapshot() == top.InSnapshot() {
 				below := op
-				below.Dir, below.Cookie, below.After = e.Ino, 0, ""
+				below.Dir = e.Ino
+				below.Cookie = 0
+				below.After = ""
 				group.Go(func() { fetch(below) })
 			}
 			if n == len(page.Entries)-1 && !page.EOF {
 				rest := op
-				rest.Cookie, rest.After = e.Cookie, e.Name
+				rest.Cookie = e.Cookie
+				rest.After = e.Name
 				group.Go(func() { fetch(rest) })
 			}
 		}

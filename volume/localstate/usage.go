@@ -16,8 +16,8 @@ import (
 type usage struct {
 	by        map[honeyant.Ino]*inodeUse
 	sweepAt   int       // size of by
-	overflown time.Time // all directories count as used by others at that time
-	contested bool      // an inode has been
+	overflown time.Time // when the table last overflowed; all directories count as shared then
+	contested bool      // some inode has been contested
 	paces     paces
 
 	granted  time.Time     // when the last lease was granted
@@ -29,24 +29,25 @@ type usage struct {
 // inodeUse is the record of one inode.
 type inodeUse struct {
 	guess
-	// When others last wanted the directory or the locked file. Guarantees depend on these.
+	// Guarantees depend on these two times. wanted is when another machine last asked for the
+	// directory or the locked file. shared is when one was last known to use the directory.
 	wanted time.Time
-	shared time.Time // of a directory: that, or our later change at the leader while they used it
+	shared time.Time
 }
 
-// guess is what only decides when a lease is taken or returned.
+// guess holds the hints for when to take or return a lease. They affect only speed.
 type guess struct {
 	contested bool      // a turn has ended because others wanted it
 	changed   time.Time // the last local change since then
 	inTurn    bool      // the last turn changed it
-	withFiles bool      // and needed its files
+	withFiles bool      // the last turn also needed the leases on its files
 	leased    bool      // a directory on which others have leases, as far as is known
 	brief     int       // turns in a row that made no change after their recall
 
 	locks   streak
 	holding bool // the last call took a lock
 
-	opens streak        // for appending, or for one more lock
+	opens streak        // opens to append, or to take one more lock
 	retry time.Time     // another machine keeps the file open: do not wait until then
 	pause time.Duration // length of the last such pause
 
@@ -64,7 +65,8 @@ func (s *streak) add() int {
 	if !s.reaches(0) {
 		s.n = 0
 	}
-	s.last, s.n = time.Now(), s.n+1
+	s.last = time.Now()
+	s.n++
 	return s.n
 }
 
@@ -143,14 +145,16 @@ func (us *usage) sweep() {
 		return time.Since(u.wanted) >= usedFor && time.Since(u.shared) >= usedFor
 	})
 	if len(us.by)+sweepEvery > maxUses {
-		us.by, us.overflown = nil, time.Now()
+		us.by = nil
+		us.overflown = time.Now()
 	}
-	if us.sweepAt = len(us.by) + sweepEvery; us.by == nil {
+	us.sweepAt = len(us.by) + sweepEvery
+	if us.by == nil {
 		us.by = map[honeyant.Ino]*inodeUse{}
 	}
 }
 
-// forgetGuesses is for a new session.
+// forgetGuesses resets the hints for a new session, and keeps what guarantees depend on.
 func (us *usage) forgetGuesses() {
 	*us = usage{by: us.by, sweepAt: us.sweepAt, overflown: us.overflown}
 	for _, u := range us.by {
@@ -180,7 +184,9 @@ func (us *usage) noteChange(op meta.Op) {
 	}
 	for i, n := range namedBy(op) {
 		if u := us.of(n.ino); u.contested {
-			u.changed, u.inTurn, u.withFiles = time.Now(), true, removes(op, i) || i > 0 && u.withFiles
+			u.changed = time.Now()
+			u.inTurn = true
+			u.withFiles = removes(op, i) || i > 0 && u.withFiles
 		}
 	}
 }
@@ -188,13 +194,16 @@ func (us *usage) noteChange(op meta.Op) {
 // noteTurn records that a turn ends. changed is its last change, or zero if it only read.
 func (us *usage) noteTurn(ino honeyant.Ino, changed time.Time, brief bool) {
 	u := us.edit(ino)
-	us.contested, u.contested = true, true
+	us.contested = true
+	u.contested = true
 	if changed.IsZero() { // there is no reason to take it again
-		u.inTurn, u.withFiles = false, false
+		u.inTurn = false
+		u.withFiles = false
 	} else if changed.After(u.changed) {
 		u.changed = changed
 	}
-	if u.brief++; !brief {
+	u.brief++
+	if !brief {
 		u.brief = 0
 	}
 }
@@ -206,7 +215,8 @@ func (us *usage) noteGrant(ino honeyant.Ino, records int) {
 		us.fetch = 0
 	}
 	us.expected = false
-	us.granted, us.fetch = time.Now(), max(us.fetch*7/8, time.Duration(records)*recordFetch)
+	us.granted = time.Now()
+	us.fetch = max(us.fetch*7/8, time.Duration(records)*recordFetch)
 	if u := us.of(ino); u.locks.n > 0 { // waiting for the turn does not count as a pause
 		u.locks.last = us.granted
 	}
@@ -233,7 +243,9 @@ func (u *inodeUse) noteKeptOpen() {
 // noteShared records that another machine wants a directory.
 func (us *usage) noteShared(dir honeyant.Ino) {
 	u := us.edit(dir)
-	u.wanted, u.shared, u.leased = time.Now(), time.Now(), true
+	u.wanted = time.Now()
+	u.shared = time.Now()
+	u.leased = true
 }
 
 // noteLeased records whether others have kept their leases through a change of names at the leader.
@@ -243,7 +255,8 @@ func (us *usage) noteLeased(op meta.Op, leased bool) {
 		case n.name == "":
 		case leased:
 			u = us.edit(n.ino)
-			u.leased, u.shared = true, time.Now()
+			u.leased = true
+			u.shared = time.Now()
 		case u.leased:
 			u.leased = false
 		}
@@ -255,8 +268,11 @@ func (us *usage) noteLeased(op meta.Op, leased bool) {
 func (us *usage) leaveNamesToLeader(op meta.Op, held func(honeyant.Ino) bool) (leave bool) {
 	for _, n := range namedBy(op) {
 		if u := us.of(n.ino); n.name != "" && u.leased && !held(n.ino) {
-			if leave = true; time.Since(u.wanted) < usedFor {
-				u.shared = time.Now() // the change may end their leases, so that no grant tells of them
+			leave = true
+			if time.Since(u.wanted) < usedFor {
+				// The change may end their leases, so no later grant would show that they use the
+				// directory.
+				u.shared = time.Now()
 			}
 		}
 	}

@@ -20,7 +20,8 @@ func TestUsage(t *testing.T) {
 				t.Errorf("after %d: locking %v, appending %v", n, u.locking(), u.appending())
 			}
 		}
-		if time.Sleep(rareChange); u.locking() || u.appending() || u.locks.add() != 1 {
+		time.Sleep(rareChange)
+		if u.locking() || u.appending() || u.locks.add() != 1 {
 			t.Error("the run outlasts a pause")
 		}
 	})
@@ -33,7 +34,8 @@ func TestUsage(t *testing.T) {
 		if us.of(7).changing() {
 			t.Error("changing before any change")
 		}
-		if us.noteChange(&meta.SetAttr{Ino: 7}); !us.of(7).changing() {
+		us.noteChange(&meta.SetAttr{Ino: 7})
+		if !us.of(7).changing() {
 			t.Error("not changing after a change")
 		}
 	})
@@ -55,15 +57,18 @@ func TestUsedDirsForgetNothingEarly(t *testing.T) {
 		for file := range honeyant.Ino(2 * maxUses) {
 			us.edit(100 + file).locks.add()
 		}
-		if us.forgetGuesses(); !us.shared(mkfile("a")) || us.shared(lookup(2, "a")) {
+		us.forgetGuesses()
+		if !us.shared(mkfile("a")) || us.shared(lookup(2, "a")) {
 			t.Error("want just the noted directory used")
 		}
 		for dir := range honeyant.Ino(2 * maxUses) {
-			if us.noteShared(100 + dir); !us.shared(mkfile("a")) || len(us.by) > maxUses {
+			us.noteShared(100 + dir)
+			if !us.shared(mkfile("a")) || len(us.by) > maxUses {
 				t.Fatalf("after %d others: used %v, %d entries", dir, us.shared(mkfile("a")), len(us.by))
 			}
 		}
-		if time.Sleep(usedFor); us.shared(mkfile("a")) {
+		time.Sleep(usedFor)
+		if us.shared(mkfile("a")) {
 			t.Error("used for ever")
 		}
 	})
@@ -85,7 +90,8 @@ func TestRunsTellBulkWorkFromLocks(t *testing.T) {
 				}
 				rs.note(1, exclusive(fmt.Sprint(n)))
 			}
-			if time.Sleep(c.pause); rs.bulk(c.thread, exclusive(c.name)) != c.bulk {
+			time.Sleep(c.pause)
+			if rs.bulk(c.thread, exclusive(c.name)) != c.bulk {
 				t.Errorf("want bulk %v", c.bulk)
 			}
 		})

@@ -22,9 +22,12 @@ func (k *cachedInode) setXattrs(all []meta.Xattr) (cost int) {
 	if len(all) == 0 || k.allNames {
 		return 0
 	}
-	k.xattrs, k.names, k.allNames = map[string][]byte{}, nil, true
+	k.xattrs = map[string][]byte{}
+	k.names = nil
+	k.allNames = true
 	for _, x := range all {
-		k.xattrs[x.Name], k.names = append([]byte{}, x.Value...), append(k.names, x.Name)
+		k.xattrs[x.Name] = append([]byte{}, x.Value...)
+		k.names = append(k.names, x.Name)
 		cost += xattrCost + len(x.Name) + len(x.Value)
 	}
 	return cost

@@ -136,8 +136,8 @@ func (c *Cache) Shown(a *honeyant.Attr) (plan Plan) {
 		return nil
 	}
 	// A stat costs this request whether or not anyone reads the pages again.
-	w.cached = w.cached - checkCost
-	w.checks = w.checks + 1
+	w.cached -= checkCost
+	w.checks++
 	w.seen = true
 	if p.open != nil {
 		plan = c.considerNudge(p.open)

@@ -103,7 +103,7 @@ func (c *Cache) seal(p *pages) {
 
 // spoil makes the next open drop the pages.
 func (p *pages) spoil() {
-	p.spoiled = p.spoiled + 1
+	p.spoiled++
 	p.written.wrote = 0
 }
 

@@ -262,7 +262,7 @@ func (f *openFile) noteReader(thread uint32) {
 	}
 	if r.threads == nil || len(r.threads) >= mostTailReaders {
 		r.threads = map[uint32]struct{}{}
-		r.timeouts = r.timeouts + 1
+		r.timeouts++
 	}
 	r.threads[thread] = struct{}{}
 }

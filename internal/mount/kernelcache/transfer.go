@@ -114,7 +114,7 @@ func (c *Cache) BeforeWrite(h *Handle, t Transfer) (plan Plan) {
 	}
 	f.written.wrote = instant.Now()
 	f.written.checks = 0
-	f.written.cached = f.written.cached + t.Size
+	f.written.cached += t.Size
 	return c.considerNudge(f).then(c.follower.noteLoaded(f)).then(plan)
 }
 
