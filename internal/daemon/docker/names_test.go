@@ -141,7 +141,8 @@ func TestTheHolderAnswersAnEngineWithoutVolumes(t *testing.T) {
 	p := s.daemon("/srv")
 	calls.Wait()
 	s.until("the holder to have only the socket", func() bool { return slices.Equal(s.holder.names(), []string{socketName}) })
-	if p.Leave(); ServeWithoutDaemon(ctx, s.dir, s.holder.files) {
+	p.Leave()
+	if ServeWithoutDaemon(ctx, s.dir, s.holder.files) {
 		t.Error("it serves an engine with a volume of the colony")
 	}
 }

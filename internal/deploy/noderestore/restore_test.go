@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/daemon/setup"
 )
 
-func TestAnHeirOverwritesNothingAndListsTheRest(t *testing.T) {
+func TestARestoreOverwritesNothingAndListsTheRest(t *testing.T) {
 	etc := t.TempDir()
 	users := filepath.Join(etc, "gateway-users")
 	if err := os.WriteFile(users, []byte("otto"), 0o600); err != nil {
