@@ -11,7 +11,8 @@ const (
 	// LongestHold is how long Hold takes at most. An owner that counts as present at its start
 	// has not timed out by its end.
 	LongestHold = worker.Pulse
-	// mostHolds bounds the calls that wait for one machine, whose heartbeats share their connection.
+	// mostHolds bounds the calls that wait for one machine, whose heartbeats share their
+	// connection.
 	mostHolds = 32
 )
 
