@@ -3,6 +3,9 @@
 // An archive for one processor also suits versions of Docker that know only their own format.
 //
 //	ociimage [-cmd WORDS] [-env WORDS] FILE NAME:TAG[,NAME:TAG...] ENTRYPOINT ARCH=DIRECTORY...
+//	ociimage join FILE NAME:TAG ARCHIVE...
+//
+// The second form makes one image for all processors of such archives, as a registry wants it.
 package main
 
 import (
@@ -31,6 +34,9 @@ func main() {
 }
 
 func run(args []string) error {
+	if len(args) > 0 && args[0] == "join" {
+		return join(args[1:])
+	}
 	flags := flag.NewFlagSet("ociimage", flag.ContinueOnError)
 	cmd, env := flags.String("cmd", "", "default arguments"), flags.String("env", "", "variables, as NAME=VALUE")
 	if err := flags.Parse(args); err != nil {
@@ -39,9 +45,9 @@ func run(args []string) error {
 	if args = flags.Args(); len(args) < 4 || !strings.Contains(args[1], ":") {
 		return errors.New("want: FILE NAME:TAG ENTRYPOINT ARCH=DIRECTORY")
 	}
-	names, files := strings.Split(args[1], ","), layout{"oci-layout": []byte(`{"imageLayoutVersion":"1.0.0"}`)}
+	names, files := strings.Split(args[1], ","), layout{}
 	process := object{"Entrypoint": strings.Fields(args[2]), "Cmd": strings.Fields(*cmd), "Env": strings.Fields(*env)}
-	var manifests, images []object
+	var manifests []object
 	for _, arg := range args[3:] {
 		arch, dir, _ := strings.Cut(arg, "=")
 		plain, err := pack(os.DirFS(dir))
@@ -59,12 +65,7 @@ func run(args []string) error {
 			files["manifest.json"] = encode([]object{{"Config": fileOf(config), "RepoTags": names, "Layers": []string{fileOf(layer)}}})
 		}
 	}
-	for _, name := range names {
-		image := files.add("index.v1+json", index(manifests...))
-		image["annotations"] = object{"io.containerd.image.name": name, "org.opencontainers.image.ref.name": name}
-		images = append(images, image)
-	}
-	files["index.json"] = index(images...)
+	files.name(names, manifests)
 	return files.write(args[0])
 }
 
@@ -78,6 +79,18 @@ func (l layout) add(kind string, blob []byte) object {
 	descriptor := object{"mediaType": mediaType + kind, "digest": digest(blob), "size": len(blob)}
 	l[fileOf(descriptor)] = blob
 	return descriptor
+}
+
+// name lists the manifests as one image, under each of the names.
+func (l layout) name(names []string, manifests []object) {
+	var images []object
+	for _, name := range names {
+		image := l.add("index.v1+json", index(manifests...))
+		image["annotations"] = object{"io.containerd.image.name": name, "org.opencontainers.image.ref.name": name}
+		images = append(images, image)
+	}
+	l["index.json"] = index(images...)
+	l["oci-layout"] = []byte(`{"imageLayoutVersion":"1.0.0"}`)
 }
 
 func fileOf(descriptor object) string {

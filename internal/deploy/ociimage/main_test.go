@@ -108,6 +108,28 @@ func TestDockerFindsOneProcessorUnderEachName(t *testing.T) {
 	}
 }
 
+func TestJoinedArchivesEqualOneForBothProcessors(t *testing.T) {
+	dir := t.TempDir()
+	args := []string{"join", dir + "/joined.tar", "localhost/p:1"}
+	for _, arch := range []string{"amd64", "arm64"} {
+		tree, archive := t.TempDir(), filepath.Join(dir, arch+".tar")
+		must(t, os.WriteFile(tree+"/p", []byte("for "+arch), 0o755))
+		must(t, run([]string{archive, "other/p:2,other/p:latest", "/p serve", arch + "=" + tree}))
+		args = append(args, archive)
+	}
+	must(t, run(args))
+	joined, err := os.ReadFile(dir + "/joined.tar")
+	must(t, err)
+	if !bytes.Equal(joined, build(t, 0o755, time.Now())) {
+		t.Error("the archives differ")
+	}
+	must(t, os.WriteFile(dir+"/empty.tar", nil, 0o644))
+	err = run(append(args, dir+"/empty.tar"))
+	if err == nil || !strings.Contains(err.Error(), "empty.tar") {
+		t.Errorf("with a file that is no image: %v", err)
+	}
+}
+
 func TestTimeAndUmaskChangeNothing(t *testing.T) {
 	if !bytes.Equal(build(t, 0o755, time.Now()), build(t, 0o700, time.Unix(1e9, 0))) {
 		t.Error("two builds differ")
