@@ -24,18 +24,15 @@ func TestRollingUpgrade(t *testing.T) {
 		c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, released.Level1), NoMounts: true})
 		upgradeAll(t, c, 1, (*machine).Stop, (*machine).Stop, func() {})
 	})
-	withMounts := func(commit string, level wire.Level) func(*testing.T) {
-		return func(t *testing.T) {
-			c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, commit)})
+	for _, r := range released.All[1:] {
+		t.Run(r.Version, func(t *testing.T) {
+			c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, r.Commit)})
 			whole(c.Machines[0])
 			u := startUsers(c)
-			upgradeAll(t, c, level, hangUp, (*machine).Crash, u.check)
+			upgradeAll(t, c, r.Level, hangUp, (*machine).Crash, u.check)
 			u.finish()
-		}
+		})
 	}
-	t.Run("0.2.0", withMounts(released.Level2, 2))
-	t.Run("0.3.0", withMounts(released.Level3, 3))
-	t.Run("0.4.0", withMounts(released.Level4, 4))
 }
 
 // upgradeAll ends the daemons with stop, but those of the release the second time with again. It
@@ -61,7 +58,7 @@ func upgradeAll(t *testing.T, c *testcolony.Colony, from wire.Level, stop, again
 		held = true
 	})
 	l.check(c.Machines)
-	if got, out := level(one), one.OK("upgrade").Out; got != from || !strings.Contains(out, "held back") {
+	if got, out := level(one), one.OK("upgrade").Out; got != from || (from < wire.Newest && !strings.Contains(out, "held back")) {
 		t.Errorf("level %d: %s", got, out)
 	}
 	checked := func(*machine) { check() }
@@ -98,7 +95,8 @@ func TestOldProgramIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the released programs: make upgrade")
 	}
-	c := testcolony.Start(t, testcolony.Options{Program: present(t), Machines: 7, Later: 4, NoMounts: true})
+	older := released.All[:wire.Newest-1]
+	c := testcolony.Start(t, testcolony.Options{Program: present(t), Machines: 3 + len(older), Later: len(older), NoMounts: true})
 	one, m := c.Machines[0], c.Machines[1]
 	whole(one)
 	finish(one)
@@ -111,9 +109,9 @@ func TestOldProgramIsRefused(t *testing.T) {
 			t.Errorf("%s %s: %+v, %v", m.Program, args[0], r, err)
 		}
 	}
-	for i, commit := range []string{released.Level1, released.Level2, released.Level3, released.Level4} {
+	for i, r := range older {
 		newcomer := c.Machines[3+i]
-		m.Program = released.Program(t, commit)
+		m.Program = released.Program(t, r.Commit)
 		newcomer.Program = m.Program
 		refused(m, "install a newer one", "serve")
 		var made struct{ Join admin.Join }

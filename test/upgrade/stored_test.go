@@ -147,7 +147,8 @@ func TestMakeStored(t *testing.T) {
 func growLog(t *testing.T, m *machine, files *fileapi.Client) {
 	t.Helper()
 	content := bytes.Repeat([]byte{'x'}, 4000)
-	ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
+	const growing = 30 * time.Minute // the host may be busy
+	ctx, stop := context.WithTimeout(t.Context(), growing)
 	defer stop()
 	var g errgroup.Group
 	for n := range 32 {

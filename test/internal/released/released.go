@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // The commits of the releases, by the level of their formats.
@@ -19,6 +21,21 @@ const (
 	Level3 = "4541d7a5492b8ed61cdd52a6c0df71db3e24abe8" // 0.3.0
 	Level4 = "4231448e202840f7a36ba0aa4418f1738c70e402" // 0.4.0
 )
+
+// Release is the first one that wrote a level.
+type Release struct {
+	Version string
+	Level   wire.Level
+	Commit  string
+}
+
+// All lists them, oldest first. make prepare-release adds to it.
+var All = []Release{
+	{"0.1.0", 1, Level1},
+	{"0.2.0", 2, Level2},
+	{"0.3.0", 3, Level3},
+	{"0.4.0", 4, Level4},
+}
 
 // ldflags name the version "released". Its package has moved in 0.4.0.
 const ldflags = "-ldflags=-s -w" +
