@@ -13,6 +13,9 @@ VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --matc
 COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X github.com/honeyant/honeyant/internal/util/version.linked=$(VERSION) -X github.com/honeyant/honeyant/internal/util/version.commit=$(COMMIT)
 PREFIX ?= /usr/local
+# Where releases are published. The installer, packages, manifests, Compose file and links follow.
+REPOSITORY = https://github.com/honeyant/honeyant
+REGISTRY = registry.example/honeyant
 # One package after another where tests share the machine's disk and clock.
 TEST ?= $(GO) test
 # The program that torture and its relatives test.
@@ -38,6 +41,9 @@ help-%:
 	  /^$*:.* ## / { split($$2, part, / \| /); printf "make $*: %s\nTime: %s\n%s", part[2], part[1], above }' $(MAKEFILE_LIST)
 	@{ $(if $(call needs-of,$*),echo 'Needs: $(call needs-of,$*)';) \
 	  $(if $(call packages-of,$*),echo 'Packages: $(call packages-of,$*)';) true; } | fold -s -w 100
+
+packages-%:
+	@$(call known,$*)echo $(call packages-of,$*)
 
 needs-%:
 	@$(call known,$*)missing= packages=; \
@@ -142,7 +148,7 @@ ci: ## 40 min | what a change must pass: lint, desk, race-core and the three abo
 	.ci/run
 
 # It first checks that this machine has all that the tests need.
-all-tests = lint desk lint-scripts xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
+all-tests = lint desk lint-scripts lint-workflows xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
   fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
   differential torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases lifetime buckets object-lock \
   gateway gateway-tools gateway-soak webdav doors minio doors-limits browser release-check \
@@ -179,16 +185,24 @@ desk: ## minutes | compile and vet the program for macOS, and test its files on 
 # The scripts of 0.2.0 are older than this check.
 new-files = git diff -z --name-only --diff-filter=A 0854be5dac1f -- $(1)
 # No rule on unused or undefined names: a page joins its scripts into one.
-ESLINT = npx --yes eslint@10.17.0 --no-config-lookup --rule '{eqeqeq: [2, smart], no-var: 2, prefer-const: 2, no-eval: 2, $\
+ESLINT_VERSION ?= 10.17.0
+ESLINT = npx --yes eslint@$(ESLINT_VERSION) --no-config-lookup --rule '{eqeqeq: [2, smart], no-var: 2, prefer-const: 2, no-eval: 2, $\
   no-unreachable: 2, no-fallthrough: 2, no-dupe-keys: 2, no-const-assign: 2, no-cond-assign: 2}'
 
 # ruff and npx are called only if there are files for them. conda-forge has ruff.
+PYTHON_LINT ?= ruff check --no-cache --extend-select ANN
 lint-scripts.needs = git-history ruff npx
 lint-scripts.packages = shellcheck
 lint-scripts: ## 6 s | new shell, Python and JavaScript files
 	$(call new-files,'*.sh') | xargs -0 shellcheck .ci/run
-	$(call new-files,'*.py') | xargs -0r ruff check --no-cache --extend-select ANN
+	$(call new-files,'*.py') | xargs -0r $(PYTHON_LINT)
 	$(call new-files,'*.js' ':!*.min.js') | xargs -0r $(ESLINT)
+
+# conda-forge has actionlint.
+lint-workflows.needs = actionlint
+lint-workflows.packages = shellcheck
+lint-workflows: ## seconds | the GitHub workflows
+	actionlint
 
 xterm-check.needs = npm
 xterm-check: ## seconds | compare the terminal's copy of xterm.js with npm's
@@ -540,10 +554,14 @@ kubernetes: kubernetes-images bin/csi-0.4.0 bin/kubernetes bin/snapshot-controll
 	$(GO) test -c -o bin/ ./test/kubernetes
 	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 120m $(TESTFLAGS)
 
-release-check.needs = $(mounting)
-release-check.packages = debootstrap iproute2 openssh-client rpm
-release-check: ## minutes | make a release and use it: install.sh, the .deb and the demo in Debian
-	dist/packaging/check.sh
+# It tags and publishes a copy of this checkout, to a web server and a registry of its own.
+# WAYS selects the parts. The part kubernetes needs cgroup v1.
+WAYS ?= packages machines docker kubernetes upgrade
+release-check.needs = $(mounting) $(stored.needs) micromamba
+release-check.packages = $(stored.packages) $(docker.packages) $(kubernetes.packages) debootstrap docker-registry \
+  openssh-client rpm skopeo
+release-check: ## minutes | publish a trial release here, and store a file by each way in
+	test/release/check.sh $(WAYS)
 
 ##@ Tests of the gateway and the web pages
 
@@ -663,22 +681,43 @@ xterm: ## seconds | the terminal's copy of xterm.js
 stored.needs = $(upgrade.needs)
 stored.packages = $(upgrade.packages)
 stored: ## minutes | a directory stored by a released program, for the tests of later ones
-	HONEYANT_STORED=$(STORED) $(TEST) -count=1 -v -timeout 15m -run MakeStored ./test/upgrade
+	HONEYANT_STORED=$(STORED) $(TEST) -count=1 -v -timeout 45m -run MakeStored ./test/upgrade
 
 ##@ Releasing and installing
+
+# It downloads Go's list of advisories.
+vulncheck: ## minutes | known weaknesses in Go and in the modules that the code calls
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 $(VULNFLAGS) $(PACKAGES)
+
+# NEXT is the new version, such as 1.2.0. It makes two commits and a tag, and pushes nothing.
+# After a failure, run it again.
+prepare-release.needs = $(stored.needs)
+prepare-release.packages = $(stored.packages)
+prepare-release: needs-prepare-release ## minutes | changelog, format level, tag, and the data for upgrade tests
+	REPOSITORY='$(REPOSITORY)' dist/packaging/tag.sh '$(NEXT)'
+	dist/packaging/record.sh '$(NEXT)'
+
+published-as = VERSION='$(VERSION)' REPOSITORY='$(REPOSITORY)' REGISTRY='$(REGISTRY)'
 
 # KEY is the file of a private key from ssh-keygen, which signs the checksums.
 ARCHS ?= amd64 arm64
 KEY ?=
 release: ## minutes | programs, packages, images, install.sh and checksums in bin/release
-	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS='$(ARCHS)' KEY='$(KEY)' dist/packaging/release.sh
+	$(published-as) LDFLAGS='$(LDFLAGS)' ARCHS='$(ARCHS)' KEY='$(KEY)' dist/packaging/release.sh
+
+# Run make release first, and log in with skopeo login and gh auth login.
+# WEBROOT is the directory that a web server shows at REPOSITORY. Without it, GitHub gets the files.
+WEBROOT ?=
+publish.packages = gh skopeo
+publish: ## minutes | push the images in bin/release to REGISTRY, and its files to REPOSITORY
+	$(published-as) WEBROOT='$(WEBROOT)' dist/packaging/publish.sh
 
 image: build ## minutes | the image for this processor, and its Compose file, in bin/image
-	VERSION='$(VERSION)' dist/container/build.sh bin/image $$($(GO) env GOARCH) bin/honeyant bin/honeyant-gateway
+	VERSION='$(VERSION)' REGISTRY=localhost dist/container/build.sh bin/image $$($(GO) env GOARCH) bin/honeyant bin/honeyant-gateway
 
 kubernetes-images: bin/honeyant ## minutes | images without the gateway, and manifests, in bin/csi
-	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' ARCHS=$$($(GO) env GOHOSTARCH) dist/kubernetes/build.sh bin/csi
-	VERSION='$(VERSION)' dist/container/build.sh bin/csi $$($(GO) env GOHOSTARCH) bin/honeyant
+	VERSION='$(VERSION)' REGISTRY=localhost LDFLAGS='$(LDFLAGS)' ARCHS=$$($(GO) env GOHOSTARCH) dist/kubernetes/build.sh bin/csi
+	VERSION='$(VERSION)' REGISTRY=localhost dist/container/build.sh bin/csi $$($(GO) env GOHOSTARCH) bin/honeyant
 
 UNITS = honeyant.service honeyant-mount@.service honeyant-gateway.service honeyant-gateway.socket
 

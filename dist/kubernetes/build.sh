@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# build.sh DIRECTORY [LICENCES]: writes the CSI driver's image and both manifests there. make says VERSION, LDFLAGS and ARCHS.
+# build.sh DIRECTORY [LICENCES]: writes the CSI driver's image, both manifests and the manual's example there.
+# make says VERSION, REGISTRY, LDFLAGS and ARCHS.
 # LICENCES is the program of dist/packaging: a release has the licences of all modules in its image.
 set -euo pipefail
 mkdir -p "$1"
 out=$(realpath "$1") licences=${2:-}
 cd "$(dirname "$0")/../.."
-image=localhost/honeyant-csi:${VERSION//+/_} # a tag cannot have a plus
+image=$REGISTRY/honeyant-csi:${VERSION//+/_} # a tag cannot have a plus
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
 layers=()
@@ -24,3 +25,4 @@ sed "s|@IMAGE@|$image|" dist/kubernetes/honeyant-csi.yaml >"$out/honeyant-csi.ya
   sed '/^#/d' "$out/honeyant-csi.yaml"
   sed -n '/^---/,$p' dist/kubernetes/daemons.yaml
 } | sed "s|@DAEMON@|${image/-csi:/:}|" >"$out/honeyant.yaml"
+dist/packaging/block.sh yaml 1 doc/access/kubernetes.md >"$out/example.yaml"

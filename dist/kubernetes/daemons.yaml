@@ -1,4 +1,4 @@
-# Honeyant: a daemon on each node, and the CSI driver. Each node needs two images:
+# Honeyant: a daemon on each node, and the CSI driver. If no registry has the images, run on each node:
 #   ctr -n k8s.io images import honeyant-image-amd64.tar
 #   ctr -n k8s.io images import honeyant-csi.tar
 # k0s, MicroK8s and Talos need other paths: honeyant help kubernetes

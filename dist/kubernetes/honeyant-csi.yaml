@@ -1,4 +1,5 @@
-# Honeyant's CSI driver. Each node needs the daemon, the colony at /srv/colony, and the image:
+# Honeyant's CSI driver. Each node needs the daemon, and the colony at /srv/colony.
+# If no registry has the image, run on each node:
 #   ctr -n k8s.io images import honeyant-csi.tar
 # For other paths, see: honeyant help kubernetes
 apiVersion: storage.k8s.io/v1

@@ -7,9 +7,9 @@ prerelease: "@PRERELEASE@"
 version_metadata: "@METADATA@"
 section: net
 priority: optional
-maintainer: Honeyant <https://github.com/honeyant/honeyant>
+maintainer: Honeyant <@REPOSITORY@>
 vendor: Honeyant
-homepage: https://github.com/honeyant/honeyant
+homepage: "@REPOSITORY@"
 license: Apache-2.0
 description: "@DESCRIPTION@"
 mtime: "@TIME@"

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Makes the files of a release in bin/release: static programs, packages, images, the CSI driver, install.sh, checksums and their signature.
-# `make release` says VERSION (such as 0.2.0 or 0.1.0+12.gabcdef), LDFLAGS, ARCHS and KEY, a private key of ssh.
+# `make release` says VERSION (such as 0.2.0 or 0.1.0+12.gabcdef), REPOSITORY, REGISTRY, LDFLAGS, ARCHS and KEY, a private key of ssh.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=$PWD/dist/packaging out=$PWD/bin/release work=$PWD/bin/packaging
 number=${VERSION%%+*} metadata=
 [ "$number" = "$VERSION" ] || metadata=${VERSION#*+}
+[ -z "$metadata" ] || export REGISTRY=localhost # only a tag is published, so no registry has these images
 export CGO_ENABLED=0
 time=$(git log -1 --format=%cI 2>/dev/null || date -Iseconds)
 # The public key goes into install.sh, without its comment. A bad KEY fails before the long build.
@@ -44,7 +45,8 @@ fill() {
     version_metadata='' prerelease=git${metadata%%.*}
   fi
   sed -e "s|^#$2 | |" -e "s|@NAME@|$2|g" -e "s|@DESCRIPTION@|$3|" -e "s|@RESTART@|$4|" -e "s|@ARCH@|$5|" -e "s|@VERSION@|$number|" \
-    -e "s|@METADATA@|$version_metadata|" -e "s|@PRERELEASE@|$prerelease|" -e "s|@TIME@|$time|" "$here/$1"
+    -e "s|@METADATA@|$version_metadata|" -e "s|@PRERELEASE@|$prerelease|" -e "s|@TIME@|$time|" \
+    -e "s|@REPOSITORY@|$REPOSITORY|" "$here/$1"
 }
 
 # pack PROGRAM DESCRIPTION RESTART UNIT...
@@ -79,7 +81,7 @@ for arch in $ARCHS; do
 done
 dist/kubernetes/build.sh "$out" "$work/tools/packaging"
 
-sed -e "s|^key=.*|key='$public'|" -e "s|^version=.*|version='$VERSION'|" "$here/install.sh" >"$out/install.sh"
+sed -e "s|^key=.*|key='$public'|" -e "s|^release=.*|release='$REPOSITORY/releases/download/v$VERSION'|" "$here/install.sh" >"$out/install.sh"
 chmod 755 "$out/install.sh"
 cd "$out"
 sha256sum -- * >"$work/SHA256SUMS"

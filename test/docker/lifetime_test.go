@@ -84,7 +84,7 @@ func (c *composed) files(r lifetime.Release) string {
 	if c.releases[r] == "" {
 		dir := c.whole.TempDir()
 		build := exec.Command("../../dist/container/build.sh", dir, runtime.GOARCH, released.Program(c.t, released.Level4))
-		build.Env = append(os.Environ(), "VERSION=0.4.0")
+		build.Env = append(os.Environ(), "VERSION=0.4.0", "REGISTRY=localhost")
 		out, err := build.CombinedOutput()
 		if err != nil {
 			c.t.Fatalf("packing 0.4.0: %v: %s", err, out)

@@ -1,0 +1,27 @@
+name: night
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix: # long tests that need only Debian's packages
+        target: [vulncheck, test-long, race, crash, fuzz, cluster, promises, years, model, torture, hiccups, failover, differential, gateway]
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --volume /dev:/dev # the tests mount, and make namespaces and loop devices
+    env:
+      TARGET: ${{ matrix.target }}
+      DEBIAN_FRONTEND: noninteractive
+    steps:
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0, persist-credentials: false}
+      - run: git config --system --add safe.directory "$PWD"
+      - run: apt-get update && make "packages-$TARGET" | xargs -r apt-get install -y --no-install-recommends
+      - run: make "$TARGET"

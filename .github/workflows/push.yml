@@ -1,0 +1,20 @@
+name: push
+on:
+  push:
+    branches: ['**']
+  pull_request:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  ci:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --volume /dev:/dev # the tests mount, and make namespaces and loop devices
+    steps:
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0, persist-credentials: false} # the tests build old releases
+      - run: git config --system --add safe.directory "$PWD"
+      - run: make ci

@@ -1,0 +1,36 @@
+name: tag
+on:
+  push:
+    tags: ['v[0-9]+.[0-9]+.[0-9]+']
+permissions:
+  contents: read
+concurrency: release
+jobs:
+  test:
+    uses: ./.github/workflows/push.yml
+  release:
+    needs: test
+    environment: release # it has the secret RELEASE_KEY
+    permissions: {contents: write, packages: write}
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container: golang:1.26-bookworm # the newest patch of Go
+    steps:
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0, persist-credentials: false}
+      - run: git config --system --add safe.directory "$PWD"
+      - run: apt-get update && make packages-publish | xargs apt-get install -y --no-install-recommends
+      - run: make vulncheck
+      - name: Build and sign
+        env:
+          RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
+        run: |
+          (umask 077 && printenv RELEASE_KEY >/tmp/key)
+          env -u RELEASE_KEY make release KEY=/tmp/key
+          rm /tmp/key
+      - name: Publish
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          printenv GH_TOKEN | skopeo login --username "$GITHUB_ACTOR" --password-stdin registry.example
+          make publish
