@@ -179,7 +179,8 @@ func checkFeatures(t *testing.T, m featured) {
 		var found []admin.BackupFound
 		m.JSON(&found, append([]string{"backup", "find"}, from...)...)
 		unverified := slices.ContainsFunc(found, func(f admin.BackupFound) bool { return !f.Verified })
-		if len(found) < 2 || unverified || found[0].Bytes > found[len(found)-1].Bytes/4 { // the oldest is a full one
+		isBase := func(f admin.BackupFound) bool { return f.Bytes/4 >= found[0].Bytes } // of the newest
+		if unverified || !slices.ContainsFunc(found, isBase) {
 			t.Errorf("backup find %s has no verified differential backup: %+v", from, found)
 		}
 	}

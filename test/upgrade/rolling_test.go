@@ -47,18 +47,21 @@ func upgradeAll(t *testing.T, c *testcolony.Colony, from wire.Level, stop, again
 	roll(c, now, stop, func(m *machine) {
 		check()
 		if !held {
-			version := "runs released"
-			if from == wire.First {
-				version = "an older version"
+			want := "runs released"
+			switch from {
+			case wire.First:
+				want = "an older version"
+			case wire.Newest: // no level has been opened since the release
+				want = "New ones will be held back"
 			}
-			if out := m.OK("upgrade", "--hold").Out; !strings.Contains(out, version) {
+			if out := m.OK("upgrade", "--hold").Out; !strings.Contains(out, want) {
 				t.Errorf("with an old leader: %s", out)
 			}
 		}
 		held = true
 	})
 	l.check(c.Machines)
-	if got, out := level(one), one.OK("upgrade").Out; got != from || (from < wire.Newest && !strings.Contains(out, "held back")) {
+	if got, out := level(one), one.OK("upgrade").Out; got != from || !strings.Contains(out, "held back") {
 		t.Errorf("level %d: %s", got, out)
 	}
 	checked := func(*machine) { check() }
