@@ -73,6 +73,26 @@ func TestCrashWhileTinyFilesAreClosed(t *testing.T) {
 	}
 }
 
+// An allocation is a record in the journal, or zeros behind dirty bytes.
+func TestCrashWhileSpaceIsAllocated(t *testing.T) {
+	allocateAndWrite := func(p *program) error {
+		err := errors.Join(p.makeHome(), p.create("f"))
+		f := p.open[0]
+		for n := 0; err == nil && n < 3; n++ {
+			end := len(f.data)
+			err = errors.Join(p.allocate(f, end, 5000), p.write(f, end, volumetest.Bytes(4000, uint64(n)), 0), p.allocate(f, 0, 1))
+		}
+		err = errors.Join(err, p.allocate(f, len(f.data)+1, 1))
+		p.m.daemon().ledger.Watch(nil)
+		return errors.Join(err, p.compare())
+	}
+	for seed := range uint64(2) {
+		if records := crashAfterEveryRecord(t, seed, allocateAndWrite); records < 15 {
+			t.Errorf("the calls wrote only %d records", records)
+		}
+	}
+}
+
 // The next daemon trusts a record which says that the leader has the same locks.
 func TestCrashWhileLocksChange(t *testing.T) {
 	lockTwice := func(p *program) error {
@@ -373,6 +393,14 @@ func (p *program) truncate(f *modelHandle, size int) error {
 	})
 }
 
+func (p *program) allocate(f *modelHandle, off, length int) error {
+	p.note("allocate", f.ino, off, length)
+	f.grow(off + length)
+	return p.m.send(f.ino, func(fs *FS, h gofuse.InHeader) gofuse.Status {
+		return fs.Fallocate(nil, &gofuse.FallocateIn{InHeader: h, Fh: f.fh, Offset: uint64(off), Length: uint64(length)})
+	})
+}
+
 const programOwner = 5
 
 func (p *program) toggleLock(f *modelHandle) error {
@@ -501,8 +529,9 @@ func TestCrashWhileAnotherMachineReads(t *testing.T) {
 // of its loss, even if the next daemon crashes before it can tell.
 func TestCrashWhileAnotherMachineWrites(t *testing.T) {
 	for name, unflushed := range map[string]func(*program, *modelHandle) error{
-		"bytes":   func(p *program, f *modelHandle) error { return p.write(f, 0, []byte("mine"), 0) },
-		"journal": func(p *program, f *modelHandle) error { return p.truncate(f, 2) },
+		"bytes":      func(p *program, f *modelHandle) error { return p.write(f, 0, []byte("mine"), 0) },
+		"journal":    func(p *program, f *modelHandle) error { return p.truncate(f, 2) },
+		"allocation": func(p *program, f *modelHandle) error { return p.allocate(f, 0, 2) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
