@@ -64,7 +64,10 @@ func (f *File) Allocate(ctx context.Context, mode uint32, off, length int64) err
 // maxZeros is how far allocateBuffered extends a file.
 const maxZeros = 128 << 10
 
-var zeros [maxZeros]byte
+var (
+	zeros         [maxZeros]byte
+	errNotPrivate = errors.New("the file is no longer private")
+)
 
 // allocateBuffered makes an allocation part of a private file's dirty bytes, and reports whether it
 // could. Any other way commits them first, which costs an upload for each write of a program that
@@ -102,7 +105,18 @@ func (f *File) allocateBuffered(ctx context.Context, off, length int64, keepSize
 	if paid {
 		defer v.quota.writes.Done()
 	}
-	_, err = v.writer.buffer(ctx, in, zeros[:growth], size, w, func() error { return f.recheckWrite(ctx, w, &era) })
+	// The waits may have outlasted the lease. Zeros without one would replace what others write.
+	recheck := func() error {
+		err := f.recheckWrite(ctx, w, &era)
+		if err == nil && !v.state.Private(in.ino) {
+			return errNotPrivate
+		}
+		return err
+	}
+	_, err = v.writer.buffer(ctx, in, zeros[:growth], size, w, recheck)
+	if errors.Is(err, errNotPrivate) {
+		return false, nil
+	}
 	if err != nil {
 		return false, fault(ctx, "volume.Allocate", f.object(), err)
 	}

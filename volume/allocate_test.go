@@ -2,6 +2,7 @@ package volume_test
 
 import (
 	"bytes"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -102,6 +104,45 @@ func TestAllocateKeepsWhatOthersHaveAdded(t *testing.T) {
 			}
 		})
 	}
+}
+
+// While an allocation waits for its quota, the lease is lost and another machine fills the range.
+func TestAllocateBuffersNoZerosAfterItsLease(t *testing.T) {
+	const had = 10_000
+	withQuota(t, meta.Amount{Bytes: 1 << 20}, func(r *quotaRig) {
+		var cut atomic.Bool
+		s := r.c.NewLeased(r.t, func(o *remote.Options) {
+			o.Local = func() (*meta.Leader, bool) { return r.c.Leader, !cut.Load() }
+		})
+		a := r.c.Open(r.t, func(o *volume.Options) { o.Meta = s })
+		time.Sleep(time.Second) // until it has leases
+		_, f, err := a.Create(bg, volume.NewNode{Parent: r.q, Name: "f", Mode: 0o600}, volume.OpenFlags{Write: true}, true)
+		r.want(nil, err)
+		write(r.t, f, pattern(had, 1), 0)
+		time.Sleep(3 * time.Second) // it gives its credit back
+		write(r.t, f, pattern(had, 2), 0)
+		want := pattern(2*had, 3)
+		overtake := func(op meta.Op, do func()) {
+			do()
+			if op.Code() == meta.CodeReserveQuota {
+				s.Around.Store(nil)
+				time.Sleep(2 * time.Second) // the dirty bytes are stored
+				cut.Store(true)
+				g, err := r.v[1].Open(bg, f.Ino(), volume.OpenFlags{Write: true, Sync: true})
+				r.want(nil, err)
+				write(r.t, g, want, 0)
+				closeFile(r.t, g)
+				time.AfterFunc(2*time.Second, func() { cut.Store(false) })
+			}
+		}
+		s.Around.Store(&overtake)
+		r.want(nil, f.Allocate(bg, 0, had, had))
+		closeFile(r.t, f)
+		r.want(nil, a.Sync(bg))
+		if !bytes.Equal(load(r.t, r.v[2], f.Ino()), want) {
+			r.t.Error("wrong bytes")
+		}
+	})
 }
 
 func TestAllocateClearsPrivileges(t *testing.T) {
