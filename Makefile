@@ -685,7 +685,7 @@ stored: ## minutes | a directory stored by a released program, for the tests of 
 
 ##@ Releasing and installing
 
-# It downloads Go's list of advisories.
+# It downloads Go's list of advisories. It takes PACKAGES, and VULNFLAGS for govulncheck.
 vulncheck: ## minutes | known weaknesses in Go and in the modules that the code calls
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 $(VULNFLAGS) $(PACKAGES)
 
