@@ -25,7 +25,7 @@ type file struct {
 	name    string
 	handle  string
 	opened  fs.FileInfo
-	version fs.FileInfo // that reads must still find; nil if the session changes the file itself
+	version io.ReaderAt // that reads must still find; nil if the session changes the file itself
 	writes  bool
 	parent  *os.File // of a new file, until its name is synced
 	appends bool
@@ -67,7 +67,9 @@ func (s *session) open(name string, flags int) (*file, error) {
 			}
 		}
 		if err == nil && !f.writes && !s.isWriting(f.opened) {
-			f.version, err = door.Stat(f.f)
+			var info fs.FileInfo
+			info, err = door.Stat(f.f)
+			f.version = served.Steady(f.f, info)
 		}
 		if err != nil {
 			f.f.Close()
@@ -108,7 +110,7 @@ func (s *session) isWriting(info fs.FileInfo) bool {
 func (f *file) stat() (fs.FileInfo, error) {
 	info, err := door.Stat(f.f)
 	if err == nil && f.version != nil {
-		f.version = info
+		f.version = served.Steady(f.f, info)
 	}
 	return info, plain(err)
 }
@@ -138,7 +140,7 @@ func (f *file) ReadAt(p []byte, at int64) (int, error) {
 	}
 	from := io.ReaderAt(f.f)
 	if f.version != nil {
-		from = served.Steady(f.f, f.version)
+		from = f.version
 	}
 	n, err := from.ReadAt(p, at)
 	return n, plain(err)
