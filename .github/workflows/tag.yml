@@ -10,8 +10,8 @@ jobs:
     uses: ./.github/workflows/push.yml
   release:
     needs: test
-    environment: release # it has the secret RELEASE_KEY
-    permissions: {contents: write, packages: write}
+    environment: release # it has the secrets
+    permissions: {contents: write}
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container: golang:1.26-bookworm # the newest patch of Go
@@ -31,6 +31,9 @@ jobs:
       - name: Publish
         env:
           GH_TOKEN: ${{ github.token }}
+          REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
         run: |
-          printenv GH_TOKEN | skopeo login --username "$GITHUB_ACTOR" --password-stdin registry.example
+          host=$(sed -n 's|^REGISTRY = \([^/]*\).*|\1|p' Makefile)
+          printenv REGISTRY_PASSWORD | skopeo login --username "$REGISTRY_USER" --password-stdin "$host"
           make publish
