@@ -81,7 +81,7 @@ func (f *File) allocateBuffered(ctx context.Context, off, length int64, keepSize
 	if !own || f.mayBePrivileged(ctx) {
 		return false, nil
 	}
-	era, w := v.fences.Era(), WriteFlags{At: true}
+	era, w := v.fences.Era(), WriteFlags{At: true, atEnd: true}
 	if err := cmp.Or(f.checkWrite(ctx, w), f.report()); err != nil {
 		return false, err
 	}

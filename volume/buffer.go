@@ -78,7 +78,11 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 		took, grown := in.dirty.Write(p[n:], at)
 		if took > 0 {
 			in.noteAuthors(by)
+			clean := in.dirtyBytes == 0 && len(in.queue.list) == 0
 			wr.grow(in, grown, killPriv)
+			if w.atEnd {
+				in.expectEnd(at, clean)
+			}
 			in.log.noteWrite(at, grown)
 			n += took
 			wr.writeBackFull(in, off+int64(n))

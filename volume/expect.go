@@ -30,6 +30,16 @@ func (in *inode) noteLeasedWrite() {
 	in.dirtyLeased = private
 }
 
+// expectEnd makes bytes at the end of the file count as written under the lease, which may have
+// been lost while they waited for a buffer. clean says that no other bytes wait for a commit. in.mu
+// is held.
+func (in *inode) expectEnd(end int64, clean bool) {
+	if clean && (!in.dirtyLeased || in.expected.Size != uint64(end)) {
+		in.expected = meta.Content{Known: true, Size: uint64(end)}
+	}
+	in.dirtyLeased = true
+}
+
 // expectedBy returns the content that the commit of a batch expects. The zero value expects
 // nothing.
 func (in *inode) expectedBy(batch []*writeback) meta.Content {

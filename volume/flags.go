@@ -52,6 +52,8 @@ type WriteFlags struct {
 	Through any
 	// By identifies the writing front end, for File.Content. It must be comparable, and may be nil.
 	By any
+
+	atEnd bool // the offset is the end of the file, as an exclusive lease has shown it
 }
 
 // Bits of Allocate's mode, those of fallocate(2) on Linux.

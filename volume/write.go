@@ -45,6 +45,7 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 			return f.appendAtLeader(ctx, p, w)
 		}
 		off = end
+		w.atEnd = true
 		f.v.state.Appending(ctx, off)
 	}
 	n, err := f.v.writer.buffer(ctx, in, p, off, w, func() error { return f.recheckWrite(ctx, w, &era) })
