@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/kernelcache"
+	"github.com/honeyant/honeyant/internal/mount/sparse"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -367,7 +368,11 @@ func (fs *FS) Lseek(cancel <-chan struct{}, in *gofuse.LseekIn, out *gofuse.Lsee
 	if in.Offset > math.MaxInt64 {
 		return gofuse.Status(syscall.ENXIO)
 	}
-	off, err := f.Seek(c.ctx, int64(in.Offset), in.Whence == unix.SEEK_HOLE)
+	a, err := fs.volume.GetAttr(c.ctx, f.Ino())
+	if err != nil {
+		return status(err)
+	}
+	off, err := sparse.Seek(c.ctx, f, int64(a.Size), int64(in.Offset), in.Whence == unix.SEEK_HOLE)
 	if err != nil {
 		return status(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/setid"
+	"github.com/honeyant/honeyant/internal/mount/sparse"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -20,14 +21,17 @@ func (c *compound) seek() error {
 		return err
 	}
 	defer f.put()
-	at, err := f.Seek(c.ctx, int64(off), hole)
+	a, err := c.attr(c.cur)
 	if err != nil {
 		return err
 	}
-	a, err := c.attr(c.cur)
+	at, err := sparse.Seek(c.ctx, f, int64(a.Size), int64(off), hole)
+	if err != nil {
+		return err
+	}
 	c.out.bool(uint64(at) >= a.Size)
 	c.out.uint64(uint64(at))
-	return err
+	return nil
 }
 
 // changeRange changes a range of the current file and makes that stable.

@@ -216,6 +216,18 @@ func seekCases() []testCase {
 			_, err = unix.Seek(fd, 9*mib, unix.SEEK_DATA)
 			c.want(unix.ENXIO, err, "data behind the end")
 		}},
+		{"data begins at a sector", false, func(c *check) { // qemu-img loses it otherwise
+			fd := c.open(c.at("f"), unix.O_CREAT|unix.O_RDWR, 0o644)
+			_, err := unix.Pwrite(fd, []byte("hello"), 5_000_001)
+			c.ok(err, "write")
+			data, err := unix.Seek(fd, 0, unix.SEEK_DATA)
+			c.skipIf(err, unix.EINVAL, unix.EOPNOTSUPP)
+			c.ok(err, "SEEK_DATA")
+			equal(c, data%512, 0, "data at ", data)
+			hole, err := unix.Seek(fd, data, unix.SEEK_HOLE)
+			c.ok(err, "SEEK_HOLE")
+			equal(c, hole, 5_000_006, "hole")
+		}},
 		{"the end is a hole", false, func(c *check) {
 			fd := c.letters("f", 100)
 			got, err := unix.Seek(fd, 0, unix.SEEK_HOLE)
