@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math/bits"
 	"os"
 	"slices"
 	"sync/atomic"
@@ -169,13 +170,17 @@ func (s *session) mode(otherwise fs.FileMode) fs.FileMode {
 	if s.kind() == typeOpen && len(rest) >= 4 {
 		rest = rest[4:]
 	}
-	if len(rest) >= 4 {
-		r := sftp.Request{Flags: binary.BigEndian.Uint32(rest), Attrs: rest[4:]}
-		if a := r.Attributes(); a != nil && r.AttrFlags().Permissions {
-			return a.FileMode().Perm()
-		}
+	if len(rest) < 4 {
+		return otherwise
 	}
-	return otherwise
+	// The library does not pass on the attributes of a mkdir. Size and owner come before the mode.
+	const hasSize, hasOwner, hasMode = 1, 2, 4
+	flags := binary.BigEndian.Uint32(rest)
+	at := 4 + 8*bits.OnesCount32(flags&(hasSize|hasOwner))
+	if flags&hasMode == 0 || len(rest) < at+4 {
+		return otherwise
+	}
+	return fs.FileMode(binary.BigEndian.Uint32(rest[at:])).Perm()
 }
 
 // extension answers the request if it is one that the library lacks, and reports whether it was.

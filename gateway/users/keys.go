@@ -84,6 +84,9 @@ func AddSSHKey(path, name string, text []byte) (Key, error) {
 	if err != nil {
 		return Key{}, err
 	}
+	if strings.HasPrefix(lines[0], keyAlgoDSA) { // the library does not even parse some
+		return Key{}, errDSA
+	}
 	public, _, options, _, err := ssh.ParseAuthorizedKey([]byte(lines[0]))
 	_, certificate := public.(*ssh.Certificate)
 	if err != nil || certificate || len(options) > 0 || len(lines) > 1 {

@@ -55,6 +55,8 @@ func parse(text string) line {
 		}
 	case kind != "" && (strings.HasPrefix(value, "/") || strings.HasPrefix(kind, "/") || strings.HasPrefix(words[2], "/")):
 		l.limits, l.odd = true, "this gives no folder; write NAME writes:DIRECTORY or NAME reads:DIRECTORY"
+	case kind == SSH && strings.HasPrefix(value, keyAlgoDSA):
+		l.odd = errDSA.Error()
 	case kind == SSH || !hasColon && (strings.Contains(name, "ssh-") || strings.Contains(name, "ecdsa-")):
 		l.odd = "this public key lets nobody in; add it with: honeyant gateway key NAME --ssh FILE"
 	case !hasColon || name == "":
