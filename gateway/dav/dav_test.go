@@ -419,7 +419,7 @@ func TestPrivateFilesStayPrivate(t *testing.T) {
 func TestRoomIsTold(t *testing.T) {
 	s := serve(t)
 	got := s.want(http.StatusMultiStatus, "PROPFIND", "/", `<propfind xmlns="DAV:"><prop><quota-available-bytes/><quota-used-bytes/></prop></propfind>`, "Depth", "0")
-	if strings.Contains(got, "404") || !strings.Contains(got, "quota-available-bytes") {
+	if strings.Contains(got, "404 Not Found") || !strings.Contains(got, "quota-available-bytes") {
 		t.Errorf("a file manager can not say how full the disk is: %s", got)
 	}
 }
