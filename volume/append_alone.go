@@ -34,13 +34,6 @@ func (r *appendRun) note(off, n int64) {
 	r.end, r.n = off+n, r.n+1
 }
 
-// noteAppend counts an append that was buffered.
-func (in *inode) noteAppend(off, n int64) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.appends.note(off, n)
-}
-
 // leasedAttr returns the file's attributes if its writes rely on an exclusive lease: it is private,
 // or it is held and this volume appends alone. in.mu is held.
 func (in *inode) leasedAttr() (honeyant.Attr, bool) {

@@ -54,7 +54,9 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 		return 0, fault(ctx, "volume.Write", f.object(), err)
 	}
 	if appends {
-		in.noteAppend(off, int64(n))
+		in.mu.Lock()
+		in.appends.note(off, int64(n))
+		in.mu.Unlock()
 	}
 	if f.made && !w.Cached {
 		f.v.writer.logs.inherit(in)
