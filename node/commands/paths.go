@@ -62,7 +62,10 @@ func walk(ctx context.Context, v *volume.Volume, rel string) (honeyant.Attr, err
 func (ps *paths) within(abs string) (root, rel string, err error) {
 	abs = path.Clean(abs)
 	rel, err = ps.mounts.Locate(abs)
-	return strings.TrimSuffix(strings.TrimSuffix(abs, rel), "/"), rel, err
+	if err != nil {
+		return "", "", err
+	}
+	return strings.TrimSuffix(strings.TrimSuffix(abs, rel), "/"), rel, nil
 }
 
 // anyMount returns a local mount point for showing paths, or "".

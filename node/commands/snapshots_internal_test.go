@@ -23,3 +23,10 @@ func TestErrorsNameThePathOfTheMount(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestErrorsNameAPathOutsideTheMountsOnce(t *testing.T) {
+	root, _, err := (&paths{mounts: &fakeMounts{}}).within("/etc/foo")
+	if got := honeyant.Plain(mountedAt(root, err)); got != "/etc/foo: not in a mount" {
+		t.Errorf("got %q", got)
+	}
+}
