@@ -54,6 +54,15 @@ const (
 	notCalm  = calmEnv + "=-1ns"          // the kernel keeps at once what has just changed
 )
 
+// Tests change their threads for good, and rely on Go to end them. It cannot end the first thread,
+// which /proc/self shows. A lock in init keeps that thread for TestMain. The daemon of the tests
+// uses it as the real one does.
+func init() {
+	if os.Getenv(serveEnv) == "" {
+		runtime.LockOSThread()
+	}
+}
+
 // TestMain runs the tests in a mount namespace of their own. Otherwise any other test that makes
 // one would copy their mounts, and keep them alive.
 func TestMain(m *testing.M) {
@@ -63,7 +72,6 @@ func TestMain(m *testing.M) {
 	inside := exec.Command(os.Args[0], os.Args[1:]...)
 	inside.Env, inside.Stdout, inside.Stderr = append(os.Environ(), insideEnv+"=1"), os.Stdout, os.Stderr
 	inside.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
-	runtime.LockOSThread()     // Pdeathsig follows the thread
 	if inside.Start() != nil { // no right to
 		os.Exit(m.Run())
 	}

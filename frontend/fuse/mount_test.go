@@ -147,6 +147,8 @@ func TestUnmountOfAHungDaemon(t *testing.T) {
 	if err := d.cmd.Process.Signal(unix.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
+	proceed := func() { _ = d.cmd.Process.Signal(unix.SIGCONT) } // it may have ended
+	defer proceed()                                              // or closing fd would wait for ever
 	within(t, 10*time.Second, "stopping the daemon", func() { stopped(t, d.cmd.Process.Pid) })
 	hung := make(chan error, 1)
 	go func() {
@@ -162,7 +164,6 @@ func TestUnmountOfAHungDaemon(t *testing.T) {
 	if mounted(t, d.paths[0]) {
 		t.Error("still mounted")
 	}
-	proceed := func() { _ = d.cmd.Process.Signal(unix.SIGCONT) } // so that it can end
 	if transport() == fuse.TransportURing {
 		proceed() // until then a request is with the kernel's half of the stopped thread, out of reach of an abort
 	}
@@ -171,7 +172,6 @@ func TestUnmountOfAHungDaemon(t *testing.T) {
 			t.Error("the call that hung succeeds")
 		}
 	})
-	proceed()
 }
 
 func TestMountRefuses(t *testing.T) {

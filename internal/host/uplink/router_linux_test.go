@@ -41,6 +41,9 @@ type router struct {
 	received atomic.Int64
 }
 
+// No test may run on the first thread: Go cannot end it, so it would stay in the test's namespace.
+func init() { runtime.LockOSThread() }
+
 // newRouter moves the test into a network namespace of its own.
 func newRouter(t *testing.T, congestion string) *router {
 	runtime.LockOSThread() // the thread ends with the test
