@@ -209,7 +209,7 @@ func (l *Leader) serve(ctx context.Context, call *Call) (Reply, error) {
 			undo()
 			return nil, err
 		}
-		reply, err := t.do(ctx, call)
+		reply, err := doEndingSessions(ctx, t, call, node)
 		if err != nil {
 			undo()
 		}

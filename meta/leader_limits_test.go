@@ -1,8 +1,10 @@
 package meta_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/kv"
@@ -29,4 +31,37 @@ func TestWhatCouldNotBeReadAgainIsRefused(t *testing.T) {
 		next, _ := r.Lead(t, 1, meta.LeaderOptions{})
 		mustDo(t, next.Direct(), create("g"))
 	})
+}
+
+func TestMoreSessionsEndThanOneOperationHolds(t *testing.T) {
+	for _, op := range []meta.Op{&meta.RemoveNode{ID: 2}, &meta.RaiseIncarnation{From: 1}} {
+		test := func(t *testing.T) {
+			r := metatest.NewReplicas(t)
+			l, stop := r.Lead(t, 0, meta.LeaderOptions{})
+			metatest.Found(t, l.Direct(), "x", 2, 1<<30)
+			other := openSession(t, l)
+			for range meta.MaxTouched + 1 {
+				mustDo(t, l.Direct(), &meta.OpenSession{Node: 2})
+			}
+			_, err := l.Direct().Do(t.Context(), op)
+			if err != nil {
+				t.Fatal(err)
+			}
+			stop()
+			next, _ := r.Lead(t, 1, meta.LeaderOptions{})
+			var left, want []honeyant.SessionID
+			for _, s := range mustDo(t, next.Direct(), &meta.ListSessions{}).Sessions {
+				if !s.Dead {
+					left = append(left, s.ID)
+				}
+			}
+			if op.Code() == meta.CodeRemoveNode {
+				want = append(want, other)
+			}
+			if !slices.Equal(left, want) {
+				t.Errorf("the sessions %v are left, not %v", left, want)
+			}
+		}
+		t.Run(op.Code().String(), func(t *testing.T) { synctest.Test(t, test) })
+	}
 }

@@ -20,8 +20,8 @@ func fromClient(tx *Tx) bool {
 	return caller.Node.Client
 }
 
-// maxClientSessions is far more than a daemon leaves behind. The removal of a machine and a restore
-// end all sessions in one operation, so with thousands a client could prevent both.
+// maxClientSessions is far more than a daemon leaves behind. Each session costs the leader memory,
+// and thousands slow the removal of a machine and a restore down.
 const maxClientSessions = 256
 
 // mayOpenSession bounds the sessions of a client that are not closed.
