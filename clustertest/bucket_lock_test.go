@@ -2,7 +2,9 @@ package clustertest_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -108,6 +110,71 @@ func TestLockedBucketRestoresWithoutWrites(t *testing.T) {
 			f.restoreAgain(prefix)
 		})
 	}
+}
+
+// outliving ends a colony whose locked bucket has a kept point, and a later one with the file
+// d/late. Then the locks of the objects that doomed returns end first, and their versions go.
+func outliving(t *testing.T, doomed func(kept, later []string) []string, test func(*farColony, buckets.Source)) {
+	withFar(t, ids(1), nil, func(f *farColony) {
+		ctx, client := f.TB.Context(), f.s3.Client("")
+		f.s3.EnableLock(bucket.Retention{Mode: bucket.Compliance, Days: 1})
+		f.must(f.Leader().Command("store.add", coldBucket, nil))
+		f.start("d", "")
+		f.must(f.write("d/alone"))
+		f.awaitCurrent()
+		f.writeRound("d/packed", 5)
+		f.awaitKept(f.backUpNow)
+		kept, files := slices.Concat(f.objects(), f.packs()), maps.Clone(f.files)
+		f.must(f.write("d/late"))
+		f.awaitCurrent()
+		later := slices.DeleteFunc(slices.Concat(f.objects(), f.packs()), func(key string) bool { return slices.Contains(kept, key) })
+		source := f.source()
+		source.At = time.Now()
+		f.PowerOff(1)
+
+		gone := doomed(kept, later)
+		renewed := bucket.Lock{Mode: bucket.Compliance, Until: time.Now().AddDate(0, 0, 36)}
+		for key, h := range buckettest.Histories(f.TB, client) {
+			if v, shown := h.Current(nil); shown && !slices.Contains(gone, key) {
+				f.must(client.Retain(ctx, v, renewed))
+			}
+		}
+		clustertest.Sleep(23 * 24 * time.Hour)
+		for _, key := range gone {
+			h, err := client.History(ctx, key)
+			f.must(err)
+			f.must(client.DeleteVersion(ctx, h[0]))
+		}
+		f.files = files
+		test(f, source)
+	})
+}
+
+func TestRestorePassesOverAPointWithoutItsVersions(t *testing.T) {
+	outliving(t, func(_, later []string) []string { return later }, func(f *farColony, source buckets.Source) {
+		h, report := f.RebuildWithReport(source)
+		if report.Lost > 0 {
+			f.TB.Errorf("%+v", report)
+		}
+		f.readAll(h)
+	})
+}
+
+func TestRestoreRefusesAKeptPointWithoutItsVersions(t *testing.T) {
+	packs := func(kept, _ []string) []string {
+		return slices.DeleteFunc(kept, func(key string) bool { return !strings.Contains(key, "packs/") })
+	}
+	outliving(t, packs, func(f *farColony, source buckets.Source) {
+		_, err := buckets.Recover(f.TB.Context(), source)
+		if !strings.Contains(fmt.Sprint(err), "--allow-missing") {
+			f.TB.Fatalf("got %v", err)
+		}
+		source.AllowMissing = true
+		_, report := f.RebuildWithReport(source)
+		if report.Lost == 0 || !strings.HasPrefix(report.LostFiles[0].Path, "/d/packed") {
+			f.TB.Errorf("%+v", report)
+		}
+	})
 }
 
 func TestLostLockRaisesAnAlert(t *testing.T) {

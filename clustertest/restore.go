@@ -96,7 +96,11 @@ func (h *Host) restoreFromBucket(s buckets.Source) (admin.BackupFound, error) {
 		return admin.BackupFound{}, err
 	}
 	defer source.Close()
-	return node.RestoreFromBucket(h.c.TB.Context(), node.Place{Dir: h.dir, Parts: h.parts()}, source, source.Backups[0])
+	chosen, err := source.Choose()
+	if err != nil {
+		return admin.BackupFound{}, err
+	}
+	return node.RestoreFromBucket(h.c.TB.Context(), node.Place{Dir: h.dir, Parts: h.parts()}, source, chosen)
 }
 
 // Rebuild restores a bucket's newest backup on a new machine, and starts it.

@@ -25,17 +25,20 @@ type fromFlags struct {
 	url, key string
 	trial    bool
 	at       timeFlag
+
+	allowMissing bool
 }
 
 func (f *fromFlags) add(c *cobra.Command) {
 	f.s3Flags.add(c)
 	c.Flags().StringVar(&f.url, "from", "", "use the backups in s3://BUCKET/PREFIX")
 	c.Flags().StringVar(&f.key, "recovery-key", "", "recovery key for --from (default: ask). "+command.SecretHelp)
+	c.Flags().BoolVar(&f.allowMissing, "allow-missing", false, "with --from and --at, accept a recovery point whose file data is partly gone")
 	c.Args = func(c *cobra.Command, stores []string) error {
 		if f.url != "" && len(stores) > 0 {
 			return command.Usagef("name either stores or --from")
 		}
-		for _, name := range []string{"from", "recovery-key", "endpoint", "region", "profile"} {
+		for _, name := range []string{"from", "recovery-key", "endpoint", "region", "profile", "allow-missing"} {
 			if f.url == "" && c.Flags().Changed(name) {
 				return command.Usagef("--%s needs a bucket: --from s3://BUCKET/PREFIX", name)
 			}
@@ -45,7 +48,7 @@ func (f *fromFlags) add(c *cobra.Command) {
 }
 
 func (f *fromFlags) open(ctx context.Context, o *options) (_ *buckets.Recovery, err error) {
-	s := buckets.Source{Trial: f.trial, At: f.at.time}
+	s := buckets.Source{Trial: f.trial, At: f.at.time, AllowMissing: f.allowMissing}
 	if s.Location, s.Credentials, err = f.resolve(ctx, f.url); err != nil {
 		return nil, err
 	}
@@ -85,7 +88,7 @@ func (f *fromFlags) find(ctx context.Context, o *options, s node.Search) ([]admi
 // depends on that time.
 func (f *fromFlags) explainTimes() {
 	if f.url != "" && f.at.time.IsZero() {
-		command.PrintText(os.Stderr, "Note: ", "add --at TIME to see, in the first row, what a restore to that time takes. With Object Lock, "+
+		command.PrintText(os.Stderr, "Note: ", "add --at TIME to see, in the first good row, what a restore to that time takes. With Object Lock, "+
 			"a point counts from the end of its upload, and those that an earlier restore left behind appear only with --at.")
 	}
 }

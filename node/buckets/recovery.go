@@ -26,6 +26,8 @@ type Source struct {
 	Transport   http.RoundTripper // nil: the network
 	Trial       bool              // the restored colony will only read its buckets
 	At          time.Time         // find only what restores that time or an earlier one; zero: all
+
+	AllowMissing bool // with At, accept a point that lacks versions of its file data
 }
 
 // Recovery is a bucket opened without its colony.
@@ -76,7 +78,7 @@ func (r *Recovery) open(ctx context.Context, s Source) (err error) {
 	}
 	r.secrets.Credentials, r.Incarnation = s.Credentials, r.marker.Incarnation
 	store := r.Objects()
-	if err := r.findBackups(ctx, store, s.At); err != nil {
+	if err := r.findBackups(ctx, store, s); err != nil {
 		return err
 	}
 	r.Incarnation, err = store.Incarnation(ctx, r.Incarnation)

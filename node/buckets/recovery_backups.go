@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
-	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
@@ -15,7 +15,7 @@ import (
 )
 
 // findBackups sets Backups. It reads the manifests, and then the backups up to the first sound one.
-func (r *Recovery) findBackups(ctx context.Context, store *objects.Store, at time.Time) (err error) {
+func (r *Recovery) findBackups(ctx context.Context, store *objects.Store, s Source) (err error) {
 	job.Tell(ctx, "looking for the backups in the bucket", 0, 0)
 	b := &backupStore{ctx: ctx, store: store}
 	for o, err := range store.List(ctx, objects.Backups) {
@@ -32,23 +32,54 @@ func (r *Recovery) findBackups(ctx context.Context, store *objects.Store, at tim
 		return b.failure // or an older backup would pass for the newest
 	}
 	sortByTime(found)
-	if r.Backups, err = backup.AsOf(found, at); err != nil {
+	if r.Backups, err = backup.AsOf(found, s.At); err != nil {
 		return err
 	}
-	if !at.IsZero() && len(r.Backups) > 1 && !r.Backups[0].Kept && r.viewHasHoles(ctx) {
+	if !s.At.IsZero() && len(r.Backups) > 1 && !r.Backups[0].Kept && r.viewHasHoles(ctx) {
 		r.Backups = append(r.Backups[1:], r.Backups[0])
 	}
+	return r.checkBackups(ctx, b, r.seesThePast() && !s.AllowMissing)
+}
+
+// checkBackups reads backups up to the first sound one, and marks the others as incomplete.
+//
+// The versions of a past time go one by one as their locks end, so a backup can outlast its file
+// data. With withData, such a one gives way to the last kept point. Older points than that are for
+// a person to choose: they may lose much more than the missing data.
+func (r *Recovery) checkBackups(ctx context.Context, b *backupStore, withData bool) error {
 	tell := func(stage string, done, total uint64) { job.Tell(ctx, stage, done, total) }
+	var refusal error
 	for _, f := range r.Backups {
 		if f.Missing > 0 {
 			continue
 		}
-		if f.Check(tell) == nil || b.failure != nil {
+		if refusal != nil && !f.Kept {
+			f.Missing++ // it may be from before the bucket had any file data
+			continue
+		}
+		damage := f.Check(tell)
+		if b.failure != nil {
+			return b.failure
+		}
+		if damage != nil {
+			f.Missing++
+			continue
+		}
+		if !withData {
+			return nil
+		}
+		absent, err := r.countAbsent(ctx, f)
+		if absent == 0 || err != nil {
+			return err
+		}
+		f.Missing++
+		refusal = fmt.Errorf("the recovery point of %s lacks %d of its %d chunks of file data: their versions are gone from the bucket. "+
+			"Choose another time with --at, or add --allow-missing to get what is left", f.Made.Local().Format(timeLayout), absent, f.Holds.Chunks)
+		if f.Kept {
 			break
 		}
-		f.Missing++ // a part is damaged
 	}
-	return b.failure
+	return refusal
 }
 
 // sortByTime puts the newest first. Numbers do not tell that: a copy that has owned the bucket
@@ -57,11 +88,16 @@ func sortByTime(found []*backup.Found) {
 	slices.SortStableFunc(found, func(a, b *backup.Found) int { return b.Made.Compare(a.Made) })
 }
 
+// seesThePast reports whether the client sees the bucket as it was at an earlier time.
+func (r *Recovery) seesThePast() bool {
+	gaps := r.client.Gaps()
+	return len(gaps) > 0 && gaps[len(gaps)-1].Until.IsZero()
+}
+
 // viewHasHoles reports whether the client sees an earlier time of a bucket without a lock. Versions
 // are deleted there, so what seems the newest backup may be left only as the base of later ones.
 func (r *Recovery) viewHasHoles(ctx context.Context) bool {
-	gaps := r.client.Gaps()
-	if len(gaps) == 0 || !gaps[len(gaps)-1].Until.IsZero() {
+	if !r.seesThePast() {
 		return false
 	}
 	locked, _, _ := r.client.ObjectLock(ctx)

@@ -12,9 +12,22 @@ import (
 // Packed returns a test for what Chunks does not list: whether the bucket, which is that store,
 // has the pack that a chunk's record names.
 func (r *Recovery) Packed(ctx context.Context, store honeyant.StoreID) func(*meta.ChunkInfo) (bool, error) {
+	has := r.hasPack(ctx)
+	return func(c *meta.ChunkInfo) (bool, error) {
+		for _, one := range c.Replicas {
+			if n := (objects.Name{ID: c.ID, Generation: one.Generation}); one.Store == store && n.Packed() {
+				return has(n)
+			}
+		}
+		return false, nil
+	}
+}
+
+// hasPack returns a test for whether the bucket has the pack of a member.
+func (r *Recovery) hasPack(ctx context.Context) func(objects.Name) (bool, error) {
 	s := r.Objects()
 	list := sync.OnceValues(func() (*objects.PackSet, error) { return s.WholePacks(ctx) })
-	has := func(n objects.Name) (bool, error) {
+	return func(n objects.Name) (bool, error) {
 		packs, err := list()
 		if err != nil {
 			return false, err
@@ -26,13 +39,5 @@ func (r *Recovery) Packed(ctx context.Context, store honeyant.StoreID) func(*met
 			return false, nil
 		}
 		return err == nil, err
-	}
-	return func(c *meta.ChunkInfo) (bool, error) {
-		for _, one := range c.Replicas {
-			if n := (objects.Name{ID: c.ID, Generation: one.Generation}); one.Store == store && n.Packed() {
-				return has(n)
-			}
-		}
-		return false, nil
 	}
 }
