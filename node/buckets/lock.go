@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/replica/objects"
 )
 
 const day = 24 * time.Hour
@@ -92,7 +93,7 @@ func (l *Lock) review(ctx context.Context, client *bucket.Client, keep int) erro
 		return nil
 	}
 	asked.Days = max(asked.Days, keep+1+uploadDays)
-	err = lockMarker(ctx, client, asked)
+	err = tryRights(ctx, client, asked)
 	if err == nil {
 		l.Keep, l.Refused = keep, ""
 		l.setUploads(asked)
@@ -108,7 +109,26 @@ func (l *Lock) giveUp(why error) {
 	l.setUploads(bucket.Retention{})
 }
 
-// lockMarker extends the marker's lock, which tries each right that a renewal needs.
+// tryRights extends the marker's lock, which tries each right that a renewal needs. If that fails,
+// a second object tells whether the fault is only the marker's.
+func tryRights(ctx context.Context, client *bucket.Client, r bucket.Retention) error {
+	failure := lockMarker(ctx, client, r)
+	if failure == nil {
+		return nil
+	}
+	for h, err := range client.Histories(ctx, "", "") {
+		if err != nil {
+			break
+		}
+		v, shown := h.Current(client.Gaps())
+		_, isChunk := objects.ParseKey(v.Key)
+		if shown && isChunk {
+			return tryLock(ctx, client, v, r)
+		}
+	}
+	return failure
+}
+
 func lockMarker(ctx context.Context, client *bucket.Client, r bucket.Retention) error {
 	h, err := client.History(ctx, markerKey)
 	if err != nil {
@@ -118,6 +138,11 @@ func lockMarker(ctx context.Context, client *bucket.Client, r bucket.Retention) 
 	if !ok {
 		return errNoMarker
 	}
+	return tryLock(ctx, client, v, r)
+}
+
+// tryLock extends a version's lock, and reads it back.
+func tryLock(ctx context.Context, client *bucket.Client, v bucket.Version, r bucket.Retention) error {
 	old, err := client.LockOf(ctx, v)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package buckets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -70,19 +71,23 @@ func (k *lockKeeper) visit(ctx context.Context, e *entry) (more bool, err error)
 	before := c.Lock
 	c.Lock.Failure = ""
 	err = k.review(ctx, e, conn, &c.Lock)
-	if err == nil && c.passDue() {
-		err = k.advance(ctx, conn, c)
+	if c.passDue() { // also after a failed review: the locks end all the same
+		failure := k.advance(ctx, conn, c)
+		more = failure == nil && c.passDue()
+		err = cmp.Or(err, failure)
 	}
 	if err != nil && before != (Lock{}) {
 		c.Lock.Failure = problemText(err)
 	}
 	if c.Lock != before {
-		err = errors.Join(err, k.t.amend(ctx, conn, func(stored *Config) { stored.Lock, stored.Gaps = c.Lock, c.Gaps }))
+		unsaved := k.t.amend(ctx, conn, func(stored *Config) { stored.Lock, stored.Gaps = c.Lock, c.Gaps })
+		more = more && unsaved == nil
+		err = errors.Join(err, unsaved)
 	}
 	if err != nil {
 		e.reviewed.Store(nil) // its outcome may not be recorded
 	}
-	return err == nil && c.passDue(), err
+	return more, err
 }
 
 // review asks the bucket for its default retention, if that is due.
@@ -124,8 +129,10 @@ func (c *Config) passDue() bool {
 
 // advance begins, continues or ends a pass.
 func (k *lockKeeper) advance(ctx context.Context, conn *connection, c *Config) error {
-	if err := k.t.Owned(ctx, c.Store); err != nil {
-		return err
+	// A renewal destroys nothing. So another owner stops it, but an unreadable marker does not.
+	unproven := k.t.Owned(ctx, c.Store)
+	if errors.Is(unproven, errRestored) || errors.Is(unproven, errOvertaken) {
+		return unproven
 	}
 	m := k.t.o.Map()
 	unconfirmed, err := k.auditor.Unconfirmed(ctx, m)
@@ -139,11 +146,15 @@ func (k *lockKeeper) advance(ctx context.Context, conn *connection, c *Config) e
 		complete, _ := k.auditor.Complete(ctx, m, c.Store) // renewals do not depend on it
 		l.Pass.Complete = complete && l.Pass.Began.After(c.TakenBack.Until)
 	}
+	if errors.Is(unproven, errNoMarker) { // the version that a restore needs is not renewed
+		l.Pass.Problem = problemText(errNoMarker)
+	}
 	w := &versionWalk{client: conn.client, lock: *l, pass: l.Pass, unconfirmed: unconfirmed, incarnation: m.Incarnation,
+		sweeps:    l.Pass.Complete && unproven == nil,
 		mayDelete: func(ctx context.Context) error { return k.t.mayDelete(ctx, conn) }}
 	done, err := w.slice(ctx)
 	if err == nil && w.failures.Load() > 0 {
-		err = k.t.Owned(ctx, c.Store) // if the whole bucket fails, the slice is repeated
+		_, err = conn.client.History(ctx, markerKey) // if the whole bucket fails, the slice is repeated
 	}
 	if err != nil {
 		return err

@@ -39,6 +39,7 @@ type Pass struct {
 type versionWalk struct {
 	client      *bucket.Client
 	lock        Lock
+	sweeps      bool // hidden versions may go
 	mayDelete   func(context.Context) error
 	unconfirmed bool
 	incarnation uint32
@@ -98,7 +99,7 @@ func (w *versionWalk) visit(ctx context.Context, h bucket.History) {
 			w.note(func(p *Pass) { p.Problem = problemText(err) })
 		}
 	}
-	if !w.lock.Pass.Complete {
+	if !w.sweeps {
 		return
 	}
 	if err := w.sweep(ctx, h, needed); err != nil { // the next pass tries again

@@ -47,6 +47,7 @@ type lockRig struct {
 	level  uint32
 	data   map[objects.Name][]byte
 
+	transport               http.RoundTripper // of the next leader
 	incomplete, unconfirmed bool
 
 	mu   sync.Mutex
@@ -58,7 +59,7 @@ func withLock(t *testing.T, test func(*lockRig)) {
 		r := &lockRig{T: t, s3: buckettest.New(), bare: metatest.NewBare(t, nil), level: feature.ObjectLock, data: map[objects.Name][]byte{}}
 		r.bare.Env.Level, r.bare.Env.Session = wire.Newest, 0
 		r.s3.EnableLock(oneDay)
-		r.direct = r.s3.Client("c/")
+		r.direct, r.transport = r.s3.Client("c/"), r.s3
 		var err error
 		r.ca, err = cluster.CreateCA(cluster.NewClusterID())
 		r.must(err)
@@ -98,7 +99,7 @@ func (r *lockRig) theMap() *honeyant.Map {
 
 // elect forgets all that is not in the metadata.
 func (r *lockRig) elect() {
-	r.table = buckets.New(buckets.Options{Meta: r, Map: r.theMap, Transport: r.s3, Log: slog.New(slog.DiscardHandler),
+	r.table = buckets.New(buckets.Options{Meta: r, Map: r.theMap, Transport: r.transport, Log: slog.New(slog.DiscardHandler),
 		Vault: func(context.Context) (*cluster.Vault, error) { return r.ca.Vault() }})
 }
 
@@ -286,6 +287,70 @@ func TestPassOutlivesLeadersAndFaults(t *testing.T) {
 		r.age(2)
 		r.wantLocked(8)
 	})
+}
+
+// failing has the server refuse the requests that it picks.
+type failing struct {
+	http.RoundTripper
+	picks func(*http.Request) bool
+}
+
+func (f failing) RoundTrip(r *http.Request) (*http.Response, error) {
+	if f.picks(r) {
+		r.Header.Del("Authorization")
+	}
+	return f.RoundTripper.RoundTrip(r)
+}
+
+func TestOneFailingObjectCostsNoOtherItsLock(t *testing.T) {
+	const marker = "honeyant.json"
+	fail := func(r *lockRig, bad string, fault buckettest.Fault) {
+		r.s3.Inject(func(_, key string) buckettest.Fault {
+			if key == "c/"+bad {
+				return fault
+			}
+			return buckettest.Fault{}
+		})
+	}
+	for name, spoil := range map[string]func(r *lockRig, chunk string){
+		"chunk refused":  func(r *lockRig, chunk string) { fail(r, chunk, buckettest.Fault{Deny: true}) },
+		"chunk fails":    func(r *lockRig, chunk string) { fail(r, chunk, buckettest.Fault{SlowDown: true}) },
+		"marker refused": func(r *lockRig, _ string) { fail(r, marker, buckettest.Fault{Deny: true}) },
+		"marker fails":   func(r *lockRig, _ string) { fail(r, marker, buckettest.Fault{SlowDown: true}) },
+		"marker hidden":  func(r *lockRig, _ string) { r.must(r.direct.Delete(r.Context(), marker)) },
+		"marker damaged": func(r *lockRig, _ string) {
+			_, err := r.direct.Put(r.Context(), marker, []byte("other"))
+			r.must(err)
+		},
+		"retention unreadable": func(r *lockRig, _ string) {
+			r.transport = failing{r.s3, func(q *http.Request) bool { return q.URL.Query().Has("object-lock") }}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLock(t, func(r *lockRig) {
+				r.add()
+				bad, good, hidden := r.put().Key(), r.put().Key(), r.put().Key()
+				r.must(r.direct.Delete(r.Context(), hidden))
+				r.age(1)
+				spoil(r, bad)
+				for range 5 { // past the locks of the uploads
+					<-time.After(5 * day)
+					r.work()
+				}
+				h, err := r.direct.History(r.Context(), good)
+				r.must(err)
+				if l, err := r.direct.LockOf(r.Context(), h[0]); err != nil || time.Until(l.Until) < 8*day {
+					r.Errorf("at %s a sound object has %+v: %v", time.Now(), l, err)
+				}
+				if l := r.config().Lock; l.Problem() == "" {
+					r.Errorf("no problem is told: %+v", l)
+				}
+				if strings.HasPrefix(name, "marker") && r.versions(hidden) != 2 {
+					r.Error("a version was removed without proof of the owner")
+				}
+			})
+		})
+	}
 }
 
 func TestPassKeepsWhatMayBeTheLastCopy(t *testing.T) {
