@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket/buckettest"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/config"
@@ -157,6 +159,58 @@ func TestALaterPointOutlivesTheRestoreOfAnEarlierOne(t *testing.T) {
 		}
 		f.readAll(f.restore(late))
 	})
+}
+
+// A far place may be ahead of what was restored, and its newest point shares data with that.
+func TestARestoreSparesTheOtherFarPlaces(t *testing.T) {
+	for _, from := range []string{"bucket", "backup"} {
+		t.Run(from, func(t *testing.T) {
+			withFar(t, ids(1), ids(2), func(f *farColony) {
+				f.must(f.Leader().Command("store.add", coldBucket, nil))
+				f.start("d", "trash=off")
+				f.must(f.policy("e", "far=cold"))
+				awaitBoth := func() {
+					f.await("both places are current", func() bool {
+						all := status(f.Cluster).Far
+						return len(all) == 2 && !slices.ContainsFunc(all, func(s admin.FarStatus) bool { return s.LagSeconds == nil || *s.LagSeconds > 0 })
+					})
+				}
+				awaitBoth()
+				f.must(f.write("d/shared"))
+				awaitBoth()
+				if from == "backup" {
+					f.backUpNow()
+				}
+				source, image := f.source(), f.Host(1).Image()
+				f.s3.Inject(func(string, string) buckettest.Fault { return buckettest.Fault{Deny: true} })
+				f.must(f.write("d/late"))
+				f.awaitCurrent()
+				late := buckets.Source{At: time.Now()}
+				f.PowerOff(1, 2)
+				f.connect()
+
+				if from == "bucket" {
+					f.must(f.Host(1).RestoreFromBucket(source))
+				} else {
+					f.Host(1).PutBack(image, true)
+					_, err := f.Host(1).Restore()
+					f.must(err)
+				}
+				f.Start(1)
+				f.Start(2)
+				clustertest.Sleep(10 * time.Second)
+				_ = f.TryStop(2) // a former voter exits once after a restore
+				f.Start(2)
+				f.must(f.at().Remove(f.TB.Context(), "d/shared"))
+				for range 2 {
+					f.backUpNow()
+					clustertest.Sleep(80 * time.Second)
+				}
+				f.PowerOff(1)
+				f.readAll(f.restore(late))
+			})
+		})
+	}
 }
 
 func TestAShorterPastFreesTheFarPlace(t *testing.T) {

@@ -263,9 +263,6 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 			if err == nil {
 				err = f.complete(ctx, f.newCopies(ctx, m, place, r), look, newPast(db, m))
 			}
-			if err == nil {
-				err = keep.prepare(ctx, newPast(db, m))
-			}
 			if f.holding.Store(nil); err == nil {
 				writing = time.Now()
 			}

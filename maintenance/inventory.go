@@ -308,8 +308,8 @@ func (v *inventory) superfluous(m *honeyant.Map, id honeyant.ChunkID, state *Inv
 // which no file refers to may go.
 const confirmedSetting = "confirmed_incarnation"
 
-// confirmed reads it; 0 if nobody has confirmed anything. A confirmation from before the restore
-// of a recovery point does not count: later points may have new copies of old chunks.
+// confirmed reads it; 0 if nobody has confirmed anything. A confirmation from before a restore
+// does not count: later points may have new copies of old chunks.
 func (s *Service) confirmed(ctx context.Context) (uint32, error) {
 	r, err := meta.Do(ctx, s.o.Meta, &meta.GetSetting{Name: confirmedSetting})
 	if err != nil || s.o.Past.Restored() {

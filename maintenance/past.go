@@ -99,7 +99,6 @@ func (a *archivist) awaited(place honeyant.FarPlace) bool {
 // keeping is the archivist's part in one recovery point.
 type keeping struct {
 	a     *archivist
-	m     *honeyant.Map
 	place honeyant.FarPlace
 	due   bool
 
@@ -108,15 +107,7 @@ type keeping struct {
 
 // plan is called before a recovery point copies the state.
 func (a *archivist) plan(m *honeyant.Map, place honeyant.FarPlace) keeping {
-	return keeping{a: a, m: m, place: place, due: a.due(m, place), changes: a.s.o.Changes(), asked: a.asked.Load()}
-}
-
-// prepare is called with that copy before it is written.
-func (k keeping) prepare(ctx context.Context, then meta.Doer) error {
-	if k.a.days == 0 {
-		return nil
-	}
-	return retention.SetOrigin(ctx, then, k.m.Incarnation, k.m.FarStores(k.place))
+	return keeping{a: a, place: place, due: a.due(m, place), changes: a.s.o.Changes(), asked: a.asked.Load()}
 }
 
 // finish is called with that copy once the point counts, and before anything is freed.

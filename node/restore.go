@@ -17,10 +17,13 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/dirsync"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Search lists the places to search for backups.
@@ -256,7 +259,10 @@ func (r *restoring) run(s Search, from *backup.Found, o *opened) error {
 	}
 	err := r.amend(func(db offline) error {
 		ctx := context.Background() // nothing here waits
-		err := unsealAlerts(ctx, db)
+		err := spareLaterBackups(ctx, db)
+		if err == nil {
+			err = unsealAlerts(ctx, db)
+		}
 		r.report = (&restoreCheck{offline: db, self: r.id.Self(), tell: s.tell, stores: o.stores}).run(ctx)
 		return err
 	})
@@ -264,6 +270,25 @@ func (r *restoring) run(s Search, from *backup.Found, o *opened) error {
 		return err
 	}
 	return r.install(s.Dir, r.id.Self(), r.nextIncarnation(s.Dir, o.highest), from.Made)
+}
+
+// spareLaterBackups keeps the restored colony from deleting in its far places and buckets, until a
+// person accepts the restore. Any of them may have a later backup, which shares data with this one.
+func spareLaterBackups(ctx context.Context, db offline) error {
+	r, err := meta.Do(ctx, db, &meta.ListNodes{})
+	if err != nil {
+		return err
+	}
+	var stores []honeyant.StoreID
+	for _, s := range r.Map.Stores {
+		if s.State != honeyant.StoreRemoved && (s.Far || s.IsBucket()) {
+			stores = append(stores, s.ID)
+		}
+	}
+	if len(stores) == 0 || wire.LevelOf(&r.Map) < feature.KeptPoints {
+		return nil
+	}
+	return retention.SetOrigin(ctx, db, r.Map.Incarnation, stores)
 }
 
 func (r *restoring) checkCluster(path string, from *backup.Found) error {

@@ -61,6 +61,9 @@ func RestoreFromBucket(ctx context.Context, p Place, source *buckets.Recovery, f
 			err = restoredAlready(ctx, db, p.Dir, self)
 		}
 		if err == nil {
+			err = spareLaterBackups(ctx, db)
+		}
+		if err == nil {
 			err = source.Authority.Save(ctx, db)
 		}
 		if err == nil && !source.Trial { // its alerts would pass for those of the real colony

@@ -11,16 +11,16 @@ import (
 
 const originName = "restored_point"
 
-// origin is the recovery point from which the metadata was restored. Its catalog knows neither that
-// point nor the later ones, and a person may still want one of them.
+// origin describes the backup from which the metadata was restored. Its catalog knows neither that
+// backup nor the later ones in any far place or bucket, and a person may still want one of them.
 type origin struct {
 	Incarnation uint32             `json:"incarnation"`
 	Stores      []honeyant.StoreID `json:"stores"`
 }
 
-// SetOrigin prepares the private copy of the state that becomes a recovery point.
-func SetOrigin(ctx context.Context, private meta.Doer, incarnation uint32, stores []honeyant.StoreID) error {
-	return setting.UpdateJSON(ctx, private, originName, func(o *origin) { *o = origin{incarnation, stores} })
+// SetOrigin notes in restored metadata which stores may hold later backups and their data.
+func SetOrigin(ctx context.Context, restored meta.Doer, incarnation uint32, stores []honeyant.StoreID) error {
+	return setting.UpdateJSON(ctx, restored, originName, func(o *origin) { *o = origin{incarnation, stores} })
 }
 
 // ForgetOrigin notes that a person has accepted the restore.
@@ -28,8 +28,8 @@ func ForgetOrigin(ctx context.Context, d meta.Doer) error {
 	return setting.Update(ctx, d, originName, func([]byte) ([]byte, error) { return nil, nil })
 }
 
-// Restored reports whether the metadata come from a recovery point, and no person has accepted
-// that yet. It reports true if it cannot tell, and false for a nil catalog.
+// Restored reports whether the metadata has an origin, so that no person has accepted its restore
+// yet. It reports true if it cannot tell, and false for a nil catalog.
 func (c *Catalog) Restored() bool {
 	if c == nil {
 		return false
@@ -39,7 +39,7 @@ func (c *Catalog) Restored() bool {
 }
 
 // Spares reports whether a replica must stay when the metadata lets it go. Besides what Needs
-// names, that is all that the far place held at a restore. It then waits as an unknown replica.
+// names, that is all that the stores of the origin held. It then waits as an unknown replica.
 func (c *Catalog) Spares(id honeyant.ChunkID, r honeyant.Replica) bool {
 	if c == nil {
 		return false
