@@ -297,3 +297,23 @@ func TestAFailedDrillEndsTheCover(t *testing.T) {
 		f.awaitCover(0, 1, 0, "[/d] [{/ it has no far= or bucket=}]")
 	})
 }
+
+// A newer point would replace the last one that has the file's sound past.
+func TestAnUnreadableFileHoldsPointsUpUntilItIsGivenUp(t *testing.T) {
+	withFar(t, ids(1), nil, func(f *farColony) {
+		f.start("d", "")
+		f.steer("pause", "far")
+		f.must(f.write("d/bad"))
+		f.flipOnDisk(1, "d/bad")
+		delete(f.files, "d/bad")
+		f.must(f.write("d/good"))
+		f.steer("resume", "far")
+		f.await("the copy is stuck", func() bool { return strings.Contains(f.lag().Problem, "fsck lists") })
+
+		var report admin.FsckReport
+		f.must(f.Leader().Command("fsck", nil, &report))
+		f.must(f.Leader().Command("fsck.giveup", admin.LostRequest{Chunks: report.LostChunks}, nil))
+		f.awaitCurrent()
+		f.readAll(f.destroyNear())
+	})
+}
