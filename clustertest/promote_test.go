@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/node"
 )
 
 // Rules 3 and 4: of two machines the one with the metadata dies, the other is promoted, the first
@@ -73,5 +75,33 @@ func TestOldVoterComesBackAfterPromotion(t *testing.T) {
 			}
 		}
 		c.Eventually("the third incarnation", time.Minute, func() bool { return c.Host(old).Node().Map().Incarnation == 3 })
+	})
+}
+
+// The old voter has stopped at the news of a promotion, and then the promoted machine dies.
+func TestSupersededVoterIsRestored(t *testing.T) {
+	clustertest.Run(t, clustertest.Options{Nodes: 2}, func(c *clustertest.Cluster) {
+		b := &bucketColony{Cluster: c, files: map[string][]byte{}}
+		b.must(b.write("f"))
+		b.backUpNow()
+		old := c.Leader()
+		other := 3 - old.ID
+		c.Kill(old.ID, other)
+		c.Promote(other)
+		c.Start(other)
+		back := c.Start(old.ID).Node()
+		c.Eventually("the old voter stops", time.Minute, func() bool { return back.Fault() != nil })
+		c.Stop(old.ID)
+		c.Kill(other)
+
+		_, err := node.InspectPromotion(old.Dir(), node.Parts{})
+		if honeyant.KindOf(err) != honeyant.Stale || !strings.Contains(err.Error(), "backup restore") {
+			t.Errorf("promoting it: %v", err)
+		}
+		_, err = old.Restore()
+		b.must(err)
+		c.Start(old.ID)
+		c.Eventually("an incarnation above the promoted one", time.Minute, func() bool { return old.Node().Map().Incarnation == 3 })
+		b.readAll(old)
 	})
 }

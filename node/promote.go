@@ -58,6 +58,9 @@ func (p *Promotion) Plan() string {
 	return b.String()
 }
 
+var errSuperseded = errors.New("another machine was promoted, and the metadata here is older. Start this machine, so that it rejoins. " +
+	"If the other machine is lost, run `honeyant backup restore`")
+
 // InspectPromotion examines a node directory. Its daemon must be stopped.
 func InspectPromotion(path string, parts Parts) (*Promotion, error) {
 	dir, err := config.OpenDir(path)
@@ -65,6 +68,9 @@ func InspectPromotion(path string, parts Parts) (*Promotion, error) {
 		return nil, err
 	}
 	defer dir.Close()
+	if _, superseded := supersededBy(path); superseded {
+		return nil, honeyant.E("node.Promote", honeyant.Stale, path, errSuperseded)
+	}
 	parts = parts.withDefaults()
 	id, err := parts.unlock(dir)
 	if err != nil {
@@ -219,6 +225,13 @@ func promotedTo(path string) (uint32, error) {
 		return 0, honeyant.E("node.Promote", honeyant.Corrupt, promotedFile, err)
 	}
 	return uint32(to), nil
+}
+
+// supersededBy reports whether the node has stopped for a later incarnation, and for which.
+func supersededBy(path string) (incarnation uint32, ok bool) {
+	text, err := os.ReadFile(dirMarker(path, supersededFile))
+	number, _ := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 32) // 0 if unknown
+	return uint32(number), err == nil
 }
 
 // restoring reports whether raise has yet to begin a new incarnation.

@@ -314,6 +314,8 @@ func (r *restoring) nextIncarnation(path string, highest uint32) uint32 {
 	if m, err := cluster.LoadMap(r.dir.MapFile()); err == nil && m != nil {
 		highest = max(highest, m.Incarnation)
 	}
+	later, _ := supersededBy(path)
+	highest = max(highest, later)
 	if already, err := promotedTo(path); err == nil && already > highest {
 		highest = already - 1 // of a restore that was interrupted
 	}
@@ -337,6 +339,11 @@ func (r *restoring) install(path string, self honeyant.NodeID, to uint32, made t
 		if err := r.rename(old, old+r.stamp); err != nil {
 			return err
 		}
+	}
+	// These are about the old metadata. The next start would move the restored one aside for them.
+	h := &home{path: path}
+	if err := errors.Join(h.unmark(supersededFile), h.unmark(damagedFile)); err != nil {
+		return err
 	}
 	if err := r.rename(r.unpacked(), r.dir.Meta()); err != nil {
 		return err
