@@ -30,7 +30,7 @@ var layers = map[string][][]string{
 		{"held opening"},
 		{"cache contents answer learn change patch downgrade xattrs"},
 		{"leases", "prefetch tree", "siblings", "return return_deleted recall"},
-		{"evict", "take ahead await"},
+		{"evict", "take ahead await catchup"},
 		{"flusher lost retake full flush late carry"},
 		{"apply"},
 	},

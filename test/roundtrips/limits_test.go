@@ -33,6 +33,17 @@ var limits = map[string]float64{
 	"ls -l of logs that A writes, per file": 1.5,
 	"a second stat of such a log":           8,
 
+	// The program's own work is 0.5 a read. A turn lasts 20, and a commit of a line 3.
+	"cat of a busy log, per read":           2,
+	"a line of a busy log meanwhile":        1,
+	"the slowest line of a busy log":        35,
+	"cat of a followed log, per read":       2,
+	"a line of a followed log meanwhile":    1,
+	"the slowest line of a followed log":    35,
+	"cat of a log with O_SYNC, per read":    2,
+	"a line of a log with O_SYNC meanwhile": 4,
+	"the slowest line of a log with O_SYNC": 12,
+
 	"a photo's stat and first 64 KB, cold": 0.5,
 	"random read of 4 KiB, cold":           1.1,
 

@@ -1,6 +1,7 @@
 package roundtrips
 
 import (
+	"bytes"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,7 @@ func TestBesideAReader(t *testing.T) {
 	t.Run("rm", func(t *testing.T) { check(t, limits, removeListed) })
 	t.Run("log", func(t *testing.T) { check(t, limits, followedLog) })
 	t.Run("ls", func(t *testing.T) { check(t, limits, listedLogs) })
+	t.Run("cat", func(t *testing.T) { check(t, limits, copiedLog) })
 }
 
 func removeListed(c *colony) {
@@ -87,7 +89,81 @@ func listedLogs(c *colony) {
 	}
 	c.spread(trip)
 	c.measure("ls -l of logs that A writes, per file", 3, 3*logs, time.Second, nil, func(int) { c.b.listLong("logs") })
-	c.each("a second stat of such a log", 1, 3*trip, func(int) { c.b.stat("logs/0") }, func(int) { c.b.stat("logs/0") })
+	// One stat takes 5 to 7 round trips, depending on the writer's next step. So count a mean.
+	stat := func(n int) { c.b.stat(fmt.Sprint("logs/", n)) }
+	first := func(n int) {
+		clustertest.Sleep(1100 * time.Millisecond) // or B would prefetch all the logs
+		stat(n)
+	}
+	c.each("a second stat of such a log", 3, 3*trip, first, stat)
 	done.Store(true)
 	writing.Wait()
+}
+
+// copiedLog reads logs from their start while A adds lines. A writer with O_SYNC takes no turns,
+// and so must not have to wait for the reader's. A third machine follows the last log.
+func copiedLog(c *colony) {
+	const busy, synced, followed = "a busy log", "a log with O_SYNC", "a followed log"
+	for _, name := range []string{busy, synced, followed} {
+		c.a.createSynced(name, copiedSize)
+	}
+	c.spread(trip)
+	c.copyLog(busy, volume.OpenFlags{Write: true, Append: true})
+	c.copyLog(synced, volume.OpenFlags{Write: true, Append: true, Sync: true})
+	var following sync.WaitGroup
+	var done atomic.Bool
+	following.Go(func() {
+		for !done.Load() {
+			c.store.stat(followed)
+			clustertest.Sleep(trip / 4)
+		}
+	})
+	c.copyLog(followed, volume.OpenFlags{Write: true, Append: true})
+	done.Store(true)
+	following.Wait()
+}
+
+const copiedSize = 2 << 20
+
+// copyLog lets the writer work for 10 ms after each line, and the reader after each read.
+func (c *colony) copyLog(name string, flags volume.OpenFlags) {
+	const piece, length, pause = 8 << 10, 100, 10 * time.Millisecond
+	cat := c.b.open(name, syscall.O_RDONLY)
+	defer cat.close()
+	log, err := c.a.v.Open(c.a.ctx, cat.Ino(), flags)
+	c.a.check(err)
+	var writing sync.WaitGroup
+	var done atomic.Bool
+	var lines atomic.Uint64
+	var waited, longest time.Duration
+	writing.Go(func() {
+		for !done.Load() {
+			began := time.Now()
+			_, err := log.WriteAt(c.a.ctx, noise()[:length], 0, volume.WriteFlags{})
+			c.a.check(err)
+			lines.Add(1)
+			waited += time.Since(began)
+			longest = max(longest, time.Since(began))
+			clustertest.Sleep(pause)
+		}
+		c.a.check(log.Release(c.a.ctx, 0))
+	})
+	clustertest.Sleep(time.Second)
+	c.once("cat of "+name+", per read", copiedSize/piece, func() {
+		got := make([]byte, piece)
+		for off := int64(0); off < copiedSize; off += piece {
+			written := copiedSize + lines.Load()*length
+			size := c.b.getAttr(cat.Ino()).Size // as Linux does before each read
+			_, err := cat.ReadAt(c.b.ctx, got, off)
+			c.b.check(err)
+			if size < written || !bytes.Equal(got, noise()[off:][:piece]) {
+				c.TB.Errorf("the read at %d has wrong bytes, or the size %d is below %d", off, size, written)
+			}
+			clustertest.Sleep(pause)
+		}
+	})
+	done.Store(true)
+	writing.Wait()
+	c.record("a line of "+name+" meanwhile", float64(waited)/float64(trip)/float64(lines.Load()))
+	c.record("the slowest line of "+name, float64(longest)/float64(trip))
 }

@@ -89,20 +89,23 @@ func (tk *taker) Appended(ino honeyant.Ino) bool {
 // TakeToAppend requests the lease on a file that this machine appends to alone, even if others have
 // it open. It first waits for the return of the last lease.
 func (tk *taker) TakeToAppend(ctx context.Context, s *session.Session, ino honeyant.Ino) {
-	began := time.Now()
 	for ctx.Err() == nil {
 		if _, err := tk.awaitReturned(ctx, ino); err == nil {
 			break
 		}
 	}
 	tk.mu.Lock()
-	wanted := tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && !tk.held.shadow.Has(ino) && tk.mayTake(ino)
-	tk.mu.Unlock()
-	if !wanted {
-		return
+	wanted := tk.mayTakeOpen(s, ino)
+	if wanted {
+		tk.usage.edit(ino).alone = true
 	}
-	tk.takeMissing(ctx, s, missingLease{ino: ino, evenIfOpen: true})
-	tk.mu.Lock()
-	defer tk.mu.Unlock()
-	tk.usage.edit(ino).logTurn = min(logTurnParts*time.Since(began), logTurnMost)
+	tk.mu.Unlock()
+	if wanted {
+		tk.takeMissing(ctx, s, missingLease{ino: ino, evenIfOpen: true})
+	}
+}
+
+// mayTakeOpen reports whether an open file's lease is missing, and may be requested. mu is held.
+func (tk *taker) mayTakeOpen(s *session.Session, ino honeyant.Ino) bool {
+	return tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && !tk.held.shadow.Has(ino) && tk.mayTake(ino)
 }

@@ -11,8 +11,8 @@ import (
 
 // If each recall were obeyed at once, machines that change the same inode would pass its lease back
 // and forth for every change. So a lease that is still in use stays for a turn. That ends at most
-// turnMost after the recall, or logTurnMost after the grant for a log that others follow. This file
-// also handles lost leases, and lists those to claim from a new leader.
+// turnMost after the recall, or logTurnMost after the grant for a log. This file also handles
+// lost leases, and lists those to claim from a new leader.
 
 // recalled handles a recall: it returns each lease when its turn is over.
 func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
@@ -22,7 +22,7 @@ func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
 		if u := rt.usage.of(f.Ino); u.locks.n > 0 {
 			u.wanted = time.Now()
 		}
-		if u := rt.usage.of(f.Ino); u.logTurn > 0 {
+		if u := rt.usage.of(f.Ino); u.alone {
 			granted, _ := rt.held.shadow.Turn(f.Ino)
 			u.noteLook(granted)
 		}
@@ -103,12 +103,23 @@ func (rt *returner) inTurn(ino honeyant.Ino) bool {
 	return sinceGrant < turn && min(time.Since(changed), sinceGrant) < pause
 }
 
-// inLogTurn reports whether readers must wait for more appends to a recalled file. mu is held.
+// inLogTurn reports whether others must wait for more appends to a recalled file, or for more reads
+// by a reader that catches up. Its turn is as long as it has waited for it. mu is held.
 func (rt *returner) inLogTurn(ino honeyant.Ino) bool {
-	granted, changed := rt.held.shadow.Turn(ino)
-	u := rt.usage.of(ino)
-	followed := u.looks >= followAfter && rt.held.read[ino] && rt.held.shadow.Holds(ino)
-	return followed && time.Since(granted) < u.logTurn && time.Since(changed) < u.logTurn/logTurnParts
+	granted, used := rt.held.shadow.Turn(ino)
+	var turn time.Duration
+	switch u := rt.usage.of(ino); {
+	case !rt.held.shadow.Holds(ino):
+		return false
+	case u.alone && u.looks >= followAfter:
+		turn = u.logTurn
+	case !u.catchUp.asked.IsZero():
+		turn = min(granted.Sub(u.catchUp.asked), logTurnMost)
+		if u.catchUp.read.After(used) {
+			used = u.catchUp.read
+		}
+	}
+	return time.Since(granted) < turn && time.Since(used) < turn/logTurnParts
 }
 
 // ExpectRecall reports whether others have lately recalled a directory after each change. It

@@ -56,11 +56,16 @@ func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 	rt.mu.Unlock()
 	rt.o.Start(func() {
 		began := time.Now()
-		left := rt.flushAndReturn(s, inos, keep)
+		left, shared := rt.flushAndReturn(s, inos, keep)
 		rt.mu.Lock()
 		defer rt.mu.Unlock()
 		if changed {
 			rt.usage.handOver += (time.Since(began) - rt.usage.handOver) / 8
+		}
+		for _, ino := range left {
+			if u := rt.usage.by[ino]; u != nil {
+				u.noteReturn(time.Since(began), shared)
+			}
 		}
 		rt.held.clearReturning(left)
 	})
@@ -84,9 +89,10 @@ func (rt *returner) ReturnTrees(s *session.Session, match func(honeyant.TreeID) 
 
 // flushAndReturn returns leases in an order that never shows others half of a change (V12). The
 // caller has stopped local changes (Leave). It then commits written bytes to the journal, flushes
-// the journal, registers open files at the leader, and only then returns the leases. Its result is
-// the inodes that are marked as returning. With keep, it asks for shared leases in exchange.
-func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep bool) []honeyant.Ino {
+// the journal, registers open files at the leader, and only then returns the leases. left is the
+// inodes that are marked as returning. With keep, it asks for shared leases in exchange. shared
+// means that the leader agreed, so no other machine was waiting for an exclusive lease.
+func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep bool) (left []honeyant.Ino, shared bool) {
 	ctx, cancel := context.WithTimeoutCause(rt.o.Context, rt.o.Deadline, session.ErrDeadline)
 	defer cancel()
 	rt.o.Files.StartWritebacks(inos)
@@ -104,7 +110,7 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep
 	var staged []honeyant.Attr
 	for dropped := false; !dropped; {
 		if err := rt.journal.Flush(ctx); err != nil {
-			return inos // the volume is closed
+			return inos, false // the volume is closed
 		}
 		for _, ino := range inos { // their leases will no longer stand for the opens
 			if err := rt.o.Files.Register(ctx, ino); err != nil {
@@ -114,8 +120,9 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep
 		staged, dropped = rt.drop(s, inos, keep)
 	}
 	rt.watchers.Invalidate(inos, ChangedRemotely)
-	rt.cache.unstage(s, inos, staged, rt.exchangeLeases(s, inos, staged))
-	return inos
+	granted := rt.exchangeLeases(s, inos, staged)
+	rt.cache.unstage(s, inos, staged, granted)
+	return inos, granted.Era != 0
 }
 
 // drop is holdings.drop for leases that are returned next. With keep, it stages their state in the

@@ -244,6 +244,20 @@ func (st *State) Request(ctx context.Context, s *session.Session, op meta.Op) (m
 	if r, err, ok := st.cached(ctx, s, op); ok {
 		return r, err
 	}
+	if get, ok := op.(*meta.GetAttr); ok {
+		return st.getAttr(ctx, s, get)
+	}
+	return st.read(ctx, s, op)
+}
+
+// getAttr is read for attributes, which the reader of a busy log gets by a turn of its own.
+func (st *State) getAttr(ctx context.Context, s *session.Session, op *meta.GetAttr) (meta.Reply, error) {
+	if st.taker.takeToCatchUp(ctx, s, op.Ino) {
+		if r, done, err := st.applier.Apply(ctx, s, op); done {
+			return r, err
+		}
+	}
+	defer st.taker.noteWait(op.Ino, time.Now())
 	return st.read(ctx, s, op)
 }
 

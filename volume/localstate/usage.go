@@ -51,9 +51,30 @@ type guess struct {
 	retry time.Time     // another machine keeps the file open: do not wait until then
 	pause time.Duration // length of the last such pause
 
-	logTurn time.Duration // how long readers wait for a file that this machine appends to alone
+	alone   bool          // the present lease is for appending alone
+	logTurn time.Duration // how long others wait for such a lease
 	looks   int           // its recalls in a row that came within logTurnMost of the grant
+
+	catchUp catchUp
 }
+
+// catchUp follows the reader of a file that another machine extends; see catchup.go.
+type catchUp struct {
+	read      time.Time // the last read
+	behind    bool      // it did not reach the end
+	worthWait time.Time // the last lease was worth the wait for it if it lasts until then
+	retry     time.Time // turns are of no use until then
+	asked     time.Time // when it requested the present exclusive lease, or zero
+	version   uint64    // of the file, in its last turn
+}
+
+// starved reports whether the reader, whose lease has just ended, needs a turn.
+func (c *catchUp) starved() bool {
+	return c.behind && time.Now().Before(c.worthWait) && time.Now().After(c.retry)
+}
+
+// noteWait records that a lease has arrived. It should last twice as long as the wait for it.
+func (c *catchUp) noteWait(began time.Time) { c.worthWait = time.Now().Add(2 * time.Since(began)) }
 
 // streak counts calls without a pause of rareChange.
 type streak struct {
@@ -96,12 +117,13 @@ const (
 	// wait, the pause before the next one doubles, up to maxClosePause.
 	closeWait     = 60 * time.Millisecond
 	maxClosePause = 8 * time.Second
-	// A machine that appends alone lets readers wait logTurnParts times as long as it has waited
-	// for the lease, up to logTurnMost. A pause of one such part ends the turn. Only readers that
-	// follow the file wait, from their followAfter-th look on.
+	// A turn on a log lasts up to logTurnMost, and a pause of one of its logTurnParts ends it. A
+	// machine that appends alone has turns from the followAfter-th look of its readers on.
 	logTurnParts = 4
 	logTurnMost  = 400 * time.Millisecond
 	followAfter  = 3
+	// catchUpPause is how long a reader takes no turns after it has found that the writer has none.
+	catchUpPause = 2 * time.Second
 	// crowdedFor is how long after others wanted a directory its names are changed at the leader. A
 	// lease would be recalled after each change, and each grant transfers all its names.
 	crowdedFor = time.Second
@@ -228,6 +250,21 @@ func (u *inodeUse) noteLook(granted time.Time) {
 	if !granted.IsZero() && time.Since(granted) >= logTurnMost {
 		u.looks = 1
 	}
+}
+
+// noteReturn records how long a lease took to go back, and whether a shared one replaced it.
+func (u *inodeUse) noteReturn(took time.Duration, shared bool) {
+	if u.alone {
+		// Not the wait for the next grant: that includes a reader's turn, which is as long as this
+		// one. Each would lengthen the other.
+		u.logTurn = min(turnParts*took, logTurnMost)
+	}
+	if shared && !u.catchUp.asked.IsZero() {
+		// The writer takes no turns. Each of its commits would wait for one of the reader's.
+		u.catchUp.retry = time.Now().Add(catchUpPause)
+	}
+	u.alone = false
+	u.catchUp.asked = time.Time{}
 }
 
 // noteKeptOpen notes that another machine did not close a file. The first pause is shorter than a
