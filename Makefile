@@ -126,6 +126,7 @@ test-more: ## minutes | before a merge: daemon, front ends, gateway, commands, s
 
 # make lint vets. A compiler that collects less garbage needs a quarter less time.
 test test-more: GOFLAGS += -vet=off '-toolexec=env GOGC=400'
+test test-more race race-core: export RAPID_SEED ?= 1
 
 # With the packages in .ci/run, it runs the same tests as in CI.
 root-tests = mounts posix differential upgrade edges nat docker kills kernels tour
@@ -133,13 +134,13 @@ test-root.needs = $(call needs-of,$(root-tests))
 test-root.packages = $(call packages-of,$(root-tests)) libnfs-utils
 test-root: ## minutes | before a merge: mounts, kills, upgrades, Docker, Linux 6.1, NFS, faults
 	$(MAKE) test PACKAGES=./frontend/fuse
-	$(MAKE) mounts posix upgrade edges
+	$(MAKE) mounts posix upgrade edges HONEYANT_SEED=1
 	$(MAKE) differential DURATION=0 TESTFLAGS=-without=crash,exec
 	$(MAKE) nat
 	$(MAKE) docker
 	$(MAKE) kills KILLS=3
-	$(MAKE) kernels KERNELS=6.1 SUITES='100 mmap xattr/file'
-	$(MAKE) nfs NFS='-test.short -test.skip Speed'
+	$(MAKE) kernels KERNELS=6.1 SUITES='100 mmap xattr/file' HONEYANT_SEED=1
+	$(MAKE) nfs NFS='-test.short -test.skip Speed' HONEYANT_SEED=1
 	$(MAKE) tour
 
 # It installs the Debian packages that it needs.
@@ -441,8 +442,8 @@ upgrade.packages = e2fsprogs iproute2
 upgrade: ## minutes | colonies of each release upgrade under load, go back, and upgrade again
 	$(TEST) -count=1 -v -timeout 15m -run 'RollingUpgrade|OldProgram|^TestStoredFeatures' ./test/upgrade
 
-# LONG=true adds the slow limits and more values. LIMITS is a regular expression that selects some.
-# It takes SEED too.
+# LONG=true adds the slow limits and more values, and draws a new seed. LIMITS is a regular
+# expression that selects some. It takes SEED too.
 LONG ?= false
 LIMITS ?=
 edges.needs = $(mounting) git-history

@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc"
@@ -573,9 +574,8 @@ func TestVersionsGoOnAfterResign(t *testing.T) {
 
 // Random partitions, deaths of leaders and pauses; once all is well again every node agrees.
 func TestRandomFaultsConverge(t *testing.T) {
-	seed := time.Now().UnixNano()
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(uint64(seed), 1))
+	seed := seedtest.One(t)
+	rnd := rand.New(rand.NewPCG(seed, 1))
 	synctest.Test(t, func(t *testing.T) {
 		const n = 4
 		c := newColony(t, n)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -17,12 +16,6 @@ import (
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/node"
 )
-
-func sameSeedIfShort(t *testing.T) {
-	if testing.Short() && os.Getenv("HONEYANT_SEED") == "" {
-		t.Setenv("HONEYANT_SEED", "1")
-	}
-}
 
 func (b *bucketColony) startVerify(all bool) (j admin.Job) {
 	b.TB.Helper()
@@ -128,7 +121,6 @@ func (b *bucketColony) drillFinding() (f admin.Finding) {
 // The far copy of one file is damaged while its near copies are sound. The drill must look only in
 // the far place, and a real restore must lose exactly what it names.
 func TestVerifyNamesWhatARestoreLoses(t *testing.T) {
-	sameSeedIfShort(t)
 	inBothPlaces(t, ids(1), func(f *farColony) {
 		t := f.TB
 		f.start("d", "")
@@ -178,7 +170,6 @@ func TestVerifyNamesWhatARestoreLoses(t *testing.T) {
 // The old data of changed and deleted files is gone, which is no alarm. Data of an unchanged file
 // is, also in snapshots and the trash, and whatever became of its name.
 func TestVerifyTellsChangesFromLosses(t *testing.T) {
-	sameSeedIfShort(t)
 	withBucket(t, 2, func(b *bucketColony) {
 		ctx := b.TB.Context()
 		awaitTrash(b.Cluster)
@@ -223,7 +214,6 @@ func TestVerifyTellsChangesFromLosses(t *testing.T) {
 }
 
 func TestVerifyWithSilentAndLostMachines(t *testing.T) {
-	sameSeedIfShort(t)
 	clustertest.Run(t, clustertest.Options{Nodes: 4}, func(c *clustertest.Cluster) {
 		b := &bucketColony{Cluster: c, files: map[string][]byte{}}
 		b.verify("unchecked") // no backup yet
@@ -269,7 +259,6 @@ func TestVerifyWithSilentAndLostMachines(t *testing.T) {
 
 // Files change and recovery points replace each other all through a slow drill.
 func TestVerifyOfABusyColony(t *testing.T) {
-	sameSeedIfShort(t)
 	inBothPlaces(t, ids(1), func(f *farColony) {
 		m := f.model()
 		m.churnFor(farEvery)
@@ -298,7 +287,6 @@ func TestVerifyOfABusyColony(t *testing.T) {
 
 // The numbers are those of doc/guides/backups.md#drills.
 func TestVerifyCostsFewRequests(t *testing.T) {
-	sameSeedIfShort(t)
 	withBucket(t, 1, func(b *bucketColony) {
 		const files = 150
 		b.must(b.policy("d", "placement=pinned:cold"))
@@ -343,7 +331,6 @@ func TestVerifyCostsFewRequests(t *testing.T) {
 
 // The machines are off between the dates, so the schedule is in the metadata alone.
 func TestDrillRunsMonthlyAndAlerts(t *testing.T) {
-	sameSeedIfShort(t)
 	box := newInbox(t)
 	withBucket(t, 1, func(b *bucketColony) {
 		const day = 24 * time.Hour
@@ -388,7 +375,6 @@ func TestDrillRunsMonthlyAndAlerts(t *testing.T) {
 
 // Below level 4 the command works, and stores nothing. A new leader knows the last outcome.
 func TestVerifyAcrossLevelsAndLeaders(t *testing.T) {
-	sameSeedIfShort(t)
 	clustertest.Run(t, clustertest.Options{Level: 3}, func(c *clustertest.Cluster) {
 		b := &bucketColony{Cluster: c, files: map[string][]byte{}}
 		b.must(b.write("f"))

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -24,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/daemon/jobcalls"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/rpc/memnet"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -36,7 +36,7 @@ type Options struct {
 	Tune     func(*config.Config) // changes the configuration of each node before it is founded or joins
 	Buckets  http.RoundTripper    // the S3 server, if the test has one
 	JobCalls jobcalls.Wrapper     // stands between the background jobs and what they call
-	Seed     uint64               // 0: HONEYANT_SEED, or any
+	Seed     uint64               // 0: seedtest chooses
 	Level    wire.Level           // of the formats at the start; 0: the newest
 	NAT      []honeyant.NodeID    // these machines are behind NAT, and know it
 	Log      slog.Handler         // also gets what the nodes log, with the node in the attribute "at"
@@ -65,7 +65,7 @@ func Run(t *testing.T, o Options, test func(c *Cluster)) {
 	t.Helper()
 	seed := o.Seed
 	if seed == 0 {
-		seed = anySeed(t)
+		seed = seedtest.One(t)
 	}
 	defer nameLeftovers()
 	synctest.Test(t, func(t *testing.T) { test(newCluster(t, o, seed)) })
@@ -92,20 +92,6 @@ func nameLeftovers() {
 		stacks := make([]byte, 1<<20)
 		panic(fmt.Sprintf("%v\n%s", r, stacks[:runtime.Stack(stacks, true)]))
 	}
-}
-
-// anySeed is that of HONEYANT_SEED or a random one, which it logs.
-func anySeed(t *testing.T) uint64 {
-	t.Helper()
-	seed := rand.Uint64()
-	if s := os.Getenv("HONEYANT_SEED"); s != "" {
-		var err error
-		if seed, err = strconv.ParseUint(s, 0, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("seed %d", seed)
-	return seed
 }
 
 // logger returns the nodes' log. It fails the test for a panic that a leader has caught.

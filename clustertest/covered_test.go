@@ -14,7 +14,6 @@ import (
 
 // withCover runs a test on one machine, for each way to keep all files in a bucket.
 func withCover(t *testing.T, test func(f *farColony, words string)) {
-	sameSeedIfShort(t)
 	for _, words := range []string{"far=cold", "bucket=cold", "placement=pinned:cold"} {
 		t.Run(words, func(t *testing.T) {
 			withFar(t, ids(1), nil, func(f *farColony) {

@@ -45,7 +45,6 @@ var jobStories = []jobStory{
 
 // Whichever call of a job fails, the job catches up without a person and without a new leader.
 func TestJobsCatchUp(t *testing.T) {
-	sameSeedIfShort(t)
 	for _, story := range jobStories {
 		t.Run(story.name, func(t *testing.T) {
 			if *everyCall {

@@ -12,13 +12,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 // Rule 2: all nodes lose power at once at random moments, with snapshots and trimming going
 // on; every acknowledged command is there afterwards, once and in order, on every node.
 func TestPowerCutOfAll(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	inBubble(t, func(c *cluster) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		c.tune = func(o *consensus.Options) {
@@ -87,8 +87,7 @@ func TestPowerCutOfAll(t *testing.T) {
 // Rules 2 and 30: a node that installs a snapshot loses power at each of its writes; it
 // comes up again with the old state or the new one, and catches up.
 func TestCrashWhileInstalling(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	for point := 1; ; point += 1 + rng.IntN(12) {
 		done := false

@@ -10,6 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	hraft "github.com/hashicorp/raft"
+
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 func openTestLog(t *testing.T, fs vfs.FS) *logStore {
@@ -26,8 +28,7 @@ func openTestLog(t *testing.T, fs vfs.FS) *logStore {
 // The log against a model: appends, overwritten and trimmed ends, gaps behind a snapshot,
 // restarts and power cuts; what was stored is there, byte for byte.
 func TestLogStoreAgainstModel(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	disk := vfs.NewCrashableMem()
 	s := openTestLog(t, disk)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 func inBubble(t *testing.T, run func(c *cluster)) {
@@ -118,8 +119,7 @@ func TestLeaderIsolated(t *testing.T) {
 // Commands proposed without waiting, while leaders die and come back: each is applied at
 // most once on every node, in one order, and those acknowledged are all there.
 func TestFailOverPipelined(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	inBubble(t, func(c *cluster) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		c.found(3)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 // view reads "v1 v2! l3- | 1 2down 3out 4removed": voters and learners, ! unhealthy, - not
@@ -107,8 +108,7 @@ func TestNextStep(t *testing.T) {
 // the voters without a healthy majority that had one before, and when the nodes are quiet
 // the wanted shape is reached and kept.
 func TestNextStepConverges(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	for range 300 {
 		v := consensus.View{Self: 1, Nodes: []honeyant.Node{{ID: 1, State: honeyant.NodeUp}}}

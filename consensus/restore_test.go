@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/kv"
 )
 
@@ -48,8 +49,7 @@ func (c *cluster) restore(m *member) error {
 // anybody repeats it. It either has no part in consensus, or it is whole: who joins it gets all of
 // the state, not only what came after.
 func TestCrashWhileRestoring(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	for point, whole := 1, 0; ; point += 1 + rng.IntN(3) {
 		done := false

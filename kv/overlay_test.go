@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -28,8 +29,7 @@ func pairs(t *testing.T, scan func(lower, upper []byte, fn func(k, v []byte) boo
 // Batches are laid on top, reach the base in order and are dropped from the overlay at any
 // later time; what is seen is always what all batches together make.
 func TestOverlayAgainstModel(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	key := func() []byte { return fmt.Appendf(nil, "%02d", rng.IntN(40)) }
 	for range 200 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
@@ -20,8 +21,7 @@ import (
 // random, every change that is tried until its outcome is known takes effect exactly once, and all
 // replicas end up equal.
 func TestExactlyOnceOverRandomFaults(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	for round := range 4 {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { exactlyOnce(t, rand.New(rand.NewPCG(seed, uint64(round)))) })

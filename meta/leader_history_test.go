@@ -3,11 +3,11 @@ package meta_test
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
@@ -15,7 +15,7 @@ import (
 // TestHistoryOverLeaders runs a random history through a leader that changes every 60 operations:
 // what was answered stays, opens are re-asserted, and all replicas end equal. [1, 22, 23]
 func TestHistoryOverLeaders(t *testing.T) {
-	seed := rand.Uint64()
+	seed := seedtest.One(t)
 	r := metatest.NewReplicas(t)
 	l, stop := r.Lead(t, 0, meta.LeaderOptions{})
 	bootstrap(t, l)

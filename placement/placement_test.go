@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/placement"
 )
 
@@ -120,7 +121,7 @@ func TestFillsInProportion(t *testing.T) {
 		{[]int64{1000, 1000, 1000}, 2}, {[]int64{1000, 2000, 3000}, 2}, {[]int64{1000, 1000, 9000}, 2},
 		{[]int64{500, 1000, 2000, 4000}, 3}, {[]int64{1000, 3000}, 1}, {[]int64{700, 800, 900, 1000, 5000}, 2},
 	} {
-		seed := rand.Uint64()
+		seed := seedtest.One(t)
 		r := rand.New(rand.NewPCG(seed, 0))
 		m := cluster(tc.sizes...)
 		total, available := placement.Usable(m, tc.copies)

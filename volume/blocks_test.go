@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -113,17 +112,13 @@ func (m *keepingMount) change(t *testing.T, f *volume.File, rng *rand.Rand) (wha
 }
 
 // Whatever is written, punched, allocated and cut on several nodes, all tell the same attributes
-// when it is quiet, and the right blocks. HONEYANT_BLOCKS_SEED repeats a history.
+// when it is quiet, and the right blocks. HONEYANT_SEED repeats a history.
 func TestAllNodesTellTheSameBlocks(t *testing.T) {
 	runs := 10
 	if testing.Short() {
 		runs = 1
 	}
-	for range runs {
-		seed := rand.Uint64()
-		if n, err := strconv.ParseUint(os.Getenv("HONEYANT_BLOCKS_SEED"), 10, 64); err == nil {
-			seed = n
-		}
+	for _, seed := range seedtest.Several(t, runs) {
 		synctest.Test(t, func(t *testing.T) { sameBlocks(t, seed) })
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)

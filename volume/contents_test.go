@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"
@@ -281,8 +282,7 @@ func orphansOf(t testing.TB, c *volumetest.Cluster) uint64 {
 func TestOpenFilesOutliveUnlinks(t *testing.T) {
 	for name, journal := range map[string]bool{"Shared": false, "Exclusive": true} {
 		t.Run(name, func(t *testing.T) {
-			seed := rand.Uint64()
-			t.Logf("seed %d", seed)
+			seed := seedtest.One(t)
 			synctest.Test(t, func(t *testing.T) { outlive(t, seed, journal) })
 		})
 	}

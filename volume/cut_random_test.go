@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/internal/util/faultpoint/faulttest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -24,8 +25,7 @@ func TestWhatIsSyncedOutlivesCuts(t *testing.T) {
 	if testing.Short() {
 		rounds = 2
 	}
-	for range rounds {
-		seed := rand.Uint64()
+	for _, seed := range seedtest.Several(t, rounds) {
 		synctest.Test(t, func(t *testing.T) { cutRun(t, seed) })
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)

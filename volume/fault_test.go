@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
@@ -474,9 +475,8 @@ func TestPolicyRaisedDuringWrite(t *testing.T) {
 
 // Random I/O while stores refuse every fifth write and every tenth read: slower, never wrong.
 func TestRandomIOOverFailingStores(t *testing.T) {
-	seed := uint64(time.Now().UnixNano()) // outside: inside the clock starts at a fixed moment
+	seed := seedtest.One(t)
 	synctest.Test(t, func(t *testing.T) {
-		t.Logf("seed %d", seed)
 		c := synclogtest.NewCluster(t, 3, 1<<30)
 		small := func(o *volume.Options) { o.WriteMemory, o.ReadMemory = 256<<10, 256<<10 }
 		a, b := c.Open(t, small), c.Open(t, small)

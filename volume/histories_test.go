@@ -3,8 +3,6 @@ package volume_test
 import (
 	"context"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/historytest"
@@ -29,14 +28,10 @@ type node struct {
 
 // Names, attributes and bytes are linearizable over three nodes with leases and journals, each
 // alone for a while now and then, over slow and broken ways to the leader, with a quorum that fails
-// at times, and machines that lose their power. HONEYANT_HISTORY_SEED repeats a history, as far as
+// at times, and machines that lose their power. HONEYANT_SEED repeats a history, as far as
 // goroutines that run at the same time allow.
 func TestHistoriesAreLinearizable(t *testing.T) {
-	for range 2 {
-		seed := rand.Uint64()
-		if n, err := strconv.ParseUint(os.Getenv("HONEYANT_HISTORY_SEED"), 10, 64); err == nil {
-			seed = n
-		}
+	for _, seed := range seedtest.Several(t, 2) {
 		var h *historytest.History
 		synctest.Test(t, func(t *testing.T) { h = historyRun(t, seed) })
 		if h.Check(t); t.Failed() {

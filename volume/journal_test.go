@@ -15,6 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/volume"
@@ -129,10 +130,9 @@ func wire(t testing.TB, c *volumetest.Cluster) (v *volume.Volume, cut *atomic.Bo
 // A machine that dies loses the end of what it did, never something before something that is there,
 // and nothing that is older than a second or was synced.
 func TestChangesSurviveInOrder(t *testing.T) {
-	seed := rand.Uint64()
+	seed := seedtest.One(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		t.Logf("seed %d", seed)
 		for round := range 20 {
 			c := synclogtest.NewCluster(t, 2, 1<<30)
 			a, cut := wire(t, c)
@@ -187,10 +187,9 @@ func TestChangesSurviveInOrder(t *testing.T) {
 
 // Who replaces a file by a new one finds one of them whole, whenever the machine dies.
 func TestRenameReplacesWholeFiles(t *testing.T) {
-	seed := rand.Uint64()
+	seed := seedtest.One(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 2))
-		t.Logf("seed %d", seed)
 		for range 30 {
 			c := synclogtest.NewCluster(t, 2, 1<<30)
 			a, cut := wire(t, c)
@@ -549,9 +548,8 @@ func TestLargeDirectoryStaysHeld(t *testing.T) {
 // A flush whose outcome stayed open may be carried out later, but before anything that is changed
 // afterwards: no lease is taken from a state that it will still change.
 func TestOpenFlushComesFirst(t *testing.T) {
-	seed := rand.Uint64()
+	seed := seedtest.One(t)
 	synctest.Test(t, func(t *testing.T) {
-		t.Logf("seed %d", seed)
 		r := rand.New(rand.NewPCG(seed, 4))
 		c := synclogtest.NewCluster(t, 2, 1<<30)
 		b, _ := c.OpenLeased(t, nil)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"
@@ -36,9 +37,8 @@ func countLeases(t *testing.T, c *volumetest.Cluster, volumes ...*volume.Volume)
 func TestLeasesAreHeldWhereTheyAreCounted(t *testing.T) {
 	for _, troubled := range []bool{false, true} {
 		t.Run(fmt.Sprintf("troubled=%v", troubled), func(t *testing.T) {
-			seed := rand.Uint64()
+			seed := seedtest.One(t)
 			synctest.Test(t, func(t *testing.T) {
-				t.Logf("seed %d", seed)
 				c := synclogtest.NewCluster(t, 2, 1<<30)
 				var volumes []*volume.Volume
 				var roads []*rpctest.Road

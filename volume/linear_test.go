@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/internal/util/faultpoint/faulttest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 	"github.com/honeyant/honeyant/volume"
@@ -78,8 +79,7 @@ var linearModel = porcupine.Model{
 // ways to the leader, and changes of the epoch.
 func TestNamesAreLinearizable(t *testing.T) {
 	var patches, downgrades int64
-	for range 40 {
-		seed := rand.Uint64()
+	for _, seed := range seedtest.Several(t, 40) {
 		synctest.Test(t, func(t *testing.T) {
 			for _, s := range linearRun(t, seed) {
 				patches, downgrades = patches+s.Patches.Load(), downgrades+s.Downgrades.Load()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -17,7 +18,7 @@ import (
 // V3: whatever order the uploads end in, what is committed at any moment is a prefix of what was
 // written, so no committed size covers bytes that are written but not committed.
 func TestCommitsKeepTheOrderOfWrites(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
+	seed := seedtest.One(t)
 	synctest.Test(t, func(t *testing.T) {
 		for round := range uint64(5) {
 			seed += round

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/rpc/rpctest"
@@ -25,8 +26,7 @@ func TestHiccupsLoseNothing(t *testing.T) {
 	if testing.Short() {
 		rounds = 2
 	}
-	for range rounds {
-		seed := rand.Uint64()
+	for _, seed := range seedtest.Several(t, rounds) {
 		t.Logf("seed %d", seed)
 		synctest.Test(t, func(t *testing.T) { hiccupRun(t, seed) })
 	}

@@ -10,7 +10,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix: # long tests that need only Debian's packages
-        target: [vulncheck, test-long, race, crash, fuzz, cluster, promises, years, model, torture, hiccups, failover, differential, gateway]
+        target: [vulncheck, test-long, race, crash, fuzz, cluster, promises, years, model, torture, hiccups, failover, differential, edges, gateway]
     runs-on: ubuntu-latest
     timeout-minutes: 300
     container:
@@ -19,6 +19,7 @@ jobs:
     env:
       TARGET: ${{ matrix.target }}
       DEBIAN_FRONTEND: noninteractive
+      LONG: 'true' # for edges
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false}

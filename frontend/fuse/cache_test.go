@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 // facts is what a stat tells, or its error.
@@ -127,8 +128,7 @@ func TestKeptIsNeverStale(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			seed := uint64(time.Now().UnixNano())
-			t.Logf("seed %d", seed)
+			seed := seedtest.One(t)
 			r := rand.New(rand.NewPCG(seed, 1))
 			stale, changes := 0, 0
 			end := time.Now().Add(keptTime())
@@ -357,8 +357,7 @@ func TestKeptUnderWay(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	r := rand.New(rand.NewPCG(seed, 2))
 	stop := make(chan struct{})
 	var walkers sync.WaitGroup

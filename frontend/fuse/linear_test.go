@@ -2,10 +2,10 @@ package fuse_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/volume/historytest"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
@@ -15,8 +15,7 @@ import (
 // and journals keep, while the quorum fails for a moment at times.
 func TestMountsAreLinearizable(t *testing.T) {
 	d := serve(t, 3)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	h := historytest.Run(t, historytest.Options{
 		Seed: seed, Nodes: 3, Clients: 2, Phases: 5, Phase: 4 * time.Second, Pause: 10 * time.Millisecond,
 		Use: func(node int, do func(volumetest.FS)) bool {

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 // A file that is opened again unchanged is read from the kernel's pages; what was closed anywhere
@@ -27,8 +29,7 @@ func TestPagesAreKept(t *testing.T) {
 		t.Run(mode.name, func(t *testing.T) {
 			d := serve(t, 2, mode.env...)
 			at := func(n int) string { return filepath.Join(d.paths[n], "f") }
-			seed := rand.Uint64()
-			t.Logf("seed %d", seed)
+			seed := seedtest.One(t)
 			rng := rand.New(rand.NewPCG(seed, 1))
 			content := make([]byte, 100_000)
 			f, err := os.Create(at(1))
@@ -95,8 +96,7 @@ func TestPagesAreNeverOld(t *testing.T) {
 		t.Run(mode.name, func(t *testing.T) {
 			d := serve(t, 2, mode.env...)
 			at := func(n int) string { return filepath.Join(d.paths[n], "f") }
-			seed := uint64(time.Now().UnixNano())
-			t.Logf("seed %d", seed)
+			seed := seedtest.One(t)
 			const page, pages = 4096, 96
 			var lock sync.RWMutex // writers change the file and version, checkers look
 			var version uint64
@@ -200,8 +200,7 @@ func TestWritesPastThePages(t *testing.T) {
 		t.Run(mode.name, func(t *testing.T) {
 			d := serve(t, 1)
 			path := filepath.Join(d.paths[0], "f")
-			seed := uint64(time.Now().UnixNano())
-			t.Logf("seed %d", seed)
+			seed := seedtest.One(t)
 			const size = 8 << 12
 			if err := os.WriteFile(path, make([]byte, size), 0o644); err != nil {
 				t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 // A database that opens its tables for each connection keeps their pages. stat shows each write.
@@ -81,8 +83,7 @@ func TestProtectedPagesAreNeverOld(t *testing.T) {
 				}
 			}
 			at := func(n int) string { return filepath.Join(d.paths[n], "table") }
-			seed := rand.Uint64()
-			t.Logf("seed %d", seed)
+			seed := seedtest.One(t)
 			r, want := rand.New(rand.NewPCG(seed, 1)), make([]byte, size)
 			check(nil, os.WriteFile(at(0), want, 0o644))
 			write := func(by, flags int) {

@@ -11,7 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 // asNetHTTP returns what net/http sees in the bytes: the heads of the requests that it takes, with
@@ -137,8 +138,7 @@ func spoken(data []byte) []byte {
 
 // Streams of words, from a seed.
 func TestTheScannerFollowsRandomStreams(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	requests := 0
 	for range 20_000 {

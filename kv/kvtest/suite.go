@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/kv"
 )
 
@@ -281,8 +282,7 @@ func testAtomic(t *testing.T, db kv.DB) {
 }
 
 func testModel(t *testing.T, db kv.DB) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	model := map[string]string{}
 	key := func() string { return fmt.Sprintf("%02x", rng.IntN(64)) }

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.uber.org/goleak"
 
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/kv/pebblekv"
@@ -91,8 +92,7 @@ func prefix(t *testing.T, db kv.DB) uint64 {
 func TestCrashLeavesPrefix(t *testing.T) {
 	for _, wal := range []bool{false, true} {
 		t.Run(fmt.Sprintf("wal=%v", wal), func(t *testing.T) {
-			seed := rand.Uint64()
-			t.Logf("seed %d", seed)
+			seed := seedtest.One(t)
 			rng := rand.New(rand.NewPCG(seed, 1))
 			o := pebblekv.Options{WAL: wal, MemtableBytes: 64 << 10}
 			disk := vfs.NewCrashableMem()

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 )
 
@@ -33,8 +34,7 @@ func fill(t *testing.T, db *pebblekv.DB, from, to uint64) {
 
 // Rule 30: a crash at any step of Adopt leaves the old database or the new one.
 func TestAdoptCrash(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	seen := map[uint64]int{}
 	for point := 0; ; point++ {

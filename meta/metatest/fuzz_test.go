@@ -2,10 +2,10 @@ package metatest_test
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
@@ -77,7 +77,7 @@ func FuzzEval(f *testing.F) {
 // three. One extended attribute of several is counted nowhere, so their table is left out.)
 func TestDamage(t *testing.T) {
 	b := metatest.NewBare(t, nil)
-	seed := rand.Uint64()
+	seed := seedtest.One(t)
 	metatest.Run(t, seed, b.Target(), metatest.Options{Ops: 250})
 	var keys [][]byte
 	if err := b.DB.Scan([]byte{'A'}, []byte{'z' + 1}, func(k, _ []byte) bool {
@@ -88,7 +88,7 @@ func TestDamage(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	for n := rand.IntN(3); n < len(keys); n += 3 {
+	for n := int(seed % 3); n < len(keys); n += 3 {
 		k := keys[n]
 		v, _, err := b.DB.Get(k)
 		if err != nil {

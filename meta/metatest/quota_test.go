@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
@@ -132,9 +133,7 @@ func seeds(t *testing.T, test func(w *tree, seed uint64)) {
 	if testing.Short() {
 		n = 2
 	}
-	for range n {
-		all = append(all, rand.Uint64())
-	}
+	all = append(all, seedtest.Several(t, n)...)
 	for _, seed := range all {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { test(newTree(t, seed), seed) })
 	}

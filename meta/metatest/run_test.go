@@ -2,9 +2,9 @@ package metatest_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"testing"
 
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
@@ -12,9 +12,7 @@ import (
 // TestHistories runs fixed seeds, which once found something or cover much, and a few new ones.
 func TestHistories(t *testing.T) {
 	seeds := []uint64{1, 2, 3, 4, 5, 6, 7, 8}
-	for range 8 {
-		seeds = append(seeds, rand.Uint64())
-	}
+	seeds = append(seeds, seedtest.Several(t, 8)...)
 	for _, seed := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
@@ -29,7 +27,7 @@ func TestHistoryOnDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	metatest.Run(t, rand.Uint64(), metatest.NewBare(t, db).Target(), metatest.Options{Ops: 800})
+	metatest.Run(t, seedtest.One(t), metatest.NewBare(t, db).Target(), metatest.Options{Ops: 800})
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
@@ -214,9 +215,7 @@ func (s *shadowed) flush() error {
 // model expects.
 func TestShadowIsTheLeader(t *testing.T) {
 	seeds := []uint64{1, 2, 3, 4}
-	for range 8 {
-		seeds = append(seeds, rand.Uint64())
-	}
+	seeds = append(seeds, seedtest.Several(t, 8)...)
 	for _, seed := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()

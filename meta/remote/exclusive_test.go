@@ -12,6 +12,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/rpctest"
 )
@@ -243,8 +244,7 @@ func (r *jotters) change(rng *rand.Rand) {
 // is linearizable as long as nobody is out of touch for longer than leases last, and nothing of it
 // is lost.
 func TestExclusiveLeasesAreLinearizable(t *testing.T) {
-	for range 4 {
-		seed := rand.Uint64()
+	for _, seed := range seedtest.Several(t, 4) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newJotters(t, seed)
 			time.Sleep(time.Second)
@@ -267,8 +267,7 @@ func TestExclusiveLeasesAreLinearizable(t *testing.T) {
 // Sessions that are cut off for longer lose what others wanted meanwhile, and only that; everybody
 // goes on, and the metadata are sound.
 func TestLongCuts(t *testing.T) {
-	for range 4 {
-		seed := rand.Uint64()
+	for _, seed := range seedtest.Several(t, 4) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newJotters(t, seed)
 			time.Sleep(time.Second)

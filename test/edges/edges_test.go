@@ -16,10 +16,11 @@ import (
 
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
 	"github.com/honeyant/honeyant/internal/util/odd"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 var (
-	seedFlag = flag.Uint64("seed", 0, "decides the values; 0 draws one")
+	seedFlag = flag.Uint64("seed", 0, "decides the values; default: a fixed one, or a new one with -long")
 	long     = flag.Bool("long", false, "also try the slow limits, and more values")
 	only     = flag.String("limits", "", "try only the limits that match this regular expression")
 )
@@ -29,7 +30,10 @@ func TestEdges(t *testing.T) {
 	if testing.Short() || program == "" {
 		t.Skip("it needs the built programs: make edges")
 	}
-	seed := cmp.Or(*seedFlag, rand.Uint64())
+	seed := cmp.Or(*seedFlag, seedtest.Fixed)
+	if *long {
+		seed = cmp.Or(*seedFlag, rand.Uint64())
+	}
 	t.Logf("SEED=%d", seed)
 	c := startColony(t, seed)
 

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/test/fsx"
 )
 
@@ -73,7 +74,7 @@ func TestMemory(t *testing.T) {
 				}
 			})
 			names(t, path)
-			fsx.Run(t, []string{path}, fsx.Options{Seed: uint64(time.Now().UnixNano()), Ops: 300})
+			fsx.Run(t, []string{path}, fsx.Options{Seed: seedtest.One(t), Ops: 300})
 		})
 	}
 }

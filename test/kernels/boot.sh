@@ -40,7 +40,7 @@ mkfs.ext4 -q -F "$work/disk"
 printf '%s\n' "$command" >"$work/command"
 cat >"$work/init" <<END
 #!/bin/bash
-export PATH=$PATH HOME=/root
+export PATH=$PATH HOME=/root HONEYANT_SEED=${HONEYANT_SEED-}
 touch "$work/begun"
 mount -t proc proc /proc
 mount -t sysfs sys /sys

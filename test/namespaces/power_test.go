@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 // volatileColony is a colony whose disks have write caches.
@@ -30,8 +31,7 @@ func volatileColony(t *testing.T) (*colony, map[string]*volatile) {
 // TestPowerCut: what was not flushed is lost on one machine, then on all at once; what was
 // acknowledged is there.
 func TestPowerCut(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	chance := rand.New(rand.NewPCG(seed, 1))
 	c, disks := volatileColony(t)
 	var written []*traffic

@@ -8,14 +8,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/volume/backlog"
 )
 
 // Whatever comes and goes in whatever order, it is late exactly when its oldest item is.
 func TestOldestDecides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		seed := rand.Uint64()
-		t.Log("seed", seed)
+		seed := seedtest.One(t)
 		rng := rand.New(rand.NewPCG(seed, 0))
 		const limit = 2 * time.Second
 		b := backlog.New(limit)

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
-	"time"
 
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/dirty"
 )
@@ -13,8 +13,7 @@ import (
 // TestRunsAreTheBytesWritten writes and cuts at random, as a volume does, and compares with one
 // array.
 func TestRunsAreTheBytesWritten(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	r := rand.New(rand.NewPCG(seed, 1))
 	const size = 400
 	for range 300 {

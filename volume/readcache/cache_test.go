@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 // Parts of chunks are loaded, kept, fail and are read in any order: what is read is right, an entry
 // never overlaps another, and the memory is never exceeded.
 func TestAgainstModel(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	synctest.Test(t, func(t *testing.T) {
 		for _, limit := range []int64{64 << 10, 256 << 10, 1 << 20, 9 << 20} {

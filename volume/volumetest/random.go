@@ -5,14 +5,14 @@ import (
 	"math/rand/v2"
 	"os"
 	"testing"
-	"time"
+
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 )
 
 // randomIO is like fsx. It makes random writes, reads, truncations and reopens through two front
 // ends, one at a time, and compares them with a byte slice. The two synchronize by close and open.
 func randomIO(t *testing.T, a, b FS) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seedtest.One(t)
 	RandomIO(t, a, b, seed, 1500, 1<<20)
 }
 

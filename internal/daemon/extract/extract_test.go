@@ -20,6 +20,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/odd"
+	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/meta/record"
@@ -212,8 +213,7 @@ func TestATreeKeepsWhatItHad(t *testing.T) {
 }
 
 func TestOverwrittenAndCutFilesMatchAModel(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := seedtest.One(t)
 	chance := rand.New(rand.NewPCG(seed, 0))
 	p := newPast(t)
 	ino := p.make(honeyant.RootIno, "f", honeyant.ModeFile|0o600)
