@@ -172,6 +172,7 @@ func (c *colony) upgrade(program string) {
 		c.awaitExit(m)
 		m.Program = program
 		m.Start()
+		m.AwaitMount()
 		c.awaitVoters()
 	}
 	c.level = wire.Newest

@@ -85,6 +85,7 @@ func TestRun(t *testing.T) {
 	first.Signal(syscall.SIGHUP)
 	happens("hup n2")
 
+	a.AwaitMount()
 	standsBy(b)
 	if r := a.OK("service", "handover"); !strings.Contains(r.Out, "n3") {
 		t.Errorf("the hand-over says: %s", r.Out)

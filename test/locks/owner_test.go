@@ -58,6 +58,7 @@ func TestAnOldOwnerStaysOut(t *testing.T) {
 			other := start(t, "another program", here, "")
 			c.Until(time.Minute, "a new session", func() bool { return other.call("mkdir d") == "EROFS" })
 			other.gets("EROFS", "open new", "unlink journal", "rename journal", "truncate db")
+			m.AwaitMount()
 			var all []admin.Ownership
 			if m.JSON(&all, "owner", "ls", here); len(all) != 1 || all[0].Node != "" || len(all[0].KeptOut) != 1 {
 				t.Errorf("owner ls: %+v", all)

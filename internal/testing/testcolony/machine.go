@@ -120,7 +120,7 @@ func (m *Machine) Launch() {
 	m.daemon = m.Spawn(cmd, m.Log)
 }
 
-// Start runs the daemon and waits until it answers.
+// Start runs the daemon and waits until it answers. Its mount comes later: see AwaitMount.
 func (m *Machine) Start() {
 	m.Colony.T.Helper()
 	m.Launch()
@@ -133,13 +133,22 @@ func (m *Machine) Start() {
 	})
 }
 
-// AwaitMount waits until the mount of a restarted machine answers.
+// AwaitMount waits until the mount of a restarted machine answers, and commands take its paths.
 func (m *Machine) AwaitMount() time.Duration {
 	m.Colony.T.Helper()
 	return m.Colony.Until(time.Minute, "the mount of "+m.Name+" to come back", func() bool {
 		_, err := os.ReadDir(m.Mount)
-		return err == nil && m.Mounted()
+		return err == nil && m.Mounted() && m.listsMount()
 	})
+}
+
+// listsMount becomes true a moment after the mount has begun to answer.
+func (m *Machine) listsMount() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), statusLimit)
+	defer cancel()
+	var s admin.MountsStatus
+	err := admin.NewClient(m.Dir).Call(ctx, "mounts", nil, &s)
+	return err == nil && slices.Contains(s.Mounted, m.Mount)
 }
 
 // Mounted reports whether the machine has a mount, dead or alive. It does not touch the mount.
