@@ -48,8 +48,13 @@ func (v *view) losses() {
 		if r.Newest != "" && r.Newest != "/" {
 			newest = " of " + r.Newest
 		}
+		when := ""
+		if r.Last.Unix() > 0 { // the removals of a restore get their time from the first leader
+			when = " at " + clock(r.Last, v.Now) + " " + r.Last.Format("MST")
+		}
+		cause := fmt.Sprintf("Losses on record: %d. The last was%s%s: %s.", r.Count, newest, when, r.Detail)
 		f := Finding{Key: "loss/" + r.Kind.String(), Level: Warning, Title: cmp.Or(lossTitles[r.Kind], "Something was lost."), Do: listLosses,
-			Cause: fmt.Sprintf("Losses on record: %d. The last was%s at %s %s: %s.", r.Count, newest, clock(r.Last, v.Now), r.Last.Format("MST"), r.Detail),
+			Cause: cause,
 			Stage: int(r.Last.Unix()/86400)<<7 + bits.Len64(r.Count)} // told again on another day, or when it has doubled
 		switch {
 		case r.Critical(v.Now):

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -45,5 +46,14 @@ func TestFurtherLossesAreToldAgainExceptThoseOfTheTrash(t *testing.T) {
 	}
 	if !slices.Contains(alerts.Judge(colony(), &alerts.Settings{}, []string{"loss/write"}), alerts.Finding{Key: "loss/write", Drop: true}) {
 		t.Error("the alert outlasts its acknowledgement")
+	}
+}
+
+func TestALossWithoutATimeIsNotDatedTo1970(t *testing.T) {
+	s := colony()
+	s.Losses = []alerts.Recorded{{Kind: meta.LossStore, Count: 1, Last: honeyant.Time{}.Std(), Detail: "why"}}
+	found := alerts.Judge(s, &alerts.Settings{}, nil)
+	if len(found) != 1 || found[0].Cause != "Losses on record: 1. The last was: why." {
+		t.Errorf("%+v", found)
 	}
 }

@@ -175,7 +175,7 @@ func (v *view) budget() {
 	}
 	f := Finding{Key: "budget/" + v.Now.UTC().Format(monthFormat), Level: Warning, Stage: 1, Repeat: 7 * day, Over: "The " + what + " stay within the month's budget again.",
 		Title: fmt.Sprintf("The %s cost %s a month: more than the budget of %s.", what, b.Monthly, limit),
-		Cause: fmt.Sprintf("Each month: %s. This one has cost %s so far", strings.Join(firstOf(b.Each), ", "), b.Spent),
+		Cause: fmt.Sprintf("Each month: %s. This month has cost %s so far", strings.Join(firstOf(b.Each), ", "), b.Spent),
 		Do:    fmt.Sprintf("%s, or raise the budget: honeyant alerts set budget=%.0f%s", save, math.Ceil(most), limit.Currency)}
 	if b.Monthly.Amount <= limit.Amount {
 		f.Title = fmt.Sprintf("This month's %s will cost %s: more than the budget of %s.", what, b.Expected, limit)
