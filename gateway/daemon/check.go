@@ -44,10 +44,21 @@ func redirectWrites(config []byte, dir string) ([]byte, error) {
 		}
 	}
 	walk(root)
+	quieten(root)
 	if faults != nil {
 		return nil, faults
 	}
 	return json.Marshal(root)
+}
+
+// quieten keeps the default log from telling of servers that start and stop: a check runs none.
+func quieten(root map[string]any) {
+	logging, _ := root["logging"].(map[string]any)
+	logs, _ := logging["logs"].(map[string]any)
+	log, ok := logs["default"].(map[string]any)
+	if ok && log["level"] == nil {
+		log["level"] = "WARN"
+	}
 }
 
 // writable looks whether a file could be written, or made with the directories above it.

@@ -16,8 +16,18 @@ func TestACheckWritesNothing(t *testing.T) {
 	if err := os.WriteFile(file, []byte(site), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stderr.Close()
+	defer func(old *os.File) { os.Stderr = old }(os.Stderr)
+	os.Stderr = stderr
 	if _, err := Validate(Source{File: file}); err != nil {
 		t.Error(err)
+	}
+	if logged, err := os.ReadFile(stderr.Name()); len(logged) > 0 || err != nil {
+		t.Errorf("logged: %s, %v", logged, err)
 	}
 	if left, err := os.ReadDir(dir); len(left) != 0 || err != nil {
 		t.Errorf("left: %v, %v", left, err)
