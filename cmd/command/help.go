@@ -112,7 +112,9 @@ func (h Help) show(all manual.Manual, words string) error {
 		return PrintJSON(os.Stdout, p)
 	}
 	fmt.Printf("%s\n%s\n\n%s\n", p.Title, strings.Repeat("=", len(p.Title)), p.Text)
-	h.pointToGuide(all, p.Name)
+	if !strings.Contains(p.Text, " help access/"+p.Name) { // some of the gateway's pages name it
+		h.pointToGuide(all, p.Name)
+	}
 	return nil
 }
 
