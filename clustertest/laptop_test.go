@@ -54,7 +54,7 @@ func TestALaptopNeitherVotesNorIsMissed(t *testing.T) {
 			t.Helper()
 			clustertest.Sleep(2 * time.Minute)
 			s := status(c)
-			if n, all := box.count(""); n > 0 || s.Health != "ok" || !says(s, "The second machine has everything") {
+			if n, all := box.count(""); n > 0 || s.Health != "ok" || !says(s, "has everything that is acknowledged") {
 				t.Errorf("%s: told %q; %s: %q", when, all, s.Health, s.Summary)
 			}
 			if laptop := nodeIn(s, 3); !laptop.Laptop || laptop.Role != "none" || laptop.Fault != "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
@@ -117,12 +118,14 @@ func (t *stocktaking) begin(ctx context.Context) (err error) {
 			c.replicas, t.state.Bad = e.replicas, t.k.bad
 			t.state.Replicas, t.state.Bytes = t.state.Replicas+e.replicas, t.state.Bytes+e.bytes
 		})
+		host, _ := t.m.Node(st.Node)
+		machine := human.Machine(st.Node.String(), host.Name)
 		switch {
 		case st.IsBucket(): // listings cost money: the collector audits it once a day
 		case st.Missing():
-			t.state.Skipped = append(t.state.Skipped, fmt.Sprintf("%s on %s is missing; if it is gone for good: honeyant store rm %s", st.ID, st.Node, st.ID))
+			t.state.Skipped = append(t.state.Skipped, fmt.Sprintf("%s on %s is missing; if it is gone for good: honeyant store rm %s", st.ID, machine, st.ID))
 		case !t.m.StoreUp(st.ID):
-			t.state.Skipped = append(t.state.Skipped, fmt.Sprintf("%s on %s is not up", st.ID, st.Node))
+			t.state.Skipped = append(t.state.Skipped, fmt.Sprintf("%s on %s is not up", st.ID, machine))
 		default:
 			t.stores = append(t.stores, c)
 		}

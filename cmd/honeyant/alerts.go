@@ -38,7 +38,7 @@ func newAlerts(o *options) *cobra.Command {
 			"alerts go only to the log of the leader's daemon.",
 		Example: "  honeyant alerts\n  honeyant alerts set ntfy=new                                       # messages on your phone\n" +
 			"  honeyant alerts set webhook=https://hooks.slack.com/services/...   # Slack, Discord, Mattermost, your own\n" +
-			"  honeyant alerts test\n  honeyant alerts plan all=lightsail/nano && honeyant alerts set budget=3000JPY\n  honeyant alerts remind 2027-01-10 \"tax filing\"",
+			"  honeyant alerts test\n  honeyant price set all=lightsail/nano && honeyant alerts set budget=3000JPY\n  honeyant alerts remind 2027-01-10 \"tax filing\"",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var r alerts.Report
@@ -89,7 +89,7 @@ func alertsSet(o *options) *cobra.Command {
 			"  ping=URL        called every minute, so that a service such as healthchecks.io can tell " +
 			"you when the whole colony is down\n\n" +
 			"Limits:\n" +
-			"  budget=3000JPY  monthly cost of all machines (default: none; see alerts plan)\n" +
+			"  budget=3000JPY  monthly cost of all machines (default: none; see price set)\n" +
 			"  disk=90%        disk usage (default 90%)\n" +
 			"  idle=3d         idle time of a machine (default 3d)\n" +
 			"  traffic=1TB     monthly traffic per machine (default: the plan's allowance)\n\n" +
@@ -327,10 +327,10 @@ func showAlertSettings(w io.Writer, r *alerts.Report) {
 		}
 		fmt.Fprintln(w)
 		if len(b.Unknown) > 0 {
-			fmt.Fprintf(w, "%-8s the price of %s is unknown: honeyant alerts plan all=PLAN\n", "", strings.Join(b.Unknown, ", "))
+			fmt.Fprintf(w, "%-8s the price of %s is unknown: honeyant price set all=PLAN\n", "", strings.Join(b.Unknown, ", "))
 		}
 	case s.Budget.Amount > 0:
-		fmt.Fprintf(w, "%-8s %s, but no machine's price is known: honeyant alerts plan all=PLAN (honeyant price lists them)\n", "budget", s.Budget)
+		fmt.Fprintf(w, "%-8s %s, but no machine's price is known: honeyant price set all=PLAN (honeyant price lists them)\n", "budget", s.Budget)
 	}
 	limits := s.Limits()
 	fmt.Fprintf(w, "%-8s %s\n", "limits", strings.Join(limits, ", "))

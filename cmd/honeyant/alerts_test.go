@@ -46,7 +46,7 @@ told at           event   what
 webhook  to hooks.example.org: FAILS since 18 December 18:17: hooks.example.org answered 404 Not Found; next attempt at 18:18:00; waiting: 1
 ping     to hc-ping.com: delivered last on 18 December 18:17
 cost     ¥1,500 a month; ¥800 so far this month, ¥1,400 at its end; budget ¥3,000
-         the price of n3 (eve) is unknown: honeyant alerts plan all=PLAN
+         the price of n3 (eve) is unknown: honeyant price set all=PLAN
 limits   disks 90 % full, no alerts for idle machines, traffic as the plans include
 reminder 2 on 2027-01-18 18:17: tax filing
 `)
@@ -54,7 +54,7 @@ reminder 2 on 2027-01-18 18:17: tax filing
 	shows(`
 
 Alerts go only to the log. Add a channel: honeyant alerts set ntfy=new (or webhook=, mail=)
-budget   ¥3,000, but no machine's price is known: honeyant alerts plan all=PLAN (honeyant price lists them)
+budget   ¥3,000, but no machine's price is known: honeyant price set all=PLAN (honeyant price lists them)
 limits   disks 90 % full, machines idle for 3 days, traffic as the plans include
 `)
 }

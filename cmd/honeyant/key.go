@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
@@ -37,6 +38,9 @@ func keyCheck(o *options) *cobra.Command {
 				return err
 			}
 			id, err := cluster.LoadEncryptedIdentity(config.Layout(o.dir).Identity(), key)
+			if errors.Is(err, honeyant.NotExist) {
+				return fmt.Errorf("key %s is well-formed, but this machine is in no colony; check it on an encrypted machine", key.ID())
+			}
 			if err != nil {
 				return err
 			}

@@ -55,3 +55,54 @@ func TestAJoinedMachineIsCalledByItsName(t *testing.T) {
 		t.Errorf("%s, %v", got, err)
 	}
 }
+
+func TestTablesCallMachinesByTheirNames(t *testing.T) {
+	dir := alone(t)
+	answer := func(reply any) func(context.Context, json.RawMessage) (any, error) {
+		return func(context.Context, json.RawMessage) (any, error) { return reply, nil }
+	}
+	nodes := []admin.NodeStatus{
+		{ID: "n1", Name: "db", State: "up", Encryption: "on"},
+		{ID: "n2", Name: "web", State: "up", Encryption: "off", Zone: "attic"},
+	}
+	var why admin.WhyReport
+	err := json.Unmarshal([]byte(`{"chunks":[{"replicas":[{"store":"s2","node":"n2"}]}]}`), &why)
+	if err != nil {
+		t.Fatal(err)
+	}
+	daemon, err := admin.Listen(dir, admin.Methods{
+		"status":   answer(admin.Status{Nodes: nodes}),
+		"store.ls": answer([]admin.StoreStatus{{ID: "s2", Node: "n2"}}),
+		"token.ls": answer([]admin.TokenStatus{{Name: "hat1-a", Maker: "n2"}}),
+		"why":      answer(why),
+	}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer daemon.Close()
+	for line, want := range map[string]string{
+		"store ls": "n2 (web)",
+		"token ls": "n2 (web)",
+		"why /a":   "n2 (web)",
+		"status":   "encrypted on n1 (db); not encrypted on n2 (web)",
+		"node ls":  "attic",
+	} {
+		out, code := output(t, strings.Fields(line)...)
+		if code != command.Done || !strings.Contains(out, want) {
+			t.Errorf("%s: exit code %d, and no %q in\n%s", line, code, want, out)
+		}
+	}
+}
+
+func TestAKeyCheckOutsideAColonySaysWhereToRunIt(t *testing.T) {
+	dir := alone(t)
+	file := filepath.Join(dir, "disk.key")
+	if out, code := output(t, "key", "create", file); code != command.Done {
+		t.Fatal(out)
+	}
+	check := keyCheck(&options{dir: dir})
+	err := check.RunE(check, []string{file})
+	if err == nil || !strings.Contains(err.Error(), "check it on an encrypted machine") {
+		t.Error(err)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -59,7 +60,7 @@ func nodeShow(o *options) *cobra.Command {
 			}
 			showNodes(os.Stdout, []admin.NodeStatus{show.Node})
 			fmt.Println()
-			showStores(os.Stdout, show.Stores)
+			showStores(os.Stdout, show.Stores, nameTable{show.Node.ID: show.Node.Name})
 			return nil
 		},
 	}
@@ -120,6 +121,30 @@ func (o *options) nameOf(ctx context.Context, typed string) string {
 		return typed
 	}
 	return human.Machine(shown.Node.ID, shown.Node.Name)
+}
+
+// namesDeadline is short, because a table is complete without the names.
+const namesDeadline = 2 * time.Second
+
+// nameTable has the names of machines by their IDs.
+type nameTable map[string]string
+
+func (m nameTable) of(id string) string { return human.Machine(id, m[id]) }
+
+// nameTable returns no names if the daemon does not tell them in time.
+func (o *options) nameTable(ctx context.Context) nameTable {
+	ctx, cancel := context.WithTimeout(ctx, namesDeadline)
+	defer cancel()
+	var s admin.Status
+	err := o.client().Call(ctx, "status", nil, &s)
+	if err != nil {
+		return nil
+	}
+	names := nameTable{}
+	for _, n := range s.Nodes {
+		names[n.ID] = n.Name
+	}
+	return names
 }
 
 func nodeRemove(o *options) *cobra.Command {

@@ -111,12 +111,12 @@ func ownerList(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.showOwners(list)
+			return o.showOwners(cmd.Context(), list)
 		},
 	}
 }
 
-func (o *options) showOwners(list []admin.Ownership) error {
+func (o *options) showOwners(ctx context.Context, list []admin.Ownership) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, list)
 	}
@@ -124,8 +124,13 @@ func (o *options) showOwners(list []admin.Ownership) error {
 		fmt.Println("No owner. Make this machine one with: honeyant owner take DIR")
 		return nil
 	}
+	names := o.nameTable(ctx)
 	var rows [][]string
 	for _, t := range list {
+		var keptOut []string
+		for _, id := range t.KeptOut {
+			keptOut = append(keptOut, names.of(id))
+		}
 		state := "owned"
 		switch {
 		case t.Node == "":
@@ -135,7 +140,7 @@ func (o *options) showOwners(list []admin.Ownership) error {
 		case t.Marking:
 			state = "marking"
 		}
-		rows = append(rows, []string{t.Path, cmp.Or(t.Node, "-"), cmp.Or(t.Name, "-"), cmp.Or(t.Holder, "-"), fmt.Sprint(t.Epoch), state, cmp.Or(strings.Join(t.KeptOut, " "), "-")})
+		rows = append(rows, []string{t.Path, cmp.Or(t.Node, "-"), cmp.Or(t.Name, "-"), cmp.Or(t.Holder, "-"), fmt.Sprint(t.Epoch), state, cmp.Or(strings.Join(keptOut, ", "), "-")})
 	}
 	command.PrintTable(os.Stdout, []string{"directory", "owner", "name", "holder", "epoch", "state", "kept out"}, rows)
 	return nil

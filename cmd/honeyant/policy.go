@@ -80,7 +80,11 @@ func (o *options) showPolicy(p *admin.PolicyStatus) error {
 	if p.MinAuto {
 		least = "auto"
 	}
-	command.Printf(os.Stdout, "copies=%s min_copies=%s placement=%s, set at %s\n", copies, least, placement, p.From)
+	origin := "set at " + p.From
+	if p.From == "default" {
+		origin = "by default"
+	}
+	command.Printf(os.Stdout, "copies=%s min_copies=%s placement=%s, %s\n", copies, least, placement, origin)
 	for _, key := range p.Inherited {
 		command.Printf(os.Stdout, "%s= is inherited from further up.\n", key)
 	}

@@ -93,18 +93,18 @@ func showStatus(w io.Writer, s *admin.Status) {
 func showEncryption(w io.Writer, nodes []admin.NodeStatus) {
 	var parts []string
 	for _, kind := range [][2]string{{"on", "encrypted"}, {"off", "not encrypted"}} {
-		var ids []string
+		var machines []string
 		for _, n := range nodes {
 			if n.Encryption == kind[0] {
-				ids = append(ids, n.ID)
+				machines = append(machines, human.Machine(n.ID, n.Name))
 			}
 		}
-		switch len(ids) {
+		switch len(machines) {
 		case 0:
 		case len(nodes):
 			parts = append(parts, kind[1])
 		default:
-			parts = append(parts, kind[1]+" on "+strings.Join(ids, ", "))
+			parts = append(parts, kind[1]+" on "+strings.Join(machines, ", "))
 		}
 	}
 	if len(parts) > 0 {
@@ -157,7 +157,11 @@ func showColony(w io.Writer, s *admin.Status) {
 	}
 	showSilence(w, s.Patience)
 	if n := &s.Snapshots; n.Count > 0 {
-		line(w, "kept", "%d snapshots of %s, the newest %s old (honeyant snapshot ls)", n.Count, countText(n.Inodes), human.Duration(time.Since(n.Newest)))
+		count := "1 snapshot"
+		if n.Count > 1 {
+			count = fmt.Sprintf("%d snapshots", n.Count)
+		}
+		line(w, "kept", "%s of %s, the newest %s old (honeyant snapshot ls)", count, countText(n.Inodes), human.Duration(time.Since(n.Newest)))
 	}
 }
 

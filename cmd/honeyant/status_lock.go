@@ -13,7 +13,7 @@ func showLock(w io.Writer, b *admin.BucketStatus) {
 	case b.Trial, b.ReadOnly:
 		line(w, "", "this colony only reads it")
 	case l == nil, l.Mode == "":
-		line(w, "", "the colony locks nothing there")
+		line(w, "", "the colony uses no Object Lock there (honeyant help object-lock)")
 	case l.Until.IsZero():
 		line(w, "", "uploads are locked in %s mode; older objects may not be yet", l.Mode)
 	default:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/admin"
@@ -71,6 +72,10 @@ func showNodes(w io.Writer, nodes []admin.NodeStatus) {
 	if versions {
 		head = append(head, "version")
 	}
+	zones := slices.ContainsFunc(nodes, func(n admin.NodeStatus) bool { return n.Zone != "" })
+	if zones {
+		head = append(head, "zone")
+	}
 	for _, n := range nodes {
 		role := n.Role
 		if n.Leader {
@@ -106,9 +111,12 @@ func showNodes(w io.Writer, nodes []admin.NodeStatus) {
 		if versions {
 			row = append(row, cmp.Or(n.Version, "not known"))
 		}
+		if zones {
+			row = append(row, cmp.Or(n.Zone, "-"))
+		}
 		rows = append(rows, row)
 	}
-	command.PrintWideTable(w, head, rows, "capacity", "address", "metadata", "used", "node")
+	command.PrintWideTable(w, head, rows, "capacity", "address", "zone", "metadata", "used", "node")
 }
 
 // differentVersions reports whether the machines are being upgraded.

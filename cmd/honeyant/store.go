@@ -27,7 +27,7 @@ func newStore(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, stores)
 			}
-			showStores(os.Stdout, stores)
+			showStores(os.Stdout, stores, o.nameTable(cmd.Context()))
 			return nil
 		},
 	})
@@ -35,14 +35,14 @@ func newStore(o *options) *cobra.Command {
 	return c
 }
 
-func showStores(w io.Writer, stores []admin.StoreStatus) {
+func showStores(w io.Writer, stores []admin.StoreStatus, names nameTable) {
 	rows := make([][]string, 0, len(stores))
 	for _, s := range stores {
 		if s.Bucket != "" {
 			rows = append(rows, []string{s.ID, "bucket " + s.Bucket, s.Path, s.State, human.Size(s.UsedBytes), "-", "-"})
 			continue
 		}
-		rows = append(rows, []string{s.ID, s.Node, cmp.Or(s.Path, "-"), s.State, human.Size(s.UsedBytes), human.Size(s.AvailableBytes), human.Size(s.CapacityBytes)})
+		rows = append(rows, []string{s.ID, names.of(s.Node), cmp.Or(s.Path, "-"), s.State, human.Size(s.UsedBytes), human.Size(s.AvailableBytes), human.Size(s.CapacityBytes)})
 	}
 	command.PrintWideTable(w, []string{"store", "node", "directory", "state", "used", "available", "capacity"}, rows, "directory", "capacity", "used")
 }

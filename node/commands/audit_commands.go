@@ -69,7 +69,7 @@ func (a *auditor) nodeLabel(_ context.Context, req LabelRequest) *act {
 func (a *auditor) zoneChange(id honeyant.NodeID, zone string) *act {
 	m := a.members()
 	one, _ := m.Node(id)
-	did := &act{text: fmt.Sprintf("moved %s to the zone %s", id, zone)}
+	did := &act{text: fmt.Sprintf("moved %s to the zone %s", a.name(id), zone)}
 	zone = strings.ToLower(zone)
 	far := one.Far || slices.Contains(m.FarPlaces(), honeyant.FarPlace{Zone: zone})
 	decides := far || zone == voting.WitnessZone || zone == honeyant.LaptopZone

@@ -112,7 +112,7 @@ func TestWhichCommandsAreLoggedAndWarnedOf(t *testing.T) {
 			{"worker.pause", `{"name":"balance"}`, ok, "balance", false},
 			{"worker.pause", `{"name":"far"}`, ok, "far", true},
 			{"worker.pace", `{"name":"far","percent":1}`, ok, "1%", true},
-			{"node.label", `{"node":"n3","zone":"attic"}`, ok, "n3 to the zone attic", false},
+			{"node.label", `{"node":"n3","zone":"attic"}`, ok, "n3 (node3) to the zone attic", false},
 			{"node.label", `{"node":"n3","zone":"Witness"}`, ok, "Witness", true},
 			{"brand.new", `{"key":"SECRET"}`, ok, "ran brand.new", false},
 		} {

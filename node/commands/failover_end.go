@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/voting"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -16,11 +17,17 @@ import (
 // failoverVoters is how many machines must be able to vote for any one to fail.
 const failoverVoters = 3
 
+// machineName returns a machine's ID, with its name if the map has one.
+func machineName(m *honeyant.Map, id honeyant.NodeID) string {
+	one, _ := m.Node(id)
+	return human.Machine(id.String(), one.Name)
+}
+
 // mayVote lists the machines that can keep the metadata, with or without those that are out.
 func mayVote(m *honeyant.Map, withOut bool) (names []string) {
 	for _, id := range voting.Eligible(m) {
 		if one, _ := m.Node(id); withOut || one.State != honeyant.NodeOut {
-			names = append(names, one.ID.String())
+			names = append(names, machineName(m, id))
 		}
 	}
 	return names
@@ -40,7 +47,7 @@ func failoverEnd(before, after *honeyant.Map) string {
 	}
 	holders := func(m *honeyant.Map) []honeyant.NodeID { return honeyant.Policy{}.On(m).Holders }
 	if left := holders(after); hasFailover(before) && len(holders(before)) > 1 && len(left) == 1 {
-		return fmt.Sprintf("This ends automatic fail-over: only %s is left to hold the near copies of files. Add a near machine with a store.", left[0])
+		return fmt.Sprintf("This ends automatic fail-over: only %s is left to hold the near copies of files. Add a near machine with a store.", machineName(after, left[0]))
 	}
 	return ""
 }
@@ -51,7 +58,7 @@ func newWitnesses(before, after *honeyant.Map) string {
 	were := voting.Eligible(before)
 	for _, id := range voting.Eligible(after) {
 		if !slices.Contains(were, id) && !voting.Stores(after, id) {
-			names = append(names, id.String())
+			names = append(names, machineName(after, id))
 		}
 	}
 	if len(names) == 0 {

@@ -93,11 +93,11 @@ func (vo *voters) spare(ctx context.Context) int {
 
 // mirrorText describes the mirror of a two-node colony, and is empty otherwise. holds reports
 // whether a machine also has all file data.
-func (vo *voters) mirrorText(members int, holds func(honeyant.NodeID) bool) (text string, degraded bool) {
+func (vo *voters) mirrorText(m *honeyant.Map, members int, holds func(honeyant.NodeID) bool) (text string, degraded bool) {
 	if members != 2 {
 		return "", false
 	}
-	var mirror honeyant.NodeID
+	var voter, mirror honeyant.NodeID
 	list, err := vo.quorum.Members()
 	if err != nil {
 		return "", false
@@ -105,6 +105,8 @@ func (vo *voters) mirrorText(members int, holds func(honeyant.NodeID) bool) (tex
 	for _, one := range list {
 		if one.Role == honeyant.RoleLearner {
 			mirror = one.Node
+		} else {
+			voter = one.Node
 		}
 	}
 	if mirror == 0 {
@@ -112,10 +114,11 @@ func (vo *voters) mirrorText(members int, holds func(honeyant.NodeID) bool) (tex
 	}
 	inSync, since := vo.quorum.MirrorState()
 	if inSync && !holds(mirror) {
-		return fmt.Sprintf("%s has all names, and not the data of all files: what only the other machine holds is gone if that one dies for good.", mirror), false
+		return fmt.Sprintf("%s has all names, and not the data of all files: what only the other machine holds is gone if that one dies for good.", machineName(m, mirror)), false
 	}
 	if inSync {
-		return "The second machine has everything that is acknowledged; if the first one dies for good, promote it: run honeyant daemon stop, honeyant node promote and honeyant daemon start there.", false
+		return fmt.Sprintf("%[1]s has everything that is acknowledged. If %[2]s dies for good, run on %[1]s: "+
+			"honeyant daemon stop, honeyant node promote and honeyant daemon start.", machineName(m, mirror), machineName(m, voter)), false
 	}
 	return "Metadata have no mirror since " + since.Format(time.DateTime) + ": what is acknowledged now is on one machine only.", true
 }

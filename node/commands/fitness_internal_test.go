@@ -26,12 +26,16 @@ func TestUnfitVotersAreNoSpare(t *testing.T) {
 
 func TestMirrorWithoutAllDataIsNamed(t *testing.T) {
 	vo := &voters{quorum: fakeQuorum{{Node: 1, Role: honeyant.RoleVoter}, {Node: 2, Role: honeyant.RoleLearner}}}
-	for holds, want := range map[bool]string{true: "has everything", false: "n2 has all names, and not the data"} {
-		if text, degraded := vo.mirrorText(2, func(honeyant.NodeID) bool { return holds }); degraded || !strings.Contains(text, want) {
+	m := &honeyant.Map{Nodes: []honeyant.Node{{ID: 1, Name: "web"}, {ID: 2, Name: "db"}}}
+	for holds, want := range map[bool]string{
+		true:  "n2 (db) has everything that is acknowledged. If n1 (web) dies for good, run on n2 (db):",
+		false: "n2 (db) has all names, and not the data",
+	} {
+		if text, degraded := vo.mirrorText(m, 2, func(honeyant.NodeID) bool { return holds }); degraded || !strings.Contains(text, want) {
 			t.Errorf("got %q, %v; want %q", text, degraded, want)
 		}
 	}
-	if _, degraded := (&voters{quorum: fakeQuorum{{Node: 1, Role: honeyant.RoleVoter}}}).mirrorText(2, nil); !degraded {
+	if _, degraded := (&voters{quorum: fakeQuorum{{Node: 1, Role: honeyant.RoleVoter}}}).mirrorText(m, 2, nil); !degraded {
 		t.Error("two machines without a mirror are not degraded")
 	}
 }

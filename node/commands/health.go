@@ -126,7 +126,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 	}
 	s.Weakest = weakest
 	s.Voters.MayLose = h.voters.spare(ctx)
-	text, alone := h.voters.mirrorText(len(s.Servers()), func(id honeyant.NodeID) bool { return holdsAll(trees, &copied, id) })
+	text, alone := h.voters.mirrorText(p.m, len(s.Servers()), func(id honeyant.NodeID) bool { return holdsAll(trees, &copied, id) })
 	s.Voters.Mirror = text
 	if alone {
 		s.Voters.Alone, s.Voters.Mirror = text, ""

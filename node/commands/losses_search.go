@@ -93,9 +93,13 @@ func (s *lossSearch) filesOf(ctx context.Context, removal meta.Loss) (next []byt
 	if err != nil {
 		return nil, err
 	}
+	machine := removal.Node.String()
+	if m := s.tracker.Map(); m != nil {
+		machine = machineName(m, removal.Node)
+	}
 	var files []meta.Loss
 	for _, f := range page.Files {
-		l := meta.Loss{Kind: meta.LossStore, Node: removal.Node, Path: f.Path, Bytes: f.LostBytes, Detail: "no sound copy is left after the removal of " + removal.Node.String()}
+		l := meta.Loss{Kind: meta.LossStore, Node: removal.Node, Path: f.Path, Bytes: f.LostBytes, Detail: "no sound copy is left after the removal of " + machine}
 		l.Complete(removal.At)
 		files = append(files, l)
 	}

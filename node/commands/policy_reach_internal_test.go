@@ -149,7 +149,7 @@ func TestCommandsSayWhenTheyEndFailover(t *testing.T) {
 			t.Errorf("min_copies=3: %+v", s)
 		}
 		m.Nodes[2].Zone = "Osaka"
-		if s := r.setWords("", "far=osaka"); !noted(s, "only n1 and n2 can still vote") {
+		if s := r.setWords("", "far=osaka"); !noted(s, "only n1 (node1) and n2 (node2) can still vote") {
 			t.Errorf("a far zone among three: %+v", s)
 		}
 

@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/daemon/nat"
-	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // countRelays lowers the machines that may fail to what the relays allow. seen is the map without
@@ -30,10 +29,7 @@ func (p *picture) countRelays(seen, fit *honeyant.Map, reports []cluster.NodeRep
 	if spare > 0 {
 		return weakest
 	}
-	name := func(id honeyant.NodeID) string {
-		one, _ := seen.Node(id)
-		return human.Machine(id.String(), one.Name)
-	}
+	name := func(id honeyant.NodeID) string { return machineName(seen, id) }
 	weakest = alerts.Path{From: name(path.From), To: name(path.To), Broken: path.Kind == nat.None}
 	if len(path.Via) > 0 {
 		weakest.Relay = name(path.Via[0])
