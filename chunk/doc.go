@@ -18,7 +18,7 @@
 //	C6  After a failed write or sync nothing is retried, all that waited fail, and the store
 //	    is failing until it is opened anew [9].
 //	C7  A read gives bytes that passed their frame's CRC, seeded with chunk ID and frame
-//	    number, or an error [36].
+//	    number, or an error [36]. For some blocks, that CRC is resumed at their start.
 //	C8  Never more than the capacity is allocated, puts leave a twentieth of it free for
 //	    compaction, and deletes need no space.
 //	C9  Records with flags or versions from the future make the store read-only [34].

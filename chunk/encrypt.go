@@ -33,13 +33,13 @@ func (s *Store) bindKey(op string) error {
 	})
 }
 
-// maskedCRCs encrypts or decrypts the frame CRCs, which would let anybody confirm a guess of the
-// content. They use the key stream after the longest body.
-func (r *record) maskedCRCs(key *diskkey.Key) []uint32 {
-	mask := make([]byte, 4*len(r.crcs))
-	key.XOR(mask, mask, r.iv, MaxLength)
-	crcs := make([]uint32, len(r.crcs))
-	for i, crc := range r.crcs {
+// maskedCRCs encrypts or decrypts CRCs, which would let anybody confirm a guess of the content. They
+// use the key stream after the longest body. skip is the number of CRCs that come before them.
+func (r *record) maskedCRCs(key *diskkey.Key, list []uint32, skip int) []uint32 {
+	mask := make([]byte, 4*len(list))
+	key.XOR(mask, mask, r.iv, int64(MaxLength+4*skip))
+	crcs := make([]uint32, len(list))
+	for i, crc := range list {
 		crcs[i] = crc ^ binary.BigEndian.Uint32(mask[4*i:])
 	}
 	return crcs
@@ -55,7 +55,8 @@ func (r *record) masked(key *diskkey.Key) *record {
 		m.status = suspect
 		return &m
 	}
-	m.crcs = r.maskedCRCs(key)
+	m.crcs = r.maskedCRCs(key, r.crcs, 0)
+	m.blockCRCs = r.maskedCRCs(key, r.blockCRCs, len(r.crcs))
 	m.sum = SumOfCRCs(m.sum.Length, m.crcs)
 	return &m
 }

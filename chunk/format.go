@@ -14,7 +14,8 @@ import (
 // The numbers of doc/format/segment.md.
 const (
 	sectorSize  = 4096
-	metaSectors = 2 // header and state of a record
+	metaSectors = 2  // header and state of a record
+	stateFixed  = 64 // bytes of a state before the frame CRCs
 	version     = 1
 
 	magicStore   = "HNYSTORE"
@@ -159,6 +160,8 @@ type record struct {
 	stored  uint32     // bytes of the body on disk
 	ends    []uint32   // where each frame ends in the body, with flagCompressed
 	iv      diskkey.IV // with flagEncrypted
+
+	blockCRCs []uint32 // all or none; see blocks.go
 }
 
 // storedAt returns where a frame begins in the body, or the body's end for the one after the last.
@@ -217,8 +220,24 @@ func (r *record) encodeState(b []byte, seed uint32) {
 	binary.BigEndian.PutUint32(b[52:], r.sum.CRC)
 	binary.BigEndian.PutUint32(b[56:], uint32(len(r.crcs)))
 	binary.BigEndian.PutUint16(b[10:], r.flags)
-	r.encodeFrames(b[64:])
+	binary.BigEndian.PutUint32(b[60:], uint32(len(r.blockCRCs)))
+	r.encodeFrames(b[stateFixed:])
+	for i, crc := range r.blockCRCs {
+		binary.BigEndian.PutUint32(b[stateFixed+framesSize(r.sum.Length, r.flags)+4*i:], crc)
+	}
 	sealCRC(b[:sectorSize], seed)
+}
+
+// framesSize returns how many bytes encodeFrames writes.
+func framesSize(length uint32, flags uint16) int {
+	n := 4 * Frames(length)
+	if flags&flagCompressed != 0 {
+		n *= 2
+	}
+	if flags&flagEncrypted != 0 {
+		n += len(diskkey.IV{})
+	}
+	return n
 }
 
 // encodeFrames writes the frame CRCs, and what the flags add.
@@ -289,8 +308,22 @@ func stateOf(b []byte, gen honeyant.Generation, seed uint32) (record, bool) {
 		return r, false
 	}
 	r.flags = binary.BigEndian.Uint16(b[10:])
-	ok := r.decodeFrames(b[64:])
+	ok := r.decodeFrames(b[stateFixed:])
+	r.decodeBlockCRCs(b)
 	return r, ok && sectorsFor(r.stored)+metaSectors <= r.sectors && SumOfCRCs(r.sum.Length, r.crcs) == r.sum
+}
+
+// decodeBlockCRCs takes the block CRCs from a state sector, if it has all of them.
+func (r *record) decodeBlockCRCs(state []byte) {
+	n := binary.BigEndian.Uint32(state[60:])
+	if int64(n) != int64(blockCRCsOf(r.sum.Length)) || !keepsBlockCRCs(r.sum.Length) {
+		return
+	}
+	list := state[stateFixed+framesSize(r.sum.Length, r.flags):]
+	r.blockCRCs = make([]uint32, n)
+	for i := range r.blockCRCs {
+		r.blockCRCs[i] = binary.BigEndian.Uint32(list[4*i:])
+	}
 }
 
 // decodeFrames reads what encodeFrames wrote, and reports whether it is valid.

@@ -24,15 +24,7 @@ func packedSize(n int64) int64 { return (n + packUnit - 1) &^ (packUnit - 1) }
 
 // headSize returns the bytes that the head of a chunk of this length needs.
 func headSize(length uint32, flags uint16) uint32 {
-	frames := uint32(Frames(length))
-	n := packedFixed + 4*frames
-	if flags&flagEncrypted != 0 {
-		n += 16
-	}
-	if flags&flagCompressed != 0 {
-		n += 4 * frames
-	}
-	return n
+	return uint32(packedFixed + framesSize(length, flags))
 }
 
 // weight returns the bytes that compaction would leave of the record.

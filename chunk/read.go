@@ -165,8 +165,9 @@ func (s *Store) Stat(id honeyant.ChunkID, gen honeyant.Generation) (Info, error)
 	return Info{ID: id, Generation: rec.gen, Sum: rec.sum}, nil
 }
 
-// ReadAt reads bytes of a chunk from off on, verified; only the frames touched are read. Generation
-// 0 means any. It returns fewer bytes than asked only at the chunk's end, then with io.EOF.
+// ReadAt reads bytes of a chunk from off on, verified; only the frames touched are read, or their
+// blocks. Generation 0 means any. It returns fewer bytes than asked only at the chunk's end, then
+// with io.EOF.
 //
 // Kinds: NotExist, Stale, Corrupt (a frame does not match, or the disk cannot read it).
 func (s *Store) ReadAt(id honeyant.ChunkID, gen honeyant.Generation, p []byte, off uint32) (int, error) {
@@ -246,10 +247,10 @@ func (seg *segment) readBody(rec *record, p []byte, off uint32) error {
 			continue
 		}
 		b := seg.frames.get()
-		err := seg.readFrames(rec, frame, b[:size])
-		n := 0
+		n := min(len(p), size-int(in))
+		_, _, err := seg.readBlocks(rec, frame, int(in), int(in)+n, b[:])
 		if err == nil {
-			n = copy(p, b[in:size])
+			copy(p, b[in:size])
 		}
 		seg.frames.put(b)
 		if err != nil {
@@ -265,19 +266,27 @@ func (r *record) frameSize(frame uint32) int {
 	return int(min(honeyant.FrameSize, r.sum.Length-frame*honeyant.FrameSize))
 }
 
+// readBodyAt fills p from an offset of the stored body, and decrypts it. It verifies nothing.
+func (seg *segment) readBodyAt(rec *record, p []byte, off uint32) error {
+	n, err := readFull(seg.file, p, rec.bodyOffset()+int64(off))
+	if err != nil {
+		return err
+	}
+	if n < len(p) {
+		return fmt.Errorf("the segment ends inside the record")
+	}
+	if rec.flags&flagEncrypted != 0 {
+		seg.key.XOR(p, p, rec.iv, int64(off))
+	}
+	return nil
+}
+
 // readFrames reads whole frames from first on into p and checks each.
 func (seg *segment) readFrames(rec *record, first uint32, p []byte) error {
 	from := rec.storedAt(first)
 	stored := p[:rec.storedAt(first+uint32(Frames(uint32(len(p)))))-from]
-	n, err := readFull(seg.file, stored, rec.bodyOffset()+int64(from))
-	if err != nil {
+	if err := seg.readBodyAt(rec, stored, from); err != nil {
 		return err
-	}
-	if n < len(stored) {
-		return fmt.Errorf("the segment ends inside the record")
-	}
-	if rec.flags&flagEncrypted != 0 {
-		seg.key.XOR(stored, stored, rec.iv, int64(from))
 	}
 	if len(stored) < len(p) {
 		if err := seg.codecs.expandFrames(rec, first, p); err != nil {

@@ -272,7 +272,7 @@ func (s *Store) Usage() Usage {
 	u.MemoryBytes = s.index.bytes() + rowMemory*int64(len(s.segments.rows)) + int64(s.options.Streams)*slabSize
 	for i := range s.cache {
 		if r := s.cache[i].Load(); r != nil {
-			u.MemoryBytes += 128 + 4*int64(len(r.crcs)+len(r.ends))
+			u.MemoryBytes += 128 + 4*int64(len(r.crcs)+len(r.ends)+len(r.blockCRCs))
 		}
 	}
 	return u

@@ -3,7 +3,6 @@ package chunk
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/diskkey"
@@ -73,6 +72,9 @@ func (s *Store) Create(id honeyant.ChunkID, length uint32) (*Writer, error) {
 			class, w.rec.head = classPacked, headSize(length, flags)
 		}
 	}
+	if class == classLarge && s.upgraded.Load() && keepsBlockCRCs(length) {
+		w.rec.blockCRCs = make([]uint32, 0, blockCRCsOf(length))
+	}
 	var err error
 	if w.place, err = s.reserve(op, class, w.size(length), false); errors.Is(err, honeyant.NoSpace) && s.logs.yield(id) {
 		w.place, err = s.reserve(op, class, w.size(length), true)
@@ -109,7 +111,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 	defer w.store.wg.Done()
 	for rest := p; len(rest) > 0; {
 		n := min(len(rest), honeyant.FrameSize-int(w.inFrame))
-		w.frame = crc32.Update(w.frame, castagnoli, rest[:n])
+		w.addToFrame(rest[:n])
 		if err := w.take(rest[:n]); err != nil {
 			return len(p) - len(rest), err
 		}
@@ -174,7 +176,7 @@ func (w *Writer) verify(op string, data []byte, crc uint32) error {
 	if w.inFrame != 0 || len(data) == 0 || len(data) > honeyant.FrameSize {
 		return w.stick(honeyant.E(op, honeyant.Invalid, w.rec.id.String(), fmt.Errorf("a frame of %d bytes at %d", len(data), w.length)))
 	}
-	w.frame = crc32.Update(w.frame, castagnoli, data)
+	w.addToFrame(data)
 	if w.frame != crc {
 		return w.stick(corrupt(op, w.rec.id.String(), "frame %d does not match its checksum", len(w.rec.crcs)))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/disk"
+	"github.com/honeyant/honeyant/internal/util/crcjoin"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/memnet"
@@ -50,6 +51,10 @@ type bent struct {
 	corrupt atomic.Bool // what is read differs from its checksum
 	lie     atomic.Bool // the same, and the store does not notice
 	full    atomic.Bool
+
+	real      *chunk.Store
+	partBytes atomic.Int64 // read by ReadPart
+	noParts   atomic.Bool  // it has only the methods of a ChunkStore
 }
 
 func (b *bent) Create(id honeyant.ChunkID, length uint32) (replica.Writer, error) {
@@ -77,6 +82,18 @@ func (b *bent) ReadFrames(id honeyant.ChunkID, gen honeyant.Generation, first ui
 	return r, err
 }
 
+func (b *bent) ReadPart(id honeyant.ChunkID, gen honeyant.Generation, n uint32, from, to int, buf *[honeyant.FrameSize]byte) (crcjoin.Part, uint32, error) {
+	if b.corrupt.Load() {
+		return crcjoin.Part{}, 0, honeyant.E("test", honeyant.Corrupt, id.String(), nil)
+	}
+	part, crc, err := b.real.ReadPart(id, gen, n, from, to, buf)
+	if b.lie.Load() && err == nil {
+		part.Data[len(part.Data)/2] ^= 1
+	}
+	b.partBytes.Add(int64(len(part.Data)))
+	return part, crc, err
+}
+
 // here is a node's replica.Local.
 type here struct {
 	id    honeyant.StoreID
@@ -84,6 +101,9 @@ type here struct {
 }
 
 func (h here) Store(id honeyant.StoreID) (replica.ChunkStore, bool) {
+	if b, ok := h.store.(*bent); ok && b.noParts.Load() {
+		return struct{ replica.ChunkStore }{b}, id == h.id
+	}
 	return h.store, id == h.id && h.id != 0
 }
 
@@ -115,7 +135,7 @@ func (c *colony) start(id honeyant.NodeID, network rpc.Network, d *disk.Memory) 
 			c.t.Fatal(err)
 		}
 		n.real = s
-		n.store = &bent{ChunkStore: replica.Wrap(s)}
+		n.store = &bent{ChunkStore: replica.Wrap(s), real: s}
 		local = here{storeOf(id), n.store}
 	}
 	n.client = replica.New(replica.Options{

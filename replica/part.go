@@ -65,26 +65,50 @@ func (s *Server) readParts(ctx context.Context, st *stream, r *request, store Ch
 		return s.fault(st, err)
 	}
 	defer release(s.reads)
+	parts, ok := store.(partReader)
+	if !ok {
+		parts = wholeFrames{store}
+	}
 	buf := readPool.Get().(*[readBatch]byte)
 	defer readPool.Put(buf)
-	frame, room := buf[:honeyant.FrameSize], buf[honeyant.FrameSize:]
+	frame, room := (*[honeyant.FrameSize]byte)(buf[:]), buf[honeyant.FrameSize:]
 	for n := r.first / honeyant.FrameSize; n*honeyant.FrameSize < r.first+r.length; n++ {
 		from, to := partOf(n, r.first, r.length)
-		got, err := store.ReadFrames(r.chunk, r.generation, n, frame)
+		part, crc, err := parts.ReadPart(r.chunk, r.generation, n, from, to, frame)
 		if err != nil {
 			return s.fault(st, err)
 		}
-		if got.N < to {
-			return s.fault(st, honeyant.E(op, honeyant.Corrupt, r.chunk.String(), fmt.Errorf("its frame %d has only %d bytes", n, got.N)))
-		}
-		h := head{length: uint32(restSums + to - from), kind: msgPart, arg: n, crc: got.CRCs[0]}
+		// What was read is summed again. A sum derived from the wanted bytes would cover up damage.
+		part = part.Narrow(from, to)
+		h := head{length: uint32(restSums + to - from), kind: msgPart, arg: n, crc: crc}
 		h.put(room)
-		// Both are summed from the bytes. One derived from the frame's CRC would cover up damage.
-		message := binary.BigEndian.AppendUint32(room[:headSize], payloadCRC(frame[:from]))
-		message = binary.BigEndian.AppendUint32(message, payloadCRC(frame[to:got.N]))
-		if err := st.write(append(message, frame[from:to]...), s.o.Patience); err != nil {
+		message := binary.BigEndian.AppendUint32(room[:headSize], part.Before)
+		message = binary.BigEndian.AppendUint32(message, part.After)
+		if err := st.write(append(message, part.Data...), s.o.Patience); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// partReader is a store that can read less than a frame.
+type partReader interface {
+	ReadPart(id honeyant.ChunkID, gen honeyant.Generation, frame uint32, from, to int, buf *[honeyant.FrameSize]byte) (crcjoin.Part, uint32, error)
+}
+
+var _ partReader = wrapped{}
+
+// wholeFrames is the partReader of any other store.
+type wholeFrames struct{ ChunkStore }
+
+// ReadPart returns the whole frame.
+func (w wholeFrames) ReadPart(id honeyant.ChunkID, gen honeyant.Generation, frame uint32, _, to int, buf *[honeyant.FrameSize]byte) (crcjoin.Part, uint32, error) {
+	got, err := w.ReadFrames(id, gen, frame, buf[:])
+	if err != nil {
+		return crcjoin.Part{}, 0, err
+	}
+	if got.N < to {
+		return crcjoin.Part{}, 0, honeyant.E("replica.Read", honeyant.Corrupt, id.String(), fmt.Errorf("its frame %d has only %d bytes", frame, got.N))
+	}
+	return crcjoin.Part{Data: buf[:got.N]}, got.CRCs[0], nil
 }

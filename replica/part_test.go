@@ -95,6 +95,39 @@ func TestPartsAreCheckedFromWriterToReader(t *testing.T) {
 	})
 }
 
+// An upgraded store reads only a block, and the reader still checks the writer's CRC of the frame.
+func TestPartsComeFromBlocks(t *testing.T) {
+	const block = 8 << 10
+	synctest.Test(t, func(t *testing.T) {
+		c := newColony(t, 1)
+		defer c.end()
+		c.level.Store(feature.PartialFrames)
+		store := c.nodes[1].store
+		if err := store.real.Upgrade(); err != nil {
+			t.Fatal(err)
+		}
+		id, data := newText()
+		ref, err := c.client().Write(t.Context(), id, data, []honeyant.StoreID{10}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for off := frame; off < 2*frame; off += 4096 {
+			c.mustRead(ref, data, off, 4096)
+			if n := store.partBytes.Swap(0); n != block {
+				t.Errorf("the store read %d bytes for the page at %d", n, off)
+			}
+		}
+		store.lie.Store(true) // in the middle of each block
+		for _, off := range []int{0, block/2 - 50, block - 100} {
+			c.mustBeDamaged("the store's memory", ref, frame+3*block+off)
+		}
+		store.noParts.Store(true) // now in the middle of each frame
+		c.mustBeDamaged("a store without parts", ref, frame)
+		store.lie.Store(false)
+		c.mustRead(ref, data, 2*frame-100, 4096)
+	})
+}
+
 // A part that is sound in itself must not pass for another chunk or place.
 func TestPartsPassNowhereElse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

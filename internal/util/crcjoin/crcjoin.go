@@ -20,6 +20,28 @@ func Join(a, b uint32, n int) uint32 {
 	return a ^ b
 }
 
+// Between returns the CRC of B, where a is that of A, ab that of A followed by B, and B has n bytes.
+func Between(a, ab uint32, n int) uint32 { return Join(a, ab, n) }
+
+// Part is some bytes of a string, with the CRCs of the rest.
+type Part struct {
+	Data          []byte
+	Head, Tail    int    // the bytes before and after Data
+	Before, After uint32 // their CRCs
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Narrow returns the part that has the string's bytes [from, to), which must be in p.
+func (p Part) Narrow(from, to int) Part {
+	head, tail := p.Data[:from-p.Head], p.Data[to-p.Head:]
+	return Part{
+		Data: p.Data[from-p.Head : to-p.Head], Head: from, Tail: len(tail) + p.Tail,
+		Before: crc32.Update(p.Before, castagnoli, head),
+		After:  Join(crc32.Checksum(tail, castagnoli), p.After, p.Tail),
+	}
+}
+
 // multiply returns the product modulo the Castagnoli polynomial.
 func multiply(p, q uint32) (product uint32) {
 	for ; p != 0; p <<= 1 {
