@@ -27,7 +27,7 @@ func (fs *FS) GetAttr(cancel <-chan struct{}, in *gofuse.GetAttrIn, out *gofuse.
 	if err := fs.fencedRead(in); err != nil {
 		return status(err)
 	}
-	if err := fs.cache.run(c, fs.cache.BeforeSearch(a.Ino)); err != nil {
+	if err := fs.cache.beforeSearch(c, a.Ino, c.thread); err != nil {
 		return gofuse.EINTR // only the program's death or the mount's end cancels the wait
 	}
 	beforeRead := in.Flags()&gofuse.FUSE_GETATTR_FH != 0

@@ -23,6 +23,8 @@ type cache struct {
 	volume     *volume.Volume
 	minor      *atomic.Uint32
 	generation *uint32
+
+	afterLookups func(thread uint32) bool // proc.AfterLookups
 }
 
 // kernel is the notifications that a transport can send; see kernelcache.Op. Each call returns
@@ -43,7 +45,7 @@ type kernel interface {
 const calmFor = 500 * time.Millisecond
 
 func newCache(v *volume.Volume, o *Options, minor *atomic.Uint32) *cache {
-	k := &cache{volume: v, minor: minor, generation: &o.Incarnation}
+	k := &cache{volume: v, minor: minor, generation: &o.Incarnation, afterLookups: proc.AfterLookups}
 	k.Cache = kernelcache.New(kernelcache.Config{
 		Calm: o.Calm, LazyMtime: o.LazyMtime, Log: o.Log, Idle: proc.Idle, Runtime: proc.Runtime,
 		Nudges:   func(thread uint32) bool { return k.nudges(thread) },
@@ -62,6 +64,32 @@ func (k *cache) run(ctx context.Context, plan kernelcache.Plan) error {
 		return nil
 	}
 	return plan(func(a kernelcache.Action) error { return k.do(ctx, a) })
+}
+
+// inspectAfter is how long a verification of names may take before its thread is inspected.
+const inspectAfter = 2 * time.Millisecond
+
+// beforeSearch carries out BeforeSearch. A rename or a removal checks permissions once more with the
+// directory locked, so that no name can be expired. It has all its names by then and need not wait.
+// The reply gets no timeout, so every other use of a name asks again.
+func (k *cache) beforeSearch(ctx context.Context, dir honeyant.Ino, thread uint32) error {
+	plan := k.BeforeSearch(dir)
+	if plan == nil {
+		return nil
+	}
+	waiting, end := context.WithCancel(ctx)
+	defer end()
+	inspection := time.AfterFunc(inspectAfter, func() {
+		if k.afterLookups(thread) {
+			end()
+		}
+	})
+	defer inspection.Stop()
+	err := k.run(waiting, plan)
+	if waiting.Err() != nil {
+		return ctx.Err()
+	}
+	return err
 }
 
 func (k *cache) do(ctx context.Context, a kernelcache.Action) error {

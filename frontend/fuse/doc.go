@@ -44,7 +44,8 @@
 //	    told about a name expires at once (echo_front.go, doc/internals/inotify.md).
 //	F15 A file that is the root of a bind mount counts as open (bound.go). [22]
 //	F16 After a recall, no GETATTR of a directory is answered while the kernel has a name in it
-//	    that has changed. A name that has not changed is never invalidated. [14]
+//	    that has changed, except to a thread that will use no name, and without a timeout. A name
+//	    that has not changed is never invalidated. [14]
 //
 // doc/reference/posix.md lists where the kernel makes a mount differ from a local file system.
 package fuse

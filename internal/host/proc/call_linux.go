@@ -68,6 +68,36 @@ func RenameNames(thread uint32) (names []string, known bool) {
 	return names, true
 }
 
+// AfterLookups reports whether a thread that waits for a reply is known to check permissions for a
+// rename or a removal. The kernel has looked up the names by then. It needs CAP_SYS_ADMIN.
+func AfterLookups(thread uint32) bool {
+	asleep := len(systemCall(thread)) > 0 // the stack of a running thread may be an earlier one
+	return asleep && checksChange(read(Of(thread).path("stack")))
+}
+
+// checksChange is AfterLookups for the text of a kernel stack, which has the innermost frame first.
+// The whole chain must match: overlayfs looks up names inside its own vfs_rename.
+func checksChange(stack string) bool {
+	inCheck := false
+	for line := range strings.Lines(stack) {
+		_, frame, _ := strings.Cut(line, " ")
+		frame, _, _ = strings.Cut(frame, "+")
+		frame, _, _ = strings.Cut(frame, ".") // the compiler's copies of a function have a suffix
+		switch frame {
+		case "fuse_permission", "fuse_perm_getattr":
+			inCheck = true
+		case "inode_permission", "may_delete", "may_delete_dentry", "may_create", "may_create_dentry":
+		case "vfs_rename", "vfs_unlink", "vfs_rmdir":
+			return inCheck
+		default:
+			if inCheck {
+				return false
+			}
+		}
+	}
+	return false
+}
+
 // systemCall waits until a thread sleeps, and returns the number and arguments of its system call.
 func systemCall(thread uint32) []string {
 	for began := time.Now(); time.Since(began) < sleepDeadline; time.Sleep(sleepPoll) {

@@ -27,3 +27,26 @@ func TestOnlyAProgramsOwnCallShowsItsWork(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheCheckOfAChangeComesAfterItsLookups(t *testing.T) {
+	const asking = "request_wait_answer __fuse_simple_request fuse_do_getattr "
+	for frames, want := range map[string]bool{
+		asking + "fuse_permission inode_permission may_delete_dentry vfs_rename filename_renameat2": true,
+		asking + "fuse_perm_getattr inode_permission.part.0 may_delete vfs_unlink do_unlinkat":      true,
+		asking + "fuse_permission inode_permission vfs_rename do_renameat2":                         true,
+		asking + "fuse_permission inode_permission link_path_walk path_parentat do_renameat2":       false,
+		asking + "fuse_permission inode_permission lookup_one_common ovl_rename vfs_rename":         false,
+		asking + "fuse_permission inode_permission ovl_permission inode_permission vfs_rename":      false,
+		asking + "fuse_getattr vfs_statx": false,
+		"request_wait_answer vfs_rename":  false,
+		"":                                false,
+	} {
+		var stack strings.Builder
+		for frame := range strings.FieldsSeq(frames) {
+			fmt.Fprintf(&stack, "[<0>] %s+0xa9/0x170 [fuse]\n", frame)
+		}
+		if checksChange(stack.String()) != want {
+			t.Errorf("%s: want %v", frames, want)
+		}
+	}
+}
