@@ -33,8 +33,8 @@ func (s *Store) bindKey(op string) error {
 	})
 }
 
-// maskedCRCs encrypts or decrypts CRCs, which would let anybody confirm a guess of the content. They
-// use the key stream after the longest body. skip is the number of CRCs that come before them.
+// maskedCRCs encrypts or decrypts CRCs, which would let anybody confirm a guess of the content.
+// They use the key stream after the longest body. skip is the number of CRCs before them.
 func (r *record) maskedCRCs(key *diskkey.Key, list []uint32, skip int) []uint32 {
 	mask := make([]byte, 4*len(list))
 	key.XOR(mask, mask, r.iv, int64(MaxLength+4*skip))

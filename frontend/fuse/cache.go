@@ -69,7 +69,7 @@ func (k *cache) run(ctx context.Context, plan kernelcache.Plan) error {
 // inspectAfter is how long a verification of names may take before its thread is inspected.
 const inspectAfter = 2 * time.Millisecond
 
-// beforeSearch carries out BeforeSearch. A rename or a removal checks permissions once more with the
+// beforeSearch carries out BeforeSearch. A rename or a removal checks permissions again with the
 // directory locked, so that no name can be expired. It has all its names by then and need not wait.
 // The reply gets no timeout, so every other use of a name asks again.
 func (k *cache) beforeSearch(ctx context.Context, dir honeyant.Ino, thread uint32) error {

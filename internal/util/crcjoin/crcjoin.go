@@ -20,7 +20,7 @@ func Join(a, b uint32, n int) uint32 {
 	return a ^ b
 }
 
-// Between returns the CRC of B, where a is that of A, ab that of A followed by B, and B has n bytes.
+// Between returns the CRC of B, which has n bytes, from those of A and of A followed by B.
 func Between(a, ab uint32, n int) uint32 { return Join(a, ab, n) }
 
 // Part is some bytes of a string, with the CRCs of the rest.
