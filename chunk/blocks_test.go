@@ -110,6 +110,7 @@ func TestPartsOfAnyRecord(t *testing.T) {
 		s := open(t, disk.NewMemory(0), encoded)
 		if c.upgrade {
 			must(t, s.Upgrade())
+			s.EnableBlockCRCs()
 		}
 		data := mixed(1, c.length)
 		mustPut(t, s, idOf(1), data)

@@ -21,6 +21,7 @@ func upgraded(t testing.TB, fs disk.FS, o chunk.Options) *chunk.Store {
 	t.Helper()
 	s := open(t, fs, o)
 	must(t, s.Upgrade())
+	s.EnableBlockCRCs()
 	return s
 }
 

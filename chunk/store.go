@@ -97,6 +97,7 @@ type Store struct {
 	noReserve    atomic.Bool
 	noPunch      atomic.Bool
 	upgraded     atomic.Bool
+	blockCRCs    atomic.Bool // new records get them
 
 	copying     bool        // see copying.go
 	unballasted atomic.Bool // the room for dead marks was needed

@@ -72,7 +72,7 @@ func (s *Store) Create(id honeyant.ChunkID, length uint32) (*Writer, error) {
 			class, w.rec.head = classPacked, headSize(length, flags)
 		}
 	}
-	if class == classLarge && s.upgraded.Load() && keepsBlockCRCs(length) {
+	if class == classLarge && s.blockCRCs.Load() && keepsBlockCRCs(length) {
 		w.rec.blockCRCs = make([]uint32, 0, blockCRCsOf(length))
 	}
 	var err error

@@ -85,6 +85,11 @@ func (n events) mapChanged(_, now *honeyant.Map) {
 	if wire.LevelOf(now) >= feature.PackedStores {
 		n.stores.upgrading.Do(func() { n.start(n.stores.upgrade) })
 	}
+	if wire.LevelOf(now) >= feature.BlockCRCs {
+		for _, store := range n.stores.open {
+			store.EnableBlockCRCs()
+		}
+	}
 	if self, ok := now.Node(n.identity.Self()); ok && self.State == honeyant.NodeRemoved {
 		newRemoval(n.Node).stop()
 		return

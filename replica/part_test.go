@@ -103,6 +103,7 @@ func TestPartsComeFromBlocks(t *testing.T) {
 		defer c.end()
 		c.level.Store(feature.PartialFrames)
 		store := c.nodes[1].store
+		store.real.EnableBlockCRCs()
 		if err := store.real.Upgrade(); err != nil {
 			t.Fatal(err)
 		}

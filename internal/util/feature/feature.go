@@ -82,5 +82,6 @@ const (
 	GrowingFiles   = 5 // an inode tells since which version it has only grown
 	ListedXattrs   = 5 // a listing may tell the extended attributes of its entries
 	PartialFrames  = 5 // a store sends only the wanted bytes of a frame
+	BlockCRCs      = 5 // a store keeps the checksums that let it read a part of a frame
 	ObjectLock     = 5 // objects stay locked while they are needed
 )
