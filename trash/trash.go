@@ -85,8 +85,9 @@ func (b Bin) scanAfter(table byte, after uint64, fn func(id uint64, d *record.De
 	return cmp.Or(err, damaged)
 }
 
-// reapWait is how long a deleted file that nobody has open may take to reach the trash.
-const reapWait = 3 * time.Second
+// reapWait is how long a deleted file that nobody has open may take to reach the trash. The leader
+// holds a replaced one back for up to 4 s.
+const reapWait = 5 * time.Second
 
 // settle waits for recent deletions at a path. Looking it up makes its holder flush them.
 func (b Bin) settle(ctx context.Context, at string) error {
