@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
+	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
@@ -169,7 +170,8 @@ func (f *farCopier) reach(place honeyant.FarPlace) (*honeyant.Map, error) {
 	}
 	for _, id := range stores {
 		if s, _ := m.Store(id); !m.StoreUp(id) {
-			return nil, fmt.Errorf("%s is down", s.Node)
+			host, _ := m.Node(s.Node)
+			return nil, fmt.Errorf("%s is down", human.Machine(s.Node.String(), host.Name))
 		}
 	}
 	if place.Bucket != 0 {
