@@ -41,7 +41,7 @@ var limits = map[string]float64{
 	"a line of a followed log meanwhile":    1,
 	"the slowest line of a followed log":    35,
 	"cat of a log with O_SYNC, per read":    2,
-	"a line of a log with O_SYNC meanwhile": 4,
+	"a line of a log with O_SYNC meanwhile": 3.6, // 4.2 if the reader takes turns
 	"the slowest line of a log with O_SYNC": 12,
 
 	"a photo's stat and first 64 KB, cold": 0.5,
