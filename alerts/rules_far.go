@@ -18,6 +18,8 @@ type Far struct {
 	Every      time.Duration // how often it should get one
 	Bytes      int64         // that have not arrived
 	Problem    string
+
+	Unconfirmed bool // a zone that keeps old data after a restore
 }
 
 // A far copy is late after so many intervals, but not before leastFarLimit.
@@ -33,6 +35,11 @@ func (v *view) far() {
 	v.farAlone()
 	for _, one := range v.Far {
 		place, limit := one.Kind+" "+one.Name, max(leastFarLimit, farIntervals*one.Every)
+		if one.Unconfirmed {
+			v.add(Finding{Key: "unconfirmed/zone/" + one.Name, Level: Notice, Shown: true,
+				Title: fmt.Sprintf("The far zone %s keeps all data from before the last restore.", one.Name),
+				Do:    "If your files are all there, let it delete what is unused: honeyant fsck --confirm-incarnation"})
+		}
 		f := Finding{Key: one.key(), Level: Warning, Effect: Weaker, Stage: 1, Repeat: day,
 			Over: fmt.Sprintf("The far copy in %s is up to date.", place)}
 		switch {

@@ -201,6 +201,7 @@ func TestARestoreSparesTheOtherFarPlaces(t *testing.T) {
 				clustertest.Sleep(10 * time.Second)
 				_ = f.TryStop(2) // a former voter exits once after a restore
 				f.Start(2)
+				f.await("status tells of the zone", func() bool { return says(status(f.Cluster), "keeps all data from before") })
 				f.must(f.at().Remove(f.TB.Context(), "d/shared"))
 				for range 2 {
 					f.backUpNow()

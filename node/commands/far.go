@@ -41,6 +41,7 @@ func (fr *farReport) addTo(ctx context.Context, p *picture) error {
 			places = append(places, one.Policy.Far)
 		}
 	}
+	restored := retention.NewCatalog(applied{fr.state}, fr.state.View()).Restored()
 	for _, place := range places {
 		s, err := fr.status(ctx, p.m, place)
 		if err != nil {
@@ -48,6 +49,7 @@ func (fr *farReport) addTo(ctx context.Context, p *picture) error {
 		}
 		s.Paths = fr.paths(ctx, policies, place)
 		one := alerts.Far{Kind: s.Kind, Name: s.Name, Every: fr.every, Bytes: s.LagBytes, Problem: s.Problem}
+		one.Unconfirmed = restored && place.Bucket == 0 // the report on buckets tells of those
 		if s.LagSeconds != nil {
 			one.Restorable, one.Lag = true, time.Duration(*s.LagSeconds*float64(time.Second))
 		}
