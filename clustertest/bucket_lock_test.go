@@ -152,6 +152,12 @@ func outliving(t *testing.T, doomed func(kept, later []string) []string, test fu
 
 func TestRestorePassesOverAPointWithoutItsVersions(t *testing.T) {
 	outliving(t, func(_, later []string) []string { return later }, func(f *farColony, source buckets.Source) {
+		found, err := buckets.Recover(f.TB.Context(), source)
+		f.must(err)
+		found.Close()
+		if !strings.Contains(fmt.Sprint(found.PassedOver), "--allow-missing") {
+			f.TB.Errorf("the reason is %v", found.PassedOver)
+		}
 		h, report := f.RebuildWithReport(source)
 		if report.Lost > 0 {
 			f.TB.Errorf("%+v", report)

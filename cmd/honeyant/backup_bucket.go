@@ -65,7 +65,11 @@ func (f *fromFlags) open(ctx context.Context, o *options) (_ *buckets.Recovery, 
 		}
 		return nil, err
 	}
-	return locally(ctx, o, func(ctx context.Context) (*buckets.Recovery, error) { return buckets.Recover(ctx, s) })
+	source, err := locally(ctx, o, func(ctx context.Context) (*buckets.Recovery, error) { return buckets.Recover(ctx, s) })
+	if err == nil && source.PassedOver != nil {
+		command.PrintText(os.Stderr, "Warning: ", source.PassedOver.Error()+".")
+	}
+	return source, err
 }
 
 // find verifies the backups in the bucket, or without one those in the stores of s.

@@ -37,6 +37,7 @@ type Recovery struct {
 	Incarnation uint32          // the highest that has used the bucket
 	Trial       bool            // see Source
 	ReadOnly    error           // after Claim: why the restored colony only reads the bucket
+	PassedOver  error           // what a newer backup than the chosen one lacks of its file data
 
 	client  *bucket.Client
 	marker  marker

@@ -70,6 +70,7 @@ func (r *Recovery) checkBackups(ctx context.Context, b *backupStore, withData bo
 		}
 		absent, err := r.countAbsent(ctx, f)
 		if absent == 0 || err != nil {
+			r.PassedOver = refusal
 			return err
 		}
 		f.Missing++
