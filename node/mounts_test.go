@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // makeFile makes a file without Go's poller, which would ask the mount that this process serves.
@@ -75,6 +76,21 @@ func (p *point) status() (s admin.Status) {
 		p.t.Fatal(err)
 	}
 	return s
+}
+
+// mountID returns the kernel's ID of what is mounted at the point, or 0.
+func (p *point) mountID() (id int) {
+	p.t.Helper()
+	all, err := proc.Mounts()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	for _, m := range all {
+		if m.Point == p.path {
+			id = m.ID
+		}
+	}
+	return id
 }
 
 // back waits until the mount is there, and checks that it works.
@@ -155,11 +171,14 @@ func TestMountsTakenOff(t *testing.T) {
 		t.Cleanup(func() { _ = unix.Close(fd) }) // its file system is gone
 	}
 	use()
+	ended := p.mountID()                                                          // no other mount gets it while the file is open
 	if err := unix.Unmount(p.path, unix.MNT_FORCE); !errors.Is(err, unix.EBUSY) { // ends the connection and leaves the mount
 		t.Errorf("umount -f of a mount in use: %v", err)
 	}
-	for len(p.status().Mounts) > 0 { // until the daemon has noticed
-		time.Sleep(time.Millisecond)
+	for began := time.Now(); p.mountID() == ended; time.Sleep(time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			t.Fatal("the daemon does not take the dead mount away")
+		}
 	}
 	p.back("the end of the connection")
 
