@@ -18,7 +18,7 @@ const (
 	innerBlocks = honeyant.FrameSize/blockSize - 1 // of a frame; the last block ends with its CRC
 )
 
-// EnableBlockCRCs lets new records keep block CRCs, which belong to level 5, until the store closes.
+// EnableBlockCRCs gives new records the block CRCs of level 5, until the store closes.
 func (s *Store) EnableBlockCRCs() { s.blockCRCs.Store(true) }
 
 // blockCRCsOf returns how many block CRCs a chunk of length bytes has: one for each block that does
