@@ -47,6 +47,7 @@ func TestPolicyChangesWhatItNames(t *testing.T) {
 		}
 		made := fill(c, 1, "a", 3, 2<<20)
 		c.Eventually("three copies", time.Minute, func() bool { return whole(c) && usedOn(c, 2) > 6<<20 && usedOn(c, 3) > 6<<20 })
+		awaitSafe(c)
 		if s := status(c); s.CanLose != 1 || !says(s, "copies=5 is asked for") {
 			t.Errorf("may lose %d: %q", s.CanLose, s.Summary)
 		}
@@ -77,6 +78,7 @@ func TestPinnedToOneStore(t *testing.T) {
 	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
 		made := fill(c, 2, "before", 3, 2<<20)
 		c.Eventually("two copies", time.Minute, func() bool { return whole(c) })
+		awaitSafe(c)
 		if s := status(c); s.CanLose != 1 || says(s, "one copy") {
 			t.Errorf("may lose %d: %q", s.CanLose, s.Summary)
 		}
