@@ -27,10 +27,10 @@ type device struct {
 	mu     sync.RWMutex // held while a message is written
 	closed bool         // guarded by mu
 
-	notifier func() (*holder.Notifier, error) // nil if no holder has the connection
-	idle     chan *holder.Notifier
-	nudger   atomic.Int64 // the process ID of the latest notifier, which also runs the nudges
-	refused  atomic.Int64 // the instant when the holder last refused a notifier
+	notifiers *notifiers // nil if no holder has the connection
+	idle      chan *holder.Notifier
+	nudger    atomic.Int64 // the process ID of the latest notifier, which also runs the nudges
+	refused   atomic.Int64 // the instant when the holder last refused a notifier
 }
 
 const (
@@ -113,7 +113,7 @@ func (d *device) write(message ...[]byte) error {
 // notify writes a notification, as holder.WriteNotice does. If it may wait for a request, the
 // holder writes it where possible: that wait would keep a killed daemon from exiting.
 func (d *device) notify(notice []byte, waits bool) error {
-	if waits && d.notifier != nil {
+	if waits && d.notifiers != nil {
 		if answered, err := d.relay(notice); answered {
 			return err
 		}
@@ -134,7 +134,7 @@ func (d *device) relay(notice []byte) (answered bool, err error) {
 		if instant.Time(d.refused.Load()).Age() < askHolderAgain {
 			return false, nil
 		}
-		if n, err = d.notifier(); err != nil {
+		if n, err = d.notifiers.open(); err != nil {
 			d.refused.Store(int64(instant.Now()))
 			return false, err
 		}
@@ -164,7 +164,7 @@ func (d *device) raiseSize(ino, size uint64, busy bool) error {
 
 // runNudge has the holder run the nudge where possible, for the same reason as notify.
 func (d *device) runNudge(p nudge.Call) error {
-	if d.notifier != nil {
+	if d.notifiers != nil {
 		if answered, err := d.relay(p.Encode()); answered {
 			return err
 		} else if p.Mtime { // speed is not worth a daemon that cannot exit
@@ -194,6 +194,9 @@ func (d *device) storePages(ino uint64, off int64, data []byte) error {
 
 // close does not wait for a notification in progress, which may wait for the next daemon.
 func (d *device) close() {
+	if d.notifiers != nil {
+		d.notifiers.close()
+	}
 	shut := func() {
 		defer d.mu.Unlock()
 		d.closed = true
@@ -264,12 +267,7 @@ func (fs *FS) keep(fd int, path string, held *Outlive, forget func()) (stop func
 	}
 	d := &device{fd: dup, path: path, idle: make(chan *holder.Notifier, mostIdleNotifiers)}
 	if held != nil {
-		d.notifier = func() (*holder.Notifier, error) {
-			if client := held.Holder(); client != nil {
-				return client.Notifier(path)
-			}
-			return nil, os.ErrClosed
-		}
+		d.notifiers = &notifiers{held: held, path: path, fd: dup}
 	}
 	k := fs.cache
 	k.kernel = d

@@ -2,7 +2,10 @@ package upgrade_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
@@ -41,8 +44,31 @@ func TestRollingUpgradeKeepsRelayedMounts(t *testing.T) {
 		u.check()
 		over("uring")
 	}
+	for range 3 {
+		m.Crash()
+		m.Launch()
+		awaitOwnRequest(m)
+	}
+	m.Crash()
+	m.Start()
+	u.check()
 	u.finish()
 	m.Stop()
 	m.Start()
 	over("dev")
+}
+
+// awaitOwnRequest returns when a thread of the daemon waits for its own mount, or after the time
+// in which a daemon resumes a mount. A daemon that is killed in that wait cannot exit.
+func awaitOwnRequest(m *machine) {
+	pattern := fmt.Sprintf("/proc/%d/task/*/wchan", m.Daemon().Pid())
+	for began := time.Now(); time.Since(began) < 2*time.Second; {
+		threads, err := filepath.Glob(pattern)
+		m.Colony.Must(err)
+		for _, thread := range threads {
+			if where, _ := os.ReadFile(thread); string(where) == "request_wait_answer" {
+				return
+			}
+		}
+	}
 }

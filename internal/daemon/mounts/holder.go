@@ -56,7 +56,7 @@ func (o *outliving) startEarly(ctx context.Context) {
 		return
 	}
 	if err := o.startHolder(ctx, o.share); err != nil {
-		o.log.Warn("cannot start a holder; Docker may wait while the daemon restarts", "error", err)
+		o.log.Warn("cannot start a holder; Docker and programs may wait longer when the daemon restarts", "error", err)
 	}
 }
 

@@ -76,7 +76,8 @@ func NodeDir(dir string) string {
 }
 
 // findSecond provides for a second holder if the first is from 0.3.0 or older. That one cannot
-// answer what it keeps, and replacing it would leave the mounts without a holder for a moment.
+// answer what it keeps, and that of 0.2.0 writes no notifications. Replacing it would leave the
+// mounts without a holder for a moment.
 func findSecond(m *Table) *outliving {
 	dir := filepath.Join(m.o.Dir, secondDir)
 	if m.o.Hold == nil || !m.outliving.mute && !holder.Listens(dir) {
@@ -91,6 +92,17 @@ func findSecond(m *Table) *outliving {
 	empty.findLeft()
 	empty.resumed()
 	return &empty.outliving
+}
+
+// secondHolder starts the second holder if findSecond has provided for one. Otherwise it returns
+// nil.
+func (m *Table) secondHolder() *holder.Client {
+	o := m.second
+	if o == nil {
+		return nil
+	}
+	o.early.Do(func() { o.startEarly(m.life) })
+	return o.client()
 }
 
 // holders returns the mounts' holder, and then the second if there is one.

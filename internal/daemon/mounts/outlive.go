@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -96,6 +97,10 @@ func (m *Table) findLeft() {
 		}
 	}
 	for _, h := range found.Held {
+		if h.Connection == 0 && filepath.IsAbs(h.Name) { // the second holder's copy of a connection
+			_ = h.File.Close()      // nothing is buffered
+			_ = client.Drop(h.Name) // a holder that does not answer is replaced
+		}
 		if h.Connection == 0 {
 			continue
 		}
@@ -173,7 +178,7 @@ func (m *Table) outlive(ctx context.Context) *fuse.Outlive {
 	if l == nil {
 		return nil
 	}
-	return &fuse.Outlive{Ledger: l, Holder: o.client, Hold: func(path string, connection uint32, fd int, requests *os.File) error {
+	return &fuse.Outlive{Ledger: l, Holder: o.client, Second: m.secondHolder, Hold: func(path string, connection uint32, fd int, requests *os.File) error {
 		return o.hold(ctx, path, connection, fd, requests)
 	}}
 }
