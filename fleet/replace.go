@@ -23,7 +23,18 @@ func (f *fleet) findDead(ctx context.Context, first *host, name string) (node st
 	if first == nil {
 		return refuse("--replace needs a living machine of the colony in the list")
 	}
-	s, err := first.status(ctx)
+	var s admin.Status
+	err = first.until(ctx, settleTime, func() (err error) { // an election may be under way
+		s, err = first.status(ctx)
+		if err == nil && s.Leader == "" {
+			return errNoLeader
+		}
+		return err
+	})
+	if errors.Is(err, errNoLeader) {
+		return refuse("%s reaches no metadata leader, so no machine can join or be removed. Start the others. "+
+			"If they will not return, promote a survivor first: see honeyant help failures", first.name)
+	}
 	if err != nil {
 		return "", err
 	}

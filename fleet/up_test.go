@@ -254,6 +254,20 @@ func TestUpReplacesADeadMachine(t *testing.T) {
 	}
 }
 
+func TestReplacingWithoutALeaderAdvisesAPromotion(t *testing.T) {
+	root, machines := newMachines(t, "one", "two", "three")
+	if _, err := Up(t.Context(), options(t, machines[:2]), Plan{}); err != nil {
+		t.Fatal(err)
+	}
+	machines[1].kill(t)
+	machines[0].write(leaderless, "")
+	before := files(t, root)
+	_, err := Up(t.Context(), options(t, []fakeMachine{machines[0], machines[2]}), Plan{Replace: "two"})
+	if !errors.Is(err, honeyant.NotPermitted) || !strings.Contains(err.Error(), "promote a survivor") || !maps.Equal(before, files(t, root)) {
+		t.Errorf("got %v, want advice without changes", err)
+	}
+}
+
 func TestWaitsShowProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var said []string
