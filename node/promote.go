@@ -28,6 +28,7 @@ type Promotion struct {
 	InSync      bool            // the last leader said that this mirror has everything
 	MirrorKnown bool
 
+	known   *honeyant.Map // the last one, for the names of machines
 	past    consensus.Past
 	damaged bool // its log is
 }
@@ -35,7 +36,7 @@ type Promotion struct {
 // Plan describes the consequences for the operator.
 func (p *Promotion) Plan() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "This machine, %s, will be the only metadata voter of the colony.\n", p.Node)
+	fmt.Fprintf(&b, "This machine, %s, will be the only metadata voter of the colony.\n", nameOf(p.known, p.Node))
 	for _, o := range p.Others {
 		fmt.Fprintf(&b, "%s (%s, %s, a %s) will be cut off: if it is alive, stop it now. It must not go on with its old metadata, and will refuse to.\n", o.ID, o.Name, o.Address, o.Role)
 	}
@@ -43,7 +44,7 @@ func (p *Promotion) Plan() string {
 	mirrored := p.MirrorKnown && p.voters() < 3
 	switch {
 	case p.past.Ahead != 0:
-		fmt.Fprintf(&b, "WARNING: this machine went back in time. The changes that only %s has WILL BE LOST. To keep them, promote that machine instead.", p.past.Ahead)
+		fmt.Fprintf(&b, "WARNING: this machine went back in time. The changes that only %s has WILL BE LOST. To keep them, promote that machine instead.", nameOf(p.known, p.past.Ahead))
 	case p.past.Refilling:
 		b.WriteString("WARNING: this machine lost its metadata and was only partly refilled. The rest WILL BE LOST. Promote another machine if you can.")
 	case p.damaged:
@@ -83,7 +84,7 @@ func InspectPromotion(path string, parts Parts) (*Promotion, error) {
 	if m == nil {
 		return nil, honeyant.E("node.Promote", honeyant.Invalid, path, errors.New("this machine never heard of its colony; there is nothing to promote"))
 	}
-	p := &Promotion{Node: id.Self(), Incarnation: m.Incarnation}
+	p := &Promotion{Node: id.Self(), Incarnation: m.Incarnation, known: m}
 	for _, one := range m.Nodes {
 		if one.ID == id.Self() {
 			p.Role = one.Role

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -51,6 +52,7 @@ func newLosses(o *options) *cobra.Command {
 func listLosses(ctx context.Context, o *options, ack bool) error {
 	var page admin.LossList
 	printed := 0
+	names := sync.OnceValue(func() nameTable { return o.nameTable(ctx) })
 	for more := true; more; more = len(page.Seen.Next) > 0 {
 		last := page.Seen
 		page = admin.LossList{}
@@ -59,7 +61,7 @@ func listLosses(ctx context.Context, o *options, ack bool) error {
 		}
 		var text strings.Builder
 		if !o.json {
-			showLosses(&text, &page, printed)
+			showLosses(&text, &page, printed, names)
 		} else if err := encodeLosses(&text, page, printed); err != nil {
 			return err
 		}
@@ -113,10 +115,10 @@ func encodeLosses(w *strings.Builder, page admin.LossList, printed int) error {
 	return nil
 }
 
-func showLosses(w io.Writer, page *admin.LossList, printed int) {
+func showLosses(w io.Writer, page *admin.LossList, printed int, names func() nameTable) {
 	for i := range page.Losses {
 		l := &page.Losses[i]
-		fmt.Fprintf(w, "%s  %-8s  %s\n", l.Last.Local().Format(time.DateTime), l.Kind, command.Clean(lossText(l)))
+		fmt.Fprintf(w, "%s  %-8s  %s\n", l.Last.Local().Format(time.DateTime), l.Kind, command.Clean(lossText(l, names)))
 	}
 	switch {
 	case len(page.Seen.Next) > 0:
@@ -127,12 +129,12 @@ func showLosses(w io.Writer, page *admin.LossList, printed int) {
 		fmt.Fprintln(w, "No loss is on record.")
 	}
 	if len(page.Elsewhere) > 0 {
-		fmt.Fprintf(w, "Further losses are held by %s. Run this command there.\n", strings.Join(page.Elsewhere, ", "))
+		fmt.Fprintf(w, "Further losses are held by %s. Run this command there.\n", command.Clean(names().join(page.Elsewhere, ", ")))
 	}
 }
 
 // lossText says what was lost, how much, and why.
-func lossText(l *admin.Loss) string {
+func lossText(l *admin.Loss, names func() nameTable) string {
 	what := l.Path
 	switch {
 	case l.Rest:
@@ -144,7 +146,7 @@ func lossText(l *admin.Loss) string {
 	}
 	var facts []string
 	if l.Node != "" {
-		facts = append(facts, l.Node)
+		facts = append(facts, names().of(l.Node))
 	}
 	if l.Count > 1 {
 		facts = append(facts, countText(l.Count))

@@ -59,3 +59,13 @@ func TestPagesOfLossesMakeOneList(t *testing.T) {
 		}
 	}
 }
+
+func TestLossesNameTheirMachines(t *testing.T) {
+	_, text, _ := converse(t, map[string]any{
+		"losses.ls": admin.LossList{Losses: []admin.Loss{{Kind: "write", Path: "/a", Node: "n2"}}, Elsewhere: []string{"n3", "n4"}},
+		"status":    admin.Status{Nodes: []admin.NodeStatus{{ID: "n2", Name: "web"}, {ID: "n3", Name: "mail"}}},
+	}, "", "losses")
+	if !strings.Contains(text, "/a (n2 (web))") || !strings.Contains(text, "held by n3 (mail), n4.") {
+		t.Error(text)
+	}
+}

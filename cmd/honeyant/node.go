@@ -126,11 +126,6 @@ func (o *options) nameOf(ctx context.Context, typed string) string {
 // namesDeadline is short, because a table is complete without the names.
 const namesDeadline = 2 * time.Second
 
-// nameTable has the names of machines by their IDs.
-type nameTable map[string]string
-
-func (m nameTable) of(id string) string { return human.Machine(id, m[id]) }
-
 // nameTable returns no names if the daemon does not tell them in time.
 func (o *options) nameTable(ctx context.Context) nameTable {
 	ctx, cancel := context.WithTimeout(ctx, namesDeadline)
@@ -140,11 +135,7 @@ func (o *options) nameTable(ctx context.Context) nameTable {
 	if err != nil {
 		return nil
 	}
-	names := nameTable{}
-	for _, n := range s.Nodes {
-		names[n.ID] = n.Name
-	}
-	return names
+	return namesOf(s.Nodes)
 }
 
 func nodeRemove(o *options) *cobra.Command {

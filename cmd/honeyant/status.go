@@ -69,7 +69,7 @@ func showStatus(w io.Writer, s *admin.Status) {
 	showHealth(w, s)
 	fmt.Fprintln(w)
 	showNodes(w, s.Nodes)
-	showPaths(w, s.Paths)
+	showPaths(w, s)
 	fmt.Fprintln(w)
 	if s.Leader == "" { // what only a leader knows would read as if all were gone
 		fmt.Fprintf(w, "space   %s used of %s (last known)\n", human.Size(s.Bytes.Used), human.Size(s.Bytes.Capacity))

@@ -3,14 +3,15 @@ package main
 import (
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/honeyant/honeyant/admin"
 )
 
 // showPaths prints how the machines behind NAT reach the others, if there are any.
-func showPaths(w io.Writer, paths []admin.PathStatus) {
-	for i, p := range paths {
+func showPaths(w io.Writer, s *admin.Status) {
+	names := namesOf(s.Nodes)
+	for i, p := range s.Paths {
+		from, to := names.of(p.From), names.of(p.To)
 		label := ""
 		if i == 0 {
 			fmt.Fprintln(w)
@@ -18,11 +19,11 @@ func showPaths(w io.Writer, paths []admin.PathStatus) {
 		}
 		switch p.Kind {
 		case "outbound":
-			line(w, label, "%s and %s: direct, opened by %s", p.From, p.To, p.From)
+			line(w, label, "%s and %s: direct, opened by %s", from, to, from)
 		case "relay":
-			line(w, label, "%s and %s: relayed by %s", p.From, p.To, strings.Join(p.Via, " or "))
+			line(w, label, "%s and %s: relayed by %s", from, to, names.join(p.Via, " or "))
 		default:
-			line(w, label, "%s and %s: no path", p.From, p.To)
+			line(w, label, "%s and %s: no path", from, to)
 		}
 	}
 }

@@ -116,7 +116,7 @@ func newUp(o *options) *cobra.Command {
 			showHealth(os.Stdout, &s)
 			fmt.Println()
 			showNodes(os.Stdout, s.Nodes)
-			showPaths(os.Stdout, s.Paths)
+			showPaths(os.Stdout, &s)
 			return nil
 		},
 	}

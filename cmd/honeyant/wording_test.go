@@ -81,3 +81,14 @@ func TestAnAutomaticMinimumIsNotShownAsSet(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+func TestPathsNameTheirMachines(t *testing.T) {
+	var out strings.Builder
+	showPaths(&out, &admin.Status{
+		Nodes: []admin.NodeStatus{{ID: "n1", Name: "hub"}, {ID: "n2", Name: "attic"}, {ID: "n3", Name: "n3"}},
+		Paths: []admin.PathStatus{{From: "n2", To: "n3", Kind: "relay", Via: []string{"n1"}}},
+	})
+	if !strings.Contains(out.String(), "n2 (attic) and n3: relayed by n1 (hub)") {
+		t.Error(out.String())
+	}
+}
