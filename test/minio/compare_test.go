@@ -56,7 +56,9 @@ func knownDifferences(t *testing.T) (all []*difference) {
 func (p pair) compare(line string) (found []string) {
 	theirs, ours := p.minio.ask(line), p.honeyant.ask(line)
 	fields := slices.Concat(slices.Collect(maps.Keys(theirs)), slices.Collect(maps.Keys(ours)))
-	if theirs["status"] != ours["status"] {
+	// MinIO leaves the object's headers in a 416 to HEAD, but not in one to GET.
+	refusedRange := strings.HasPrefix(line, "HEAD ") && theirs["status"] == "416"
+	if theirs["status"] != ours["status"] || refusedRange {
 		fields = []string{"status"}
 	}
 	slices.Sort(fields)
