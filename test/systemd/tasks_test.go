@@ -125,7 +125,7 @@ func (u *tasks) far() {
 
 func (u *tasks) why() {
 	u.save("/srv/colony/film.mkv")
-	u.find(u.run(), `s\d+ +n\d+ +ok`)
+	u.find(u.run(), `s\d+ +n\d+ \(\S+\) +ok`)
 }
 
 func (u *tasks) trash() {
