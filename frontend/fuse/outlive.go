@@ -30,7 +30,7 @@ type Outlive struct {
 	Hold func(path string, connection uint32, fd int, requests *os.File) error
 	// Holder returns the holder, once it has a connection.
 	Holder func() *holder.Client
-	// Second returns a holder that stands in where the first is too old, or nil. It may be nil.
+	// Second, if set, returns a holder that stands in where the first is too old, or nil.
 	Second func() *holder.Client
 }
 

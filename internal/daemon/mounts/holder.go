@@ -45,6 +45,12 @@ func (o *outliving) hold(ctx context.Context, path string, connection uint32, fd
 	return o.startHolder(ctx, handOver)
 }
 
+// started returns the holder, and tries once to start one if there is none. It may return nil.
+func (o *outliving) started(ctx context.Context) *holder.Client {
+	o.early.Do(func() { o.startEarly(ctx) })
+	return o.client()
+}
+
 // startEarly starts a holder without a mount, unless there is one.
 func (o *outliving) startEarly(ctx context.Context) {
 	if o.begin == nil || o.client() != nil { // a takeover holds o.mu for long

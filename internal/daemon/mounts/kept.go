@@ -18,8 +18,7 @@ import (
 func (m *Table) Keep(name string, c syscall.Conn) error {
 	var client *holder.Client
 	for _, o := range m.holders() {
-		o.early.Do(func() { o.startEarly(m.life) })
-		client = cmp.Or(o.client(), client)
+		client = cmp.Or(o.started(m.life), client)
 	}
 	if client == nil {
 		return errors.New("there is no holder")
@@ -92,17 +91,6 @@ func findSecond(m *Table) *outliving {
 	empty.findLeft()
 	empty.resumed()
 	return &empty.outliving
-}
-
-// secondHolder starts the second holder if findSecond has provided for one. Otherwise it returns
-// nil.
-func (m *Table) secondHolder() *holder.Client {
-	o := m.second
-	if o == nil {
-		return nil
-	}
-	o.early.Do(func() { o.startEarly(m.life) })
-	return o.client()
 }
 
 // holders returns the mounts' holder, and then the second if there is one.

@@ -42,7 +42,7 @@ type outliving struct {
 	kept     map[string]*os.File           // see Kept
 	mute     bool                          // the holder that was found cannot answer what it keeps
 	crashed  bool                          // the earlier daemon did not say that another follows
-	early    sync.Once                     // see Keep
+	early    sync.Once                     // see started
 
 	mu    sync.Mutex            // guards what follows
 	arena *buffers.Arena        // what programs have written and nobody has stored yet
@@ -178,9 +178,13 @@ func (m *Table) outlive(ctx context.Context) *fuse.Outlive {
 	if l == nil {
 		return nil
 	}
-	return &fuse.Outlive{Ledger: l, Holder: o.client, Second: m.secondHolder, Hold: func(path string, connection uint32, fd int, requests *os.File) error {
+	with := &fuse.Outlive{Ledger: l, Holder: o.client, Hold: func(path string, connection uint32, fd int, requests *os.File) error {
 		return o.hold(ctx, path, connection, fd, requests)
 	}}
+	if m.second != nil {
+		with.Second = func() *holder.Client { return m.second.started(m.life) }
+	}
+	return with
 }
 
 // keep creates the ledger and shared write buffers if mounts can outlive the daemon. opening is
