@@ -167,7 +167,7 @@ func (d *device) runNudge(p nudge.Call) error {
 	if d.notifiers != nil {
 		if answered, err := d.relay(p.Encode()); answered {
 			return err
-		} else if p.Mtime { // speed is not worth a daemon that cannot exit
+		} else if p.Mtime || d.notifiers.isClosed() { // not worth a daemon that cannot exit
 			return unix.ENOTSUP
 		}
 	}

@@ -19,38 +19,48 @@ type notifiers struct {
 
 	mu     sync.Mutex
 	second *holder.Client // has the copy; nil before that is needed
+	name   string         // of the copy
 	closed bool
 }
 
+// copyNames has the names of all copies at second holders.
+var copyNames sync.Map
+
+// claimCopyName returns an unused name that leads to path, since nudges open it. A detached mount
+// can have the same path as the present one.
+func claimCopyName(path string) string {
+	for name := path; ; name += "/" {
+		if _, taken := copyNames.LoadOrStore(name, nil); !taken {
+			return name
+		}
+	}
+}
+
 func (n *notifiers) open() (*holder.Notifier, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	first := n.held.Holder()
 	if first == nil {
 		return nil, os.ErrClosed
 	}
-	notifier, err := first.Notifier(n.path)
-	if err == nil || n.held.Second == nil {
-		return notifier, err
+	if n.second == nil { // never back to the first: the device knows only one process as its nudger
+		notifier, refused := first.Notifier(n.path)
+		if refused == nil || n.held.Second == nil || n.closed {
+			return notifier, refused
+		}
+		if err := n.share(); err != nil {
+			return nil, err
+		}
 	}
-	second := n.held.Second()
-	if second == nil {
-		return nil, err
-	}
-	if err := n.share(second); err != nil {
-		return nil, err
-	}
-	return second.Notifier(n.path)
+	return n.second.Notifier(n.name)
 }
 
 // share gives the second holder its copy. It gets no connection number, so it never aborts the
-// mount.
-func (n *notifiers) share(second *holder.Client) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.closed {
+// mount. n.mu is held.
+func (n *notifiers) share() error {
+	second := n.held.Second()
+	if second == nil {
 		return os.ErrClosed
-	}
-	if n.second == second {
-		return nil
 	}
 	fd, err := unix.FcntlInt(uintptr(n.fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
@@ -58,11 +68,19 @@ func (n *notifiers) share(second *holder.Client) error {
 	}
 	device := os.NewFile(uintptr(fd), n.path)
 	defer device.Close()
-	if err := second.Hold(n.path, 0, device); err != nil {
+	name := claimCopyName(n.path)
+	if err := second.Hold(name, 0, device); err != nil {
+		copyNames.Delete(name)
 		return err
 	}
-	n.second = second
+	n.second, n.name = second, name
 	return nil
+}
+
+func (n *notifiers) isClosed() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.closed
 }
 
 // close takes the copy back. It would keep the connection open after the mount has ended.
@@ -71,7 +89,8 @@ func (n *notifiers) close() {
 	defer n.mu.Unlock()
 	n.closed = true
 	if n.second != nil {
-		_ = n.second.Drop(n.path) // a holder that does not answer is replaced
+		_ = n.second.Drop(n.name) // a holder that does not answer is replaced
+		copyNames.Delete(n.name)
 		n.second = nil
 	}
 }
