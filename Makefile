@@ -257,10 +257,9 @@ promises: ## minutes | random colonies that lose as many machines as status says
 jobs: ## minutes | each call of each background job fails once, and the job must catch up
 	$(TEST) -count=1 -timeout 2h -run JobsCatchUp ./clustertest -every-call
 
-# Ten colonies take STEPS steps each.
-STEPS ?= 1000
+# Ten colonies take STEPS steps each, or 1,000. The lifetime targets read STEPS too.
 mix: ## minutes | random copies, links, policies, restores and snapshots against a model
-	HONEYANT_STEPS=$(STEPS) $(TEST) -count=10 -v -timeout 2h -run FeaturesMixed ./clustertest
+	HONEYANT_STEPS=$(or $(STEPS),1000) $(TEST) -count=10 -v -timeout 2h -run FeaturesMixed ./clustertest
 
 # Space, metadata, memory, starts and idle hours must stay flat.
 YEARS ?= 10
