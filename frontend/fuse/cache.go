@@ -33,6 +33,8 @@ type kernel interface {
 	expireName(dir uint64, name string) (known bool, err error)
 	expireAttrs(ino uint64) (known bool, err error)
 	expireListing(ino uint64) error
+	// storesPages reports whether storePages is likely to work.
+	storesPages() bool
 	storePages(ino uint64, off int64, data []byte) error
 	expirePages(ino uint64, off, length int64) error
 	raiseSize(ino, size uint64, busy bool) error

@@ -1,14 +1,13 @@
 package fuse
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
-	"time"
 	"unsafe"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
@@ -16,7 +15,6 @@ import (
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/host/nudge"
-	"github.com/honeyant/honeyant/internal/util/instant"
 )
 
 // device sends notifications over a mount's open /dev/fuse. It exists because the mounts do not
@@ -27,16 +25,11 @@ type device struct {
 	mu     sync.RWMutex // held while a message is written
 	closed bool         // guarded by mu
 
-	notifiers *notifiers // nil if no holder has the connection
-	idle      chan *holder.Notifier
-	nudger    atomic.Int64 // the process ID of the latest notifier, which also runs the nudges
-	refused   atomic.Int64 // the instant when the holder last refused a notifier
+	// These are nil if no holder has the connection.
+	notifiers *notifiers
+	notices   *notifierPool // also runs the nudges
+	pushes    *notifierPool
 }
-
-const (
-	mostIdleNotifiers = 4           // each takes a thread of the holder
-	askHolderAgain    = time.Second // after it was unreachable, or too old for notifiers
-)
 
 // mountDevice mounts on the directory path, as go-fuse does for root, and returns the connection to
 // serve. It does not access path, where a guard would fail every call.
@@ -114,7 +107,7 @@ func (d *device) write(message ...[]byte) error {
 // holder writes it where possible: that wait would keep a killed daemon from exiting.
 func (d *device) notify(notice []byte, waits bool) error {
 	if waits && d.notifiers != nil {
-		if answered, err := d.relay(notice); answered {
+		if answered, err := d.notices.write(notice); answered {
 			return err
 		}
 	}
@@ -124,31 +117,6 @@ func (d *device) notify(notice []byte, waits bool) error {
 		return nil
 	}
 	return holder.WriteNotice(d.fd, notice)
-}
-
-func (d *device) relay(notice []byte) (answered bool, err error) {
-	var n *holder.Notifier
-	select {
-	case n = <-d.idle:
-	default:
-		if instant.Time(d.refused.Load()).Age() < askHolderAgain {
-			return false, nil
-		}
-		if n, err = d.notifiers.open(); err != nil {
-			d.refused.Store(int64(instant.Now()))
-			return false, err
-		}
-		d.nudger.Store(int64(n.Pid))
-	}
-	if answered, err = n.Write(notice); answered {
-		select {
-		case d.idle <- n:
-			return true, err
-		default:
-		}
-	}
-	_ = n.Close() // nothing is buffered
-	return answered, err
 }
 
 // raiseSize stores the last byte, from memory that cannot be read. The kernel extends the file
@@ -165,7 +133,7 @@ func (d *device) raiseSize(ino, size uint64, busy bool) error {
 // runNudge has the holder run the nudge where possible, for the same reason as notify.
 func (d *device) runNudge(p nudge.Call) error {
 	if d.notifiers != nil {
-		if answered, err := d.relay(p.Encode()); answered {
+		if answered, err := d.notices.write(p.Encode()); answered {
 			return err
 		} else if p.Mtime || d.notifiers.isClosed() { // not worth a daemon that cannot exit
 			return unix.ENOTSUP
@@ -175,7 +143,7 @@ func (d *device) runNudge(p nudge.Call) error {
 }
 
 func (d *device) nudges(thread uint32) bool {
-	return threadOfProcess(thread, int(d.nudger.Load())) || ownThread(thread)
+	return d.notices != nil && threadOfProcess(thread, int(d.notices.pid.Load())) || ownThread(thread)
 }
 
 // raised filters out the expected errors of raiseSize: the failed copy, and an unknown inode.
@@ -186,16 +154,34 @@ func raised(err error) error {
 	return err
 }
 
+// pushPackets has buffers in which a push's header and data are joined.
+var pushPackets = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func (d *device) storesPages() bool { return d.pushes == nil || !d.pushes.backsOff() }
+
+// storePages may wait for a READ. So if there is a holder, it writes the push, or nobody does.
 func (d *device) storePages(ino uint64, off int64, data []byte) error {
 	m := notifyStore{ino: ino, off: uint64(off), size: uint32(len(data))}
 	m.length, m.code = uint32(unsafe.Sizeof(m))+m.size, notifyStoreCode
-	return d.write(unsafe.Slice((*byte)(unsafe.Pointer(&m)), unsafe.Sizeof(m)), data)
+	head := unsafe.Slice((*byte)(unsafe.Pointer(&m)), unsafe.Sizeof(m))
+	if d.pushes == nil {
+		return d.write(head, data)
+	}
+	packet := pushPackets.Get().(*bytes.Buffer)
+	defer pushPackets.Put(packet)
+	packet.Reset()
+	packet.Write(head)
+	packet.Write(data)
+	_, err := d.pushes.write(packet.Bytes())
+	return err
 }
 
 // close does not wait for a notification in progress, which may wait for the next daemon.
 func (d *device) close() {
 	if d.notifiers != nil {
 		d.notifiers.close()
+		d.notices.closeIdle()
+		d.pushes.closeIdle()
 	}
 	shut := func() {
 		defer d.mu.Unlock()
@@ -206,14 +192,6 @@ func (d *device) close() {
 		shut()
 	} else {
 		go func() { d.mu.Lock(); shut() }()
-	}
-	for {
-		select {
-		case n := <-d.idle:
-			_ = n.Close() // likewise
-		default:
-			return
-		}
 	}
 }
 
@@ -265,9 +243,11 @@ func (fs *FS) keep(fd int, path string, held *Outlive, forget func()) (stop func
 	if err != nil {
 		return nil, err
 	}
-	d := &device{fd: dup, path: path, idle: make(chan *holder.Notifier, mostIdleNotifiers)}
+	d := &device{fd: dup, path: path}
 	if held != nil {
-		d.notifiers = &notifiers{held: held, path: path, fd: dup}
+		d.notifiers = newNotifiers(held, path, dup)
+		d.notices = newNotifierPool(d.notifiers.open)
+		d.pushes = newNotifierPool(d.notifiers.openPusher)
 	}
 	k := fs.cache
 	k.kernel = d

@@ -216,7 +216,7 @@ func (fs *FS) read(c *call, f *volume.File, p []byte, off int64) (n int, err err
 	}
 	since, ino := fs.cache.Generation(), f.Ino()
 	var wide []byte
-	if fs.cache.MayPush(ino, func() time.Duration { return fs.volume.InodeLease(ino) }) {
+	if fs.cache.MayPush(ino, func() time.Duration { return fs.volume.InodeLease(ino) }) && fs.cache.storesPages() {
 		select {
 		case wide = <-fs.frames:
 			wide = slices.Grow(wide, honeyant.FrameSize-len(wide))[:honeyant.FrameSize]

@@ -64,6 +64,8 @@ func (f *fakeKernel) expireListing(ino uint64) error {
 	return f.wait()
 }
 
+func (f *fakeKernel) storesPages() bool { return true }
+
 func (f *fakeKernel) storePages(ino uint64, off int64, data []byte) error {
 	f.mu.Lock()
 	f.stored = append(f.stored, [2]int64{off, off + int64(len(data))})

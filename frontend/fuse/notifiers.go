@@ -9,27 +9,52 @@ import (
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 )
 
-// notifiers opens the notifiers of one mount. The holder of version 0.2.0 has none, so a second
-// holder gets a copy of the connection. If the daemon did their work, it could not exit after a
-// kill, and its service manager would start no other.
+// notifiers opens the notifiers of one mount. If the daemon did their work, it could not exit after
+// a kill, and its service manager would start no other.
+//
+// A holder knows a connection by its path. So it gets a copy under another name once a newer mount
+// has that path. The holder of version 0.2.0 has no notifiers, so a second holder gets a copy.
 type notifiers struct {
 	held *Outlive
 	path string
 	fd   int // the device's; valid until close
 
-	mu     sync.Mutex
-	second *holder.Client // has the copy; nil before that is needed
-	name   string         // of the copy
-	closed bool
+	mu         sync.Mutex
+	keeper     *holder.Client // has the copy; nil before that is needed
+	name       string         // of the copy
+	superseded bool           // the holder has a newer mount under path
+	closed     bool
 }
 
-// copyNames has the names of all copies at second holders.
+// newestAt has the notifiers of the newest mount at each path.
+var newestAt sync.Map
+
+func newNotifiers(held *Outlive, path string, fd int) *notifiers {
+	n := &notifiers{held: held, path: path, fd: fd}
+	newestAt.Store(path, n)
+	return n
+}
+
+// supersede is due before the holder gets a new connection under path. A former mount there lives
+// on while a container or an open file uses it.
+func supersede(path string) {
+	former, found := newestAt.LoadAndDelete(path)
+	if !found {
+		return
+	}
+	n := former.(*notifiers)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.superseded = true
+}
+
+// copyNames has the names of all copies at holders.
 var copyNames sync.Map
 
 // claimCopyName returns an unused name that leads to path, since nudges open it. A detached mount
 // can have the same path as the present one.
 func claimCopyName(path string) string {
-	for name := path; ; name += "/" {
+	for name := path + "/"; ; name += "/" {
 		if _, taken := copyNames.LoadOrStore(name, nil); !taken {
 			return name
 		}
@@ -40,26 +65,43 @@ func (n *notifiers) open() (*holder.Notifier, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	first := n.held.Holder()
-	if first == nil {
+	if first == nil || n.closed {
 		return nil, os.ErrClosed
 	}
-	if n.second == nil { // never back to the first: the device knows only one process as its nudger
+	// Never go back from a copy: the device knows only one process as its nudger.
+	if n.keeper == nil && !n.superseded {
 		notifier, refused := first.Notifier(n.path)
-		if refused == nil || n.held.Second == nil || n.closed {
+		if refused == nil || n.held.Second == nil {
 			return notifier, refused
 		}
-		if err := n.share(); err != nil {
+	}
+	if n.keeper == nil {
+		if err := n.share(first); err != nil {
 			return nil, err
 		}
 	}
-	return n.second.Notifier(n.name)
+	return n.keeper.Notifier(n.name)
 }
 
-// share gives the second holder its copy. It gets no connection number, so it never aborts the
-// mount. n.mu is held.
-func (n *notifiers) share() error {
-	second := n.held.Second()
-	if second == nil {
+// openPusher uses no copy: a mount works without pushes.
+func (n *notifiers) openPusher() (*holder.Notifier, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	first := n.held.Holder()
+	if first == nil || n.closed || n.superseded {
+		return nil, os.ErrClosed
+	}
+	return first.Pusher(n.path)
+}
+
+// share gives a copy to the second holder if there is one, and otherwise to the first. It gets no
+// connection number, so it never aborts the mount. n.mu is held.
+func (n *notifiers) share(first *holder.Client) error {
+	keeper := first
+	if n.held.Second != nil {
+		keeper = n.held.Second()
+	}
+	if keeper == nil {
 		return os.ErrClosed
 	}
 	fd, err := unix.FcntlInt(uintptr(n.fd), unix.F_DUPFD_CLOEXEC, 0)
@@ -69,11 +111,11 @@ func (n *notifiers) share() error {
 	device := os.NewFile(uintptr(fd), n.path)
 	defer device.Close()
 	name := claimCopyName(n.path)
-	if err := second.Hold(name, 0, device); err != nil {
+	if err := keeper.Hold(name, 0, device); err != nil {
 		copyNames.Delete(name)
 		return err
 	}
-	n.second, n.name = second, name
+	n.keeper, n.name = keeper, name
 	return nil
 }
 
@@ -88,9 +130,10 @@ func (n *notifiers) close() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.closed = true
-	if n.second != nil {
-		_ = n.second.Drop(n.name) // a holder that does not answer is replaced
+	newestAt.CompareAndDelete(n.path, n)
+	if n.keeper != nil {
+		_ = n.keeper.Drop(n.name) // a holder that does not answer is replaced
 		copyNames.Delete(n.name)
-		n.second = nil
+		n.keeper = nil
 	}
 }

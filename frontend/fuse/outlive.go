@@ -69,6 +69,7 @@ func connectFS(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) 
 		c.leave = nil
 		return c, nil
 	}
+	supersede(path)
 	if err := o.Outlive.Hold(path, minor, fd, requests); err != nil {
 		o.Log.Warn("fuse: the mount will end with the daemon", "path", path, "error", err)
 		c.leave = nil

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/frontend/fuse/uring"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // answerDeadline limits the wait for the holder's reply. The holder depends on no other process.
@@ -42,6 +43,10 @@ type Left struct {
 	Answers bool          // the holder serves what is under KeptPrefix between daemons
 }
 
+// ErrKilled means that the holder was killed in a wait for a mount, and cannot exit until that
+// connection is aborted.
+var ErrKilled = errors.New("the holder was killed")
+
 // Connect connects to the holder of dir, and receives copies of its descriptors.
 func Connect(dir string) (c *Client, left Left, err error) {
 	conn, err := dial(dir)
@@ -63,8 +68,16 @@ func Connect(dir string) (c *Client, left Left, err error) {
 			c.spare.add(m, file)
 		}
 	})
+	if err != nil && c.killed() {
+		return c, left, ErrKilled
+	}
 	left.Away, left.Orderly, left.Answers = time.Duration(last.AwayMS)*time.Millisecond, last.Left, last.Answers
 	return c, left, err
+}
+
+func (c *Client) killed() bool {
+	pid := c.pid()
+	return pid != 0 && proc.Dying(uint32(pid))
 }
 
 // Start calls begin to launch a holder for dir, and connects to it.

@@ -54,6 +54,7 @@ const (
 	doServe  = "serve"  // a daemon serves the mounts
 	doPlug   = "plug"   // fill the ring entries of a mount
 	doNotify = "notify" // write the notifications that arrive on the attached socket
+	doPush   = "push"   // likewise, for those that store pages
 	doAway   = "away"   // the daemon has stopped serving the kept descriptors
 	doLeave  = "leave"  // another daemon will follow
 	doEnd    = "end"    // release everything
@@ -95,6 +96,7 @@ type held struct {
 type custody struct {
 	o        Options
 	held     map[string]held
+	pushes   pushBuffers
 	daemon   *net.UnixConn
 	expected bool      // the daemon sent doLeave
 	outlive  bool      // another daemon can resume even without doLeave
@@ -206,6 +208,10 @@ func (c *custody) take(e event) {
 	answer := message{Do: isDone}
 	switch e.Do {
 	case doTake:
+		if err := c.pushes.revoke(); err != nil {
+			c.o.Log.Warn("cannot stop the last daemon's pushes: the mounts are let go", "error", err)
+			c.end(c.ofMounts())
+		}
 		c.stopInterim(nil)
 		c.daemon, c.went, answer.Left, c.expected = e.from, time.Time{}, c.expected, false
 		answer.Answers = c.o.Meanwhile != nil
@@ -232,6 +238,10 @@ func (c *custody) take(e event) {
 		c.o.Plug(e.Name, e.CPUs, e.Depth)
 	case doNotify:
 		if err := c.notify(e); err != nil {
+			answer.Error = err.Error()
+		}
+	case doPush:
+		if err := c.push(e); err != nil {
 			answer.Error = err.Error()
 		}
 	case doAway:

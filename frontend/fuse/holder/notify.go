@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -48,13 +49,18 @@ func WriteNotice(fd int, notice []byte) error {
 	}
 }
 
-// notify serves the socket that came with e until its other end is closed.
-func (c *custody) notify(e event) error {
+// deviceFor returns the connection for which e brings a socket.
+func (c *custody) deviceFor(e event) (syscall.RawConn, error) {
 	h, ok := c.held[e.Name]
 	if !ok || e.file == nil {
-		return errors.Join(fmt.Errorf("%s is not held, or no socket came along", e.Name), e.file.Close())
+		return nil, fmt.Errorf("%s is not held, or no socket came along", e.Name)
 	}
-	device, err := h.file.SyscallConn()
+	return h.file.SyscallConn()
+}
+
+// notify serves the socket that came with e until its other end is closed.
+func (c *custody) notify(e event) error {
+	device, err := c.deviceFor(e)
 	if err != nil {
 		return errors.Join(err, e.file.Close())
 	}
@@ -87,14 +93,16 @@ type Notifier struct {
 }
 
 // Notifier returns a Notifier for the mount at path. It fails if the holder is too old.
-func (c *Client) Notifier(path string) (*Notifier, error) {
+func (c *Client) Notifier(path string) (*Notifier, error) { return c.openNotifier(doNotify, path) }
+
+func (c *Client) openNotifier(request, path string) (*Notifier, error) {
 	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, os.NewSyscallError("socketpair", err)
 	}
 	mine, theirs := os.NewFile(uintptr(ends[0]), "notifier"), os.NewFile(uintptr(ends[1]), "notifier")
 	defer theirs.Close()
-	if _, err := c.ask(message{Do: doNotify, Name: path}, theirs, nil); err != nil {
+	if _, err := c.ask(message{Do: request, Name: path}, theirs, nil); err != nil {
 		return nil, errors.Join(err, mine.Close())
 	}
 	return &Notifier{Pid: c.pid(), socket: mine}, nil

@@ -42,6 +42,7 @@ type outliving struct {
 	kept     map[string]*os.File           // see Kept
 	mute     bool                          // the holder that was found cannot answer what it keeps
 	crashed  bool                          // the earlier daemon did not say that another follows
+	killed   bool                          // the holder that was found is dead, but cannot exit
 	early    sync.Once                     // see started
 
 	mu    sync.Mutex            // guards what follows
@@ -64,6 +65,7 @@ func (m *Table) findLeft() {
 		return
 	}
 	client, found, err := holder.Connect(m.o.Dir)
+	o.killed = errors.Is(err, holder.ErrKilled)
 	if err != nil {
 		return // there is none, as after a start of the machine
 	}
@@ -97,7 +99,7 @@ func (m *Table) findLeft() {
 		}
 	}
 	for _, h := range found.Held {
-		if h.Connection == 0 && filepath.IsAbs(h.Name) { // the second holder's copy of a connection
+		if h.Connection == 0 && filepath.IsAbs(h.Name) { // a copy of a connection, for notifications
 			_ = h.File.Close()      // nothing is buffered
 			_ = client.Drop(h.Name) // a holder that does not answer is replaced
 		}

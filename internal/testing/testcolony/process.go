@@ -8,13 +8,17 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-const deathLimit = time.Minute
+const (
+	deathLimit = time.Minute
+	abortAfter = 5 * time.Second
+)
 
 // Process is a program in the background of a machine.
 type Process struct {
@@ -173,9 +177,21 @@ func (m *Machine) Kill() {
 	pids := m.signalAll(syscall.SIGKILL)
 	m.HangDisk(false) // a process cannot die in a frozen file system
 	m.Crash()
+	began := time.Now()
+	abort := sync.OnceFunc(m.abortMount)
 	m.Colony.Until(deathLimit, "the processes of "+m.Name+" to die", func() bool {
-		return !slices.ContainsFunc(pids, func(pid int) bool { return stat(pid).alive })
+		left := slices.ContainsFunc(pids, func(pid int) bool { return stat(pid).alive })
+		if left && time.Since(began) > abortAfter {
+			abort()
+		}
+		return !left
 	})
+}
+
+// abortMount ends the connection, as the death of a real machine's kernel does. A holder that was
+// killed during a notification would keep it open until the next daemon starts.
+func (m *Machine) abortMount() {
+	_ = unix.Unmount(m.Mount, unix.MNT_FORCE) // it aborts first, even if the mount is busy
 }
 
 // Starve leaves the machine's programs, and its daemon if asked, a few percent of one processor:

@@ -1,0 +1,27 @@
+package mounts
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/host/proc"
+)
+
+// abortOrphans ends the connections at the wanted paths if their holder was killed but cannot exit.
+// It waits for a request that no daemon can answer any more, and so do the programs.
+func (m *Table) abortOrphans(wanted map[string]*wantedMount) error {
+	killed := slices.ContainsFunc(m.holders(), func(o *outliving) bool { return o.killed })
+	if !killed {
+		return nil
+	}
+	all, err := proc.Mounts()
+	for _, mount := range all {
+		w := wanted[mount.Point]
+		if w == nil || w.first || mount.Type != "fuse.honeyant" || m.outliving.isLeft(mount.Point) {
+			continue
+		}
+		err = errors.Join(err, fuse.Abort(mount.Minor))
+	}
+	return err
+}
