@@ -142,7 +142,7 @@ def git(s: Site) -> Iterator[None]:
     time.sleep(2)  # git reads each file that is as young as its index
     sh([*run, s.a / 'work', 'status', '-s'], timeout=300)
     for row, where in ('warm', s.a), ('first on another machine', s.b), ('after another machine ran it', s.a):
-        s.once(f'`git status`, 2,000 files: {row}', count / 2000, *run, where / 'work', 'status', '-s')
+        s.once(f'`git status`, 2,000 files (peers: scaled): {row}', count / 2000, *run, where / 'work', 'status', '-s')
 
 
 def trees(s: Site) -> Iterator[None]:
