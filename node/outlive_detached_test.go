@@ -1,6 +1,8 @@
 package node
 
 import (
+	"os"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -27,5 +29,34 @@ func TestDetachedMountSeesChangesBesideItsSuccessor(t *testing.T) {
 		must(t, unix.Flock(int(file.Fd()), unix.LOCK_SH))
 		expectFrames(t, file, b)
 		must(t, unix.Flock(int(file.Fd()), unix.LOCK_UN))
+	}
+
+	p.end(syscall.SIGKILL)
+	p.start()
+	if err := unix.Fstatfs(int(file.Fd()), new(unix.Statfs_t)); err != unix.ENOTCONN {
+		t.Errorf("after a crash the detached mount gives %v", err)
+	}
+}
+
+func TestMountsOutliveARestartBesideADetachedOne(t *testing.T) {
+	for _, transport := range []string{"dev", "uring-direct"} {
+		t.Run(transport, func(t *testing.T) {
+			p := overTransport(t, 1, transport)[0]
+			file, err := open(p.path+"/f", unix.O_CREAT|unix.O_WRONLY)
+			must(t, err)
+			defer file.Close()
+			must(t, unix.Unmount(p.path, unix.MNT_DETACH))
+			p.m.OK("mount", p.path)
+			u := p.use()
+			u.write("not synced")
+			_, err = file.WriteString("detached")
+			must(t, err)
+			p.end(syscall.SIGHUP)
+			p.start()
+			u.check("the restart")
+			if got, err := os.ReadFile(p.path + "/f"); string(got) != "detached" {
+				t.Errorf("the detached mount's file has %q, %v", got, err)
+			}
+		})
 	}
 }

@@ -245,9 +245,9 @@ func (fs *FS) keep(fd int, path string, held *Outlive, forget func()) (stop func
 	}
 	d := &device{fd: dup, path: path}
 	if held != nil {
-		d.notifiers = newNotifiers(held, path, dup)
-		d.notices = newNotifierPool(d.notifiers.open)
-		d.pushes = newNotifierPool(d.notifiers.openPusher)
+		d.notifiers = newNotifiers(held, path, dup, minor)
+		d.notices = newNotifierPool(d.notifiers.open, askHolderAgain)
+		d.pushes = newNotifierPool(d.notifiers.openPusher, askForPushesAgain)
 	}
 	k := fs.cache
 	k.kernel = d

@@ -15,9 +15,10 @@ import (
 // A holder knows a connection by its path. So it gets a copy under another name once a newer mount
 // has that path. The holder of version 0.2.0 has no notifiers, so a second holder gets a copy.
 type notifiers struct {
-	held *Outlive
-	path string
-	fd   int // the device's; valid until close
+	held   *Outlive
+	path   string
+	fd     int    // the device's; valid until close
+	number uint32 // of the connection
 
 	mu         sync.Mutex
 	keeper     *holder.Client // has the copy; nil before that is needed
@@ -29,8 +30,8 @@ type notifiers struct {
 // newestAt has the notifiers of the newest mount at each path.
 var newestAt sync.Map
 
-func newNotifiers(held *Outlive, path string, fd int) *notifiers {
-	n := &notifiers{held: held, path: path, fd: fd}
+func newNotifiers(held *Outlive, path string, fd int, number uint32) *notifiers {
+	n := &notifiers{held: held, path: path, fd: fd, number: number}
 	newestAt.Store(path, n)
 	return n
 }
@@ -94,8 +95,7 @@ func (n *notifiers) openPusher() (*holder.Notifier, error) {
 	return first.Pusher(n.path)
 }
 
-// share gives a copy to the second holder if there is one, and otherwise to the first. It gets no
-// connection number, so it never aborts the mount. n.mu is held.
+// share gives a copy to the second holder if there is one, and otherwise to the first. n.mu is held.
 func (n *notifiers) share(first *holder.Client) error {
 	keeper := first
 	if n.held.Second != nil {
@@ -110,8 +110,13 @@ func (n *notifiers) share(first *holder.Client) error {
 	}
 	device := os.NewFile(uintptr(fd), n.path)
 	defer device.Close()
+	// A copy with a number is aborted after this daemon. No other can resume a superseded mount.
+	var number uint32
+	if n.superseded {
+		number = n.number
+	}
 	name := claimCopyName(n.path)
-	if err := keeper.Hold(name, 0, device); err != nil {
+	if err := keeper.Hold(name, number, device); err != nil {
 		copyNames.Delete(name)
 		return err
 	}

@@ -70,3 +70,37 @@ func TestMountsAtOnePathKeepTheirCopiesApart(t *testing.T) {
 	}
 	notify(present, presentKernel)
 }
+
+// The daemon must not write a notification itself because an idle notifier has lost its device.
+func TestHolderStillNotifiesASupersededMount(t *testing.T) {
+	const path = "/srv/superseded"
+	client := connectToNewHolder(t)
+	hold := func() (kernel, device *os.File) {
+		kernel, device, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { kernel.Close(); device.Close() })
+		kernel.SetReadDeadline(time.Now().Add(time.Minute))
+		supersede(path)
+		if err := client.Hold(path, 0, device); err != nil {
+			t.Fatal(err)
+		}
+		return kernel, device
+	}
+	kernel, device := hold()
+	n := newNotifiers(&Outlive{Holder: func() *holder.Client { return client }}, path, int(device.Fd()), 0)
+	defer n.close()
+	pool := newNotifierPool(n.open, askHolderAgain)
+	defer pool.closeIdle()
+	notice := binary.NativeEndian.AppendUint32(nil, 4)
+	for range 2 {
+		if answered, err := pool.write(notice); !answered || err != nil {
+			t.Fatal(answered, err)
+		}
+		if _, err := io.ReadFull(kernel, make([]byte, len(notice))); err != nil {
+			t.Fatal(err)
+		}
+		hold()
+	}
+}

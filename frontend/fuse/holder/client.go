@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -75,9 +76,14 @@ func Connect(dir string) (c *Client, left Left, err error) {
 	return c, left, err
 }
 
+// killed reports whether the holder is known to have begun its exit.
 func (c *Client) killed() bool {
 	pid := c.pid()
-	return pid != 0 && proc.Dying(uint32(pid))
+	if pid == 0 {
+		return false
+	}
+	zombie := strings.HasPrefix(proc.Of(pid).Status().Text("State"), "Z")
+	return zombie || proc.Dying(uint32(pid))
 }
 
 // Start calls begin to launch a holder for dir, and connects to it.

@@ -15,6 +15,7 @@ func (m *Table) abortOrphans(wanted map[string]*wantedMount) error {
 	if !killed {
 		return nil
 	}
+	m.o.Log.Warn("the holder was killed and cannot exit; ending its mounts", "see", "honeyant help troubleshooting#a-killed-daemon-does-not-exit")
 	all, err := proc.Mounts()
 	for _, mount := range all {
 		w := wanted[mount.Point]

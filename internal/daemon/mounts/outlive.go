@@ -99,7 +99,7 @@ func (m *Table) findLeft() {
 		}
 	}
 	for _, h := range found.Held {
-		if h.Connection == 0 && filepath.IsAbs(h.Name) { // a copy of a connection, for notifications
+		if h.Connection == 0 && filepath.IsAbs(h.Name) { // the second holder's copy of a connection
 			_ = h.File.Close()      // nothing is buffered
 			_ = client.Drop(h.Name) // a holder that does not answer is replaced
 		}
@@ -428,7 +428,7 @@ func (m *Table) Leave(ctx context.Context) error {
 	faults := []error{volume.HandoverOf(v).Prepare(ctx)} // most of it while programs go on
 	var stay []*mounted
 	for _, one := range list {
-		if one.fuse.CanLeave() {
+		if one.fuse.CanLeave() && one.fuse.Mounted() { // no daemon resumes a detached mount
 			stay = append(stay, one)
 		} else {
 			faults = append(faults, one.fuse.Close())
