@@ -95,7 +95,8 @@ func (n *notifiers) openPusher() (*holder.Notifier, error) {
 	return first.Pusher(n.path)
 }
 
-// share gives a copy to the second holder if there is one, and otherwise to the first. n.mu is held.
+// share gives a copy to the second holder if there is one, and otherwise to the first.
+// n.mu is held.
 func (n *notifiers) share(first *holder.Client) error {
 	keeper := first
 	if n.held.Second != nil {

@@ -10,7 +10,7 @@ import (
 
 // abortOrphans ends the connections at the wanted paths if their holder was killed but cannot exit.
 // It waits for a request that no daemon can answer any more, and so do the programs.
-func (m *Table) abortOrphans(wanted map[string]*wantedMount) error {
+func abortOrphans(m *Table, wanted map[string]*wantedMount) error {
 	killed := slices.ContainsFunc(m.holders(), func(o *outliving) bool { return o.killed })
 	if !killed {
 		return nil

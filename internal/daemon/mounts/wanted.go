@@ -69,7 +69,7 @@ func (m *Table) Expect(ctx context.Context) {
 	if err := m.outliving.dropBut(func(path string) bool { return wanted[path] != nil }); err != nil {
 		m.o.Log.Warn("cannot end a mount of the last daemon", "error", err)
 	}
-	if err := m.abortOrphans(wanted); err != nil {
+	if err := abortOrphans(m, wanted); err != nil {
 		m.o.Log.Warn("cannot end a mount of a killed holder; run umount -f on it", "error", err)
 	}
 	m.resumed() // a holder whose minute is over would end the next new mount

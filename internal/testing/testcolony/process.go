@@ -178,7 +178,7 @@ func (m *Machine) Kill() {
 	m.HangDisk(false) // a process cannot die in a frozen file system
 	m.Crash()
 	began := time.Now()
-	abort := sync.OnceFunc(m.abortMount)
+	abort := sync.OnceFunc(func() { abortMount(m.Mount) })
 	m.Colony.Until(deathLimit, "the processes of "+m.Name+" to die", func() bool {
 		left := slices.ContainsFunc(pids, func(pid int) bool { return stat(pid).alive })
 		if left && time.Since(began) > abortAfter {
@@ -190,8 +190,8 @@ func (m *Machine) Kill() {
 
 // abortMount ends the connection, as the death of a real machine's kernel does. A holder that was
 // killed during a notification would keep it open until the next daemon starts.
-func (m *Machine) abortMount() {
-	_ = unix.Unmount(m.Mount, unix.MNT_FORCE) // it aborts first, even if the mount is busy
+func abortMount(path string) {
+	_ = unix.Unmount(path, unix.MNT_FORCE) // it aborts first, even if the mount is busy
 }
 
 // Starve leaves the machine's programs, and its daemon if asked, a few percent of one processor:
