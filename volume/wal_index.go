@@ -9,11 +9,11 @@ import (
 )
 
 // SQLite's connections in WAL mode share an index, by mapping the file NAME-shm. Mappings on two
-// machines are not coherent, so each machine would overwrite the other's transactions.
+// mounts are not coherent, so each would overwrite the other's transactions.
 //
 // Every connection has a shared lock on one byte of that file. A new one asks whether anybody has
 // it. If nobody does, it takes the lock exclusively and rebuilds the index. Otherwise it trusts the
-// index and joins (unixLockSharedMemory in os_unix.c). It may join only on the holders' machine.
+// index and joins (unixLockSharedMemory in os_unix.c). It may join only on the holders' mount.
 
 const walIndexByte = 128
 
@@ -27,9 +27,9 @@ func (lc *lockCalls) IsWALIndexLock(ino honeyant.Ino, lock meta.FileLock) bool {
 	return index || name == ""
 }
 
-// JoinLock takes a shared lock if another owner on this machine has it. Otherwise it returns
-// Conflict, and the caller's owner has no lock in that range.
-func (lc *lockCalls) JoinLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) error {
+// JoinLock takes a shared lock if another owner on this machine has it, and onMount holds for that
+// one. Otherwise it returns Conflict, and the caller's owner has no lock in that range.
+func (lc *lockCalls) JoinLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, onMount func(owner uint64) bool) error {
 	const name = "volume.JoinLock"
 	ctx, cancel := lc.o.within(ctx)
 	defer cancel()
@@ -44,7 +44,7 @@ func (lc *lockCalls) JoinLock(ctx context.Context, ino honeyant.Ino, lock meta.F
 	alone := lock
 	alone.Write = true
 	r, err := lc.tryLock(ctx, ino, alone)
-	if err == nil && !r.Granted && r.Conflict.Session == lc.link.Current().Meta.ID() {
+	if err == nil && !r.Granted && r.Conflict.Session == lc.link.Current().Meta.ID() && onMount(r.Conflict.Owner) {
 		return nil
 	}
 	released := lc.Unlock(context.WithoutCancel(ctx), ino, lock)

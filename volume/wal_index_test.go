@@ -21,9 +21,10 @@ func TestOnlyTheHoldersMachineJoinsALock(t *testing.T) {
 		if !r.a.IsWALIndexLock(ino, indexLock(1)) || r.a.IsWALIndexLock(other, indexLock(1)) {
 			t.Error("the name does not decide what an index is")
 		}
+		// The hundreds of an owner stand for its mount.
 		join := func(v *volume.Volume, owner uint64, want error) {
 			t.Helper()
-			err := v.JoinLock(bg, ino, indexLock(owner))
+			err := v.JoinLock(bg, ino, indexLock(owner), func(holder uint64) bool { return holder/100 == owner/100 })
 			has := len(v.OwnLocks(ino, indexLock(owner))) > 0
 			if !errors.Is(err, want) || has != (want == nil) {
 				t.Fatalf("owner %d gets %v, want %v; has the lock: %v", owner, err, want, has)
@@ -34,6 +35,7 @@ func TestOnlyTheHoldersMachineJoinsALock(t *testing.T) {
 		}
 		join(r.a, 2, nil)
 		join(r.b, 3, honeyant.Conflict)
+		join(r.a, 101, honeyant.Conflict)
 		join(r.a, 4, nil)
 
 		// The index of a dead machine must be rebuilt, by a connection that finds no holder.

@@ -260,6 +260,18 @@ func (t *table[T]) drain() []T {
 	return all
 }
 
+// matching returns the entries for which match holds. match must take no lock.
+func (t *table[T]) matching(match func(T) bool) (found []T) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, v := range t.open {
+		if match(v) {
+			found = append(found, v)
+		}
+	}
+	return found
+}
+
 func (t *table[T]) len() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

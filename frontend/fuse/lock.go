@@ -84,7 +84,7 @@ func (fs *FS) setLock(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 			fs.lockable.add(ino)
 		}
 		if h.joinsWAL.Load() && !wait && !lock.Write && fs.volume.IsWALIndexLock(ino, lock) && len(fs.volume.OwnLocks(ino, lock)) == 0 {
-			err := fs.volume.JoinLock(ctx, ino, lock)
+			err := fs.volume.JoinLock(ctx, ino, lock, func(owner uint64) bool { return hasOwner(&fs.files, ino, owner) })
 			h.joinsWAL.Store(err != nil) // SQLite may try again without asking
 			return status(err)
 		}
@@ -114,6 +114,16 @@ func (h *handle) lockedBy(owner uint64) {
 		h.owners = append(h.owners, owner)
 		h.noteFile()
 	}
+}
+
+// hasOwner reports whether an owner has requested a POSIX lock on ino through one of the files.
+func hasOwner(files *table[*handle], ino honeyant.Ino, owner uint64) bool {
+	open := files.matching(func(h *handle) bool { return h.pages.Ino == ino })
+	return slices.ContainsFunc(open, func(h *handle) bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return slices.Contains(h.owners, owner)
+	})
 }
 
 // flockedBy notes the owner of the file's flock, in case no RELEASE comes to name it.

@@ -16,11 +16,16 @@ func sqlite(db, statements string) (string, error) {
 }
 
 // While one machine uses a database in WAL mode, another gets an error and loses no row.
-func TestSQLiteWALFromTwoMachines(t *testing.T) {
+func TestSQLiteWALFromTwoMachines(t *testing.T) { refuseSecondWALUser(t) }
+
+// Each mount has its own pages, also the new one beside a mount that was detached.
+func TestSQLiteWALThroughTwoMountsOfAMachine(t *testing.T) { refuseSecondWALUser(t, one) }
+
+func refuseSecondWALUser(t *testing.T, env ...string) {
 	if _, err := exec.LookPath("sqlite3"); err != nil {
 		t.Skip("needs sqlite3")
 	}
-	d := serve(t, 2)
+	d := serve(t, 2, env...)
 	here, there := d.paths[0]+"/db", d.paths[1]+"/db"
 	first := exec.Command("sqlite3", "-bail", here)
 	in, err1 := first.StdinPipe()
@@ -47,7 +52,7 @@ func TestSQLiteWALFromTwoMachines(t *testing.T) {
 	ask("create table t (n); insert into t values (1); select count(*) from t;", "1")
 	insert(here, 2)
 	if got, err := sqlite(there, "insert into t values (1);"); err == nil || !strings.Contains(got, "locking protocol") {
-		t.Errorf("the second machine gets %q, %v", got, err)
+		t.Errorf("the second mount gets %q, %v", got, err)
 	}
 	if got, err := exec.Command("cp", there, there+"-wal", there+"-shm", t.TempDir()).CombinedOutput(); err != nil {
 		t.Errorf("cp: %s, %v", got, err)
