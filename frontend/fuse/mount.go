@@ -312,7 +312,7 @@ func (m *Mount) end() error {
 		return nil
 	default:
 	}
-	flushed := m.flush()
+	timedOut, flushed := m.flush()
 	ctx, cancel := context.WithTimeout(context.Background(), m.fs.options.Deadline)
 	defer cancel()
 	if err := m.detach(ctx); err != nil {
@@ -327,6 +327,9 @@ func (m *Mount) end() error {
 		}
 	}
 	m.fs.interruptAll()
+	if timedOut { // releasing the open files would wait as long again
+		return honeyant.E("fuse.Close", honeyant.Unavailable, m.path, errUnstored)
+	}
 	if err := m.Wait(ctx); err != nil {
 		return honeyant.E("fuse.Close", honeyant.Unavailable, m.path, fmt.Errorf("requests are still under way after %v", m.fs.options.Deadline))
 	}
@@ -364,10 +367,13 @@ func (m *Mount) detach(ctx context.Context) error {
 	return Abort(m.minor)
 }
 
-func (m *Mount) flush() error {
+var errUnstored = errors.New("unmounted, but the colony has not stored the last writes; they are lost if the daemon stops before it does; see: honeyant status")
+
+func (m *Mount) flush() (timedOut bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), m.fs.options.Deadline)
 	defer cancel()
-	return m.fs.volume.Sync(ctx)
+	err = m.fs.volume.Sync(ctx)
+	return errors.Is(err, honeyant.Unavailable) && ctx.Err() != nil, err
 }
 
 // clearDead removes the mounts at path whose daemon is gone. If guarded is set, it keeps the guard.

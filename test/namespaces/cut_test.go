@@ -136,7 +136,8 @@ func cutClient(t *testing.T, c *colony, m *machine) {
 		return err != nil
 	})
 	cutOff(t, m, path)
-	if _, err := f.Write(pattern(1, 10_000)); err == nil {
+	_, refused := f.Write(pattern(1, 10_000))
+	if refused == nil {
 		if err := f.Sync(); err == nil {
 			t.Error("an fsync on a machine that is cut off succeeded")
 		}
@@ -167,6 +168,10 @@ func cutClient(t *testing.T, c *colony, m *machine) {
 	c.Until(30*time.Second, "the mount to be made again", func() bool {
 		r, err := m.Call(testcolony.CallLimit, "mount", m.Mount)
 		return err == nil && r.Code == 0
+	})
+	c.Until(30*time.Second, "the accepted write to be stored", func() bool {
+		got, _ := os.ReadFile(filepath.Join(c.Machines[0].Mount, "client-file"))
+		return refused != nil || string(got) == string(pattern(1, 10_000))
 	})
 	goesOn(t, c, m, path)
 	if got, err := os.ReadFile(filepath.Join(c.Machines[0].Mount, "client-file")); err != nil || string(got) != "after" {

@@ -136,7 +136,11 @@ func TestTwoMachines(t *testing.T) {
 		one.Kill()
 		both.end(t)
 		began := time.Now()
-		_, err := os.Stat(filepath.Join(two.Mount, "alone"))
+		var err error
+		c.Until(10*time.Second, "leases to end, by which it answers from memory", func() bool {
+			_, err = os.Stat(filepath.Join(two.Mount, "alone"))
+			return err != nil
+		})
 		var errno syscall.Errno
 		if !errors.As(err, &errno) || time.Since(began) > 10*time.Second {
 			t.Errorf("a call without a quorum answers %v after %s", err, time.Since(began))

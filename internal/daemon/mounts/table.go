@@ -46,6 +46,9 @@ type Table struct {
 	o    Options
 	life context.Context // ends when the node closes
 
+	serving    context.Context // ends earlier, when Close or Leave begins
+	endServing context.CancelFunc
+
 	opening turn.Turn  // held while the volume or a mount is being opened or closed
 	mu      sync.Mutex // guards the fields below
 	volume  *volume.Volume
@@ -67,7 +70,9 @@ type Table struct {
 
 // New returns a table without mounts. life ends when the node closes.
 func New(life context.Context, o Options) *Table {
-	return &Table{o: o, life: life, opening: turn.New(1), list: map[string]*mounted{}, apart: map[*mounted]struct{}{},
+	serving, endServing := context.WithCancel(context.Background())
+	return &Table{o: o, life: life, serving: serving, endServing: endServing,
+		opening: turn.New(1), list: map[string]*mounted{}, apart: map[*mounted]struct{}{},
 		missed: make(chan struct{}, 1), gone: make(chan struct{}), outliving: outliving{dir: o.Dir, log: o.Log, begin: o.Hold}}
 }
 
@@ -171,7 +176,7 @@ func (m *Table) open(ctx context.Context) (*volume.Volume, error) {
 	giveUp := (*remote.Session).Leave // the next attempt needs its locks
 	if session == nil && err == nil {
 		giveUp = (*remote.Session).Close
-		session, err = m.newSession(ctx)
+		session, err = firstSession(ctx, m)
 	}
 	if err != nil {
 		return nil, err
@@ -222,6 +227,19 @@ func (m *Table) open(ctx context.Context) (*volume.Volume, error) {
 	m.mu.Unlock()
 	m.noteSession()
 	return v, nil
+}
+
+// firstSession opens the session of a new volume. A stop ends its wait for a leader, unless an
+// earlier daemon may have left something to store.
+func firstSession(ctx context.Context, m *Table) (*remote.Session, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if !m.outliving.inherits() {
+		stop := context.AfterFunc(m.serving, cancel)
+		defer stop()
+	}
+	session, err := m.newSession(ctx)
+	return session, cutShort(ctx, err)
 }
 
 func (m *Table) newSession(ctx context.Context) (*remote.Session, error) {
@@ -393,7 +411,7 @@ func (m *Table) Remove(ctx context.Context, path string) error {
 	path = filepath.Clean(path)
 	m.recallWanted()
 	m.mu.Lock()
-	v, one := m.volume, m.list[path]
+	one := m.list[path]
 	_, waited := m.wanted[path]
 	delete(m.wanted, path)
 	if one != nil {
@@ -403,9 +421,10 @@ func (m *Table) Remove(ctx context.Context, path string) error {
 	m.mu.Unlock()
 	var faults []error
 	if one != nil {
-		faults = append(faults, v.Sync(ctx), one.fuse.Close())
+		faults = append(faults, one.fuse.Close())
 	}
-	err := fuse.Unmount(ctx, path) // the guard, or a mount of another daemon
+	// The guard, or a mount of another daemon. Close may have used up ctx.
+	err := fuse.Unmount(context.WithoutCancel(ctx), path)
 	if (one != nil || waited) && errors.Is(err, honeyant.NotExist) {
 		err = nil
 	}
@@ -487,6 +506,7 @@ func (m *Table) Sync(ctx context.Context) (more bool) {
 // shut prevents new opens and returns everything that is open. again reports a repeated call. The
 // caller must release opening.
 func (m *Table) shut() (v *volume.Volume, session *remote.Session, list []*mounted, again bool) {
+	m.endServing()
 	m.opening <- struct{}{} // whoever holds it has a deadline
 	m.mu.Lock()
 	defer m.mu.Unlock()
