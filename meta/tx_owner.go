@@ -134,12 +134,15 @@ func (ts trees) guard(i *Inode) {
 }
 
 // needsOwner reports whether an operation is subject to ownership. Without a session, that is what
-// a restore does. Policies, quotas and the leader's upkeep go on in any tree.
+// a restore does. Policies, quotas, a volume's claim and the leader's upkeep go on in any tree.
 func needsOwner(op Op, s honeyant.SessionID) bool {
-	switch op.(type) {
+	switch op := op.(type) {
 	case *TakeOwner, *MarkTree, *EndLog:
 		return false
-	case *Make, *Link, *Unlink, *Rmdir, *Rename, *SetAttr, *SetXattr, *RemoveXattr, *Commit, *Punch, *Allocate, *Clone,
+	case *SetXattr:
+		updatesMarker := op.Name == record.XattrVolume && op.Replace
+		return s != 0 || !updatesMarker
+	case *Make, *Link, *Unlink, *Rmdir, *Rename, *SetAttr, *RemoveXattr, *Commit, *Punch, *Allocate, *Clone,
 		*CloneEntries, *Follow, *Undelete, *Carry:
 		return true
 	}

@@ -68,6 +68,16 @@ func (d *volumeDir) mark(ctx context.Context) error {
 	return d.v.SetXattr(ctx, &meta.SetXattr{Ino: d.attr.Ino, Name: volumes.Marker, Value: value})
 }
 
+// markWithoutSession replaces the marker whoever owns the volume. A client machine may not.
+func (d *volumeDir) markWithoutSession(ctx context.Context, leader meta.Doer) error {
+	value, err := json.Marshal(d.marker)
+	if err != nil {
+		return err
+	}
+	_, err = meta.Do(ctx, leader, &meta.SetXattr{Volume: honeyant.MainVolume, Ino: d.attr.Ino, Name: volumes.Marker, Value: value, Replace: true})
+	return err
+}
+
 // find returns NotExist unless the name is that of a volume.
 func (vc *volumeCommands) find(ctx context.Context, name string) (d *volumeDir, err error) {
 	if err := volumes.CheckName(name); err != nil {
@@ -231,6 +241,9 @@ func (vc *volumeCommands) claim(ctx context.Context, req volumes.Request) (none 
 	}
 	d.marker.Claim = req.Claim
 	err = d.mark(ctx)
+	if errors.Is(err, honeyant.ReadOnly) { // the machine of the claim's pod owns the volume
+		return none, d.markWithoutSession(ctx, vc.meta)
+	}
 	if err != nil {
 		return none, err
 	}

@@ -41,7 +41,7 @@ func TestOnAColony(t *testing.T) {
 		{"ManyWriters", manyWriters}, {"OneWriter", oneWriter}, {"ALostVolumeStaysLost", aLostVolumeStaysLost}, {"OtherUsers", otherUsers},
 		{"MountsThatSeemDeleted", mountsThatSeemDeleted}, {"HiddenUses", hiddenUses}, {"UsedVolumesStay", usedVolumesStay},
 		{"SizeAndUsage", sizeAndUsage}, {"Snapshots", snapshots}, {"AnInterruptedRestore", anInterruptedRestore}, {"AStoppedDaemon", aStoppedDaemon},
-		{"OwnCopiesInherit", ownCopiesInherit},
+		{"OwnCopiesInherit", ownCopiesInherit}, {"AClaimIsRecordedBesideItsPod", aClaimIsRecordedBesideItsPod},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, all[0], all[1]) })
 	}
@@ -103,6 +103,28 @@ func oneWriter(t *testing.T, a, b *machine) {
 		must(t, err)
 	}
 	refused(t, b.publish("one", "p", capability(once)), codes.NotFound, "no such volume")
+}
+
+// Without its record, a claim would get an empty volume after a restore.
+func aClaimIsRecordedBesideItsPod(t *testing.T, a, b *machine) {
+	for name, pair := range map[string][2]*machine{"claimed-a": {a, b}, "claimed-b": {b, a}} {
+		controller, node := pair[0], pair[1]
+		must(t, controller.create(request(name, once, 0)))
+		must(t, node.publish(name, "p", capability(once)))
+		must(t, write(node.at("p", "f"), "before"))
+		claim := volumes.Claim{Namespace: "ns", Name: "data", Installation: "first"}
+		must(t, controller.driver.volumes.SetClaim(t.Context(), name, claim))
+		for _, m := range pair {
+			if v, err := m.driver.find(t.Context(), name); err != nil || v.Claim != claim {
+				t.Errorf("%s finds the claim %+v, %v", m.Name, v.Claim, err)
+			}
+		}
+		must(t, write(node.at("p", "f"), "after"))
+		if err := write(controller.driver.volumes.Path(name)+"/f", "x"); !errors.Is(err, syscall.EROFS) {
+			t.Errorf("a write beside the owner: %v", err)
+		}
+		must(t, node.unpublish(name, "p"))
+	}
 }
 
 func aLostVolumeStaysLost(t *testing.T, a, b *machine) {
