@@ -68,16 +68,6 @@ func (d *volumeDir) mark(ctx context.Context) error {
 	return d.v.SetXattr(ctx, &meta.SetXattr{Ino: d.attr.Ino, Name: volumes.Marker, Value: value})
 }
 
-// markWithoutSession replaces the marker whoever owns the volume. A client machine may not.
-func (d *volumeDir) markWithoutSession(ctx context.Context, leader meta.Doer) error {
-	value, err := json.Marshal(d.marker)
-	if err != nil {
-		return err
-	}
-	_, err = meta.Do(ctx, leader, &meta.SetXattr{Volume: honeyant.MainVolume, Ino: d.attr.Ino, Name: volumes.Marker, Value: value, Replace: true})
-	return err
-}
-
 // find returns NotExist unless the name is that of a volume.
 func (vc *volumeCommands) find(ctx context.Context, name string) (d *volumeDir, err error) {
 	if err := volumes.CheckName(name); err != nil {
@@ -241,13 +231,36 @@ func (vc *volumeCommands) claim(ctx context.Context, req volumes.Request) (none 
 	}
 	d.marker.Claim = req.Claim
 	err = d.mark(ctx)
-	if errors.Is(err, honeyant.ReadOnly) { // the machine of the claim's pod owns the volume
-		return none, d.markWithoutSession(ctx, vc.meta)
+	if errors.Is(err, honeyant.ReadOnly) {
+		return none, vc.claimOwned(ctx, req)
 	}
 	if err != nil {
 		return none, err
 	}
 	return none, syncDirectory(ctx, d.v, d.attr.Ino)
+}
+
+// claimOwned records the claim of a volume that another machine owns, such as that of its pod. That
+// takes an operation without a session, which a client machine may not send.
+func (vc *volumeCommands) claimOwned(ctx context.Context, req volumes.Request) error {
+	owner, err := vc.owners.get(ctx, admin.OwnerRequest{Path: volumePath(req.Name).Path, InVolume: true})
+	if err != nil {
+		return err
+	}
+	if owner.Holder == removalHolder { // it changes the marker too (V2)
+		return volumeError(honeyant.Conflict, req.Name, "it is being removed")
+	}
+	d, err := vc.find(ctx, req.Name)
+	if err != nil {
+		return err
+	}
+	d.marker.Claim = req.Claim
+	value, err := json.Marshal(d.marker)
+	if err != nil {
+		return err
+	}
+	_, err = meta.Do(ctx, vc.meta, &meta.SetXattr{Volume: honeyant.MainVolume, Ino: d.attr.Ino, Name: volumes.Marker, Value: value, Replace: true})
+	return err
 }
 
 // firstEntries lists a directory without "." and "..", up to a number of entries.
