@@ -300,12 +300,16 @@ func (m *Mount) Wait(ctx context.Context) error {
 // Close flushes written data, unmounts, and waits for the requests in progress. Programs that still
 // have files open get errors from then on. The volume stays open. Close is idempotent.
 func (m *Mount) Close() error {
-	m.closeOnce.Do(func() { m.closeErr = m.end() })
+	m.closeOnce.Do(func() {
+		m.closeErr = m.end()
+		if !errors.Is(m.closeErr, errUnstored) { // else OnUnmount has yet to release files and locks
+			m.fs.stop()
+		}
+	})
 	return m.closeErr
 }
 
 func (m *Mount) end() error {
-	defer m.fs.stop()
 	m.fs.echo.stop()
 	select {
 	case <-m.done: // already unmounted by someone else

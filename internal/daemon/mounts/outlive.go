@@ -428,9 +428,13 @@ func (m *Table) Leave(ctx context.Context) error {
 	faults := []error{volume.HandoverOf(v).Prepare(ctx)} // most of it while programs go on
 	var stay []*mounted
 	for _, one := range list {
-		if one.fuse.CanLeave() && one.fuse.Mounted() { // no daemon resumes a detached mount
+		switch {
+		case !one.fuse.Mounted(): // no daemon resumes it; v.Leave reports what is not stored
+			err := one.fuse.Close()
+			m.o.Log.Warn("a detached mount ends; its programs must reopen their files", "path", one.fuse.Path(), "error", err)
+		case one.fuse.CanLeave():
 			stay = append(stay, one)
-		} else {
+		default:
 			faults = append(faults, one.fuse.Close())
 		}
 	}
