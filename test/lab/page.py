@@ -61,7 +61,7 @@ PARTS = {
     'snapshots': Part(100, '', 'test/on-colony.sh python3 -B test/lab/snapshots.py', '1000'),
     'proxies': Part(50, 'Caddy nginx HAProxy', 'python3 -B test/gateway/sidebyside.py --no-speed'),
     'balance': Part(120, '', 'python3 -B test/lab/balance.py', '--mib 400 --rounds 1'),
-    'trees': Part(500, '', f'{COSTS} trees --files 10000,100000,1000000', '--files 400'),
+    'trees': Part(90, '', f'{COSTS} trees --files 10000,100000', '--files 400'),
 }
 # The README's rows: its own words, and the part and the row that have the figures. Higher is better, except in ms.
 HEADLINE = [
@@ -70,7 +70,7 @@ HEADLINE = [
     ('write a large file and fsync it, MB/s', 'peers', 'sequential write and fsync, MB/s'),
     ('read a large uncached file, MB/s', 'peers', 'cold sequential read, MB/s'),
     ('until another machine sees a new file, ms', 'peers', 'new file visible on another mount, median ms'),
-    ('remove files that another machine has listed, a second', 'sharing', 'remove files that the other has listed'),
+    ('rename files in directories that two machines use, a second', 'sharing', 'rename between two directories, both together'),
 ]
 
 
