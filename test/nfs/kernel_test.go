@@ -181,10 +181,14 @@ func (l *lab) version40(t *testing.T) {
 	l.guest.unlock(t, "v40/写真")
 	l.host.lock(t, "m2/40/写真", 9, true)
 	l.host.unlock(t, "m2/40/写真")
+	// ALLOCATE and DEALLOCATE came with version 4.2, so no such call can clear a setuid bit.
+	for _, flag := range []string{"", "--punch-hole"} {
+		l.guest.fails(t, "supported", "fallocate "+flag+" -l 8192 v40/写真")
+	}
 	if testing.Short() {
 		return
 	}
-	l.guest.sh(t, "mkdir v40/p v40/x; HONEYANT_POSIX_DIR=/tmp/v40/p HONEYANT_POSIX_MOUNT=nfs posix.test")
+	l.guest.sh(t, "mkdir v40/p v40/x; HONEYANT_POSIX_DIR=/tmp/v40/p HONEYANT_POSIX_MOUNT=nfs posix.test -test.skip 'Posix/setid/(fallocate|punch)'")
 	l.guest.sh(t, "HONEYANT_FSX_DIRS=/tmp/v40/x:/tmp/nfs/40/x HONEYANT_FSX_OPS=1000 fsx.test -test.run 'TestFSX$'")
 }
 
