@@ -113,7 +113,7 @@ def show(programs, results):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('--mbit', type=int, default=200, help='speed of each link')
-    parser.add_argument('--mib', type=int, default=1600, help='size of the data')
+    parser.add_argument('--mib', type=int, default=2400, help='size of the data')
     parser.add_argument('--drain', dest='job', action='store_const', const='heal', default='balance', help='also drain n2')
     parser.add_argument('--rounds', type=int, default=5)
     parser.add_argument('--paces', default='auto,100%')
