@@ -122,8 +122,8 @@ func awaitMount(ctx context.Context, daemon *admin.Client, path string) error {
 func newUmount(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "umount PATH", Short: "Unmount a directory permanently", Args: cobra.ExactArgs(1),
-		Long: "Flushes pending writes, unmounts the directory and forgets the mount. Programs can use " +
-			"their open files until they close them. Also works without the daemon.",
+		Long: "Flushes pending writes, unmounts the directory and forgets the mount. " +
+			"Stop its programs first: their open files fail from then on. Also works without the daemon.",
 		Example: "  honeyant umount /srv/colony",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, err := pointArg(args[0])
