@@ -53,6 +53,7 @@ type attempt struct {
 	begun  time.Time
 	gate   *ledger.Gate
 	other  *httptrace.ClientTrace // whose interim responses are passed on, may be nil
+	header http.Header            // of the request as it is sent
 
 	uploads bool // the request has a body
 	grpc    bool
@@ -62,7 +63,8 @@ type attempt struct {
 	ending  *ledger.Ending
 	conn    net.Conn
 	interim int
-	got     int // connections that were tried
+	got     int  // connections that were tried
+	last    bool // the request is the last that MaxRequests allows on conn
 	over    bool
 }
 
@@ -93,6 +95,10 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t.Quirks.request(out, r) {
 		t.Log.Debug("quirks applied to a request", "code", string(code.OriginQuirk), "request", req.ID().String())
 	}
+	if t.Quirks.MaxRequests > 0 {
+		out.Header = out.Header.Clone() // for announceLast
+	}
+	a.header = out.Header
 	if out.Body != nil && out.Body != http.NoBody {
 		out.Body, a.uploads = &sending{ReadCloser: out.Body, a: a}, true
 	}
@@ -193,6 +199,7 @@ func (a *attempt) gotConn(i httptrace.GotConnInfo) {
 	if c := ledger.ConnOf(i.Conn); c != nil {
 		c.Use(a.req.ID())
 		c.Uploads(a.uploads)
+		a.announceLast(c)
 		if s, ok := i.Conn.(interface{ ConnectionState() tls.ConnectionState }); ok {
 			agreed = c.Agreed(s.ConnectionState)
 		}
@@ -207,6 +214,22 @@ func (a *attempt) gotConn(i httptrace.GotConnInfo) {
 	})
 	if again {
 		a.t.Log.Debug("the origin closed a kept connection as it was used; sent again", "code", string(code.OriginReused), "request", a.req.ID().String())
+	}
+}
+
+// announceLast asks the origin to close a connection that has reached MaxRequests. In putIdle,
+// net/http may already have given it to a waiting request.
+func (a *attempt) announceLast(c *ledger.Conn) {
+	most := a.t.Quirks.MaxRequests
+	if most == 0 {
+		return
+	}
+	last := c.Served() >= most
+	a.mu.Lock()
+	a.last = last
+	a.mu.Unlock()
+	if last && a.header.Get("Upgrade") == "" {
+		a.header.Set("Connection", "close")
 	}
 }
 
@@ -230,13 +253,13 @@ func (a *attempt) gotInterim(status int, h textHeader) error {
 // putIdle is when the response was read and the connection is kept.
 func (a *attempt) putIdle() {
 	a.mu.Lock()
-	c := ledger.ConnOf(a.conn)
+	c, last := ledger.ConnOf(a.conn), a.last
 	a.mu.Unlock()
 	if c == nil {
 		return
 	}
 	c.Use(0)
-	if n := a.t.Quirks.MaxRequests; n > 0 && c.Served() >= n {
+	if last { // the origin has ignored announceLast
 		c.Close()
 	}
 }
