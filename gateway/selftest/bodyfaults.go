@@ -62,7 +62,7 @@ func bodyFaults() []Fault {
 			play: get("", aborted)},
 		{Number: 16, Name: "two-lengths", Title: "Content-Length and Transfer-Encoding", Want: "502, or the chunked body whole", port: portPlain, limit: atOnce,
 			script: func(c *originConn, _ *http.Request) bool {
-				c.say("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\nb\r\nhello world\r\n0\r\n\r\n")
+				c.say("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nConnection: close\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\nb\r\nhello world\r\n0\r\n\r\n")
 				return false
 			},
 			play: get("", func(t *trial, a answer) {

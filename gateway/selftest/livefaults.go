@@ -24,7 +24,7 @@ func liveFaults() []Fault {
 	return []Fault{
 		{Number: 31, Name: earlyName, Title: "origin refuses an upload at once, HTTP/1.1 and 2", Want: "413 with its text", port: portPlain, limit: idleLimit,
 			script: func(c *originConn, _ *http.Request) bool {
-				c.say("HTTP/1.1 413 Content Too Large\r\nContent-Type: text/plain\r\nContent-Length: 10\r\n\r\n" + tooLarge)
+				c.say("HTTP/1.1 413 Content Too Large\r\nContent-Type: text/plain\r\nConnection: close\r\nContent-Length: 10\r\n\r\n" + tooLarge)
 				return false
 			},
 			play: func(ctx context.Context, t *trial) {
