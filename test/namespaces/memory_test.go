@@ -44,12 +44,19 @@ func (c *colony) confine(m *machine, limit int64) memoryGroup {
 	if err != nil {
 		c.t.Skip(err)
 	}
+	c.restartUnder(m, group.enter())
+	return group
+}
+
+// withoutLock runs a daemon that may not lock its program in memory.
+var withoutLock = []string{"prlimit", "--memlock=0", "setpriv", "--bounding-set=-ipc_lock", "--inh-caps=-ipc_lock"}
+
+func (c *colony) restartUnder(m *machine, wrapper []string) {
 	m.Stop()
-	m.Enter = group.enter()
+	m.Enter = wrapper
 	m.Start()
 	m.AwaitMount()
 	c.healthy(m, 30*time.Second)
-	return group
 }
 
 // kills counts what was killed for memory.
@@ -91,14 +98,20 @@ func resident(m *machine, field string) int64 {
 func TestMemory(t *testing.T) {
 	c := newColony(t, plan{diskMiB: 1700})
 	m := c.Machines[0]
-	c.confine(m, 200<<20)
-	c.pass(3 * time.Second)
 	const mib = 1 << 20
-	idle := resident(m, "VmRSS")
-	t.Logf("idle: %d MiB resident", idle/mib)
-	if idle > 60*mib {
-		t.Errorf("%d MiB resident when idle, 60 are allowed", idle/mib)
+	idlesWithin := func(allowed int64) {
+		t.Helper()
+		c.pass(3 * time.Second)
+		idle := resident(m, "VmRSS")
+		t.Logf("idle: %d MiB resident, %d of them locked", idle/mib, resident(m, "VmLck")/mib)
+		if idle > allowed*mib {
+			t.Errorf("%d MiB resident when idle, %d are allowed", idle/mib, allowed)
+		}
 	}
+	c.restartUnder(m, withoutLock)
+	idlesWithin(60)
+	c.confine(m, 200<<20)
+	idlesWithin(68) // the lock adds the pages of the program that an idle daemon does not use
 	began := time.Now()
 	big := pattern(5, 4<<20)
 	f, err := os.Create(filepath.Join(m.Mount, "big"))
