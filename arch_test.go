@@ -22,8 +22,8 @@ var layers = []struct {
 	layer int
 	path  string // prefix of the import path below the module
 }{
-	{0, ""}, {0, "dist"}, {0, "doc"}, {0, "internal/util"}, {0, "internal/ui"}, {0, "internal/host"},
-	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"},
+	{0, ""}, {0, "dist"}, {0, "internal/util"}, {0, "internal/ui"}, {0, "internal/host"},
+	{1, "kv"}, {1, "rpc"}, {1, "config"}, {1, "disk"}, {1, "bucket"}, {1, "doc"},
 	{2, "meta"}, {2, "chunk"}, {2, "placement"}, {2, "bench"},
 	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/records"}, {3, "internal/mount"},
 	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"},

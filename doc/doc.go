@@ -1,12 +1,18 @@
-// Package doc holds the manual for `honeyant help`. It lies beside the pages because Go embeds only
-// files below a package's own directory.
+// Package doc gives the manual to `honeyant help`, and exports nothing. It cannot lie under
+// internal, because Go embeds only files below a package's own directory.
 package doc
 
-import "embed"
+import (
+	"embed"
 
-// Pages has the index and the pages for users. The daemon locks its program in memory, so the
+	"github.com/honeyant/honeyant/internal/ui/manual"
+)
+
+// pages has the index and the pages for users. The daemon locks its program in memory, so the
 // patterns leave out commands.md and gateway-commands.md, which repeat --help.
 //
 //go:embed README.md guides access tools
 //go:embed reference/[^cg]*.md reference/con*.md reference/g[^a]*.md
-var Pages embed.FS
+var pages embed.FS
+
+func init() { manual.Files = pages }

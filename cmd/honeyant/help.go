@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/doc"
+	_ "github.com/honeyant/honeyant/doc" // sets manual.Files
 	gateway "github.com/honeyant/honeyant/gateway/manual"
 	"github.com/honeyant/honeyant/internal/ui/manual"
 )
@@ -36,7 +36,7 @@ func colonyPages(root *cobra.Command) (manual.Manual, error) {
 	if err != nil {
 		return nil, err
 	}
-	return manual.ReadBook("honeyant", doc.Pages, topics, func(name string) bool {
+	return manual.ReadBook("honeyant", manual.Files, topics, func(name string) bool {
 		_, isPage := others.Find(name)
 		return isPage || slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == name || c.HasAlias(name) })
 	})

@@ -31,6 +31,9 @@ type part struct {
 	ownText string // without markup, once a search has needed it
 }
 
+// Files is the manual's Markdown, in a program that imports package doc.
+var Files fs.FS
+
 // ReadBook makes a page of each Markdown file and of each of its sections. The result is not safe
 // for concurrent use.
 //
