@@ -324,21 +324,33 @@ func (d *DB) Close() error {
 		d.calls.wait()
 		done <- d.db.Close()
 	}()
-	if flushErr == nil {
-		err := <-done
-		if err == nil && d.removeOnClose.Load() {
-			err = d.disk.RemoveAll(d.dir)
-		}
-		if err != nil {
-			return honeyant.E("pebblekv.Close", kindOf(err), d.dir, err)
-		}
-		return nil
+	err := d.awaitClose(done)
+	if flushErr != nil {
+		return flushErr
 	}
+	if err == nil && d.removeOnClose.Load() {
+		err = d.disk.RemoveAll(d.dir)
+	}
+	if err != nil {
+		return honeyant.E("pebblekv.Close", kindOf(err), d.dir, err)
+	}
+	return nil
+}
+
+// awaitClose waits for Pebble's Close. That writes too, so the disk can fail under it (P2).
+func (d *DB) awaitClose(done <-chan error) error {
 	select {
-	case <-done:
-	case <-time.After(closeDeadline): // a stalled writer holds Pebble's locks; the process has to end
+	case err := <-done:
+		return err
+	case <-d.fault.failed:
 	}
-	return flushErr
+	if !d.disk.stopped.Load() {
+		select {
+		case <-done:
+		case <-time.After(closeDeadline): // a stalled writer holds Pebble's locks; the process has to end
+		}
+	}
+	return d.fault.error()
 }
 
 // kindOf classifies what Pebble or the disk said.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.uber.org/goleak"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/seedtest"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
@@ -227,6 +229,33 @@ func TestDiskErrorSticks(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// Pebble ends its log file in Close, so a disk that has just filled up fails there first.
+func TestDiskErrorDuringClose(t *testing.T) {
+	for name, o := range map[string]pebblekv.Options{"checkpoint": {Brief: true}, "log": {WAL: true}} {
+		t.Run(name, func(t *testing.T) {
+			full := errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
+				if op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpFileWriteAt {
+					return syscall.ENOSPC
+				}
+				return nil
+			})}
+			o.FS = errorfs.Wrap(vfs.NewMem(), &full)
+			db := open(t, "db", o)
+			full.On()
+			closed := make(chan error, 1)
+			go func() { closed <- db.Close() }()
+			select {
+			case err := <-closed:
+				if !errors.Is(err, honeyant.NoSpace) {
+					t.Errorf("Close returned %v, want NoSpace", err)
+				}
+			case <-time.After(20 * time.Second):
+				t.Fatal("Close hangs")
+			}
+		})
 	}
 }
 
