@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/wait"
@@ -34,4 +35,31 @@ func (n *Node) StepAside(term uint64) {
 func (n *Node) isAside() bool {
 	term := n.transport.aside.Load()
 	return term != 0 && term == n.raft.CurrentTerm()
+}
+
+// beginDeadline is how long earlier callbacks may keep a new leader from learning that it leads.
+const beginDeadline = 5 * time.Second
+
+// expectToBegin transfers the leadership if the callbacks queued so far do not return. This node
+// would serve nobody, while its heartbeats prevent an election. It does not step aside, because
+// there may be no other voter.
+func (n *Node) expectToBegin(term uint64) {
+	reached := make(chan struct{})
+	n.events.add(func() { close(reached) })
+	n.work.Go(func() {
+		for {
+			select {
+			case <-reached:
+				return
+			case <-n.ctx.Done():
+				return
+			case <-time.After(beginDeadline):
+			}
+			if n.Term() != term || !n.IsLeader() {
+				return
+			}
+			err := n.TransferLeadership(n.ctx)
+			n.o.Log.Warn("this machine cannot lead until its earlier work ends; restart its daemon if this repeats", "handed_over", err == nil)
+		}
+	})
 }

@@ -3,6 +3,8 @@ package consensus_test
 import (
 	"testing"
 	"time"
+
+	"github.com/honeyant/honeyant/consensus"
 )
 
 // A leader whose disk hangs steps aside. The others go on, and it follows them when its disk is
@@ -41,6 +43,43 @@ func TestStepAsideWhileTheDiskHangs(t *testing.T) {
 		c.propose("again")
 		if c.leader() != old {
 			c.t.Errorf("%v leads, not %v", c.leader().id, old.id)
+		}
+	})
+}
+
+// A node that still waits for the jobs of its last term cannot serve in a new one.
+func TestALeaderThatCannotBeginHandsOver(t *testing.T) {
+	inBubble(t, func(c *cluster) {
+		jobsEnd := make(chan struct{})
+		defer close(jobsEnd)
+		c.tune = func(o *consensus.Options) {
+			if o.Self != 1 {
+				return
+			}
+			o.Events.OnLeader = func(is bool, _ uint64) {
+				if !is {
+					<-jobsEnd
+				}
+			}
+		}
+		c.found(3)
+		stuck, other := c.nodes[1], c.nodes[2]
+		for _, to := range []*member{other, stuck} {
+			err := c.leader().node.HandOver(c.ctx(), to.id)
+			if err != nil {
+				c.t.Fatal(err)
+			}
+			c.eventually("the handover", to.node.IsLeader)
+		}
+		time.Sleep(10 * time.Second)
+		next := c.leader()
+		if next == stuck {
+			c.t.Fatal("it keeps the leadership")
+		}
+		term := next.node.Term()
+		time.Sleep(time.Minute)
+		if next.node.Term() != term {
+			c.t.Error("a leader that has begun hands over too")
 		}
 	})
 }

@@ -227,6 +227,9 @@ func (n *Node) watchLeadership(leading <-chan bool) {
 		term := n.raft.CurrentTerm()
 		n.pacer.lead(is)
 		n.progress.leading(is, term)
+		if is {
+			n.expectToBegin(term)
+		}
 		if f := n.o.Events.OnLeader; f != nil {
 			n.events.add(func() { f(is, term) })
 		}

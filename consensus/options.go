@@ -87,6 +87,7 @@ func (l Limits) withDefaults() Limits {
 // package, and may block. Any may be nil.
 type Events struct {
 	// OnLeader is called when this node starts or stops leading, with the term at that time.
+	// If an earlier callback keeps a new leader from this call for seconds, it hands over.
 	OnLeader func(leading bool, term uint64)
 	// OnHalt is called with the cause when this node halts (C3). It can then only be closed.
 	OnHalt func(error)
