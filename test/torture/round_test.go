@@ -122,6 +122,9 @@ func (r *round) begin() {
 	if r.victim = r.Leader(r.living[0]); r.role == "follower" {
 		r.victim = pick(r.chance, without(r.living, r.victim))
 	}
+	if r.fault.name == "close-port" && r.victim.BehindNAT() { // nobody reaches its port anyway
+		r.victim = r.living[0]
+	}
 	if r.host = r.victim; !r.sharp {
 		r.host = pick(r.chance, append([]*machine{r.victim}, r.living...))
 	}
