@@ -47,7 +47,11 @@ func (f *farColony) disaster() {
 	h.Volume()
 	got := map[string][]byte{}
 	for name := range f.files {
-		got[name], _ = clustertest.Files{Host: h}.Get(f.TB.Context(), name)
+		data, err := clustertest.Files{Host: h}.Get(f.TB.Context(), name)
+		if err != nil {
+			f.TB.Logf("after the restore, %s: %v", name, err)
+		}
+		got[name] = data
 	}
 	if back := sameBytes(f.files, got); !said.Counted || back != said.CoveredBytes {
 		f.TB.Errorf("%d bytes came back, and status said %+v", back, said)
@@ -75,6 +79,28 @@ func TestCoveredIsWhatComesBack(t *testing.T) {
 		f.awaitCover(2, 2, 0, "[/] []")
 		f.disaster()
 	})
+}
+
+// The backup that follows a new policy is there before the old files are.
+func TestLateCopiesAreCoveredOnceABackupListsThem(t *testing.T) {
+	for _, words := range []string{"bucket=cold", "placement=pinned:cold"} {
+		t.Run(words, func(t *testing.T) {
+			withFar(t, ids(1), nil, func(f *farColony) {
+				mustAll(f.Cluster, f.write("a"), f.write("b"))
+				f.pause("heal", "balance")
+				f.setWords("/", words+" trash=off")
+				clustertest.Sleep(30 * time.Second)
+				f.pause("backup")
+				f.steer("resume", "heal")
+				f.steer("resume", "balance")
+				f.await("the data", func() bool { return status(f.Cluster).Buckets[0].StoredBytes == 300_000 })
+				f.awaitCover(0, 2, 0, "[/] []")
+				f.steer("resume", "backup")
+				f.awaitCover(2, 0, 0, "[/] []")
+				f.disaster()
+			})
+		})
+	}
 }
 
 func TestDrillDoesNotPassAStuckCopy(t *testing.T) {

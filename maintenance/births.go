@@ -3,6 +3,7 @@ package maintenance
 import (
 	"maps"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/honeyant/honeyant"
@@ -17,6 +18,8 @@ const birthsKept = 14_000
 //
 // Its clock is Options.Changes, which rises just after the change that brings a chunk. So a backup
 // with all changes up to n names the chunks that were born before n.
+//
+// A chunk that reaches its policy's bucket later is born again: older backups do not list that copy.
 type births struct {
 	mu    sync.Mutex // guards the rest; taken before kinds.mu
 	since uint64     // all births from then on are known
@@ -46,16 +49,40 @@ func (b *births) tell(ks *kinds, before, after *meta.ChunkInfo, born bool, now u
 	switch one, known := b.of[after.ID]; {
 	case after.Count == 0:
 		delete(b.of, after.ID)
-	case known:
+	case known && !born:
 		one.kind = is
 		b.of[after.ID] = one
 	case !born:
-	case len(b.of) < birthsKept:
+	case known, len(b.of) < birthsKept:
 		b.of[after.ID] = birth{now, after.Sum.Length, is}
 	default:
 		b.spilled += int64(after.Sum.Length)
 		b.spilledAt = now
 	}
+}
+
+// reachedBucket reports whether a change gives a live chunk a new copy in a bucket that one of its
+// policies names. Far places need no such care: their recovery points follow their copies.
+func (ks *kinds) reachedBucket(before, after *meta.ChunkInfo) bool {
+	if before == nil || after == nil || after.Count == 0 {
+		return false
+	}
+	ks.mu.Lock()
+	m := ks.m
+	ks.mu.Unlock()
+	for _, r := range after.Replicas {
+		old, _ := replicaIn(before, r.Store)
+		if old.Replica == r.Replica || !m.IsBucket(r.Store) {
+			continue
+		}
+		names := func(p honeyant.Policy) bool {
+			return p.Bucket == r.Store || p.Tier == r.Store || slices.Contains(p.Pinned, r.Store)
+		}
+		if names(after.Policy) || slices.ContainsFunc(after.Also, names) {
+			return true
+		}
+	}
+	return false
 }
 
 // restart notes that births before now may have been missed.

@@ -74,7 +74,11 @@ func (h *healer) load(ctx context.Context, m *honeyant.Map) (err error) {
 	ks := newKinds(m)
 	var loaded atomic.Bool // until then, the older kinds tell the births
 	ks.feed, err = h.s.follow(ctx, func(before, after *meta.ChunkInfo) {
-		h.births.tell(ks, before, after, before == nil && loaded.Load(), h.s.changes())
+		uploaded := h.s.o.NoteChange != nil && ks.reachedBucket(before, after)
+		h.births.tell(ks, before, after, uploaded || before == nil && loaded.Load(), h.s.changes())
+		if uploaded {
+			h.s.o.NoteChange()
+		}
 	})
 	if err != nil {
 		return err

@@ -71,8 +71,11 @@ type Options struct {
 	// Changes is a number that changes whenever a file does. It must be set with Points.
 	// nil: no file is defragmented.
 	Changes func() uint64
-	Volume  honeyant.VolumeID
-	Log     *slog.Logger
+	// NoteChange raises Changes, for what a backup must list although no file has changed. It
+	// must not block, and may be nil.
+	NoteChange func()
+	Volume     honeyant.VolumeID
+	Log        *slog.Logger
 	// Steer is worker.Group.Steer.
 	Steer func(worker.Job) (paused bool, pace float64)
 
