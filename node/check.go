@@ -29,7 +29,9 @@ func (d *database) Check(ctx context.Context, memory int64) ([]meta.Fault, error
 	if err := d.State.Checkpoint(path); err != nil {
 		return nil, err
 	}
-	db, err := pebblekv.Open(path, d.o)
+	o := d.o
+	o.ReadOnly = true // after a failed write, Pebble would keep this path locked
+	db, err := pebblekv.Open(path, o)
 	if err != nil {
 		return nil, err
 	}

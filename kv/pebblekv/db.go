@@ -317,7 +317,7 @@ func (d *DB) Close() error {
 		return nil
 	}
 	if d.disk.stopped.Load() {
-		return flushErr
+		return cmp.Or(flushErr, d.fault.error())
 	}
 	done := make(chan error, 1)
 	go func() {
