@@ -135,9 +135,9 @@ func TestMakeStored(t *testing.T) {
 		return err
 	})
 	growLog(t, m, files)
-	if err := commands.Call(ctx, "backup.make", node.BackupRequest{}, nil); err != nil {
-		t.Fatal(err)
-	}
+	until(m, "the backup is made", func() error { // the daemon's first one may be running by now
+		return commands.Call(ctx, "backup.make", node.BackupRequest{}, nil)
+	})
 	m.Stop()
 	pack(t, m.Dir, "testdata/stored-"+name+".tar.gz")
 }
