@@ -20,7 +20,7 @@ import (
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
-var errAlone = errors.New("this machine is in no colony yet: run honeyant init, or honeyant join ... with the line that `honeyant token create` prints on a machine of the colony")
+var errAlone = errors.New("this machine is in no colony yet: run honeyant init, or honeyant join ... with the line that `honeyant token create` prints on a machine of the colony. If all machines are lost, see: honeyant help disaster")
 
 // Lasting reports whether an error from Open or Fault needs an operator.
 func Lasting(err error) bool {

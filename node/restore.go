@@ -293,7 +293,7 @@ func spareLaterBackups(ctx context.Context, db offline) error {
 
 func (r *restoring) checkCluster(path string, from *backup.Found) error {
 	if from.Holds.Cluster != r.id.Cluster() {
-		return honeyant.E("node.Restore", honeyant.Invalid, path, fmt.Errorf("the backup belongs to cluster %s, and this machine to %s", from.Holds.Cluster, r.id.Cluster()))
+		return honeyant.E("node.Restore", honeyant.Invalid, path, fmt.Errorf("the backup belongs to colony %s, and this machine to %s; restore on an empty machine, or with a new --dir", from.Holds.Cluster, r.id.Cluster()))
 	}
 	return nil
 }
