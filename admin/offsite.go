@@ -25,6 +25,7 @@ type Warning struct {
 type OffSiteStatus struct {
 	Counted        bool  `json:"counted"`            // else the sizes are not known yet, and 0
 	Applying       bool  `json:"applying,omitempty"` // a policy has not reached all its files yet
+	Behind         bool  `json:"behind,omitempty"`   // a restore would lack the newest changes
 	Bytes          int64 `json:"bytes"`
 	CoveredBytes   int64 `json:"covered_bytes"`   // the copy is there, and the newest metadata there name it
 	PendingBytes   int64 `json:"pending_bytes"`   // a policy asks for it

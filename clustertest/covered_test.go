@@ -103,6 +103,30 @@ func TestLateCopiesAreCoveredOnceABackupListsThem(t *testing.T) {
 	}
 }
 
+// The sizes do not show a change that is only in the metadata.
+func TestStatusSaysThatSmallFilesHaveNotArrived(t *testing.T) {
+	withCover(t, func(f *farColony, _ string) {
+		current := func() bool { return !status(f.Cluster).OffSite.Behind }
+		f.await("all changes", current)
+		f.pause("far", "backup")
+		f.must(f.at().Put(f.TB.Context(), "small", []byte("a setting")))
+		if current() {
+			f.TB.Errorf("%+v", status(f.Cluster).OffSite)
+		}
+		f.steer("resume", "far")
+		f.steer("resume", "backup")
+		f.await("the small file", current)
+		source := f.source()
+		f.PowerOff(f.near...)
+		h := f.restore(source)
+		h.Volume()
+		got, err := clustertest.Files{Host: h}.Get(f.TB.Context(), "small")
+		if string(got) != "a setting" {
+			f.TB.Errorf("after the restore: %q, %v", got, err)
+		}
+	})
+}
+
 func TestDrillDoesNotPassAStuckCopy(t *testing.T) {
 	withCover(t, func(f *farColony, _ string) {
 		f.pause("far", "backup")

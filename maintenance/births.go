@@ -19,7 +19,7 @@ const birthsKept = 14_000
 // Its clock is Options.Changes, which rises just after the change that brings a chunk. So a backup
 // with all changes up to n names the chunks that were born before n.
 //
-// A chunk that reaches its policy's bucket later is born again: older backups do not list that copy.
+// A chunk that reaches a bucket later is born again: older backups do not list that copy.
 type births struct {
 	mu    sync.Mutex // guards the rest; taken before kinds.mu
 	since uint64     // all births from then on are known
@@ -61,8 +61,9 @@ func (b *births) tell(ks *kinds, before, after *meta.ChunkInfo, born bool, now u
 	}
 }
 
-// reachedBucket reports whether a change gives a live chunk a new copy in a bucket that one of its
-// policies names. Far places need no such care: their recovery points follow their copies.
+// reachedBucket reports whether a change gives a live chunk a new copy in a bucket. Far copies do
+// not count: their recovery points follow them. The chunk's policies may be outdated, so they
+// decide only in a bucket that also takes far copies.
 func (ks *kinds) reachedBucket(before, after *meta.ChunkInfo) bool {
 	if before == nil || after == nil || after.Count == 0 {
 		return false
@@ -78,7 +79,7 @@ func (ks *kinds) reachedBucket(before, after *meta.ChunkInfo) bool {
 		names := func(p honeyant.Policy) bool {
 			return p.Bucket == r.Store || p.Tier == r.Store || slices.Contains(p.Pinned, r.Store)
 		}
-		if names(after.Policy) || slices.ContainsFunc(after.Also, names) {
+		if m.FarPlaceOf(r.Store).IsZero() || names(after.Policy) || slices.ContainsFunc(after.Also, names) {
 			return true
 		}
 	}

@@ -70,6 +70,9 @@ func offSiteFigures(o *admin.OffSiteStatus) string {
 	if o.UncoveredBytes > 0 {
 		text += ", " + human.Size(o.UncoveredBytes) + " left out"
 	}
+	if o.Behind {
+		text += "; the newest changes have not arrived yet"
+	}
 	if o.Applying && o.UncoveredBytes > 0 {
 		text += "; a policy has not reached all its files yet"
 	}

@@ -34,6 +34,7 @@ func (h *health) offSite(ctx context.Context, p *picture) (*admin.OffSiteStatus,
 		return s, nil
 	}
 	s.PendingBytes, s.UncoveredBytes = sums.Pending, sums.Uncovered
+	s.Behind = sums.Behind && len(s.Covered) > 0
 	for _, bytes := range sums.Far {
 		s.CoveredBytes += bytes
 	}

@@ -29,7 +29,8 @@ const offsite = (o) => {
   list("offsite", "Off-site copy", [
     !o.counted ? el("p", "", "Counting what has a copy there.") : !o.bytes ? el("p", "", "No file data yet.") :
       el("div", "", heading(`${bytes(o.covered_bytes)} of ${bytes(o.bytes)} covered`, `${Math.floor(100 * o.covered_bytes / o.bytes)} %`), share),
-    aside(joined(o.pending_bytes > 0 && `${bytes(o.pending_bytes)} on its way`, o.uncovered_bytes > 0 && `${bytes(o.uncovered_bytes)} left out`,
+    aside(joined(o.behind && "the newest changes have not arrived yet",
+      o.pending_bytes > 0 && `${bytes(o.pending_bytes)} on its way`, o.uncovered_bytes > 0 && `${bytes(o.uncovered_bytes)} left out`,
       o.applying && o.uncovered_bytes > 0 && "a policy has not reached all its files yet")),
     ...o.uncovered.map((u) => aside(`Not covered: ${u.path} (${u.reason})` +
       (u.path === "/" && o.covered.length > 0 ? `, except ${[...o.covered, ...more(o.more_covered)].join(", ")}` : ""), "degraded")),
