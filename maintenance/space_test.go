@@ -176,7 +176,10 @@ func TestScaleRewritesFollowChanges(t *testing.T) {
 			c := fragmentedRig(r, 1, 1)
 			scattered(c, size)
 			var calls atomic.Int64
-			r.o.Meta = searches{r.o.Meta, &calls}
+			r.o.Meta = struct {
+				searches
+				meta.ChunkWatcher // as in the daemon; without it, the healer polls all chunks
+			}{searches{r.o.Meta, &calls}, r.o.Meta.(meta.ChunkWatcher)}
 			r.start()
 			<-time.After(10 * time.Minute)
 			r.stop()
