@@ -95,6 +95,9 @@ func (c *call) addSetID(op *meta.SetAttr) error {
 	} else {
 		op.Valid |= caller.ChownClears(a.Mode)
 	}
+	if op.Valid&meta.KillSetgid != 0 { // Linux 5.10 sends a mode too, which would set the bit again
+		op.Mode &^= honeyant.ModeSetgid
+	}
 	return err
 }
 
