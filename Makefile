@@ -246,8 +246,8 @@ crash: ## minutes | power cuts: drop what was not synced, reopen, check; many se
 
 FUZZTIME ?= 20s
 fuzz: ## minutes | every fuzzer, each for FUZZTIME
-	@set -e; for pkg in $$($(GO) list ./...); do \
-	  for f in $$($(GO) test -list '^Fuzz' $$pkg 2>/dev/null | grep '^Fuzz' || true); do \
+	@set -e; for pkg in $$(grep -rl --include '*_test.go' '^func Fuzz' . | sed 's|/[^/]*$$||' | sort -u); do \
+	  for f in $$(sed -n 's/^func \(Fuzz[^(]*\)(.*/\1/p' $$pkg/*_test.go); do \
 	    echo "$$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 0 $$pkg; done; done
 
 COLONIES ?= 100
