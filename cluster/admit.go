@@ -186,7 +186,7 @@ func (t *Tracker) admit(ctx context.Context, raw []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.Refresh()
+	t.Sync(ctx)
 	list, err := meta.Do(ctx, t.o.Doer, &meta.ListNodes{})
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -19,6 +20,8 @@ type metadata struct {
 	leader  honeyant.NodeID
 	epoch   uint64
 	changes []meta.Op // those that were carried out
+
+	lookDelay atomic.Int64 // a time.Duration that each look of a tracker takes
 }
 
 func newMetadata() *metadata { return &metadata{db: kvtest.NewMem(), leader: 1, epoch: 1} }
@@ -59,6 +62,12 @@ func (d doer) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 		d.s.changes = append(d.s.changes, op)
 	}
 	return reply, d.s.db.Apply(changes)
+}
+
+// progress proves no leadership, so the tracker reads the member list at each look.
+func (s *metadata) progress() (uint64, time.Time) {
+	time.Sleep(time.Duration(s.lookDelay.Load()))
+	return 0, time.Time{}
 }
 
 func (s *metadata) lead(id honeyant.NodeID) {

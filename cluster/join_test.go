@@ -62,7 +62,7 @@ func boot(t *testing.T, s *metadata, id *cluster.Identity, ln net.Listener, firs
 	m.calls = rpc.NewClient(m.net, func(n honeyant.NodeID) (string, bool) { return m.agent.Resolve(n) }, rpc.ProtoControl, rpc.Options{})
 	m.tracker = cluster.NewTracker(cluster.TrackerOptions{
 		Self: id.Self(), Doer: s.local(id.Self()), Calls: m.calls, Every: 20 * time.Millisecond,
-		Last: func() *honeyant.Map { return m.agent.Map() },
+		Last: func() *honeyant.Map { return m.agent.Map() }, Progress: s.progress,
 	})
 	var err error
 	m.agent, err = cluster.NewAgent(cluster.AgentOptions{
@@ -144,6 +144,19 @@ func eventually(t *testing.T, what string, cond func() bool) {
 		case <-deadline.C:
 			t.Fatalf("not within 10 s: %s", what)
 		case <-tick.C:
+		}
+	}
+}
+
+// A script's next command names the machine that has just joined.
+func TestJoinedMachineIsInTheLeadersMap(t *testing.T) {
+	s, one, _ := found(t)
+	s.lookDelay.Store(int64(200 * time.Millisecond))
+	for range 3 {
+		id, _, err := join(t, t.TempDir(), one.addr, token(t, s, one.id, cluster.TokenOptions{}), nil)
+		must(t, err)
+		if _, ok := one.tracker.Map().Node(id.Self()); !ok {
+			t.Errorf("%s has joined, but the leader's map lacks it", id.Self())
 		}
 	}
 }

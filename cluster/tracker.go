@@ -61,8 +61,9 @@ const (
 // It works between Lead and Resign. Safe for concurrent use.
 type Tracker struct {
 	o      TrackerOptions
-	wake   chan struct{} // 1: look now
-	push   chan struct{} // 1: the map has changed
+	wake   chan struct{}      // 1: look now
+	syncs  chan chan struct{} // look now, then close the channel
+	push   chan struct{}      // 1: the map has changed
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -108,6 +109,7 @@ func NewTracker(o TrackerOptions) *Tracker {
 	setDefault(&o.Calm, DefaultCalm)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	t := &Tracker{o: o, resized: map[honeyant.StoreID]sizeChange{}, wake: make(chan struct{}, 1), push: make(chan struct{}, 1)}
+	t.syncs = make(chan chan struct{})
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.wg.Go(t.watch)
 	t.wg.Go(t.spread)
@@ -168,6 +170,23 @@ func (t *Tracker) Resign() {
 // Refresh reads the member list now instead of at the next tick. Call it after each
 // committed change of nodes or stores.
 func (t *Tracker) Refresh() { wait.Wake(t.wake) }
+
+// Sync is like Refresh, but waits until Map shows what was committed before the call. It gives up
+// if the member list cannot be read in time: the change holds anyway, and a later map shows it.
+func (t *Tracker) Sync(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, syncWait)
+	defer cancel()
+	looked := make(chan struct{})
+	select {
+	case t.syncs <- looked:
+	case <-ctx.Done():
+		t.Refresh()
+	}
+	select {
+	case <-looked:
+	case <-ctx.Done():
+	}
+}
 
 // SetUseless tells for how long nodes have served nobody, though their heartbeats come. Until the
 // next call that time counts like silence, but half of DownAfter is enough: writers wait longer

@@ -18,6 +18,7 @@ const (
 	readWait   = 3 * time.Second // the member list
 	commitWait = 5 * time.Second // one change of it
 	pushWait   = 2 * time.Second // a node that takes a map
+	syncWait   = 2 * time.Second // a change that is to show in the map
 	pushAtOnce = 16
 
 	farewellWait  = 250 * time.Millisecond // a node that is told of its removal before it is locked out
@@ -25,19 +26,26 @@ const (
 	commitsLook   = 64                     // changes committed between two looks
 )
 
-// watch looks at members and silences at each tick and each Refresh.
+// watch looks at members and silences at each tick, Refresh and Sync.
 func (t *Tracker) watch() {
+	var looked chan struct{} // nil unless Sync waits
 	for {
 		var tick <-chan time.Time // Lead wakes the watch
 		if epoch := t.leadEpoch(); epoch != 0 {
 			tick = worker.After(t.o.Every)
 			t.look(epoch)
 		}
+		if looked != nil {
+			close(looked)
+			looked = nil
+		}
 		select {
 		case <-t.ctx.Done():
 			return
 		case <-tick:
 		case <-t.wake:
+		case looked = <-t.syncs:
+			t.read = memberList{} // Progress may lag behind the commit
 		}
 	}
 }

@@ -114,7 +114,7 @@ func (d *departures) markOut(ctx context.Context, req Target) (admin.None, error
 	}
 	one.State = honeyant.NodeOut
 	_, err = meta.Do(ctx, nc.direct, &meta.UpdateNode{Node: one, Set: meta.SetNodeState})
-	nc.tracker.Refresh()
+	nc.tracker.Sync(ctx)
 	nc.leading.MapChanged()
 	return admin.None{}, err
 }

@@ -54,6 +54,7 @@ type tracker interface {
 	Map() *honeyant.Map
 	Reports() []cluster.NodeReport
 	Refresh()
+	Sync(context.Context)
 	Levels(context.Context) (cluster.LevelState, error)
 	SkipCalm()
 }

@@ -63,7 +63,7 @@ func (nc *nodeCommands) drainNode(ctx context.Context, req DrainRequest) (admin.
 		}
 		changed++
 	}
-	nc.tracker.Refresh()
+	nc.tracker.Sync(ctx)
 	nc.leading.MapChanged()
 	if changed == 0 && len(nc.roster.storesOf(m, one.ID)) == 0 {
 		return admin.None{}, honeyant.E("node.Drain", honeyant.Conflict, one.ID.String(), errors.New("it has no store, so there is nothing to drain; remove it right away"))
@@ -158,7 +158,7 @@ func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admi
 	if err != nil {
 		return admin.None{}, err
 	}
-	nc.tracker.Refresh()
+	nc.tracker.Refresh() // no Sync: the new map locks out the machine, which may wait for this reply
 	nc.leading.MapChanged()
 	return admin.None{}, nil
 }
@@ -234,7 +234,7 @@ func (nc *nodeCommands) labelNode(ctx context.Context, req LabelRequest) (admin.
 		one.Zone, set = req.Zone, set|meta.SetNodeZone
 	}
 	_, err = meta.Do(ctx, nc.direct, &meta.UpdateNode{Node: one, Set: set})
-	nc.tracker.Refresh()
+	nc.tracker.Sync(ctx)
 	return admin.None{}, err
 }
 

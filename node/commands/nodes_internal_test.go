@@ -21,13 +21,21 @@ func TestDrainAndUndo(t *testing.T) {
 	withRig(t, func(r *rig) {
 		for _, want := range []honeyant.StoreState{honeyant.StoreDraining, honeyant.StoreActive} {
 			r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2", Undo: want == honeyant.StoreActive}))
-			r.tracker.m = r.committed()
-			if s, _ := r.tracker.m.Store(2); s.State != want {
+			if s, _ := r.committed().Store(2); s.State != want {
 				r.t.Errorf("the store is %s, want %s", s.State, want)
 			}
 		}
 		_, err := r.nodes(nil).drainProgress(r.ctx, Target{Node: "n2"})
 		wantError(r.t, err, honeyant.Conflict, "not being drained")
+	})
+}
+
+func TestNewNameWorksInTheNextCommand(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.ok(r.nodes(nil).labelNode(r.ctx, LabelRequest{Node: "n3", Name: "cora"}))
+		if one, _, err := r.roster().find("cora"); err != nil || one.ID != 3 {
+			r.t.Errorf("found %+v, %v", one, err)
+		}
 	})
 }
 

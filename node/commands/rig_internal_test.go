@@ -43,7 +43,7 @@ func withRig(t *testing.T, test func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := volumetest.NewCluster(t, 3, 1<<30)
 		r := &rig{t: t, ctx: t.Context(), colony: c, direct: c.Leader.Direct(), volume: c.Open(t, nil), level: wire.Newest}
-		r.tracker, r.mounts = &fakeTracker{m: c.Map()}, &fakeMounts{v: r.volume}
+		r.tracker, r.mounts = &fakeTracker{m: c.Map(), committed: r.committed}, &fakeMounts{v: r.volume}
 		r.paths = &paths{mounts: r.mounts}
 		test(r)
 	})
@@ -94,11 +94,14 @@ type fakeTracker struct {
 	reports []cluster.NodeReport
 	levels  cluster.LevelState
 	skipped bool
+
+	committed func() *honeyant.Map
 }
 
 func (f *fakeTracker) Map() *honeyant.Map                                 { return f.m }
 func (f *fakeTracker) Reports() []cluster.NodeReport                      { return f.reports }
 func (f *fakeTracker) Refresh()                                           {}
+func (f *fakeTracker) Sync(context.Context)                               { f.m = f.committed() }
 func (f *fakeTracker) Levels(context.Context) (cluster.LevelState, error) { return f.levels, nil }
 func (f *fakeTracker) SkipCalm()                                          { f.skipped = true }
 
