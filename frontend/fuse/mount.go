@@ -302,9 +302,10 @@ func (m *Mount) Wait(ctx context.Context) error {
 func (m *Mount) Close() error {
 	m.closeOnce.Do(func() {
 		m.closeErr = m.end()
-		if !errors.Is(m.closeErr, errUnstored) { // else OnUnmount has yet to release files and locks
-			m.fs.stop()
+		if errors.Is(m.closeErr, errUnstored) || errors.Is(m.closeErr, errUnderWay) {
+			return // OnUnmount has yet to release files and locks
 		}
+		m.fs.stop()
 	})
 	return m.closeErr
 }
@@ -335,7 +336,7 @@ func (m *Mount) end() error {
 		return honeyant.E("fuse.Close", honeyant.Unavailable, m.path, errUnstored)
 	}
 	if err := m.Wait(ctx); err != nil {
-		return honeyant.E("fuse.Close", honeyant.Unavailable, m.path, fmt.Errorf("requests are still under way after %v", m.fs.options.Deadline))
+		return honeyant.E("fuse.Close", honeyant.Unavailable, m.path, fmt.Errorf("%w after %v", errUnderWay, m.fs.options.Deadline))
 	}
 	return flushed
 }
@@ -370,6 +371,8 @@ func (m *Mount) detach(ctx context.Context) error {
 	}
 	return Abort(m.minor)
 }
+
+var errUnderWay = errors.New("requests are still under way")
 
 var errUnstored = errors.New("unmounted, but the colony has not stored the last writes; they are lost if the daemon stops before it does; see: honeyant status")
 

@@ -19,6 +19,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
 
@@ -279,6 +281,45 @@ func TestMountWithoutQuorum(t *testing.T) {
 		}
 	})
 	cluster.CutQuorum(false)
+}
+
+// The session outlives the mount, so nothing else would release the lock.
+func TestUnmountBesideAHungRequestReleasesLocks(t *testing.T) {
+	needFuse(t)
+	cluster := volumetest.NewCluster(t, 1, 1<<30)
+	session := cluster.NewSession(t)
+	hung, resume := make(chan struct{}), make(chan struct{})
+	hang := func(op meta.Op) error {
+		if lookup, ok := op.(*meta.Lookup); ok && lookup.Name == "hangs" {
+			close(hung)
+			<-resume
+		}
+		return nil
+	}
+	session.Before.Store(&hang)
+	v := cluster.Open(t, func(o *volume.Options) { o.Meta = session })
+	mountAndLock := func() (*fuse.Mount, error) {
+		fs := fuse.New(v, fuse.Options{Deadline: 3 * time.Second})
+		m, err := fuse.NewMount(t.Context(), fs, t.TempDir(), fuse.MountOptions{Transport: transport()})
+		succeed(t, err)
+		t.Cleanup(func() { m.Close() })
+		fd, err := unix.Open(filepath.Join(m.Path(), "f"), unix.O_RDWR|unix.O_CREAT|unix.O_CLOEXEC, 0o644)
+		succeed(t, err)
+		t.Cleanup(func() { unix.Close(fd) })
+		return m, unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB)
+	}
+	m, err := mountAndLock()
+	succeed(t, err)
+	go os.Stat(filepath.Join(m.Path(), "hangs"))
+	within(t, time.Minute, "the lookup", func() { <-hung })
+	if err := m.Close(); err == nil || !strings.Contains(err.Error(), "under way") {
+		t.Errorf("Close beside a hung request: %v", err)
+	}
+	close(resume)
+	within(t, time.Minute, "the end of the mount", func() { <-m.Done() })
+	if _, err := mountAndLock(); err != nil {
+		t.Errorf("the ended mount keeps its lock: %v", err)
+	}
 }
 
 func TestUnreachableCluster(t *testing.T) {
