@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,6 +34,20 @@ func TestParse(t *testing.T) {
 		if _, err := bucket.Parse(in[0], in[1], ""); !errors.Is(err, honeyant.Invalid) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v", in, err)
 		}
+	}
+}
+
+func TestServerWithoutTLSGetsAdvice(t *testing.T) {
+	web := httptest.NewServer(http.NotFoundHandler())
+	defer web.Close()
+	l, err := bucket.Parse("s3://abc", strings.TrimPrefix(web.URL, "http://"), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := bucket.New(l, buckettest.Credentials, bucket.Options{})
+	defer c.Close()
+	if _, err := c.Head(t.Context(), "key"); err == nil || !strings.Contains(err.Error(), "--endpoint "+web.URL) {
+		t.Errorf("got %v", err)
 	}
 }
 

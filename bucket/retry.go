@@ -81,6 +81,10 @@ func (c *Client) classify(err error, upload bool) (honeyant.Kind, error) {
 		if errors.Is(err, syscall.ENETUNREACH) {
 			return honeyant.Unavailable, fmt.Errorf("%w; a machine with only IPv6 needs an endpoint that has it", sending.Err)
 		}
+		if errors.Is(err, http.ErrSchemeMismatch) && c.location.Endpoint != "" {
+			plain := "http://" + strings.TrimPrefix(c.location.Endpoint, "https://")
+			return honeyant.Unavailable, fmt.Errorf("the server does not speak HTTPS; on a network that you trust, use --endpoint %s", plain)
+		}
 		return honeyant.Unavailable, sending.Err
 	}
 	response, ok := errors.AsType[*smithyhttp.ResponseError](err)
