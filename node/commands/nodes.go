@@ -53,8 +53,15 @@ func (nc *nodeCommands) drainNode(ctx context.Context, req DrainRequest) (admin.
 	} else if err := checkFarDrain(m, one); err != nil {
 		return admin.None{}, err
 	}
+	committed, err := meta.Do(ctx, nc.direct, &meta.ListNodes{}) // the map may lack the last command
+	if err != nil {
+		return admin.None{}, err
+	}
 	changed := 0
-	for _, s := range m.Stores {
+	for _, s := range committed.Map.Stores {
+		if seen, _ := m.Store(s.ID); seen.State == honeyant.StoreFailing && s.State != honeyant.StoreRemoved {
+			s.State = seen.State // only the map knows that a store is missing
+		}
 		if s.Node != one.ID || s.State != from && !(s.State == honeyant.StoreFailing && !req.Undo) {
 			continue
 		}

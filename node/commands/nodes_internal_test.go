@@ -30,6 +30,18 @@ func TestDrainAndUndo(t *testing.T) {
 	})
 }
 
+func TestUndoOfADrainThatTheMapLacks(t *testing.T) {
+	withRig(t, func(r *rig) {
+		before := r.tracker.m
+		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2"}))
+		r.tracker.m = before
+		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2", Undo: true}))
+		if s, _ := r.committed().Store(2); s.State != honeyant.StoreActive {
+			r.t.Errorf("the store is %s", s.State)
+		}
+	})
+}
+
 func TestNewNameWorksInTheNextCommand(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.ok(r.nodes(nil).labelNode(r.ctx, LabelRequest{Node: "n3", Name: "cora"}))
