@@ -103,19 +103,41 @@ func TestLateCopiesAreCoveredOnceABackupListsThem(t *testing.T) {
 	}
 }
 
+// current reports whether status says that all changes have arrived.
+func (f *farColony) current() bool {
+	s := status(f.Cluster).OffSite
+	return s.Counted && !s.Behind
+}
+
+func TestCurrentBucketDoesNotHideAFarZoneThatIsBehind(t *testing.T) {
+	withFar(t, ids(1), ids(2), func(f *farColony) {
+		f.must(f.Leader().Command("store.add", coldBucket, nil))
+		f.setWords("/", "far=osaka")
+		f.await("all changes", f.current)
+		f.pause("far")
+		f.must(f.at().Put(f.TB.Context(), "small", []byte("a setting")))
+		f.setWords("/", "bucket=cold")
+		clustertest.Sleep(time.Minute)
+		if s := status(f.Cluster).OffSite; !s.Behind {
+			f.TB.Errorf("%+v", s)
+		}
+		f.steer("resume", "far")
+		f.await("the small file", f.current)
+	})
+}
+
 // The sizes do not show a change that is only in the metadata.
 func TestStatusSaysThatSmallFilesHaveNotArrived(t *testing.T) {
 	withCover(t, func(f *farColony, _ string) {
-		current := func() bool { return !status(f.Cluster).OffSite.Behind }
-		f.await("all changes", current)
+		f.await("all changes", f.current)
 		f.pause("far", "backup")
 		f.must(f.at().Put(f.TB.Context(), "small", []byte("a setting")))
-		if current() {
+		if f.current() {
 			f.TB.Errorf("%+v", status(f.Cluster).OffSite)
 		}
 		f.steer("resume", "far")
 		f.steer("resume", "backup")
-		f.await("the small file", current)
+		f.await("the small file", f.current)
 		source := f.source()
 		f.PowerOff(f.near...)
 		h := f.restore(source)

@@ -14,7 +14,6 @@ type OffSite struct {
 	Buckets   map[honeyant.StoreID]int64  // or else in its bucket
 	Pending   int64                       // a policy asks for such a copy, and there is none yet
 	Uncovered int64                       // no policy asks for one
-	Behind    bool                        // no place has all changes of names and small files; only Restorable tells
 }
 
 // AsksOffSite reports whether a policy keeps a copy of all its data in a far place or a bucket.
@@ -75,11 +74,16 @@ func (s *Service) Restorable(m *honeyant.Map, list *backup.List, stands []honeya
 		}
 		o.Pending += unnamed
 	}
-	o.Behind = s.o.Points != nil && !slices.ContainsFunc(stands, func(place honeyant.FarPlace) bool {
-		changes, known := s.o.Points.ChangesIn(list.NewestAt(place))
-		return known && changes >= s.changes()
-	})
 	return o, true
+}
+
+// Current reports whether the newest backup in a place has all changes of names and small files.
+func (s *Service) Current(list *backup.List, place honeyant.FarPlace) bool {
+	if s.o.Points == nil {
+		return false
+	}
+	changes, known := s.o.Points.ChangesIn(list.NewestAt(place))
+	return known && changes >= s.changes()
 }
 
 // offSitePlaces returns the far places and the near buckets.

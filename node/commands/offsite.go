@@ -16,7 +16,11 @@ import (
 
 // offSite tells what would outlive the near machines. Its work follows the number of policies.
 func (h *health) offSite(ctx context.Context, p *picture) (*admin.OffSiteStatus, error) {
-	s, err := h.trees.offSiteDirs(ctx, p.m)
+	tree, settled, err := meta.PolicyTree(h.trees.state.View(), honeyant.MainVolume)
+	if err != nil {
+		return nil, err
+	}
+	s, err := h.trees.offSiteDirs(ctx, p.m, tree, settled)
 	jobs, ok := h.leading.Jobs()
 	if err != nil || !ok {
 		return s, err
@@ -34,7 +38,11 @@ func (h *health) offSite(ctx context.Context, p *picture) (*admin.OffSiteStatus,
 		return s, nil
 	}
 	s.PendingBytes, s.UncoveredBytes = sums.Pending, sums.Uncovered
-	s.Behind = sums.Behind && len(s.Covered) > 0
+	for place := range coveringPlaces(p.m, tree) {
+		if !slices.Contains(stands, place) || !jobs.Current(list, place) {
+			s.Behind = true
+		}
+	}
 	for _, bytes := range sums.Far {
 		s.CoveredBytes += bytes
 	}
@@ -43,6 +51,25 @@ func (h *health) offSite(ctx context.Context, p *picture) (*admin.OffSiteStatus,
 	}
 	s.Bytes = s.CoveredBytes + s.PendingBytes + s.UncoveredBytes
 	return s, nil
+}
+
+// coveringPlaces returns the far places and near buckets in which a policy keeps all its data.
+func coveringPlaces(m *honeyant.Map, tree []meta.PolicyDir) map[honeyant.FarPlace]bool {
+	places := map[honeyant.FarPlace]bool{}
+	for _, d := range tree {
+		if d.Deleted || !maintenance.AsksOffSite(m, d.Policy) {
+			continue
+		}
+		if !d.Policy.Far.IsZero() {
+			places[d.Policy.Far] = true
+		}
+		for _, id := range append([]honeyant.StoreID{d.Policy.Bucket}, d.Policy.Pinned...) {
+			if m.IsBucket(id) {
+				places[honeyant.FarPlace{Bucket: id}] = true
+			}
+		}
+	}
+	return places
 }
 
 // standing returns the far places and near buckets that have metadata to restore from.
@@ -64,11 +91,7 @@ func (h *health) standing(ctx context.Context, p *picture) (places []honeyant.Fa
 }
 
 // offSiteDirs names the directories where the cover begins, and those where it ends.
-func (tr *treeReport) offSiteDirs(ctx context.Context, m *honeyant.Map) (*admin.OffSiteStatus, error) {
-	tree, settled, err := meta.PolicyTree(tr.state.View(), honeyant.MainVolume)
-	if err != nil {
-		return nil, err
-	}
+func (tr *treeReport) offSiteDirs(ctx context.Context, m *honeyant.Map, tree []meta.PolicyDir, settled bool) (*admin.OffSiteStatus, error) {
 	s := &admin.OffSiteStatus{Applying: !settled, Covered: []string{}, Uncovered: []admin.UncoveredDir{}}
 	policies := map[honeyant.Ino]honeyant.Policy{}
 	for _, d := range tree {
