@@ -206,3 +206,20 @@ func TestOutsiderClearsSetgidFromLevel4(t *testing.T) {
 		})
 	}
 }
+
+func TestModeOfAnOutsidersTruncationKeepsNoSetgid(t *testing.T) {
+	run(t, func(r *rig, _ *testClient) {
+		m := r.colony.Map()
+		m.FeatureLevel = 4
+		v, _ := r.colony.OpenLeased(r, func(o *volume.Options) { o.Map = func() *honeyant.Map { return m } })
+		r.start(Options{Node: 1, Volume: v})
+		r.put("f", "x", 0o6666)
+		c := r.mount("a")
+		c.uid = 1000
+		truncate := setAttrOp(v4.FATTR4_SIZE, 0, 0, 0o2666).(*v4.NfsArgop4_OP_SETATTR)
+		both := bitmapOf(v4.FATTR4_SIZE, v4.FATTR4_MODE)
+		truncate.Opsetattr.ObjAttributes.Attrmask = both[:]
+		c.at("f", 0, truncate)
+		is(r, "the mode", r.stat("f").Mode&0o7777, 0o666)
+	})
+}

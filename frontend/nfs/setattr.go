@@ -90,6 +90,9 @@ func (c *compound) setAttr() error {
 	if err := c.maySet(&a, &n); err != nil {
 		return err
 	}
+	if n.Valid&meta.KillSetgid != 0 && !c.userOf(c.cur).owns(&a) { // the mode would set the bit again
+		n.Mode &^= honeyant.ModeSetgid
+	}
 	c.out.bitmap(n.given)
 	return c.durably(a.Ino, func() error { return byHandle(c.apply(&a, &n)) })
 }
