@@ -39,7 +39,8 @@ func newServe(o *options) *cobra.Command {
 			"writes and exits. Programs then get errors on the mounts until it runs again. " +
 			"`systemctl stop honeyant` first stops the services that require a mount.\n\n" +
 			"After SIGHUP or `systemctl restart honeyant`, programs wait up to a minute for the new " +
-			"daemon and keep their open files and locks. This needs root.",
+			"daemon and keep their open files and locks. This needs root. SIGHUP ends the daemon, so " +
+			"without a service manager, run `honeyant serve` again.",
 		Example: "  honeyant serve --dir /var/lib/honeyant",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var l slog.Level
