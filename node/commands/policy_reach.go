@@ -36,6 +36,16 @@ func (c *policyChange) op() *meta.SetPolicy {
 	return &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: c.Dir, Remove: c.Remove, Policy: c.Policy, Named: c.Named}
 }
 
+// namesOffSitePlace reports whether the person has asked for copies in a far place or a bucket.
+func (c *policyChange) namesOffSitePlace(m *honeyant.Map) bool {
+	names := map[string]bool{
+		"far":       !c.Policy.Far.IsZero(),
+		"bucket":    c.Policy.Bucket != 0,
+		"placement": slices.ContainsFunc(c.Policy.Pinned, m.IsBucket),
+	}
+	return slices.ContainsFunc(c.Keys, func(key string) bool { return names[key] })
+}
+
 // policyReach is what a change does to its directory and to the policies below.
 type policyReach struct {
 	Policy       honeyant.Policy         `json:"policy"`
@@ -244,6 +254,9 @@ func (pc *policyCommands) explain(ctx context.Context, s *admin.PolicyStatus, be
 		s.Unreached = append(s.Unreached, u)
 	}
 	s.MoreUnreached = r.More
+	if c.namesOffSitePlace(before) {
+		s.Notes = append(s.Notes, "Data that only a snapshot or the trash has now keeps its old policy. If that has no copy off site, a restore from there cannot read it.")
+	}
 	if pc.level() < feature.Inheritance {
 		s.Notes = append(s.Notes, pc.notesBelowFourth(ctx, c, r)...)
 	}

@@ -178,3 +178,15 @@ func TestCommandsSayWhenTheyEndFailover(t *testing.T) {
 		}
 	})
 }
+
+func TestNewCoverSaysThatItLeavesOutSnapshots(t *testing.T) {
+	withRig(t, func(r *rig) {
+		bucket := r.addBucket()
+		for words, want := range map[string]bool{"bucket=" + bucket: true, "far=" + bucket: true, "far=off": false, "copies=2": false} {
+			if s := r.setWords(words, words); noted(s, "only a snapshot") != want {
+				r.t.Errorf("%s: %q", words, s.Notes)
+			}
+			r.setWords(words, "far=off bucket=off")
+		}
+	})
+}
