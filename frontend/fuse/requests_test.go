@@ -169,6 +169,7 @@ func TestRequestsPerOperation(t *testing.T) {
 					least[s.name] = total
 					more = more || total > mode.most(s)
 				}
+				succeed(t, os.Remove(filepath.Join(dir, "large2"))) // else the next round overwrites it, which costs more
 			}
 			for _, s := range steps(dir, fd) {
 				if n := least[s.name]; n > mode.most(s) {
