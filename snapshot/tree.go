@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/defect"
+	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -48,8 +49,8 @@ type cloner struct {
 	beyondQuota bool // see meta.CloneEntries
 
 	// linking is indexed by inode number. It keeps two hard links to one file from both cloning it.
-	// Lock it before mu.
-	linking [64]sync.Mutex
+	// Take it before mu.
+	linking [64]turn.Turn
 	mu      sync.Mutex                    // guards what follows
 	links   map[honeyant.Ino]honeyant.Ino // clones of files that have several names
 	made    uint64
@@ -97,6 +98,9 @@ func (k *Keeper) newCloner(ctx context.Context, told func(made, bytes uint64)) (
 		return nil, nil, err
 	}
 	c := &cloner{k: k, slow: paced{k.o.Meta}, told: told, room: k.o.MaxInodes - min(k.o.MaxInodes, st.Inodes), links: map[honeyant.Ino]honeyant.Ino{}}
+	for i := range c.linking {
+		c.linking[i] = turn.New(1)
+	}
 	c.group, ctx = errgroup.WithContext(ctx)
 	c.group.SetLimit(abreast)
 	return c, ctx, nil
@@ -177,14 +181,20 @@ func (c *cloner) link(ctx context.Context, at string, src, dst honeyant.Ino, e m
 	return c.rest(ctx, at, src, dst, r)
 }
 
-// cloneName is the step of link that the names of one file take in turn.
+// cloneName is the step of link that makes the name. Only the first name keeps the others waiting.
 func (c *cloner) cloneName(ctx context.Context, src, dst honeyant.Ino, e meta.Cloned) (*meta.ClonedReply, error) {
-	one := &c.linking[e.Src%honeyant.Ino(len(c.linking))]
-	one.Lock()
-	defer one.Unlock()
+	one := c.linking[e.Src%honeyant.Ino(len(c.linking))]
+	if err := one.Take(ctx); err != nil {
+		return nil, err
+	}
 	c.mu.Lock()
 	op := &meta.CloneEntries{Volume: c.k.o.Volume, Src: src, Dst: dst, Name: e.Name, Link: c.links[e.Src], BeyondQuota: c.beyondQuota}
 	c.mu.Unlock()
+	if op.Link != 0 {
+		one.Give()
+		return meta.Do(ctx, c.slow, op)
+	}
+	defer one.Give()
 	r, err := meta.Do(ctx, c.slow, op)
 	if err == nil && len(r.Left) == 1 {
 		c.mu.Lock()
