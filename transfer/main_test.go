@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -93,13 +94,14 @@ func actCopy(src, dst, kill string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	left, err := strconv.Atoi(kill)
+	last, err := strconv.ParseInt(kill, 10, 64)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
+	var changes atomic.Int64 // the walk seals directories too
 	c.OnChange(func(string, string) {
-		if left--; left == 0 {
+		if changes.Add(1) == last {
 			self, _ := os.FindProcess(os.Getpid())
 			_ = self.Kill()
 			select {}
