@@ -224,7 +224,8 @@ test-long: build ## hours | the tests that make test and test-more leave out or 
 
 # It takes PACKAGES, PATIENCE and TESTFLAGS.
 race.packages = gcc libc6-dev
-race: ## minutes | make test and test-more under the race detector
+race: PATIENCE = 3h
+race: ## hours | make test and test-more under the race detector
 	CGO_ENABLED=1 $(TEST) -race -short -timeout $(PATIENCE) $(TESTFLAGS) $(PACKAGES)
 
 # A process under the race detector sleeps a second at its exit, and the tests start hundreds.
