@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -47,21 +48,18 @@ func (nc *nodeCommands) drainNode(ctx context.Context, req DrainRequest) (admin.
 	if one.State == honeyant.NodeRemoved {
 		return admin.None{}, honeyant.E("node.Drain", honeyant.Conflict, one.ID.String(), errors.New("it is removed already"))
 	}
-	from, to := honeyant.StoreActive, honeyant.StoreDraining
-	if req.Undo {
-		from, to = to, from
-	} else if err := checkFarDrain(m, one); err != nil {
-		return admin.None{}, err
-	}
 	committed, err := meta.Do(ctx, nc.direct, &meta.ListNodes{}) // the map may lack the last command
 	if err != nil {
 		return admin.None{}, err
 	}
+	from, to := honeyant.StoreActive, honeyant.StoreDraining
+	if req.Undo {
+		from, to = to, from
+	} else if err := checkFarDrain(withDrains(m, &committed.Map), one); err != nil {
+		return admin.None{}, err
+	}
 	changed := 0
 	for _, s := range committed.Map.Stores {
-		if seen, _ := m.Store(s.ID); seen.State == honeyant.StoreFailing && s.State != honeyant.StoreRemoved {
-			s.State = seen.State // only the map knows that a store is missing
-		}
 		if s.Node != one.ID || s.State != from && !(s.State == honeyant.StoreFailing && !req.Undo) {
 			continue
 		}
@@ -76,6 +74,18 @@ func (nc *nodeCommands) drainNode(ctx context.Context, req DrainRequest) (admin.
 		return admin.None{}, honeyant.E("node.Drain", honeyant.Conflict, one.ID.String(), errors.New("it has no store, so there is nothing to drain; remove it right away"))
 	}
 	return admin.None{}, nil
+}
+
+// withDrains returns a copy of m that shows all committed drains.
+func withDrains(m, committed *honeyant.Map) *honeyant.Map {
+	current := *m
+	current.Stores = slices.Clone(m.Stores)
+	for i, s := range m.Stores {
+		if c, _ := committed.Store(s.ID); c.State == honeyant.StoreDraining {
+			current.Stores[i].State = c.State
+		}
+	}
+	return &current
 }
 
 func (nc *nodeCommands) drainProgress(ctx context.Context, req Target) (DrainProgress, error) {

@@ -42,6 +42,30 @@ func TestUndoOfADrainThatTheMapLacks(t *testing.T) {
 	})
 }
 
+func TestUndoOfADrainWhileTheDiskIsMissing(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2"}))
+		r.tracker.m.Stores[1] = honeyant.Store{ID: 2, Node: 2, State: honeyant.StoreFailing}
+		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2", Undo: true}))
+		if s, _ := r.committed().Store(2); s.State != honeyant.StoreActive {
+			r.t.Errorf("the store is %s", s.State)
+		}
+	})
+}
+
+func TestLastFarMachineStaysAfterADrainThatTheMapLacks(t *testing.T) {
+	withRig(t, func(r *rig) {
+		before := r.tracker.m
+		before.Nodes[1].Zone = "osaka"
+		before.Nodes[2].Zone = "osaka"
+		before.MarkFar([]honeyant.FarPlace{{Zone: "osaka"}})
+		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2"}))
+		r.tracker.m = before
+		_, err := r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n3"})
+		wantError(r.t, err, honeyant.Conflict, "no other machine in zone osaka")
+	})
+}
+
 func TestNewNameWorksInTheNextCommand(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.ok(r.nodes(nil).labelNode(r.ctx, LabelRequest{Node: "n3", Name: "cora"}))
