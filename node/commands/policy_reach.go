@@ -37,11 +37,12 @@ func (c *policyChange) op() *meta.SetPolicy {
 }
 
 // namesOffSitePlace reports whether the person has asked for copies in a far place or a bucket.
-func (c *policyChange) namesOffSitePlace(m *honeyant.Map) bool {
+// after is the new policy with all that it inherits.
+func (c *policyChange) namesOffSitePlace(m *honeyant.Map, after honeyant.Policy) bool {
 	names := map[string]bool{
-		"far":       !c.Policy.Far.IsZero(),
-		"bucket":    c.Policy.Bucket != 0,
-		"placement": slices.ContainsFunc(c.Policy.Pinned, m.IsBucket),
+		"far":       !after.Far.IsZero(),
+		"bucket":    after.Bucket != 0,
+		"placement": slices.ContainsFunc(after.Pinned, m.IsBucket),
 	}
 	return slices.ContainsFunc(c.Keys, func(key string) bool { return names[key] })
 }
@@ -254,8 +255,8 @@ func (pc *policyCommands) explain(ctx context.Context, s *admin.PolicyStatus, be
 		s.Unreached = append(s.Unreached, u)
 	}
 	s.MoreUnreached = r.More
-	if c.namesOffSitePlace(before) {
-		s.Notes = append(s.Notes, "Data that only a snapshot or the trash has now keeps its old policy. If that has no copy off site, a restore from there cannot read it.")
+	if c.namesOffSitePlace(before, r.Policy) {
+		s.Notes = append(s.Notes, "Data that only a snapshot or the trash has now may get no copy off site. honeyant status shows how much is left out.")
 	}
 	if pc.level() < feature.Inheritance {
 		s.Notes = append(s.Notes, pc.notesBelowFourth(ctx, c, r)...)

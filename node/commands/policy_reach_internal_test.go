@@ -190,3 +190,13 @@ func TestNewCoverSaysThatItLeavesOutSnapshots(t *testing.T) {
 		}
 	})
 }
+
+func TestInheritedCoverSaysThatItLeavesOutSnapshots(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.setWords("", "far="+r.addBucket())
+		r.setWords("d", "far=off")
+		if s := r.setWords("d", "far=auto"); !noted(s, "only a snapshot") {
+			r.t.Errorf("%q", s.Notes)
+		}
+	})
+}
