@@ -132,6 +132,12 @@ func (p *parting) addColony(s *admin.Status, named []*host, mute func(admin.Node
 	if cost := lossOfFailOver(all, stay); cost != "" {
 		p.costs = append(p.costs, cost)
 	}
+	for _, h := range named {
+		if slices.ContainsFunc(all, func(n admin.NodeStatus) bool { return n.ID == h.view.Self && n.Far }) {
+			p.costs = append(p.costs, fmt.Sprintf("%s is in a far zone. The recovery points that were made with its stores will END. "+
+				"To keep them, see honeyant help far-copies#replace-a-far-machine", h.name))
+		}
+	}
 }
 
 // aftermath says what the machines that stay need once others are gone without their consent.

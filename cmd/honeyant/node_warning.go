@@ -1,5 +1,3 @@
-//go:build linux && !desk
-
 package main
 
 import (
@@ -14,8 +12,8 @@ import (
 // warningDeadline bounds the wait for a warning, which must not hold up its command.
 const warningDeadline = 10 * time.Second
 
-// warningOf asks whether a step would end fail-over. An older leader does not know the question,
-// and any other fault comes again with the step itself.
+// warningOf asks whether a step would end fail-over or recovery points. An older leader does not
+// know the question, and any other fault comes again with the step itself.
 func (o *options) warningOf(ctx context.Context, step admin.NodeChange) string {
 	ctx, cancel := context.WithTimeout(ctx, warningDeadline)
 	defer cancel()

@@ -26,6 +26,7 @@ func newVM(o *options) *cobra.Command {
 func (o *options) desk(yes bool) rent.Desk {
 	return rent.Desk{Dir: o.dir, Client: o.client(), JSON: o.json,
 		Confirm: func(plan string) error { return confirm(plan, yes) },
+		Warning: o.warningOf,
 		Drained: func(ctx context.Context, node string, patience time.Duration) error {
 			_, err := drained(ctx, o, node, os.Stderr, patience)
 			return err

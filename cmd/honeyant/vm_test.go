@@ -257,6 +257,30 @@ func TestAVMOfAnotherColonyStays(t *testing.T) {
 	}
 }
 
+func TestVMDeleteSaysWhatTheRemovalEnds(t *testing.T) {
+	dir := alone(t)
+	s := vmtest.Lightsail(t)
+	s.Add(vmtest.Instance{Name: "ant-3", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: time.Now()})
+	daemon, err := admin.Listen(dir, admin.Methods{
+		"status": func(context.Context, json.RawMessage) (any, error) {
+			return admin.Status{Self: "n1", Leader: "n1", Nodes: []admin.NodeStatus{{ID: "n3", Name: "ant-3", Address: "10.0.0.3:7268"}}}, nil
+		},
+		"node.try": admin.Typed(func(_ context.Context, step admin.NodeChange) (admin.Warning, error) {
+			return admin.Warning{Warning: "Points end with " + step.Node}, nil
+		}),
+	}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer daemon.Close()
+	desk := (&options{dir: dir}).desk(false)
+	desk.Confirm = errors.New // declines, and returns the plan
+	err = desk.Delete(t.Context(), "", []string{"ant-3"}, time.Second)
+	if err == nil || !strings.Contains(err.Error(), "Points end with n3") {
+		t.Errorf("the plan: %v", err)
+	}
+}
+
 // The colony's proof comes first, and it must be whole; without that the machine stays.
 func TestAVMIsDeletedOnlyAfterItsProof(t *testing.T) {
 	dir := alone(t)

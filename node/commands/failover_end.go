@@ -38,6 +38,9 @@ func hasFailover(m *honeyant.Map) bool { return len(mayVote(m, true)) >= failove
 // failoverEnd returns a warning if a colony survives the failure of any machine by itself under
 // one map, and not under the other.
 func failoverEnd(before, after *honeyant.Map) string {
+	if leader, _ := before.Node(before.Leader); leader.Far { // a restore has made it the only voter
+		return ""
+	}
 	for _, withOut := range []bool{true, false} {
 		if left := mayVote(after, withOut); len(mayVote(before, withOut)) >= failoverVoters && len(left) < failoverVoters {
 			return fmt.Sprintf("This ends automatic fail-over: it takes three near machines, and only %s can still vote. "+
@@ -74,12 +77,15 @@ func cloneMap(m *honeyant.Map) *honeyant.Map {
 }
 
 // tryNode tells on the leader what a change of a machine would end. It changes nothing.
-func (tr *treeReport) tryNode(_ context.Context, req admin.NodeChange) (w admin.Warning, err error) {
+func (tr *treeReport) tryNode(ctx context.Context, req admin.NodeChange) (w admin.Warning, err error) {
 	one, before, err := (&roster{tracker: tr.tracker}).find(req.Node)
 	if err != nil {
 		return w, err
 	}
 	policies, err := meta.Policies(tr.state.View(), honeyant.MainVolume)
+	if err != nil {
+		return w, err
+	}
 	var places []honeyant.FarPlace
 	for _, p := range policies {
 		if !slices.Contains(places, p.Policy.Far) {
@@ -102,5 +108,11 @@ func (tr *treeReport) tryNode(_ context.Context, req admin.NodeChange) (w admin.
 		}
 	}
 	after.MarkFar(places)
-	return admin.Warning{Warning: cmp.Or(failoverEnd(before, after), newWitnesses(before, after))}, err
+	w.Warning = cmp.Or(failoverEnd(before, after), newWitnesses(before, after))
+	if !req.Remove {
+		return w, nil
+	}
+	points, err := pointsEnd(ctx, applied{tr.state}, before, one.ID)
+	w.Warning = strings.TrimSpace(w.Warning + "\n" + points)
+	return w, err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -78,14 +77,13 @@ func (nc *nodeCommands) drainNode(ctx context.Context, req DrainRequest) (admin.
 
 // withDrains returns a copy of m that shows all committed drains.
 func withDrains(m, committed *honeyant.Map) *honeyant.Map {
-	current := *m
-	current.Stores = slices.Clone(m.Stores)
+	current := cloneMap(m)
 	for i, s := range m.Stores {
 		if c, _ := committed.Store(s.ID); c.State == honeyant.StoreDraining {
 			current.Stores[i].State = c.State
 		}
 	}
-	return &current
+	return current
 }
 
 func (nc *nodeCommands) drainProgress(ctx context.Context, req Target) (DrainProgress, error) {
@@ -105,7 +103,8 @@ func (nc *nodeCommands) drainProgress(ctx context.Context, req Target) (DrainPro
 	}
 	for _, s := range m.Stores {
 		if s.Node == one.ID && s.Missing() {
-			return p, honeyant.E("node.Drain", honeyant.Conflict, one.ID.String(), fmt.Errorf("its store %s is missing, and cannot be emptied; if it is gone for good: honeyant store rm %s", s.ID, s.ID))
+			return p, honeyant.E("node.Drain", honeyant.Conflict, one.ID.String(), fmt.Errorf("its store %s is missing, and cannot be emptied. "+
+				"The drain goes on unless you cancel it with --undo. If the store is gone for good: honeyant store rm %s", s.ID, s.ID))
 		}
 	}
 	jobs, ok := nc.leading.Jobs()
@@ -129,9 +128,22 @@ func (nc *nodeCommands) drainProgress(ctx context.Context, req Target) (DrainPro
 	}
 	p.Left, p.Done, p.Waiting = held, held == 0, held > 0
 	if p.Done {
-		p.SafeNote = fmt.Sprintf("%s (%s) holds nothing any more: every chunk has its copies elsewhere, and each was read back before the one here was dropped. It may be removed and deleted: honeyant node remove %s", one.ID, one.Name, one.ID)
+		p.SafeNote, err = nc.drainedNote(ctx, m, one)
 	}
-	return p, nil
+	return p, err
+}
+
+// drainedNote says whether a machine can go now that its drain is done.
+func (nc *nodeCommands) drainedNote(ctx context.Context, m *honeyant.Map, one honeyant.Node) (string, error) {
+	warning, err := pointsEnd(ctx, nc.direct, m, one.ID)
+	if err != nil {
+		return "", err
+	}
+	if warning != "" {
+		return "All present data has its copies elsewhere. " + warning, nil
+	}
+	return fmt.Sprintf("%s holds nothing any more: every chunk has its copies elsewhere, and each was read back before the one here was dropped. "+
+		"It may be removed and deleted: honeyant node remove %s", machineName(m, one.ID), one.ID), nil
 }
 
 func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admin.None, error) {

@@ -2,9 +2,12 @@ package commands
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
@@ -51,4 +54,35 @@ func (bc *backupCommands) keepPoint() {
 	if jobs, ok := bc.leading.Jobs(); ok { // a new leader keeps its first point anyway
 		jobs.KeepPoint()
 	}
+}
+
+// pointsEnd returns a warning if the removal of a machine would end recovery points. A drain moves
+// only the present data, and the points from before it still name the machine's stores.
+func pointsEnd(ctx context.Context, d meta.Doer, m *honeyant.Map, id honeyant.NodeID) (string, error) {
+	kept, err := retention.Load(ctx, d)
+	if err != nil {
+		return "", err
+	}
+	newest, err := backup.Summary(ctx, d)
+	if err != nil {
+		return "", err
+	}
+	var needed []honeyant.StoreID
+	for _, p := range kept {
+		if p.Stands(m) {
+			needed = append(needed, p.Stores...)
+		}
+	}
+	for _, p := range newest.Points {
+		if p.Stands(m) {
+			needed = append(needed, p.Stores...)
+		}
+	}
+	for _, s := range m.Stores {
+		if s.Node == id && slices.Contains(needed, s.ID) {
+			return fmt.Sprintf("Removing %s ends the recovery points that were made with its stores. "+
+				"To keep them, let the drained machine run until they expire: see `honeyant backup keep`.", machineName(m, id)), nil
+		}
+	}
+	return "", nil
 }

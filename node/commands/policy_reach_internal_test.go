@@ -200,3 +200,16 @@ func TestInheritedCoverSaysThatItLeavesOutSnapshots(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoredZoneHasNoFailoverToEnd(t *testing.T) {
+	withRig(t, func(r *rig) {
+		m := r.tracker.m
+		m.Nodes = append(m.Nodes, honeyant.Node{ID: 4, State: honeyant.NodeUp, Far: true})
+		m.Leader = 4
+		after := cloneMap(m)
+		after.Nodes[0].State = honeyant.NodeRemoved
+		if warning := failoverEnd(m, after); warning != "" {
+			r.t.Error(warning)
+		}
+	})
+}

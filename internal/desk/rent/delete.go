@@ -51,6 +51,12 @@ func (d Desk) Delete(ctx context.Context, provider string, names []string, wait 
 		e.provider = providers[slices.IndexFunc(providers, func(p vm.Provider) bool { return p.Name() == e.vm.Provider })]
 		ends = append(ends, e)
 		plan += e.String() + "\n"
+		if e.node == "" {
+			continue
+		}
+		if warning := d.Warning(ctx, admin.NodeChange{Node: e.node, Remove: true}); warning != "" {
+			plan += warning + "\n"
+		}
 	}
 	if err := d.Confirm(plan + "Their disks cannot be recovered."); err != nil {
 		return err

@@ -17,6 +17,8 @@ type Desk struct {
 	JSON   bool
 	// Confirm shows a plan, and fails unless the person agrees.
 	Confirm func(plan string) error
+	// Warning returns what a step would end, or nothing.
+	Warning func(context.Context, admin.NodeChange) string
 	// Drained waits until a node holds nothing, or nothing has moved for as long as patience.
 	Drained func(ctx context.Context, node string, patience time.Duration) error
 }

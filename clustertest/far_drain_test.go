@@ -1,0 +1,74 @@
+package clustertest_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/node"
+)
+
+// advice returns what a finished drain says, and the warning before a removal.
+func (f *farColony) advice(machine string) (note, warning string) {
+	var p admin.DrainProgress
+	f.must(f.Leader().Command("node.drained", node.Target{Node: machine}, &p))
+	var w admin.Warning
+	f.must(f.Leader().Command("node.try", admin.NodeChange{Node: machine, Remove: true}, &w))
+	return p.SafeNote, w.Warning
+}
+
+func TestDrainedFarMachineNamesThePointsThatNeedIt(t *testing.T) {
+	withFar(t, ids(1, 2), ids(3, 4), func(f *farColony) {
+		f.start("d", "")
+		f.must(f.write("d/f"))
+		f.awaitKept(f.backUpNow)
+		f.must(f.Leader().Command("node.drain", node.DrainRequest{Node: "n3"}, nil))
+		clustertest.Sleep(3 * time.Minute)
+		note, warning := f.advice("n3")
+		if !strings.Contains(note, "recovery point") || !strings.Contains(warning, "recovery point") {
+			t.Errorf("with points from before the drain: %q, %q", note, warning)
+		}
+
+		f.keepDays(0)
+		clustertest.Sleep(2 * time.Minute)
+		f.keepDays(7)
+		f.awaitKept(f.backUpNow)
+		note, warning = f.advice("n3")
+		if !strings.Contains(note, "holds nothing") || warning != "" {
+			t.Errorf("with points from after the drain: %q, %q", note, warning)
+		}
+		f.must(f.Leader().Command("node.remove", node.RemoveRequest{Node: "n3"}, nil))
+		clustertest.Sleep(2 * time.Second)
+		if f.lag().LagSeconds == nil {
+			t.Error("the removal has ended the cover")
+		}
+	})
+}
+
+func TestPointsOutliveTheDrainOfAFarMachine(t *testing.T) {
+	withFar(t, ids(1), ids(2, 3), func(f *farColony) {
+		f.start("d", "trash=off")
+		good := f.overwrite()
+		f.awaitKept(f.backUpNow)
+		source := f.source()
+		source.At = time.Now()
+		drained := "n3"
+		if f.used(ids(2)) > f.used(ids(3)) {
+			drained = "n2"
+		}
+		f.must(f.Leader().Command("node.drain", node.DrainRequest{Node: drained}, nil))
+		clustertest.Sleep(3 * time.Minute)
+		f.overwrite()
+		f.awaitKept(f.backUpNow)
+		clustertest.Sleep(15 * time.Minute)
+
+		f.PowerOff(1)
+		f.files = good
+		restored := f.restore(source)
+		f.Stop(3) // it has halted for the new incarnation, and no service restarts it here
+		f.Start(3)
+		f.readAll(restored)
+	})
+}
