@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,9 @@ func TestDrainedFarMachineNamesThePointsThatNeedIt(t *testing.T) {
 	withFar(t, ids(1, 2), ids(3, 4), func(f *farColony) {
 		f.start("d", "")
 		f.must(f.write("d/f"))
+		for i := range 100 { // with more metadata, the later points are differential
+			f.must(clustertest.Files{Host: f.Leader()}.Put(f.TB.Context(), fmt.Sprint("d/", i), randomBytes(4000)))
+		}
 		f.awaitKept(f.backUpNow)
 		f.must(f.Leader().Command("node.drain", node.DrainRequest{Node: "n3"}, nil))
 		clustertest.Sleep(3 * time.Minute)
@@ -33,8 +37,7 @@ func TestDrainedFarMachineNamesThePointsThatNeedIt(t *testing.T) {
 
 		f.keepDays(0)
 		clustertest.Sleep(2 * time.Minute)
-		f.keepDays(7)
-		f.awaitKept(f.backUpNow)
+		f.awaitKept(func() { f.keepDays(7) })
 		note, warning = f.advice("n3")
 		if !strings.Contains(note, "holds nothing") || warning != "" {
 			t.Errorf("with points from after the drain: %q, %q", note, warning)
@@ -60,6 +63,9 @@ func TestPointsOutliveTheDrainOfAFarMachine(t *testing.T) {
 		}
 		f.must(f.Leader().Command("node.drain", node.DrainRequest{Node: drained}, nil))
 		clustertest.Sleep(3 * time.Minute)
+		if note, _ := f.advice(drained); note == "" {
+			f.TB.Fatal("the drain has not finished")
+		}
 		f.overwrite()
 		f.awaitKept(f.backUpNow)
 		clustertest.Sleep(15 * time.Minute)

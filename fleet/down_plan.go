@@ -134,7 +134,7 @@ func (p *parting) addColony(s *admin.Status, named []*host, mute func(admin.Node
 	}
 	for _, h := range named {
 		if slices.ContainsFunc(all, func(n admin.NodeStatus) bool { return n.ID == h.view.Self && n.Far }) {
-			p.costs = append(p.costs, fmt.Sprintf("%s is in a far zone. The recovery points that were made with its stores will END. "+
+			p.costs = append(p.costs, fmt.Sprintf("%s is in a far zone. Any recovery points from before its drain will END. "+
 				"To keep them, see honeyant help far-copies#replace-a-far-machine", h.name))
 		}
 	}

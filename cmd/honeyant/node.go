@@ -143,7 +143,8 @@ func nodeRemove(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "remove NODE", Short: "Remove a machine from the colony permanently", Args: cobra.ExactArgs(1),
 		Long: "Locks the machine out and recreates its copies elsewhere. Drain it first. Removing a " +
-			"machine that holds the last copy of any data requires --force and loses that data.\n\n" +
+			"machine that holds the last copy of any data requires --force and loses that data. " +
+			"For a far machine, first read `honeyant help far-copies#replace-a-far-machine`.\n\n" +
 			"The join tokens that it made are revoked. The command lists the secrets to replace if the machine is in other hands.",
 		Example: "  honeyant node drain n3 && honeyant node remove n3",
 		RunE: func(cmd *cobra.Command, args []string) error {

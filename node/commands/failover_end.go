@@ -112,7 +112,7 @@ func (tr *treeReport) tryNode(ctx context.Context, req admin.NodeChange) (w admi
 	if !req.Remove {
 		return w, nil
 	}
-	points, err := pointsEnd(ctx, applied{tr.state}, before, one.ID)
+	points := pointsEnd(ctx, applied{tr.state}, before, one.ID)
 	w.Warning = strings.TrimSpace(w.Warning + "\n" + points)
-	return w, err
+	return w, nil
 }

@@ -128,22 +128,18 @@ func (nc *nodeCommands) drainProgress(ctx context.Context, req Target) (DrainPro
 	}
 	p.Left, p.Done, p.Waiting = held, held == 0, held > 0
 	if p.Done {
-		p.SafeNote, err = nc.drainedNote(ctx, m, one)
+		p.SafeNote = nc.drainedNote(ctx, m, one)
 	}
-	return p, err
+	return p, nil
 }
 
 // drainedNote says whether a machine can go now that its drain is done.
-func (nc *nodeCommands) drainedNote(ctx context.Context, m *honeyant.Map, one honeyant.Node) (string, error) {
-	warning, err := pointsEnd(ctx, nc.direct, m, one.ID)
-	if err != nil {
-		return "", err
-	}
-	if warning != "" {
-		return "All present data has its copies elsewhere. " + warning, nil
+func (nc *nodeCommands) drainedNote(ctx context.Context, m *honeyant.Map, one honeyant.Node) string {
+	if warning := pointsEnd(ctx, nc.direct, m, one.ID); warning != "" {
+		return "All present data has its copies elsewhere. " + warning
 	}
 	return fmt.Sprintf("%s holds nothing any more: every chunk has its copies elsewhere, and each was read back before the one here was dropped. "+
-		"It may be removed and deleted: honeyant node remove %s", machineName(m, one.ID), one.ID), nil
+		"It may be removed and deleted: honeyant node remove %s", machineName(m, one.ID), one.ID)
 }
 
 func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (admin.None, error) {

@@ -58,31 +58,39 @@ func (bc *backupCommands) keepPoint() {
 
 // pointsEnd returns a warning if the removal of a machine would end recovery points. A drain moves
 // only the present data, and the points from before it still name the machine's stores.
-func pointsEnd(ctx context.Context, d meta.Doer, m *honeyant.Map, id honeyant.NodeID) (string, error) {
+func pointsEnd(ctx context.Context, d meta.Doer, m *honeyant.Map, id honeyant.NodeID) string {
+	needed, err := storesOfPoints(ctx, d, m)
+	if err != nil {
+		return fmt.Sprintf("It is not known whether recovery points need %s: %s", machineName(m, id), honeyant.Plain(err))
+	}
+	for _, s := range m.Stores {
+		if s.Node == id && slices.Contains(needed, s.ID) {
+			return fmt.Sprintf("Removing %s ends the recovery points that were made with its stores: "+
+				"see `honeyant help far-copies#replace-a-far-machine`.", machineName(m, id))
+		}
+	}
+	return ""
+}
+
+// storesOfPoints returns the stores that the kept points need, and the newest point of each place.
+func storesOfPoints(ctx context.Context, d meta.Doer, m *honeyant.Map) (needed []honeyant.StoreID, _ error) {
 	kept, err := retention.Load(ctx, d)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	newest, err := backup.Summary(ctx, d)
-	if err != nil {
-		return "", err
-	}
-	var needed []honeyant.StoreID
 	for _, p := range kept {
 		if p.Stands(m) {
 			needed = append(needed, p.Stores...)
 		}
 	}
-	for _, p := range newest.Points {
-		if p.Stands(m) {
+	list, err := backup.Summary(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	for _, place := range m.FarPlaces() {
+		if p := list.PointAt(place); p != nil && p.Stands(m) {
 			needed = append(needed, p.Stores...)
 		}
 	}
-	for _, s := range m.Stores {
-		if s.Node == id && slices.Contains(needed, s.ID) {
-			return fmt.Sprintf("Removing %s ends the recovery points that were made with its stores. "+
-				"To keep them, let the drained machine run until they expire: see `honeyant backup keep`.", machineName(m, id)), nil
-		}
-	}
-	return "", nil
+	return needed, nil
 }
