@@ -148,9 +148,10 @@ ci.needs = $(mounting) git-history
 ci: ## 50 min | what a change must pass: lint, desk, race-core and the three above
 	.ci/run
 
-# It first checks that this machine has all that the tests need.
+# It first checks that this machine has all that the tests need. bench-scale comes last: it judges
+# times, and a miss there must not keep the other tests from running.
 all-tests = lint desk lint-scripts lint-workflows xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
-  fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years bench-scale \
+  fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years \
   differential torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases lifetime buckets object-lock \
   gateway gateway-tools gateway-soak webdav doors minio doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
@@ -164,6 +165,7 @@ test-all: needs-test-all ## hours | before a release: all the tests above and be
 	$(MAKE) torture DURATION=20m DELAY=20ms
 	$(MAKE) torture DURATION=20m FAR=true WORKLOADS=mixed
 	$(MAKE) torture DURATION=2h
+	$(MAKE) bench-scale
 
 ##@ Tests of the source
 
