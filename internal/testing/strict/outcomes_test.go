@@ -77,3 +77,18 @@ func TestTheRecapHasTheSeedAndTheErrorButNoLogs(t *testing.T) {
 		t.Errorf("after a success: %q", got)
 	}
 }
+
+func TestTheRecapSaysWhyATestCrashed(t *testing.T) {
+	for _, reason := range []string{
+		"panic: test timed out after 10m0s",
+		"fatal error: concurrent map writes",
+		"SIGSEGV: segmentation violation",
+		"ThreadSanitizer: CHECK failed: tsan_rtl.cpp:282",
+	} {
+		printed := "    a_test.go:1: a step\n" + reason + "\n\ngoroutine 7 [running]:\npanic({0x1, 0x2})\n\ta.go:2 +0x73\n"
+		want := "In short:\n  a_test.go:1: a step\n  " + reason + "\n"
+		if got := recap(printed); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

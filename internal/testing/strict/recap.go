@@ -9,8 +9,14 @@ import (
 
 const recapLines = 10
 
-// message matches the first line of what a test has logged, unless it only announces further lines.
-var message = regexp.MustCompile(`(?m)^ +\w+\.go:\d+: .*[^:\n]$`)
+const (
+	// logged is the first line of what a test has logged, unless it only announces further lines.
+	logged = ` +\w+\.go:\d+: .*[^:\n]`
+	// crashed is the reason for a crash. The stacks of all goroutines can follow it.
+	crashed = `(panic|fatal error|SIG[A-Z]+|ThreadSanitizer): .*`
+)
+
+var message = regexp.MustCompile(`(?m)^(` + logged + `|` + crashed + `)$`)
 
 // recap repeats the messages of failed tests: the first, which often has the seed, and the last.
 // The logs of daemons follow them, and a CI service may show only the end of the output.
