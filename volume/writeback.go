@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/buffers"
@@ -118,7 +119,8 @@ func (wr *writer) commitBatch(batch []*writeback, patient bool) (rest func()) {
 		return nil
 	}
 	return func() {
-		defer time.AfterFunc(time.Until(due), in.noteOverdue).Stop()
+		stop := wait.At(due, in.noteOverdue)
+		defer stop()
 		if errors.Is(c.err, errWouldWait) {
 			c.err = nil
 			held = c.apply(true)

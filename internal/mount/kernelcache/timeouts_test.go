@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/instant"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // fakeKernel notes what it is told; it hangs until hang is closed, and fails with err.
@@ -30,7 +31,7 @@ type fakeKernel struct {
 func (f *fakeKernel) do(a Action) (err error) {
 	switch a.Op {
 	case Start:
-		time.AfterFunc(a.Time, func() { _ = a.Plan(f.do) })
+		wait.At(time.Now().Add(a.Time), func() { _ = a.Plan(f.do) })
 		return nil
 	case Revalidate:
 		f.asked.Add(1)

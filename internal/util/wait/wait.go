@@ -1,4 +1,7 @@
 // Package wait computes the pauses between tries, and waits for as long as a context lasts.
+//
+// A wait that is already over starts no timer. In a synctest bubble, Go 1.26 fires such a timer on
+// the caller's thread, and two of them at once can crash the race detector.
 package wait
 
 import (
@@ -8,6 +11,9 @@ import (
 
 // For pauses for d, or returns why ctx ended.
 func For(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return context.Cause(ctx)
+	}
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
@@ -16,6 +22,17 @@ func For(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+}
+
+// At calls f in its own goroutine at the deadline, unless stop is called before.
+func At(deadline time.Time, f func()) (stop func()) {
+	d := time.Until(deadline)
+	if d <= 0 {
+		go f()
+		return func() {}
+	}
+	t := time.AfterFunc(d, f)
+	return func() { t.Stop() }
 }
 
 // Next returns the pause that follows last: twice as long, but within least and most. If there was

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,4 +50,63 @@ func TestPauseEndsWithItsContext(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 	})
+}
+
+func TestNoPauseReportsAnEndedContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 100 {
+		if err := For(ctx, 0); !errors.Is(err, context.Canceled) {
+			t.Fatalf("got %v", err)
+		}
+	}
+}
+
+func TestAtCallsAtTheDeadlineUnlessStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		stop := At(began.Add(time.Second), func() { t.Error("called after stop") })
+		stop()
+		called := make(chan time.Duration)
+		for _, d := range []time.Duration{-time.Second, 0, time.Minute} {
+			At(began.Add(d), func() { called <- time.Since(began) })
+			if got := <-called; got != max(d, 0) {
+				t.Errorf("a deadline in %v: called after %v", d, got)
+			}
+		}
+	})
+}
+
+// With timers, these calls crash the race detector.
+func TestManyWaitsThatAreOver(t *testing.T) {
+	for name, wait := range map[string]func(*testing.T){
+		"For": func(t *testing.T) {
+			if err := For(context.Background(), 0); err != nil {
+				t.Error(err)
+			}
+		},
+		"At": func(*testing.T) {
+			called := make(chan struct{})
+			At(time.Now(), func() { close(called) })
+			<-called
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				var waiters sync.WaitGroup
+				for range 500 {
+					waiters.Go(func() {
+						for range 100 {
+							wait(t)
+						}
+					})
+				}
+				waiters.Wait()
+				if took := time.Since(began); took != 0 {
+					t.Errorf("waited for %v", took)
+				}
+			})
+		})
+	}
 }
