@@ -226,7 +226,7 @@ func (c *conn) setDeadline(by *time.Time, timer **time.Timer, t time.Time) error
 	}
 	*by = t
 	stopTimer(timer)
-	if !t.IsZero() {
+	if t.After(time.Now()) { // a timer that is due can crash the race detector: see package wait
 		*timer = time.AfterFunc(time.Until(t), func() {
 			w.mu.Lock()
 			c.cond.Broadcast()

@@ -24,7 +24,7 @@ func For(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// At calls f in its own goroutine at the deadline, unless stop is called before.
+// At calls f in its own goroutine at the deadline, unless stop is called before the deadline.
 func At(deadline time.Time, f func()) (stop func()) {
 	d := time.Until(deadline)
 	if d <= 0 {
