@@ -65,7 +65,7 @@ const (
 	Setups           = 4 // settings hold exports, sites, users and alerts
 )
 
-// Level 5, open.
+// Level 5, closed.
 const (
 	Patience       = 5 // a setting makes the colony wait longer for a silent machine
 	LongTrashPaths = 5 // the trash keeps longer and deeper paths
@@ -85,3 +85,6 @@ const (
 	BlockCRCs      = 5 // a store keeps the checksums that let it read a part of a frame
 	ObjectLock     = 5 // objects stay locked while they are needed
 )
+
+// Level 6, open.
+const ()
