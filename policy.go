@@ -32,6 +32,7 @@ type Policy struct {
 	After  time.Duration `json:",omitempty"` // without a read, until a chunk is cold
 
 	SyncNames bool `json:",omitempty"` // the leader makes every change of a name; from level 3 on
+	LazyNames bool `json:",omitempty"` // no change of a name waits for the leader; from level 6 on
 
 	Far FarPlace `json:",omitzero"` // gets a further copy later; from level 3 on
 }
@@ -140,5 +141,6 @@ func (p Policy) On(m *Map) Keeping {
 // Equal reports whether two policies say the same.
 func (p Policy) Equal(q Policy) bool {
 	return p.Copies == q.Copies && p.MinCopies == q.MinCopies && p.Placement == q.Placement && slices.Equal(p.Pinned, q.Pinned) &&
-		p.Bucket == q.Bucket && p.Tier == q.Tier && p.After == q.After && p.SyncNames == q.SyncNames && p.Far == q.Far
+		p.Bucket == q.Bucket && p.Tier == q.Tier && p.After == q.After && p.SyncNames == q.SyncNames && p.LazyNames == q.LazyNames &&
+		p.Far == q.Far
 }

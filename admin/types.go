@@ -300,7 +300,7 @@ type PolicyStatus struct {
 	Asked           int      `json:"copies_asked,omitempty"` // copies are fewer if fewer machines can hold one
 	Notes           []string `json:"notes,omitempty"`        // what it means where that is less than two copies, or than asked for
 	Trash           string   `json:"trash,omitempty"`        // how long deleted files are kept, or "off"
-	Names           string   `json:"names,omitempty"`        // "sync" if the leader makes every change of a name
+	Names           string   `json:"names,omitempty"`        // "sync" or "lazy": all changes of names wait for a commit, or none
 	BackgroundMoves bool     `json:"moves_existing_data,omitempty"`
 
 	Inherited     []string          `json:"inherited,omitempty"` // of far and bucket, those that From has from further up

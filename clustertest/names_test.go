@@ -13,7 +13,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -178,8 +177,6 @@ func TestNamesAreLinearizable(t *testing.T) {
 			}
 			ctx, cancel := patience(rng)
 			defer cancel()
-			// A crash may undo a long run of removals by one process (doc/reference/posix.md).
-			ctx = context.WithValue(ctx, fence.ProcessKey{}, uint32(in.number))
 			records[number].op(in, in.op == "lookup", func() (any, bool) {
 				out, err := doName(ctx, host, attr.Ino, in)
 				if err != nil && unknown(err) {

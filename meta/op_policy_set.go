@@ -45,6 +45,9 @@ func (o *SetPolicy) eval(tx *Tx) (Reply, error) {
 	if o.Policy.SyncNames && tx.Level < feature.SyncNames {
 		return nil, honeyant.E(op, honeyant.Unsupported, "", errSyncNames)
 	}
+	if o.Policy.LazyNames && tx.Level < feature.LazyNames {
+		return nil, honeyant.E(op, honeyant.Unsupported, "", errLazyNames)
+	}
 	if !o.Policy.Far.IsZero() && tx.Level < feature.FarCopies {
 		return nil, honeyant.E(op, honeyant.Unsupported, "", errFar)
 	}
@@ -114,6 +117,7 @@ func (o *SetPolicy) set(op string, tx *Tx) (Reply, error) {
 
 var (
 	errSyncNames = errors.New("names=sync needs format level 3")
+	errLazyNames = errors.New("names=lazy needs format level 6")
 	errFar       = errors.New("far needs format level 3")
 )
 
@@ -123,7 +127,7 @@ func (o *SetPolicy) check(op string) error {
 	switch {
 	case o.Remove:
 		return nil
-	case p.Copies > maxCopies || p.MinCopies > maxCopies || p.Placement > honeyant.PlaceLocal:
+	case p.Copies > maxCopies || p.MinCopies > maxCopies || p.Placement > honeyant.PlaceLocal || p.SyncNames && p.LazyNames:
 		return honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("policy %+v", *p))
 	case p.Far.Zone != "" && p.Far.Bucket != 0, p.Far.Zone != strings.ToLower(p.Far.Zone):
 		return honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("far place %+v", p.Far))

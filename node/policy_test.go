@@ -20,6 +20,7 @@ func TestParsePolicy(t *testing.T) {
 		{"copies=2 min_copies=1 placement=pinned:s1,s7", honeyant.Policy{Copies: 2, MinCopies: 1, Placement: honeyant.PlacePinned, Pinned: []honeyant.StoreID{1, 7}}},
 		{"placement=spread", honeyant.Policy{}},
 		{"names=sync", honeyant.Policy{SyncNames: true}},
+		{"names=lazy", honeyant.Policy{LazyNames: true}},
 		{"names=auto", honeyant.Policy{}},
 	} {
 		got, err := node.ParsePolicy(strings.Fields(c.words))

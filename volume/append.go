@@ -59,7 +59,7 @@ func (wr *writer) append(ctx context.Context, in *inode, p []byte, killPriv bool
 		settle()
 	}
 	if c.err == nil {
-		wr.learnAppend(in, c, int64(len(p)))
+		wr.learnAppend(in, c)
 	}
 	return c.failure()
 }
@@ -81,11 +81,10 @@ func (wr *writer) storeChunks(ctx context.Context, in *inode, s *session.Session
 }
 
 // learnAppend updates the cached state and the counters after an append.
-func (wr *writer) learnAppend(in *inode, c *commit, n int64) {
+func (wr *writer) learnAppend(in *inode, c *commit) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.learn(c.reply.Attr, c.sent)
-	in.appends.note(int64(c.reply.Offset), n)
 	for i := range c.op.Extents {
 		wr.written.Add(uint64(c.op.Extents[i].Length))
 		wr.credit.noteStored(int64(c.op.Extents[i].Length))

@@ -63,8 +63,8 @@
 //	    no faster than old ones are stored. [20]
 //	V16 Nothing that relied on the locks of a dead session reaches the next one. [18]
 //	V17 A change to a name that may serve as a lock neither returns nor becomes visible before the
-//	    leader has it, unless it is bulk work: in a directory that no other machine uses, or in a
-//	    run of removals. [19]
+//	    leader has it, unless it is bulk work in a directory that no other machine uses, or the
+//	    policy or the caller has asked for that. [19]
 //	V18 Dirty bytes that a sync log holds are committed before any other change of their file. If
 //	    they are dropped, nothing about the file is answered or written before the replay. [45]
 //

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/volume/localstate"
 )
 
 // The gateway reaches files through a mount. It makes its few requests as extended attributes.
@@ -52,6 +53,9 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 		if err := v.writer.commitData(ctx, ino); err != nil {
 			return nil, true, fault(ctx, "volume.GetXattr", name, err)
 		}
+		return []byte("1"), true, nil
+	case name == record.XattrBatch || name == record.XattrBatchEnd:
+		v.state.SetBatch(localstate.ThreadOf(ctx), name == record.XattrBatch)
 		return []byte("1"), true, nil
 	case name == record.XattrVersion || name == record.XattrGrown:
 		value, err = v.version(ctx, ino, name)

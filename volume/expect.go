@@ -20,7 +20,7 @@ func (in *inode) noteLeasedWrite() {
 	if in.dirtyLeased {
 		return
 	}
-	a, private := in.leasedAttr()
+	a, private := in.t.state.PrivateAttr(in.ino)
 	if private && !slices.ContainsFunc(in.queue.list, func(w *writeback) bool { return w.leased }) {
 		in.expected = meta.Content{Known: true, Size: a.Size, Mtime: a.Mtime}
 	}
@@ -70,7 +70,7 @@ func (in *inode) noteContent() {
 		wanted = in.queue.list[0].state != committing
 	}
 	if wanted = wanted && !in.settingAttr; wanted {
-		a, wanted = in.leasedAttr()
+		a, wanted = in.t.state.PrivateAttr(in.ino)
 	}
 	if wanted {
 		handover.To(l).Content(in.ino, handover.ContentOf(&a))

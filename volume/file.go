@@ -21,8 +21,6 @@ type File struct {
 	told  losses.Mark
 	guard *fence.Descriptor
 
-	firstSize atomic.Uint64 // of the file at the first read, or 0
-
 	shuts   uint32      // inode.shuts at the open
 	refused fence.State // not Clear if it was opened with OrFenced where it may not write
 

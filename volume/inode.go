@@ -75,8 +75,6 @@ type inode struct {
 	deferred    bool  // closed with dirty bytes, which hold a reference
 	streamEnd   int64 // end of the last full run that was written back, or -1
 
-	appends appendRun
-
 	log     *syncLog     // may be nil
 	spent   *syncLog     // its log when it was deleted as a rollback journal
 	syncs   *syncHistory // nil before the first sync

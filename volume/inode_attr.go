@@ -110,11 +110,7 @@ func (in *inode) forgetContent() {
 // ownEnd returns the end of the file. ok is false if the leader must make the next append. in.write
 // is held.
 func (in *inode) ownEnd(ctx context.Context) (end int64, ok bool) {
-	in.mu.Lock()
-	run := in.appends
-	in.mu.Unlock()
-	private := in.t.state.Private(in.ino)
-	if !private && !run.alone() {
+	if !in.t.state.Private(in.ino) {
 		return 0, false
 	}
 	for range 2 {
@@ -129,7 +125,7 @@ func (in *inode) ownEnd(ctx context.Context) (end int64, ok bool) {
 			break
 		}
 	}
-	return end, ok && (private || end == run.end)
+	return end, ok
 }
 
 // shown returns the attributes that programs see, given the committed ones in a. ok is false if

@@ -19,8 +19,9 @@ type policies struct {
 	policyDir func(honeyant.Ino) (honeyant.Ino, bool)
 	link      *session.Link // may be nil
 
-	mu    *spin.Mutex // the volume's lock; guards byDir
-	byDir map[honeyant.Ino]policyAt
+	mu     *spin.Mutex // the volume's lock; guards what follows
+	byDir  map[honeyant.Ino]policyAt
+	asking bool // see lazyNames
 }
 
 const (

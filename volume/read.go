@@ -36,21 +36,7 @@ func (f *File) ReadAt(ctx context.Context, p []byte, off int64) (int, error) {
 		return 0, fault(ctx, op, f.object(), err)
 	}
 	f.v.bytesRead.Add(uint64(n))
-	f.noteRead(off + int64(n))
 	return n, nil
-}
-
-// noteRead reports a read that ended at end, if it is sequential and others extend the file.
-func (f *File) noteRead(end int64) {
-	f.in.mu.Lock()
-	size := f.in.attr.Size
-	f.in.mu.Unlock()
-	if f.firstSize.Load() == 0 {
-		f.firstSize.Store(size)
-	}
-	if size > f.firstSize.Load() && f.in.writers.Load() == 0 && f.ahead.GoesOn(end) {
-		f.v.state.ReadGrown(f.in.ino, uint64(end) < size)
-	}
 }
 
 // ReadAround is ReadAt, but also returns the rest of the frame, if the read is at the file's start

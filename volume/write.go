@@ -11,8 +11,8 @@ import (
 
 // WriteAt writes p at off, or at the end of the file in append mode. It returns once the bytes are
 // buffered, and does not retain p. With OpenFlags.Sync, or for an append to a file that others use,
-// it waits for the commit, unless this volume appends alone. If an earlier write to the file was
-// lost, it returns that error, once per File.
+// it waits for the commit. If an earlier write to the file was lost, it returns that error, once
+// per File.
 func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (int, error) {
 	era := f.v.fences.Era()
 	if err := f.beginWrite(ctx, off, int64(len(p)), w); err != nil || len(p) == 0 {
@@ -24,12 +24,6 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 		return 0, err
 	}
 	defer admitted()
-	appends := (f.f.Append || w.Append) && !w.Cached && !w.At
-	if appends {
-		if err := f.takeToAppend(ctx); err != nil {
-			return 0, err
-		}
-	}
 	if err := in.lockWriter(ctx); err != nil {
 		return 0, fault(ctx, "volume.Write", f.object(), err)
 	}
@@ -39,7 +33,7 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 	} else if paid {
 		defer f.v.quota.writes.Done()
 	}
-	if appends {
+	if (f.f.Append || w.Append) && !w.Cached && !w.At {
 		end, ok := in.ownEnd(ctx)
 		if !ok {
 			return f.appendAtLeader(ctx, p, w)
@@ -52,11 +46,6 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 	f.v.state.InvalidateWritten(ctx, in.ino, w.Cached)
 	if err != nil && n == 0 {
 		return 0, fault(ctx, "volume.Write", f.object(), err)
-	}
-	if appends {
-		in.mu.Lock()
-		in.appends.note(off, int64(n))
-		in.mu.Unlock()
 	}
 	if f.made && !w.Cached {
 		f.v.writer.logs.inherit(in)
@@ -88,26 +77,6 @@ func (f *File) beginWrite(ctx context.Context, off, n int64, w WriteFlags) error
 		}
 	}
 	return f.report()
-}
-
-// takeToAppend takes the lease if this volume appends alone. in.write must not be held: a return of
-// the lease waits for it.
-func (f *File) takeToAppend(ctx context.Context) error {
-	in, state := f.in, f.v.state
-	in.mu.Lock()
-	alone := in.appends.alone()
-	in.mu.Unlock()
-	if !alone || f.atWrite() != buffered || state.Appended(in.ino) {
-		return nil
-	}
-	// Bytes from an earlier lease must be committed as such, in case that was revoked.
-	if err := f.settle(ctx, "volume.Append", committed); err != nil {
-		return err
-	}
-	ctx, cancel := f.v.o.within(ctx)
-	defer cancel()
-	state.TakeToAppend(ctx, f.v.link.Current(), in.ino)
-	return nil
 }
 
 // appendAtLeader appends to a file whose end only the leader knows. in.write is held.

@@ -50,7 +50,7 @@ func complete(root *cobra.Command, o *options) {
 		}
 	}
 	if c, _, err := root.Find([]string{"policy", "set"}); err == nil { // a path first
-		words := []string{"copies=auto", "copies=2", "copies=3", "min_copies=auto", "placement=spread", "placement=local", "placement=pinned:", "bucket=", "tier=", "after=30d", "names=sync", "names=auto"}
+		words := []string{"copies=auto", "copies=2", "copies=3", "min_copies=auto", "placement=spread", "placement=local", "placement=pinned:", "bucket=", "tier=", "after=30d", "names=sync", "names=lazy", "names=auto"}
 		c.ValidArgsFunction = func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 0 {
 				return nil, cobra.ShellCompDirectiveFilterDirs

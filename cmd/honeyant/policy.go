@@ -178,6 +178,7 @@ func policySet(o *options) *cobra.Command {
 			"  min_copies=1            copies required for a write to succeed, or auto\n" +
 			"  trash=7d                how long deleted files are kept: a duration, off, or auto to inherit\n" +
 			"  names=sync              make every change of a name durable before it returns, for lock files; or auto\n" +
+			"  names=lazy              make changes of names durable within a second: faster in shared trees, unsafe for queues\n" +
 			"  placement=spread        use all machines, different zones first\n" +
 			"  placement=local         put the first copy on the machine that writes\n" +
 			"  far=NAME                make a further copy later, in this zone or bucket, without slowing writes; or off\n" +

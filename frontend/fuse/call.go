@@ -68,8 +68,6 @@ func (c *call) Value(key any) any {
 		return c.thread
 	case fence.UnknownThreadKey:
 		return c.thread == 0
-	case fence.ProcessKey:
-		return c.fs.processes.Of(c.thread)
 	case volume.RequestKey:
 		return c.number()
 	}

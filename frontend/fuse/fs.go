@@ -13,7 +13,6 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/volume"
 )
 
@@ -72,7 +71,6 @@ type FS struct {
 	lockable  lockable
 	waits     lockWaits
 	lockCalls lockCalls
-	processes fence.Processes
 
 	notes    *notes   // set before the first request
 	openedBy sync.Map // open files of an earlier daemon by the request that opened them

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"path"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -12,11 +11,11 @@ import (
 	"github.com/rclone/gofakes3"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
+	"github.com/honeyant/honeyant/internal/door"
 )
 
 // Deletions mostly wait for a colony's leader, so those in different directories run side by side.
-// A mount batches a thread's changes only after its first few, so each keeps its thread and gets
-// several directories.
+// Each thread gets several directories, and tells the mount that its removals are a batch.
 const (
 	dirsPerThread = 12
 	maxThreads    = 32 // of one request
@@ -66,8 +65,6 @@ func commonLength(a, b string) (n int) {
 // removeAll deletes keys and returns the error of each. It syncs last, and each directory once. If
 // the client leaves, it still prunes what it has emptied, which lists would show as prefixes.
 func (c *call) removeAll(objects []gofakes3.ObjectID) []error {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
 	failed, batches := make([]error, len(objects)), byDirectory(objects)
 	c.inThreads(batches, func(b *batch, progress func()) {
 		for _, i := range b.keys {
@@ -83,10 +80,12 @@ func (c *call) removeAll(objects []gofakes3.ObjectID) []error {
 		}
 	})
 	batches = slices.DeleteFunc(batches, func(b *batch) bool { return !b.removed })
-	for _, b := range batches { // threads would only queue for the lock of a common parent
-		c.beat()
-		b.dir, _ = prune(c.root, b.dir)
-	}
+	c.asBatch(func() {
+		for _, b := range batches { // threads would only queue for the lock of a common parent
+			c.beat()
+			b.dir, _ = prune(c.root, b.dir)
+		}
+	})
 	synced := map[string]error{}
 	for _, b := range batches {
 		if _, done := synced[b.dir]; !done {
@@ -141,11 +140,20 @@ func (c *call) inThreads(batches []*batch, work func(b *batch, progress func()))
 		}
 		others.Go(func() {
 			defer c.threads.Release(1)
-			runtime.LockOSThread()
-			defer runtime.UnlockOSThread()
-			drain()
+			c.asBatch(drain)
 		})
 	}
-	drain()
+	c.asBatch(drain)
 	others.Wait()
+}
+
+// asBatch runs work whose removals are synced afterwards.
+func (c *call) asBatch(work func()) {
+	dir, err := c.root.OpenDir(".")
+	if err != nil {
+		work()
+		return
+	}
+	defer dir.Close()
+	door.Batch(dir, work)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"runtime"
 	"strconv"
 
 	"golang.org/x/sys/unix"
@@ -46,6 +47,20 @@ func Upload(f *os.File) (ordered bool, err error) {
 		return false, nil
 	}
 	return value != "", err
+}
+
+// Batch runs work on one thread, whose removals meanwhile do not wait for a colony's leader. The
+// caller must sync their directories afterwards. dir is any directory of the file system.
+func Batch(dir *os.File, work func()) {
+	runtime.LockOSThread()
+	begun, _ := get(dir, record.XattrBatch) // after an error each removal waits
+	work()
+	if begun != "" {
+		if _, err := get(dir, record.XattrBatchEnd); err != nil {
+			return // no other goroutine may get this thread
+		}
+	}
+	runtime.UnlockOSThread()
 }
 
 // ExpiringPrefix returns a new beginning for the names under which objects wait while they expire.

@@ -19,3 +19,17 @@ func TestSyncNamesNeedLevel3(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestLazyNamesNeedLevel6(t *testing.T) {
+	b := metatest.NewBare(t, nil)
+	set := &meta.SetPolicy{Volume: 1, Ino: honeyant.RootIno, Policy: honeyant.Policy{Placement: honeyant.PlaceLocal, LazyNames: true}}
+	b.Env.Level = 5
+	refused(t, b, set, honeyant.Unsupported)
+	b.Env.Level = 6
+	do(t, b, set)
+	if got := do(t, b, &meta.GetPolicy{Volume: 1, Ino: honeyant.RootIno}).Policy; !got.Equal(set.Policy) {
+		t.Errorf("got %+v", got)
+	}
+	set.Policy.SyncNames = true
+	refused(t, b, set, honeyant.Invalid)
+}

@@ -9,7 +9,8 @@ const XattrVolume = "trusted.honeyant.volume"
 // neither list nor change it, so no tool that copies attributes carries it off or forges it.
 func OwnXattr(name string) bool {
 	switch name {
-	case XattrVolume, XattrSnapshot, XattrStage, XattrSocket, XattrConfigured, XattrUpload, XattrVersion, XattrGrown:
+	case XattrVolume, XattrSnapshot, XattrStage, XattrSocket, XattrConfigured, XattrUpload, XattrVersion, XattrGrown,
+		XattrBatch, XattrBatchEnd:
 		return true
 	}
 	return false

@@ -10,6 +10,10 @@ const (
 	XattrConfigured = "user.honeyant.configured" // get: exists on a directory with settings of its own
 	XattrUpload     = "user.honeyant.upload"     // get: stores a file's bytes; see PutPrefix
 
+	// Between these two, the removals of the calling thread do not wait for the leader.
+	XattrBatch    = "user.honeyant.batch"     // get: begins a batch
+	XattrBatchEnd = "user.honeyant.batch.end" // get: ends it
+
 	// These two have a mark, a space and a version of an open file. The mark is new whenever this
 	// machine has changed or dropped bytes that it had shown before their commit.
 	XattrVersion = "user.honeyant.version" // get: the present version

@@ -61,8 +61,10 @@ func ResolvePolicy(p honeyant.Policy, words []string, store func(string) (honeya
 		case "trash": // stored with the directory, see setRetention
 			_, err = parseRetention(value)
 		case "names":
-			if p.SyncNames = value == "sync"; !p.SyncNames && value != "auto" {
-				err = fmt.Errorf("%q: want sync or auto", value)
+			p.SyncNames = value == "sync"
+			p.LazyNames = value == "lazy"
+			if namesText(p) != value {
+				err = fmt.Errorf("%q: want sync, lazy or auto", value)
 			}
 		case "placement":
 			err = parsePlacement(value, &p, store)
@@ -129,4 +131,15 @@ func parsePlacement(value string, p *honeyant.Policy, store func(string) (honeya
 		return fmt.Errorf("%q: want spread, local, or pinned:s1,s2", value)
 	}
 	return nil
+}
+
+// namesText returns the value of the key "names".
+func namesText(p honeyant.Policy) string {
+	switch {
+	case p.SyncNames:
+		return "sync"
+	case p.LazyNames:
+		return "lazy"
+	}
+	return "auto"
 }

@@ -64,8 +64,11 @@ func (pc *policyCommands) policyStatus(path string, p honeyant.Policy, names buc
 	for _, id := range p.Pinned {
 		s.Stores = append(s.Stores, names.Name(id))
 	}
-	if p.SyncNames {
-		s.Names = "sync"
+	if p.SyncNames || p.LazyNames {
+		s.Names = namesText(p)
+	}
+	if p.LazyNames {
+		s.Notes = append(s.Notes, "A crash or a pause can undo the last second's changes of names here. Keep queues, lock directories and SQLite databases elsewhere.")
 	}
 	if p.Bucket != 0 {
 		s.Bucket = names.Name(p.Bucket)
@@ -173,6 +176,9 @@ func (pc *policyCommands) checkPolicy(p honeyant.Policy, was honeyant.FarPlace) 
 	}
 	if p.SyncNames && pc.level() < feature.SyncNames {
 		return honeyant.E(op, honeyant.Unsupported, "", errors.New("names=sync needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))
+	}
+	if p.LazyNames && pc.level() < feature.LazyNames {
+		return honeyant.E(op, honeyant.Unsupported, "", errors.New("names=lazy needs format level 6; upgrade all machines, then run `honeyant upgrade --finish`"))
 	}
 	if !p.Far.IsZero() && pc.level() < feature.FarCopies {
 		return honeyant.E(op, honeyant.Unsupported, "", errors.New("far needs format level 3; upgrade all machines, then run `honeyant upgrade --finish`"))

@@ -209,7 +209,7 @@ func policyWord(key string, p honeyant.Policy, names buckets.Configs) string {
 	case "min_copies":
 		value = number(p.MinCopies)
 	case "names":
-		value = map[bool]string{true: "sync", false: "auto"}[p.SyncNames]
+		value = namesText(p)
 	case "placement":
 		value = p.Placement.String()
 		for n, id := range p.Pinned {

@@ -441,6 +441,9 @@ const withSyncNames honeyant.PlacementKind = 1 << 5
 // withFar is a third one, of level 3. A far place follows.
 const withFar honeyant.PlacementKind = 1 << 4
 
+// withLazyNames is a fourth one, of level 6. No field follows.
+const withLazyNames honeyant.PlacementKind = 1 << 3
+
 // Policy is a honeyant.Policy.
 func Policy(c *Codec, p *honeyant.Policy) {
 	Uint(c, &p.Copies)
@@ -452,13 +455,17 @@ func Policy(c *Codec, p *honeyant.Policy) {
 	if p.SyncNames {
 		placement |= withSyncNames
 	}
+	if p.LazyNames {
+		placement |= withLazyNames
+	}
 	if !p.Far.IsZero() {
 		placement |= withFar
 	}
 	Uint(c, &placement)
 	if c.Decoding() {
-		p.Placement, p.Bucket, p.Tier, p.After = placement&^(withBuckets|withSyncNames|withFar), 0, 0, 0
+		p.Placement, p.Bucket, p.Tier, p.After = placement&^(withBuckets|withSyncNames|withLazyNames|withFar), 0, 0, 0
 		p.SyncNames, p.Far = placement&withSyncNames != 0, honeyant.FarPlace{}
+		p.LazyNames = placement&withLazyNames != 0
 	}
 	if placement&withBuckets != 0 {
 		Uint(c, &p.Bucket)

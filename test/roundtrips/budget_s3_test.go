@@ -81,10 +81,10 @@ var objects = door{
 		"POST object uploads: alone":           3 * commit,
 		"POST object uploads: cold":            5*ask + 3*commit,
 		"POST object uploads: beside a reader": 2*recall + 3*commit,
+		// Each key is looked up. Beside a reader, a few removals are not worth the directory's lease.
+		"POST bucket delete: cold":            9*ask + commit,
+		"POST bucket delete: beside a reader": 4 * commit,
 		// The first removals each wait for a commit.
-		"POST bucket delete: alone":               4 * commit,
-		"POST bucket delete: cold":                13*ask + 4*commit,
-		"POST bucket delete: beside a reader":     2*recall + 4*commit,
 		"DELETE object uploadId: alone":           4 * commit,
 		"DELETE object uploadId: cold":            14*ask + 4*commit,
 		"DELETE object uploadId: beside a reader": 2*recall + 4*commit,
@@ -250,7 +250,11 @@ func deleteObject(p thread) {
 }
 
 func deleteKeys(p thread) {
-	p.parallel(len(otherKeys), len(otherKeys), func(p thread, i int) { p.remove(otherKeys[i]) })
+	p.batch(func() {
+		for _, key := range otherKeys {
+			p.remove(key)
+		}
+	})
 	p.syncDir(".")
 }
 

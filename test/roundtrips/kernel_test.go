@@ -15,7 +15,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -50,7 +49,6 @@ type thread struct {
 	*kernel
 	ctx context.Context
 	dir string
-	pid uint32 // 0: each thread is a process
 }
 
 func mount(h *clustertest.Host, t testing.TB, dir string) thread {
@@ -61,14 +59,7 @@ func mount(h *clustertest.Host, t testing.TB, dir string) thread {
 // fork returns another thread on the same machine.
 func (p thread) fork() thread {
 	p.ctx = context.WithValue(context.Background(), volume.ThreadKey{}, p.numbers.Add(1))
-	p.ctx = context.WithValue(p.ctx, fence.ProcessKey{}, p.pid)
 	return p
-}
-
-// process returns the first thread of a new process, to which its forks belong.
-func (p thread) process() thread {
-	p.pid = p.numbers.Add(1)
-	return p.fork()
 }
 
 func (p thread) in(dir string) thread {

@@ -25,23 +25,29 @@ var limits = map[string]float64{
 	"rm -r that only A has seen, per file":       0.07,
 	"rm -r a minute after B listed it, per file": 0.7,
 	"mv a minute after B listed it, per file":    0.75,
-	"rm -r that B has just listed, per file":     0.45,
-	"that rm -r, in flushes of the journal":      20,
 
-	"a log line while B follows the log":    0.5,
-	"300 such lines, in commits":            22,
-	"ls -l of logs that A writes, per file": 1.5,
-	"a second stat of such a log":           8,
+	// A removal may claim a job, so it waits for its commit where another machine has looked.
+	"rm -r that B has just listed, per file":                 2.4,
+	"that rm -r, in flushes of the journal":                  450,
+	"rm -r that B has just listed with names=lazy, per file": 0.45,
+	"that rm -r with names=lazy, in flushes of the journal":  20,
 
-	// The program's own work is 0.5 a read. A turn lasts 20, and a commit of a line 3.
-	"cat of a busy log, per read":           2,
-	"a line of a busy log meanwhile":        1,
-	"the slowest line of a busy log":        35,
-	"cat of a followed log, per read":       2,
-	"a line of a followed log meanwhile":    1,
-	"the slowest line of a followed log":    35,
-	"cat of a log with O_SYNC, per read":    2,
-	"a line of a log with O_SYNC meanwhile": 3.6, // 4.2 if the reader takes turns
+	// An append to a file that others have open is durable on return: an upload and a commit.
+	"a log line while B follows the log": 3.3,
+	"300 such lines, in commits":         300,
+
+	"ls -l of logs that A writes, per file": 1.6,
+	"a second stat of such a log":           3,
+
+	// The program's own work is 0.5 a read.
+	"cat of a busy log, per read":           1.5,
+	"a line of a busy log meanwhile":        3.3,
+	"the slowest line of a busy log":        12,
+	"cat of a followed log, per read":       1.5,
+	"a line of a followed log meanwhile":    3.3,
+	"the slowest line of a followed log":    12,
+	"cat of a log with O_SYNC, per read":    1.5,
+	"a line of a log with O_SYNC meanwhile": 3.3,
 	"the slowest line of a log with O_SYNC": 12,
 
 	"a photo's stat and first 64 KB, cold": 0.5,

@@ -269,17 +269,30 @@ func (p thread) listObjects(bucket string) {
 
 // deleteObjects is the gateway's, for keys in two directories of their own below a common one.
 func (p thread) deleteObjects(count int, key func(int) string) {
-	p = p.process()
-	p.parallel(32, count, func(p thread, i int) {
-		p.remove(key(i))
-		p.prune(path.Dir(key(i)))
+	p.parallel(32, 32, func(p thread, thread int) {
+		p.batch(func() {
+			for i := thread * count / 32; i < (thread+1)*count/32; i++ {
+				p.remove(key(i))
+				p.prune(path.Dir(key(i)))
+			}
+		})
 	})
-	for i := range count {
-		own := path.Dir(path.Dir(key(i)))
-		p.prune(own)
-		p.list(path.Dir(own))
-	}
+	p.batch(func() {
+		for i := range count {
+			own := path.Dir(path.Dir(key(i)))
+			p.prune(own)
+			p.list(path.Dir(own))
+		}
+	})
 	p.syncDir(".")
+}
+
+// batch is door.Batch.
+func (p thread) batch(work func()) {
+	dir := p.stat(".").Ino
+	p.getXattr(dir, record.XattrBatch)
+	work()
+	p.getXattr(dir, record.XattrBatchEnd)
 }
 
 // prune makes sure that a directory is empty and has no settings, and removes it.

@@ -10,26 +10,37 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/volume"
 )
 
-// Bulk work stays bulk work while another machine looks at it.
+// What another machine uses is durable on return, unless the policy asks for less.
 func TestBesideAReader(t *testing.T) {
 	t.Run("rm", func(t *testing.T) { check(t, limits, removeListed) })
+	t.Run("lazy", func(t *testing.T) { check(t, limits, lazyNames) })
 	t.Run("log", func(t *testing.T) { check(t, limits, followedLog) })
 	t.Run("ls", func(t *testing.T) { check(t, limits, listedLogs) })
 	t.Run("cat", func(t *testing.T) { check(t, limits, copiedLog) })
 }
 
-func removeListed(c *colony) {
+func removeListed(c *colony) { c.removeListed("") }
+
+func lazyNames(c *colony) {
+	c.store.check(c.store.v.Sync(c.store.ctx))
+	err := c.Leader().Node().SetPolicy(c.store.ctx, node.PolicyRequest{Path: "/work", Set: []string{"names=lazy"}})
+	c.store.check(err)
+	c.removeListed(" with names=lazy")
+}
+
+func (c *colony) removeListed(policy string) {
 	names := sources(400)
 	c.store.in("listed").unpack(names)
 	c.spread(trip)
 	c.b.listLong("listed")
 	clustertest.Sleep(2 * time.Second)
 	before := c.a.v.Stats().Journal.Flushes
-	c.once("rm -r that B has just listed, per file", len(names), func() { c.a.walk("listed", c.a.remove) })
-	c.record("that rm -r, in flushes of the journal", float64(c.a.v.Stats().Journal.Flushes-before))
+	c.once("rm -r that B has just listed"+policy+", per file", len(names), func() { c.a.walk("listed", c.a.remove) })
+	c.record("that rm -r"+policy+", in flushes of the journal", float64(c.a.v.Stats().Journal.Flushes-before))
 	if c.b.stat("listed").Ino != 0 {
 		c.TB.Error("the other machine still sees the tree")
 	}
@@ -89,7 +100,7 @@ func listedLogs(c *colony) {
 	}
 	c.spread(trip)
 	c.measure("ls -l of logs that A writes, per file", 3, 3*logs, time.Second, nil, func(int) { c.b.listLong("logs") })
-	// One stat takes 5 to 7 round trips, depending on the writer's next step. So count a mean.
+	// One stat depends on the writer's next step. So count a mean.
 	stat := func(n int) { c.b.stat(fmt.Sprint("logs/", n)) }
 	first := func(n int) {
 		clustertest.Sleep(1100 * time.Millisecond) // or B would prefetch all the logs
@@ -100,8 +111,7 @@ func listedLogs(c *colony) {
 	writing.Wait()
 }
 
-// copiedLog reads logs from their start while A adds lines. A writer with O_SYNC takes no turns,
-// and so must not have to wait for the reader's. A third machine follows the last log.
+// copiedLog reads logs from their start while A adds lines. A third machine follows the last log.
 func copiedLog(c *colony) {
 	const busy, synced, followed = "a busy log", "a log with O_SYNC", "a followed log"
 	for _, name := range []string{busy, synced, followed} {

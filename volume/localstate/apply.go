@@ -206,7 +206,7 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 		case rec == nil:
 		case w == hidden:
 			ap.journal.awaited = append(ap.journal.awaited, rec)
-		case w == always || w == ifShared && mayLock(op) && ap.usage.shared(op):
+		case (w == always || w == ifShared && mayLock(op) && ap.usage.shared(op)) && !ap.lazyNames(op):
 			ap.journal.await(rec, request)
 			result.awaited = rec
 		}
@@ -224,6 +224,24 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	}
 	ap.local.Add(1)
 	return result
+}
+
+// lazyNames reports whether all directories of a change have the policy names=lazy. Only the answer
+// for held directories is exact. A name that ends in ".lock" asks for more. mu is held.
+func (ap *applier) lazyNames(op meta.Op) bool {
+	if ap.o.LazyNames == nil || namesLock(op) {
+		return false
+	}
+	for _, n := range namedBy(op) {
+		at, held := ap.held.shadow.PolicyAt(n.ino)
+		if !held {
+			at = n.ino
+		}
+		if n.name != "" && !ap.o.LazyNames(at) {
+			return false
+		}
+	}
+	return true
 }
 
 // asSetAttr returns a change with the effect of op that a journal may have. It is right only while

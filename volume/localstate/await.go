@@ -74,38 +74,3 @@ func (tk *taker) awaitsAppendTurn(s *session.Session, ino honeyant.Ino) bool {
 	return tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && !tk.held.shadow.Holds(ino) &&
 		tk.usage.of(ino).appending() && time.Now().After(tk.usage.of(ino).retry)
 }
-
-// Appended reports whether a file is held, and then counts an append to it as a change in its turn.
-func (tk *taker) Appended(ino honeyant.Ino) bool {
-	tk.mu.Lock()
-	defer tk.mu.Unlock()
-	_, held := tk.held.attr(ino)
-	if held {
-		tk.held.shadow.Touch(ino)
-	}
-	return held
-}
-
-// TakeToAppend requests the lease on a file that this machine appends to alone, even if others have
-// it open. It first waits for the return of the last lease.
-func (tk *taker) TakeToAppend(ctx context.Context, s *session.Session, ino honeyant.Ino) {
-	for ctx.Err() == nil {
-		if _, err := tk.awaitReturned(ctx, ino); err == nil {
-			break
-		}
-	}
-	tk.mu.Lock()
-	wanted := tk.mayTakeOpen(s, ino)
-	if wanted {
-		tk.usage.edit(ino).alone = true
-	}
-	tk.mu.Unlock()
-	if wanted {
-		tk.takeMissing(ctx, s, missingLease{ino: ino, evenIfOpen: true})
-	}
-}
-
-// mayTakeOpen reports whether an open file's lease is missing, and may be requested. mu is held.
-func (tk *taker) mayTakeOpen(s *session.Session, ino honeyant.Ino) bool {
-	return tk.held.leasesValid(s) && s.Unsettled.Load() == 0 && !tk.held.shadow.Has(ino) && tk.mayTake(ino)
-}

@@ -109,13 +109,6 @@ func (h *holdings) PrivateAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	return a, held && !h.shadow.UsedElsewhere(ino)
 }
 
-// HeldAttr is Holds, but also returns the file's attributes.
-func (h *holdings) HeldAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.attr(ino)
-}
-
 // Need is what a caller of FlushFor waits for.
 type Need uint8
 

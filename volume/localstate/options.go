@@ -73,6 +73,9 @@ type Options struct {
 	// Conflict reports that a change did not take effect. If kept is not nil, the file's
 	// uncommitted bytes belong there. It is called like Files.Lose, and is needed with Late.
 	Conflict func(l losses.Loss, kept *Copy)
+	// LazyNames reports whether a directory is known to have the policy names=lazy. 0 stands for
+	// the volume's default. It must not block, and may be nil.
+	LazyNames func(dir honeyant.Ino) bool
 
 	// EndLogs lets the volume's sync logs take no more records. It is called without the lock, and
 	// may be nil.

@@ -11,8 +11,8 @@ import (
 
 // If each recall were obeyed at once, machines that change the same inode would pass its lease back
 // and forth for every change. So a lease that is still in use stays for a turn. That ends at most
-// turnMost after the recall, or logTurnMost after the grant for a log. This file also handles
-// lost leases, and lists those to claim from a new leader.
+// turnMost after the recall. This file also handles lost leases, and lists those to claim from a
+// new leader.
 
 // recalled handles a recall: it returns each lease when its turn is over.
 func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
@@ -21,10 +21,6 @@ func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
 		rt.held.recalled[f.Ino] = time.Now()
 		if u := rt.usage.of(f.Ino); u.locks.n > 0 {
 			u.wanted = time.Now()
-		}
-		if u := rt.usage.of(f.Ino); u.alone {
-			granted, _ := rt.held.shadow.Turn(f.Ino)
-			u.noteLook(granted)
 		}
 	}
 	rt.noteWanted(files)
@@ -50,7 +46,7 @@ func (rt *returner) returnIdle(s *session.Session, files []meta.OpenFile) (busy 
 	for _, f := range files {
 		switch since, recalled := rt.held.recalled[f.Ino]; {
 		case !recalled: // returned meanwhile
-		case time.Since(since) < turnMost && rt.inTurn(f.Ino), rt.inLogTurn(f.Ino):
+		case time.Since(since) < turnMost && rt.inTurn(f.Ino):
 			busy = append(busy, f)
 		default:
 			idle = append(idle, f)
@@ -101,25 +97,6 @@ func (rt *returner) inTurn(ino honeyant.Ino) bool {
 	pause := max(rt.usage.handOver/2, turnIdle)
 	sinceGrant := time.Since(rt.usage.granted)
 	return sinceGrant < turn && min(time.Since(changed), sinceGrant) < pause
-}
-
-// inLogTurn reports whether others must wait for more appends to a recalled file, or for more reads
-// by a reader that catches up. Its turn is as long as it has waited for it. mu is held.
-func (rt *returner) inLogTurn(ino honeyant.Ino) bool {
-	granted, used := rt.held.shadow.Turn(ino)
-	var turn time.Duration
-	switch u := rt.usage.of(ino); {
-	case !rt.held.shadow.Holds(ino):
-		return false
-	case u.alone && u.looks >= followAfter:
-		turn = u.logTurn
-	case !u.catchUp.asked.IsZero():
-		turn = min(granted.Sub(u.catchUp.asked), logTurnMost)
-		if u.catchUp.read.After(used) {
-			used = u.catchUp.read
-		}
-	}
-	return time.Since(granted) < turn && time.Since(used) < turn/logTurnParts
 }
 
 // ExpectRecall reports whether others have lately recalled a directory after each change. It

@@ -1,11 +1,9 @@
 package localstate
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
@@ -25,12 +23,6 @@ type AuthorsKey struct{}
 func ThreadOf(ctx context.Context) uint32 {
 	thread, _ := ctx.Value(ThreadKey{}).(uint32)
 	return thread
-}
-
-// processOf returns the process that makes a call. A thread whose process is unknown counts as one.
-func processOf(ctx context.Context) uint32 {
-	process, _ := ctx.Value(fence.ProcessKey{}).(uint32)
-	return cmp.Or(process, ThreadOf(ctx))
 }
 
 // requests records the progress of programs' calls, so that the next process repeats no change. It

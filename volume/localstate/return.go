@@ -56,16 +56,11 @@ func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 	rt.mu.Unlock()
 	rt.o.Start(func() {
 		began := time.Now()
-		left, shared := rt.flushAndReturn(s, inos, keep)
+		left := rt.flushAndReturn(s, inos, keep)
 		rt.mu.Lock()
 		defer rt.mu.Unlock()
 		if changed {
 			rt.usage.handOver += (time.Since(began) - rt.usage.handOver) / 8
-		}
-		for _, ino := range left {
-			if u := rt.usage.by[ino]; u != nil {
-				u.noteReturn(time.Since(began), shared)
-			}
 		}
 		rt.held.clearReturning(left)
 	})
@@ -89,10 +84,9 @@ func (rt *returner) ReturnTrees(s *session.Session, match func(honeyant.TreeID) 
 
 // flushAndReturn returns leases in an order that never shows others half of a change (V12). The
 // caller has stopped local changes (Leave). It then commits written bytes to the journal, flushes
-// the journal, registers open files at the leader, and only then returns the leases. left is the
-// inodes that are marked as returning. With keep, it asks for shared leases in exchange. shared
-// means that the leader agreed, so no other machine was waiting for an exclusive lease.
-func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep bool) (left []honeyant.Ino, shared bool) {
+// the journal, registers open files at the leader, and only then returns the leases. Its result is
+// the inodes that are marked as returning. With keep, it asks for shared leases in exchange.
+func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep bool) []honeyant.Ino {
 	ctx, cancel := context.WithTimeoutCause(rt.o.Context, rt.o.Deadline, session.ErrDeadline)
 	defer cancel()
 	rt.o.Files.StartWritebacks(inos)
@@ -110,7 +104,7 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep
 	var staged []honeyant.Attr
 	for dropped := false; !dropped; {
 		if err := rt.journal.Flush(ctx); err != nil {
-			return inos, false // the volume is closed
+			return inos // the volume is closed
 		}
 		for _, ino := range inos { // their leases will no longer stand for the opens
 			if err := rt.o.Files.Register(ctx, ino); err != nil {
@@ -122,7 +116,7 @@ func (rt *returner) flushAndReturn(s *session.Session, inos []honeyant.Ino, keep
 	rt.watchers.Invalidate(inos, ChangedRemotely)
 	granted := rt.exchangeLeases(s, inos, staged)
 	rt.cache.unstage(s, inos, staged, granted)
-	return inos, granted.Era != 0
+	return inos
 }
 
 // drop is holdings.drop for leases that are returned next. With keep, it stages their state in the

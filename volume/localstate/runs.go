@@ -76,53 +76,6 @@ func (rs *runs) note(thread uint32, op meta.Op) {
 	}
 }
 
-// removalRuns follows the runs that consist only of removals, by process. Such a run is bulk work
-// in any directory, since an undone removal can only leave a lock taken. Whatever takes the name
-// next follows the removal in the journal, and waits for the leader by its own rules. It is safe
-// for concurrent use.
-type removalRuns struct {
-	mu sync.Mutex
-	of map[uint32]removalRun
-}
-
-type removalRun struct {
-	last     time.Time
-	removals int
-}
-
-func (r removalRun) over() bool { return time.Since(r.last) >= runPause }
-
-// bulk reports whether a change is a removal that continues a long run.
-func (rs *removalRuns) bulk(process uint32, op meta.Op) bool {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	r := rs.of[process]
-	return isRemoval(op) && r.removals >= runStart && !r.over() && !namesLock(op)
-}
-
-// note counts a removal that has succeeded. Any other change may take a lock, and ends the run.
-func (rs *removalRuns) note(process uint32, op meta.Op) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	if !isRemoval(op) {
-		if !makesPut(op) {
-			delete(rs.of, process)
-		}
-		return
-	}
-	r := rs.of[process]
-	if r.over() {
-		r.removals = 0
-		if len(rs.of) >= maxRuns {
-			maps.DeleteFunc(rs.of, func(_ uint32, r removalRun) bool { return r.removals < runStart || r.over() })
-		}
-	}
-	if rs.of == nil {
-		rs.of = map[uint32]removalRun{}
-	}
-	rs.of[process] = removalRun{time.Now(), r.removals + 1}
-}
-
 // waiting says whether a local change waits until the leader has confirmed it.
 type waiting uint8
 

@@ -45,9 +45,9 @@ type State struct {
 	mu *spin.Mutex // the one lock of all parts; held for microseconds
 
 	// Each part uses only those above it. Embedding exports their exported methods.
-	usage       *usage
-	runs        runs
-	removalRuns removalRuns
+	usage *usage
+	runs  runs
+	batches
 	*watchers
 	*requests
 	*journal
@@ -244,20 +244,6 @@ func (st *State) Request(ctx context.Context, s *session.Session, op meta.Op) (m
 	if r, err, ok := st.cached(ctx, s, op); ok {
 		return r, err
 	}
-	if get, ok := op.(*meta.GetAttr); ok {
-		return st.getAttr(ctx, s, get)
-	}
-	return st.read(ctx, s, op)
-}
-
-// getAttr is read for attributes, which the reader of a busy log gets by a turn of its own.
-func (st *State) getAttr(ctx context.Context, s *session.Session, op *meta.GetAttr) (meta.Reply, error) {
-	if st.taker.takeToCatchUp(ctx, s, op.Ino) {
-		if r, done, err := st.applier.Apply(ctx, s, op); done {
-			return r, err
-		}
-	}
-	defer st.taker.noteWait(op.Ino, time.Now())
 	return st.read(ctx, s, op)
 }
 
@@ -348,24 +334,23 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 		return r, err
 	}
 	thread := ThreadOf(ctx)
-	process := processOf(ctx)
 	w := st.runs.waitingOf(thread, op)
 	// One such call may take a lock while another program unpacks an archive.
 	unknown, _ := ctx.Value(fence.UnknownThreadKey{}).(bool)
 	if unknown && w == ifShared {
 		w = always
 	}
-	removing := !unknown && st.removalRuns.bulk(process, op)
-	if removing {
+	batched := st.batches.includes(thread, op)
+	if batched {
 		w = never
 	}
-	// Removals that do not wait gain by a turn, unless they are slow and must recall others for it.
-	worthTurn := func() bool {
-		return !st.taker.crowded(op) || removing && (st.taker.hurried(ctx) || st.holdings.Holds(InodeOf(op)))
-	}
 	r, done, err := st.applier.apply(ctx, s, op, w)
-	hurried := !done && (w == never || st.taker.hurried(ctx))
-	for n := 0; n < maxTakes && !done && worthTurn() && st.taker.takeFor(ctx, s, op, hurried); n++ {
+	quick := !done && st.taker.hurried(ctx)
+	// A change that does not wait gains by a turn, unless it is slow and must recall others for it.
+	worthTurn := func() bool {
+		return !st.taker.crowded(op) || (quick || st.holdings.Holds(InodeOf(op))) && (batched || st.lazy(op))
+	}
+	for n := 0; n < maxTakes && !done && worthTurn() && st.taker.takeFor(ctx, s, op, quick || w == never); n++ {
 		r, done, err = st.applier.apply(ctx, s, op, w)
 	}
 	if !done {
@@ -373,9 +358,15 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	}
 	if err == nil && !unknown {
 		st.runs.note(thread, op)
-		st.removalRuns.note(process, op)
 	}
 	return r, err
+}
+
+// lazy is applier.lazyNames for a caller without the lock.
+func (st *State) lazy(op meta.Op) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.applier.lazyNames(op)
 }
 
 // prepareChange prepares for the leader to run op (V13). It flushes the journal and drops the

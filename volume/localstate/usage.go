@@ -50,31 +50,7 @@ type guess struct {
 	opens streak        // opens to append, or to take one more lock
 	retry time.Time     // another machine keeps the file open: do not wait until then
 	pause time.Duration // length of the last such pause
-
-	alone   bool          // the present lease is for appending alone
-	logTurn time.Duration // how long others wait for such a lease
-	looks   int           // its recalls in a row that came within logTurnMost of the grant
-
-	catchUp catchUp
 }
-
-// catchUp follows the reader of a file that another machine extends; see catchup.go.
-type catchUp struct {
-	read      time.Time // the last read
-	behind    bool      // it did not reach the end
-	worthWait time.Time // the last lease was worth the wait for it if it lasts until then
-	retry     time.Time // turns are of no use until then
-	asked     time.Time // when it requested the present exclusive lease, or zero
-	version   uint64    // of the file, in its last turn
-}
-
-// starved reports whether the reader, whose lease has just ended, needs a turn.
-func (c *catchUp) starved() bool {
-	return c.behind && time.Now().Before(c.worthWait) && time.Now().After(c.retry)
-}
-
-// noteWait records that a lease has arrived. It should last twice as long as the wait for it.
-func (c *catchUp) noteWait(began time.Time) { c.worthWait = time.Now().Add(2 * time.Since(began)) }
 
 // streak counts calls without a pause of rareChange.
 type streak struct {
@@ -117,13 +93,6 @@ const (
 	// wait, the pause before the next one doubles, up to maxClosePause.
 	closeWait     = 60 * time.Millisecond
 	maxClosePause = 8 * time.Second
-	// A turn on a log lasts up to logTurnMost, and a pause of one of its logTurnParts ends it. A
-	// machine that appends alone has turns from the followAfter-th look of its readers on.
-	logTurnParts = 4
-	logTurnMost  = 400 * time.Millisecond
-	followAfter  = 3
-	// catchUpPause is how long a reader takes no turns after it has found that the writer has none.
-	catchUpPause = 2 * time.Second
 	// crowdedFor is how long after others wanted a directory its names are changed at the leader. A
 	// lease would be recalled after each change, and each grant transfers all its names.
 	crowdedFor = time.Second
@@ -132,7 +101,8 @@ const (
 // Programs take and release locks by creating, moving and removing names. A change in the journal
 // is lost if its lease is revoked, and another machine may then create the same name. So such a
 // change returns only when the leader has confirmed it, except for bulk work in a directory that no
-// other machine has wanted for usedFor, and for removalRuns. That is a guarantee (V17).
+// other machine has wanted for usedFor, or where somebody has asked for less. That is a guarantee
+// (V17).
 const usedFor = time.Minute
 
 const (
@@ -242,29 +212,6 @@ func (us *usage) noteGrant(ino honeyant.Ino, records int) {
 	if u := us.of(ino); u.locks.n > 0 { // waiting for the turn does not count as a pause
 		u.locks.last = us.granted
 	}
-}
-
-// noteLook counts the recall of a lease. granted is zero if the recall has overtaken the grant.
-func (u *inodeUse) noteLook(granted time.Time) {
-	u.looks++
-	if !granted.IsZero() && time.Since(granted) >= logTurnMost {
-		u.looks = 1
-	}
-}
-
-// noteReturn records how long a lease took to go back, and whether a shared one replaced it.
-func (u *inodeUse) noteReturn(took time.Duration, shared bool) {
-	if u.alone {
-		// Not the wait for the next grant: that includes a reader's turn, which is as long as this
-		// one. Each would lengthen the other.
-		u.logTurn = min(turnParts*took, logTurnMost)
-	}
-	if shared && !u.catchUp.asked.IsZero() {
-		// The writer takes no turns. Each of its commits would wait for one of the reader's.
-		u.catchUp.retry = time.Now().Add(catchUpPause)
-	}
-	u.alone = false
-	u.catchUp.asked = time.Time{}
 }
 
 // noteKeptOpen notes that another machine did not close a file. The first pause is shorter than a

@@ -50,13 +50,3 @@ func (f *families) of(thread uint32, depth int) *ancestry {
 	f.byThread[thread] = a
 	return a
 }
-
-// ProcessKey is the context key for the process (uint32) that makes a call.
-type ProcessKey struct{}
-
-// Processes tells the process of a thread. Its zero value is ready, and safe for concurrent use.
-type Processes struct{ families families }
-
-// Of returns a thread's process, or 0 if it cannot be seen. It reads /proc once a second for each
-// thread.
-func (p *Processes) Of(thread uint32) uint32 { return p.families.of(thread, 1).pid() }

@@ -10,14 +10,14 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// copiedLog is a log that one volume appends to alone, while another reads it from its start.
+// copiedLog is a log that one volume appends to, while another reads it from its start.
 type copiedLog struct {
 	*sharedLog
 	writer, reader *volume.Volume
 	read           int64
 }
 
-// withCopiedLog runs test during the reader's turn. Only the first of the rivals can be cut off.
+// withCopiedLog runs test while the reader is behind. Only the first of the rivals can be cut off.
 func withCopiedLog(t *testing.T, name string, firstWrites bool, test func(*copiedLog)) {
 	withRivals(t, name, func(r *rivals) {
 		l := &copiedLog{sharedLog: &sharedLog{rivals: r, written: pattern(4<<20, 1)}, writer: r.b, reader: r.a}
@@ -30,15 +30,13 @@ func withCopiedLog(t *testing.T, name string, firstWrites bool, test func(*copie
 		l.g = open(r, l.reader, "log", volume.OpenFlags{Read: true})
 		defer l.g.Release(bg, 0)
 		r.c.SlowCommits(logCommit)
-		for taken := l.taken(); l.taken() == taken; {
+		for range 4 {
 			l.add(l.f, 5)
 			l.readOn()
 		}
 		test(l)
 	})
 }
-
-func (l *copiedLog) taken() uint64 { return l.reader.Stats().Journal.Taken }
 
 // readOn reads the next piece as Linux does, after the attributes.
 func (l *copiedLog) readOn() {
@@ -49,7 +47,7 @@ func (l *copiedLog) readOn() {
 	_, err = l.g.ReadAt(bg, piece, l.read)
 	l.ok(err)
 	if !bytes.HasPrefix(l.written[l.read:], piece) {
-		l.Fatalf("the read at %d has wrong bytes, or the reader has reached the end without a turn", l.read)
+		l.Fatalf("the read at %d has wrong bytes", l.read)
 	}
 	l.read += int64(len(piece))
 }
@@ -63,10 +61,12 @@ func (l *copiedLog) isWhole() {
 	}
 }
 
-func TestAReadersTurn(t *testing.T) {
-	withCopiedLog(t, "ends soon after the reader is cut off", false, func(l *copiedLog) {
+func TestTheReaderOfABusyLog(t *testing.T) {
+	withCopiedLog(t, "delays the writer briefly if it is cut off", false, func(l *copiedLog) {
 		l.cut.Store(true)
-		if took := l.add(l.f, 20); took > 2*time.Second {
+		began := time.Now()
+		l.add(l.f, 20)
+		if took := time.Since(began); took > 2*time.Second {
 			l.Errorf("the writer has waited for %v", took)
 		}
 		l.cut.Store(false)
@@ -76,12 +76,7 @@ func TestAReadersTurn(t *testing.T) {
 	withCopiedLog(t, "costs a silent writer no line", true, func(l *copiedLog) {
 		l.add(l.f, 20)
 		l.cut.Store(true)
-		taken := l.taken()
 		l.readOn()
-		if l.taken() == taken {
-			l.Fatal("the reader has not taken the lease")
-		}
-		// At the leader, the delegation for this lock is a write lock.
 		l.ok(l.reader.SetLock(bg, l.g.Ino(), posixLock(1, false), false))
 		l.cut.Store(false)
 		l.add(l.f, 20)

@@ -34,15 +34,13 @@ func withSharedLog(t *testing.T, name string, test func(*sharedLog)) {
 
 const logCommit = 10 * time.Millisecond
 
-// add appends lines, and returns how long that took.
-func (l *sharedLog) add(f *volume.File, lines int) time.Duration {
-	began := time.Now()
+// add appends lines.
+func (l *sharedLog) add(f *volume.File, lines int) {
 	for range lines {
 		line := fmt.Appendln(nil, len(l.written))
 		write(l, f, line, 0)
 		l.written = append(l.written, line...)
 	}
-	return time.Since(began)
 }
 
 // has checks what the second machine sees.
@@ -55,69 +53,44 @@ func (l *sharedLog) has(want []byte) {
 	}
 }
 
-func TestAppendingAlone(t *testing.T) {
-	withSharedLog(t, "waits for no commit, and is visible on return", func(l *sharedLog) {
-		l.add(l.f, 4)
+// However long a machine has appended alone, each line is durable on return.
+func TestAppendsToASharedLog(t *testing.T) {
+	withSharedLog(t, "are visible on return", func(l *sharedLog) {
 		for range 90 { // until the file has too many extents for a lease
-			if took := l.add(l.f, 50); took >= logCommit {
-				l.Fatalf("50 lines took %v", took)
-			}
+			l.add(l.f, 5)
 			l.has(l.written)
 		}
 	})
-	withSharedLog(t, "ends for a minute when another machine appends", func(l *sharedLog) {
-		l.add(l.f, 20)
-		l.add(l.g, 1)
-		l.add(l.f, 20)
-		time.Sleep(50 * time.Second)
-		l.add(l.f, 1)
-		l.cutOff()
-		l.has(l.written)
-		l.cut.Store(false)
-		time.Sleep(10 * time.Second)
-		if took := l.add(l.f, 50); took >= logCommit {
-			l.Errorf("a minute later, 50 lines took %v", took)
-		}
-	})
-	withSharedLog(t, "is durable after a close", func(l *sharedLog) {
-		l.add(l.f, 20)
-		l.ok(l.f.Flush(bg, 0))
-		l.cutOff()
-		l.has(l.written)
-	})
-	withSharedLog(t, "outlives a silence beside a reader", func(l *sharedLog) {
-		l.add(l.f, 4)
-		early := l.written
-		l.add(l.f, 20)
-		l.cutOff()
-		l.has(early)
-		l.cut.Store(false)
-		l.add(l.f, 20)
-		l.ok(l.f.Fsync(bg, false))
-		l.has(l.written)
-	})
-	for name, stores := range map[string]error{"journal": nil, "buffer": honeyant.Unavailable} {
-		withSharedLog(t, "overwrites nothing after a silence/"+name, func(l *sharedLog) {
-			write(l, l.f, make([]byte, 2*honeyant.InlineLimit), 0)
-			l.add(l.f, 3)
-			early := slices.Concat(make([]byte, 2*honeyant.InlineLimit), l.written)
-			l.add(l.f, 20)
-			failWrites(l.c, stores)
+	for _, lines := range []int{1, 4, 5, 8, 100} {
+		withSharedLog(t, fmt.Sprint("outlive a silence/", lines), func(l *sharedLog) {
+			l.add(l.f, lines)
 			l.cutOff()
-			_, err := l.b.GetAttr(bg, l.g.Ino())
-			l.ok(err)
-			failWrites(l.c, nil)
-			write(l, l.g, []byte("other"), 0)
+			l.has(l.written)
+			l.add(l.g, 1)
 			l.cut.Store(false)
-			if l.f.Fsync(bg, false) == nil {
-				l.Error("fsync reports no conflict")
-			}
-			l.has(append(early, "other"...))
+			l.add(l.f, lines)
+			l.ok(l.f.Fsync(bg, false))
+			l.has(l.written)
 		})
 	}
+	withSharedLog(t, "wait out a silence, and overwrite nothing", func(l *sharedLog) {
+		write(l, l.f, make([]byte, 2*honeyant.InlineLimit), 0)
+		l.add(l.f, 20)
+		early := slices.Concat(make([]byte, 2*honeyant.InlineLimit), l.written)
+		l.cutOff()
+		appended := make(chan error)
+		go func() {
+			_, err := l.f.WriteAt(bg, []byte("late"), 0, volume.WriteFlags{})
+			appended <- err
+		}()
+		write(l, l.g, []byte("other"), 0)
+		l.cut.Store(false)
+		l.ok(<-appended)
+		l.has(append(early, "otherlate"...))
+	})
 }
 
-// Machines append in bursts, with pauses after which each counts as alone again.
+// Machines append in bursts, with long pauses.
 func TestAppendersLoseNoLine(t *testing.T) {
 	withSharedLog(t, "bursts", func(l *sharedLog) {
 		const bursts, lines = 12, 40

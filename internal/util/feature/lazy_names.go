@@ -1,0 +1,4 @@
+package feature
+
+// LazyNames is the level of the policy names=lazy.
+const LazyNames = 6
