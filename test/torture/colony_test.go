@@ -134,7 +134,7 @@ func (c *colony) found(format string, args ...any) {
 // within polls ready for so much fair time. Meanwhile it restarts daemons and keeps disks full.
 func (c *colony) within(limit time.Duration, ready func() bool) bool {
 	for began := now(); ; time.Sleep(2 * tick) {
-		late := c.clock.since(began) > limit
+		late := c.clock.Since(began) > limit
 		if ready() {
 			return true
 		}

@@ -210,7 +210,7 @@ func (r *round) awaitNotice() {
 	if (r.sharp || r.chance.IntN(2) == 0) && !r.noticed() {
 		r.askFsck()
 	}
-	r.pass(notice + slack - r.clock.since(began))
+	r.pass(notice + slack - r.clock.Since(began))
 	if !r.within(notice+r.grace-slack, r.noticed) {
 		r.found("%s goes on with damaged metadata, and does not say so", r.victim.Name)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/test/internal/sqlshell"
 )
 
 // movesWithin is the promise of honeyant run: from a failure to the command's start elsewhere.
@@ -45,9 +46,9 @@ func stopAtSIGTERM() {
 }
 
 // listAndInsert shows the history what survived the last fail-over, and then adds rows.
-func (p *program) listAndInsert(s *shell, key, statement string) {
+func (p *program) listAndInsert(s *sqlshell.Shell, key, statement string) {
 	if p.do(op{Do: list, Key: key}, func(o *op) error {
-		rows, err := s.ask("select id from t;")
+		rows, err := s.Ask("select id from t;")
 		if err == nil {
 			o.Values, err = numbers(rows)
 		}
@@ -60,8 +61,8 @@ func (p *program) listAndInsert(s *shell, key, statement string) {
 func serveSQLite(p *program) {
 	p.do(op{Do: other, Key: p.key()}, func(*op) error {
 		s, err := p.sqlite(p.key("db"))
-		defer s.close()
-		if err = errors.Join(err, s.expect("pragma journal_mode;", "wal")); err == nil {
+		defer s.Close()
+		if err = errors.Join(err, s.Expect("pragma journal_mode;", "wal")); err == nil {
 			p.listAndInsert(s, p.key("db"), sqliteInsert)
 		}
 		return err
@@ -70,7 +71,7 @@ func serveSQLite(p *program) {
 
 func servePostgres(p *program) {
 	p.do(op{Do: other, Key: p.key()}, func(*op) error {
-		return p.withPostgres(func(s *shell) error {
+		return p.withPostgres(func(s *sqlshell.Shell) error {
 			p.listAndInsert(s, p.key(), postgresInsert)
 			return nil
 		})
@@ -236,7 +237,7 @@ func (s *services) failOver(p plan, y *tally) {
 	heal := p.fault.strike(s.round)
 
 	start := s.firstOps(s.struck, "the start elsewhere", func(o op) bool { return o.Machine != victim.Name && o.End != 0 }).Begin
-	if took := s.clock.between(s.struck, start); took > movesWithin+slack {
+	if took := s.clock.Between(s.struck, start); took > movesWithin+slack {
 		s.found("a fail-over took %s, but %s are promised", took, movesWithin)
 	}
 	if p.fault.name == "cut" {

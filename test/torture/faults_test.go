@@ -186,7 +186,7 @@ func flipStore(r *round) func() {
 		ask.OK("scrub")
 		r.await(healLimit, "the scrub", func() bool {
 			s := scrub()
-			return s.State == "idle" && (s.Progress != before.Progress || r.clock.since(began) > notice)
+			return s.State == "idle" && (s.Progress != before.Progress || r.clock.Since(began) > notice)
 		})
 	}
 }

@@ -92,7 +92,7 @@ func (r *hiccupRound) events() []op {
 func (r *hiccupRound) happens(limit time.Duration, m *machine, part string, step int64) bool {
 	match := func(o op) bool { return o.Machine == m.Name && o.Do == part && o.Value >= step }
 	for began := now(); !slices.ContainsFunc(r.events(), match); time.Sleep(5 * time.Millisecond) {
-		if r.clock.since(began) >= limit {
+		if r.clock.Since(began) >= limit {
 			return false
 		}
 	}
@@ -173,7 +173,7 @@ func (r *hiccupRound) checkLock(p hiccupPlan) {
 	if !r.happens(0, r.next(r.victim), "lock", done) {
 		return
 	}
-	withheld := now() - r.began - r.clock.since(r.began)
+	withheld := now() - r.began - r.clock.Since(r.began)
 	r.note("%s lost its lock; the host stalled for %s", r.victim.Name, withheld.Round(tick))
 	if hiccupsNamed(r.t, p.fault)[0].audible && p.role == "follower" && !r.thrifty && withheld < stalled {
 		r.complain("silent: %s lost its lock through %s", r.victim.Name, p.fault)

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/honeyant/honeyant/test/internal/fairclock"
 )
 
 // What a program can do to a key. A key is a register whose values rise, or a set.
@@ -48,12 +48,9 @@ func (o op) String() string {
 	return strings.TrimSpace(fmt.Sprintf("[%.3f to %.3f] %s: %s %s %d %s", o.Begin.Seconds(), o.End.Seconds(), o.Machine, o.Do, o.Key, o.Value, o.Err))
 }
 
-// now reads the clock that all processes of the host share.
-func now() time.Duration {
-	var ts unix.Timespec
-	unix.ClockGettime(unix.CLOCK_MONOTONIC, &ts)
-	return time.Duration(ts.Nano())
-}
+const tick = fairclock.Tick
+
+func now() time.Duration { return fairclock.Now() }
 
 // history is a file on the host to which all programs append.
 type history struct {

@@ -64,7 +64,7 @@ var workloads = []workload{
 	{name: "puts", prepare: machineDirs, step: putObject, audit: auditFiles, parts: putters},
 	{name: "mixed", prepare: prepareMixed, step: mix, audit: auditMixed, settled: auditSettled, bucket: true},
 	{name: "git", needs: []string{"git"}, prepare: prepareGit, step: commit, audit: auditGit},
-	{name: "sqlite", needs: []string{"sqlite3"}, prepare: prepareShared, step: insertShared, audit: auditSQLite},
+	{name: sharedSQLite, needs: []string{"sqlite3"}, prepare: prepareShared, step: insertShared, audit: auditSQLite},
 	{name: "sqlite-wal", needs: []string{"sqlite3"}, prepare: prepareOwn("wal"), step: insertAlone, audit: auditSQLite, parts: ownAndNext},
 	{name: "sqlite-journal", needs: []string{"sqlite3"}, prepare: prepareOwn("delete"), step: insertAlone, audit: auditSQLite, parts: ownAndNext},
 	{name: "sqlite-full", needs: []string{"sqlite3"}, prepare: machineDirs, step: insertInBursts, audit: auditSQLite},

@@ -206,7 +206,7 @@ func (r *round) task(m *machine, task string, w workload) {
 func (r *round) checkReads(since time.Duration) {
 	r.recorded(func(o op) bool {
 		if o.Begin > since && o.Do == get && o.Workload == steady.name && len(r.living) > 2 {
-			if took := r.clock.between(o.Begin, o.End); took > failOver+r.grace {
+			if took := r.clock.Between(o.Begin, o.End); took > failOver+r.grace {
 				r.found("a read waited %s, but %s are promised: %s", took, failOver, o)
 			}
 		}
@@ -405,12 +405,12 @@ func (r *round) checkHealthy() {
 		if r.promised() == 0 || o.Machine == r.victim.Name || r.second != nil && o.Machine == r.second.Name {
 			continue
 		}
-		mayBeFull := r.fault.name == "fill-disk" && r.clock.between(r.struck, o.Begin) < notice+r.grace
+		mayBeFull := r.fault.name == "fill-disk" && r.clock.Between(r.struck, o.Begin) < notice+r.grace
 		mustSucceed := o.Workload == steady.name && o.Do == put || o.Do == count || o.Do == get && o.Workload == "files"
 		if mustSucceed && o.Err != "" && !(mayBeFull && strings.Contains(o.Err, syscall.ENOSPC.Error())) {
 			r.found("a healthy machine got an error: %s", o)
 		}
-		if took := r.clock.between(o.Begin, o.End); o.Workload == steady.name {
+		if took := r.clock.Between(o.Begin, o.End); o.Workload == steady.name {
 			if longest = max(longest, took); took > r.promised()+r.grace {
 				r.found("a healthy machine waited %s, but %s are promised: %s", took, r.promised(), o)
 			}

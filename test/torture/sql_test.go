@@ -1,7 +1,6 @@
 package torture
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -13,71 +12,26 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/honeyant/honeyant/test/internal/sqlshell"
 )
 
 // auditTries allows for a loss in the round that no program was told of: it fails one later fsync.
 const auditTries = 3
 
-// shell is sqlite3 or psql at the end of a pipe: one connection that outlives errors.
-type shell struct {
-	cmd  *exec.Cmd
-	in   io.WriteCloser
-	out  *bufio.Reader
-	echo string
-	err  error // of the start
-}
-
-func startShell(cmd *exec.Cmd, echo string) *shell {
-	s := &shell{cmd: cmd, echo: echo}
-	s.in, _ = cmd.StdinPipe()
-	out, _ := cmd.StdoutPipe()
-	cmd.Stderr, s.out = cmd.Stdout, bufio.NewReader(out)
-	s.err = cmd.Start()
-	return s
-}
-
-// ask returns what the statements print, errors included.
-func (s *shell) ask(sql string) (answer string, err error) {
-	const mark = "end-of-answer\n"
-	fmt.Fprintf(s.in, "%s\n%s %s", sql, s.echo, mark)
-	for err = s.err; err == nil && !strings.HasSuffix(answer, mark); {
-		var line string
-		line, err = s.out.ReadString('\n')
-		answer += line
-	}
-	if err != nil {
-		return "", fmt.Errorf("%s ended: %w: %.300s", s.cmd.Args[0], err, answer)
-	}
-	return strings.TrimSpace(strings.TrimSuffix(answer, mark)), nil
-}
-
-// expect runs statements that must print want.
-func (s *shell) expect(sql, want string) error {
-	answer, err := s.ask(sql)
-	if err == nil && answer != want {
-		err = fmt.Errorf("%.300s", answer)
-	}
-	return err
-}
-
-func (s *shell) close() {
-	s.in.Close()
-	s.cmd.Wait()
-}
-
 // insert adds rows until the round ends or errors persist. statement takes an ID and a size, and
 // must print nothing.
-func (p *program) insert(s *shell, key, statement string) {
+func (p *program) insert(s *sqlshell.Shell, key, statement string) {
 	for errs := 0; errs < stubborn && !p.stopped(); p.rest(100 * time.Millisecond) {
 		size := 500
 		if p.chance.IntN(20) == 0 {
-			size = 200_000 // more than the cache, so pages reach the file before the commit
+			size = 200_000 // more than a small cache, so pages reach the file before the commit
 		}
-		if p.do(op{Do: add, Key: key, Value: unique()}, func(o *op) error { return s.expect(fmt.Sprintf(statement, o.Value, size), "") }) {
+		if p.do(op{Do: add, Key: key, Value: unique()}, func(o *op) error { return s.Expect(fmt.Sprintf(statement, o.Value, size), "") }) {
 			errs = 0
 		} else {
 			errs++
-			s.ask("rollback;")
+			s.Ask("rollback;")
 		}
 	}
 }
@@ -99,19 +53,28 @@ func (p *program) auditRows(key string, rows func() (string, error)) {
 	})
 }
 
+const sharedSQLite = "sqlite" // a workload
+
 const sqliteInsert = "begin immediate; insert into t values(%[1]d, %[1]d, printf('%%.*c', %[2]d, char(65 + %[1]d %% 26))); commit;"
 
-func (p *program) sqlite(key string, inherit ...*os.File) (*shell, error) {
+// sqlite leaves the shared database with SQLite's defaults. A commit there ends with the removal of
+// the journal, which must be durable on return. In a directory of one machine it may be bulk work,
+// so the other databases sync that.
+func (p *program) sqlite(key string, inherit ...*os.File) (*sqlshell.Shell, error) {
 	cmd := exec.Command("sqlite3", "-batch", "-init", os.DevNull, p.path(key))
 	cmd.ExtraFiles = inherit
-	s := startShell(cmd, ".print")
-	return s, s.expect(".timeout 2000\npragma synchronous=extra; pragma cache_size=20;", "")
+	s := sqlshell.Start(cmd, ".print")
+	settings := ".timeout 2000"
+	if p.Workload != sharedSQLite {
+		settings += "\npragma synchronous=extra; pragma cache_size=20;"
+	}
+	return s, s.Expect(settings, "")
 }
 
 func (p *program) createSQLite(key, journal string) error {
 	s, err := p.sqlite(key)
-	defer s.close()
-	return errors.Join(err, s.expect("pragma journal_mode="+journal+"; create table t(id integer primary key, twin unique, pad);", journal))
+	defer s.Close()
+	return errors.Join(err, s.Expect("pragma journal_mode="+journal+"; create table t(id integer primary key, twin unique, pad);", journal))
 }
 
 func prepareShared(p *program) error { return p.createSQLite(p.key("db"), "delete") }
@@ -127,12 +90,12 @@ func prepareOwn(journal string) func(*program) error {
 }
 
 func (p *program) insertSQLite(key, statement string, inherit ...*os.File) {
-	var s *shell
+	var s *sqlshell.Shell
 	opened := p.do(op{Do: other, Key: key}, func(*op) (err error) {
 		s, err = p.sqlite(key, inherit...)
 		return err
 	})
-	defer s.close()
+	defer s.Close()
 	if opened {
 		p.insert(s, key, statement)
 	}
@@ -167,11 +130,11 @@ func auditSQLite(p *program) {
 	for _, key := range p.changed() {
 		p.auditRows(key, func() (string, error) {
 			s, err := p.sqlite(key)
-			defer s.close()
-			if err := errors.Join(err, s.expect("pragma integrity_check;", "ok")); err != nil {
+			defer s.Close()
+			if err := errors.Join(err, s.Expect("pragma integrity_check;", "ok")); err != nil {
 				return "", err
 			}
-			return s.ask("select iif(twin = id and trim(pad, char(65 + id % 26)) = '', id, 'damaged:' || id) from t;")
+			return s.Ask("select iif(twin = id and trim(pad, char(65 + id % 26)) = '', id, 'damaged:' || id) from t;")
 		})
 	}
 }
@@ -204,14 +167,14 @@ func preparePostgres(p *program) error {
 	if out, err := asNobody("initdb", "-D", dir, "--auth=trust", "--no-locale", "--data-checksums", "--wal-segsize=1").CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w: %s", err, out)
 	}
-	return p.withPostgres(func(s *shell) error {
-		return s.expect("create extension amcheck; create table t(id bigint primary key, pad text); alter table t alter pad set storage external;", "")
+	return p.withPostgres(func(s *sqlshell.Shell) error {
+		return s.Expect("create extension amcheck; create table t(id bigint primary key, pad text); alter table t alter pad set storage external;", "")
 	})
 }
 
 // withPostgres runs the server while use runs. The test sees to it that no other server does. Half
 // of the stops leave a recovery to the next machine.
-func (p *program) withPostgres(use func(*shell) error) error {
+func (p *program) withPostgres(use func(*sqlshell.Shell) error) error {
 	dir := p.path(p.key())
 	if p.steps == 0 {
 		os.Remove(dir + "/postmaster.pid") // of another machine, or of before a power cut
@@ -237,8 +200,8 @@ func (p *program) withPostgres(use func(*shell) error) error {
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
-	s := startShell(exec.Command(postgresProgram("psql"), "-XqAt", "-h", "127.0.0.1", "postgres", "nobody"), `\echo`)
-	defer s.close()
+	s := sqlshell.Start(exec.Command(postgresProgram("psql"), "-XqAt", "-h", "127.0.0.1", "postgres", "nobody"), `\echo`)
+	defer s.Close()
 	return use(s)
 }
 
@@ -246,7 +209,7 @@ const postgresInsert = "insert into t values(%[1]d, repeat(chr(65 + (%[1]d %% 26
 
 func insertPostgres(p *program) {
 	p.do(op{Do: other, Key: p.key()}, func(*op) error {
-		return p.withPostgres(func(s *shell) error {
+		return p.withPostgres(func(s *sqlshell.Shell) error {
 			p.insert(s, p.key(), postgresInsert)
 			return nil
 		})
@@ -255,11 +218,11 @@ func insertPostgres(p *program) {
 
 func auditPostgres(p *program) {
 	p.auditRows(p.key(), func() (rows string, err error) {
-		err = p.withPostgres(func(s *shell) error {
-			if err := s.expect("select bt_index_check('t_pkey', true);", ""); err != nil {
+		err = p.withPostgres(func(s *sqlshell.Shell) error {
+			if err := s.Expect("select bt_index_check('t_pkey', true);", ""); err != nil {
 				return err
 			}
-			rows, err = s.ask("select case btrim(pad, chr(65 + (id % 26)::int)) when '' then id::text else 'damaged:' || id end from t;")
+			rows, err = s.Ask("select case btrim(pad, chr(65 + (id % 26)::int)) when '' then id::text else 'damaged:' || id end from t;")
 			return err
 		})
 		return rows, err

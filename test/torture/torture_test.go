@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/test/internal/fairclock"
 )
 
 const roundsPerColony = 6
@@ -56,7 +57,7 @@ func TestMain(m *testing.M) {
 type run struct {
 	dir, program string
 	again        string // the command that repeats it
-	clock        *fairClock
+	clock        *fairclock.Clock
 	grace        time.Duration // is added to each promise about time before it counts as broken
 	thrifty      bool          // programs slow down while the test only waits
 	quiet        bool          // timelines are printed only with a finding
@@ -133,7 +134,7 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 	if *far {
 		os.Setenv(farEnv, "1")
 	}
-	r := &run{dir: dir, program: os.Getenv(testcolony.ProgramEnv), clock: &fairClock{}, grace: slack + 50**delay} // promise 4
+	r := &run{dir: dir, program: os.Getenv(testcolony.ProgramEnv), clock: &fairclock.Clock{}, grace: slack + 50**delay} // promise 4
 	r.again = fmt.Sprint("make torture SEED=", *seed)
 	flag.Visit(func(f *flag.Flag) {
 		if f.Name != "seed" && !strings.HasPrefix(f.Name, "test.") {
@@ -152,7 +153,7 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 	}
 	scratch, err := os.Create(filepath.Join(dir, "clock"))
 	must(err)
-	go r.clock.run(t.Context(), scratch)
+	go r.clock.Run(t.Context(), scratch)
 	return r
 }
 
