@@ -152,7 +152,7 @@ ci: ## 50 min | what a change must pass: lint, desk, race-core and the three abo
 # times, and a miss there must not keep the other tests from running.
 all-tests = lint desk lint-scripts lint-workflows xterm-check test test-more race-core race test-root test-long crash cluster fuzz \
   fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years \
-  differential torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases lifetime buckets object-lock \
+  differential order torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases lifetime buckets object-lock \
   gateway gateway-tools gateway-soak webdav doors minio doors-limits browser release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
@@ -393,6 +393,14 @@ differential.packages = e2fsprogs
 differential: $(PROGRAM) ## minutes | random programs must do the same on ext4 and on three mounts
 	HONEYANT_BIN=$(abspath $(PROGRAM)) $(TEST) -count=1 -v -timeout 0 -run AgainstExt4 ./test/differential \
 	  -duration=$(DURATION) $(SEED:%=-seed=%) $(TESTFLAGS)
+
+# It takes DURATION, SEED, PROGRAM and TESTFLAGS. DURATION=0 runs only the fixed rounds, and
+# ROUNDS='sqlite|kill' only those with such a name.
+order.needs = $(mounting)
+order.packages = iproute2 sqlite3 util-linux
+order: $(PROGRAM) ## minutes | no lock or name may overtake its bytes while machines fail
+	HONEYANT_BIN=$(abspath $(PROGRAM)) $(SEED:%=HONEYANT_SEED=%) unshare --mount $(TEST) -count=1 -v -timeout 0 -run 'TestOrder$$' ./test/order \
+	  -duration=$(DURATION) -rounds='$(ROUNDS)' $(TESTFLAGS)
 
 # It takes the variables of torture, with defaults of its own.
 torture-kernel.needs = $(kernels.needs)
