@@ -67,11 +67,18 @@ type Content struct {
 	Known bool // false: any content
 	Size  uint64
 	Mtime honeyant.Time // zero: any
+
+	version uint64 // one that had this content, or 0; neither compared nor encoded
+}
+
+// ContentOf returns the content of a file with these attributes.
+func ContentOf(a *honeyant.Attr) Content {
+	return Content{Known: true, Size: a.Size, Mtime: a.Mtime, version: a.Version}
 }
 
 // After returns c updated to the attributes that a commit returned. Wildcards stay wildcards.
 func (c Content) After(a *honeyant.Attr) Content {
-	c.Size = a.Size
+	c.Size, c.version = a.Size, a.Version
 	if c.Mtime != (honeyant.Time{}) {
 		c.Mtime = a.Mtime
 	}

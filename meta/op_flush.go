@@ -70,6 +70,9 @@ func (o *Flush) Fields(c *wire.Codec) {
 		c.Bool(&o.Whole)
 		wire.Slice(c, &o.Premises, MaxJournalRecords, func(c *wire.Codec, p *Premise) { p.fields(c) })
 	}
+	if (c.Decoding() || o.late()) && c.Since(feature.Conflicts) {
+		wire.Extend(c, o.Premises, func(c *wire.Codec, p *Premise) { p.laterFields(c) })
+	}
 }
 
 // Fields encodes or decodes a single record, for a session's own storage.
@@ -116,19 +119,16 @@ func (o *Flush) eval(tx *Tx) (Reply, error) {
 			reply.Rest = true
 			break
 		}
-		var kind honeyant.Kind
-		var ok bool
 		if f.late {
-			kind, ok, reply.Conflict = f.lateRecord(&o.Records[n], &o.Premises[n])
-			reply.Rest = reply.Conflict != nil
+			f.decideLate(o, n, reply)
 		} else {
-			kind, ok = f.record(&o.Records[n])
+			kind, ok := f.record(&o.Records[n])
+			if !ok {
+				reply.refuse(n, kind)
+			}
 		}
-		if !ok && o.Whole && kind == honeyant.Stale {
+		if last := len(reply.Refused) - 1; o.Whole && last >= 0 && reply.Refused[last].Kind == honeyant.Stale {
 			return nil, honeyant.E(op, honeyant.Stale, "", errors.New("a lease is lost"))
-		}
-		if !ok {
-			reply.Refused = append(reply.Refused, Refusal{Index: uint32(n), Kind: kind})
 		}
 		if f.base.fault != nil {
 			return nil, f.base.fault
@@ -155,6 +155,7 @@ type flushing struct {
 	bytes    int  // changed so far
 	noLogs   bool // a commit's reply has said so
 	sub      Tx   // reused for each record
+	settled  settled
 }
 
 // record evaluates one record. If it is refused, ok is false and why gives the reason.
@@ -371,11 +372,18 @@ func (o bornOpen) IsOpen(v honeyant.VolumeID, ino honeyant.Ino) bool {
 // FlushReply lists the records that were not applied.
 type FlushReply struct {
 	Refused []Refusal // ascending
-	Rest    bool      // the records after the last of Refused must be sent again
+	Rest    bool      // the records after the last of Refused, and from Decided on, must be sent again
 	Full    bool      // metadata disk full: the session must journal nothing that Grows
 	NoLogs  bool      // a sync log was not listed: the session must end its logs. From level 3 on
 
-	Conflict *Conflict // of the last of Refused; may be nil. From level 5 on
+	Conflict *Conflict // of the last of Refused; may be nil. Only at level 5
+
+	Conflicts []Conflict // ascending, and not among Refused. From level 6 on
+	Decided   uint32     // with Rest, so many records at least are decided. From level 6 on
+}
+
+func (r *FlushReply) refuse(n int, why honeyant.Kind) {
+	r.Refused = append(r.Refused, Refusal{Index: uint32(n), Kind: why})
 }
 
 // Refusal identifies a refused record and gives the reason.
@@ -399,5 +407,9 @@ func (r *FlushReply) Fields(c *wire.Codec) {
 	}
 	if c.Since(feature.LateChanges) {
 		optional(c, &r.Conflict, (*Conflict).fields)
+	}
+	if (c.Decoding() || len(r.Conflicts) > 0) && c.Since(feature.Conflicts) {
+		wire.Uint(c, &r.Decided)
+		conflictList(c, &r.Conflicts)
 	}
 }

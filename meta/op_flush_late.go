@@ -5,23 +5,9 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
-
-// Conflict tells what became of a late record whose premise did not hold. The zero value means that
-// it was left out. The Flush ends there, so that the session can adapt its later records.
-type Conflict struct {
-	Dir  honeyant.Ino // if set, the session's version has this name
-	Name string
-	Copy honeyant.Ino // if set, that version is a new file
-}
-
-func (k *Conflict) fields(c *wire.Codec) {
-	wire.Uint(c, &k.Dir)
-	c.String(&k.Name, honeyant.MaxName)
-	wire.Uint(c, &k.Copy)
-}
 
 func (o *Flush) late() bool { return len(o.Premises) > 0 }
 
@@ -31,12 +17,44 @@ func underLeases(op Op) bool {
 	return ok && !flush.late()
 }
 
-// lateRecord is record for a late Flush.
-func (f *flushing) lateRecord(r *JournalRecord, p *Premise) (why honeyant.Kind, ok bool, conflict *Conflict) {
+// decideLate evaluates record n of a late Flush, and enters the result in the reply.
+func (f *flushing) decideLate(o *Flush, n int, reply *FlushReply) {
+	r, p := o.Records[n], o.Premises[n]
+	f.settled.adapt(&r, &p)
+	k, err := f.lateRecord(&r, &p)
+	switch {
+	case errors.Is(err, errAfterLoss):
+		reply.Rest = true
+		return
+	case err != nil:
+		reply.refuse(n, honeyant.KindOf(err))
+	case k == nil:
+	case f.tx.Level < feature.Conflicts:
+		reply.refuse(n, honeyant.Conflict)
+		reply.Conflict, reply.Rest = k, true
+	default:
+		k.Index, k.Name = uint32(n), ""
+		reply.Conflicts = append(reply.Conflicts, *k)
+		f.settled.add(k, &r, &p)
+	}
+	if len(reply.Conflicts) == 0 {
+		return
+	}
+	reply.Decided = uint32(n + 1)
+	const nextEntry = 48 // bytes
+	replyFull := (k != nil || err != nil) && len(f.tx.Level.Marshal(reply.Fields)) > MaxStoredReply-nextEntry
+	reply.Rest = replyFull || len(f.tx.changes) > maxFlushTouched/2 || f.bytes > MaxOpSize/2
+}
+
+// errAfterLoss ends a Flush before a change that the loser of a name may have made.
+var errAfterLoss = errors.New("the session must first learn of a lost name")
+
+// lateRecord is record for a late Flush. It returns nothing if the record is applied.
+func (f *flushing) lateRecord(r *JournalRecord, p *Premise) (*Conflict, error) {
 	_, isMake := r.Op.(*Make)
-	refuse := func(why honeyant.Kind) (honeyant.Kind, bool, *Conflict) {
+	refuse := func(why honeyant.Kind) (*Conflict, error) {
 		f.refuse(r, isMake, []OpenFile{{Volume: f.v, Ino: cmp.Or(p.Subject.Ino, honeyant.RootIno)}}, why)
-		return why, false, nil
+		return nil, why
 	}
 	if !f.allowed(r.Op) || isMake && !f.fresh(r.Ino) {
 		return refuse(honeyant.Invalid)
@@ -44,22 +62,26 @@ func (f *flushing) lateRecord(r *JournalRecord, p *Premise) (why honeyant.Kind, 
 	if why, bad := f.poisoned[cmp.Or(p.Subject.Ino, r.Ino)]; bad {
 		return refuse(why)
 	}
-	late := &lateChange{v: f.v, op: r.Op, ino: r.Ino, premise: p}
+	late := &lateChange{v: f.v, op: r.Op, ino: r.Ino, premise: p, barred: f.settled.bars(r, p)}
 	err := f.try(r, late.apply)
 	switch {
+	case err == nil && late.verdict.Needless:
+		return &late.verdict, nil
 	case err == nil:
 		f.note(nil, r.Ino, isMake)
-		return 0, true, nil
+		return nil, nil
+	case errors.Is(err, errAfterLoss):
+		return nil, err
 	case errors.Is(err, honeyant.ReadOnly): // fenced by an owner
 		return refuse(honeyant.ReadOnly)
 	case p.Awaited:
-		return honeyant.Conflict, false, &Conflict{}
+		return &Conflict{}, nil
 	}
 	for _, remedy := range late.remedies() {
-		late.kept = Conflict{}
+		late.kept = late.verdict
 		if f.try(r, remedy) == nil {
 			f.note(nil, r.Ino, isMake)
-			return honeyant.Conflict, false, &late.kept
+			return &late.kept, nil
 		}
 	}
 	return refuse(honeyant.KindOf(err))
@@ -98,35 +120,70 @@ type lateChange struct {
 	op      Op
 	ino     honeyant.Ino // that a Make creates
 	premise *Premise
-	kept    Conflict
+	barred  bool     // it must not be applied in this Flush
+	verdict Conflict // what apply has found
+	kept    Conflict // the same with what a remedy has done
 }
 
 // apply makes the change if its premise holds.
 func (l *lateChange) apply(tx *Tx) (Reply, error) {
 	dir, _ := l.name()
 	var subject, parent Inode
-	was := &l.premise.Subject
+	p, was := l.premise, &l.premise.Subject
 	gone := was.Ino != 0 && !tx.loadInode(l.v, was.Ino, &subject)
 	if dir != 0 {
 		tx.loadInode(l.v, dir, &parent)
 	}
+	judges := tx.Level >= feature.Conflicts
+	losable := judges && !p.Awaited && !p.Fenced && dir != 0
 	removal := l.op.Code() == CodeUnlink || l.op.Code() == CodeRmdir
 	switch owners := (trees{tx, l.v}); {
-	case !owners.admits(&subject) || !owners.admits(&parent):
+	case !(judges && p.Broken) && (!owners.admits(&subject) || !owners.admits(&parent)):
 		return nil, honeyant.ReadOnly
-	case removal && subject.Attr.Nlink == 0 && !l.premise.Awaited: // both machines have deleted it
+	case removal && subject.Attr.Nlink == 0 && !p.Awaited: // both machines have deleted it
+		l.verdict = Conflict{Lost: losable, Needless: losable}
 		return &Done{}, nil
 	case gone && !was.Named && dir == 0: // the session itself had deleted it
 		return &Done{}, nil
-	case !(premises{tx, l.v}).hold(l.premise, l.op):
-		return nil, honeyant.Conflict
 	}
-	return l.op.eval(tx)
+	// The verdict comes first, since an operation that fails may leave changes behind.
+	verdict := Conflict{Lost: losable && l.lostName(tx, &parent), Exposed: judges && l.exposes(&subject)}
+	reply, err := Reply(nil), error(honeyant.Conflict)
+	if (premises{tx, l.v}).hold(p, l.op) {
+		reply, err = l.op.eval(tx)
+	}
+	switch {
+	case err != nil:
+		l.verdict = verdict
+	case l.barred:
+		err = errAfterLoss
+	}
+	return reply, err
+}
+
+// lostName reports whether a change that conflicts may have taken or released a lock, which another
+// machine has won. Nobody has won a name in a directory that is gone.
+func (l *lateChange) lostName(tx *Tx, parent *Inode) bool {
+	switch o := l.op.(type) {
+	case *Make:
+		return parent.Attr.Nlink > 0 && (o.Exclusive || o.Mode&honeyant.ModeType != honeyant.ModeFile)
+	case *Unlink, *Rmdir:
+		return premises{tx, l.v}.at(l.name()) != l.premise.Subject.Ino
+	}
+	return parent.Attr.Nlink > 0
+}
+
+// exposes reports whether users can read a file whom a chmod that conflicts was to keep out.
+func (l *lateChange) exposes(file *Inode) bool {
+	o, ok := l.op.(*SetAttr)
+	return ok && o.Valid&SetMode != 0 && !l.premise.Broken && file.Attr.IsFile() && file.Attr.Mode&^o.Mode&0o044 != 0
 }
 
 // name returns the name that the change makes or removes, if any.
-func (l *lateChange) name() (dir honeyant.Ino, name string) {
-	switch o := l.op.(type) {
+func (l *lateChange) name() (dir honeyant.Ino, name string) { return nameOf(l.op) }
+
+func nameOf(op Op) (dir honeyant.Ino, name string) {
+	switch o := op.(type) {
 	case *Make:
 		return o.Parent, o.Name
 	case *Link:

@@ -44,6 +44,14 @@ func lossList(c *wire.Codec, list *[]Loss) {
 	wire.Slice(c, list, MaxLossBatch, func(c *wire.Codec, l *Loss) { l.Listed(c) })
 }
 
+// lossCopies encodes or decodes what level 6 adds to a list.
+func lossCopies(c *wire.Codec, list []Loss) {
+	some := slices.ContainsFunc(list, func(l Loss) bool { return l.Copy != 0 })
+	if (c.Decoding() || some) && c.Since(feature.Conflicts) {
+		wire.Extend(c, list, func(c *wire.Codec, l *Loss) { wire.Uint(c, &l.Copy) })
+	}
+}
+
 // NoteLosses adds to the record of losses. A loss whose entry already has its time is skipped, so
 // that a call may be repeated.
 type NoteLosses struct {
@@ -61,6 +69,7 @@ func (*NoteLosses) newReply() *Done { return new(Done) }
 func (o *NoteLosses) Fields(c *wire.Codec) {
 	lossList(c, &o.Losses)
 	c.Bool(&o.Sought)
+	lossCopies(c, o.Losses)
 }
 
 func (o *NoteLosses) eval(tx *Tx) (Reply, error) {
@@ -226,6 +235,7 @@ func (r *LossesReply) Fields(c *wire.Codec) {
 	c.Bytes(&r.Next, maxLossCursor)
 	wire.Uint(c, &r.Number)
 	wire.Uint(c, &r.Unsought)
+	lossCopies(c, r.Losses)
 }
 
 // AckLosses removes the entries that a person has seen, in steps. An entry that has changed since

@@ -54,14 +54,20 @@ func (o *SetQuota) eval(tx *Tx) (Reply, error) {
 	case len(chain) >= maxQuotaDepth:
 		return nil, honeyant.E(op, honeyant.Invalid, "", fmt.Errorf("the directory is already inside %d quotas", len(chain)))
 	default:
-		q := &quota{honeyant.QuotaID(tx.next(record.CounterQuota)), record.Quota{Dir: o.Ino, Parent: dir.Attr.Quota, Limit: o.Limit}}
-		tx.quotas(o.Volume).put(q)
-		tx.quotas(o.Volume).assign(dir, q.id)
-		dir.QuotaRoot = true
+		tx.quotas(o.Volume).begin(dir, o.Limit)
 	}
 	dir.Attr.Version++
 	tx.putInode(o.Volume, dir)
 	return &AttrReply{Attr: dir.Attr}, nil
+}
+
+// begin gives a directory a quota of its own. The caller stores the directory.
+func (x quotaTable) begin(dir *Inode, limit Amount) {
+	x.tx.prepaid = true
+	q := &quota{honeyant.QuotaID(x.tx.next(record.CounterQuota)), record.Quota{Dir: dir.Attr.Ino, Parent: dir.Attr.Quota, Limit: limit}}
+	x.put(q)
+	x.assign(dir, q.id)
+	dir.QuotaRoot = true
 }
 
 // configurable loads a live, writable directory for an operation that needs format level 2.

@@ -7,17 +7,12 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
 // In a conflict the other machine's change stands, since it may have been synced. The late version
-// goes to /.conflicts/UID, which only its owner can enter, and the record of losses says so.
-
-const (
-	conflictsDir = ".conflicts"
-	// spareNames is how many other names are tried for a directory whose name a user has taken.
-	spareNames = 16
-)
+// goes to /.conflicts, and the record of losses says so. It has none of the other machine's bytes.
 
 // nameAside gives a file a name among the conflicts, instead of the one that is taken.
 func (l *lateChange) nameAside(tx *Tx) (Reply, error) {
@@ -26,7 +21,7 @@ func (l *lateChange) nameAside(tx *Tx) (Reply, error) {
 		ino, owner = l.ino, o.UID
 	}
 	_, name := l.name()
-	if err := l.chooseName(tx, owner, fmt.Sprintf("%d-%s", ino, name), "the late version is"); err != nil {
+	if err := l.chooseName(tx, owner, ino, name, "the late version is"); err != nil {
 		return nil, err
 	}
 	dir, name := l.kept.Dir, l.kept.Name
@@ -60,9 +55,20 @@ func (l *lateChange) copyWhole(tx *Tx) (Reply, error) {
 	if o, ok := l.op.(*SetAttr); ok {
 		size = min(size, o.Size)
 	}
+	var now Inode
+	there := tx.loadInode(l.v, was.Ino, &now)
+	if tx.Level >= feature.Conflicts {
+		needed := l.unwritten(size)
+		if len(needed) > 0 && !l.intact(tx, &now, needed) {
+			return nil, honeyant.Conflict
+		}
+		size = 0
+		if len(needed) > 0 {
+			size = needed[len(needed)-1].to
+		}
+	}
 	if size > 0 {
-		var now Inode
-		if !tx.loadInode(l.v, was.Ino, &now) || now.Attr.UID != was.UID { // or it would show another user's bytes
+		if !there || now.Attr.UID != was.UID { // or it would show another user's bytes
 			return nil, honeyant.Conflict
 		}
 		reply, err := (&Clone{Volume: l.v, Src: was.Ino, Dst: l.kept.Copy, Length: size}).eval(tx)
@@ -73,9 +79,58 @@ func (l *lateChange) copyWhole(tx *Tx) (Reply, error) {
 	return Redirect(l.op, l.kept.Copy).eval(tx)
 }
 
+// span is the bytes [from, to) of a file.
+type span struct{ from, to uint64 }
+
+// unwritten returns the spans below size that the change leaves as they are.
+func (l *lateChange) unwritten(size uint64) (spans []span) {
+	var written []honeyant.Extent
+	if o, ok := l.op.(*Commit); ok {
+		written = o.Extents
+	}
+	at := uint64(0)
+	for n := range written {
+		if to := min(written[n].Offset, size); at < to {
+			spans = append(spans, span{at, to})
+		}
+		at = written[n].End()
+	}
+	if at < size {
+		spans = append(spans, span{at, size})
+	}
+	return spans
+}
+
+// intact reports whether a file certainly has the bytes in some spans that the session saw there.
+func (l *lateChange) intact(tx *Tx, now *Inode, spans []span) bool {
+	was, agreed := &l.premise.Subject, l.premise.Agreed
+	if now.Attr.Ino == 0 {
+		return false
+	}
+	if grownSince(now) <= agreed || now.Attr.Size == was.Size && now.Attr.Mtime == was.Mtime {
+		return true
+	}
+	left := cutDirectly // no more can be cloned
+	for _, s := range spans {
+		at := s.from
+		tx.scanVisible(l.v, now, s.from, s.to, func(p record.PlacedExtent) bool {
+			left--
+			if p.Offset > at || p.Version > agreed || left < 0 { // a hole may have been punched
+				return false
+			}
+			at = p.End()
+			return true
+		})
+		if at < s.to {
+			return false
+		}
+	}
+	return true
+}
+
 // copyWritten makes the change in an empty file.
 func (l *lateChange) copyWritten(tx *Tx) (Reply, error) {
-	if err := l.makeCopy(tx, "the late writes, without the rest of the file, are"); err != nil {
+	if err := l.makeCopy(tx, "the late version is partial: its writes, without the rest of the file, are"); err != nil {
 		return nil, err
 	}
 	return Redirect(l.op, l.kept.Copy).eval(tx)
@@ -87,12 +142,13 @@ func (l *lateChange) makeCopy(tx *Tx, what string) error {
 		return honeyant.Conflict
 	}
 	l.kept.Copy = honeyant.Ino(tx.next(record.CounterInode))
-	if err := l.chooseName(tx, was.UID, fmt.Sprintf("%d-%s", l.kept.Copy, cmp.Or(l.premise.Name, "file")), what); err != nil {
+	if err := l.chooseName(tx, was.UID, l.kept.Copy, cmp.Or(l.premise.Name, "file"), what); err != nil {
 		return err
 	}
 	tx.NewIno = l.kept.Copy
 	file := Make{Volume: l.v, Parent: l.kept.Dir, Name: l.kept.Name, Mode: honeyant.ModeFile | was.Mode&0o777, UID: was.UID, GID: was.GID, Exclusive: true}
 	_, err := file.eval(tx)
+	tx.NewIno = 0 // or its quota would count it again with each change
 	return err
 }
 
@@ -128,46 +184,39 @@ func (l *lateChange) leaveOut(tx *Tx) (Reply, error) {
 		what = "link"
 	}
 	if l.premise.Subject.Ino != 0 { // a copy's conflict is on record
-		l.noteLoss(tx, Loss{Kind: LossWrite, Changes: 1, Detail: "another machine changed it too; the late " + what + " was left out"})
+		l.noteLoss(tx, Loss{Kind: LossWrite, Changes: 1, Detail: l.cause() + "; the late " + what + " was left out"})
 	}
 	return &Done{}, nil
 }
 
+// cause says why the change did not reach its place.
+func (l *lateChange) cause() string {
+	if l.premise.Fenced {
+		return "it relied on a lock, a name or an owned directory that the machine lost while it was silent"
+	}
+	return "another machine changed it too"
+}
+
 // chooseName finds the place for a user's version, and enters it in the record of losses.
-func (l *lateChange) chooseName(tx *Tx, uid uint32, name, what string) error {
-	top, err := l.ownDirectory(tx, honeyant.RootIno, conflictsDir, 0, 0o755)
+func (l *lateChange) chooseName(tx *Tx, uid uint32, ino honeyant.Ino, name, what string) error {
+	from, _ := l.name()
+	dir, at, err := conflictPlaces{tx, l.v}.choose(uid, cmp.Or(from, l.premise.Dir))
 	if err != nil {
 		return err
 	}
-	dir, err := l.ownDirectory(tx, top.Attr.Ino, fmt.Sprint(uid), uid, 0o700)
-	if err != nil {
-		return err
+	l.kept.Dir, l.kept.Name = dir, asideName(ino, name)
+	loss := Loss{Kind: LossConflict, Detail: l.cause() + "; " + what + " in " + path.Join(at, l.kept.Name)}
+	if tx.Level >= feature.Conflicts {
+		loss.Copy = ino
 	}
-	l.kept.Dir = dir.Attr.Ino
-	l.kept.Name = strings.ToValidUTF8(name[:min(len(name), honeyant.MaxName)], "_")
-	at := path.Join("/", top.Name, dir.Name, l.kept.Name)
-	l.noteLoss(tx, Loss{Kind: LossConflict, Detail: "another machine changed it too; " + what + " in " + at})
+	l.noteLoss(tx, loss)
 	return nil
 }
 
-// ownDirectory finds or makes a directory that belongs to a user, and allows no more than mode.
-func (l *lateChange) ownDirectory(tx *Tx, parent honeyant.Ino, name string, uid, mode uint32) (*Inode, error) {
-	const op = "meta.Flush"
-	next := name
-	for n := range spareNames {
-		if _, taken := tx.entry(l.v, parent, next); !taken {
-			tx.NewIno = 0
-			if _, err := (&Make{Volume: l.v, Parent: parent, Name: next, Mode: honeyant.ModeDir | mode, UID: uid}).eval(tx); err != nil {
-				return nil, err
-			}
-		}
-		dir, err := tx.child(op, l.v, parent, next)
-		if err != nil || dir.Attr.IsDir() && dir.Attr.UID == uid && dir.Attr.Mode&0o777&^mode == 0 {
-			return dir, err
-		}
-		next = fmt.Sprintf("%s.%d", name, n+1)
-	}
-	return nil, honeyant.E(op, honeyant.Exist, name, nil)
+// asideName returns the name of an inode among the conflicts.
+func asideName(ino honeyant.Ino, name string) string {
+	name = fmt.Sprintf("%d-%s", ino, name)
+	return strings.ToValidUTF8(name[:min(len(name), honeyant.MaxName)], "_")
 }
 
 // noteLoss records a loss under the name that the change was meant for.

@@ -1,10 +1,12 @@
 package meta
 
 import (
+	"bytes"
 	"hash/crc32"
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -18,9 +20,13 @@ type Premise struct {
 	Broken  bool   // the session already knows of a conflict
 	Awaited bool   // no program has seen it succeed, so a conflict only refuses it
 
-	// Where the session last saw the subject, if it knows. That only helps to name a copy.
+	// Where the session last saw the subject, if it knows. That decides who may read a copy.
 	Dir  honeyant.Ino
 	Name string
+
+	// From level 6 on.
+	Agreed uint64 // the session has seen all bytes of the subject up to this version of the leader
+	Fenced bool   // it relied on a lock, a name or a tree that is lost, and must go aside
 }
 
 // Seen is an inode as a session saw it. The zero value is none.
@@ -38,6 +44,12 @@ func SeenAs(a *honeyant.Attr) Seen {
 	return Seen{Ino: a.Ino, Version: a.Version, Size: a.Size, Mtime: a.Mtime, Mode: a.Mode, UID: a.UID, GID: a.GID, Named: a.Nlink > 0}
 }
 
+// With returns the file as it was with another content.
+func (s Seen) With(c Content) Seen {
+	s.Size, s.Mtime, s.Version = c.Size, c.Mtime, c.version
+	return s
+}
+
 func (p *Premise) fields(c *wire.Codec) {
 	p.Subject.fields(c)
 	p.Target.fields(c)
@@ -46,6 +58,11 @@ func (p *Premise) fields(c *wire.Codec) {
 	c.Bool(&p.Awaited)
 	wire.Uint(c, &p.Dir)
 	c.String(&p.Name, honeyant.MaxName)
+}
+
+func (p *Premise) laterFields(c *wire.Codec) {
+	wire.Uint(c, &p.Agreed)
+	c.Bool(&p.Fenced)
 }
 
 func (s *Seen) fields(c *wire.Codec) {
@@ -127,9 +144,12 @@ func (x premises) hold(p *Premise, op Op) bool {
 		return x.at(o.OldParent, o.OldName) == was.Ino && mayReplace
 	case *SetAttr:
 		content := o.Valid&(SetSize|SetMtime|SetMtimeNow) == 0 || x.sameContent(was)
-		return content && (o.Valid&(SetMode|SetUID|SetGID) == 0 || x.sameRights(was))
+		return content && (o.Valid&(SetMode|SetUID|SetGID) == 0 || x.maySetRights(was, o))
 	case *SetXattr:
-		return x.sameXattr(p, o.Name)
+		if o.Name == record.XattrCaps && x.merges() && !x.sameProgram(was) {
+			return false
+		}
+		return x.sameXattr(p, o.Name) || x.merges() && x.hasXattr(o)
 	case *RemoveXattr:
 		return x.sameXattr(p, o.Name)
 	case *Commit:
@@ -162,18 +182,71 @@ func (x premises) sameContent(was *Seen) bool {
 	return i.Attr.Version == was.Version || i.Attr.Size == was.Size && i.Attr.Mtime == was.Mtime || x.tx.replayedFrom(x.v, &i.Attr, content)
 }
 
-func (x premises) sameRights(was *Seen) bool {
+// merges reports whether changes of different attributes both hold.
+func (x premises) merges() bool { return x.tx.Level >= feature.Conflicts }
+
+// changedRights returns which of mode, owner and group another machine has changed, and the
+// present attributes.
+func (x premises) changedRights(was *Seen) (changed AttrMask, now *honeyant.Attr) {
 	var i Inode
 	if !x.tx.loadInode(x.v, was.Ino, &i) {
-		return false
+		return SetMode | SetUID | SetGID, &i.Attr
 	}
 	// A new file may have inherited other rights than the session thought.
-	return i.Attr.Version == was.Version && !i.Attr.IsDir() || i.Attr.Mode == was.Mode && i.Attr.UID == was.UID && i.Attr.GID == was.GID
+	if i.Attr.Version == was.Version && !i.Attr.IsDir() {
+		return 0, &i.Attr
+	}
+	if i.Attr.UID != was.UID {
+		changed |= SetUID
+	}
+	if i.Attr.GID != was.GID {
+		changed |= SetGID
+	}
+	mode := was.Mode
+	if changed != 0 && !i.Attr.IsDir() {
+		mode &^= setID &^ i.Attr.Mode // chown clears these
+	}
+	if i.Attr.Mode != mode {
+		changed |= SetMode
+	}
+	return changed, &i.Attr
+}
+
+const setID = honeyant.ModeSetuid | honeyant.ModeSetgid
+
+// maySetRights reports whether o undoes no other machine's chmod or chown.
+func (x premises) maySetRights(was *Seen, o *SetAttr) bool {
+	changed, now := x.changedRights(was)
+	if !x.merges() {
+		return changed == 0
+	}
+	if o.Valid&SetMode != 0 && o.Mode&setID != 0 && now.IsFile() && !x.sameProgram(was) {
+		return false
+	}
+	both := changed & o.Valid
+	return (both&SetMode == 0 || now.Mode&0o7777 == o.Mode&0o7777) &&
+		(both&SetUID == 0 || now.UID == o.UID) && (both&SetGID == 0 || now.GID == o.GID)
+}
+
+// sameProgram reports whether a file may still get privileges. A write or a chown would have
+// cleared them.
+func (x premises) sameProgram(was *Seen) bool {
+	changed, _ := x.changedRights(was)
+	return changed&(SetUID|SetGID) == 0 && x.sameContent(was)
 }
 
 func (x premises) sameXattr(p *Premise, name string) bool {
-	if name == record.XattrAccess && !x.sameRights(&p.Subject) {
-		return false
+	if name == record.XattrAccess { // it sets the mode
+		changed, _ := x.changedRights(&p.Subject)
+		if changed&SetMode != 0 || changed != 0 && !x.merges() {
+			return false
+		}
 	}
 	return xattrSum(x.tx.get(record.XattrKey(x.v, p.Subject.Ino, name))) == p.Xattr
+}
+
+// hasXattr reports whether an extended attribute already has the value that o sets.
+func (x premises) hasXattr(o *SetXattr) bool {
+	value, there := x.tx.get(record.XattrKey(x.v, o.Ino, o.Name))
+	return there && bytes.Equal(value, o.Value)
 }

@@ -224,6 +224,7 @@ func (x quotaTable) move(i, from, to *Inode) {
 		x.tx.fail(ErrNotHeld)
 	case x.above(from) == x.above(to):
 		x.tx.prepaid = true // same quota: a pending recount would make this change anyway
+	case i.Attr.IsDir() && x.lateAmongConflicts(from): // a recount follows
 	case i.Attr.Nlink > 1:
 		x.tx.fail(errCrossQuota(i))
 	}
@@ -237,6 +238,9 @@ func (x quotaTable) link(i, dir *Inode) {
 		return
 	case x.tx.Shadow:
 		x.tx.fail(ErrNotHeld)
+	case x.lateAmongConflicts(dir) && i.Attr.Quota == x.chain(dir.Attr.Quota)[0].Parent:
+		return // under its other name it must still be able to grow
+	case x.lateAmongConflicts(i):
 	case i.Attr.Nlink > 0 && !x.mayShare(i, dir):
 		if own := x.chain(i.Attr.Quota); len(own) == 0 || own[0].Dir != 0 {
 			x.tx.fail(errCrossQuota(i))

@@ -78,8 +78,8 @@ func (c *commit) setAside() {
 	was := meta.SeenAs(&c.in.attr)
 	c.in.mu.Unlock()
 	was.Ino, was.Named = c.in.ino, true
-	if c.fallback.Known {
-		was.Size = c.fallback.Size
+	if c.fallback.Known { // the cached attributes may already show the other machine's change
+		was = was.With(c.fallback)
 	}
 	c.err = c.by.state.CommitAside(c.s, c.next(), was, c.copy())
 	if c.err == nil {

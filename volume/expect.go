@@ -22,10 +22,11 @@ func (in *inode) noteLeasedWrite() {
 	}
 	a, private := in.t.state.PrivateAttr(in.ino)
 	if private && !slices.ContainsFunc(in.queue.list, func(w *writeback) bool { return w.leased }) {
-		in.expected = meta.Content{Known: true, Size: a.Size, Mtime: a.Mtime}
+		in.expected = meta.ContentOf(&a)
 	}
 	if !private && in.dirtyBytes == 0 && len(in.queue.list) == 0 {
-		in.expected = meta.Content{Known: in.known, Size: in.attr.Size, Mtime: in.attr.Mtime}
+		in.expected = meta.ContentOf(&in.attr)
+		in.expected.Known = in.known
 	}
 	in.dirtyLeased = private
 }

@@ -443,7 +443,7 @@ func TestOverdueWriteOverwritesNothing(t *testing.T) {
 		write(s, f, []byte("AAAA"), 0)
 		s.away(time.Minute, func() { write(s, g, []byte("BBBB"), 0) })
 		kindIs(s.T, f.Fsync(bg, false), honeyant.Unavailable)
-		s.has(map[string]string{"d/old": "BBBBinal.", ".conflicts/0/N-old": "AAAAinal."})
+		s.has(map[string]string{"d/old": "BBBBinal.", ".conflicts/0/N-old": "AAAA"}) // inline bytes do not tell who wrote which
 	})
 	withSilence(t, "with its mtime set", func(s *silence) {
 		ours := strings.Repeat("A", 9000)

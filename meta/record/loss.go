@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -63,6 +64,8 @@ type Loss struct {
 	Sought bool   // the leader's search for paths has ended
 	Number uint64 // of the entry's last change
 
+	Copy honeyant.Ino // keeps the version of a conflict; from level 6 on
+
 	unknown string // see wire.Codec.Keep
 }
 
@@ -70,6 +73,9 @@ type Loss struct {
 func (l *Loss) Fields(c *wire.Codec) {
 	Version(c, "loss")
 	l.Listed(c)
+	if c.Since(feature.Conflicts) {
+		wire.Uint(c, &l.Copy)
+	}
 	c.Keep(&l.unknown)
 }
 
@@ -115,6 +121,9 @@ func (l *Loss) Key() []byte {
 	if l.Ino == 0 {
 		what += l.Path
 	}
+	if l.Copy != 0 {
+		what += Number(l.Copy)
+	}
 	sum := sha256.Sum256([]byte(what))
 	return append(key, sum[:16]...)
 }
@@ -128,7 +137,7 @@ func (l *Loss) Fold() {
 	if !path.IsAbs(l.Path) {
 		l.Path = "/"
 	}
-	l.Rest, l.Ino, l.Dir, l.Node = true, 0, 0, 0
+	l.Rest, l.Ino, l.Dir, l.Node, l.Copy = true, 0, 0, 0, 0
 }
 
 // Merge adds an earlier entry with the same key.

@@ -144,10 +144,7 @@ func (fl *flusher) acknowledge(s *session.Session, batch []*record, reply *meta.
 		fl.o.EndLogs() // while the records are pending, no log that they name is used
 	}
 	batch, refused := decidedBy(batch, reply)
-	if last := batch[len(batch)-1]; reply.Conflict != nil && last.premise != nil {
-		delete(refused, last)
-		fl.resolve(s, last, reply.Conflict)
-	}
+	fl.resolveAll(s, batch, conflictsOf(batch, reply, refused))
 	err := honeyant.E("volume.Flush", honeyant.Unavailable, "", errRefused)
 	for r, why := range refused {
 		fl.o.Log.Error("the leader rejected a change that was made under a lease", "op", r.rec.Op.Code().String(), "error", why)

@@ -22,8 +22,9 @@ type flusher struct {
 
 	sending turn.Turn // held from the choice of a batch until its outcome is handled
 
-	mu        *spin.Mutex // the State's lock; guards fullUntil
-	fullUntil time.Time   // until then, changes that need metadata space go to the leader
+	mu        *spin.Mutex // the State's lock; guards what follows
+	unagreed  unagreed
+	fullUntil time.Time // until then, changes that need metadata space go to the leader
 
 	flushes, lost atomic.Uint64 // batches sent, changes lost
 	slowest       atomic.Int64  // duration of the slowest flush, in nanoseconds

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/losses"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
@@ -48,7 +49,9 @@ func (fl *flusher) lateFlush(s *session.Session, batch []*record) *meta.Flush {
 	op := &meta.Flush{Volume: fl.o.Volume, LowWater: s.Chunks.LowWater()}
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
+	fl.unagreed.prune(func(ino honeyant.Ino) bool { return fl.journal.pending[ino] > 0 || fl.o.Files.InUse(ino) })
 	for _, r := range batch {
+		fl.unagreed.stamp(r)
 		rec := r.rec
 		premise := *r.premise
 		premise.Awaited = r.awaited
@@ -67,96 +70,125 @@ func (fl *flusher) lateFlush(s *session.Session, batch []*record) *meta.Flush {
 	return op
 }
 
-// resolve adapts the journal to the conflict of a record, and tells its file.
-func (fl *flusher) resolve(s *session.Session, r *record, k *meta.Conflict) {
-	ino := cmp.Or(r.rec.Ino, r.premise.Subject.Ino)
+// conflictsOf returns the conflicts among the decided records. It takes them out of refused. A
+// record of an earlier process counts as refused instead.
+func conflictsOf(batch []*record, reply *meta.FlushReply, refused map[*record]honeyant.Kind) (some []meta.Conflict) {
+	all := reply.Conflicts
+	if reply.Conflict != nil {
+		all = []meta.Conflict{*reply.Conflict}
+		all[0].Index = uint32(len(batch) - 1)
+	}
+	for _, k := range all {
+		switch {
+		case int(k.Index) >= len(batch):
+		case batch[k.Index].premise != nil:
+			delete(refused, batch[k.Index])
+			some = append(some, k)
+		case !k.Needless:
+			refused[batch[k.Index]] = honeyant.Conflict
+		}
+	}
+	return some
+}
+
+// notice is what a file learns of a conflict: see Options.Conflict.
+type notice struct {
+	loss losses.Loss
+	kept *Copy
+}
+
+// resolveAll adapts the journal to the conflicts of a batch, and tells their files.
+func (fl *flusher) resolveAll(s *session.Session, batch []*record, conflicts []meta.Conflict) {
+	if len(conflicts) == 0 {
+		return
+	}
 	fl.mu.Lock()
 	if fl.held.owner != s {
 		fl.mu.Unlock()
 		return
 	}
-	told := r.copy != nil
-	r.skipped = true
-	if k.Copy != 0 {
-		r.copy = cmp.Or(r.copy, new(Copy))
-		r.copy.ino = k.Copy
-	}
-	for _, later := range fl.journal.records {
-		if later.seq > r.seq && later.premise != nil && !told {
-			later.follow(r, ino, k)
-		}
-	}
 	// To keep both versions, the leader has changed directories that this session may hold.
 	stale := fl.returner.markUnleased(s, fl.freezeLeases())
-	for _, t := range r.touched {
-		if fl.held.unleased[t.Ino] {
-			fl.held.diverged[t.Ino] = true
-		}
+	var notices []notice
+	for n := range conflicts {
+		notices = append(notices, fl.resolve(batch[conflicts[n].Index], &conflicts[n])...)
 	}
 	fl.mu.Unlock()
-	switch {
-	case r.awaited: // its caller tries again at the leader
-		if r.request != 0 {
+	for _, k := range conflicts {
+		if r := batch[k.Index]; r.awaited && r.request != 0 { // its caller tries again at the leader
 			fl.requests.undo(r.request)
 		}
-	case !told:
-		fl.lost.Add(1)
-		for _, l := range lossesOf([]*record{r}) {
-			fl.o.Conflict(l, r.copy)
-		}
+	}
+	for _, n := range notices {
+		fl.o.Conflict(n.loss, n.kept)
 	}
 	if len(stale) > 0 {
 		fl.returner.startReturn(s, stale)
 	}
 }
 
-// follow adapts a record to the conflict of an earlier one about the inode ino. mu is held.
-func (r *record) follow(earlier *record, ino honeyant.Ino, k *meta.Conflict) {
-	p := r.premise
-	for _, seen := range []*meta.Seen{&p.Subject, &p.Target} {
-		if slices.ContainsFunc(earlier.touched, func(t meta.Touched) bool { return t.Ino == seen.Ino }) {
-			seen.Version = 0 // another machine's change may have led to the same number
+// resolve adapts the later records to the conflict of r, as the leader has done within the batch.
+// It returns what their files must learn. mu is held.
+func (fl *flusher) resolve(r *record, k *meta.Conflict) (notices []notice) {
+	told := r.copy != nil
+	r.skipped = true
+	for _, t := range r.touched {
+		if fl.held.unleased[t.Ino] {
+			fl.held.diverged[t.Ino] = true
 		}
 	}
-	switch {
-	case p.Subject.Ino != ino:
-	case k.Copy != 0:
-		p.Broken = true
-		if !changesName(r.rec.Op) {
-			r.copy = earlier.copy
-		}
-	case k.Dir == 0:
-		if namesFile(earlier.rec.Op) && !earlier.awaited && r.rec.Op.Code() == meta.CodeUnlink {
-			p.Broken = true // after that conflict, it could remove the file's last name
-		}
-	default:
-		names := namedBy(earlier.rec.Op)
-		if namedBy(r.rec.Op)[0] == names[len(names)-1] {
-			r.rec.Op = withSource(r.rec.Op, named{k.Dir, k.Name})
-		}
+	if told && k.Copy == 0 { // a conflict of the copy
+		return nil
 	}
+	if k.Copy != 0 || k.Exposed {
+		r.copy = cmp.Or(r.copy, new(Copy))
+		r.copy.ino = k.Copy
+	}
+	later := fl.journal.after(r)
+	was := *r.premise
+	was.Awaited = r.awaited
+	for _, next := range later {
+		if next.premise == nil || !k.Follow(&r.rec, &was, &next.rec, next.premise) {
+			continue
+		}
+		next.copy = cmp.Or(next.copy, r.copy)
+		next.copy.ino = cmp.Or(next.copy.ino, k.Copy)
+	}
+	if told || r.awaited || k.Needless {
+		return nil
+	}
+	fl.lost.Add(1)
+	for _, l := range lossesOf([]*record{r}) {
+		notices = append(notices, notice{l, r.copy})
+	}
+	if mk, ok := r.rec.Op.(*meta.Make); ok && mk.Mode&honeyant.ModeType == honeyant.ModeDir {
+		notices = append(notices, placedIn(r.rec.Ino, later)...)
+	}
+	return notices
 }
 
-// withSource returns a copy of a removal or a rename that acts on the name n.
-func withSource(op meta.Op, n named) meta.Op {
-	switch o := op.(type) {
-	case *meta.Unlink:
-		other := *o
-		other.Parent = n.ino
-		other.Name = n.name
-		return &other
-	case *meta.Rmdir:
-		other := *o
-		other.Parent = n.ino
-		other.Name = n.name
-		return &other
-	case *meta.Rename:
-		other := *o
-		other.OldParent = n.ino
-		other.OldName = n.name
-		return &other
+// after returns the records that follow r. mu is held.
+func (j *journal) after(r *record) []*record {
+	n, _ := slices.BinarySearchFunc(j.records, r.seq+1, func(other *record, seq uint64) int { return cmp.Compare(other.seq, seq) })
+	return j.records[n:]
+}
+
+// placedIn returns a notice for each inode to which the records give a name below a directory that
+// has gone aside. Those changes are applied, but not at their paths.
+func placedIn(top honeyant.Ino, records []*record) (notices []notice) {
+	inside := map[honeyant.Ino]bool{top: true}
+	for _, r := range records {
+		if r.premise == nil || r.rec.Op.Code() != meta.CodeMake && !namesFile(r.rec.Op) {
+			continue
+		}
+		names := namedBy(r.rec.Op)
+		if to := names[len(names)-1]; inside[to.ino] {
+			ino := cmp.Or(r.rec.Ino, r.premise.Subject.Ino)
+			inside[ino] = true
+			notices = append(notices, notice{loss: losses.Loss{Ino: ino, Dir: to.ino, Name: to.name, Changes: 1}})
+		}
 	}
-	return op
+	return notices
 }
 
 // CommitAside adds a commit to the journal that goes to a copy of its file. was is the file as this

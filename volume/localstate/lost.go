@@ -20,7 +20,7 @@ import (
 // and why. A reply holds a limited number of refusals. If it is full, the leader did not evaluate
 // the records after the last one, and they are flushed again.
 func decidedBy(batch []*record, reply *meta.FlushReply) (these []*record, refused map[*record]honeyant.Kind) {
-	if len(reply.Refused) == 0 {
+	if len(reply.Refused) == 0 && len(reply.Conflicts) == 0 {
 		return batch, nil
 	}
 	refused = map[*record]honeyant.Kind{}
@@ -32,7 +32,7 @@ func decidedBy(batch []*record, reply *meta.FlushReply) (these []*record, refuse
 		}
 	}
 	if reply.Rest {
-		batch = batch[:min(last+1, len(batch))]
+		batch = batch[:min(max(last+1, int(reply.Decided)), len(batch))]
 	}
 	return batch, refused
 }

@@ -87,4 +87,6 @@ const (
 )
 
 // Level 6, open.
-const ()
+const (
+	Conflicts = 6 // copies of conflicts are whole and guarded, and a Flush settles many
+)
