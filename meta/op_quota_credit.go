@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -61,6 +62,14 @@ func (o *ReserveQuota) eval(tx *Tx) (Reply, error) {
 type ReleaseQuota struct {
 	Volume honeyant.VolumeID
 	Quotas []honeyant.QuotaID // at most MaxRelease
+	Keep   []KeptCredit       // at most MaxRelease; from level 6 on
+}
+
+// KeptCredit is a credit that is renewed, and lowered to the bytes that the session has accepted
+// but cannot store yet.
+type KeptCredit struct {
+	Quota honeyant.QuotaID
+	Bytes int64
 }
 
 // MaxRelease bounds the quotas of one ReleaseQuota.
@@ -75,6 +84,12 @@ func (*ReleaseQuota) newReply() *Done { return new(Done) }
 func (o *ReleaseQuota) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
 	wire.Slice(c, &o.Quotas, MaxRelease, wire.Uint)
+	if c.Since(feature.KeptCredit) {
+		wire.Slice(c, &o.Keep, MaxRelease, func(c *wire.Codec, k *KeptCredit) {
+			wire.Uint(c, &k.Quota)
+			wire.Int(c, &k.Bytes)
+		})
+	}
 }
 
 func (o *ReleaseQuota) eval(tx *Tx) (Reply, error) {
@@ -83,6 +98,15 @@ func (o *ReleaseQuota) eval(tx *Tx) (Reply, error) {
 		for _, q := range tx.quotas(o.Volume).chain(id) {
 			if slices.ContainsFunc(q.Credits, ended) {
 				q.Credits = slices.DeleteFunc(q.Credits, ended)
+				tx.quotas(o.Volume).put(q)
+			}
+		}
+	}
+	for _, k := range o.Keep {
+		for _, q := range tx.quotas(o.Volume).chain(k.Quota) {
+			if n := q.credit(tx.Session, k.Quota); n >= 0 {
+				c := &q.Credits[n]
+				c.Left, c.Expires = c.Left.Min(Amount{Bytes: max(0, k.Bytes)}), tx.Now.Sec+creditSeconds
 				tx.quotas(o.Volume).put(q)
 			}
 		}

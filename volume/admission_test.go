@@ -112,11 +112,11 @@ func TestQuotaCredit(t *testing.T) {
 		}
 		q, need := newQuotaCredit(p.o, p.bg, p), meta.Amount{Bytes: 40}
 		var flushes atomic.Int64
-		q.flush = func(context.Context) error {
+		q.flush = func(context.Context) (map[honeyant.QuotaID]int64, error) {
 			if flushes.Add(1); q.Spend(1, meta.Amount{Bytes: 1}) || len(asked[*meta.ReleaseQuota](p)) > 0 {
 				t.Error("during the flush, the credit must be neither usable nor returned")
 			}
-			return nil
+			return nil, nil
 		}
 		if q.Spend(1, need) {
 			t.Fatal("spent without credit")

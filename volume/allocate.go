@@ -102,9 +102,7 @@ func (f *File) allocateBuffered(ctx context.Context, off, length int64, keepSize
 	if err != nil {
 		return false, err
 	}
-	if paid {
-		defer v.quota.writes.Done()
-	}
+	defer paid()
 	// The waits may have outlasted the lease. Zeros without one would replace what others write.
 	recheck := func() error {
 		err := f.recheckWrite(ctx, w, &era)

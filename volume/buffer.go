@@ -12,23 +12,23 @@ import (
 	"github.com/honeyant/honeyant/volume/localstate"
 )
 
-// waitForBacklog throttles a writer while earlier writes are late in reaching stable storage. This
-// limits what a crash of this machine can lose (rule 20). WriteAt exempts synchronous writers,
-// since they wait for each write anyway. It also exempts kernel writeback: a lease recall may be
-// waiting for it.
-func (wr *writer) waitForBacklog(ctx context.Context, in *inode, n int64) error {
+// waitForBacklog throttles a writer while earlier writes under its policy are late in reaching
+// stable storage. This limits what a crash of this machine can lose (rule 20). WriteAt exempts
+// synchronous writers, since they wait for each write anyway. It also exempts kernel writeback: a
+// lease recall may be waiting for it.
+func (wr *writer) waitForBacklog(ctx context.Context, in *inode, off, n int64) error {
 	if w := in.stuckWriteback(); w != nil {
 		if err := w.await(ctx); err != nil {
 			return fault(ctx, "volume.Write", in.object(), err)
 		}
 	}
-	bytes, records := wr.flusher.uploading, wr.state.Backlog()
-	if !bytes.Late() && !records.Late() {
+	records := wr.state.Backlog()
+	if !wr.lanes.late() && !records.Late() {
 		return nil
 	}
 	ctx, cancel := wr.o.within(ctx)
 	defer cancel()
-	err := bytes.Wait(ctx, n, in.unstored()+n <= maxPacked)
+	err := wr.waitForLane(ctx, in, off, n)
 	if err == nil {
 		err = records.Wait(ctx, n, false)
 	}
@@ -38,13 +38,46 @@ func (wr *writer) waitForBacklog(ctx context.Context, in *inode, n int64) error 
 	return nil
 }
 
+// waitForLane waits for the backlog of the file's policy.
+func (wr *writer) waitForLane(ctx context.Context, in *inode, off, n int64) error {
+	if !wr.lanes.late() {
+		return nil
+	}
+	wr.placer.policies.refreshPolicy(ctx, in) // a newer one may allow other stores
+	l, little := wr.laneOf(in), in.unstored()+n <= maxPacked
+	if off+n > honeyant.InlineLimit {
+		return l.backlog.Wait(ctx, n, little)
+	}
+	// These bytes go into the metadata if the stores fail.
+	working, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := l.onFailure(cancel)
+	defer stop()
+	if l.backlog.Wait(working, n, little) != nil {
+		return context.Cause(ctx)
+	}
+	return nil
+}
+
+// laneOf returns the lane of the file's cached policy. The upload corrects it.
+func (wr *writer) laneOf(in *inode) *lane {
+	policy, _ := wr.placer.policies.knownPolicy(in)
+	return wr.lanes.of(policy)
+}
+
 // buffer copies p into the dirty runs, and returns how many bytes it copied. It calls recheck
 // each time it has taken in.mu, and stops at an error. in.write is held.
 func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w WriteFlags, recheck func() error) (int, error) {
 	pool, killPriv := wr.pool, w.KillPriv
 	by := wr.client.fences.AuthorOf(localstate.ThreadOf(ctx))
+	l := wr.laneOf(in)
+	memory := l.memory
+	if off+int64(len(p)) <= honeyant.InlineLimit && l.failing.Load() {
+		memory = pool.Common() // these bytes need no store
+	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	in.queue.lane = l
 	in.changes.noteWrite(w)
 	if in.timesSet { // a program set the times after the dirty bytes were written
 		wr.startWriteback(in)
@@ -85,30 +118,19 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 			}
 			in.log.noteWrite(at, grown)
 			n += took
-			wr.writeBackFull(in, off+int64(n))
+			wr.writeBackFull(in, memory, off+int64(n))
 			continue
 		}
 		left := in.dirty.GapAt(at, int64(len(p)-n))
-		if r := in.dirty.EndingAt(at); r != nil && r.Full() && r.Buf.Class < pool.Top() {
-			if b := pool.Try(r.Buf.Class + 1); b != nil {
-				copy(b.B, r.Bytes())
-				b.Begin(uint64(in.ino), r.Off)
-				b.SetRepeated(!in.entrusted)
-				b.Filled(r.N)
-				if in.killPriv || killPriv {
-					b.KillPriv()
-				}
-				pool.Put(r.Buf)
-				r.Buf = b
-				continue
-			}
+		if r := in.dirty.EndingAt(at); r != nil && r.Full() && wr.enlarge(in, memory, r, killPriv) {
+			continue
 		}
-		b := wr.tryBuffer(in, at, left)
+		b := memory.Try(in.classAt(at, left))
 		if b == nil {
 			class := in.classAt(at, left)
 			in.mu.Unlock()
 			var err error
-			b, err = wr.waitBuffer(ctx, in, class)
+			b, err = wr.waitBuffer(ctx, memory, class)
 			in.mu.Lock()
 			if err != nil {
 				return n, err
@@ -125,16 +147,35 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 		}
 		in.dirty = in.dirty.Insert(&dirty.Run{Off: at, Buf: b})
 	}
-	if len(in.dirty) >= maxRuns || in.dirtyBytes >= pool.Limit()/2 || pool.Waiting() {
+	if len(in.dirty) >= maxRuns || memory.Pressed(in.dirtyBytes) {
 		wr.startWriteback(in)
 	}
 	return n, nil
 }
 
-// tryBuffer returns a buffer for left bytes at the offset at, or nil if none is free. in.mu is
-// held.
-func (wr *writer) tryBuffer(in *inode, at, left int64) *buffers.Buffer {
-	return wr.pool.Try(in.classAt(at, left))
+// enlarge moves a run to a buffer of the next class, and reports whether it could. in.mu is held.
+func (wr *writer) enlarge(in *inode, memory *buffers.Account, r *dirty.Run, killPriv bool) bool {
+	if r.Buf.Class >= memory.Top() {
+		return false
+	}
+	b := memory.Try(r.Buf.Class + 1)
+	if b == nil {
+		return false
+	}
+	if b.Class <= r.Buf.Class { // the top has just fallen
+		wr.pool.Put(b)
+		return false
+	}
+	copy(b.B, r.Bytes())
+	b.Begin(uint64(in.ino), r.Off)
+	b.SetRepeated(!in.entrusted)
+	b.Filled(r.N)
+	if in.killPriv || killPriv {
+		b.KillPriv()
+	}
+	wr.pool.Put(r.Buf)
+	r.Buf = b
+	return true
 }
 
 // classAt returns the size class for a new buffer. A write that continues a stream of full chunks
@@ -147,10 +188,10 @@ func (in *inode) classAt(at, left int64) int {
 	return buffers.FitClass(left)
 }
 
-func (wr *writer) waitBuffer(ctx context.Context, in *inode, class int) (*buffers.Buffer, error) {
+func (wr *writer) waitBuffer(ctx context.Context, memory *buffers.Account, class int) (*buffers.Buffer, error) {
 	ctx, cancel := wr.o.within(ctx)
 	defer cancel()
-	return wr.pool.Get(ctx, class, wr.writeBackAll)
+	return memory.Get(ctx, class, wr.writeBackAll)
 }
 
 // stampWrite sets the time of the dirty bytes, later than that of any writeback. A commit whose
@@ -182,8 +223,8 @@ func (wr *writer) grow(in *inode, grown int, killPriv bool) {
 
 // writeBackFull starts a writeback if the run that ends at off fills a buffer of the largest size.
 // The program fills the next buffer while this one uploads. in.mu is held.
-func (wr *writer) writeBackFull(in *inode, off int64) {
-	if r := in.dirty.EndingAt(off); r != nil && r.Full() && r.Buf.Class == wr.pool.Top() {
+func (wr *writer) writeBackFull(in *inode, memory *buffers.Account, off int64) {
+	if r := in.dirty.EndingAt(off); r != nil && r.Full() && r.Buf.Class >= memory.Top() {
 		wr.startWriteback(in)
 		in.streamEnd = off
 	}
@@ -202,7 +243,7 @@ func (in *inode) noteAuthors(by fence.Authors) {
 func (in *inode) stuckWriteback() *writeback {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if len(in.queue.list) > 0 && in.queue.list[0].stuck {
+	if len(in.queue.list) > 0 && (in.queue.list[0].stuck || in.queue.list[0].stalled()) {
 		return in.queue.list[0]
 	}
 	return nil

@@ -90,6 +90,9 @@ func (r *spaceCredit) refresh(policy honeyant.Policy, now time.Time) {
 	total, free := placement.Room(m, policy)
 	r.free = free - placement.Margin(m, total)
 	r.share = max(0, r.free) / int64(max(1, members(m)))
+	if free == 0 && roomOnceUp(m, policy) > 0 {
+		return // its writers wait for machines, which is no reason to slow the others
+	}
 	// Writers under other policies also fill pinned stores, and have more credit if they can use
 	// more stores.
 	competed := slices.ContainsFunc(m.Stores, func(s honeyant.Store) bool { return s.Available > 0 && !policy.Uses(s.ID) })
@@ -179,8 +182,13 @@ func (r *spaceCredit) coversOnceUp(policy honeyant.Policy, n int64) bool {
 	if _, free := placement.Room(m, policy); m == nil || free > 0 {
 		return false
 	}
+	return roomOnceUp(m, policy) >= n
+}
+
+// roomOnceUp returns a node's share of the free space if all machines were up.
+func roomOnceUp(m *honeyant.Map, policy honeyant.Policy) int64 {
 	total, free := placement.Room(allUp(m), policy)
-	return (free-placement.Margin(m, total))/int64(max(1, members(m))) >= n
+	return (free - placement.Margin(m, total)) / int64(max(1, members(m)))
 }
 
 // allUp returns the map as it would be without silent machines.

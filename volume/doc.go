@@ -37,7 +37,8 @@
 //	V3  An inode's writebacks commit in the order they started, and each takes all dirty bytes.
 //	    So a committed size never covers bytes that are written but not committed. [11, 20]
 //	V4  Dirty bytes and writebacks stay within Options.WriteMemory, cached chunks within
-//	    Options.ReadMemory. A call that needs more waits, with a deadline. [37]
+//	    Options.ReadMemory. A call that needs more waits, with a deadline. While files wait for
+//	    their stores, the others may overdraw WriteMemory (package buffers). [37]
 //	V5  Extents are used only with the Version they were fetched for, and only while
 //	    (*inode).fresh is true. It alone decides what may be answered from memory.
 //	V6  Chunks are immutable, so cached chunk bytes are never stale. A reader that finds a chunk
@@ -67,8 +68,10 @@
 //	    policy or the caller has asked for that. [19]
 //	V18 Dirty bytes that a sync log holds are committed before any other change of their file. If
 //	    they are dropped, nothing about the file is answered or written before the replay. [45]
+//	V19 A file that waits for its stores holds nothing that files of other policies need. [37]
 //
 // Lock order: inode.write, inode.mu, localstate.State.mu, then one of Volume.mu, credit.mu,
 // Link.mu, pool.mu, Backlog.mu and readcache.Cache.mu. The locks of that last group do not nest,
-// except that the read cache takes its pool.mu under its own. Only inode.write is held across I/O.
+// except that the read cache takes its pool.mu under its own, and so does a lane. Only inode.write
+// is held across I/O.
 package volume

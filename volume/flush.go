@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -227,24 +226,4 @@ func (wr *writer) writeBackAll() {
 		wr.startWriteback(in)
 		in.mu.Unlock()
 	}
-}
-
-// flushCharged commits the dirty bytes of all files that are under a quota.
-func (wr *writer) flushCharged(ctx context.Context) error {
-	var files []honeyant.Ino
-	all := slices.DeleteFunc(wr.inodes.all(), func(in *inode) bool {
-		in.mu.Lock()
-		defer in.mu.Unlock()
-		return in.attr.Quota == 0
-	})
-	for _, in := range all {
-		files = append(files, in.ino)
-	}
-	wr.writeBackTogether(files)
-	for _, in := range all {
-		if err := wr.flush(ctx, in, committed); err != nil && ctx.Err() != nil { // the file reports other errors
-			return err
-		}
-	}
-	return nil
 }

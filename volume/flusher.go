@@ -5,14 +5,12 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/volume/backlog"
 )
 
 // flusher is the state of writer.runFlusher, which starts the writeback of bytes that have been
 // dirty for Options.FlushInterval.
 type flusher struct {
-	wake      chan struct{}    // capacity 1: wake-ups coalesce
-	uploading *backlog.Backlog // writebacks
+	wake      chan struct{} // capacity 1: wake-ups coalesce
 	idle      atomic.Bool
 	sent      atomic.Int64 // number of inodes in the last batch
 	relieving atomic.Bool

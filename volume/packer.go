@@ -9,13 +9,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/worker"
+	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/readcache"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
 // packer processes small writebacks. Those of held files share chunks: writebacks that arrive while
-// a pack is being stored form the next pack, as in a group commit.
+// a pack of their lane is being stored form the next pack, as in a group commit.
 //
 // One goroutine handles many writebacks, because each takes the journal's lock several times.
 // Hundreds of goroutines would queue for that lock and delay the programs' changes. It is safe for
@@ -25,17 +26,14 @@ type packer struct {
 	bg        *background
 	link      *session.Link
 	state     *localstate.State
-	policies  *policies
 	admission *admission
 	placer    *placer
 	uploader  *uploader
 	flusher   *flusher
 	cache     *readcache.Cache // gets the stored packs
 
-	mu        sync.Mutex // guards below
-	waiting   []*writeback
-	running   int // workers
-	gathering int // calls of gather, during which add starts no worker
+	mu        sync.Mutex // guards gathering, and the queue and the workers of each lane
+	gathering int        // calls of gather, during which add starts no worker
 }
 
 // minPacked is the size in bytes below which a writeback within the inline limit is always stored
@@ -53,35 +51,43 @@ func (p *packer) dispatch(w *writeback) bool {
 	if p.small(w) {
 		return p.add(w)
 	}
-	return p.bg.start(func() { p.uploader.run(w) })
+	return p.start(w)
 }
 
-// add queues a writeback. It returns false if the volume is closed.
+// start uploads and commits a writeback without a pack. It returns false if the volume is closed.
+func (p *packer) start(w *writeback) bool { return p.bg.start(func() { p.uploader.run(w) }) }
+
+// add queues a writeback in its lane. It returns false if the volume is closed.
 func (p *packer) add(w *writeback) bool {
+	l := w.lane.Load()
 	p.mu.Lock()
-	p.waiting = append(p.waiting, w)
-	begin := p.gathering == 0 && p.addWorker()
+	if w.inline() && l.failing.Load() { // under the lock, or rescue could miss it
+		p.mu.Unlock()
+		return p.start(w)
+	}
+	l.queued = append(l.queued, w)
+	begin := p.gathering == 0 && l.addPacker()
 	p.mu.Unlock()
-	if !begin || p.bg.start(p.work) {
+	if !begin || p.bg.start(func() { p.work(l) }) {
 		return true
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.running--
-	i := slices.Index(p.waiting, w)
+	l.packers--
+	i := slices.Index(l.queued, w)
 	if i < 0 {
 		return true // another worker has it
 	}
-	p.waiting = slices.Delete(p.waiting, i, i+1)
+	l.queued = slices.Delete(l.queued, i, i+1)
 	return false
 }
 
-// addWorker counts one more worker, and reports whether it may start. p.mu is held.
-func (p *packer) addWorker() bool {
-	if p.running == maxPacking {
+// addPacker counts one more worker, and reports whether it may start. packer.mu is held.
+func (l *lane) addPacker() bool {
+	if l.packers == maxPacking {
 		return false
 	}
-	p.running++
+	l.packers++
 	return true
 }
 
@@ -92,78 +98,108 @@ func (p *packer) gather(start func()) {
 	p.gathering++
 	p.mu.Unlock()
 	start()
+	var begun []*lane
 	p.mu.Lock()
 	p.gathering--
-	begin := p.addWorker()
-	p.mu.Unlock()
-	if begin {
-		p.work()
+	for _, l := range p.placer.lanes.all() {
+		if len(l.queued) > 0 && l.addPacker() {
+			begun = append(begun, l)
+		}
 	}
+	p.mu.Unlock()
+	for _, l := range begun {
+		if !p.bg.start(func() { p.work(l) }) {
+			p.work(l)
+		}
+	}
+}
+
+// requeue queues writebacks again that a worker had taken.
+func (p *packer) requeue(list []*writeback) {
+	if len(list) == 0 {
+		return
+	}
+	p.gather(func() {
+		for _, w := range list {
+			if !p.add(w) {
+				p.runAlone(w)
+			}
+		}
+	})
 }
 
 // hurry takes the inode's writebacks out of the queue if more than a pack is ahead of them. A
 // program that waits for one file then does not wait for another program's thousands.
 func (p *packer) hurry(in *inode) {
-	var behind []*writeback
-	var ahead int64
+	for _, l := range p.placer.lanes.all() {
+		var ahead int64
+		p.runAloneIf(l, func(w *writeback) bool {
+			if w.in == in && ahead > int64(p.uploader.packMax) {
+				return true
+			}
+			ahead += w.bytes
+			return false
+		})
+	}
+}
+
+// rescue takes the writebacks that need no store out of the queue of a failing lane.
+func (p *packer) rescue(l *lane) { p.runAloneIf(l, (*writeback).inline) }
+
+// runAloneIf dequeues the writebacks that match, and runs each alone.
+func (p *packer) runAloneIf(l *lane, match func(*writeback) bool) {
+	var taken []*writeback
 	p.mu.Lock()
-	p.waiting = slices.DeleteFunc(p.waiting, func(w *writeback) bool {
-		if w.in == in && ahead > int64(p.uploader.packMax) {
-			behind = append(behind, w)
-			return true
+	l.queued = slices.DeleteFunc(l.queued, func(w *writeback) bool {
+		if !match(w) {
+			return false
 		}
-		ahead += w.bytes
-		return false
+		taken = append(taken, w)
+		return true
 	})
 	p.mu.Unlock()
-	for _, w := range behind {
+	for _, w := range taken {
 		p.runAlone(w)
 	}
 }
 
-// runAlone uploads and commits a writeback without a pack.
+// runAlone is start, but ends the writeback itself if the volume is closed.
 func (p *packer) runAlone(w *writeback) {
-	if !p.bg.start(func() { p.uploader.run(w) }) {
+	if !p.start(w) {
 		p.uploader.run(w)
 	}
 }
 
-// work processes writebacks until the queue is empty.
-func (p *packer) work() {
+// work processes writebacks until the lane's queue is empty.
+func (p *packer) work(l *lane) {
 	worker.GrowStack()
-	for batch, alone := p.next(); len(batch) > 0; batch, alone = p.next() {
-		p.process(batch, alone)
+	for batch, alone := p.next(l); len(batch) > 0; batch, alone = p.next(l) {
+		p.process(l, batch, alone)
 	}
 }
 
 // next dequeues the oldest writebacks that fit into one chunk. alone is true if there is just one,
 // and no other is queued or in progress. If the batch is empty, the worker must exit.
-func (p *packer) next() (batch []*writeback, alone bool) {
+func (p *packer) next(l *lane) (batch []*writeback, alone bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var bytes int64
-	for _, w := range p.waiting {
+	for _, w := range l.queued {
 		if bytes += w.bytes; len(batch) > 0 && bytes > int64(p.uploader.packMax) {
 			break
 		}
 		batch = append(batch, w)
 	}
-	p.waiting = slices.Delete(p.waiting, 0, len(batch))
+	l.queued = slices.Delete(l.queued, 0, len(batch))
 	if len(batch) == 0 {
-		p.running--
+		l.packers--
 	}
-	return batch, len(batch) == 1 && len(p.waiting) == 0 && p.running == 1
-}
-
-// pack is a group of writebacks with the same policy.
-type pack struct {
-	policy honeyant.Policy
-	files  []*writeback
+	return batch, len(batch) == 1 && len(l.queued) == 0 && l.packers == 1
 }
 
 // process uploads and commits a batch. A writeback whose file is not held gets its own goroutine,
 // because its commit waits for the leader.
-func (p *packer) process(batch []*writeback, alone bool) {
+func (p *packer) process(l *lane, batch []*writeback, alone bool) {
 	ctx, cancel := context.WithTimeoutCause(p.bg.ctx, p.o.Deadline, session.ErrDeadline)
 	defer cancel()
 	s, err := p.link.Live(ctx)
@@ -173,51 +209,63 @@ func (p *packer) process(batch []*writeback, alone bool) {
 		}
 		return
 	}
-	var packs []pack
+	var pack, moved []*writeback
 	for _, w := range batch {
 		w.session = s
 		switch {
 		case time.Since(w.began) > p.o.Deadline, !p.state.TakesCommits(w.in.ino):
 			p.runAlone(w)
-		case w.inline() && (w.bytes < minPacked || alone && p.flusher.quiet() || p.admission.shortOfRoom(ctx, w.in)):
+		case w.inline() && (w.bytes < minPacked || alone && p.flusher.quiet() || l.failing.Load() || p.admission.shortOfRoom(ctx, w.in)):
 			w.putInline()
 			w.uploadDone(ctx, nil)
 		default:
-			policy, err := p.policies.policyOf(ctx, w.in)
-			if err != nil {
+			right, err := p.placer.laneOf(ctx, w.in)
+			switch {
+			case err != nil:
 				p.done(ctx, w, err)
-				break
+			case right == l:
+				pack = append(pack, w)
+			default:
+				w.follow(right)
+				moved = append(moved, w)
 			}
-			i := slices.IndexFunc(packs, func(k pack) bool { return k.policy.Equal(policy) })
-			if i < 0 {
-				i, packs = len(packs), append(packs, pack{policy: policy})
-			}
-			packs[i].files = append(packs[i].files, w)
 		}
 	}
-	for _, k := range packs {
-		// Keep the files of one directory adjacent, because they are read together.
-		slices.SortStableFunc(k.files, func(a, b *writeback) int { return cmp.Compare(a.parent, b.parent) })
-		ref, err := p.store(ctx, s, k.files)
-		for i, w := range k.files {
-			if err == nil {
-				if i > 0 {
-					s.Chunks.Keep(ref.ID.Counter()) // each writeback settles the chunk once
-				}
-				w.chunks = []honeyant.ChunkRef{ref}
-			}
+	p.requeue(moved)
+	if len(pack) > 0 {
+		p.commitPack(ctx, s, l, pack)
+	}
+}
+
+// commitPack stores writebacks in one chunk, and commits them. If the lane fails, those that need
+// no store go on without it.
+func (p *packer) commitPack(ctx context.Context, s *session.Session, l *lane, files []*writeback) {
+	// Keep the files of one directory adjacent, because they are read together.
+	slices.SortStableFunc(files, func(a, b *writeback) int { return cmp.Compare(a.parent, b.parent) })
+	mixed := slices.ContainsFunc(files, (*writeback).inline)
+	attempt, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	stop := l.onFailure(func() {
+		p.rescue(l)
+		if mixed {
+			giveUp()
 		}
-		for _, w := range k.files {
-			// admitWrite accepted such a write as inline data, so it must not fail for space.
-			if honeyant.KindOf(err) == honeyant.NoSpace && w.inline() {
-				w.extents = nil
-				w.putInline()
-				w.uploadDone(ctx, nil)
-				continue
-			}
-			p.done(ctx, w, err)
-			p.state.Yield()
+	})
+	err := p.store(attempt, s, l, files)
+	stop()
+	if err != nil && attempt.Err() != nil && ctx.Err() == nil {
+		p.requeue(files)
+		return
+	}
+	for _, w := range files {
+		// admitWrite accepted such a write as inline data, so it must not fail for space.
+		if honeyant.KindOf(err) == honeyant.NoSpace && w.inline() {
+			w.putInline()
+			w.uploadDone(ctx, nil)
+			continue
 		}
+		p.done(ctx, w, err)
+		p.state.Yield()
 	}
 }
 
@@ -231,30 +279,27 @@ func (p *packer) done(ctx context.Context, w *writeback, err error) {
 	w.uploadDone(ctx, err)
 }
 
-// store concatenates the bytes of writebacks into one chunk, stores it, and sets their extents.
-func (p *packer) store(ctx context.Context, s *session.Session, files []*writeback) (honeyant.ChunkRef, error) {
-	if err := p.uploader.uploads.Take(ctx); err != nil {
-		return honeyant.ChunkRef{}, err
-	}
-	defer p.uploader.uploads.Give()
-	buffer, err := p.uploader.packs.Take(ctx)
-	if err != nil {
-		return honeyant.ChunkRef{}, err
-	}
-	defer p.uploader.packs.Give(buffer)
-	data := buffer[:0]
-	id := s.NewChunk()
+// store puts the bytes of writebacks into one chunk. On success it sets their chunks and extents.
+func (p *packer) store(ctx context.Context, s *session.Session, l *lane, files []*writeback) error {
+	var runs []*dirty.Run
 	for _, w := range files {
-		w.extents = w.runs.Extents(id, len(data))
-		for _, r := range w.runs {
-			data = append(data, r.Bytes()...)
-		}
+		runs = append(runs, w.runs...)
 	}
-	ref, err := p.placer.store(ctx, files[0].in, id, data)
+	// New files are often read next, as in a build after unpacking.
+	ref, err := p.uploader.putRuns(ctx, s, l, runs, p.cache.Keep)
 	if err != nil {
-		s.Settle(id)
-		return ref, err
+		return err
 	}
-	p.cache.Keep(id, data) // new files are often read next, as in a build after unpacking
-	return ref, nil
+	at := 0
+	for i, w := range files {
+		if i > 0 {
+			s.Chunks.Keep(ref.ID.Counter()) // each writeback settles the chunk once
+		}
+		w.chunks, w.extents = []honeyant.ChunkRef{ref}, w.runs.Extents(ref.ID, at)
+		for _, r := range w.runs {
+			at += r.N
+		}
+		w.storing.Store(false)
+	}
+	return nil
 }

@@ -19,38 +19,55 @@ type placer struct {
 	o        *Options
 	policies *policies
 	pool     *buffers.Pool // learns how fast the stores are
+	lanes    *lanes
 
 	chunksInFlight atomic.Int64
 	lastShort      atomic.Int64 // when a chunk last got too few copies, in Unix nanoseconds
 }
 
-// store writes one chunk to as many stores as the policy wants. While fewer than the minimum accept
-// it, store retries until ctx ends.
+// laneOf returns the lane of a file's current policy.
+func (pl *placer) laneOf(ctx context.Context, in *inode) (*lane, error) {
+	policy, err := pl.policies.policyOf(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	return pl.lanes.of(policy), nil
+}
+
+// store is storeIn for bytes without a writeback.
+func (pl *placer) store(ctx context.Context, in *inode, id honeyant.ChunkID, data []byte) (honeyant.ChunkRef, error) {
+	l, err := pl.laneOf(ctx, in)
+	if err != nil {
+		return honeyant.ChunkRef{}, err
+	}
+	l.join()
+	defer l.leave()
+	return pl.storeIn(ctx, l, id, data)
+}
+
+// storeIn writes one chunk to as many stores as the policy wants. While fewer than the minimum
+// accept it, it retries until ctx ends.
 //
 // Stores may refuse a chunk although the map lists them as usable. So after Options.SpaceWait one
 // copy is enough, unless min_copies was set explicitly (rule 32). NoSpace is retried only for that
 // long.
-func (pl *placer) store(ctx context.Context, in *inode, id honeyant.ChunkID, data []byte) (honeyant.ChunkRef, error) {
+func (pl *placer) storeIn(ctx context.Context, l *lane, id honeyant.ChunkID, data []byte) (honeyant.ChunkRef, error) {
 	pl.chunksInFlight.Add(1)
 	defer pl.chunksInFlight.Add(-1)
-	policy, err := pl.policies.policyOf(ctx, in)
-	if err != nil {
-		return honeyant.ChunkRef{}, err
-	}
 	began := time.Now()
 	for backoff := wait.Backoff(50 * time.Millisecond); ; {
-		ref, err := pl.storeOnce(ctx, policy, id, data, time.Since(began) >= pl.o.SpaceWait)
-		if err == nil {
+		var ref honeyant.ChunkRef
+		late := time.Since(began) >= pl.o.SpaceWait
+		err := l.attempt(ctx, func() (err error) {
+			ref, err = pl.storeOnce(ctx, l.policy, id, data, late)
+			return err
+		})
+		switch {
+		case err == nil:
 			pl.pool.Carried(len(data), began)
 			return ref, nil
-		}
-		switch honeyant.KindOf(err) {
-		case honeyant.Invalid, honeyant.Corrupt, honeyant.Exist:
-			return ref, err // a retry would fail the same way
-		case honeyant.NoSpace:
-			if time.Since(began) >= pl.o.SpaceWait {
-				return ref, err
-			}
+		case hopeless(err), honeyant.KindOf(err) == honeyant.NoSpace && time.Since(began) >= pl.o.SpaceWait:
+			return ref, err
 		}
 		if backoff.Wait(ctx) != nil {
 			return ref, honeyant.E("volume.Flush", honeyant.Unavailable, "chunk "+id.String(), err)

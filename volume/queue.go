@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -31,6 +32,11 @@ type writeback struct {
 	memory    int64 // bytes of the buffer pool in use at began
 	item      backlog.Item
 	log       meta.LogMark
+
+	// See stalled.go.
+	lane    atomic.Pointer[lane]      // changed under in.mu
+	ahead   atomic.Pointer[writeback] // the one before it in its file's queue
+	storing atomic.Bool               // its bytes have yet to reach stores
 
 	// Written by the upload, guarded by in.mu from then on.
 	session *session.Session
@@ -92,6 +98,7 @@ func (w *writeback) ended() bool { return wait.Over(w.done) }
 // drops the writeback's reference to the inode.
 func (w *writeback) uploadDone(ctx context.Context, err error) {
 	in := w.in
+	w.storing.Store(false)
 	if err != nil {
 		err = fault(ctx, "volume.Flush", in.object(), err)
 	}
@@ -137,6 +144,7 @@ type writebackQueue struct {
 	steps *writebackSteps
 	mu    *sync.Mutex // the inode's lock; guards list and the state of its writebacks
 	list  []*writeback
+	lane  *lane // for the next one: that of the policy known at the last write
 }
 
 // add starts a writeback, and reports whether it could. If not, it is lost. q.mu is held.

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // quotaCredit is what this volume has reserved in directory quotas. It pays for every change that
@@ -20,16 +22,25 @@ type quotaCredit struct {
 	o      *Options
 	bg     *background
 	leader meta.Doer
-	flush  func(context.Context) error // commits the written bytes that were paid for
+	// flush commits the written bytes that were paid for, and returns how many are left.
+	flush func(context.Context) (map[honeyant.QuotaID]int64, error)
 
-	turn   turn.Turn      // one reservation or settlement at a time
-	writes sync.WaitGroup // writes that are paid for but not yet buffered
+	turn turn.Turn // one reservation or settlement at a time
 
 	mu        sync.Mutex // guards what follows; taken under the local state's lock
 	left      map[honeyant.QuotaID]meta.Amount
 	asked     map[honeyant.QuotaID]bool      // quotas in which the leader may list a credit
 	waited    map[honeyant.QuotaID]time.Time // when a call last gave up after quotaWait
-	scheduled bool                           // settleLater is running
+	writes    map[*payment]struct{}
+	scheduled bool // settleLater is running
+}
+
+// payment is a write that is paid for, and may not be buffered yet.
+type payment struct {
+	quota honeyant.QuotaID
+	bytes int64
+	at    time.Time
+	done  chan struct{}
 }
 
 const (
@@ -48,23 +59,52 @@ var quotaExtra = meta.Amount{Bytes: 256 << 20, Files: 4096}
 func newQuotaCredit(o *Options, bg *background, leader meta.Doer) *quotaCredit {
 	return &quotaCredit{
 		o: o, bg: bg, leader: leader, turn: turn.New(1), left: map[honeyant.QuotaID]meta.Amount{},
-		asked: map[honeyant.QuotaID]bool{}, waited: map[honeyant.QuotaID]time.Time{},
+		asked: map[honeyant.QuotaID]bool{}, waited: map[honeyant.QuotaID]time.Time{}, writes: map[*payment]struct{}{},
 	}
 }
 
 // Spend implements meta.Spender.
-func (q *quotaCredit) Spend(id honeyant.QuotaID, need meta.Amount) bool { return q.take(id, need, 0) }
-
-func (q *quotaCredit) take(id honeyant.QuotaID, need meta.Amount, writes int) bool {
+func (q *quotaCredit) Spend(id honeyant.QuotaID, need meta.Amount) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	return q.take(id, need)
+}
+
+// take spends credit, if there is enough. q.mu is held.
+func (q *quotaCredit) take(id honeyant.QuotaID, need meta.Amount) bool {
 	left, ok := q.left[id]
 	if !ok || !left.Covers(need) {
 		return false
 	}
 	q.left[id] = left.Minus(need)
-	q.writes.Add(writes)
 	return true
+}
+
+// pay spends credit on a write, and reserves more if need be. Call done once its bytes are
+// buffered.
+func (q *quotaCredit) pay(ctx context.Context, id honeyant.QuotaID, bytes int64) (done func(), err error) {
+	for need := (meta.Amount{Bytes: bytes}); ; {
+		p := &payment{quota: id, bytes: bytes, at: time.Now(), done: make(chan struct{})}
+		q.mu.Lock()
+		paid := q.take(id, need)
+		if paid {
+			q.writes[p] = struct{}{}
+		}
+		q.mu.Unlock()
+		if paid {
+			return func() { q.endWrite(p) }, nil
+		}
+		if err := q.reserveQuota(ctx, id, need); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (q *quotaCredit) endWrite(p *payment) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	delete(q.writes, p)
+	close(p.done)
 }
 
 // reserveQuota reserves enough credit to cover need.
@@ -166,32 +206,78 @@ func (q *quotaCredit) settleLater() {
 	}
 }
 
-// settleQuotas flushes everything that was paid from credit, and returns the unused credit to the
-// leader. also lists quotas in which an earlier process of the session may have left credit.
+// settleQuotas flushes what was paid from credit, and returns the unused credit to the leader. also
+// lists quotas in which an earlier process of the session may have left credit.
 func (q *quotaCredit) settleQuotas(ctx context.Context, also ...honeyant.QuotaID) error {
 	if err := q.turn.Take(ctx); err != nil {
 		return err
 	}
 	defer q.turn.Give()
 	q.mu.Lock()
+	left, writes := maps.Clone(q.left), slices.Collect(maps.Keys(q.writes))
 	clear(q.left)
 	ids := slices.AppendSeq(also, maps.Keys(q.asked))
 	q.mu.Unlock()
 	if len(ids) == 0 {
 		return nil
 	}
-	q.writes.Wait() // each write ends within Options.Deadline
-	if err := q.flush(ctx); err != nil {
+	owed, err := q.flushPaid(ctx, writes)
+	if err != nil {
 		return err
 	}
-	// Sending a change flushes the journal first.
-	for some := range slices.Chunk(ids, meta.MaxRelease) {
-		if _, err := q.leader.Do(ctx, &meta.ReleaseQuota{Volume: q.o.Volume, Quotas: some}); err != nil {
-			return err
-		}
+	whole := wire.LevelOf(q.o.Map()) < feature.KeptCredit // the leader takes back all or nothing
+	if err := q.release(ctx, ids, owed, whole); err != nil {
+		return err
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	clear(q.asked)
+	for _, id := range ids {
+		if owed[id] > 0 {
+			q.asked[id] = true
+		}
+		if rest, ok := left[id]; ok && whole && owed[id] > 0 {
+			q.left[id] = rest
+		}
+	}
+	return nil
+}
+
+// flushPaid commits the bytes of the writes, and all earlier ones. It returns how many took too
+// long.
+func (q *quotaCredit) flushPaid(ctx context.Context, writes []*payment) (owed map[honeyant.QuotaID]int64, err error) {
+	owed = map[honeyant.QuotaID]int64{}
+	for _, p := range writes {
+		select {
+		case <-p.done:
+		case <-time.After(time.Until(p.at.Add(hangAfter))):
+			owed[p.quota] += p.bytes
+		}
+	}
+	buffered, err := q.flush(ctx)
+	for id, bytes := range buffered {
+		owed[id] += bytes
+	}
+	return owed, err
+}
+
+// release returns the credits, except for the bytes that are owed. With whole, it keeps all of a
+// credit from which any are.
+func (q *quotaCredit) release(ctx context.Context, ids []honeyant.QuotaID, owed map[honeyant.QuotaID]int64, whole bool) error {
+	for some := range slices.Chunk(ids, meta.MaxRelease) {
+		op := &meta.ReleaseQuota{Volume: q.o.Volume}
+		for _, id := range some {
+			switch {
+			case owed[id] == 0:
+				op.Quotas = append(op.Quotas, id)
+			case !whole:
+				op.Keep = append(op.Keep, meta.KeptCredit{Quota: id, Bytes: owed[id]})
+			}
+		}
+		// Sending a change flushes the journal first.
+		if _, err := q.leader.Do(ctx, op); err != nil {
+			return err
+		}
+	}
 	return nil
 }

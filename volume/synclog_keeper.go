@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -20,8 +21,9 @@ import (
 // keeper is the goroutine that creates a log and closes it.
 type keeper struct {
 	done     chan struct{}
-	unlisted chan struct{}  // closed before done, when only the stores may still have the log
-	series   rollbackSeries // see storedLog
+	unlisted chan struct{}        // closed before done, when only the stores may still have the log
+	series   rollbackSeries       // see storedLog
+	lane     atomic.Pointer[lane] // of the log's policy, once it exists
 
 	mu sync.Mutex // guards users; taken before any inode's lock
 	// users ends with the file that has the log now. The leader may still list it for the others.
@@ -34,9 +36,16 @@ type logUser struct {
 	log *syncLog
 }
 
-// mayStart reports whether a file can get a keeper. ls.mu is held.
+// mayStart reports whether a file can get a keeper. Those that wait for their stores do not count.
+// ls.mu is held.
 func (ls *syncLogs) mayStart(in *inode) bool {
-	return ls.kept[in] == nil && len(ls.kept) < maxSyncLogs && wire.LevelOf(ls.o.Map()) >= feature.SyncLogs
+	busy := 0
+	for _, k := range ls.kept {
+		if l := k.lane.Load(); l == nil || !l.held.Load() {
+			busy++
+		}
+	}
+	return ls.kept[in] == nil && busy < maxSyncLogs && wire.LevelOf(ls.o.Map()) >= feature.SyncLogs
 }
 
 // start runs keep for a file, if it may. in.mu is held.
@@ -70,6 +79,7 @@ func (ls *syncLogs) keep(k *keeper, in *inode) []logUser {
 	l := ls.create(in, k.series)
 	users, served := []logUser{{in, l}}, 0
 	if l != nil {
+		k.lane.Store(ls.placer.lanes.of(l.policy))
 		k.mu.Lock()
 		in.mu.Lock()
 		if k.users = users; !in.logLost {

@@ -7,39 +7,30 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/buffers"
+	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/session"
 )
 
 // uploader turns writebacks into chunks and extents. It is safe for concurrent use.
 type uploader struct {
-	o       *Options
-	bg      *background
-	link    *session.Link
-	placer  *placer
-	uploads turn.Turn
-	backlog *backlog.Backlog // of writebacks; may be nil
+	o      *Options
+	bg     *background
+	link   *session.Link
+	placer *placer
 	// Buffers for packing small runs into one chunk. They are separate from the pool of written
 	// bytes, so that a writeback never waits for a writer.
 	packs   *buffers.Spare
 	packMax int
 }
 
-const (
-	// maxUploads limits the concurrent chunk uploads.
-	maxUploads = 16
-	// maxPack is the largest size in bytes of a chunk of packed runs.
-	maxPack = 1 << 20
-	// maxPacking limits the packs in flight.
-	maxPacking = 2
-)
+// maxPack is the largest size in bytes of a chunk of packed runs.
+const maxPack = 1 << 20
 
 func newUploader(o *Options, bg *background, link *session.Link, pl *placer) *uploader {
 	packMax := int(min(maxPack, buffers.ClassSize(buffers.FitClass(o.WriteMemory/8))))
-	return &uploader{o: o, bg: bg, link: link, placer: pl, uploads: turn.New(maxUploads), packs: buffers.NewSpare(maxPacking, packMax), packMax: packMax}
+	return &uploader{o: o, bg: bg, link: link, placer: pl, packs: buffers.NewSpare(maxPacking, packMax), packMax: packMax}
 }
 
 // run uploads the writeback's chunks, several at a time, then commits it when its turn comes.
@@ -81,22 +72,24 @@ func (w *writeback) plan(packMax int) []plannedChunk {
 // ownChunk reports whether run i is a chunk of its own.
 func (w *writeback) ownChunk(i, packMax int) bool { return w.runs[i].N > packMax/2 }
 
-// inline reports whether the writeback needs no chunk.
-func (w *writeback) inline() bool { return w.runs.End() <= honeyant.InlineLimit }
-
 // upload puts the bytes into stores and fills in chunks and extents.
 func (up *uploader) upload(ctx context.Context, w *writeback) error {
 	if w.inline() {
 		w.putInline()
 		return nil
 	}
+	l, err := up.placer.laneOf(ctx, w.in)
+	if err != nil {
+		return err
+	}
+	w.follow(l)
 	loads := w.plan(up.packMax)
 	w.chunks = make([]honeyant.ChunkRef, len(loads))
 	extents := make([][]honeyant.Extent, len(loads))
 	errs := make([]error, len(loads))
 	var wg sync.WaitGroup
 	for i := range loads {
-		put := func() { w.chunks[i], extents[i], errs[i] = up.putChunk(ctx, w, loads[i]) }
+		put := func() { w.chunks[i], extents[i], errs[i] = up.putChunk(ctx, w, l, loads[i]) }
 		if i == len(loads)-1 {
 			put() // the last one, usually the only one, needs no goroutine
 			break
@@ -121,39 +114,54 @@ func (w *writeback) putInline() {
 }
 
 // putChunk assembles and stores one planned chunk.
-func (up *uploader) putChunk(ctx context.Context, w *writeback, l plannedChunk) (honeyant.ChunkRef, []honeyant.Extent, error) {
-	if err := up.uploads.Take(ctx); err != nil {
+func (up *uploader) putChunk(ctx context.Context, w *writeback, l *lane, c plannedChunk) (honeyant.ChunkRef, []honeyant.Extent, error) {
+	runs := w.runs[c.from : c.to+1]
+	ref, err := up.putRuns(ctx, w.session, l, runs, nil)
+	if err != nil {
 		return honeyant.ChunkRef{}, nil, err
 	}
-	defer up.uploads.Give()
-	id := w.session.NewChunk()
-	data := w.runs[l.from].Bytes()
-	if l.to > l.from {
-		pack, err := up.packs.Take(ctx)
-		if err != nil {
-			w.session.Settle(id)
-			return honeyant.ChunkRef{}, nil, err
-		}
-		defer up.packs.Give(pack)
-		data = pack[:0]
+	return ref, runs.Extents(ref.ID, 0), nil
+}
+
+// putRuns stores the concatenated bytes of runs in a new chunk. It passes them to stored, if that
+// is not nil.
+func (up *uploader) putRuns(ctx context.Context, s *session.Session, l *lane, runs []*dirty.Run, stored func(honeyant.ChunkID, []byte)) (honeyant.ChunkRef, error) {
+	if err := l.uploads.Take(ctx); err != nil {
+		return honeyant.ChunkRef{}, err
 	}
-	if l.to > l.from {
-		for _, r := range w.runs[l.from : l.to+1] {
+	defer l.uploads.Give()
+	data := runs[0].Bytes()
+	if len(runs) > 1 {
+		if err := l.packs.Take(ctx); err != nil {
+			return honeyant.ChunkRef{}, err
+		}
+		defer l.packs.Give()
+		pack := up.packs.Try() // if other lanes have them all, append allocates
+		if pack != nil {
+			defer up.packs.Give(pack)
+		}
+		data = pack[:0]
+		for _, r := range runs {
 			data = append(data, r.Bytes()...)
 		}
 	}
-	extents := w.runs[l.from:l.to+1].Extents(id, 0)
-	ref, err := up.placer.store(ctx, w.in, id, data)
+	id := s.NewChunk()
+	ref, err := up.placer.storeIn(ctx, l, id, data)
 	if err != nil {
-		w.session.Settle(id)
-		return honeyant.ChunkRef{}, nil, err
+		s.Settle(id)
+		return honeyant.ChunkRef{}, err
 	}
-	return ref, extents, nil
+	if stored != nil {
+		stored(id, data)
+	}
+	return ref, nil
 }
 
 // store puts the writeback into new chunks of a session. It waits out any outage, in attempts of
 // Options.Deadline.
 func (up *uploader) store(w *writeback, s *session.Session) error {
+	w.storing.Store(true)
+	defer w.storing.Store(false)
 	for {
 		for _, c := range w.chunks {
 			w.session.Settle(c.ID)
@@ -172,7 +180,7 @@ func (up *uploader) store(w *writeback, s *session.Session) error {
 	}
 }
 
-// noteStuck lets a writeback hold up only its own file. Others may have stores that answer.
+// noteStuck lets a writeback hold up only its own file. Smaller chunks may get through.
 func (up *uploader) noteStuck(w *writeback, cause error) {
 	w.in.mu.Lock()
 	defer w.in.mu.Unlock()
@@ -181,7 +189,5 @@ func (up *uploader) noteStuck(w *writeback, cause error) {
 	}
 	w.stuck = true
 	w.in.noteContent()
-	if up.backlog != nil {
-		up.backlog.Done(&w.item)
-	}
+	w.leaveBacklog()
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -28,11 +27,11 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 		return 0, fault(ctx, "volume.Write", f.object(), err)
 	}
 	defer in.write.Give()
-	if paid, err := f.payWrite(ctx, off, int64(len(p)), w); err != nil {
+	paid, err := f.payWrite(ctx, off, int64(len(p)), w)
+	if err != nil {
 		return 0, err
-	} else if paid {
-		defer f.v.quota.writes.Done()
 	}
+	defer paid()
 	if (f.f.Append || w.Append) && !w.Cached && !w.At {
 		end, ok := in.ownEnd(ctx)
 		if !ok {
@@ -72,7 +71,7 @@ func (f *File) beginWrite(ctx context.Context, off, n int64, w WriteFlags) error
 		return err
 	}
 	if !f.f.Sync {
-		if err := f.v.writer.waitForBacklog(ctx, f.in, n); err != nil {
+		if err := f.v.writer.waitForBacklog(ctx, f.in, off, n); err != nil {
 			return err
 		}
 	}
@@ -110,31 +109,30 @@ func (f *File) settle(ctx context.Context, op string, want durability) error {
 	return f.report()
 }
 
-// payWrite pays for the bytes that a write adds to the file's size. If paid, the caller calls
-// writes.Done once they are buffered. in.write is held.
-func (f *File) payWrite(ctx context.Context, off, n int64, w WriteFlags) (paid bool, err error) {
-	in, v := f.in, f.v
+// payWrite pays for the bytes that a write adds to the file's size. The caller calls done
+// once they are buffered. in.write is held.
+func (f *File) payWrite(ctx context.Context, off, n int64, w WriteFlags) (done func(), err error) {
+	in, v, nothing := f.in, f.v, func() {}
 	in.mu.Lock()
 	id := in.attr.Quota
 	in.mu.Unlock()
 	if id == 0 || w.Cached { // mapped pages lie within the size
-		return false, nil
+		return nothing, nil
 	}
 	if !f.f.Append && !w.Append || w.At {
 		a, err := v.inodes.getAttr(ctx, in.ino) // another machine may have changed the size
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		if id, n = a.Quota, min(off+n-max(int64(a.Size), in.staged.Load()), record.MaxCharge); id == 0 || n <= 0 {
-			return false, nil
+			return nothing, nil
 		}
 	}
 	ctx, cancel := v.o.within(ctx)
 	defer cancel()
-	for need := (meta.Amount{Bytes: n}); !v.quota.take(id, need, 1); {
-		if err := v.quota.reserveQuota(ctx, id, need); err != nil {
-			return false, fault(ctx, "volume.Write", f.object(), err)
-		}
+	done, err = v.quota.pay(ctx, id, n)
+	if err != nil {
+		return nil, fault(ctx, "volume.Write", f.object(), err)
 	}
-	return true, nil
+	return done, nil
 }

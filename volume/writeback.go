@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
 	"github.com/honeyant/honeyant/volume/losses"
@@ -31,6 +30,7 @@ type writer struct {
 	credit *spaceCredit
 
 	pool      *buffers.Pool // buffers for written bytes
+	lanes     *lanes
 	unstored  *unstoredBytes
 	flusher   *flusher
 	closed    *closedFiles
@@ -50,18 +50,18 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 	wr := &writer{
 		o: o, bg: bg, client: t.client, link: t.link, state: t.state, inodes: t, losses: t.losses, credit: ad.credit,
 		pool: buffers.New(o.WriteMemory), unstored: ad.credit.unstored,
-		flusher:   &flusher{wake: make(chan struct{}, 1), uploading: backlog.New(localstate.MostLate * o.FlushInterval)},
+		flusher:   &flusher{wake: make(chan struct{}, 1)},
 		committer: committer{o: o, state: t.state, client: t.client, policies: ad.policies},
 	}
 	wr.pool.Share(o.Arena)
 	wr.pool.Pace(o.Deadline / 4)
-	wr.placer = &placer{o: o, policies: ad.policies, pool: wr.pool}
+	wr.lanes = &lanes{o: o, pool: wr.pool}
+	wr.placer = &placer{o: o, policies: ad.policies, pool: wr.pool, lanes: wr.lanes}
 	wr.uploader = newUploader(o, bg, t.link, wr.placer)
-	wr.uploader.backlog = wr.flusher.uploading
 	wr.closed = &closedFiles{packMax: int64(wr.uploader.packMax)}
 	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, flush: wr.flush, kept: map[*inode]*keeper{}}
 	wr.packer = &packer{
-		o: o, bg: bg, link: t.link, state: t.state, policies: ad.policies, admission: ad,
+		o: o, bg: bg, link: t.link, state: t.state, admission: ad,
 		placer: wr.placer, uploader: wr.uploader, flusher: wr.flusher, cache: cache,
 	}
 	t.steps = writebackSteps{upload: wr.packer.dispatch, commit: wr.commitBatch, lose: wr.lose, release: wr.release, start: bg.start}
@@ -83,7 +83,11 @@ func (wr *writer) queueWriteback(in *inode, inline *session.Session) *writeback 
 		w.due = w.since.Add(wr.o.Deadline)
 		wr.unstored.dirty.Add(-w.bytes)
 		wr.unstored.inWriteback.Add(w.bytes)
-		wr.flusher.uploading.Set(&w.item, w.since, w.bytes)
+		w.enter(in.queue.lane)
+		w.storing.Store(inline == nil)
+		if n := len(in.queue.list); n > 0 {
+			w.ahead.Store(in.queue.list[n-1])
+		}
 		w.keepTimes, w.at, w.leased = in.timesSet, in.lastWrite, in.dirtyLeased
 		in.dirty, in.dirtyBytes, in.killPriv, in.timesSet = nil, 0, false, false
 		in.retain()
@@ -193,7 +197,8 @@ func (wr *writer) release(w *writeback) {
 		}
 	}
 	wr.unstored.inWriteback.Add(-w.bytes)
-	wr.flusher.uploading.Done(&w.item)
+	w.leaveLane()
+	w.ahead.Store(nil)
 	if len(w.chunks) > 0 {
 		wr.pool.Returned(w.memory, time.Since(w.began))
 	}
@@ -226,7 +231,7 @@ func (wr *writer) loseUncommitted(in *inode, l losses.Loss) {
 	}
 	wr.dropDirty(in)
 	for _, w := range doomed {
-		wr.flusher.uploading.Done(&w.item) // lost bytes must not throttle writers
+		w.leaveBacklog() // lost bytes must not throttle writers
 	}
 	in.queue.fail(l.Err)
 	in.noteContent()

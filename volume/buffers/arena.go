@@ -14,7 +14,7 @@ type Arena struct {
 
 // NewArena returns an arena for a pool of limit bytes.
 func NewArena(limit int64) (*Arena, error) {
-	mem, err := handover.NewArena(limit)
+	mem, err := handover.NewArena(ceiling(limit))
 	if err != nil {
 		return nil, err
 	}

@@ -38,15 +38,16 @@ type Buffer struct {
 	B     []byte // its length is the size of the class
 	Class int
 
-	reserved bool // taken from the reserve
+	account *Account // nil if it was taken from the reserve
 
 	arena  *Arena // nil for ordinary memory
 	number uint32
 	head   *handover.Head
 }
 
-// Pool hands out buffers up to a total of limit bytes, plus its reserve (see Pace). Further
-// requests wait in order. It is safe for concurrent use.
+// Pool hands out buffers up to a total of limit bytes, plus its reserve (see Pace) and an
+// overdraft while accounts are parked. Further requests wait in order. It is safe for concurrent
+// use.
 type Pool struct {
 	limit   int64
 	top     int          // the largest class handed out
@@ -54,18 +55,21 @@ type Pool struct {
 
 	mu      sync.Mutex
 	used    int64              // bytes handed out, without the reserve
+	parked  int64              // of those, the bytes of parked accounts
 	small   int64              // bytes handed out from the reserve
 	reserve int64              // size of the reserve for small buffers; see Pace
-	kept    int64              // bytes of free buffers kept for reuse; used+kept <= limit
+	kept    int64              // bytes of free buffers kept for reuse; used+kept <= size()
 	free    [classes][]*Buffer // the kept ones
 	waiters []*waiter
+	common  Account
 	pace
 	arena *Arena // nil for ordinary memory
 }
 
 type waiter struct {
-	class int
-	ready chan *Buffer // capacity 1, so that Put never blocks
+	account *Account
+	class   int
+	ready   chan *Buffer // capacity 1, so that Put never blocks
 }
 
 // New makes a pool of limit bytes, at least MinPool.
@@ -74,6 +78,7 @@ func New(limit int64) *Pool {
 		limit = min(limit, 16*MinPool)
 	}
 	p := &Pool{limit: limit}
+	p.common.p = p
 	for p.top < TopClass && ClassSize(p.top+1) <= limit/2 {
 		p.top++
 	}
@@ -87,29 +92,29 @@ func (p *Pool) Share(a *Arena) { p.arena = a }
 
 // Try returns a buffer of the class, or of the pool's top class if that is smaller. It returns nil
 // if that would exceed the allowance or overtake a waiter.
-func (p *Pool) Try(class int) *Buffer {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.take(min(class, p.top), len(p.waiters) == 0)
-}
+func (p *Pool) Try(class int) *Buffer { return p.common.Try(class) }
 
 // take returns a buffer from the reserve or, if it is the caller's turn, from the allowance. It
 // returns nil if neither has room. p.mu is held.
-func (p *Pool) take(class int, turn bool) *Buffer {
-	size := ClassSize(class)
-	reserved := class <= maxReserved && p.small+size <= p.reserve
+func (a *Account) take(class int, turn bool) *Buffer {
+	class = min(class, a.top())
+	p, size, payer := a.p, ClassSize(class), a
 	switch {
-	case reserved:
+	case class <= maxReserved && p.small+size <= p.reserve:
 		p.small += size
-	case turn && p.used+size <= p.allowed.Load():
-		p.used += size
+		payer = nil
+	case turn && a.fits(size):
+		a.add(size)
 	default:
 		return nil
 	}
 	b := p.memory(class)
-	b.reserved = reserved
+	b.account = payer
 	return b
 }
+
+// size returns the limit with the overdraft that is allowed now. p.mu is held.
+func (p *Pool) size() int64 { return max(p.limit, p.parked+p.room()) }
 
 // memory reuses a kept buffer or allocates one. It frees kept ones to stay within the limit.
 func (p *Pool) memory(class int) *Buffer {
@@ -121,7 +126,7 @@ func (p *Pool) memory(class int) *Buffer {
 		p.kept -= size
 		return b
 	}
-	for c := 0; p.used+p.small+p.kept > p.limit && c < classes; {
+	for c := 0; p.used+p.small+p.kept > p.size() && c < classes; {
 		n := len(p.free[c])
 		if n == 0 {
 			c++
@@ -145,12 +150,12 @@ func (p *Pool) memory(class int) *Buffer {
 // Get waits for a buffer. Before waiting it calls pressure, which must not block and should cause
 // buffers to be returned.
 func (p *Pool) Get(ctx context.Context, class int, pressure func()) (*Buffer, error) {
-	class = min(class, p.top)
-	if b := p.Try(class); b != nil {
-		return b, nil
-	}
+	return p.common.Get(ctx, class, pressure)
+}
+
+// await queues a waiter until it has a buffer or ctx ends.
+func (p *Pool) await(ctx context.Context, w *waiter, pressure func()) (*Buffer, error) {
 	p.mu.Lock()
-	w := &waiter{class: class, ready: make(chan *Buffer, 1)}
 	p.waiters = append(p.waiters, w)
 	p.serve()
 	p.mu.Unlock()
@@ -174,12 +179,19 @@ func (p *Pool) Get(ctx context.Context, class int, pressure func()) (*Buffer, er
 }
 
 // serve hands buffers to the waiters in order. Small requests may overtake, using the reserve.
+// Nobody waits behind a parked account but other parked ones.
 func (p *Pool) serve() {
-	turn := true
+	turn, parkedTurn := true, true
 	p.waiters = slices.DeleteFunc(p.waiters, func(w *waiter) bool {
-		b := p.take(w.class, turn)
-		if turn = turn && b != nil; b != nil {
+		parked := w.account.parked
+		b := w.account.take(w.class, turn && (parkedTurn || !parked))
+		switch {
+		case b != nil:
 			w.ready <- b
+		case parked:
+			parkedTurn = false
+		default:
+			turn = false
 		}
 		return b != nil
 	})
@@ -191,12 +203,12 @@ func (p *Pool) Put(b *Buffer) {
 	b.Disown()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if b.reserved {
+	if b.account == nil {
 		p.small -= size
 	} else {
-		p.used -= size
+		b.account.add(-size)
 	}
-	if p.used+p.kept+size <= p.limit {
+	if p.used+p.kept+size <= p.size() {
 		p.kept += size
 		p.free[b.Class] = append(p.free[b.Class], b)
 	} else if b.arena != nil {

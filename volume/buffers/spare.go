@@ -21,13 +21,27 @@ func NewSpare(count, size int) *Spare {
 func (s *Spare) Take(ctx context.Context) ([]byte, error) {
 	select {
 	case b := <-s.kept:
-		if b == nil {
-			b = make([]byte, s.size)
-		}
-		return b, nil
+		return s.allocated(b), nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+}
+
+// Try is Take, but returns nil instead of waiting.
+func (s *Spare) Try() []byte {
+	select {
+	case b := <-s.kept:
+		return s.allocated(b)
+	default:
+		return nil
+	}
+}
+
+func (s *Spare) allocated(b []byte) []byte {
+	if b == nil {
+		return make([]byte, s.size)
+	}
+	return b
 }
 
 // Give returns a buffer from Take.

@@ -86,6 +86,9 @@ type Options struct {
 	// NeedNoUpload returns those of the files that are closed, and whose bytes would be committed
 	// inline. It is called without the lock, and may be nil.
 	NeedNoUpload func(inos []honeyant.Ino) []honeyant.Ino
+	// HeldUp is Files.Commit, but gives up and returns true if the file waits for its stores. It
+	// may be nil.
+	HeldUp func(ctx context.Context, ino honeyant.Ino) bool
 }
 
 func (o *Options) late() bool { return o.Late != nil && o.Late() }

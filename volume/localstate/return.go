@@ -56,14 +56,44 @@ func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
 	rt.mu.Unlock()
 	rt.o.Start(func() {
 		began := time.Now()
-		left := rt.flushAndReturn(s, inos, keep)
-		rt.mu.Lock()
-		defer rt.mu.Unlock()
-		if changed {
-			rt.usage.handOver += (time.Since(began) - rt.usage.handOver) / 8
+		ready, waiting := rt.splitWaiting(inos)
+		if len(waiting) > 0 {
+			rt.o.Start(func() { rt.finishReturn(s, waiting, keep, false, began) })
+			changed = false
 		}
-		rt.held.clearReturning(left)
+		rt.finishReturn(s, ready, keep, changed, began)
 	})
+}
+
+// splitWaiting commits the files' bytes, and sets those apart that wait for their stores. The other
+// leases go back without them.
+func (rt *returner) splitWaiting(inos []honeyant.Ino) (ready, waiting []honeyant.Ino) {
+	if len(inos) < 2 || rt.o.HeldUp == nil {
+		return inos, nil
+	}
+	ctx, cancel := context.WithTimeoutCause(rt.o.Context, rt.o.Deadline, session.ErrDeadline)
+	defer cancel()
+	rt.o.Files.StartWritebacks(inos)
+	for _, ino := range inos {
+		if rt.o.HeldUp(ctx, ino) {
+			waiting = append(waiting, ino)
+		} else {
+			ready = append(ready, ino)
+		}
+	}
+	return ready, waiting
+}
+
+// finishReturn returns leases whose local changes have stopped. With changed, the time since began
+// is a sample of how long a hand-over takes.
+func (rt *returner) finishReturn(s *session.Session, inos []honeyant.Ino, keep, changed bool, began time.Time) {
+	left := rt.flushAndReturn(s, inos, keep)
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if changed {
+		rt.usage.handOver += (time.Since(began) - rt.usage.handOver) / 8
+	}
+	rt.held.clearReturning(left)
 }
 
 // ReturnTrees ends the local changes in the matching trees, and starts to return their leases.

@@ -88,5 +88,6 @@ const (
 
 // Level 6, open.
 const (
-	Conflicts = 6 // copies of conflicts are whole and guarded, and a Flush settles many
+	Conflicts  = 6 // copies of conflicts are whole and guarded, and a Flush settles many
+	KeptCredit = 6 // a session may return a part of its credit in a quota
 )

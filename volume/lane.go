@@ -1,0 +1,228 @@
+package volume
+
+// A file waits when its policy lacks stores: a machine of min_copies=3 has died, or a bucket fails.
+// It must hold nothing that files with other stores need, also before anybody knows of the fault.
+// So each policy has its own upload slots, packers, backlog and account in the buffer pool (V19).
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/volume/backlog"
+	"github.com/honeyant/honeyant/volume/buffers"
+	"github.com/honeyant/honeyant/volume/localstate"
+)
+
+const (
+	// maxUploads limits the concurrent chunk uploads of a lane.
+	maxUploads = 16
+	// maxPacking limits the packs of a lane that are in flight.
+	maxPacking = 2
+	// hangAfter is how long a lane's uploads may run without a success before others stop waiting
+	// for them. Its stores may only be slow, so no result depends on that.
+	hangAfter = 2 * time.Second
+	// mostRetryPause is the longest time between two attempts of a lane whose stores are away.
+	mostRetryPause = time.Second
+)
+
+// lane is what the uploads of one policy share. It is safe for concurrent use.
+type lane struct {
+	policy         honeyant.Policy
+	memory         *buffers.Account
+	backlog        *backlog.Backlog // of its writebacks
+	uploads, packs turn.Turn
+
+	// Guarded by packer.mu.
+	queued  []*writeback
+	packers int
+
+	failing atomic.Bool // its last attempt failed
+	held    atomic.Bool // it is failing, or its attempts hang
+
+	mu       sync.Mutex // guards what follows; taken after inode.mu and before the pool's lock
+	users    int        // writebacks and appends; without any, nothing is known of its stores
+	attempts int        // in progress
+	progress time.Time  // the last success, or the start of the first attempt in progress
+	watch    *time.Timer
+	failure  error           // of the last attempt
+	since    time.Time       // of the first failure in a row
+	failed   time.Time       // of the last one
+	working  context.Context // ends when the lane fails
+	fail     context.CancelFunc
+}
+
+// lanes has a lane for each policy under which the volume has written. Safe for concurrent use.
+type lanes struct {
+	o    *Options
+	pool *buffers.Pool
+
+	adding sync.Mutex
+	list   atomic.Pointer[[]*lane]
+}
+
+func (ls *lanes) all() []*lane {
+	if list := ls.list.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
+// of returns the lane of a policy.
+func (ls *lanes) of(policy honeyant.Policy) *lane {
+	if l := ls.find(policy); l != nil {
+		return l
+	}
+	ls.adding.Lock()
+	defer ls.adding.Unlock()
+	if l := ls.find(policy); l != nil {
+		return l
+	}
+	l := &lane{
+		policy: policy, memory: ls.pool.NewAccount(), backlog: backlog.New(localstate.MostLate * ls.o.FlushInterval),
+		uploads: turn.New(maxUploads), packs: turn.New(maxPacking),
+	}
+	l.working, l.fail = context.WithCancel(context.Background())
+	ls.list.Store(new(append(slices.Clone(ls.all()), l)))
+	return l
+}
+
+func (ls *lanes) find(policy honeyant.Policy) *lane {
+	for _, l := range ls.all() {
+		if l.policy.Equal(policy) {
+			return l
+		}
+	}
+	return nil
+}
+
+// late reports whether the backlog of any lane is late.
+func (ls *lanes) late() bool {
+	return slices.ContainsFunc(ls.all(), func(l *lane) bool { return l.backlog.Late() })
+}
+
+// join counts a user, who must leave later.
+func (l *lane) join() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.users++
+}
+
+func (l *lane) leave() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.users--
+	if l.users == 0 {
+		l.recover()
+	}
+}
+
+// attempt calls store, and learns from its result. While the stores are away, thousands of files
+// must not keep the others busy. So only one tries at a time, and the rest get its error.
+func (l *lane) attempt(ctx context.Context, store func() error) error {
+	if err := l.begin(); err != nil {
+		return err
+	}
+	inTime := ctx.Err() == nil
+	err := store()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.attempts--
+	switch {
+	case err == nil:
+		l.progress = time.Now()
+		l.recover()
+		l.watch.Reset(hangAfter)
+	case inTime && ctx.Err() != context.Canceled && !hopeless(err):
+		l.noteFailure(err)
+	}
+	if l.attempts == 0 {
+		l.watch.Stop()
+	}
+	return err
+}
+
+// hopeless reports whether a chunk was refused for its own sake, and would be again.
+func hopeless(err error) bool {
+	kind := honeyant.KindOf(err)
+	return kind == honeyant.Invalid || kind == honeyant.Corrupt || kind == honeyant.Exist
+}
+
+// begin counts an attempt, or returns the last failure if it is too early for one. A lack of space
+// is soon final, so each chunk asks for itself.
+func (l *lane) begin() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.failure != nil && honeyant.KindOf(l.failure) != honeyant.NoSpace {
+		pause := min(l.failed.Sub(l.since)/4, mostRetryPause)
+		if l.attempts > 0 || time.Since(l.failed) < pause {
+			return l.failure
+		}
+	}
+	l.attempts++
+	if l.attempts > 1 {
+		return nil
+	}
+	l.progress = time.Now()
+	if l.watch == nil {
+		l.watch = time.AfterFunc(hangAfter, l.noteHang)
+	} else {
+		l.watch.Reset(hangAfter)
+	}
+	return nil
+}
+
+func (l *lane) noteHang() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.attempts > 0 && time.Since(l.progress) >= hangAfter {
+		l.hold(true)
+	}
+}
+
+// noteFailure makes the lane fail. l.mu is held.
+func (l *lane) noteFailure(err error) {
+	l.failed = time.Now()
+	if l.failure == nil {
+		l.since = l.failed
+	}
+	l.failure = err
+	l.failing.Store(true)
+	l.hold(true)
+	l.fail()
+}
+
+// recover forgets a failure or a hang. l.mu is held.
+func (l *lane) recover() {
+	if l.failure != nil {
+		l.failure = nil
+		l.failing.Store(false)
+		l.working, l.fail = context.WithCancel(context.Background())
+	}
+	l.hold(false)
+}
+
+// hold says whether the lane's bytes are held up. l.mu is held.
+func (l *lane) hold(held bool) {
+	if l.held.Swap(held) != held {
+		l.memory.Park(held)
+	}
+}
+
+// lastFailure returns why the lane fails, or nil.
+func (l *lane) lastFailure() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.failure
+}
+
+// onFailure calls f in its own goroutine once the lane fails, unless stop is called first.
+func (l *lane) onFailure(f func()) (stop func() bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return context.AfterFunc(l.working, f)
+}
