@@ -49,6 +49,7 @@ type names struct {
 	seed      maphash.Seed
 	movedDirs atomic.Uint64 // lookups that found a directory under a new name
 	renaming  func(thread uint32) (names []string, known bool)
+	volumes   volumesDir
 
 	mu      spin.Mutex // guards what follows
 	known   [namesKnown]knownName
@@ -132,7 +133,9 @@ func (n *names) retryOf(thread uint32) *retry { return &n.retries[thread%uint32(
 
 func (n *names) hash(name string) uint32 { return uint32(maphash.String(n.seed, name)) }
 
+// entry describes a name that the kernel is about to learn.
 func (n *names) entry(ino, dir honeyant.Ino, name string) knownName {
+	n.volumes.note(ino, dir, name)
 	base := n.hash(name)
 	return knownName{ino: ino, name: base ^ uint32(uint64(dir)*0x9e3779b97f4a7c15>>32), base: base,
 		at: kernelcache.Name{Dir: dir, Name: name}, told: instant.Now()}

@@ -224,8 +224,8 @@ func (fs *FS) Rmdir(cancel <-chan struct{}, h *gofuse.InHeader, name string) gof
 	if _, ok := c.doneBefore(); ok {
 		return gofuse.OK
 	}
-	if mvEndsVolume(c.ctx, fs.volume, h, honeyant.Ino(h.NodeId), name) {
-		return gofuse.EBUSY
+	if refusal := fs.guardRemoval(c.ctx, honeyant.Ino(h.NodeId), name); refusal != gofuse.OK {
+		return refusal
 	}
 	changed := c.changeName(h, name)
 	err := fs.volume.Rmdir(c.ctx, honeyant.Ino(h.NodeId), name)
@@ -252,8 +252,8 @@ func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newNa
 	}
 	switch in.Flags {
 	case 0:
-		if mvEndsVolume(c.ctx, fs.volume, &in.InHeader, op.NewParent, newName) {
-			return gofuse.EBUSY
+		if refusal := fs.guardVolume(c.ctx, op.NewParent, newName); refusal != gofuse.OK {
+			return refusal
 		}
 	case unix.RENAME_NOREPLACE:
 		op.NoReplace = true

@@ -1,29 +1,84 @@
 package fuse
 
+// `mv data /srv/colony/volumes/` would put an ordinary directory, without a quota, in the place of
+// the empty volume data. Within the colony that is a rename. From another file system it is an
+// rmdir and a mkdir, which look like those of any other program. So no program replaces a volume,
+// and one removes it only after a person has run `honeyant owner take` on it.
+
 import (
 	"context"
+	"errors"
+	"path"
+	"sync/atomic"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/volume"
 )
 
-// mvEndsVolume reports whether mv is about to remove or replace the volume of a container.
-// `mv data /srv/colony/volumes/` would put an ordinary directory, without a quota, in the place of
-// the empty volume data. Only the program's name tells that from an rm, which is allowed.
-func mvEndsVolume(ctx context.Context, v *volume.Volume, h *gofuse.InHeader, parent honeyant.Ino, name string) bool {
-	if proc.Of(h.Pid).Name() != "mv" {
-		return false
+// volumesDir is the directory of the volumes as the kernel knows it. It spares the renames and
+// removals in all other directories a lookup.
+type volumesDir struct {
+	ino   atomic.Uint64
+	asked atomic.Bool // for what the kernel has learned from an earlier daemon
+}
+
+// note is due whenever the kernel learns a name.
+func (d *volumesDir) note(ino, dir honeyant.Ino, name string) {
+	if dir == honeyant.RootIno && name == volumes.Dir {
+		d.ino.Store(uint64(ino))
 	}
-	if above, err := v.Lookup(ctx, honeyant.RootIno, volumes.Dir); err != nil || above.Ino != parent {
-		return false
+}
+
+// holdsVolumes reports whether dir is the directory of the volumes.
+func (fs *FS) holdsVolumes(ctx context.Context, dir honeyant.Ino) (bool, error) {
+	known := &fs.names.volumes
+	if known.ino.Load() != uint64(dir) && (!fs.resumed || known.asked.Load()) {
+		return false, nil
 	}
-	dir, err := v.Lookup(ctx, parent, name)
+	a, err := fs.volume.Lookup(ctx, honeyant.RootIno, volumes.Dir)
+	if err != nil && !errors.Is(err, honeyant.NotExist) {
+		return false, err
+	}
+	known.ino.Store(uint64(a.Ino))
+	known.asked.Store(true)
+	return a.Ino == dir, nil
+}
+
+// guardVolume returns EBUSY if a name is the volume of a container.
+func (fs *FS) guardVolume(ctx context.Context, parent honeyant.Ino, name string) gofuse.Status {
+	among, err := fs.holdsVolumes(ctx, parent)
+	if !among || volumes.CheckName(name) != nil {
+		return status(err)
+	}
+	dir, err := fs.volume.Lookup(ctx, parent, name)
 	if err == nil {
-		_, err = v.GetXattr(ctx, dir.Ino, volumes.Marker)
+		_, err = fs.volume.GetXattr(ctx, dir.Ino, volumes.Marker)
 	}
-	return err == nil
+	switch {
+	case err == nil:
+		return gofuse.EBUSY
+	case errors.Is(err, honeyant.NotExist), errors.Is(err, honeyant.NoAttr):
+		return gofuse.OK
+	}
+	return status(err)
+}
+
+// guardRemoval is guardVolume, but lets a volume go that a person has taken. Drivers and services
+// label what they take.
+func (fs *FS) guardRemoval(ctx context.Context, parent honeyant.Ino, name string) gofuse.Status {
+	refusal := fs.guardVolume(ctx, parent, name)
+	if refusal != gofuse.EBUSY {
+		return refusal
+	}
+	found, err := volume.OwnersOf(fs.volume).Find(ctx, path.Join("/", volumes.Dir, name))
+	if err != nil {
+		return status(err)
+	}
+	if o := found.Owner; o.Dir == found.Ino && o.Node != 0 && o.Holder == "" {
+		return gofuse.OK
+	}
+	return refusal
 }

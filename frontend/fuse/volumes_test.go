@@ -1,0 +1,71 @@
+package fuse_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	gofuse "github.com/hanwen/go-fuse/v2/fuse"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/internal/testing/synclogtest"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/volume/volumetest"
+)
+
+// These requests come from no program at all, so no name can decide.
+func TestNoProgramEndsAVolume(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, _ := synclogtest.NewCluster(t, 3, 1<<30).OpenLeased(t, nil)
+		time.Sleep(time.Second)
+		ctx, files, owners := t.Context(), volumetest.OverVolume(v), volume.OwnersOf(v)
+		mkdir := func(path string, marked bool) honeyant.Ino {
+			succeed(t, files.Mkdir(path))
+			a, err := files.Stat(path)
+			succeed(t, err)
+			if marked {
+				succeed(t, v.SetXattr(ctx, &meta.SetXattr{Ino: a.Ino, Name: volumes.Marker, Value: []byte("{}")}))
+			}
+			succeed(t, v.Publish(ctx, a.Ino))
+			return a.Ino
+		}
+		above, data := mkdir("volumes", false), mkdir("volumes/data", true)
+		mkdir("volumes/data@trash", true)
+		mkdir("volumes/plain", false)
+		mkdir("source", false)
+
+		fs := fuse.New(v, fuse.Options{})
+		defer fs.OnUnmount()
+		want := func(what string, got, want gofuse.Status) {
+			t.Helper()
+			if got != want {
+				t.Errorf("%s: %v, want %v", what, got, want)
+			}
+		}
+		root := gofuse.InHeader{NodeId: uint64(honeyant.RootIno)}
+		rename := func(to string) gofuse.Status {
+			return fs.Rename(nil, &gofuse.RenameIn{InHeader: root, Newdir: uint64(above)}, "source", to)
+		}
+		rmdir := func(name string) gofuse.Status { return fs.Rmdir(nil, &gofuse.InHeader{NodeId: uint64(above)}, name) }
+		want("lookup", fs.Lookup(nil, &root, volumes.Dir, new(gofuse.EntryOut)), gofuse.OK)
+
+		want("a rename onto a volume", rename("data"), gofuse.EBUSY)
+		want("rmdir of a volume", rmdir("data"), gofuse.EBUSY)
+		want("rmdir of what no container can name", rmdir("data@trash"), gofuse.OK)
+		_, err := owners.Take(ctx, data, "docker", false)
+		succeed(t, err)
+		want("rmdir of a volume in use", rmdir("data"), gofuse.EBUSY)
+		succeed(t, owners.Release(ctx, data, 0))
+		want("rmdir of a released volume", rmdir("data"), gofuse.EBUSY)
+
+		_, err = owners.Take(ctx, data, "", false)
+		succeed(t, err)
+		want("a rename onto a volume that a person has taken", rename("data"), gofuse.EBUSY)
+		want("its rmdir", rmdir("data"), gofuse.OK)
+		want("a rename onto an ordinary directory", rename("plain"), gofuse.OK)
+		want("its rmdir", rmdir("plain"), gofuse.OK)
+	})
+}
