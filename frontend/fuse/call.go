@@ -115,6 +115,7 @@ func (c *call) interruptible() (stop func()) {
 // second; another transport must do the same.
 func (fs *FS) Sweep() {
 	fs.names.sweep()
+	fs.failedReads.sweep()
 	var interrupted []*call
 	fs.mu.Lock()
 	for c := range fs.calls {

@@ -63,6 +63,8 @@ type FS struct {
 	bound  *boundFiles
 	echo   *echoer // may be nil
 
+	failedReads failedReads
+
 	asksKillPriv bool // the kernel says when O_TRUNC clears setuid and setgid (Linux 5.11)
 
 	unnamed sync.Map // set of honeyant.Ino: files from Tmpfile that have no name yet
