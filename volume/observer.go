@@ -41,29 +41,32 @@ func (o Observer) Alone(ctx context.Context, ino honeyant.Ino) bool {
 	return o.state.TakePrivate(ctx, o.link.Current(), ino)
 }
 
-// The leader hears of a close a little late, so UsedElsewhere asks again after each closePause.
+// The leader hears of a close a little late, and a request for a lease fails while an earlier one
+// is being returned. So UsedElsewhere asks again after each closePause.
 const (
 	closePause = 250 * time.Millisecond
 	closeTries = 4
 )
 
 // UsedElsewhere reports whether another machine that answers keeps a file open. It is false if the
-// leader does not tell.
+// leader tells at none of the tries.
 func (o Observer) UsedElsewhere(ctx context.Context, ino honeyant.Ino) bool {
+	if !o.link.Current().Exclusive {
+		return false // only a grant tells
+	}
 	ctx, cancel := o.o.within(ctx)
 	defer cancel()
-	if used, _ := o.state.TakeShared(ctx, o.link.Current(), ino); !used {
-		return false
-	}
-	for range closeTries {
-		if wait.For(ctx, closePause) != nil {
-			break
-		}
-		if used, known := o.state.TakeShared(ctx, o.link.Current(), ino); known && !used {
+	everUsed := false
+	for try := 0; ; try++ {
+		used, known := o.state.TakeShared(ctx, o.link.Current(), ino)
+		if known && !used {
 			return false
 		}
+		everUsed = everUsed || used
+		if try == closeTries || wait.For(ctx, closePause) != nil {
+			return everUsed
+		}
 	}
-	return true
 }
 
 // Path returns a directory's path from the volume's root.
