@@ -17,7 +17,7 @@ import (
 
 // Why a restore leaves an entry in the trash.
 var (
-	errLeftOver = honeyant.E("", honeyant.Exist, "", errors.New("it is a lock, an old journal or a part of an upload"))
+	errLeftOver = honeyant.E("", honeyant.Exist, "", errors.New("it seems to be a lock, an old journal or a part of an upload; to get it, restore it by its own path"))
 	errTaken    = honeyant.E("", honeyant.Exist, "", errors.New("its name is taken"))
 	errTwin     = honeyant.E("", honeyant.Exist, "", errors.New("another directory has had that name; restore the directory by its own path, or with --to"))
 	errGone     = honeyant.E("", honeyant.Exist, "", errors.New("it was a hard link to a file that is gone or has another quota, or it has left the trash"))

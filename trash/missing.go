@@ -43,6 +43,12 @@ func (r *restoring) justBefore(it *item) bool {
 	return r.w.Since.IsZero() && r.w.Run.Sub(time.Unix(0, it.at)) < workGap
 }
 
+// nearRun reports whether an entry is in the run, or so shortly before it that it may have begun
+// it. What a restore takes for a program's work begins no run, but may be the user's file.
+func (r *restoring) nearRun(it *item) bool {
+	return !r.earlier(it) || r.w.Since.IsZero() && r.w.Run.Sub(time.Unix(0, it.at)) < runGap
+}
+
 // lostData returns why a file cannot be read whole, or "".
 func (r *restoring) lostData(it *item) (why string, _ error) {
 	if r.Chunks == nil || !it.file() || it.link || it.size == 0 {

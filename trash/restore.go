@@ -313,6 +313,10 @@ func (r *restoring) tasks(ctx context.Context, links bool) (list []task) {
 		isLink := it.link && t.role == ordinary
 		switch {
 		case t.role == paired:
+		case t.role == unwanted && r.nearRun(&it):
+			if !links {
+				list = append(list, t)
+			}
 		case r.earlier(&it) && !(r.justBefore(&it) && !r.moved && t.role == ordinary && r.typeAt(it.path) != 0):
 			if t.role == ordinary && !links {
 				r.report.Earlier++

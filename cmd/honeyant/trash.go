@@ -211,16 +211,23 @@ func printUndeleted(r *commands.UndeleteReply) {
 	for _, note := range report.Notes {
 		command.Printf(os.Stdout, "%s\n", command.Clean(note))
 	}
-	title, total, list := "Left in the trash", r.Skipped, report.LeftOut
-	if r.Missing > 0 { // they must not hide among locks and journals
-		title, total, list = "Missing", r.Missing, report.Missing
+	// The missing come first: they must not hide among locks and journals.
+	printLeftOut("Missing", r.Root, r.Missing, report.Missing)
+	missing := map[string]bool{}
+	for _, l := range report.Missing {
+		missing[l.Path] = true
 	}
-	if total > 0 {
-		fmt.Printf("%s: %d\n", title, total)
-		printPaths(total, len(list), func(n int) string { return filepath.Join(r.Root, list[n].Path) + ": " + list[n].Why })
-	}
+	others := slices.DeleteFunc(slices.Clone(report.LeftOut), func(l trash.LeftOut) bool { return missing[l.Path] })
+	printLeftOut("Left in the trash", r.Root, max(r.Skipped-min(r.Skipped, r.Missing), uint64(len(others))), others)
 	if report.Earlier > 0 {
 		fmt.Printf("Deleted earlier, and also left: %d. `honeyant trash restore --since` takes those too.\n", report.Earlier)
+	}
+}
+
+func printLeftOut(title, root string, total uint64, list []trash.LeftOut) {
+	if total > 0 {
+		fmt.Printf("%s: %d\n", title, total)
+		printPaths(total, len(list), func(n int) string { return filepath.Join(root, list[n].Path) + ": " + list[n].Why })
 	}
 }
 
