@@ -13,9 +13,10 @@ import (
 
 // Commit makes written data part of a file. It records new chunks, which the stores already hold,
 // and the extents that use them. Where commits overlap, the later one wins. The size becomes the
-// maximum of the old size, the end of the extents and MinSize. Mtime becomes max(At, old+1ns), and
-// ctime at least that (rule 16). With Append, offsets are relative to the file's current size
-// (O_APPEND). Committing a known chunk again with the same checksum is not an error.
+// maximum of the old size, the end of the extents and MinSize. Mtime becomes max(At, old+1ns), or
+// At if the old one lies in the future, and ctime at least that (rule 16). With Append, offsets
+// are relative to the file's current size (O_APPEND). Committing a known chunk again with the same
+// checksum is not an error.
 //
 // Commit returns OutOfRange and changes nothing in two cases:
 //   - The extents replace too many old ones for one operation. Commit fewer or shorter extents.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/mtime"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -79,28 +80,39 @@ func (t *Tx) changed(i *Inode) {
 	i.Attr.Version++
 }
 
-// written updates the times and the version after a change of content. Mtime always advances, so
+// written updates the times and the version after a change of content. Mtime always changes, so
 // that a client that compares it cannot miss the change (rule 16).
 func (t *Tx) written(i *Inode) {
-	if next := i.Attr.Mtime.AfterBy1(); t.Now.Before(next) {
-		i.Attr.Mtime = next
-	} else {
-		i.Attr.Mtime = t.Now
-	}
+	i.Attr.Mtime = t.mtimeAfter(i.Attr.Mtime, t.Now)
 	t.changed(i)
 }
 
 // writtenAt is like written for data that was written at an earlier time. The times that a program
 // saw before the commit stay valid.
 func (t *Tx) writtenAt(i *Inode, at honeyant.Time) {
-	if next := i.Attr.Mtime.AfterBy1(); at.Before(next) {
-		at = next
-	}
-	i.Attr.Mtime = at
-	if i.Attr.Ctime.Before(at) {
-		i.Attr.Ctime = at
+	i.Attr.Mtime = t.mtimeAfter(i.Attr.Mtime, at)
+	if i.Attr.Ctime.Before(i.Attr.Mtime) || t.dropsDate(i.Attr.Ctime, at) {
+		i.Attr.Ctime = i.Attr.Mtime
 	}
 	i.Attr.Version++
+}
+
+// mtimeAfter returns the mtime after a write at a time.
+func (t *Tx) mtimeAfter(old, at honeyant.Time) honeyant.Time {
+	if t.dropsDate(old, at) {
+		return at
+	}
+	return mtime.Advance(old, at)
+}
+
+// dropsDate reports whether a write at a time replaces a date because it lies in the future. A
+// shadow does not know the leader's level, and leaves that case to it.
+func (t *Tx) dropsDate(date, at honeyant.Time) bool {
+	drops := t.Level >= feature.PresentMtime && mtime.InFuture(date, at, t.Now)
+	if drops && t.Shadow {
+		t.fail(ErrNotHeld)
+	}
+	return drops
 }
 
 // dirChanged updates a directory's times and version after a change to its entries (M8).

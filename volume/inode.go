@@ -11,9 +11,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/fence"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/mtime"
 	"github.com/honeyant/honeyant/internal/util/spin"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume/dirty"
 	"github.com/honeyant/honeyant/volume/extents"
 	"github.com/honeyant/honeyant/volume/localstate"
@@ -261,14 +264,21 @@ func (in *inode) merged(a honeyant.Attr) honeyant.Attr {
 
 // touch sets the times in a to roughly what the commit of the dirty bytes will set. in.mu is held.
 func (in *inode) touch(a *honeyant.Attr) {
-	later := in.lastWrite
-	if !a.Mtime.Before(later) {
-		later = a.Mtime.AfterBy1()
+	if in.dropsDate(a.Mtime) {
+		a.Mtime = in.lastWrite
+	} else {
+		a.Mtime = mtime.Advance(a.Mtime, in.lastWrite)
 	}
-	a.Mtime = later
-	if a.Ctime.Before(later) {
-		a.Ctime = later
+	if a.Ctime.Before(a.Mtime) || in.dropsDate(a.Ctime) {
+		a.Ctime = a.Mtime
 	}
+}
+
+// dropsDate reports whether that commit will replace a date because it lies in the future. in.mu
+// is held.
+func (in *inode) dropsDate(date honeyant.Time) bool {
+	return in.lastWrite.Before(date) && mtime.InFuture(date, in.lastWrite, honeyant.TimeOf(time.Now())) &&
+		wire.LevelOf(in.t.o.Map()) >= feature.PresentMtime
 }
 
 // timesKept reports whether committing the uncommitted bytes leaves the times unchanged. in.mu is

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Bare is a volume without a leader. Each operation is evaluated against a database and applied at
@@ -67,6 +68,7 @@ func (b *Bare) Target() Target {
 		Volume: honeyant.MainVolume, Do: b.Do, Session: b.Env.Session, Incarnation: b.Env.Incarnation,
 		Replicas: []honeyant.Replica{{Store: b.Stores[0], Generation: 1}},
 		Now:      func() honeyant.Time { return b.Env.Now },
+		level:    func() wire.Level { return b.Env.Level },
 		Reaps:    true,
 		Repacks:  true,
 		Check:    func() error { return Sound(b.DB) },

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // ok is the Kind that the model predicts for an operation that succeeds.
@@ -15,6 +17,7 @@ const ok = honeyant.Other
 
 // A model is a volume as plain Go values.
 type model struct {
+	level  wire.Level
 	now    honeyant.Time
 	timed  bool // times are compared
 	nodes  map[honeyant.Ino]*node
@@ -43,7 +46,8 @@ func (m *model) changed(n *node) { n.attr.Ctime = m.now }
 
 func (m *model) written(n *node) {
 	n.attr.Mtime = n.attr.Mtime.AfterBy1()
-	if n.attr.Mtime.Before(m.now) {
+	future := m.level >= feature.PresentMtime && n.attr.Mtime.Sec > m.now.Sec+10
+	if n.attr.Mtime.Before(m.now) || future {
 		n.attr.Mtime = m.now
 	}
 	n.attr.Ctime = m.now

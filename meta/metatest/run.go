@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // A Target is the implementation that a history runs against: one empty volume, used by a single
@@ -23,6 +24,8 @@ type Target struct {
 	Replicas    []honeyant.Replica
 	// Now returns the time that the next operation will see. If nil, times are not compared.
 	Now func() honeyant.Time
+	// level returns the format level, which decides about times too.
+	level func() wire.Level
 	// Reaps makes the history run Reap itself, for a target that does not delete orphans. It then
 	// also checks that closed orphans disappear.
 	Reaps bool
@@ -88,6 +91,9 @@ func (h *history) run(opts Options) error {
 func (h *history) step(op meta.Op) error {
 	if h.Now != nil {
 		h.m.now = h.Now()
+	}
+	if h.level != nil {
+		h.m.level = h.level()
 	}
 	before := h.sizes(op)
 	got, err := h.Do(op)
