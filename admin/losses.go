@@ -8,8 +8,10 @@ type LossList struct {
 	// Elsewhere are the machines that hold losses which the colony's record lacks.
 	Elsewhere []string `json:"elsewhere,omitempty"`
 	// Unreached tells why the colony's record could not be read. Losses then has only held ones.
-	Unreached string   `json:"unreached,omitempty"`
-	Seen      LossMark `json:"seen"`
+	Unreached string `json:"unreached,omitempty"`
+	// ConflictBytes is the size of the files in /.conflicts, also of acknowledged ones.
+	ConflictBytes int64    `json:"conflict_bytes,omitempty"`
+	Seen          LossMark `json:"seen"`
 }
 
 // LossMark stands for a LossList in its acknowledgement.

@@ -128,6 +128,9 @@ func showLosses(w io.Writer, page *admin.LossList, printed int, names func() nam
 	case printed+len(page.Losses)+len(page.Elsewhere) == 0:
 		fmt.Fprintln(w, "No loss is on record.")
 	}
+	if page.ConflictBytes > 0 {
+		fmt.Fprintf(w, "The versions in /.conflicts take %s. They stay until you delete them.\n", human.Size(page.ConflictBytes))
+	}
 	if len(page.Elsewhere) > 0 {
 		fmt.Fprintf(w, "Further losses are held by %s. Run this command there.\n", command.Clean(names().join(page.Elsewhere, ", ")))
 	}

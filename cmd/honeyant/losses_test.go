@@ -22,6 +22,7 @@ func TestLossesAreShownBeforeTheyAreAcknowledged(t *testing.T) {
 		code       int
 	}{
 		{args: "losses", says: "No loss is on record."},
+		{args: "losses", list: admin.LossList{ConflictBytes: 2048}, says: "/.conflicts take 2.0 KiB"},
 		{args: "losses", list: some, says: "(n2, 2.0 KiB): why"},
 		{args: "losses", list: some, says: "honeyant losses ack\n"},
 		{args: "losses ack", list: some, says: "further ones in /mail (7 files", acks: true},

@@ -93,6 +93,13 @@ func (lo *losses) list(ctx context.Context, last admin.LossMark) (admin.LossList
 		}
 		list.Losses = append(list.Losses, one)
 	}
+	if list.Unreached == "" && lo.level() >= feature.Conflicts {
+		size, err := meta.ConflictBytes(ctx, lo.meta)
+		if err != nil {
+			lo.log.Warn("cannot read the size of /.conflicts", "error", err)
+		}
+		list.ConflictBytes = size
+	}
 	slices.SortFunc(list.Losses, func(a, b admin.Loss) int { return cmp.Or(a.Last.Compare(b.Last), cmp.Compare(a.Path, b.Path)) })
 	return list, nil
 }
