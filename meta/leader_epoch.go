@@ -29,7 +29,7 @@ type leadership struct {
 	sessions      *sessionTable
 	opens         *lease.Opens
 	fresh         freshOrphans
-	spared        sparedOrphans
+	spared        sparedFiles
 	leases        *lease.Table
 	logs          openLogs
 	surveys       surveys

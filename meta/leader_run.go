@@ -172,12 +172,12 @@ const maxCloses = 16
 func (t *leadership) env(call *Call, s *session) Env {
 	env := Env{
 		Now: honeyant.TimeOf(t.l.o.Now()), Session: call.Session, Epoch: t.epoch, Level: t.l.state.Level(),
-		StoreUp: t.l.o.StoreUp, Opens: leaderOpens{t.leases, call.Stamp},
+		StoreUp: t.l.o.StoreUp, Opens: leaderOpens{t.leases, call.Stamp}, spared: &t.spared,
 		Incarnation: t.incarnation.Load(), NoLogs: t.logs.pauses.Load() > 0, survey: call.survey, defects: t.defects,
 	}
 	switch call.Op.(type) {
 	case *Reap:
-		env.Fresh = func(v honeyant.VolumeID, ino honeyant.Ino) bool { return t.fresh.has(v, ino) || t.spared.has(v, ino) }
+		env.Fresh = t.fresh.has
 	case *Unlink, *Rmdir, *NoteLosses, *PurgeTrash:
 		env.Full = t.l.o.Full()
 	case *Take, *Flush:

@@ -10,9 +10,10 @@ import (
 	"github.com/honeyant/honeyant/meta/lease"
 )
 
-// sparedOrphans are the deleted files that sessions had open when another machine took one of their
-// locks. They stay for as long as they would have without that. Safe for concurrent use.
-type sparedOrphans struct {
+// sparedFiles are the files that sessions may have had open when another machine took one of their
+// locks. They count as open for as long as they would have without that, or until their machine
+// closes the session. Safe for concurrent use.
+type sparedFiles struct {
 	mu sync.Mutex
 	of map[honeyant.SessionID]spared
 }
@@ -23,7 +24,7 @@ type spared struct {
 }
 
 // noteEnd is called when the end of a session is applied, before its opens are forgotten.
-func (so *sparedOrphans) noteEnd(t *leadership, id honeyant.SessionID) {
+func (so *sparedFiles) noteEnd(t *leadership, id honeyant.SessionID) {
 	state, s := t.l.state.View(), t.sessions.get(id)
 	expired := errors.Is(errFenced(state, id), ErrExpired)
 	if expired && s == nil {
@@ -32,6 +33,10 @@ func (so *sparedOrphans) noteEnd(t *leadership, id honeyant.SessionID) {
 	var keep spared
 	if expired {
 		keep = spared{map[OpenFile]bool{}, time.Now().Add(t.l.o.DeadAfter - t.sessions.silence(s))}
+		for _, f := range t.leases.UsedBy(id) {
+			keep.files[f] = true
+		}
+		// A session that has not reported to this leader may have any orphan open.
 		all, _ := orphans(state) // the reaper meets the same error, and deletes none
 		for _, f := range all {
 			if t.leases.View(&lease.Call{Session: id}).MayHaveOpen(f) {
@@ -48,7 +53,7 @@ func (so *sparedOrphans) noteEnd(t *leadership, id honeyant.SessionID) {
 	maps.DeleteFunc(so.of, func(_ honeyant.SessionID, s spared) bool { return time.Now().After(s.until) })
 }
 
-func (so *sparedOrphans) has(v honeyant.VolumeID, ino honeyant.Ino) bool {
+func (so *sparedFiles) has(v honeyant.VolumeID, ino honeyant.Ino) bool {
 	so.mu.Lock()
 	defer so.mu.Unlock()
 	for _, s := range so.of {

@@ -51,6 +51,7 @@ type Env struct {
 	survey  *survey      // see lastReplica; may be nil
 	defects *defect.List // nil: a panic is not caught
 	aside   *asideItems  // may be nil
+	spared  *sparedFiles // open besides Opens; may be nil
 }
 
 // LeaseView describes the exclusive leases as the calling session sees them.

@@ -257,5 +257,5 @@ func (t *Tx) accept() {
 }
 
 func (t *Tx) isOpen(v honeyant.VolumeID, ino honeyant.Ino) bool {
-	return t.Opens != nil && t.Opens.IsOpen(v, ino)
+	return t.Opens != nil && t.Opens.IsOpen(v, ino) || t.spared != nil && t.spared.has(v, ino)
 }

@@ -85,6 +85,10 @@ func TestConflictsAreNoWayRoundAQuota(t *testing.T) {
 				copies = append(copies, first(entry))
 			}
 		}
+		size, err := meta.ConflictBytes(bg, s.c.Leader.Direct())
+		if want := len("original.ours") + len("ours"); err != nil || size != int64(want) {
+			s.Errorf("they take %d bytes, want %d: %v", size, want, err)
+		}
 		save(s, s.b, s.dir, "other", []byte("other"))
 		for _, v := range []*volume.Volume{s.a, s.b} {
 			_, err := v.Make(bg, volume.NewNode{Parent: own, Name: "more", Mode: honeyant.ModeFile})
@@ -291,6 +295,36 @@ func TestManyConflictsShareTheirCommits(t *testing.T) {
 			flushes := int(s.a.Stats().Journal.Flushes - before)
 			if kept != files || flushes > files/20 {
 				s.Errorf("%d versions are kept, by %d flushes", kept, flushes)
+			}
+		})
+	}
+}
+
+func TestExpiryKeepsOpenFilesThatOthersDeleteLater(t *testing.T) {
+	for _, held := range []bool{false, true} {
+		withSilence(t, fmt.Sprint("held by the other machine ", held), func(s *silence) {
+			expire := s.bait("bait")
+			f, err := s.a.Open(bg, s.old, volume.OpenFlags{Read: true})
+			s.ok(err)
+			s.away(5*time.Second, func() {
+				if !expire() {
+					s.Fatal("the session lives")
+				}
+				if held {
+					time.Sleep(othersForgotten)
+					beginRun(s, s.b, s.dir)
+					s.put(bg, s.b, s.dir, "old", "original.", volume.OpenFlags{})
+				}
+				s.ok(s.b.Unlink(bg, s.dir, "old"))
+				time.Sleep(time.Minute)
+			})
+			if got := string(readAll(s, f)); got != "original." {
+				s.Errorf("%q", got)
+			}
+			closeFile(s, f)
+			time.Sleep(time.Minute)
+			if n := orphansOf(s, s.c); n != 0 {
+				s.Errorf("%d orphans are left", n)
 			}
 		})
 	}

@@ -177,3 +177,19 @@ func (t *Table) IsOpen(f OpenFile) bool {
 func (v *View) MayHaveOpen(f OpenFile) bool {
 	return slices.Contains(v.t.opens.others(0, f), v.call.Session) || v.Holds(f)
 }
+
+// UsedBy lists the inodes that a session has registered as open, or may have open under a lease.
+func (t *Table) UsedBy(id honeyant.SessionID) []OpenFile {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	files := slices.Collect(maps.Keys(t.x.sessions[id]))
+	if s := t.sessions[id]; s != nil {
+		files = slices.AppendSeq(files, maps.Keys(s.files))
+	}
+	t.opens.mu.Lock()
+	defer t.opens.mu.Unlock()
+	if l := t.opens.lapsed[id]; l != nil {
+		files = slices.AppendSeq(files, maps.Keys(l.files))
+	}
+	return slices.AppendSeq(files, maps.Keys(t.opens.of[id]))
+}
