@@ -46,9 +46,10 @@ type featured struct {
 	s3 *buckettest.Server
 }
 
-func newFeatured(t *testing.T, program string) featured {
+// newFeatured also prepares so many further machines without a store.
+func newFeatured(t *testing.T, program string, clients int) featured {
 	// A disk of its own: the cache empties itself on a host that has little room left.
-	c := testcolony.New(t, testcolony.Options{Program: program, Machines: 1, Namespaces: true, DiskMiB: 4096})
+	c := testcolony.New(t, testcolony.Options{Program: program, Machines: 1, Clients: clients, Namespaces: true, DiskMiB: 4096})
 	m := featured{c.Machines[0], buckettest.New()}
 	t.Setenv("AWS_ACCESS_KEY_ID", buckettest.Credentials.AccessKey)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", buckettest.Credentials.SecretKey)
@@ -139,7 +140,8 @@ func (m featured) describe() string {
 // newest: an encrypted disk, compression, the trash, a quota, a copy-on-write snapshot, encrypted
 // and plain buckets, a linked one, the disk cache and a differential backup. Level 3 adds an owner,
 // durable names, a file with two policies, a database and a far copy. Level 4 adds the index of the
-// trash, a loss, an inherited far place and a drill.
+// trash, a loss, an inherited far place and a drill. Level 5 adds a conflict, patience, a removed
+// client, a longer path in the trash and a snapshot of a path that is not UTF-8.
 func TestStoredFeatures(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the program: make upgrade")
@@ -150,7 +152,7 @@ func TestStoredFeatures(t *testing.T) {
 	}
 	for _, archive := range archives {
 		t.Run(strings.TrimSuffix(filepath.Base(archive), ".tar.gz"), func(t *testing.T) {
-			m := newFeatured(t, present(t))
+			m := newFeatured(t, present(t), 0)
 			unpack(t, archive, m.Dir)
 			checkFeatures(t, m)
 			if archive >= "testdata/features-3" {
@@ -158,6 +160,9 @@ func TestStoredFeatures(t *testing.T) {
 			}
 			if archive >= "testdata/features-4" {
 				checkFourthLevel(t, m)
+			}
+			if archive >= "testdata/features-5" {
+				checkFifthLevel(t, m)
 			}
 		})
 	}
@@ -240,7 +245,7 @@ func TestMakeStoredFeatures(t *testing.T) {
 	if !asked || name == "1" {
 		t.Skip("make stored says what to make, from level 2 on")
 	}
-	m := newFeatured(t, released.Program(t, commit))
+	m := newFeatured(t, released.Program(t, commit), 1)
 	c, key := m.Colony, filepath.Join(t.TempDir(), "key")
 	m.OK("key", "create", key)
 	m.OK("init", "--name", m.Name, "--listen", m.Address, "--advertise", m.Address, "--capacity", "1GiB", "--memory", "96MiB", "--key-file", key)
@@ -257,6 +262,9 @@ func TestMakeStoredFeatures(t *testing.T) {
 	}
 	if name >= "4" {
 		useFourthLevel(m)
+	}
+	if name >= "5" {
+		useFifthLevel(m)
 	}
 
 	var full, backups []admin.BackupStatus

@@ -20,6 +20,7 @@ const (
 	Level2 = "0854be5dac1fb818599767a715096ee3449f1a00" // 0.2.0
 	Level3 = "4541d7a5492b8ed61cdd52a6c0df71db3e24abe8" // 0.3.0
 	Level4 = "4231448e202840f7a36ba0aa4418f1738c70e402" // 0.4.0
+	Level5 = "047f86cd9c1668266ac60f21b3e1383da0c8362b" // 0.5.0
 )
 
 // Release is the first one that wrote a level.
@@ -35,6 +36,7 @@ var All = []Release{
 	{"0.2.0", 2, Level2},
 	{"0.3.0", 3, Level3},
 	{"0.4.0", 4, Level4},
+	{"0.5.0", 5, Level5},
 }
 
 // ldflags name the version "released". Its package has moved in 0.4.0.
