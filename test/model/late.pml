@@ -1,13 +1,15 @@
 /*
  * Late changes (doc/internals/late.md). A machine accepts changes of one file under a lease, and
  * may fall silent at any time. Another machine reads the file, writes it, and takes the lock.
- * Requests and replies may be lost, and the session may expire. check.sh runs it.
+ * The first change may take a name as a lock, which the other machine may take too.
+ * Requests and replies may be lost, the session may expire, and the daemon may crash.
+ * check.sh runs it.
  */
 
 #define CHANGES 3
 #define FOREIGN 10 /* contents from this number on are the other machine's */
 
-mtype = { none, applied, aside, stale, expired };
+mtype = { none, applied, aside, nameLost, refused, stale, expired };
 
 /* The leader. */
 byte content;           /* the last change that reached the file */
@@ -23,10 +25,16 @@ byte stored[CHANGES + 1]; /* how often each change reached the file or a copy */
 bool caches;
 byte cached;
 byte writes;
+bool winner; /* it has the name */
 
 /* The machine. Change n has the premise that the content is n - 1. */
 byte made, done;
-bool underLock[CHANGES + 1], dropped[CHANGES + 1];
+bool underLock[CHANGES + 1];
+bool takesName;           /* change 1 does, and the others rely on it */
+bool barred;              /* the program's calls fail */
+bool fenced[CHANGES + 1]; /* the record no longer names its file */
+bool noted[CHANGES + 1];  /* nor does its note in the ledger */
+bool crashed;
 bool late;
 byte seq;
 
@@ -37,6 +45,7 @@ mtype reply = none;
 inline apply() {
   assert(content < FOREIGN);              /* it overwrites nothing */
   assert(!underLock[request] || locked);  /* fencing */
+  assert(!winner);
   assert(chunks);
   content = request;
   stored[request]++;
@@ -50,10 +59,20 @@ inline evaluate() {
   if
   :: !late && leased -> apply()
   :: !late && !leased -> reply = stale
-  :: late ->
+  :: late && fenced[request] && crashed -> reply = refused /* the loss is recorded */
+  :: late && fenced[request] && !crashed ->
+    assert(chunks);
+    stored[request]++;
+    reply = aside
+  :: late && !fenced[request] ->
     if
+    :: request == 1 && winner ->
+      stored[request]++;
+      content = (content == 0 -> 1 : content); /* the file itself has no conflict */
+      caches = false;
+      reply = nameLost
 #ifndef NO_PREMISE
-    :: content != request - 1 ->
+    :: !(request == 1 && winner) && content != request - 1 ->
       assert(writes > 0);                 /* a read is no conflict */
       stored[request]++;
       reply = aside
@@ -96,27 +115,47 @@ end:
   :: atomic { !caches -> leased = false; caches = true; cached = content }
   :: atomic { caches -> assert(cached == content) }
   :: atomic { writes < 2 -> leased = false; caches = false; content = FOREIGN + writes; writes++ }
+  :: atomic { takesName && content == 0 -> leased = false; winner = true }
   od
+}
+
+inline fence(n) {
+  fenced[n] = true;
+#ifndef NO_LEDGER_NOTE
+  noted[n] = true
+#endif
 }
 
 active proctype machine() {
   byte n;
 end:
   do
-  :: atomic { leased && made < CHANGES ->
+  :: atomic { (leased || winner && done > 0) && !barred && made < CHANGES ->
       made++;
       if
-      :: underLock[made] = true
+      :: locked -> underLock[made] = true
+      :: made == 1 -> takesName = true
       :: skip
       fi }
-  :: atomic { request == 0 && done < made ->
-      if
-      :: dropped[done + 1] -> done++
-      :: else -> seq++; request = done + 1
-      fi }
+  :: atomic { request == 0 && done < made -> seq++; request = done + 1 }
+  :: atomic { request == 0 && late && !crashed -> /* the next daemon has only the ledger */
+      crashed = true;
+      for (n : 1 .. made) {
+        fenced[n] = noted[n]
+      } }
   :: atomic { reply != none ->
       if
-      :: reply == applied || reply == aside -> done++
+      :: reply == applied || reply == aside || reply == refused -> done++
+      :: reply == nameLost ->
+        done++;
+#ifndef NO_BAR
+        barred = true;
+#endif
+#ifndef NO_NAME_FENCE
+        for (n : 2 .. made) {
+          fence(n)
+        }
+#endif
       :: reply == stale ->
 #ifdef NO_SECOND_TRY
         done++;
@@ -125,7 +164,10 @@ end:
       :: reply == expired -> /* it fences, and opens the next session */
 #ifndef NO_FENCE
         for (n : done + 1 .. made) {
-          dropped[n] = underLock[n] || dropped[n - 1]
+          if
+          :: underLock[n] || fenced[n - 1] -> fence(n)
+          :: else
+          fi
         }
 #endif
         late = true;
@@ -134,7 +176,7 @@ end:
       request = 0;
       reply = none;
       for (n : 1 .. done) {
-        assert(stored[n] == 1 || dropped[n]) /* nothing else is thrown away */
+        assert(stored[n] == 1 || fenced[n] && crashed) /* nothing else is thrown away */
       } }
   od
 }
