@@ -73,7 +73,10 @@ func (f *flushing) lateRecord(r *JournalRecord, p *Premise) (*Conflict, error) {
 	case errors.Is(err, errAfterLoss):
 		return nil, err
 	case errors.Is(err, honeyant.ReadOnly): // fenced by an owner
-		return refuse(honeyant.ReadOnly)
+		if p.Awaited || f.tx.Level < feature.Conflicts {
+			return refuse(honeyant.ReadOnly)
+		}
+		p.Fenced = true
 	case p.Awaited:
 		return &Conflict{}, nil
 	}

@@ -184,9 +184,17 @@ func (cl *client) session() honeyant.SessionID {
 	return 0
 }
 
-// checkCaller returns an error if the caller has lost a lock or a tree. It may read /proc: hold no
-// lock.
+// checkCaller returns an error if the caller has lost a lock, a tree or a name. It may read /proc:
+// hold no lock.
 func (cl *client) checkCaller(ctx context.Context) error {
+	if cl.fences.BarsChanges(localstate.ThreadOf(ctx)) {
+		return honeyant.E("volume.Fence", honeyant.Unavailable, "", localstate.ErrNameLost)
+	}
+	return cl.checkReader(ctx)
+}
+
+// checkReader is checkCaller for a caller that only reads, which the loser of a name may.
+func (cl *client) checkReader(ctx context.Context) error {
 	f, through := ctx.Value(fileKey{}).(fenceable)
 	if through {
 		if err := f.checkOwner(); err != nil {

@@ -203,6 +203,7 @@ func (c *commit) note(r meta.Reply, err error) {
 //	Conflict               policy or members changed since the chunks were placed: upload again
 //	Stale                  a chunk is already dead, or the file is gone: upload again, once
 //	Exist, Stale again     another machine changed or deleted the file: commit to a copy
+//	ReadOnly               another machine owns its directory: the same
 //	Fenced                 the session has expired: upload again under the next one
 func (c *commit) remedy(ctx context.Context) bool {
 	switch honeyant.KindOf(c.err) {
@@ -215,7 +216,7 @@ func (c *commit) remedy(ctx context.Context) bool {
 		return c.halve()
 	case honeyant.Fenced:
 		return errors.Is(c.err, meta.ErrExpired) && c.changeSession(ctx) && c.renew(ctx)
-	case honeyant.Exist:
+	case honeyant.Exist, honeyant.ReadOnly:
 		return c.turnAside()
 	case honeyant.Stale:
 		if c.second {

@@ -19,6 +19,22 @@ func (wr *writer) conflict(l losses.Loss, kept *localstate.Copy) {
 	wr.o.Log.Warn("another machine changed a file while this one was silent", "inode", uint64(l.Ino))
 	in, done := wr.inodes.peekLocked(l.Ino)
 	defer done()
+	wr.divert(in, l, kept)
+	if in != nil && kept != nil {
+		in.expected = meta.Content{}
+	}
+}
+
+// setAside is conflict for changes that fencing has refused. l has the cause. The expected content
+// stays: the copy may not be made yet, and is to be based on that.
+func (wr *writer) setAside(l losses.Loss, kept *localstate.Copy) {
+	in, done := wr.inodes.peekLocked(l.Ino)
+	defer done()
+	wr.divert(in, l, kept)
+}
+
+// divert implements both. in may be nil; otherwise in.mu is held.
+func (wr *writer) divert(in *inode, l losses.Loss, kept *localstate.Copy) {
 	if in != nil {
 		l.Dir, l.Name = in.parent, in.name
 		in.forgetContent()
@@ -27,11 +43,12 @@ func (wr *writer) conflict(l losses.Loss, kept *localstate.Copy) {
 		wr.startWriteback(in)
 		in.loseLog()
 		for _, w := range in.queue.list {
-			l.Bytes += w.bytes
+			if w.copy == nil {
+				l.Bytes += w.bytes
+			}
 			w.copy, w.leased = cmp.Or(w.copy, kept), false
 			w.runs.Disown() // or the next daemon would write them to the file
 		}
-		in.expected = meta.Content{}
 		wr.losses.writes.Add(1)
 	}
 	wr.losses.Add(l)

@@ -57,6 +57,9 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 	case name == record.XattrBatch || name == record.XattrBatchEnd:
 		v.state.SetBatch(localstate.ThreadOf(ctx), name == record.XattrBatch)
 		return []byte("1"), true, nil
+	case name == record.XattrServer:
+		v.fences.Serves(localstate.ThreadOf(ctx))
+		return []byte("1"), true, nil
 	case name == record.XattrVersion || name == record.XattrGrown:
 		value, err = v.version(ctx, ino, name)
 		return value, true, err

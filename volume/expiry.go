@@ -18,7 +18,7 @@ type expiry struct {
 	s *session.Session
 }
 
-var errLostInSilence = errors.New("it was written under a lock or in an owned directory, which the machine lost while it was silent")
+var errLostInSilence = errors.New("it was written under a lock or in an owned directory, which the machine lost while it was silent; see `honeyant losses`")
 
 func (e expiry) cause() error {
 	if e.s.Expired() {
@@ -49,7 +49,7 @@ func (e expiry) loseAll() {
 	v.state.Reset(e.s)
 }
 
-// loseLocked loses the changes of the files that had locks, and those made under these locks.
+// loseLocked fences the changes of the files that had locks, and those made under these locks.
 func (e expiry) loseLocked(files map[honeyant.Ino]bool) {
 	relied := e.v.fences.Relied(files)
 	e.lose(func(ino honeyant.Ino, o localstate.Origin) bool {
@@ -60,7 +60,7 @@ func (e expiry) loseLocked(files map[honeyant.Ino]bool) {
 	e.v.writer.makeOverdue()
 }
 
-// lose drops the bytes for which fenced is true, and marks such records for DropFenced.
+// lose sets aside the bytes for which fenced is true, and marks such records for DropFenced.
 func (e expiry) lose(fenced func(honeyant.Ino, localstate.Origin) bool) {
 	e.v.state.MarkFenced(fenced)
 	for _, in := range e.v.inodes.written() {
@@ -68,13 +68,23 @@ func (e expiry) lose(fenced func(honeyant.Ino, localstate.Origin) bool) {
 		origin := localstate.Origin{Authors: in.authors, Tree: in.attr.Tree}
 		in.mu.Unlock()
 		if fenced(in.ino, origin) {
-			e.v.writer.loseSession(in, Loss{Err: e.cause()})
+			e.setAside(in)
 		}
 	}
 }
 
-// prepare drops what the next session must not store: all if the metadata were replaced meanwhile,
-// and else the changes in trees that this machine has lost.
+// setAside sends a file's uncommitted bytes to its copy. That needs a journal.
+func (e expiry) setAside(in *inode) {
+	l := Loss{Ino: in.ino, Err: e.cause()}
+	if e.s.Exclusive {
+		e.v.writer.setAside(l, e.v.state.CopyOf(in.ino))
+	} else {
+		e.v.writer.loseSession(in, l)
+	}
+}
+
+// prepare drops all changes if the metadata were replaced meanwhile. Otherwise it fences those in
+// trees that this machine has lost.
 func (e expiry) prepare(ctx context.Context, next *session.Session) error {
 	switch {
 	case !e.s.Expired():
@@ -88,7 +98,7 @@ func (e expiry) prepare(ctx context.Context, next *session.Session) error {
 	return e.v.state.DropFenced(ctx, e.s, e.cause())
 }
 
-// loseTrees loses the changes in the trees that were taken from this machine.
+// loseTrees fences the changes in the trees that were taken from this machine.
 func (e expiry) loseTrees(ctx context.Context, next *session.Session) error {
 	v := e.v
 	now, err := meta.Do(ctx, next.Meta, &meta.ListOwners{Volume: v.o.Volume})
@@ -115,7 +125,7 @@ func (e expiry) loseTrees(ctx context.Context, next *session.Session) error {
 			return nil
 		}
 		if err == nil && lost[r.Attr.Tree] {
-			v.writer.loseSession(in, Loss{Err: e.cause()})
+			e.setAside(in)
 		}
 		return err
 	})

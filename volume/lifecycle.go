@@ -30,8 +30,10 @@ func New(o Options) (*Volume, error) {
 		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
 		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Left: left, Log: o.Log,
 		Late: o.late, NameOf: v.client.names.of, AuthorOf: v.fences.AuthorOf, Conflict: func(l Loss, kept *localstate.Copy) { v.writer.conflict(l, kept) },
-		LazyNames:    func(dir honeyant.Ino) bool { return v.admission.policies.lazyNames(v.bg, dir) },
-		HeldUp:       func(ctx context.Context, ino honeyant.Ino) bool { return v.writer.heldUp(ctx, ino) },
+		LazyNames: func(dir honeyant.Ino) bool { return v.admission.policies.lazyNames(v.bg, dir) },
+		HeldUp:    func(ctx context.Context, ino honeyant.Ino) bool { return v.writer.heldUp(ctx, ino) },
+		LoseNames: v.loseNames, NameLost: v.fences.NameLost, SetLosersAside: v.setLosersAside,
+		LeftOut: v.losses.record, SetAside: func(l Loss, kept *localstate.Copy) { v.writer.setAside(l, kept) },
 		NeedNoUpload: files{v}.needNoUpload, EndLogs: func() { v.writer.logs.endAll() },
 		UnlistLogs: func(ctx context.Context, inos []honeyant.Ino) { v.writer.logs.unlistFiles(ctx, inos) },
 	})

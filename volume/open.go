@@ -14,7 +14,11 @@ import (
 // Open opens a regular file. Reads see everything that was closed or fsynced before, on any
 // machine. The caller must always release the File.
 func (v *Volume) Open(ctx context.Context, ino honeyant.Ino, f OpenFlags) (*File, error) {
-	if err := v.client.checkCaller(ctx); err != nil {
+	check := v.client.checkReader
+	if f.Write {
+		check = v.client.checkCaller
+	}
+	if err := check(ctx); err != nil {
 		return nil, err
 	}
 	if f.Append || f.Write && v.state.Locking(ino) {

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
+	format "github.com/honeyant/honeyant/rpc/wire"
 	"github.com/honeyant/honeyant/volume"
 	"github.com/honeyant/honeyant/volume/volumetest"
 )
@@ -34,9 +35,13 @@ type silence struct {
 }
 
 func withSilence(t *testing.T, name string, test func(*silence)) {
+	withSilenceAt(t, format.Newest, name, test)
+}
+
+func withSilenceAt(t *testing.T, level format.Level, name string, test func(*silence)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &silence{T: t, c: synclogtest.NewCluster(t, 2, 1<<30)}
+			s := &silence{T: t, c: synclogtest.NewClusterAt(t, 2, 1<<30, level)}
 			s.start(func(o *remote.Options) {
 				o.Local = func() (*meta.Leader, bool) { return s.c.Leader, !s.cut.Load() }
 			})
@@ -326,7 +331,6 @@ func TestConflictsExposeNothing(t *testing.T) {
 
 // The holder is this process, and its parent stands for an unrelated program.
 func TestLostLockCostsOnlyItsHoldersWrites(t *testing.T) {
-	as := func(pid int) context.Context { return context.WithValue(bg, volume.ThreadKey{}, uint32(pid)) }
 	large := string(pattern(300_000, 1))
 	withSilence(t, "", func(s *silence) {
 		lock, f := posixLock(uint64(os.Getpid()), true), create(s, s.a, "lock")
@@ -352,7 +356,10 @@ func TestLostLockCostsOnlyItsHoldersWrites(t *testing.T) {
 			s.ok(s.b.SetLock(bg, f.Ino(), posixLock(1, true), false))
 		})
 		s.ok(<-waiting)
-		s.has(map[string]string{"lock": "", "d/old": "original.", "d/unrelated0": "small", "d/unrelated1": large, "d/waiting": ""})
+		s.has(map[string]string{
+			"lock": "", "d/old": "original.", "d/unrelated0": "small", "d/unrelated1": large, "d/waiting": "",
+			keptAs + "old": "original.small" + large, keptAs + "childN": "small" + large, keptAs + "unknownN": "small" + large,
+		})
 		if f.Fenced() == nil || len(s.a.LostWrites()) < 5 {
 			s.Errorf("fenced: %v; losses: %v", f.Fenced(), s.a.LostWrites())
 		}
@@ -377,7 +384,7 @@ func TestLostTreeCostsOnlyItsFiles(t *testing.T) {
 			_, err := volume.OwnersOf(s.b).Take(bg, s.dir, "", false)
 			s.ok(err)
 		})
-		s.has(map[string]string{"d/old": "original.", "kept/new": large})
+		s.has(map[string]string{"d/old": "original.", "kept/new": large, keptAs + "new": large})
 	})
 }
 

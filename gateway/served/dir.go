@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
+	"github.com/honeyant/honeyant/internal/door"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -25,12 +26,15 @@ const (
 	maxUserRequests = MaxRequests / 4
 
 	enterDeadline = 10 * time.Second // to find a place and open the directory
+
+	announceEvery = time.Second
 )
 
 // Dir is a directory that is served. Made by New; safe for concurrent use.
 type Dir struct {
 	path   string
 	below  atomic.Pointer[device] // what the directory was on when it was last served
+	told   atomic.Int64           // when door.Serve was last called, in Unix nanoseconds
 	places chan struct{}
 	users  *userRequests // a pointer, so that Dir stays comparable
 }
@@ -74,7 +78,17 @@ func (d *Dir) open() (*os.File, error) {
 		dir.Close()
 		return nil, err
 	}
+	d.announce(dir)
 	return dir, nil
+}
+
+// announce keeps one user's conflict from fencing all. It repeats that for a restarted daemon.
+func (d *Dir) announce(dir *os.File) {
+	now := time.Now()
+	if d.below.Load().colony && now.Sub(time.Unix(0, d.told.Load())).Abs() >= announceEvery {
+		d.told.Store(now.UnixNano())
+		_ = door.Serve(dir) // the request's own calls tell what is wrong
+	}
 }
 
 // checkMounted fails if a colony was mounted and is gone: files would land below its mount point.

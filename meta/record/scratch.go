@@ -9,6 +9,7 @@ const (
 	XattrSocket     = "user.honeyant.socket"     // get: the path of the daemon's socket
 	XattrConfigured = "user.honeyant.configured" // get: exists on a directory with settings of its own
 	XattrUpload     = "user.honeyant.upload"     // get: stores a file's bytes; see PutPrefix
+	XattrServer     = "user.honeyant.server"     // get: the caller is not fenced for a lost name
 
 	// Between these two, the removals of the calling thread do not wait for the leader.
 	XattrBatch    = "user.honeyant.batch"     // get: begins a batch

@@ -150,6 +150,9 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	if !ap.held.leasesValid(s) || !meta.ReadOnly(op) && ap.held.inodes.left() < 2 || ap.flusher.metadataFullFor(op) {
 		return evaluation{}
 	}
+	if err := ap.o.refuseLoser(op, by); err != nil {
+		return evaluation{done: true, err: err}
+	}
 	if w == hidden {
 		if err := putLost(ctx); err != nil {
 			return evaluation{done: true, err: err}
@@ -260,7 +263,7 @@ func (ap *applier) asSetAttr(op *meta.Allocate) meta.Op {
 
 // authorsOf returns who makes a change. It may read /proc.
 func (ap *applier) authorsOf(ctx context.Context, op meta.Op) fence.Authors {
-	if op.Code() == meta.CodeCommit || ap.o.AuthorOf == nil {
+	if commit, ok := op.(*meta.Commit); ok && !commit.Append || ap.o.AuthorOf == nil {
 		by, _ := ctx.Value(AuthorsKey{}).(fence.Authors)
 		return by
 	}

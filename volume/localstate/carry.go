@@ -9,8 +9,8 @@ import (
 	"github.com/honeyant/honeyant/volume/session"
 )
 
-// A session may expire while its journal still has changes. The next session takes them over,
-// except those that relied on a lock or an owned directory that is lost. Until the rest is flushed,
+// A session may expire while its journal still has changes. The next session takes them over, and
+// sets those aside that relied on a lock or an owned directory that is lost. Until all are flushed,
 // no call uses the new session's exclusive leases.
 
 // MarkFenced marks the records of an ended session for which fenced is true. It calls fenced
@@ -29,33 +29,21 @@ func (fl *flusher) MarkFenced(fenced func(honeyant.Ino, Origin) bool) {
 	}
 }
 
-// DropFenced waits for the outcome of the ended session's last Flush. It then drops the marked
-// records and those that build on them, and reports their loss.
+// DropFenced waits for the outcome of the ended session's last Flush. It then sets aside the marked
+// records and those that build on them, and reports that.
 func (fl *flusher) DropFenced(ctx context.Context, s *session.Session, cause error) error {
 	if err := fl.sending.Take(ctx); err != nil {
 		return err
 	}
 	defer fl.sending.Give()
-	j := fl.journal
-	fl.mu.Lock()
-	fenced := map[*record]honeyant.Kind{}
-	for _, r := range j.records {
-		if r.fenced {
-			fenced[r] = honeyant.Fenced
-		}
-	}
-	lost := j.markLost(fl.held.shadow, 0, fenced)
-	fl.mu.Unlock()
-	fl.tellLost(lost, cause)
+	fl.setFencedAside(s, cause)
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
 	if fl.held.owner != s {
 		return nil
 	}
+	j := fl.journal
 	j.notes.write().Flush(handover.Flush{}) // its slot means nothing in the next session
-	for _, r := range lost {
-		j.settle(s, r)
-	}
 	j.sent = 0
 	j.resend = 0
 	j.takeOff(0)

@@ -24,6 +24,8 @@ type flusher struct {
 
 	mu        *spin.Mutex // the State's lock; guards what follows
 	unagreed  unagreed
+	copies    copies // for the fencing in progress
+	revivals  revivals
 	fullUntil time.Time // until then, changes that need metadata space go to the leader
 
 	flushes, lost atomic.Uint64 // batches sent, changes lost

@@ -26,7 +26,7 @@ func (fl *flusher) unleased(batch []*record) (some []*record) {
 	defer fl.mu.Unlock()
 	lost := func(t meta.Touched) bool { return fl.held.unleased[t.Ino] }
 	for _, r := range batch {
-		if r.copy != nil || r.seq <= fl.journal.carried || slices.ContainsFunc(r.touched, lost) {
+		if r.copy != nil || r.aside || r.seq <= fl.journal.carried || slices.ContainsFunc(r.touched, lost) {
 			some = append(some, r)
 		}
 	}
@@ -55,7 +55,9 @@ func (fl *flusher) lateFlush(s *session.Session, batch []*record) *meta.Flush {
 		rec := r.rec
 		premise := *r.premise
 		premise.Awaited = r.awaited
-		premise.Dir, premise.Name = fl.o.NameOf(premise.Subject.Ino)
+		if premise.Name == "" {
+			premise.Dir, premise.Name = fl.o.NameOf(premise.Subject.Ino)
+		}
 		commit, _ := rec.Op.(*meta.Commit)
 		switch {
 		case r.copy != nil && r.copy.ino != 0:
@@ -77,6 +79,8 @@ func conflictsOf(batch []*record, reply *meta.FlushReply, refused map[*record]ho
 	if reply.Conflict != nil {
 		all = []meta.Conflict{*reply.Conflict}
 		all[0].Index = uint32(len(batch) - 1)
+		last := batch[len(batch)-1] // this leader does not say why it has left a removal out
+		all[0].Lost = mayLock(last.rec.Op) && !isRemoval(last.rec.Op) && !last.awaited && !last.aside
 	}
 	for _, k := range all {
 		switch {
@@ -122,6 +126,7 @@ func (fl *flusher) resolveAll(s *session.Session, batch []*record, conflicts []m
 	for _, n := range notices {
 		fl.o.Conflict(n.loss, n.kept)
 	}
+	fl.fenceLosers(s, batch, conflicts)
 	if len(stale) > 0 {
 		fl.returner.startReturn(s, stale)
 	}
@@ -154,9 +159,10 @@ func (fl *flusher) resolve(r *record, k *meta.Conflict) (notices []notice) {
 		next.copy = cmp.Or(next.copy, r.copy)
 		next.copy.ino = cmp.Or(next.copy.ino, k.Copy)
 	}
-	if told || r.awaited || k.Needless {
+	if told || r.aside || r.awaited || k.Needless {
 		return nil
 	}
+	fl.revive(r)
 	fl.lost.Add(1)
 	for _, l := range lossesOf([]*record{r}) {
 		notices = append(notices, notice{l, r.copy})
@@ -201,7 +207,7 @@ func (fl *flusher) CommitAside(s *session.Session, op *meta.Commit, was meta.See
 	}
 	// It names no inode, so that no later process applies it to the original.
 	r := fl.journal.newRecord(s, meta.Local{Op: meta.Redirect(op, 0), Now: honeyant.TimeOf(time.Now())}, nil)
-	r.premise = &meta.Premise{Subject: was, Broken: true}
+	r.premise = &meta.Premise{Subject: was, Broken: true, Fenced: to.fenced}
 	r.copy = to
 	fl.journal.notes.record(r, nil, 0)
 	fl.journal.push(r)

@@ -39,6 +39,11 @@ func (n *notes) record(r *record, base map[honeyant.Ino]uint64, request uint64) 
 	n.write().Change(&handover.Change{JournalRecord: r.rec, Touched: r.touched, Request: request, Seq: r.seq})
 }
 
+// rewrite replaces the note of a record whose operation has changed.
+func (n *notes) rewrite(r *record) {
+	n.write().Change(&handover.Change{JournalRecord: r.rec, Touched: r.touched, Seq: r.seq})
+}
+
 // settle deletes the note of a record that is applied or lost.
 func (n *notes) settle(r *record) {
 	if n.ledger == nil {

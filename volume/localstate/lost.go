@@ -39,7 +39,13 @@ func decidedBy(batch []*record, reply *meta.FlushReply) (these []*record, refuse
 
 // tellLost reports a loss on each file and directory that the records changed, which also drops its
 // uncommitted bytes. Call it before waking those who wait for the records.
-func (fl *flusher) tellLost(lost []*record, err error) {
+func (fl *flusher) tellLost(lost []*record, err error) { fl.tellWith(lost, err, fl.o.Files.Lose) }
+
+// tellWith is tellLost with another way to report.
+func (fl *flusher) tellWith(lost []*record, err error, tell func(losses.Loss)) {
+	fl.mu.Lock()
+	fl.revive(lost...)
+	fl.mu.Unlock()
 	for _, r := range lost {
 		// A repeated removal could hit a name that another machine has made since.
 		if r.request != 0 && (r.refused || namesFile(r.rec.Op)) {
@@ -50,7 +56,7 @@ func (fl *flusher) tellLost(lost []*record, err error) {
 	lost = slices.DeleteFunc(slices.Clone(lost), func(r *record) bool { return r.awaited && r.refused })
 	for _, l := range lossesOf(lost) {
 		l.Err = honeyant.E("volume.Flush", honeyant.KindOf(err), fmt.Sprintf("inode %d", l.Ino), err)
-		fl.o.Files.Lose(l)
+		tell(l)
 	}
 	fl.lost.Add(uint64(len(lost)))
 }
@@ -176,6 +182,7 @@ func (fl *flusher) LoseAll(s *session.Session) map[honeyant.Ino]losses.Loss {
 	}
 	lost := fl.journal.markAllLost()
 	fl.lost.Add(uint64(len(lost)))
+	fl.revive(lost...)
 	return lossesOf(lost)
 }
 
@@ -198,6 +205,7 @@ func (fl *flusher) discard() {
 // dropHeld drops all state under exclusive leases. mu is held.
 func (fl *flusher) dropHeld() {
 	fl.held.clear()
+	fl.copies = copies{}
 	fl.taker.refused = refusals.Table{}
 	fl.usage.forgetGuesses()
 	fl.returner.writebacks = map[honeyant.Ino]func() bool{}

@@ -73,6 +73,16 @@ type Options struct {
 	// Conflict reports that a change did not take effect. If kept is not nil, the file's
 	// uncommitted bytes belong there. It is called like Files.Lose, and is needed with Late.
 	Conflict func(l losses.Loss, kept *Copy)
+	// SetAside is Conflict for a change that fencing has refused. LeftOut records the loss of such
+	// a change without data, and drops no bytes. Both are needed with Late.
+	SetAside func(l losses.Loss, kept *Copy)
+	LeftOut  func(l losses.Loss)
+	// LoseNames bars the authors of changes whose names are lost, and reports whether there are
+	// any. NameLost is fence.Table.NameLost. SetLosersAside sends the buffered bytes for which that
+	// is true to copies. Only NameLost is called with the lock. All three may be nil.
+	LoseNames      func([]fence.Authors) bool
+	NameLost       func(fence.Authors) bool
+	SetLosersAside func()
 	// LazyNames reports whether a directory is known to have the policy names=lazy. 0 stands for
 	// the volume's default. It must not block, and may be nil.
 	LazyNames func(dir honeyant.Ino) bool
@@ -96,5 +106,9 @@ func (o *Options) late() bool { return o.Late != nil && o.Late() }
 // Copy is the file that takes this machine's changes of a file which another machine has changed
 // too. The zero value is a copy that the leader has yet to make.
 type Copy struct {
-	ino honeyant.Ino // guarded by the State's lock
+	fenced bool // it takes changes that fencing has refused
+
+	// Guarded by the State's lock.
+	ino   honeyant.Ino
+	begun bool // a fenced record has data for it
 }

@@ -25,7 +25,8 @@ type record struct {
 
 	premise *meta.Premise // nil if an earlier process made it
 	origin  Origin
-	fenced  bool  // it relied on a lock or a tree that is lost
+	fenced  bool  // it relied on a lock, a tree or a name that is lost
+	aside   bool  // so it has been rewritten; see aside.go
 	copy    *Copy // if set, it changes that file instead
 	skipped bool  // it had a conflict, and did not leave the versions in touched
 }
@@ -37,4 +38,4 @@ type Origin struct {
 }
 
 // applied reports whether an acknowledged record has changed the inodes that it touched.
-func (r *record) applied() bool { return !r.lost && !r.skipped && r.copy == nil }
+func (r *record) applied() bool { return !r.lost && !r.skipped && !r.aside && r.copy == nil }

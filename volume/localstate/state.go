@@ -89,6 +89,9 @@ func New(options Options) *State {
 	}
 	left := handover.Take(&o.Left, o.Ledger)
 	st.inherited = left.Journal
+	for _, dir := range left.Revived {
+		fl.revivals.dirs.Store(dir, nil)
+	}
 	st.requests.resume(o.Ledger, left.Requests)
 	st.flusher.discard()
 	st.journal.notes.ledger = o.Ledger // set after clear, so that Adopt finds its notes
@@ -254,6 +257,9 @@ func (st *State) change(ctx context.Context, s *session.Session, op meta.Op) (me
 	}
 	inos, err := st.prepareChange(ctx, s, op)
 	defer st.endChange(op, inos)
+	if err == nil { // the flush may have found that its program has lost a name
+		err = st.o.refuseLoser(op, st.applier.authorsOf(ctx, op))
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -70,6 +70,12 @@ func (l *log) Verify(context.Context) error {
 // It ends with the test.
 func NewCluster(tb testing.TB, nodes int, capacity int64) *Cluster {
 	tb.Helper()
+	return NewClusterAt(tb, nodes, capacity, wire.Newest)
+}
+
+// NewClusterAt is NewCluster with a leader that evaluates at the given format level.
+func NewClusterAt(tb testing.TB, nodes int, capacity int64, level wire.Level) *Cluster {
+	tb.Helper()
 	state, err := meta.OpenState(kvtest.NewMem())
 	if err != nil {
 		tb.Fatal(err)
@@ -89,12 +95,12 @@ func NewCluster(tb testing.TB, nodes int, capacity int64) *Cluster {
 			tb.Error(err)
 		}
 	})
-	c.found(tb)
+	c.found(tb, level)
 	return c
 }
 
 // found gives the cluster its identity, its nodes and its stores.
-func (c *Cluster) found(tb testing.TB) {
+func (c *Cluster) found(tb testing.TB, level wire.Level) {
 	tb.Helper()
 	ctx := context.Background()
 	for {
@@ -106,7 +112,7 @@ func (c *Cluster) found(tb testing.TB) {
 			tb.Fatal(err)
 		}
 	}
-	must(tb, c.Leader.Direct(), meta.RaiseLevel(wire.Newest).(*meta.PutSetting))
+	must(tb, c.Leader.Direct(), meta.RaiseLevel(level).(*meta.PutSetting))
 	hash := sha256.Sum256([]byte("token"))
 	token := meta.Token{Hash: hash[:], Name: "token", Expires: honeyant.TimeOf(time.Now().Add(1000 * time.Hour)), Left: 1000}
 	must(tb, c.Leader.Direct(), &meta.AddToken{Token: token})

@@ -10,6 +10,8 @@ type ancestry struct {
 	id     uint32
 	parent *ancestry // may be nil
 	read   time.Time
+
+	group, user string // as in process
 }
 
 // pid returns 0 for an unknown process.
@@ -41,7 +43,7 @@ func (f *families) of(thread uint32, depth int) *ancestry {
 	if p == nil {
 		return nil
 	}
-	a = &ancestry{id: p.id, parent: f.of(p.parent, depth-1), read: time.Now()}
+	a = &ancestry{id: p.id, parent: f.of(p.parent, depth-1), read: time.Now(), group: p.group, user: p.user}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.byThread == nil || len(f.byThread) >= maxCleared {

@@ -6,20 +6,22 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// Authors are the programs that made a change, as far as they may have relied on a lock. That is
-// decided when they make it: by the time the lock is lost, they may have ended. Nil means none.
-// A list is never modified.
+// Authors are the programs that made a change, and the locks on which they may have relied. That is
+// decided when they make it: by the time a lock or a name is lost, they may have ended. Nil means
+// none. A list is never modified.
 type Authors []author
 
 type author struct {
 	process *ancestry    // nil: unknown
 	lock    honeyant.Ino // the file that it or an ancestor had locked; 0: none
+	number  uint64       // of its last change; rises with each
+	free    bool         // no lock was in use on the machine
 }
 
 // anyLock stands for several files, or an unknown one.
 const anyLock = ^honeyant.Ino(0)
 
-// maxAuthors bounds a list. A longer one counts as Unknown.
+// maxAuthors bounds a list. A longer one loses an author that is free, or counts as Unknown.
 const maxAuthors = 64
 
 // Unknown may have relied on any lock.
@@ -28,10 +30,22 @@ var Unknown = Authors{{lock: anyLock}}
 // With returns the union of two lists.
 func (a Authors) With(more Authors) Authors {
 	for _, one := range more {
-		same := func(other author) bool { return other.lock == one.lock && other.process.pid() == one.process.pid() }
-		if !slices.ContainsFunc(a, same) {
+		n := slices.IndexFunc(a, func(other author) bool {
+			return other.lock == one.lock && other.free == one.free && other.process.pid() == one.process.pid()
+		})
+		switch {
+		case n < 0:
 			a = append(slices.Clip(a), one)
+		case a[n].number >= one.number:
+		case len(a) == 1 && len(more) == 1:
+			a = more
+		default:
+			a = slices.Clone(a)
+			a[n] = one
 		}
+	}
+	if n := slices.IndexFunc(a, func(by author) bool { return by.free }); len(a) > maxAuthors && n >= 0 {
+		a = slices.Delete(slices.Clone(a), n, n+1)
 	}
 	if len(a) > maxAuthors {
 		return Unknown
@@ -44,25 +58,27 @@ func (a Authors) Locking() bool {
 	return slices.ContainsFunc(a, func(by author) bool { return by.lock != 0 })
 }
 
-// AuthorOf returns the author of a change that a thread makes now. It reads /proc only while locks
-// are in use, and once a second for each thread. Hold no lock.
+// AuthorOf returns the author of a change that a thread makes now. It reads /proc once a second for
+// each thread. Hold no lock.
 func (t *Table) AuthorOf(thread uint32) Authors {
 	if thread == 0 {
 		return Unknown
 	}
-	if t.locking.Load() == 0 {
+	by := author{process: t.families.of(thread, maxAncestors), number: t.changes.Add(1), free: t.locking.Load() == 0}
+	switch {
+	case by.process == nil && by.free:
 		return nil
-	}
-	by := author{process: t.families.of(thread, maxAncestors)}
-	if by.process == nil {
+	case by.process == nil:
 		return Unknown
+	case by.free:
+		return Authors{by}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for p := by.process; p != nil; p = p.parent {
 		for ino := range t.lockers[p.id] {
 			if by.lock != 0 && by.lock != ino {
-				return Unknown
+				ino = anyLock
 			}
 			by.lock = ino
 		}
@@ -77,6 +93,9 @@ func (t *Table) Relied(lost map[honeyant.Ino]bool) func(Authors) bool {
 	j := t.newJudge(nil)
 	t.mu.Unlock()
 	relied := func(by author) bool {
+		if by.free {
+			return false
+		}
 		if lost[by.lock] || by.lock == anyLock && len(lost) > 0 {
 			return true
 		}

@@ -1,5 +1,6 @@
 // Package fence keeps out the programs that have lost a file lock, since another machine may be
-// working under that lock by now. The same goes for a tree that their machine no longer owns.
+// working under that lock by now. The same goes for a tree that their machine no longer owns,
+// and for a name that another machine has won.
 //
 // A descriptor is fenced, for good, if the lost lock was taken through it or a barred process
 // opened it. A process is barred while it or an ancestor has the lock's descriptor open.
@@ -54,9 +55,12 @@ func (d *Descriptor) State() State { return State(d.state.Load()) }
 // Table has the descriptors of a volume. The zero Table is empty. Safe for concurrent use.
 type Table struct {
 	era      atomic.Uint64
-	fenced   atomic.Int64 // descriptors that are not Clear
-	locking  atomic.Int64 // descriptors with lockers
+	fenced   atomic.Int64  // descriptors that are not Clear
+	locking  atomic.Int64  // descriptors with lockers
+	changes  atomic.Uint64 // numbers the authors
 	families families
+
+	standings standings
 
 	judging sync.RWMutex // held by Lose, so that it misses no descriptor; taken before mu
 

@@ -13,6 +13,8 @@ import (
 type process struct {
 	dir        proc.Process
 	id, parent uint32
+	group      string // its process group
+	user       string // all its user IDs
 
 	read   bool             // its descriptors
 	mounts map[uint64][]int // the mount IDs of its open inodes; nil: the kernel does not tell
@@ -24,7 +26,10 @@ func readProcess(thread uint32) *process {
 	if status == "" || strings.HasPrefix(status.Text("State"), "Z") {
 		return nil
 	}
-	return &process{dir: proc.Of(thread), id: uint32(status.Number("Tgid", 10)), parent: uint32(status.Number("PPid", 10))}
+	return &process{
+		dir: proc.Of(thread), id: uint32(status.Number("Tgid", 10)), parent: uint32(status.Number("PPid", 10)),
+		group: strings.Clone(status.Text("NSpgid")), user: strings.Clone(status.Text("Uid")),
+	}
 }
 
 // hasOpen reports whether the process has a descriptor of a file. That is not known before Linux

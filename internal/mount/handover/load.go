@@ -21,6 +21,7 @@ type State struct {
 	Requests Requests
 	Content  map[honeyant.Ino]Content
 	Losses   []honeyant.Ino // files with a loss that no program has been told of
+	Revived  []honeyant.Ino // directories that have their second generation
 	Bytes    *Bytes         // nil if there are none
 	Mounts   map[uint32]*MountState
 
@@ -30,7 +31,8 @@ type State struct {
 // Load reads the records in l, which may be nil. connections are the mounts that still exist.
 func Load(l *ledger.Ledger, bytes *Bytes, connections ...uint32) *State {
 	s := &State{
-		Locks: LoadLocks(l), Journal: LoadJournal(l), Requests: LoadRequests(l), Losses: loadLosses(l),
+		Locks: LoadLocks(l), Journal: LoadJournal(l), Requests: LoadRequests(l),
+		Losses: loadMarked(l, kindLoss), Revived: loadMarked(l, kindRevived),
 		Content: map[honeyant.Ino]Content{}, Bytes: bytes, Mounts: map[uint32]*MountState{}, ledger: l,
 	}
 	if value, ok := l.Get(ledger.Key{Kind: kindSession}); ok && wire.Receive(value, sessionFields(&s.Session)) != nil {
@@ -181,8 +183,8 @@ func LoadRequests(l *ledger.Ledger) Requests {
 	return all
 }
 
-func loadLosses(l *ledger.Ledger) (all []honeyant.Ino) {
-	for ino := range l.All(kindLoss, 0) {
+func loadMarked(l *ledger.Ledger, kind uint16) (all []honeyant.Ino) {
+	for ino := range l.All(kind, 0) {
 		all = append(all, honeyant.Ino(ino))
 	}
 	return all

@@ -26,6 +26,7 @@ const (
 	kindRequest = 22 // position in a ring: Request
 	kindContent = 23 // inode: Content
 	kindLoss    = 24 // inode: empty; it has a loss that no program has been told of
+	kindRevived = 25 // directory: empty; it has its second generation, since a removal was undone
 )
 
 // unbounded is the limit of a record's lists and texts. A record notes what has happened already,

@@ -110,6 +110,9 @@ func (w Writer) DropContent(ino honeyant.Ino) { w.drop(kindContent, uint64(ino))
 // Loss records whether a file has a loss that no program has been told of.
 func (w Writer) Loss(ino honeyant.Ino, untold bool) { w.mark(kindLoss, uint64(ino), untold) }
 
+// Revived records whether a directory has its second generation.
+func (w Writer) Revived(dir honeyant.Ino, second bool) { w.mark(kindRevived, uint64(dir), second) }
+
 // keptRequests is the number of calls that the ledger remembers.
 const keptRequests = 4096
 

@@ -19,9 +19,15 @@ import (
 // NewCluster is volumetest.NewCluster at the newest format level, with Logs and their replay.
 func NewCluster(tb testing.TB, nodes int, capacity int64) *volumetest.Cluster {
 	tb.Helper()
-	c := volumetest.NewCluster(tb, nodes, capacity)
+	return NewClusterAt(tb, nodes, capacity, wire.Newest)
+}
+
+// NewClusterAt is NewCluster at another format level.
+func NewClusterAt(tb testing.TB, nodes int, capacity int64, level wire.Level) *volumetest.Cluster {
+	tb.Helper()
+	c := volumetest.NewClusterAt(tb, nodes, capacity, level)
 	logs := &Logs{chunks: c.Chunks, copies: map[place]*logCopy{}}
-	c.Level, c.SyncLogs = wire.Newest, logs
+	c.Level, c.SyncLogs = level, logs
 	s, err := maintenance.Start(context.Background(), maintenance.Options{
 		Meta: c.Leader.Direct(), Data: c.Chunks, Map: c.Map, Logs: c.Leader, SyncLogs: logs,
 		Steer: func(worker.Job) (bool, float64) { return true, 0 }, // replays are no job, so they run

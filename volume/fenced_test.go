@@ -1,0 +1,373 @@
+package volume_test
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
+	format "github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/volume/localstate"
+)
+
+const keptAs = ".conflicts/0/N-"
+
+// atBothLevels runs a test with small and large files, also under a leader that knows no fenced
+// records.
+func atBothLevels(t *testing.T, test func(s *silence, data string)) {
+	for _, level := range []format.Level{feature.LateChanges, format.Newest} {
+		for _, data := range []string{"small", string(pattern(300_000, 1))} {
+			withSilenceAt(t, level, fmt.Sprint("level ", level, ", ", len(data), " bytes"), func(s *silence) { test(s, data) })
+		}
+	}
+}
+
+// loseLock runs work under a lock, which b takes while a is silent.
+func (s *silence) loseLock(work func()) {
+	f := create(s, s.a, "lock")
+	s.ok(s.a.SetLock(bg, f.Ino(), posixLock(1, true), false))
+	beginRun(s, s.a, s.dir)
+	work()
+	s.away(5*time.Second, func() { s.ok(s.b.SetLock(bg, f.Ino(), posixLock(2, true), false)) })
+}
+
+// namesCopies checks that the record of losses names so many copies.
+func (s *silence) namesCopies(want int) {
+	s.Helper()
+	got := 0
+	for _, l := range s.recorded() {
+		if l.Kind == meta.LossConflict && strings.HasPrefix(l.Path, "/d/") && strings.Contains(l.Detail, " in /.conflicts/") {
+			got++
+		}
+	}
+	if got < want {
+		s.Errorf("%d copies are on record, want %d: %v", got, want, s.recorded())
+	}
+}
+
+func TestFencedBytesAreKept(t *testing.T) {
+	type files = map[string]string
+	none := volume.OpenFlags{}
+	for name, work := range map[string]func(s *silence, data string) files{
+		"create": func(s *silence, data string) files {
+			s.put(bg, s.a, s.dir, "new", data, none)
+			return files{keptAs + "new": data}
+		},
+		"tree": func(s *silence, data string) files {
+			sub := mkdir(s, s.a, mkdir(s, s.a, s.dir, "top"), "sub")
+			s.put(bg, s.a, sub, "tmp", data, none)
+			s.ok(s.a.Rename(bg, &meta.Rename{OldParent: sub, OldName: "tmp", NewParent: sub, NewName: "f"}))
+			return files{keptAs + "top/sub/f": data}
+		},
+		"rewrite": func(s *silence, data string) files {
+			s.put(bg, s.a, s.dir, "old", data, volume.OpenFlags{Truncate: true})
+			return files{keptAs + "old": data}
+		},
+		"append": func(s *silence, data string) files {
+			s.put(bg, s.a, s.dir, "old", data, volume.OpenFlags{Append: true})
+			return files{keptAs + "old": "original." + data}
+		},
+		"replace": func(s *silence, data string) files {
+			s.put(bg, s.a, s.dir, "tmp", data, none)
+			s.rename(s.a, "tmp", "old")
+			return files{keptAs + "old": data}
+		},
+		"link": func(s *silence, data string) files {
+			_, err := s.a.Link(bg, save(s, s.a, s.dir, "tmp", []byte(data)), s.dir, "new")
+			s.ok(errors.Join(err, s.a.Unlink(bg, s.dir, "tmp")))
+			return files{keptAs + "new": data}
+		},
+		"remove and create": func(s *silence, data string) files {
+			s.ok(s.a.Unlink(bg, s.dir, "old"))
+			s.put(bg, s.a, s.dir, "old", data, none)
+			return files{keptAs + "old": data}
+		},
+		"move into a new directory": func(s *silence, data string) files {
+			sub := mkdir(s, s.a, s.dir, "sub")
+			s.ok(s.a.Rename(bg, &meta.Rename{OldParent: s.dir, OldName: "old", NewParent: sub, NewName: "old"}))
+			s.put(bg, s.a, sub, "new", data, none)
+			return files{keptAs + "sub/new": data}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atBothLevels(t, func(s *silence, data string) {
+				var want files
+				s.loseLock(func() { want = work(s, data) })
+				want["lock"], want["d/old"] = "", "original."
+				s.has(want)
+				s.namesCopies(1)
+				if s.a.Sync(bg) == nil {
+					s.Error("the sync succeeds")
+				}
+			})
+		})
+	}
+}
+
+func TestFsyncTellsOfFencedBytes(t *testing.T) {
+	atBothLevels(t, func(s *silence, data string) {
+		results := make(chan error, 2)
+		s.loseLock(func() {
+			s.cut.Store(true)
+			for _, name := range []string{"old", "new"} {
+				_, f, err := s.a.Create(bg, volume.NewNode{Parent: s.dir, Name: name}, volume.OpenFlags{Write: true, Truncate: true}, false)
+				s.ok(err)
+				write(s, f, []byte(data), 0)
+				go func() { results <- f.Fsync(bg, false) }()
+			}
+		})
+		kindIs(s.T, <-results, honeyant.Unavailable)
+		kindIs(s.T, <-results, honeyant.Unavailable)
+		s.has(map[string]string{"lock": "", "d/old": "original.", keptAs + "old": data, keptAs + "new": data})
+	})
+}
+
+// script is a shell in a process group of its own, with two commands that it has started.
+type script struct {
+	t        *testing.T
+	shell    *exec.Cmd
+	commands [2]int
+}
+
+func startScript(t *testing.T) *script {
+	s := &script{t: t, shell: exec.Command("sh", "-c", "sleep 600 & echo $!; sleep 600 & echo $!; wait; exec sleep 600")}
+	s.shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	out, err := s.shell.StdoutPipe()
+	if err == nil {
+		err = s.shell.Start()
+	}
+	if err == nil {
+		t.Cleanup(s.end)
+		_, err = fmt.Fscan(bufio.NewReader(out), &s.commands[0], &s.commands[1])
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// endCommand returns once the shell has seen the end of its first command.
+func (s *script) endCommand() {
+	err := syscall.Kill(s.commands[0], syscall.SIGKILL)
+	for err == nil {
+		err = syscall.Kill(s.commands[0], 0)
+	}
+}
+
+func (s *script) end() {
+	if s.shell.ProcessState == nil {
+		_ = syscall.Kill(-s.shell.Process.Pid, syscall.SIGKILL) // Wait would hang if that failed
+		_ = s.shell.Wait()                                      // it was killed
+	}
+}
+
+func as(pid int) context.Context { return context.WithValue(bg, volume.ThreadKey{}, uint32(pid)) }
+
+// bulk makes the next changes of names by a thread late.
+func (s *silence) bulk(ctx context.Context) {
+	for n := range 4 {
+		name := fmt.Sprint("bulk", n)
+		s.ok(errors.Join(s.mkdir(ctx, s.a, name), s.a.Rmdir(ctx, s.dir, name)))
+	}
+}
+
+func (s *silence) mkdir(ctx context.Context, v *volume.Volume, name string) error {
+	_, err := v.Make(ctx, volume.NewNode{Parent: s.dir, Name: name, Mode: honeyant.ModeDir | 0o755})
+	return err
+}
+
+// loseName lets a program take a lock by mkdir and go on with work. b then takes the same lock.
+func (s *silence) loseName(ctx context.Context, work func()) {
+	s.bulk(ctx)
+	s.ok(s.mkdir(ctx, s.a, "lock"))
+	s.cut.Store(true)
+	work()
+	s.away(2*time.Second, func() { s.ok(s.mkdir(bg, s.b, "lock")) })
+}
+
+// fenced checks whether the changes of processes are refused. All of them may read.
+func (s *silence) fenced(want bool, pids ...int) {
+	s.Helper()
+	for _, pid := range pids {
+		err := s.mkdir(as(pid), s.a, "probe")
+		if got := errors.Is(err, localstate.ErrNameLost); got != want || !got && err != nil {
+			s.Fatalf("process %d: %v; want it fenced: %v", pid, err, want)
+		}
+		if err == nil {
+			s.ok(s.a.Rmdir(bg, s.dir, "probe"))
+		}
+		f, err := s.a.Open(as(pid), s.old, volume.OpenFlags{Read: true})
+		s.ok(err)
+		closeFile(s, f)
+	}
+}
+
+func TestLoserOfANameIsFenced(t *testing.T) {
+	atBothLevels(t, func(s *silence, data string) {
+		sc := startScript(s.T)
+		loser, other := as(sc.commands[0]), as(sc.commands[1])
+		f, err := s.a.Open(loser, s.old, readWrite)
+		s.ok(err)
+		f.Guard(1, fence.Users{Opener: uint32(sc.commands[0])}, func() {})
+		s.put(loser, s.a, s.dir, "before", data, volume.OpenFlags{})
+		s.loseName(loser, func() {
+			s.put(loser, s.a, s.dir, "old", data, volume.OpenFlags{Append: true})
+			s.put(loser, s.a, s.dir, "after", data, volume.OpenFlags{})
+			s.ok(s.a.Unlink(loser, s.dir, "before"))
+			s.put(other, s.a, s.dir, "unrelated", data, volume.OpenFlags{})
+		})
+		s.fenced(true, sc.commands[0])
+		s.fenced(false, sc.commands[1], sc.shell.Process.Pid)
+		kindIs(s.T, s.a.Rmdir(loser, s.dir, "lock"), honeyant.Unavailable)
+		_, err = f.WriteAt(bg, []byte("mapped"), 0, volume.WriteFlags{Cached: true})
+		kindIs(s.T, err, honeyant.Unavailable)
+		lookup(s, s.b, s.dir, "lock")
+		want := s.tree(s.b, honeyant.RootIno)
+		if _, stays := want["d/before"]; !stays {
+			s.Error("its removal was applied")
+		}
+		s.has(map[string]string{
+			"d/old": "original.", "d/before": want["d/before"], "d/unrelated": data, keptAs + "old": "original." + data, keptAs + "after": data,
+		})
+	})
+}
+
+func TestChangesBeforeALostNameArrive(t *testing.T) {
+	atBothLevels(t, func(s *silence, data string) {
+		loser := as(startScript(s.T).commands[0])
+		s.put(loser, s.a, s.dir, "before", data, volume.OpenFlags{})
+		s.loseName(loser, func() {})
+		s.has(map[string]string{"d/old": "original.", "d/before": data})
+	})
+}
+
+// These calls have passed their check, and wait for the leader while the conflict is found.
+func TestWaitingCallsOfALoserFail(t *testing.T) {
+	for name, call := range map[string]func(*silence, context.Context) error{
+		"rmdir":  func(s *silence, ctx context.Context) error { return s.a.Rmdir(ctx, s.dir, "lock") },
+		"unlink": func(s *silence, ctx context.Context) error { return s.a.Unlink(ctx, s.dir, "old") },
+		"chmod": func(s *silence, ctx context.Context) error {
+			_, err := s.a.SetAttr(ctx, &meta.SetAttr{Ino: s.old, Valid: meta.SetMode})
+			return err
+		},
+	} {
+		for _, after := range []time.Duration{300 * time.Millisecond, 3 * time.Second} {
+			withSilence(t, fmt.Sprint(name, " after ", after), func(s *silence) {
+				loser, result := as(startScript(s.T).commands[0]), make(chan error, 1)
+				s.loseName(loser, func() {
+					time.Sleep(after)
+					go func() { result <- errors.Join(call(s, loser), s.a.Sync(bg)) }()
+					synctest.Wait()
+				})
+				kindIs(s.T, <-result, honeyant.Unavailable)
+				lookup(s, s.b, s.dir, "lock")
+				if lookup(s, s.b, s.dir, "old").Mode&0o777 == 0 {
+					s.Error("the chmod was applied")
+				}
+			})
+		}
+	}
+}
+
+func TestEachKindOfLostNameFences(t *testing.T) {
+	type change func(*silence, context.Context, *volume.Volume) error
+	making := func(n volume.NewNode) change {
+		return func(s *silence, ctx context.Context, v *volume.Volume) error {
+			n.Parent, n.Name = s.dir, "lock"
+			_, err := v.Make(ctx, n)
+			return err
+		}
+	}
+	exclusive := making(volume.NewNode{Mode: honeyant.ModeFile})
+	links := func(s *silence, ctx context.Context, v *volume.Volume) error {
+		_, err := v.Link(ctx, s.old, s.dir, "lock")
+		return err
+	}
+	claims := func(s *silence, ctx context.Context, v *volume.Volume) error {
+		return v.Rename(ctx, &meta.Rename{OldParent: s.dir, OldName: "job", NewParent: s.dir, NewName: fmt.Sprint("job", v.Session())})
+	}
+	removes := func(s *silence, ctx context.Context, v *volume.Volume) error { return v.Unlink(ctx, s.dir, "job") }
+	writing := func(name string) change {
+		return func(s *silence, ctx context.Context, v *volume.Volume) error {
+			s.put(ctx, v, s.dir, name, "data", volume.OpenFlags{})
+			return nil
+		}
+	}
+	for name, c := range map[string]struct {
+		a, b   change
+		fenced bool
+	}{
+		"O_EXCL":                    {exclusive, exclusive, true},
+		"symlink":                   {making(volume.NewNode{Mode: honeyant.ModeSymlink, Target: "t"}), exclusive, true},
+		"link":                      {links, exclusive, true},
+		"rename":                    {claims, claims, true},
+		"unlink":                    {removes, removes, true},
+		"unlink of a moved file":    {removes, claims, true},
+		"unlink of a changed file":  {removes, writing("job"), false},
+		"create without O_EXCL":     {writing("lock"), exclusive, false},
+		"names that do not collide": {removes, exclusive, false},
+	} {
+		withSilence(t, name, func(s *silence) {
+			pid := startScript(s.T).commands[0]
+			save(s, s.a, s.dir, "job", nil)
+			s.ok(s.a.Sync(bg))
+			s.bulk(as(pid))
+			s.ok(c.a(s, as(pid), s.a))
+			s.away(2*time.Second, func() { s.ok(c.b(s, bg, s.b)) })
+			s.fenced(c.fenced, pid)
+		})
+	}
+}
+
+func TestWhoIsFencedForAName(t *testing.T) {
+	withSilence(t, "descendants, until the loser ends", func(s *silence) {
+		sc := startScript(s.T)
+		s.loseName(as(sc.shell.Process.Pid), func() {})
+		s.fenced(true, sc.shell.Process.Pid, sc.commands[1])
+		s.ok(sc.shell.Process.Kill())
+		_, err := sc.shell.Process.Wait()
+		s.ok(err)
+		s.fenced(false, sc.commands[1])
+	})
+	withSilence(t, "the script of a command that has ended", func(s *silence) {
+		sc := startScript(s.T)
+		s.loseName(as(sc.commands[0]), func() {
+			sc.endCommand()
+			s.put(as(sc.commands[1]), s.a, s.dir, "result", "late", volume.OpenFlags{})
+		})
+		s.has(map[string]string{"d/old": "original.", keptAs + "result": "late"})
+		s.fenced(true, sc.shell.Process.Pid, sc.commands[1])
+		s.fenced(false, os.Getpid(), startScript(s.T).commands[0])
+	})
+	withSilence(t, "a script that has ended too", func(s *silence) {
+		sc := startScript(s.T)
+		s.loseName(as(sc.commands[0]), func() {
+			s.put(as(sc.commands[1]), s.a, s.dir, "result", "late", volume.OpenFlags{})
+			sc.endCommand()
+			sc.end()
+		})
+		s.has(map[string]string{"d/old": "original.", keptAs + "result": "late"})
+		s.fenced(false, os.Getpid(), os.Getppid())
+	})
+	withSilence(t, "no server", func(s *silence) {
+		pid := startScript(s.T).commands[0]
+		_, err := s.a.GetXattr(as(pid), s.dir, record.XattrServer)
+		s.ok(err)
+		s.loseName(as(pid), func() { s.put(as(pid), s.a, s.dir, "other", "user", volume.OpenFlags{}) })
+		s.has(map[string]string{"d/old": "original.", "d/other": "user"})
+		s.fenced(false, pid)
+	})
+}

@@ -1,0 +1,63 @@
+package localstate
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/volume/session"
+)
+
+// A program that has seen a late change of a name succeed may take itself for the holder of a lock.
+// If another machine has won that name, none of the program's later changes may reach its place.
+// The leader applies nothing after such a conflict. Before the next Flush, the program is barred
+// and its records are set aside. A change that was on its way is refused where it would enter the
+// journal, or leave for the leader.
+
+// ErrNameLost is the cause of a change that is refused because its program has lost a name.
+var ErrNameLost = errors.New("the program, or one that started it, lost a name to another machine while this one was silent; start it again")
+
+// fenceLosers fences the authors of the batch's records that lost their names.
+func (fl *flusher) fenceLosers(s *session.Session, batch []*record, conflicts []meta.Conflict) {
+	var losers []fence.Authors
+	for _, k := range conflicts {
+		if k.Lost {
+			losers = append(losers, batch[k.Index].origin.Authors)
+		}
+	}
+	if len(losers) == 0 || fl.o.LoseNames == nil || !fl.o.LoseNames(losers) {
+		return
+	}
+	fl.mu.Lock()
+	for _, k := range conflicts {
+		// These inodes have no name outside /.conflicts, so they need no copy.
+		if r := batch[k.Index]; k.Dir != 0 && k.Copy == 0 && r.rec.Op.Code() != meta.CodeLink {
+			fl.copies.add(cmp.Or(r.rec.Ino, r.premise.Subject.Ino))
+		}
+	}
+	for _, r := range fl.journal.after(batch[len(batch)-1]) {
+		r.fenced = r.fenced || fl.o.NameLost(r.origin.Authors)
+	}
+	fl.mu.Unlock()
+	fl.setFencedAside(s, honeyant.E("volume.Fence", honeyant.Unavailable, "", ErrNameLost))
+	fl.o.SetLosersAside()
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	if !s.Over() { // else they also serve the session's end
+		clear(fl.copies)
+	}
+}
+
+// refuseLoser returns the error for a change whose author has lost a name before it. It takes no
+// lock. The kind for a commit is that of any other conflict, which sends it to a copy.
+func (o *Options) refuseLoser(op meta.Op, by fence.Authors) error {
+	if o.NameLost == nil || !o.NameLost(by) || InodeOf(op) == 0 || op.Code() == meta.CodeEndLog {
+		return nil
+	}
+	if op.Code() == meta.CodeCommit {
+		return honeyant.E("volume.Fence", honeyant.Exist, "", ErrNameLost)
+	}
+	return honeyant.E("volume.Fence", honeyant.Unavailable, "", ErrNameLost)
+}
