@@ -17,7 +17,7 @@ import (
 // synchronous writers, since they wait for each write anyway. It also exempts kernel writeback: a
 // lease recall may be waiting for it.
 func (wr *writer) waitForBacklog(ctx context.Context, in *inode, off, n int64) error {
-	if w := in.stuckWriteback(); w != nil {
+	if w := in.queue.stuck(); w != nil {
 		if err := w.await(ctx); err != nil {
 			return fault(ctx, "volume.Write", in.object(), err)
 		}
@@ -239,12 +239,12 @@ func (in *inode) noteAuthors(by fence.Authors) {
 	}
 }
 
-// stuckWriteback returns the oldest writeback if its stores do not answer.
-func (in *inode) stuckWriteback() *writeback {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if len(in.queue.list) > 0 && (in.queue.list[0].stuck || in.queue.list[0].stalled()) {
-		return in.queue.list[0]
+// stuck returns the oldest writeback if its stores do not answer.
+func (q *writebackQueue) stuck() *writeback {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.list) > 0 && (q.list[0].stuck || q.list[0].stalled()) {
+		return q.list[0]
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ func (wr *writer) flushCharged(ctx context.Context) (owed map[honeyant.QuotaID]i
 	var charged []*inode
 	var inos []honeyant.Ino
 	for _, in := range wr.inodes.written() {
-		if id, _ := in.owed(); id != 0 {
+		if id, _ := owedBy(in); id != 0 {
 			charged, inos = append(charged, in), append(inos, in.ino)
 		}
 	}
@@ -29,15 +29,15 @@ func (wr *writer) flushCharged(ctx context.Context) (owed map[honeyant.QuotaID]i
 		if err != nil {
 			return nil, err
 		}
-		if id, bytes := in.owed(); !ended && bytes > 0 {
+		if id, bytes := owedBy(in); !ended && bytes > 0 {
 			owed[id] += bytes
 		}
 	}
 	return owed, nil
 }
 
-// owed returns the file's quota, and by how much its uncommitted bytes will make it grow.
-func (in *inode) owed() (honeyant.QuotaID, int64) {
+// owedBy returns a file's quota, and by how much its uncommitted bytes will make it grow.
+func owedBy(in *inode) (honeyant.QuotaID, int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.attr.Quota, in.size() - int64(in.attr.Size)

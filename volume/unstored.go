@@ -34,7 +34,7 @@ var (
 // so a file whose upload has not failed is late only after a third.
 func (v *Volume) Unstored() (list []Unstored) {
 	for _, in := range v.inodes.written() {
-		f := in.waiting()
+		f := unstoredOf(in)
 		late := v.o.Deadline / 3
 		if f.Stalled {
 			late = localstate.MostLate * v.o.FlushInterval
@@ -51,8 +51,8 @@ func (v *Volume) Unstored() (list []Unstored) {
 	return list
 }
 
-// waiting describes the file's writebacks, if they still matter.
-func (in *inode) waiting() (f Unstored) {
+// unstoredOf describes a file's writebacks, if they still matter.
+func unstoredOf(in *inode) (f Unstored) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.orphaned || len(in.queue.list) == 0 || in.queue.list[0].told {

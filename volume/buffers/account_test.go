@@ -33,7 +33,8 @@ func TestParkedAccountsLeaveRoom(t *testing.T) {
 			t.Fatalf("account %d got %d buffers", n, len(got))
 		}
 		a.Park(true)
-		if all = append(all, got...); a.Try(0) != nil {
+		all = append(all, got...)
+		if a.Try(0) != nil {
 			t.Fatalf("account %d overdraws while it is parked", n)
 		}
 	}
