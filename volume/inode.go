@@ -34,6 +34,7 @@ type inode struct {
 
 	refs  int // calls, Files and writebacks that use it; guarded by inodeTable.mu
 	opens int // Files; guarded by inodeTable.mu
+	mappedUse
 
 	pins    atomic.Int32  // those of its Files that stand for a Pin
 	writers atomic.Int32  // Files that are open for writing
@@ -97,6 +98,8 @@ type inodeTable struct {
 	fences *fence.Table
 	losses *lossLog
 	steps  writebackSteps // of each inode's queue; set by the writer
+
+	mappings mappings
 
 	mu    *spin.Mutex // the volume's lock; guards the maps, and each inode's refs and opens
 	byIno map[honeyant.Ino]*inode

@@ -18,7 +18,7 @@ var layers = map[string][][]string{
 	".": {
 		{"options flags background counters removed recent_names synclog_lost"},
 		{"call"},
-		{"inode inode_attr inode_open changes expect queue lane stalled synclog_file"},
+		{"inode inode_attr inode_open changes expect queue lane stalled mapped synclog_file"},
 		{"policies lazy_names credit admission quota"},
 		{"loader neighbours reader", "place upload flusher closed_files packer commit conflict overdue writeback flush waiting charged buffer append close synclog synclog_keeper synclog_rollback"},
 		{"names", "lock wal_index"},

@@ -137,6 +137,7 @@ func (f *File) created(ctx context.Context, a honeyant.Attr) (honeyant.Attr, *Fi
 func (v *Volume) newFile(in *inode, f OpenFlags) *File {
 	v.inodes.mu.Lock()
 	in.opens++
+	v.inodes.mappings.noteOpen(in)
 	v.inodes.mu.Unlock()
 	v.openings.Add(1)
 	in.mu.Lock()
@@ -235,6 +236,7 @@ func (f *File) giveBack(ctx context.Context) error {
 	if !last {
 		return nil
 	}
+	v.inodes.mappings.noteClose(in)
 	ctx, cancel := v.o.within(context.WithoutCancel(ctx))
 	defer cancel()
 	if err := in.reg.Take(ctx); err != nil {

@@ -43,6 +43,9 @@ func (f *File) WriteAt(ctx context.Context, p []byte, off int64, w WriteFlags) (
 	}
 	n, err := f.v.writer.buffer(ctx, in, p, off, w, func() error { return f.recheckWrite(ctx, w, &era) })
 	f.v.state.InvalidateWritten(ctx, in.ino, w.Cached)
+	if w.Cached && w.By != nil && n > 0 { // a restore has no front end
+		f.noteMapped(off, int64(n))
+	}
 	if err != nil && n == 0 {
 		return 0, fault(ctx, "volume.Write", f.object(), err)
 	}

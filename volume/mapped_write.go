@@ -1,0 +1,21 @@
+package volume
+
+import "time"
+
+// Mappings lists the files whose mapped pages this machine has lately written without a lock.
+func (v *Volume) Mappings() []Mapping { return v.inodes.mappings.recent() }
+
+// noteMapped is called for n bytes at off that the kernel writes back from a mapping.
+func (f *File) noteMapped(off, n int64) {
+	in, v := f.in, f.v
+	if in.guarded.Load() || v.locks.Covers(in.ino, uint64(off), uint64(off+n-1)) {
+		return
+	}
+	m := Mapping{Ino: in.ino, Wrote: time.Now()}
+	m.Dir, m.Name = v.client.names.of(in.ino)
+	v.inodes.mu.Lock()
+	m.Opened = in.firstOpen
+	v.inodes.mu.Unlock()
+	in.mapped.Store(true)
+	v.inodes.mappings.note(m)
+}
