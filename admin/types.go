@@ -39,7 +39,9 @@ type Status struct {
 	// BesidesRelays is what CanLose would be if no relay could fail. It is 0 unless that is more.
 	BesidesRelays int `json:"can_lose_besides_relays,omitempty"`
 
-	Waiting []WaitingFile `json:"waiting_files,omitempty"`
+	Waiting  []WaitingFile `json:"waiting_files,omitempty"`
+	Unstored []Unstored    `json:"unstored,omitempty"` // by machine
+	Mapped   []MappedFile  `json:"mapped_files,omitempty"`
 
 	Patience *PatienceStatus `json:"patience,omitempty"` // from format level 5 on
 

@@ -45,6 +45,10 @@ type Facts struct {
 	Missing *[]MissingMount `json:"missing_mounts,omitempty"` // a pointer keeps Facts comparable
 	Lost    *Losses         `json:"lost_writes,omitempty"`    // of Held, written data of the last day
 	Held    *Losses         `json:"held_losses,omitempty"`    // not in the record of losses yet
+
+	Unstored *Unstored  `json:"unstored,omitempty"`
+	Mapped   *[]Mapping `json:"mappings,omitempty"`
+	Told     time.Time  `json:"-"` // when the leader got them, by its own clock
 }
 
 // ReadFacts reads them from the kernel; what cannot be read stays empty.

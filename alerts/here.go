@@ -18,6 +18,7 @@ type Here struct {
 func (h *Here) Judge(found []Finding) []Finding {
 	v := &view{Snapshot: &Snapshot{}, set: &Settings{}, standing: func(string) bool { return false }}
 	v.mounts(&h.Machine)
+	v.unstored(&h.Machine)
 	for i, text := range h.Waits {
 		v.add(Finding{Key: fmt.Sprintf("wait/%d", i+1), Level: Notice, Shown: true, Title: text})
 	}
@@ -27,7 +28,7 @@ func (h *Here) Judge(found []Finding) []Finding {
 	if h.Unwatched != "" {
 		v.add(Finding{Key: "unwatched", Level: Notice, Shown: true, Title: h.Unwatched})
 	}
-	own := []string{"mount/" + h.Machine.ID.String(), "lost/" + h.Machine.ID.String()}
+	own := []string{"mount/" + h.Machine.ID.String(), "lost/" + h.Machine.ID.String(), unstoredKey + h.Machine.ID.String()}
 	found = slices.DeleteFunc(slices.Clone(found), func(f Finding) bool { return slices.Contains(own, f.Key) })
 	return append(v.found, found...)
 }

@@ -87,9 +87,11 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 		v.idle(m)
 		v.traffic(m)
 		v.mounts(m)
+		v.unstored(m)
 	}
 	v.disks()
 	v.waitingFiles()
+	v.mapped()
 	v.services()
 	v.impatience()
 	v.shortDeadlines()

@@ -9,9 +9,14 @@ import (
 func (v *view) copies() {
 	for _, t := range v.Trees {
 		if t.Full {
-			v.add(Finding{Key: "room" + t.Path, Level: Warning, Hold: 30 * time.Second, Repeat: day, Effect: Full, Over: "There is room again for " + t.Files + ".",
+			f := Finding{Key: "room" + t.Path, Level: Warning, Hold: 30 * time.Second, Repeat: day, Effect: Full, Over: "There is room again for " + t.Files + ".",
 				Title: fmt.Sprintf("There is no room for more of %s.", t.Files), Cause: "The stores that their policy allows are full.",
-				Do: "Delete some, or let their policy use more stores: honeyant policy set"})
+				Do: "Delete some, or let their policy use more stores: honeyant policy set"}
+			if t.Open < t.Needed {
+				f.Title, f.Over = fmt.Sprintf("Too few machines can store %s.", t.Files), fmt.Sprintf("Enough machines can store %s again.", t.Files)
+				f.Cause, f.Do = tooFewMachines(t.Open, t.Needed)
+			}
+			v.add(f)
 		}
 		if t.Warning == "" {
 			continue
@@ -28,6 +33,12 @@ func (v *view) copies() {
 			Cause: fmt.Sprintf("Only %s room.", count(uint64(r.Roomy), "machine")+plural(uint64(r.Roomy), " has", " have")),
 			Do:    "Make room on the others, or let another machine share its disk: honeyant token create"})
 	}
+}
+
+// tooFewMachines is about a policy that lacks machines, and not room.
+func tooFewMachines(open, needed int) (cause, do string) {
+	return fmt.Sprintf("The policy needs %s, and %d %s data now. Writes under it wait, and fail if that lasts.", count(uint64(needed), "machine"), open, plural(uint64(open), "takes", "take")),
+		"Bring the missing stores back, or let the policy do without them: honeyant policy set"
 }
 
 // snapshots is about those that a person has scheduled.

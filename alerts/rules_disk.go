@@ -69,9 +69,12 @@ func (v *view) room() *Finding {
 	switch {
 	case !r.Known:
 		return nil
-	case r.Capacity == 0 || r.Open == 0:
+	case r.Open == 0, r.Capacity == 0 && r.Open >= r.Needed:
 		f.Title, f.Cause = "No machine takes new files now.", "Only files of up to 4 KiB can be stored."
 		f.Do = "Start the machines that store, or let one more share its disk: honeyant token create"
+	case r.Open < r.Needed:
+		f.Title = "Too few machines can store new files."
+		f.Cause, f.Do = tooFewMachines(r.Open, r.Needed)
 	case r.Available == 0:
 		f.Title, f.Cause = "The colony is full.", "Programs get \"No space left on device\"."
 	case r.Available < r.Capacity/nearlyFull:

@@ -17,8 +17,9 @@ func (v *view) laptop(m *Machine) {
 	kinds := []string{"node", "unfit", "steal", "idle", "disk"}
 	if m.State == honeyant.NodeUp {
 		v.mounts(m)
+		v.unstored(m)
 	} else {
-		kinds = append(kinds, "mount", "lost")
+		kinds = append(kinds, "mount", "lost", "unstored")
 	}
 	for _, kind := range kinds {
 		if key := kind + "/" + m.ID.String(); v.standing(key) {

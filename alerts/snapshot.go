@@ -16,6 +16,7 @@ type Snapshot struct {
 	Machines  []Machine // those that were removed are not among them
 	Chunks    Chunks
 	Waiting   []WaitingFile
+	Mapped    []MappedFile
 	Services  []ServiceProblem
 	Patience  Patience
 	Voters    Voters
@@ -46,6 +47,7 @@ type Machine struct {
 	Spared time.Duration // until what it holds is copied elsewhere, if it is down
 	Stores []honeyant.Store
 	Facts  *Facts // nil: it has not told them
+	Latest *Facts // newer ones, for status; may be nil
 	Plan   Plan   // as recognised; Settings.Plans goes before it
 	Habits Habits // filled in by State.observe
 
@@ -100,6 +102,7 @@ type Room struct {
 	Available     int64
 	Trash         int64 // bytes of deleted files
 	Open          int   // machines that take new files
+	Needed        int   // how many of them the policy needs
 	Roomy, Copies int   // machines that have room for one more chunk; copies that a file gets
 	Uneven        bool  // only some have room left, and soon fewer than Copies
 }
@@ -109,6 +112,8 @@ type Tree struct {
 	Path    string
 	Files   string // what is in it, in words
 	Full    bool   // though the others are not
+	Open    int    // machines that take its new files, if they have room
+	Needed  int    // how many of them its policy needs
 	Warning string // what is less than people may expect of its copies; a sentence
 	Short   bool   // a person asked for more
 }

@@ -40,12 +40,14 @@ func (fs *factSource) own(ctx context.Context) alerts.Facts {
 	return f
 }
 
-// mountFacts adds missing mounts and lost writes to a machine's facts.
+// mountFacts adds missing mounts, and lost, late and mapped writes to a machine's facts.
 func (fs *factSource) mountFacts(ctx context.Context, f *alerts.Facts) {
 	for _, m := range fs.mounts.Missing() {
 		f.AddMissingMount(alerts.MissingMount{Path: m.Path, Reason: m.Reason, Unmounted: m.Unmounted})
 	}
 	fs.losses.addHeld(ctx, f)
+	fs.losses.addUnstored(ctx, fs.mounts.Current(), f)
+	addMappings(fs.mounts.Current(), f)
 }
 
 // serve answers MethodFacts.
@@ -69,6 +71,7 @@ func (fs *factSource) gather(ctx context.Context, m *honeyant.Map) map[honeyant.
 	ctx, cancel := context.WithTimeout(ctx, factsDeadline)
 	defer cancel()
 	self := fs.own(ctx)
+	self.Told = time.Now()
 	all := map[honeyant.NodeID]*alerts.Facts{fs.self: &self}
 	var mu sync.Mutex // guards all
 	var asked sync.WaitGroup
@@ -78,7 +81,7 @@ func (fs *factSource) gather(ctx context.Context, m *honeyant.Map) map[honeyant.
 		}
 		asked.Go(func() {
 			answer, err := fs.control.Call(ctx, one.ID, MethodFacts, nil)
-			f := new(alerts.Facts)
+			f := &alerts.Facts{Told: time.Now()}
 			if err == nil {
 				err = json.Unmarshal(answer, f)
 			}

@@ -120,7 +120,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 	s.Chunks = alerts.Chunks{Known: p.jobs.Scanned, Short: max(p.jobs.Short, p.counts.Short), Lost: p.jobs.Lost, ETA: p.jobs.ETA, Stuck: p.jobs.Stuck, Pending: p.jobs.Pending}
 	for i := range trees {
 		t := &trees[i]
-		one := alerts.Tree{Path: t.path, Files: t.files(), Full: fullAlone(trees, i)}
+		one := alerts.Tree{Path: t.path, Files: t.files(), Full: fullAlone(trees, i), Open: len(t.Open), Needed: t.needed()}
 		one.Warning, one.Short = t.warning(p.m)
 		s.Trees = append(s.Trees, one)
 	}
@@ -221,7 +221,7 @@ func (p *picture) space() admin.ByteStatus {
 func (p *picture) roomFor(t *tree) alerts.Room {
 	capacity, available := roomLeft(p.m, t.policy) // with the bucket: it takes what the machines cannot
 	all, left := placement.Usable(p.m, t.Copies)   // with all copies
-	return alerts.Room{Known: true, Capacity: capacity, Available: available, Trash: p.room.Trash, Open: len(t.Open), Roomy: t.roomy, Copies: t.Copies,
+	return alerts.Room{Known: true, Capacity: capacity, Available: available, Trash: p.room.Trash, Open: len(t.Open), Needed: t.needed(), Roomy: t.roomy, Copies: t.Copies,
 		Uneven: len(t.Open) >= t.Copies && left < all/nearlyFull}
 }
 
@@ -317,7 +317,7 @@ func (h *health) snapshot(ctx context.Context, prices *alerts.PriceBook) (*alert
 	}
 	facts := h.facts.gather(ctx, p.m)
 	plans, rates := prices.Plans(facts)
-	p.now.Rates = rates
+	p.now.Rates, p.now.Mapped = rates, h.facts.losses.mappedFiles(ctx, facts)
 	for i := range p.now.Machines {
 		m := &p.now.Machines[i]
 		m.Facts, m.Plan = facts[m.ID], plans[m.ID]

@@ -59,6 +59,8 @@ func (sc *statusCommands) statusHiding(ctx context.Context, hidden func(path str
 	s.Lost = sc.losses.lostWrites(ctx, &s)
 	var facts alerts.Facts
 	sc.losses.addHeld(ctx, &facts)
+	sc.losses.addUnstored(ctx, sc.mounts.Current(), &facts)
+	showUnstored(&s, s.Self, facts.Unstored)
 	var more []alerts.Finding
 	if sc.more != nil {
 		more = sc.more()
@@ -81,10 +83,12 @@ type leaderStatus struct {
 
 // colonyStatus returns the leader's part.
 func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.Status, error) {
+	addLatest := ls.health.askLatest(ctx)
 	p, err := ls.health.look(ctx, true)
 	if err != nil {
 		return admin.Status{}, err
 	}
+	addLatest(p)
 	m, jobs, counts := p.m, &p.jobs, p.counts
 	s := admin.Status{Cluster: m.Cluster, Leader: m.Leader.String(), Nodes: []admin.NodeStatus{}, Waits: ls.inspector.leaseWaits(ctx), Bytes: p.space(), CanLose: p.spare.Machines, Doubt: p.doubts}
 	if err := ls.health.divideSpace(ctx, p, &s.Bytes); err != nil {
@@ -94,6 +98,7 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 		s.Doubt = append(s.Doubt, "The copies are still being counted.")
 	}
 	tell(&s, ls.health.judge(p)) // first: it adds the machines' facts
+	showFiles(&s, p.now)
 	for _, machine := range p.now.Machines {
 		one, _ := m.Node(machine.ID)
 		st := ls.roster.nodeStatus(m, one, p.found)

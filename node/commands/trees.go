@@ -119,13 +119,16 @@ func (t *tree) spare() int {
 		return math.MaxInt
 	}
 	if !t.full() { // else no file can be written now, whoever dies
-		spare = min(spare, t.roomy-t.policy.Floor(len(t.Holders)))
+		spare = min(spare, t.roomy-t.needed())
 	}
 	return spare
 }
 
-// full warns that too few machines have room for the tree's new files.
-func (t *tree) full() bool { return t.roomy < t.policy.Floor(len(t.Holders)) }
+// needed returns how many machines must take a new chunk of the tree.
+func (t *tree) needed() int { return t.policy.Floor(len(t.Holders)) }
+
+// full warns that too few machines are up and have room for the tree's new files.
+func (t *tree) full() bool { return t.roomy < t.needed() }
 
 // fullAlone warns that this tree is full although others are not.
 func fullAlone(trees []tree, i int) bool { return trees[i].full() && !trees[0].full() }
