@@ -19,7 +19,8 @@ func TestUnstoredNamesTheFilesThatWait(t *testing.T) {
 				r.Errorf("%s: %d files are late after a second", fault.name, len(list))
 			}
 			why := map[string]string{"dead": "at least 3 copies", "pinned": "s3", "hanging": "do not answer"}[fault.name]
-			if time.Sleep(2 * time.Second); fault.hangs {
+			time.Sleep(2 * time.Second)
+			if fault.hangs {
 				time.Sleep(8 * time.Second)
 			}
 			list := r.v.Unstored()

@@ -329,7 +329,8 @@ func TestQuotaCountsWaitingFiles(t *testing.T) {
 			}
 			closeFile(r, f)
 			kindIs(r.T, err, honeyant.Quota)
-			if used -= size; used > limit || used < limit*3/4 || level > 5 && used != limit {
+			used -= size
+			if used > limit || used < limit*3/4 || level > 5 && used != limit {
 				r.Errorf("level %d: %d bytes were accepted", level, used)
 			}
 		})
