@@ -29,6 +29,9 @@ type standing struct {
 	ended time.Time
 }
 
+// initProcess is the ancestor of all. So it is fenced only for its own calls, and alone.
+const initProcess = 1
+
 // keepEnded is how long a loser that has ended is remembered. Its bytes may be on their way.
 const keepEnded = time.Hour
 
@@ -76,17 +79,18 @@ func (t *Table) LoseNames(changes []Authors) (processes []uint32, fenced []honey
 // shells, and servers whose workers change their user.
 func answerable(p *ancestry, all map[uint32]standing) *ancestry {
 	for p.parent != nil && !spared(p.id, all) && !p.lives() {
-		if p.parent.group != p.group || p.parent.user != p.user || spared(p.parent.id, all) {
+		up := p.parent
+		if up.group != p.group || up.user != p.user || up.id == initProcess || spared(up.id, all) {
 			break
 		}
-		p = p.parent
+		p = up
 	}
 	return p
 }
 
 // spared reports whether a process works for others, who would all be fenced with it for good.
 func spared(id uint32, all map[uint32]standing) bool {
-	return id == 1 || int(id) == os.Getpid() || all[id].server
+	return int(id) == os.Getpid() || all[id].server
 }
 
 // shutWriters fences the losers' descriptors that can write, since writes through a mapping name no
@@ -118,7 +122,11 @@ func (t *Table) NameLost(by Authors) bool {
 	all := t.standings.load()
 	return slices.ContainsFunc(by, func(one author) bool {
 		for p := one.process; p != nil && !all[p.id].server; p = p.parent {
-			if s, lost := all[p.id]; lost && one.number > s.since && (s.dir != nil || one.number <= s.until) {
+			s, lost := all[p.id]
+			if p.id == initProcess && p != one.process {
+				break
+			}
+			if lost && one.number > s.since && (s.dir != nil || one.number <= s.until) {
 				return true
 			}
 		}
