@@ -48,8 +48,9 @@ func (wr *writer) writeBehind(in *inode) {
 	}
 }
 
-// atClose commits what needs no upload, and returns what a close needs beyond that.
-func (wr *writer) atClose(in *inode) durability {
+// atClose commits what needs no upload, and returns what a close needs beyond that. wrote
+// means that the descriptor could write.
+func (wr *writer) atClose(in *inode, wrote bool) durability {
 	in.mu.Lock()
 	parent, written, early := in.parent, len(in.dirty) > 0, in.flushEarly
 	in.flushEarly = early && !written
@@ -59,6 +60,9 @@ func (wr *writer) atClose(in *inode) durability {
 		wr.state.StartFlush()
 	}
 	if wr.mayDeferCommit(in) {
+		if wrote {
+			wr.noteClosed(in)
+		}
 		return buffered
 	}
 	if written {
@@ -99,3 +103,16 @@ func (wr *writer) reportsEarly(in *inode) bool {
 // private reports whether other machines need a recall to see writes, and storing the writes is
 // expected to succeed.
 func (wr *writer) private(in *inode) bool { return wr.state.Private(in.ino) && !wr.reportsEarly(in) }
+
+// makeOverdue lets no bytes that are uncommitted now overwrite another machine's.
+func (wr *writer) makeOverdue() {
+	for _, in := range wr.inodes.written() {
+		in.mu.Lock()
+		wr.startWriteback(in)
+		for _, w := range in.queue.list {
+			w.due = time.Now()
+		}
+		in.noteContent()
+		in.mu.Unlock()
+	}
+}

@@ -13,7 +13,8 @@ import (
 	"github.com/honeyant/honeyant/volume"
 )
 
-// Closed files are stored as soon as they fill a pack. No time passes here, so the flusher is idle.
+// Closed files are stored as soon as they fill a pack. No time passes here, so the flusher is idle,
+// and all changes fit into one Flush.
 func TestClosedFilesLeaveInFullPacks(t *testing.T) {
 	for _, want := range []struct {
 		name        string
@@ -23,12 +24,13 @@ func TestClosedFilesLeaveInFullPacks(t *testing.T) {
 	}{
 		{name: "three packs and a rest", files: 350, size: 10_000, chunks: 3},
 		{name: "less than a pack", files: 100, size: 10_000},
-		{name: "tiny files", files: 600, size: honeyant.InlineLimit},
+		{name: "tiny files", files: 450, size: honeyant.InlineLimit},
 		{name: "temporary files", files: 350, size: 10_000, remove: true},
 	} {
 		t.Run(want.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, a, b, d := settled(t)
+				beginRun(t, a, d)
 				before := c.Chunks.Writes.Load()
 				for n := range want.files {
 					save(t, a, d, fmt.Sprint("f", n), pattern(want.size, n))
@@ -50,8 +52,8 @@ func TestClosedFilesLeaveInFullPacks(t *testing.T) {
 	}
 }
 
-// The machine loses its power while packs are queued, right after a sync has passed them. The
-// synced file is whole, and each other file is whole or empty.
+// The machine loses its power right after a sync that found packs queued. The synced file is whole,
+// and so is each file that another one has followed.
 func TestCrashAmongQueuedPacks(t *testing.T) {
 	const storeTime, files, size = 100 * time.Millisecond, 120, 64 << 10
 	for _, synced := range []int{0, files / 2, files - 20, files - 1} { // stored, queued, last in the queue, dirty
@@ -73,17 +75,12 @@ func TestCrashAmongQueuedPacks(t *testing.T) {
 				t.Fatal(err)
 			}
 			b, _ := c.OpenLeased(t, nil)
-			empty := 0
 			for n := range files {
 				got := load(t, b, lookup(t, b, d, fmt.Sprint("f", n)).Ino)
-				if len(got) == 0 && n != synced {
-					empty++
-				} else if !bytes.Equal(got, pattern(size, n)) {
+				left := len(got) == 0 && n != synced && n == files-1
+				if !left && !bytes.Equal(got, pattern(size, n)) {
 					t.Fatalf("after a sync of file %d, file %d has %d wrong bytes", synced, n, len(got))
 				}
-			}
-			if empty < files/2 {
-				t.Errorf("only %d files were left behind file %d", empty, synced)
 			}
 		})
 	}

@@ -39,10 +39,16 @@ func closeSlowly(t *testing.T, change func(*volume.Options)) *closed {
 	save(t, r.v, r.d, "other", nil)
 	slow := func(context.Context, honeyant.ChunkID, int) error { time.Sleep(3 * time.Second); return nil }
 	r.c.Chunks.BeforeWrite.Store(&slow)
-	r.f = save(t, r.v, r.d, "f", r.data)
+	r.f = save(t, r.v, r.d, "f", nil)
 	if _, err := r.v.Link(bg, r.f, r.d, "second"); err != nil {
 		t.Fatal(err)
 	}
+	f, err := r.v.Open(bg, r.f, readWrite)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(t, f, r.data, 0)
+	closeFile(t, f)
 	return r
 }
 
@@ -152,6 +158,9 @@ func TestClosedBytesAreWaitedFor(t *testing.T) {
 func TestClosedBytesAreNotGivenBackForRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := closeSlowly(t, func(o *volume.Options) { o.JournalMemory = 256 << 10 })
+		// Longer than the next names wait for it.
+		slower := func(context.Context, honeyant.ChunkID, int) error { time.Sleep(5 * time.Second); return nil }
+		r.c.Chunks.BeforeWrite.Store(&slower)
 		var returned atomic.Int64
 		returning := func(files []meta.OpenFile) {
 			returned.Add(int64(len(files)))

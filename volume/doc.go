@@ -69,6 +69,10 @@
 //	V18 Dirty bytes that a sync log holds are committed before any other change of their file. If
 //	    they are dropped, nothing about the file is answered or written before the replay. [45]
 //	V19 A file that waits for its stores holds nothing that files of other policies need. [37]
+//	V20 The leader frees a lock only when it has all that was written under it. After a grant,
+//	    only a lease keeps cached state fresh. [20]
+//	V21 No Flush ends between a file's close and its commit if a change lies in between, unless
+//	    the file has missed a deadline while the leader answered. [20]
 //
 // Lock order: inode.write, inode.mu, localstate.State.mu, then one of Volume.mu, credit.mu,
 // Link.mu, pool.mu, Backlog.mu and readcache.Cache.mu. The locks of that last group do not nest,

@@ -33,7 +33,6 @@ func (wr *writer) flush(ctx context.Context, in *inode, want durability) error {
 	if w != nil {
 		wr.packer.hurry(in)
 		if err := w.await(ctx); err != nil {
-			wr.overdue.add(w)
 			return err
 		}
 	}
@@ -80,21 +79,6 @@ func (wr *writer) commitData(ctx context.Context, ino honeyant.Ino) error {
 	}
 	in.write.Give()
 	return wr.flush(ctx, in, committed)
-}
-
-// commitDeferred commits the bytes of all files whose close skipped the commit.
-func (wr *writer) commitDeferred(ctx context.Context) error {
-	for _, in := range wr.inodes.written() {
-		in.mu.Lock()
-		deferred := in.deferred
-		in.mu.Unlock()
-		if deferred {
-			if err := wr.commitData(ctx, in.ino); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // drain waits until all writes are stored or lost, and returns the first loss of written bytes.

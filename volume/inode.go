@@ -99,7 +99,8 @@ type inodeTable struct {
 	losses *lossLog
 	steps  writebackSteps // of each inode's queue; set by the writer
 
-	mappings mappings
+	mappings    mappings
+	lockArrived atomic.Pointer[time.Time] // when the leader last granted a lock
 
 	mu    *spin.Mutex // the volume's lock; guards the maps, and each inode's refs and opens
 	byIno map[honeyant.Ino]*inode
@@ -190,12 +191,14 @@ func (t *inodeTable) sorted(of map[honeyant.Ino]*inode) []*inode {
 
 // fresh reports whether the cached state may be used without asking the leader. It is the only
 // place that decides this (V5). The state is fresh under a lease, or for FlushInterval after the
-// leader confirmed it, while the session lives. in.mu is held.
+// leader confirmed it, while the session lives and no lock has arrived. in.mu is held.
 func (in *inode) fresh() bool {
 	if in.current() {
 		return true
 	}
-	return in.known && (time.Since(in.checked) < in.t.o.FlushInterval && !in.t.link.Current().Over() || in.t.state.SharedAt(in.ino, in.attr.Version))
+	arrived := in.t.lockArrived.Load()
+	recent := time.Since(in.checked) < in.t.o.FlushInterval && (arrived == nil || in.checked.After(*arrived))
+	return in.known && (recent && !in.t.link.Current().Over() || in.t.state.SharedAt(in.ino, in.attr.Version))
 }
 
 // current reports whether the cached state is that of an exclusive lease. It compares versions:

@@ -24,7 +24,7 @@ const (
 	// maxPacking limits the packs of a lane that are in flight.
 	maxPacking = 2
 	// hangAfter is how long a lane's uploads may run without a success before others stop waiting
-	// for them. Its stores may only be slow, so no result depends on that.
+	// for them. Its stores may only be slow, so nothing is dropped or refused for that.
 	hangAfter = 2 * time.Second
 	// mostRetryPause is the longest time between two attempts of a lane whose stores are away.
 	mostRetryPause = time.Second
@@ -44,16 +44,17 @@ type lane struct {
 	failing atomic.Bool // its last attempt failed
 	held    atomic.Bool // it is failing, or its attempts hang
 
-	mu       sync.Mutex // guards what follows; taken after inode.mu and before the pool's lock
-	users    int        // writebacks and appends; without any, nothing is known of its stores
-	attempts int        // in progress
-	progress time.Time  // the last success, or the start of the first attempt in progress
-	watch    *time.Timer
-	failure  error           // of the last attempt
-	since    time.Time       // of the first failure in a row
-	failed   time.Time       // of the last one
-	working  context.Context // ends when the lane fails
-	fail     context.CancelFunc
+	mu        sync.Mutex // guards what follows; taken after inode.mu and before the pool's lock
+	users     int        // writebacks and appends; without any, nothing is known of its stores
+	attempts  int        // in progress
+	progress  time.Time  // the last success, or the start of the first attempt in progress
+	watch     *time.Timer
+	heldSince time.Time
+	failure   error           // of the last attempt
+	since     time.Time       // of the first failure in a row
+	failed    time.Time       // of the last one
+	working   context.Context // ends when the lane fails
+	fail      context.CancelFunc
 }
 
 // lanes has a lane for each policy under which the volume has written. Safe for concurrent use.
@@ -210,7 +211,18 @@ func (l *lane) recover() {
 func (l *lane) hold(held bool) {
 	if l.held.Swap(held) != held {
 		l.memory.Park(held)
+		l.heldSince = time.Now()
 	}
+}
+
+// heldFor returns for how long the lane has been held up.
+func (l *lane) heldFor() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.held.Load() {
+		return 0
+	}
+	return time.Since(l.heldSince)
 }
 
 // lastFailure returns why the lane fails, or nil.

@@ -34,6 +34,9 @@ func New(o Options) (*Volume, error) {
 		HeldUp:    func(ctx context.Context, ino honeyant.Ino) bool { return v.writer.heldUp(ctx, ino) },
 		LoseNames: v.loseNames, NameLost: v.fences.NameLost, SetLosersAside: v.setLosersAside,
 		LeftOut: v.losses.record, SetAside: func(l Loss, kept *localstate.Copy) { v.writer.setAside(l, kept) },
+		StoreClosed: func(inos []honeyant.Ino, matters func(honeyant.Ino) bool) bool {
+			return v.writer.storeClosed(inos, matters)
+		},
 		NeedNoUpload: files{v}.needNoUpload, EndLogs: func() { v.writer.logs.endAll() },
 		UnlistLogs: func(ctx context.Context, inos []honeyant.Ino) { v.writer.logs.unlistFiles(ctx, inos) },
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -58,6 +59,11 @@ type lockCalls struct {
 	locks  *locks.Table
 
 	joining turn.Turn // keeps JoinLock from joining an owner that it is about to refuse
+
+	pages    pageCaches
+	arrivals atomic.Uint64 // see LockArrivals
+	// unknownHolders means that a thread which cannot be seen has asked for a lock, as NFS does.
+	unknownHolders atomic.Bool
 }
 
 // GetLock reports whether lock would be granted. If not, it returns a conflicting lock (F_GETLK).
@@ -109,6 +115,9 @@ func (lc *lockCalls) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.Fi
 	defer in.release()
 	if err := lc.writer.flush(ctx, in, lc.writer.atLock(ctx, in)); err != nil {
 		return fault(ctx, name, in.object(), err)
+	}
+	if localstate.ThreadOf(ctx) == 0 {
+		lc.unknownHolders.Store(true)
 	}
 	in.mu.Lock()
 	in.locks++ // before the request: it may be granted even if the reply is lost
@@ -232,8 +241,10 @@ func (lc *lockCalls) newLocks() *locks.Table {
 			defer in.release()
 			return lc.writer.flush(ctx, in, committed)
 		},
-		BeforeUnlock: lc.writer.beforeUnlock,
-		Changed:      lc.o.OnLocks,
+		BeforeRelease: lc.commitLocked,
+		WriteBack:     lc.pages.writeBack,
+		Granted:       lc.noteArrival,
+		Changed:       lc.o.OnLocks,
 		Agreed: func(ino honeyant.Ino, list meta.Locks) {
 			if lc.o.OnLocks != nil && lc.o.Ledger != nil && wire.LevelOf(lc.o.Map()) >= feature.AgreedLocks {
 				handover.To(lc.o.Ledger).AgreedLocks(ino, list)

@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -62,6 +61,11 @@ func (nc *nameCalls) LinkUnnamed(ctx context.Context, ino, parent honeyant.Ino, 
 
 func (nc *nameCalls) addName(ctx context.Context, op *meta.Link) (honeyant.Attr, error) {
 	nc.unstage(op.Ino)
+	if nc.state.Waits(ctx, op) { // others may see the new name on return
+		if err := nc.writer.commitData(ctx, op.Ino); err != nil {
+			return honeyant.Attr{}, fault(ctx, "volume.Link", op.Name, err)
+		}
+	}
 	r, err := ask(ctx, nc.client, "volume.Link", op)
 	if err != nil {
 		return honeyant.Attr{}, err
@@ -223,8 +227,10 @@ func (nc *nameCalls) commitRenamed(ctx context.Context, op *meta.Rename) error {
 	source, exposed := nc.state.Renamed(op)
 	var err error
 	switch {
-	case !exposed:
+	case !exposed && (source == 0 || !nc.state.Waits(ctx, op)):
 		return nil
+	case !exposed:
+		return nc.writer.commitData(ctx, source)
 	case source != 0:
 		err = nc.writer.commitData(ctx, source)
 	default: // the file may be held without its directory
@@ -233,7 +239,7 @@ func (nc *nameCalls) commitRenamed(ctx context.Context, op *meta.Rename) error {
 			return missing
 		}
 		source = a.Ino
-		err = errors.Join(nc.writer.commitData(ctx, source), nc.writer.commitDeferred(ctx))
+		err = nc.writer.commitData(ctx, source)
 	}
 	if err != nil {
 		return err

@@ -39,6 +39,28 @@ func sees(t *testing.T, v *volume.Volume, dir honeyant.Ino, name string, want []
 	}
 }
 
+// fillAll makes the files f0, f1 and so on, and then writes and closes them. So no name follows a
+// closed file, which would have to wait for it.
+func fillAll(t *testing.T, v *volume.Volume, dir honeyant.Ino, files, size int) {
+	t.Helper()
+	for n, f := range createAll(t, v, dir, files) {
+		write(t, f, pattern(size, n), 0)
+		closeFile(t, f)
+	}
+}
+
+func createAll(t *testing.T, v *volume.Volume, dir honeyant.Ino, files int) (all []*volume.File) {
+	t.Helper()
+	for n := range files {
+		_, f, err := v.Create(bg, volume.NewNode{Parent: dir, Name: fmt.Sprint("f", n), Mode: 0o644}, readWrite, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
 // Many small files that are sent together share chunks, and few goroutines carry them: with one for
 // each they queued for the journal's lock, and the changes of programs behind them for
 // milliseconds.
@@ -56,9 +78,7 @@ func TestManySmallFilesTravelTogether(t *testing.T) {
 		c.Chunks.BeforeWrite.Store(&wait)
 		before, stored := runtime.NumGoroutine(), c.Chunks.Writes.Load()
 		const files = 600
-		for n := range files {
-			save(t, a, d, fmt.Sprint("f", n), pattern(4096, n))
-		}
+		fillAll(t, a, d, files, 4096)
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		if more := runtime.NumGoroutine() - before; more > 30 {
@@ -78,22 +98,21 @@ func TestManySmallFilesTravelTogether(t *testing.T) {
 	})
 }
 
-// A sync does not wait for the packs of other files that are queued before it.
+// A sync does not wait for the packs of other files that are queued before it, unless a change of
+// names has followed their close.
 func TestSyncPassesQueuedPacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, a, b, d := settled(t)
 		const storeTime, files = 100 * time.Millisecond, 120
 		slow := func(context.Context, honeyant.ChunkID, int) error { time.Sleep(storeTime); return nil }
 		c.Chunks.BeforeWrite.Store(&slow)
-		for n := range files {
-			save(t, a, d, fmt.Sprint("f", n), pattern(64<<10, n))
-		}
-		for a.Stats().FlyingBytes < 6<<20 {
-			time.Sleep(time.Millisecond)
-		}
 		_, f, err := a.Create(bg, volume.NewNode{Parent: d, Name: "urgent", Mode: 0o644}, volume.OpenFlags{Write: true}, false)
 		if err != nil {
 			t.Fatal(err)
+		}
+		fillAll(t, a, d, files, 64<<10)
+		for a.Stats().FlyingBytes < 6<<20 {
+			time.Sleep(time.Millisecond)
 		}
 		write(t, f, pattern(8<<10, 1), 0)
 		began := time.Now()
@@ -412,12 +431,16 @@ func TestClosingATinyFileWaitsForNoUpload(t *testing.T) {
 		c, a, b, d := settled(t)
 		slow := func(context.Context, honeyant.ChunkID, int) error { time.Sleep(time.Second); return nil }
 		c.Chunks.BeforeWrite.Store(&slow)
-		for n := range 600 {
-			save(t, a, d, fmt.Sprint("f", n), pattern(4096, n))
-		}
+		fillAll(t, a, d, 600, 4096)
 		time.Sleep(900 * time.Millisecond) // all packs are on their way
 		began := time.Now()
-		if save(t, a, d, "tiny", pattern(100, 2)); time.Since(began) > 100*time.Millisecond {
+		_, f, err := a.Create(bg, volume.NewNode{Parent: d, Name: "tiny", Mode: 0o644}, readWrite, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(t, f, pattern(100, 2), 0)
+		closeFile(t, f)
+		if time.Since(began) > 100*time.Millisecond {
 			t.Errorf("it took %v", time.Since(began))
 		}
 		sees(t, b, d, "tiny", pattern(100, 2))

@@ -242,8 +242,8 @@ func TestANewFileIsVisibleAfterOneCommit(t *testing.T) {
 		}
 		c.SlowCommits(commit)
 		small := bytes.Repeat([]byte("x"), honeyant.InlineLimit)
-		put(honeyant.RootIno, "large", append(small, 'y'))
 		put(honeyant.RootIno, "small", small)
+		put(honeyant.RootIno, "large", append(small, 'y')) // last, or the other would be its marker
 		failWrites(c, honeyant.Unavailable)
 		time.Sleep(100 * time.Millisecond) // the turn is over
 		began := time.Now()

@@ -145,8 +145,11 @@ func (r *waitingRig) fill(f *volume.File, size int) (err error) {
 
 // leave starts programs that write files, and do not mind if that fails.
 func (r *waitingRig) leave(dir honeyant.Ino, files, size int) {
-	for range files {
-		f := r.create(dir, volume.OpenFlags{})
+	var all []*volume.File
+	for range files { // first, since a create may wait for the files that were closed before
+		all = append(all, r.create(dir, volume.OpenFlags{}))
+	}
+	for _, f := range all {
 		r.writers.Go(func() {
 			_ = r.fill(f, size)
 			_ = f.Release(bg, 0)

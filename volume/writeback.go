@@ -39,7 +39,7 @@ type writer struct {
 	packer    *packer
 	committer committer
 	logs      *syncLogs
-	overdue   overdue
+	contact   contact
 
 	written, chunksWritten atomic.Uint64 // committed bytes and chunks
 }

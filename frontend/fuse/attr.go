@@ -99,6 +99,9 @@ func (fs *FS) SetAttr(cancel <-chan struct{}, in *gofuse.SetAttrIn, out *gofuse.
 	if err != nil {
 		return status(err)
 	}
+	if in.Valid&gofuse.FATTR_SIZE != 0 {
+		fs.cache.twins.Zero(a.Ino, int64(a.Size), honeyant.MaxFileSize)
+	}
 	_ = fs.cache.run(c, fs.cache.AttrsSet(&a, in.Valid&gofuse.FATTR_SIZE != 0, c.thread)) // the change is made
 	fs.fill(&a, &out.Attr)
 	out.SetTimeout(0) // F8

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/nudge"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/mount/kernelcache"
+	"github.com/honeyant/honeyant/internal/mount/twins"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -23,6 +24,10 @@ type cache struct {
 	volume     *volume.Volume
 	minor      *atomic.Uint32
 	generation *uint32
+
+	twins     twins.Table
+	untwinned atomic.Bool   // a page has got no twin, and that is logged
+	arrivals  atomic.Uint64 // of locks, up to which afterGrant has run
 
 	afterLookups func(thread uint32) bool // proc.AfterLookups
 }

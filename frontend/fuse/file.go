@@ -200,6 +200,9 @@ func (fs *FS) Read(cancel <-chan struct{}, in *gofuse.ReadIn, buf []byte) (gofus
 	if err != nil {
 		return nil, status(err)
 	}
+	if !t.Uncached {
+		fs.cache.loaded(f.Ino(), int64(in.Offset), int64(len(buf)), buf[:n])
+	}
 	fs.cache.carry(fs.cache.AfterRead(&f.pages, t, uint64(n)))
 	return gofuse.ReadResultData(buf[:n]), gofuse.OK
 }
@@ -267,7 +270,7 @@ func (fs *FS) Write(cancel <-chan struct{}, in *gofuse.WriteIn, data []byte) (ui
 		return uint32(len(data)), gofuse.OK
 	}
 	defer func() { fs.cache.carry(fs.cache.AfterWrite(&f.pages, t, uint64(done))) }()
-	n, err := f.WriteAt(c.ctx, data[done:], int64(in.Offset), volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached, By: fs})
+	n, err := f.write(c.ctx, data[done:], int64(in.Offset), volume.WriteFlags{Append: end, At: !end, KillPriv: kill, Cached: cached, By: fs})
 	if done += n; n > 0 || err == nil {
 		return uint32(done), gofuse.OK
 	}
@@ -323,6 +326,9 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 		fs.unnamed.Delete(f.Ino())
 	}
 	fs.cache.Close(&f.pages)
+	if !fs.cache.IsOpen(f.Ino()) {
+		fs.cache.twins.End(f.Ino())
+	}
 	f.giveBackLocks(c.ctx)
 	var owner uint64
 	if in.ReleaseFlags&releaseFlock != 0 {
@@ -349,6 +355,9 @@ func (fs *FS) Fallocate(cancel <-chan struct{}, in *gofuse.FallocateIn) gofuse.S
 	ctx, err := c.beforeRange(f.File, in.Uid)
 	if err == nil {
 		err = f.Allocate(ctx, in.Mode, int64(in.Offset), int64(in.Length))
+	}
+	if err == nil {
+		f.allocated(in.Mode, int64(in.Offset), int64(in.Length))
 	}
 	changed(err)
 	return status(err)

@@ -102,6 +102,7 @@ func (fs *FS) granted(c *call, in *gofuse.LkIn) gofuse.Status {
 			return status(err)
 		}
 	}
+	fs.cache.afterGrant(steady)
 	return status(fs.cache.run(steady, fs.cache.Locked(ino, c.thread, fs.options.Deadline)))
 }
 

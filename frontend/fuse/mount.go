@@ -214,9 +214,9 @@ func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), e
 	return c, stop, nil
 }
 
-// hearRecalls makes the volume tell fs before it gives up a lease, until forget is called.
+// hearRecalls makes the volume tell fs before it gives up a lease or a lock, until forget.
 func hearRecalls(fs *FS) (forget func()) {
-	through, forget := fs.volume.Keep(func(ctx context.Context, inos []honeyant.Ino, why volume.Cause) {
+	through, forgetLeases := fs.volume.Keep(func(ctx context.Context, inos []honeyant.Ino, why volume.Cause) {
 		if why == volume.ChangedLocally {
 			fs.cache.carry(fs.cache.ChangedHere(inos, threadOf(ctx)))
 			return
@@ -227,7 +227,11 @@ func hearRecalls(fs *FS) (forget func()) {
 		fs.cache.carry(fs.cache.Recalled(inos, why == volume.ChangedRemotely))
 	})
 	fs.root = through(fs.root)
-	return forget
+	forgetLocks := fs.volume.KeepPages(fs.cache.writeBack)
+	return func() {
+		forgetLeases()
+		forgetLocks()
+	}
 }
 
 func (m *Mount) serve() {

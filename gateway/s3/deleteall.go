@@ -80,7 +80,7 @@ func (c *call) removeAll(objects []gofakes3.ObjectID) []error {
 		}
 	})
 	batches = slices.DeleteFunc(batches, func(b *batch) bool { return !b.removed })
-	c.asBatch(func() {
+	asBatch(c.root, func() {
 		for _, b := range batches { // threads would only queue for the lock of a common parent
 			c.beat()
 			b.dir, _ = prune(c.root, b.dir)
@@ -140,16 +140,16 @@ func (c *call) inThreads(batches []*batch, work func(b *batch, progress func()))
 		}
 		others.Go(func() {
 			defer c.threads.Release(1)
-			c.asBatch(drain)
+			asBatch(c.root, drain)
 		})
 	}
-	c.asBatch(drain)
+	asBatch(c.root, drain)
 	others.Wait()
 }
 
 // asBatch runs work whose removals are synced afterwards.
-func (c *call) asBatch(work func()) {
-	dir, err := c.root.OpenDir(".")
+func asBatch(root *access.View, work func()) {
+	dir, err := root.OpenDir(".")
 	if err != nil {
 		work()
 		return

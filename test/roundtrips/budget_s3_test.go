@@ -81,7 +81,7 @@ var objects = door{
 		"POST object uploads: alone":           3 * commit,
 		"POST object uploads: cold":            5*ask + 3*commit,
 		"POST object uploads: beside a reader": 2*recall + 3*commit,
-		// Each key is looked up. Beside a reader, a few removals are not worth the directory's lease.
+		// Each key is looked up. Beside a reader, a few removals are not worth a lease.
 		"POST bucket delete: cold":            9*ask + commit,
 		"POST bucket delete: beside a reader": 4 * commit,
 		// The first removals each wait for a commit.

@@ -3,7 +3,7 @@ package roundtrips
 // limits has the most round trips, or what else its name says, that each row may take.
 // They leave a little room.
 var limits = map[string]float64{
-	"git clone, per file":                     0.08,
+	"git clone, per file":                     0.11, // a Flush waits for the upload of the closed files
 	"git status, warm":                        4.5,
 	"git status, cold":                        60,
 	"git status after another machine ran it": 12,
@@ -21,7 +21,7 @@ var limits = map[string]float64{
 	"replace a cache file":                6.1,
 	"read ten unchanged cache files":      0.01,
 
-	"rsync of a new tree, per file":              0.07,
+	"rsync of a new tree, per file":              0.08, // as git clone
 	"rm -r that only A has seen, per file":       0.07,
 	"rm -r a minute after B listed it, per file": 0.7,
 	"mv a minute after B listed it, per file":    0.75,
@@ -36,7 +36,7 @@ var limits = map[string]float64{
 	"a log line while B follows the log": 3.3,
 	"300 such lines, in commits":         300,
 
-	"ls -l of logs that A writes, per file": 1.6,
+	"ls -l of logs that A writes, per file": 2,
 	"a second stat of such a log":           3,
 
 	// The program's own work is 0.5 a read.

@@ -53,7 +53,7 @@ func (ap *applier) apply(ctx context.Context, s *session.Session, op meta.Op, w 
 	var by fence.Authors
 	if !meta.ReadOnly(op) {
 		by = ap.authorsOf(ctx, op)
-		if err := ap.held.waitForFlush(ctx, s); err != nil {
+		if err := ap.held.waitForFlush(ctx, s, op); err != nil {
 			return nil, true, err
 		}
 	}
@@ -147,7 +147,7 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	if ap.journal.seesUnconfirmed(op) {
 		return evaluation{early: true}
 	}
-	if !ap.held.leasesValid(s) || !meta.ReadOnly(op) && ap.held.inodes.left() < 2 || ap.flusher.metadataFullFor(op) {
+	if !ap.held.mayEvaluate(s, op, ap.o.late) || !meta.ReadOnly(op) && ap.held.inodes.left() < 2 || ap.flusher.metadataFullFor(op) {
 		return evaluation{}
 	}
 	if err := ap.o.refuseLoser(op, by); err != nil {
@@ -293,6 +293,7 @@ func (ap *applier) append(s *session.Session, l meta.Local, touched []meta.Touch
 	ap.journal.notes.record(r, ap.held.base, request)
 	ap.requests.ring.Add(handover.Request{Number: request, Value: uint64(r.rec.Ino)})
 	ap.journal.push(r)
+	ap.journal.keepOrder(r, ap.held.nameless)
 	return r
 }
 

@@ -2,6 +2,7 @@ package localstate
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -55,6 +56,8 @@ func (fl *flusher) carry() {
 	returning := fl.held.returning // callers that wait for the journal still count on it
 	fl.dropHeld()
 	fl.held.returning = returning
+	fl.journal.order.carried = slices.AppendSeq(fl.journal.order.carried, maps.Keys(fl.journal.order.overtaken))
+	fl.journal.forgetOrder()
 	fl.journal.carried = fl.journal.made
 	fl.journal.wantAll()
 	fl.journal.wakeFlusher()

@@ -26,6 +26,7 @@ func (fl *flusher) Run() {
 		s, batch, wait := fl.due()
 		if len(batch) > 0 {
 			fl.retake(s)
+			fl.takeOvertaken(s)
 			fl.send(s, batch)
 		}
 		fl.sending.Give()

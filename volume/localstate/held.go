@@ -403,15 +403,21 @@ func (h *holdings) prepareRead(ctx context.Context, op meta.Op) error {
 	return h.journal.Flush(ctx)
 }
 
-// waitForFlush blocks while the journal is too large or too old. This limits what a crash of this
-// machine can lose.
-func (h *holdings) waitForFlush(ctx context.Context, s *session.Session) error {
+// waitForFlush blocks a change while the journal is too large or too old. This limits what a crash
+// of this machine can lose. While the journal waits for closed files, only commits go on.
+func (h *holdings) waitForFlush(ctx context.Context, s *session.Session, op meta.Op) error {
 	for {
 		h.mu.Lock()
-		late := h.owner == s && h.journal.late()
-		moved := h.journal.whenChanged(late)
+		var moved <-chan struct{}
+		switch order := &h.journal.order; {
+		case h.owner != s, op.Code() == meta.CodeCommit && len(order.overtaken) > 0:
+		case order.storing != nil:
+			moved = order.storing
+		case h.journal.late():
+			moved = h.journal.whenChanged(true)
+		}
 		h.mu.Unlock()
-		if !late {
+		if moved == nil {
 			return nil
 		}
 		select {
@@ -420,4 +426,16 @@ func (h *holdings) waitForFlush(ctx context.Context, s *session.Session) error {
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// mayEvaluate reports whether the held state may be used for op. The commit of an overtaken file
+// enters the journal even in an outage, where it gets a premise like the records that wait for it.
+// mu is held.
+func (h *holdings) mayEvaluate(s *session.Session, op meta.Op, late func() bool) bool {
+	return h.leasesValid(s) || h.owner == s && !s.Over() && !h.journal.carrying() && h.journal.awaitsCommit(op) && late()
+}
+
+// nameless reports whether a file that a record has changed is deleted. mu is held.
+func (h *holdings) nameless(ino honeyant.Ino) bool {
+	return !h.shadow.Has(ino) || h.shadow.Unlinked(ino)
 }

@@ -28,6 +28,9 @@ type journal struct {
 	flushFrom int64           // the size in bytes that triggers a flush
 	wake      chan struct{}   // wakes the flusher; capacity 1
 
+	start       func(func()) bool                                  // Options.Start
+	storeClosed func([]honeyant.Ino, func(honeyant.Ino) bool) bool // Options.StoreClosed
+
 	mu      *spin.Mutex          // the State's lock; guards what follows
 	records []*record            // in order
 	pending map[honeyant.Ino]int // number of records that change each inode
@@ -40,6 +43,7 @@ type journal struct {
 	resend  int
 	awaited []*record // the records that no call may see before the leader has confirmed them
 	notes   notes
+	order   order
 
 	inherited bool            // the records come from an earlier process; none was sent yet
 	revoked   []meta.OpenFile // leases that they need but that were lost meanwhile
@@ -62,6 +66,7 @@ func newJournal(o *Options, mu *spin.Mutex) *journal {
 	j := &journal{
 		ctx: o.Context, interval: o.FlushInterval, deadline: o.Deadline, flushFrom: min(max(minFlushBytes, o.Memory/8), maxRecordBytes/2),
 		wake: make(chan struct{}, 1), mu: mu, backlog: backlog.New(MostLate * o.FlushInterval),
+		start: o.Start, storeClosed: o.StoreClosed,
 	}
 	j.clear()
 	return j
@@ -81,6 +86,7 @@ func (j *journal) clear() {
 	j.notes.clear()
 	j.setOldest(time.Time{})
 	j.done = j.made
+	j.forgetOrder()
 	j.notify()
 }
 
@@ -203,8 +209,11 @@ func (j *journal) full() bool {
 // nextBatch returns the records for the next Flush, or how long to wait until they are due. The
 // journal must not be empty.
 func (j *journal) nextBatch() (batch []*record, wait time.Duration) {
-	if age, limit := time.Since(j.oldest), maxRecordAge(j.interval); j.wanted <= j.done && !j.full() && age < limit {
+	if age, limit := time.Since(j.oldest), maxRecordAge(j.interval); max(j.wanted, j.order.needed) <= j.done && !j.full() && age < limit {
 		return nil, limit - age
+	}
+	if j.resend == 0 && j.heldBack() {
+		return nil, time.Hour // markWhole wakes the flusher
 	}
 	j.taken = true
 	// Resend exactly the batch that an earlier process sent, under the same sequence number.
@@ -220,7 +229,7 @@ func (j *journal) nextBatch() (batch []*record, wait time.Duration) {
 		size += r.bytes
 		batch = append(batch, r)
 	}
-	return batch, 0
+	return j.inOrder(batch), 0
 }
 
 // carrying reports whether records of an expired session are left. Their held state is gone, so
@@ -266,6 +275,10 @@ func (j *journal) flushUpTo(ctx context.Context, seq uint64) error {
 	defer cancel()
 	j.mu.Lock()
 	want := min(j.wantAll(), seq)
+	if want <= j.order.whole && want > j.order.needed {
+		j.order.needed = want
+		j.wakeFlusher()
+	}
 	if len(j.records) > shortJournal/8 {
 		j.shortUntil = time.Now().Add(shortFor)
 	}
@@ -298,6 +311,9 @@ func (j *journal) wantAll() uint64 {
 	if want > j.wanted && want > j.done {
 		j.wanted = want
 		j.wakeFlusher()
+	}
+	if want > j.order.whole {
+		j.catchUp() // now, and not only after the Flush in flight
 	}
 	return want
 }

@@ -93,6 +93,10 @@ type Options struct {
 	// UnlistLogs ends the sync logs of the files, and waits until the leader knows that. It is
 	// called without the lock, and may be nil.
 	UnlistLogs func(ctx context.Context, inos []honeyant.Ino)
+	// StoreClosed commits the bytes of closed files, and returns when later changes may go to the
+	// leader. It skips those for which matters becomes false, and returns false if the session has
+	// ended. It is called without the lock, and may be nil.
+	StoreClosed func(inos []honeyant.Ino, matters func(honeyant.Ino) bool) bool
 	// NeedNoUpload returns those of the files that are closed, and whose bytes would be committed
 	// inline. It is called without the lock, and may be nil.
 	NeedNoUpload func(inos []honeyant.Ino) []honeyant.Ino

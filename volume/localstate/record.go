@@ -18,6 +18,7 @@ type record struct {
 	chunks  []honeyant.ChunkID
 	lost    bool   // it will not be applied, and that is reported
 	refused bool   // lost, and certainly not applied
+	partial bool   // no Flush may end with it; see order.go
 	awaited bool   // its caller waits for the leader
 	request uint64 // the program's call that may still await a reply, or 0
 

@@ -31,11 +31,7 @@ func (fl *flusher) retake(s *session.Session) {
 	}
 	ctx, cancel := context.WithTimeout(fl.o.Context, retakeDeadline)
 	defer cancel()
-	for { // wait until the leader has said which leases are lost
-		if _, claimed := s.Leases.ExclusiveEra(); claimed || wait.For(ctx, 5*time.Millisecond) != nil {
-			break
-		}
-	}
+	awaitClaim(ctx, s)
 	fl.mu.Lock()
 	lost := fl.journal.revoked
 	fl.journal.inherited = false
@@ -47,6 +43,15 @@ func (fl *flusher) retake(s *session.Session) {
 		group.Go(func() error { fl.retakeInode(ctx, s, f.Ino); return nil })
 	}
 	_ = group.Wait() // the leader rejects the records of those that failed
+}
+
+// awaitClaim waits until the leader has said which leases are lost. It grants none before.
+func awaitClaim(ctx context.Context, s *session.Session) {
+	for {
+		if _, claimed := s.Leases.ExclusiveEra(); claimed || wait.For(ctx, 5*time.Millisecond) != nil {
+			return
+		}
+	}
 }
 
 func (fl *flusher) retakeInode(ctx context.Context, s *session.Session, ino honeyant.Ino) {
@@ -81,4 +86,33 @@ func (fl *flusher) unchanged(ctx context.Context, s *session.Session, ino honeya
 		}
 	}
 	return r.Attr.IsDir() || r.Attr.Version == fl.held.base[ino] || r.Attr.Version == fl.journal.passedAt(ino)
+}
+
+// takeOvertaken leases the files that the records of an expired session have overtaken. Their bytes
+// can only follow those records, and the leases make other machines wait for them. The leases on
+// files that the records create come with the Flush.
+func (fl *flusher) takeOvertaken(s *session.Session) {
+	fl.mu.Lock()
+	inos := fl.journal.order.carried
+	fl.journal.order.carried = nil
+	fl.mu.Unlock()
+	if len(inos) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(fl.o.Context, retakeDeadline)
+	defer cancel()
+	awaitClaim(ctx, s)
+	fl.returner.startPending(inos)
+	var group errgroup.Group
+	group.SetLimit(retakesAtOnce)
+	for _, ino := range inos {
+		group.Go(func() error {
+			_, _, err := s.Leases.DoLeased(ctx, &meta.Take{Volume: fl.o.Volume, Ino: ino, Names: 1, Open: true}, meta.Want{Recalled: true})
+			return err
+		})
+	}
+	_ = group.Wait() // the leader does not know the new ones yet
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	fl.returner.noteUnused(s, inos) // each goes back after its commit
 }

@@ -368,6 +368,15 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	return r, err
 }
 
+// Waits reports whether a change of names would wait for the leader if it were made now.
+func (st *State) Waits(ctx context.Context, op meta.Op) bool {
+	unknown, _ := ctx.Value(fence.UnknownThreadKey{}).(bool)
+	bulk := !unknown && st.runs.bulk(ThreadOf(ctx), op)
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return (!bulk || st.usage.shared(op)) && !st.applier.lazyNames(op)
+}
+
 // lazy is applier.lazyNames for a caller without the lock.
 func (st *State) lazy(op meta.Op) bool {
 	st.mu.Lock()
@@ -383,6 +392,9 @@ func (st *State) prepareChange(ctx context.Context, s *session.Session, op meta.
 	if inos, err = st.inodesChangedBy(ctx, s, op); err != nil {
 		return nil, err
 	}
+	if err := st.journal.awaitClosed(ctx, op, inos); err != nil {
+		return nil, err
+	}
 	var held []honeyant.Ino
 	st.mu.Lock()
 	for _, ino := range inos {
@@ -394,7 +406,7 @@ func (st *State) prepareChange(ctx context.Context, s *session.Session, op meta.
 	st.mu.Unlock()
 	st.returner.startPending(held)
 	for {
-		if err := st.journal.Flush(ctx); err != nil {
+		if err := st.journal.flushBefore(ctx, op); err != nil {
 			return inos, err
 		}
 		if len(held) == 0 {

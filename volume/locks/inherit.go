@@ -63,6 +63,7 @@ func (t *Table) inherit(ctx context.Context, ino honeyant.Ino, list meta.Locks, 
 		return false, nil
 	}
 	t.change(f, func() { f.list, f.inherited = list, !agreed })
+	f.written = true
 	return true, nil
 }
 

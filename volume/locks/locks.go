@@ -42,6 +42,13 @@ type Options struct {
 	Commit func(ctx context.Context, ino honeyant.Ino) error
 	// BeforeUnlock waits for writes that must reach the leader before it frees a lock. May be nil.
 	BeforeUnlock func(ctx context.Context) error
+	// BeforeRelease is called before BeforeUnlock, with the file whose lock is freed. May be nil.
+	BeforeRelease func(ctx context.Context, ino honeyant.Ino) error
+	// WriteBack writes back and drops the mapped pages of a file. With compare, other machines may
+	// write other parts of them until the next call. May be nil.
+	WriteBack func(ctx context.Context, ino honeyant.Ino, compare bool) error
+	// Granted is called when the leader has granted a lock or a delegation. May be nil.
+	Granted func()
 	// Changed receives an inode's locks after each change. It may be nil, and may be called with a
 	// lock held. A list that is empty but not nil means that the leader may have a delegation: a
 	// later process must call Resume for it.
@@ -90,9 +97,14 @@ type file struct {
 	unsure bool
 	// The leader is being told of an unlock. A later process must check that it arrived.
 	unlocking bool
+	released  meta.Locks // list as it was before that unlock
 	// As unsure, but from an earlier process. Returning a lease does not wait for these, since
 	// there may be very many. The next enter makes it unsure.
 	inherited bool
+
+	// Guarded by turn; see pages.go.
+	written  bool // a program has had a write lock since the pages were written back
+	compares bool // as last told to Options.WriteBack
 }
 
 // New makes a Table without locks.
@@ -118,12 +130,17 @@ func (t *Table) Try(ctx context.Context, s Session, ino honeyant.Ino, want meta.
 	if s != nil && s != f.session {
 		return reply, honeyant.E("locks.Try", honeyant.Fenced, "", nil)
 	}
-	if err = t.settle(ctx, f, want, true); err == nil && !f.delegated {
+	err = t.settle(ctx, f, want, true)
+	if err == nil && !f.delegated && weakens(f.list, want) {
+		err = t.beforeRelease(ctx, f)
+	}
+	if err == nil && !f.delegated {
 		r, e := meta.Do(ctx, f.session, &meta.Lock{Volume: t.o.Volume, Ino: ino, Lock: want})
 		if e == nil && !r.Granted {
 			return *r, nil
 		}
 		err = e
+		t.arrived()
 	}
 	t.change(f, func() {
 		if err != nil {
@@ -133,6 +150,9 @@ func (t *Table) Try(ctx context.Context, s Session, ino honeyant.Ino, want meta.
 		}
 		reply.Conflict, reply.Granted, err = f.list.Lock(f.session.ID(), want)
 	})
+	if reply.Granted {
+		t.afterGrant(ctx, f, want)
+	}
 	return reply, err
 }
 
@@ -145,7 +165,11 @@ func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give meta.FileLock
 	}
 	defer t.leave(f)
 	changed := false
+	defer t.forgetReleased(f)
 	t.change(f, func() {
+		if !f.delegated {
+			f.released = slices.Clone(f.list)
+		}
 		changed, err = f.list.Unlock(f.session.ID(), give)
 		f.unlocking = changed && !f.delegated && !f.unsure
 	})
@@ -158,20 +182,14 @@ func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give meta.FileLock
 	case f.unsure:
 		return t.swap(ctx, f, false)
 	}
-	if err = t.beforeUnlock(ctx); err == nil {
+	err = t.beforeRelease(ctx, f)
+	if err == nil {
 		_, err = meta.Do(ctx, f.session, &meta.Unlock{Volume: t.o.Volume, Ino: ino, Lock: give})
 	}
 	if err != nil {
 		t.change(f, func() { t.markUnsure(f) })
 	}
 	return err
-}
-
-func (t *Table) beforeUnlock(ctx context.Context) error {
-	if t.o.BeforeUnlock == nil {
-		return nil
-	}
-	return t.o.BeforeUnlock(ctx)
 }
 
 // Get reports whether a lock would be granted and, if not, returns a conflicting lock. If known is
@@ -479,7 +497,7 @@ func (t *Table) swap(ctx context.Context, f *file, lend bool) error {
 	list, was := f.list, f.unsure
 	if lend {
 		list = meta.Delegation()
-	} else if err := t.beforeUnlock(ctx); err != nil {
+	} else if err := t.beforeRelease(ctx, f); err != nil {
 		return err
 	}
 	t.change(f, func() { t.markUnsure(f) })
@@ -490,6 +508,9 @@ func (t *Table) swap(ctx context.Context, f *file, lend bool) error {
 	}
 	if err != nil {
 		return err
+	}
+	if lend && r.Granted {
+		t.arrived()
 	}
 	t.change(f, func() {
 		f.unsure = was && !r.Granted

@@ -13,13 +13,15 @@ type Authors []author
 
 type author struct {
 	process *ancestry    // nil: unknown
-	lock    honeyant.Ino // the file that it or an ancestor had locked; 0: none
+	lock    honeyant.Ino // a file that it or an ancestor had locked; 0: none
 	number  uint64       // of its last change; rises with each
 	free    bool         // no lock was in use on the machine
 }
 
-// anyLock stands for several files, or an unknown one.
+// anyLock stands for more than maxLocks files, or an unknown one.
 const anyLock = ^honeyant.Ino(0)
+
+const maxLocks = 8
 
 // maxAuthors bounds a list. A longer one loses an author that is free, or counts as Unknown.
 const maxAuthors = 64
@@ -53,9 +55,13 @@ func (a Authors) With(more Authors) Authors {
 	return a
 }
 
-// Locking reports whether any of the authors may have held a lock.
-func (a Authors) Locking() bool {
-	return slices.ContainsFunc(a, func(by author) bool { return by.lock != 0 })
+// Under reports whether any of the authors held a lock on a file, or else whether one is unknown.
+func (a Authors) Under(ino honeyant.Ino) (held, unknown bool) {
+	for _, by := range a {
+		held = held || by.lock == ino
+		unknown = unknown || by.lock == anyLock
+	}
+	return held, unknown && !held
 }
 
 // AuthorOf returns the author of a change that a thread makes now. It reads /proc once a second for
@@ -75,15 +81,21 @@ func (t *Table) AuthorOf(thread uint32) Authors {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	var all Authors
 	for p := by.process; p != nil; p = p.parent {
 		for ino := range t.lockers[p.id] {
-			if by.lock != 0 && by.lock != ino {
-				ino = anyLock
+			if len(all) == maxLocks {
+				by.lock = anyLock
+				return Authors{by}
 			}
 			by.lock = ino
+			all = append(all, by)
 		}
 	}
-	return Authors{by}
+	if all == nil {
+		return Authors{by}
+	}
+	return all
 }
 
 // Relied returns a function that reports whether authors relied on a lock on one of the files.

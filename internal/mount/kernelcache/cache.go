@@ -206,7 +206,7 @@ func New(config Config) *Cache {
 	c := &Cache{protectFrom: 1 << 20}
 	c.Config = config
 	c.of = map[honeyant.Ino]*inode{}
-	c.follower = follower{c: c, files: map[honeyant.Ino]struct{}{}}
+	c.follower = follower{c: c, files: map[honeyant.Ino]struct{}{}, unsure: map[honeyant.Ino]uint64{}}
 	for i := range c.closed {
 		c.closed[i] = map[honeyant.Ino]*pages{}
 	}

@@ -27,6 +27,12 @@ type follower struct {
 	c     *Cache
 	files map[honeyant.Ino]struct{}
 	due   bool // that round is scheduled
+
+	// unsure has the files that were added since LockArrived has seen to them, each with the number
+	// of its last addition.
+	unsure  map[honeyant.Ino]uint64
+	doubts  uint64
+	sweepAt int // size of unsure
 }
 
 // Recalled is catalog.Recalled, and also has the open files among inos followed.
@@ -46,6 +52,7 @@ func (w *follower) addRecalled(inos []honeyant.Ino) {
 	for _, ino := range inos {
 		if in := w.c.of[ino]; in != nil && in.pages != nil {
 			w.files[ino] = struct{}{}
+			w.doubt(ino)
 		}
 	}
 }
@@ -65,6 +72,7 @@ func (w *follower) add(ino honeyant.Ino) {
 	w.c.mu.Lock()
 	defer w.c.mu.Unlock()
 	w.files[ino] = struct{}{}
+	w.doubt(ino)
 }
 
 // schedule is the Plan that starts the next round, if that has files and is not due yet.
@@ -80,6 +88,7 @@ func (w *follower) schedule(do Do) error {
 }
 
 func (w *follower) round(do Do) error {
+	w.forgetClosed()
 	w.c.mu.Lock()
 	files := w.files
 	w.files = map[honeyant.Ino]struct{}{}

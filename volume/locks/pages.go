@@ -1,0 +1,88 @@
+package locks
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// The leader may give a freed lock to another machine at once. So whatever was written under it
+// goes first: the file's mapped pages, and then the buffered bytes. Under a delegation no other
+// machine has a lock on the file, and nothing has to go.
+
+// beforeRelease is due before the leader gets f.list in place of locks that may be stronger. The
+// caller holds f's turn, as for the other unexported functions here.
+func (t *Table) beforeRelease(ctx context.Context, f *file) error {
+	if f.written {
+		if err := t.writeBack(ctx, f, sharesPages(f.list)); err != nil {
+			return err
+		}
+	}
+	if t.o.BeforeRelease != nil {
+		if err := t.o.BeforeRelease(ctx, f.ino); err != nil {
+			return err
+		}
+	}
+	f.written = slices.ContainsFunc(f.list, func(l meta.FileLock) bool { return l.Write })
+	if t.o.BeforeUnlock == nil {
+		return nil
+	}
+	return t.o.BeforeUnlock(ctx)
+}
+
+// afterGrant is due when a lock is granted, by the leader or under a delegation.
+func (t *Table) afterGrant(ctx context.Context, f *file, lock meta.FileLock) {
+	f.written = f.written || lock.Write
+	if compare := !f.delegated && sharesPages(f.list); compare != f.compares {
+		_ = t.writeBack(ctx, f, compare) // the pages then stay, and the caller's refresh fails too
+	}
+}
+
+func (t *Table) writeBack(ctx context.Context, f *file, compare bool) error {
+	if t.o.WriteBack == nil {
+		return nil
+	}
+	err := t.o.WriteBack(ctx, f.ino, compare)
+	if err == nil {
+		f.compares = compare
+	}
+	return err
+}
+
+// sharesPages reports whether programs may write under these locks while others do elsewhere.
+func sharesPages(list meta.Locks) bool {
+	return slices.ContainsFunc(list, func(l meta.FileLock) bool { return l.Write && (l.Start > 0 || l.End < math.MaxInt64) })
+}
+
+// weakens reports whether a request turns a write lock of its owner into a read lock.
+func weakens(list meta.Locks, want meta.FileLock) bool {
+	return !want.Write && slices.ContainsFunc(list, func(l meta.FileLock) bool {
+		return l.Write && l.Kind == want.Kind && l.Owner == want.Owner && l.Overlaps(&want)
+	})
+}
+
+// arrived is due when the leader has granted a lock or a delegation.
+func (t *Table) arrived() {
+	if t.o.Granted != nil {
+		t.o.Granted()
+	}
+}
+
+// Guards reports whether one write lock covers the bytes from first to last, or did until an unlock
+// that is under way. It takes no turn.
+func (t *Table) Guards(ino honeyant.Ino, first, last uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	covers := func(l meta.FileLock) bool { return l.Write && l.Start <= first && last <= l.End }
+	f := t.files[ino]
+	return f != nil && (slices.ContainsFunc(f.list, covers) || slices.ContainsFunc(f.released, covers))
+}
+
+func (t *Table) forgetReleased(f *file) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f.released = nil
+}
