@@ -49,7 +49,13 @@ func (fl *flusher) lateFlush(s *session.Session, batch []*record) *meta.Flush {
 	op := &meta.Flush{Volume: fl.o.Volume, LowWater: s.Chunks.LowWater()}
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
-	fl.unagreed.prune(func(ino honeyant.Ino) bool { return fl.journal.pending[ino] > 0 || fl.o.Files.InUse(ino) })
+	subjects := map[honeyant.Ino]bool{} // a commit to a copy is pending for no inode
+	for _, r := range fl.journal.records {
+		if r.premise != nil {
+			subjects[r.premise.Subject.Ino] = true
+		}
+	}
+	fl.unagreed.prune(func(ino honeyant.Ino) bool { return subjects[ino] || fl.o.Files.InUse(ino) })
 	for _, r := range batch {
 		fl.unagreed.stamp(r)
 		rec := r.rec
