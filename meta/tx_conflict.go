@@ -145,8 +145,13 @@ func (l *lateChange) makeCopy(tx *Tx, what string) error {
 	if err := l.chooseName(tx, was.UID, l.kept.Copy, cmp.Or(l.premise.Name, "file"), what); err != nil {
 		return err
 	}
+	mode := was.Mode & 0o777
+	var original Inode
+	if tx.Level >= feature.Conflicts && tx.loadInode(l.v, was.Ino, &original) && original.Marks&record.MarkAccessACL != 0 {
+		mode &= 0o700 // the other bits mean something else without the ACL, once the copy is moved out
+	}
 	tx.NewIno = l.kept.Copy
-	file := Make{Volume: l.v, Parent: l.kept.Dir, Name: l.kept.Name, Mode: honeyant.ModeFile | was.Mode&0o777, UID: was.UID, GID: was.GID, Exclusive: true}
+	file := Make{Volume: l.v, Parent: l.kept.Dir, Name: l.kept.Name, Mode: honeyant.ModeFile | mode, UID: was.UID, GID: was.GID, Exclusive: true}
 	_, err := file.eval(tx)
 	tx.NewIno = 0 // or its quota would count it again with each change
 	return err

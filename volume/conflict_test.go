@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -68,6 +69,24 @@ func TestCopyIsBehindTheGatesOfItsOriginal(t *testing.T) {
 			}
 		})
 	}
+}
+
+// With an ACL, the mode's bits for the group are a mask, which may allow more than the group has.
+func TestCopyOfAFileWithAnACLIsPrivate(t *testing.T) {
+	withSilence(t, "", func(s *silence) {
+		list := acl.List{{Tag: acl.UserObj, Perm: 6}, {Tag: acl.User, ID: 7, Perm: 6}, {Tag: acl.GroupObj}, {Tag: acl.Mask, Perm: 6}, {Tag: acl.Other}}
+		s.ok(s.a.SetXattr(bg, &meta.SetXattr{Ino: s.old, Name: record.XattrAccess, Value: list.Bytes()}))
+		s.put(bg, s.a, s.dir, "old", "ours", volume.OpenFlags{Truncate: true})
+		s.away(silences[0], func() { s.writeAt(s.b, s.old, "theirs", 0) })
+		own := lookup(s, s.b, lookup(s, s.b, honeyant.RootIno, ".conflicts").Ino, "0").Ino
+		for _, entry := range names(s, s.b, own) {
+			if strings.Contains(first(entry), "-") {
+				if mode := lookup(s, s.b, own, first(entry)).Mode & 0o777; mode != 0o600 {
+					s.Errorf("mode %o", mode)
+				}
+			}
+		}
+	})
 }
 
 func TestConflictsAreNoWayRoundAQuota(t *testing.T) {
