@@ -33,13 +33,14 @@ func (so *sparedFiles) noteEnd(t *leadership, id honeyant.SessionID) {
 	var keep spared
 	if expired {
 		keep = spared{map[OpenFile]bool{}, time.Now().Add(t.l.o.DeadAfter - t.sessions.silence(s))}
-		for _, f := range t.leases.UsedBy(id) {
+		leases := t.leases.View(&lease.Call{Session: id})
+		for _, f := range leases.Used() {
 			keep.files[f] = true
 		}
 		// A session that has not reported to this leader may have any orphan open.
 		all, _ := orphans(state) // the reaper meets the same error, and deletes none
 		for _, f := range all {
-			if t.leases.View(&lease.Call{Session: id}).MayHaveOpen(f) {
+			if leases.MayHaveOpen(f) {
 				keep.files[f] = true
 			}
 		}

@@ -91,7 +91,7 @@ func (t *Tx) written(i *Inode) {
 // saw before the commit stay valid.
 func (t *Tx) writtenAt(i *Inode, at honeyant.Time) {
 	i.Attr.Mtime = t.mtimeAfter(i.Attr.Mtime, at)
-	if i.Attr.Ctime.Before(i.Attr.Mtime) || t.dropsDate(i.Attr.Ctime, at) {
+	if i.Attr.Ctime.Before(i.Attr.Mtime) || dropsDate(t, i.Attr.Ctime, at) {
 		i.Attr.Ctime = i.Attr.Mtime
 	}
 	i.Attr.Version++
@@ -99,7 +99,7 @@ func (t *Tx) writtenAt(i *Inode, at honeyant.Time) {
 
 // mtimeAfter returns the mtime after a write at a time.
 func (t *Tx) mtimeAfter(old, at honeyant.Time) honeyant.Time {
-	if t.dropsDate(old, at) {
+	if dropsDate(t, old, at) {
 		return at
 	}
 	return mtime.Advance(old, at)
@@ -107,7 +107,7 @@ func (t *Tx) mtimeAfter(old, at honeyant.Time) honeyant.Time {
 
 // dropsDate reports whether a write at a time replaces a date because it lies in the future. A
 // shadow does not know the leader's level, and leaves that case to it.
-func (t *Tx) dropsDate(date, at honeyant.Time) bool {
+func dropsDate(t *Tx, date, at honeyant.Time) bool {
 	drops := t.Level >= feature.PresentMtime && mtime.InFuture(date, at, t.Now)
 	if drops && t.Shadow {
 		t.fail(ErrNotHeld)

@@ -178,8 +178,9 @@ func (v *View) MayHaveOpen(f OpenFile) bool {
 	return slices.Contains(v.t.opens.others(0, f), v.call.Session) || v.Holds(f)
 }
 
-// UsedBy lists the inodes that a session has registered as open, or may have open under a lease.
-func (t *Table) UsedBy(id honeyant.SessionID) []OpenFile {
+// Used lists the inodes that the session has registered as open, or may have open under a lease.
+func (v *View) Used() []OpenFile {
+	t, id := v.t, v.call.Session
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	files := slices.Collect(maps.Keys(t.x.sessions[id]))
