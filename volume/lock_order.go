@@ -76,7 +76,7 @@ func (lc *lockCalls) commitLocked(ctx context.Context, locked honeyant.Ino) erro
 // WriteLocked reports whether one write lock of this machine covers the bytes from first to last,
 // or did until an unlock that is under way.
 func (lc *lockCalls) WriteLocked(ino honeyant.Ino, first, last uint64) bool {
-	return lc.locks.Guards(ino, first, last)
+	return lc.locks.Covers(ino, first, last)
 }
 
 // noteArrival is locks.Options.Granted.

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -14,7 +13,7 @@ import (
 // machine has a lock on the file, and nothing has to go.
 
 // beforeRelease is due before the leader gets f.list in place of locks that may be stronger. The
-// caller holds f's turn, as for the other unexported functions here.
+// caller holds f's turn.
 func (t *Table) beforeRelease(ctx context.Context, f *file) error {
 	if f.written {
 		if err := t.writeBack(ctx, f, sharesPages(f.list)); err != nil {
@@ -69,16 +68,6 @@ func (t *Table) arrived() {
 	if t.o.Granted != nil {
 		t.o.Granted()
 	}
-}
-
-// Guards reports whether one write lock covers the bytes from first to last, or did until an unlock
-// that is under way. It takes no turn.
-func (t *Table) Guards(ino honeyant.Ino, first, last uint64) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	covers := func(l meta.FileLock) bool { return l.Write && l.Start <= first && last <= l.End }
-	f := t.files[ino]
-	return f != nil && (slices.ContainsFunc(f.list, covers) || slices.ContainsFunc(f.released, covers))
 }
 
 func (t *Table) forgetReleased(f *file) {

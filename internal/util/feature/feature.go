@@ -91,4 +91,5 @@ const (
 	Conflicts    = 6 // copies of conflicts are whole and guarded, and a Flush settles many
 	KeptCredit   = 6 // a session may return a part of its credit in a quota
 	PresentMtime = 6 // a write replaces a date in the future
+	LazyNames    = 6 // the policy names=lazy
 )
