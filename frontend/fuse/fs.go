@@ -194,7 +194,7 @@ const blockSize = 128 << 10
 // entry fills in the reply for an inode that was found or created, without timeouts.
 func (fs *FS) entry(a *honeyant.Attr, out *gofuse.EntryOut) {
 	out.NodeId = uint64(a.Ino)
-	out.Generation = fs.generation(a)
+	out.Generation = generationOf(fs, a)
 	out.SetEntryTimeout(0)
 	out.SetAttrTimeout(0)
 	fs.fill(a, &out.Attr)

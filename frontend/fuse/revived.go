@@ -9,8 +9,8 @@ import (
 // the removal is undone, a lookup would find that inode again, and so keep it. A reply with another
 // generation makes the kernel replace it (fuse_iget in fs/fuse/inode.c).
 
-// generation returns the generation under which the kernel knows an inode.
-func (fs *FS) generation(a *honeyant.Attr) uint64 {
+// generationOf returns the generation under which the kernel knows an inode.
+func generationOf(fs *FS, a *honeyant.Attr) uint64 {
 	const second = 1 << 31
 	if a.IsDir() && (volume.Observer{Volume: fs.volume}).Revived(a.Ino) {
 		return uint64(fs.options.Incarnation ^ second)
