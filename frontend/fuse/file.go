@@ -196,7 +196,7 @@ func (fs *FS) Read(cancel <-chan struct{}, in *gofuse.ReadIn, buf []byte) (gofus
 	// Only direct reads name an owner.
 	t := kernelcache.Transfer{Off: in.Offset, Size: uint64(len(buf)), Thread: in.Pid, Uncached: in.ReadFlags&gofuse.READ_LOCKOWNER != 0}
 	fs.cache.BeforeRead(&f.pages, t)
-	n, err := fs.readOnce(c, f, in, buf)
+	n, err := fs.failedReads.read(c, f, in, buf)
 	if err != nil {
 		return nil, status(err)
 	}

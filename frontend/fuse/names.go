@@ -224,7 +224,7 @@ func (fs *FS) Rmdir(cancel <-chan struct{}, h *gofuse.InHeader, name string) gof
 	if _, ok := c.doneBefore(); ok {
 		return gofuse.OK
 	}
-	if refusal := fs.guardRemoval(c.ctx, honeyant.Ino(h.NodeId), name); refusal != gofuse.OK {
+	if refusal := (volumeGuard{fs}).rmdirRefusal(c.ctx, honeyant.Ino(h.NodeId), name); refusal != gofuse.OK {
 		return refusal
 	}
 	changed := c.changeName(h, name)
@@ -252,7 +252,7 @@ func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newNa
 	}
 	switch in.Flags {
 	case 0:
-		if refusal := fs.guardVolume(c.ctx, op.NewParent, newName); refusal != gofuse.OK {
+		if refusal := (volumeGuard{fs}).refusal(c.ctx, op.NewParent, newName); refusal != gofuse.OK {
 			return refusal
 		}
 	case unix.RENAME_NOREPLACE:

@@ -84,20 +84,20 @@ func (f *failedReads) sweep() {
 	f.any.Store(len(f.byIno) > 0)
 }
 
-// readOnce is read, but waits only once for one call of a program.
-func (fs *FS) readOnce(c *call, f *handle, in *gofuse.ReadIn, p []byte) (int, error) {
+// read is FS.read, but waits only once for one call of a program.
+func (f *failedReads) read(c *call, h *handle, in *gofuse.ReadIn, p []byte) (int, error) {
 	if in.ReadFlags&gofuse.READ_LOCKOWNER != 0 { // a direct read, which the kernel does not repeat
-		return fs.read(c, f.File, p, int64(in.Offset))
+		return c.fs.read(c, h.File, p, int64(in.Offset))
 	}
-	repetition := fs.failedReads.repeats(in)
+	repetition := f.repeats(in)
 	if repetition {
 		ctx, end := context.WithTimeoutCause(c.ctx, rereadDeadline, session.ErrDeadline)
 		defer end()
 		c.ctx = ctx
 	}
-	n, err := fs.read(c, f.File, p, int64(in.Offset))
+	n, err := c.fs.read(c, h.File, p, int64(in.Offset))
 	if err != nil && honeyant.KindOf(err) == honeyant.Unavailable {
-		fs.failedReads.note(in, repetition)
+		f.note(in, repetition)
 	}
 	return n, err
 }

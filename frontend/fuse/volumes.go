@@ -32,13 +32,16 @@ func (d *volumesDir) note(ino, dir honeyant.Ino, name string) {
 	}
 }
 
+// volumeGuard refuses the requests that would end a volume.
+type volumeGuard struct{ fs *FS }
+
 // holdsVolumes reports whether dir is the directory of the volumes.
-func (fs *FS) holdsVolumes(ctx context.Context, dir honeyant.Ino) (bool, error) {
-	known := &fs.names.volumes
-	if known.ino.Load() != uint64(dir) && (!fs.resumed || known.asked.Load()) {
+func (g volumeGuard) holdsVolumes(ctx context.Context, dir honeyant.Ino) (bool, error) {
+	known := &g.fs.names.volumes
+	if known.ino.Load() != uint64(dir) && (!g.fs.resumed || known.asked.Load()) {
 		return false, nil
 	}
-	a, err := fs.volume.Lookup(ctx, honeyant.RootIno, volumes.Dir)
+	a, err := g.fs.volume.Lookup(ctx, honeyant.RootIno, volumes.Dir)
 	if err != nil && !errors.Is(err, honeyant.NotExist) {
 		return false, err
 	}
@@ -47,15 +50,15 @@ func (fs *FS) holdsVolumes(ctx context.Context, dir honeyant.Ino) (bool, error) 
 	return a.Ino == dir, nil
 }
 
-// guardVolume returns EBUSY if a name is the volume of a container.
-func (fs *FS) guardVolume(ctx context.Context, parent honeyant.Ino, name string) gofuse.Status {
-	among, err := fs.holdsVolumes(ctx, parent)
+// refusal returns EBUSY if a name is the volume of a container.
+func (g volumeGuard) refusal(ctx context.Context, parent honeyant.Ino, name string) gofuse.Status {
+	among, err := g.holdsVolumes(ctx, parent)
 	if !among || volumes.CheckName(name) != nil {
 		return status(err)
 	}
-	dir, err := fs.volume.Lookup(ctx, parent, name)
+	dir, err := g.fs.volume.Lookup(ctx, parent, name)
 	if err == nil {
-		_, err = fs.volume.GetXattr(ctx, dir.Ino, volumes.Marker)
+		_, err = g.fs.volume.GetXattr(ctx, dir.Ino, volumes.Marker)
 	}
 	switch {
 	case err == nil:
@@ -66,19 +69,19 @@ func (fs *FS) guardVolume(ctx context.Context, parent honeyant.Ino, name string)
 	return status(err)
 }
 
-// guardRemoval is guardVolume, but lets a volume go that a person has taken. Drivers and services
+// rmdirRefusal is refusal, but lets a volume go that a person has taken. Drivers and services
 // label what they take.
-func (fs *FS) guardRemoval(ctx context.Context, parent honeyant.Ino, name string) gofuse.Status {
-	refusal := fs.guardVolume(ctx, parent, name)
-	if refusal != gofuse.EBUSY {
-		return refusal
+func (g volumeGuard) rmdirRefusal(ctx context.Context, parent honeyant.Ino, name string) gofuse.Status {
+	code := g.refusal(ctx, parent, name)
+	if code != gofuse.EBUSY {
+		return code
 	}
-	found, err := volume.OwnersOf(fs.volume).Find(ctx, path.Join("/", volumes.Dir, name))
+	found, err := volume.OwnersOf(g.fs.volume).Find(ctx, path.Join("/", volumes.Dir, name))
 	if err != nil {
 		return status(err)
 	}
 	if o := found.Owner; o.Dir == found.Ino && o.Node != 0 && o.Holder == "" {
 		return gofuse.OK
 	}
-	return refusal
+	return code
 }
