@@ -127,7 +127,7 @@ func (o *Flush) eval(tx *Tx) (Reply, error) {
 				reply.refuse(n, kind)
 			}
 		}
-		if last := len(reply.Refused) - 1; o.Whole && last >= 0 && reply.Refused[last].Kind == honeyant.Stale {
+		if last := len(reply.Refused) - 1; o.Whole && last >= 0 && f.needsPremises(reply.Refused[last].Kind) {
 			return nil, honeyant.E(op, honeyant.Stale, "", errors.New("a lease is lost"))
 		}
 		if f.base.fault != nil {
@@ -156,6 +156,12 @@ type flushing struct {
 	noLogs   bool // a commit's reply has said so
 	sub      Tx   // reused for each record
 	settled  settled
+}
+
+// needsPremises reports whether a record that is refused for a reason can still be kept by a late
+// Flush. That keeps what an owner fences from level 6 on.
+func (f *flushing) needsPremises(why honeyant.Kind) bool {
+	return why == honeyant.Stale || why == honeyant.ReadOnly && f.tx.Level >= feature.Conflicts
 }
 
 // record evaluates one record. If it is refused, ok is false and why gives the reason.

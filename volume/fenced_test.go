@@ -371,3 +371,18 @@ func TestWhoIsFencedForAName(t *testing.T) {
 		s.fenced(false, pid)
 	})
 }
+
+// The session of a machine that never was the owner lives on, so the leader finds these changes.
+func TestBytesThatAnOwnerKeepsOutAreKept(t *testing.T) {
+	for _, data := range []string{"small", string(pattern(300_000, 1))} {
+		withSilence(t, fmt.Sprint(len(data), " bytes"), func(s *silence) {
+			s.put(bg, s.a, s.dir, "new", data, volume.OpenFlags{})
+			s.put(bg, s.a, s.dir, "old", data, volume.OpenFlags{Append: true})
+			s.away(2*time.Second, func() {
+				_, err := volume.OwnersOf(s.b).Take(bg, s.dir, "", false)
+				s.ok(err)
+			})
+			s.has(map[string]string{"d/old": "original.", keptAs + "new": data, keptAs + "old": "original." + data})
+		})
+	}
+}
