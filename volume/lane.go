@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/volume/backlog"
 	"github.com/honeyant/honeyant/volume/buffers"
 	"github.com/honeyant/honeyant/volume/localstate"
@@ -36,6 +37,7 @@ type lane struct {
 	memory         *buffers.Account
 	backlog        *backlog.Backlog // of its writebacks
 	uploads, packs turn.Turn
+	probes         turn.Turn // held by the chunk that is tried next while the lane fails
 
 	// Guarded by packer.mu.
 	queued  []*writeback
@@ -52,7 +54,7 @@ type lane struct {
 	heldSince time.Time
 	failure   error           // of the last attempt
 	since     time.Time       // of the first failure in a row
-	failed    time.Time       // of the last one
+	probed    time.Time       // the start of the last attempt that awaitProbe let through
 	working   context.Context // ends when the lane fails
 	fail      context.CancelFunc
 }
@@ -85,7 +87,7 @@ func (ls *lanes) of(policy honeyant.Policy) *lane {
 	}
 	l := &lane{
 		policy: policy, memory: ls.pool.NewAccount(), backlog: backlog.New(localstate.MostLate * ls.o.FlushInterval),
-		uploads: turn.New(maxUploads), packs: turn.New(maxPacking),
+		uploads: turn.New(maxUploads), packs: turn.New(maxPacking), probes: turn.New(1),
 	}
 	l.working, l.fail = context.WithCancel(context.Background())
 	ls.list.Store(new(append(slices.Clone(ls.all()), l)))
@@ -122,12 +124,13 @@ func (l *lane) leave() {
 	}
 }
 
-// attempt calls store, and learns from its result. While the stores are away, thousands of files
-// must not keep the others busy. So only one tries at a time, and the rest get its error.
+// attempt calls store, and learns from its result. If ctx ends before its turn has come, it returns
+// why the lane fails.
 func (l *lane) attempt(ctx context.Context, store func() error) error {
-	if err := l.begin(); err != nil {
+	if err := l.awaitProbe(ctx); err != nil {
 		return err
 	}
+	l.begin()
 	inTime := ctx.Err() == nil
 	err := store()
 	l.mu.Lock()
@@ -153,20 +156,50 @@ func hopeless(err error) bool {
 	return kind == honeyant.Invalid || kind == honeyant.Corrupt || kind == honeyant.Exist
 }
 
-// begin counts an attempt, or returns the last failure if it is too early for one. A lack of space
-// is soon final, so each chunk asks for itself.
-func (l *lane) begin() error {
+// awaitProbe spaces the attempts of a failing lane, so that thousands of files do not keep the
+// other stores busy. The fault may be one chunk's alone. So an attempt in progress delays no other,
+// and a chunk that has failed goes to the end of the queue.
+func (l *lane) awaitProbe(ctx context.Context) error {
+	_, failure := l.nextProbe()
+	if failure == nil {
+		return nil
+	}
+	if l.probes.Take(ctx) != nil {
+		return failure
+	}
+	defer l.probes.Give()
+	pause, _ := l.nextProbe()
+	if wait.For(ctx, pause) != nil {
+		return failure
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.failure != nil && honeyant.KindOf(l.failure) != honeyant.NoSpace {
-		pause := min(l.failed.Sub(l.since)/4, mostRetryPause)
-		if l.attempts > 0 || time.Since(l.failed) < pause {
-			return l.failure
-		}
+	l.probed = time.Now()
+	return nil
+}
+
+// nextProbe returns the time until the next attempt is due, and the failure for which attempts are
+// spaced, or nil. A lack of space is soon final, so each chunk asks for itself.
+func (l *lane) nextProbe() (time.Duration, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.failure == nil || honeyant.KindOf(l.failure) == honeyant.NoSpace {
+		return 0, nil
 	}
+	if l.probed.Before(l.since) {
+		return 0, l.failure
+	}
+	pause := min(l.probed.Sub(l.since)/4, mostRetryPause)
+	return pause - time.Since(l.probed), l.failure
+}
+
+// begin counts an attempt.
+func (l *lane) begin() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.attempts++
 	if l.attempts > 1 {
-		return nil
+		return
 	}
 	l.progress = time.Now()
 	if l.watch == nil {
@@ -174,7 +207,6 @@ func (l *lane) begin() error {
 	} else {
 		l.watch.Reset(hangAfter)
 	}
-	return nil
 }
 
 func (l *lane) noteHang() {
@@ -187,9 +219,8 @@ func (l *lane) noteHang() {
 
 // noteFailure makes the lane fail. l.mu is held.
 func (l *lane) noteFailure(err error) {
-	l.failed = time.Now()
 	if l.failure == nil {
-		l.since = l.failed
+		l.since = time.Now()
 	}
 	l.failure = err
 	l.failing.Store(true)

@@ -57,8 +57,8 @@ func (pl *placer) storeIn(ctx context.Context, l *lane, id honeyant.ChunkID, dat
 	began := time.Now()
 	for backoff := wait.Backoff(50 * time.Millisecond); ; {
 		var ref honeyant.ChunkRef
-		late := time.Since(began) >= pl.o.SpaceWait
 		err := l.attempt(ctx, func() (err error) {
+			late := time.Since(began) >= pl.o.SpaceWait
 			ref, err = pl.storeOnce(ctx, l.policy, id, data, late)
 			return err
 		})
