@@ -24,7 +24,7 @@ func New(o Options) (*Volume, error) {
 	v.bg = newBackground(&v.mu)
 	v.client = &client{o: v.o, link: v.link, fences: &v.fences, fence: v.fence, overQuota: v.overQuota}
 	v.client.lostLogs.telling = turn.New(1)
-	v.quota = newQuotaCredit(v.o, v.bg, v.client)
+	v.quota = newQuotaCredit(v.o, v.bg, v.client, v.link)
 	v.state = localstate.New(localstate.Options{
 		Volume: o.Volume, Files: files{v}, Context: v.bg.ctx, Start: v.bg.start, Credit: v.quota,
 		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,

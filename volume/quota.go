@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/volume/session"
 )
 
 // quotaCredit is what this volume has reserved in directory quotas. It pays for every change that
@@ -22,10 +23,12 @@ type quotaCredit struct {
 	o      *Options
 	bg     *background
 	leader meta.Doer
+	link   *session.Link
 	// flush commits the written bytes that were paid for, and returns how many are left.
 	flush func(context.Context) (map[honeyant.QuotaID]int64, error)
 
-	turn turn.Turn // one reservation or settlement at a time
+	turn    turn.Turn                    // one reservation or settlement at a time
+	renewed map[honeyant.QuotaID]renewal // guarded by turn
 
 	mu        sync.Mutex // guards what follows; taken under the local state's lock
 	left      map[honeyant.QuotaID]meta.Amount
@@ -33,6 +36,12 @@ type quotaCredit struct {
 	waited    map[honeyant.QuotaID]time.Time // when a call last gave up after quotaWait
 	writes    map[*payment]struct{}
 	scheduled bool // settleLater is running
+}
+
+// renewal is the last reservation in a quota. The leader's credit ends with its session, or by age.
+type renewal struct {
+	session *session.Session
+	at      time.Time
 }
 
 // payment is a write that is paid for, and may not be buffered yet.
@@ -51,14 +60,17 @@ const (
 	quotaWait = 2 * quotaHold
 	// quotaHurry is how long calls fail without waiting, after one has waited in vain.
 	quotaHurry = 30 * time.Second
+	// quotaLife is how long a credit is trusted without a renewal: half its life at the leader.
+	quotaLife = 5 * time.Minute
 )
 
 // quotaExtra is reserved in advance.
 var quotaExtra = meta.Amount{Bytes: 256 << 20, Files: 4096}
 
-func newQuotaCredit(o *Options, bg *background, leader meta.Doer) *quotaCredit {
+func newQuotaCredit(o *Options, bg *background, leader meta.Doer, link *session.Link) *quotaCredit {
 	return &quotaCredit{
-		o: o, bg: bg, leader: leader, turn: turn.New(1), left: map[honeyant.QuotaID]meta.Amount{},
+		o: o, bg: bg, leader: leader, link: link, turn: turn.New(1),
+		renewed: map[honeyant.QuotaID]renewal{}, left: map[honeyant.QuotaID]meta.Amount{},
 		asked: map[honeyant.QuotaID]bool{}, waited: map[honeyant.QuotaID]time.Time{}, writes: map[*payment]struct{}{},
 	}
 }
@@ -140,14 +152,29 @@ func (q *quotaCredit) requestCredit(ctx context.Context, id honeyant.QuotaID, ne
 	if held && op.Need.Files <= 0 {
 		op.Extra.Files = 0
 	}
-	granted, err := meta.Do(ctx, q.leader, op)
+	granted, lasted, err := q.reserve(ctx, op)
 	if err != nil {
 		return err
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.left[id] = q.left[id].Plus(*granted)
+	if !lasted {
+		delete(q.left, id)
+	}
+	q.left[id] = q.left[id].Plus(granted)
 	return nil
+}
+
+// reserve sends op, which also renews the credit. lasted means that the leader still had what it
+// granted before. q.turn is held.
+func (q *quotaCredit) reserve(ctx context.Context, op *meta.ReserveQuota) (granted meta.Amount, lasted bool, err error) {
+	last, now := q.renewed[op.Quota], renewal{q.link.Current(), time.Now()}
+	r, err := meta.Do(ctx, q.leader, op)
+	if err != nil {
+		return granted, false, err
+	}
+	q.renewed[op.Quota] = now
+	return *r, q.link.IsCurrent(last.session) && time.Since(last.at) < quotaLife, nil
 }
 
 // insist retries a call that a quota refused, until the refusal is due to real usage rather than to
@@ -229,15 +256,32 @@ func (q *quotaCredit) settleQuotas(ctx context.Context, also ...honeyant.QuotaID
 	if err := q.release(ctx, ids, owed, whole); err != nil {
 		return err
 	}
+	ids = slices.DeleteFunc(ids, func(id honeyant.QuotaID) bool { return owed[id] == 0 })
+	maps.DeleteFunc(q.renewed, func(id honeyant.QuotaID, _ renewal) bool { return owed[id] == 0 })
 	q.mu.Lock()
-	defer q.mu.Unlock()
 	clear(q.asked)
 	for _, id := range ids {
-		if owed[id] > 0 {
-			q.asked[id] = true
+		q.asked[id] = true
+	}
+	q.mu.Unlock()
+	if whole {
+		return q.keepWhole(ctx, ids, left)
+	}
+	return nil
+}
+
+// keepWhole renews credits that the leader cannot lower, and lets the volume go on spending what
+// was left of them. q.turn is held.
+func (q *quotaCredit) keepWhole(ctx context.Context, ids []honeyant.QuotaID, left map[honeyant.QuotaID]meta.Amount) error {
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		_, lasted, err := q.reserve(ctx, &meta.ReserveQuota{Volume: q.o.Volume, Quota: id})
+		if err != nil {
+			return err
 		}
-		if rest, ok := left[id]; ok && whole && owed[id] > 0 {
+		if rest, ok := left[id]; ok && lasted {
+			q.mu.Lock()
 			q.left[id] = rest
+			q.mu.Unlock()
 		}
 	}
 	return nil

@@ -320,9 +320,7 @@ func TestQuotaCountsWaitingFiles(t *testing.T) {
 					r.Errorf("level %d: it took %v", level, took)
 				}
 			}
-			if level > 5 {
-				time.Sleep(11 * time.Minute)
-			}
+			time.Sleep(11 * time.Minute)
 			other, _ := r.c.OpenLeased(r, nil)
 			_, f, err := other.Create(bg, volume.NewNode{Parent: r.plain, Name: "rest", Mode: 0o644}, readWrite, true)
 			r.ok(err)
