@@ -49,7 +49,13 @@ func (f *File) GuardAgain(device uint64, users fence.Users, state fence.State, o
 
 func (f *File) describe(device uint64, users fence.Users, onFence func()) *fence.Descriptor {
 	d := f.guard
-	d.Ino, d.Writes, d.Device, d.Users, d.OnFence = f.in.ino, f.f.Write, device, users, onFence
+	d.Ino, d.Writes, d.Device, d.Users = f.in.ino, f.f.Write, device, users
+	d.OnFence = func() {
+		if d.Writes {
+			f.v.inodes.mappings.noteFenced(f.in)
+		}
+		onFence()
+	}
 	return d
 }
 

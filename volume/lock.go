@@ -172,7 +172,7 @@ func (lc *lockCalls) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.Fi
 func (lc *lockCalls) Unlock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) error {
 	in := lc.inodes.hold(ino)
 	defer in.release()
-	lc.inodes.mappings.noteUnlock(in, lock, lc.locks.Covers(ino, 0, honeyant.MaxFileSize))
+	lc.inodes.mappings.noteUnlock(in, lock, lc.locks.Own(ino, lock), lc.locks.Covers(ino, 0, honeyant.MaxFileSize))
 	if err := lc.unlock(ctx, "volume.Unlock", in, lock); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ package volume
 // can be refused. The volume only notes such files, and status compares the machines' notes.
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,7 +23,7 @@ type Mapping struct {
 	Name   string
 	Opened time.Time // it has been open here since then
 	Wrote  time.Time // the last such write
-	Closed time.Time // zero while it is open
+	Closed time.Time // zero while it is open; see also noteFenced
 }
 
 const (
@@ -35,8 +36,9 @@ const (
 
 // mappings has the latest Mappings, the oldest write first. It is safe for concurrent use.
 type mappings struct {
-	mu   sync.Mutex
-	list []Mapping
+	mu      sync.Mutex
+	list    []Mapping
+	contact time.Time // when the leader last confirmed the session and the owners of all trees
 }
 
 // index finds the Mapping of a file that is open. ms.mu is held.
@@ -78,7 +80,7 @@ func (ms *mappings) surplus(ino honeyant.Ino) int {
 
 // mappedUse is an inode's part in this.
 type mappedUse struct {
-	firstOpen time.Time   // of its open Files; guarded by inodeTable.mu
+	firstOpen time.Time   // of its open Files since the last fence; guarded by inodeTable.mu
 	mapped    atomic.Bool // it has a Mapping that is open
 	guarded   atomic.Bool // see noteUnlock
 }
@@ -86,8 +88,10 @@ type mappedUse struct {
 // noteOpen is called when a File has been counted. inodeTable.mu is held.
 func (ms *mappings) noteOpen(in *inode) {
 	if in.opens == 1 {
-		in.firstOpen = time.Now()
 		in.guarded.Store(false)
+	}
+	if in.opens == 1 || in.firstOpen.IsZero() {
+		in.firstOpen = time.Now()
 	}
 }
 
@@ -103,10 +107,44 @@ func (ms *mappings) noteClose(in *inode) {
 	}
 }
 
-// noteUnlock is called before an unlock. whole means that all of the file is write-locked. Programs
-// that release such a lock, or one on a record, guard the file with locks. These carry the pages,
-// also if the kernel writes them back later.
-func (ms *mappings) noteUnlock(in *inode, lock meta.FileLock, whole bool) {
+// noteContact is called for each renewal that gives no reason to fence.
+func (ms *mappings) noteContact() {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	ms.contact = time.Now()
+}
+
+// noteFenced is called when a File that writes has been fenced. Another machine may have taken over
+// at any time since the last contact, and the leader refuses what this one wrote after that. So the
+// Mapping ended then.
+func (ms *mappings) noteFenced(in *inode) {
+	in.t.mu.Lock()
+	in.firstOpen = time.Time{}
+	in.t.mu.Unlock()
+	in.mapped.Store(false)
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	i := ms.index(in.ino)
+	if i < 0 {
+		return
+	}
+	m := &ms.list[i]
+	m.Closed = cmp.Or(ms.contact, time.Now())
+	if m.Wrote.After(m.Closed) {
+		m.Wrote = m.Closed
+	}
+	if m.Opened.After(m.Closed) {
+		ms.list = slices.Delete(ms.list, i, i+1)
+	}
+}
+
+// noteUnlock is called before an unlock, which releases the locks own. whole means that all of the
+// file is write-locked. Programs that release such a lock, or a write lock on a record, guard the
+// file with locks. These carry the pages, also if the kernel writes them back later.
+func (ms *mappings) noteUnlock(in *inode, lock meta.FileLock, own meta.Locks, whole bool) {
+	if !slices.ContainsFunc(own, func(l meta.FileLock) bool { return l.Write }) {
+		return
+	}
 	if !whole && lock.Start == 0 && lock.End >= honeyant.MaxFileSize {
 		return // a close does that too
 	}

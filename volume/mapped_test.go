@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/testing/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
@@ -12,15 +13,20 @@ import (
 
 func TestMappedWritesWithoutALockAreNoted(t *testing.T) {
 	oneByte := meta.FileLock{Kind: meta.LockPosix, Owner: 1, Write: true, Start: 100, End: 100}
+	shared := meta.FileLock{Kind: meta.LockPosix, Owner: 1, Start: 100, End: 100}
 	whole := meta.FileLock{Kind: meta.LockFlock, Owner: 1, Write: true, End: 1<<63 - 1}
 	for name, c := range map[string]struct {
 		lock   *meta.FileLock
-		unlock string // before or after the write
+		unlock string // before or after the write, or beside the lock
 		listed bool
 	}{
 		"no lock":                  {nil, "", true},
 		"a byte that stays locked": {&oneByte, "", true}, // as LMDB marks its process
 		"a record lock":            {&oneByte, "after", false},
+		"an earlier record lock":   {&oneByte, "before", false}, // as SQLite takes on its -shm file
+		"a read lock":              {&shared, "after", true},
+		"an earlier read lock":     {&shared, "before", true},
+		"an unlock of nothing":     {&oneByte, "beside", true},
 		"a lock on all":            {&whole, "", false},
 		"a late writeback":         {&whole, "before", false},
 	} {
@@ -42,6 +48,9 @@ func TestMappedWritesWithoutALockAreNoted(t *testing.T) {
 			}
 			_, err := f.WriteAt(bg, pattern(4096, 2), 0, volume.WriteFlags{Cached: true, By: t})
 			ok(err)
+			if c.unlock == "beside" {
+				ok(v.Unlock(bg, f.Ino(), meta.FileLock{Kind: meta.LockPosix, Owner: 1, Start: 200, End: 200}))
+			}
 			if c.unlock == "after" {
 				ok(v.Unlock(bg, f.Ino(), *c.lock))
 			}
@@ -82,4 +91,46 @@ func TestMappingsOfEarlierOpensStay(t *testing.T) {
 			t.Error("they stay for more than an hour")
 		}
 	})
+}
+
+// A service fails over. Its old machine writes on, learns of that, and closes the file last.
+func TestFencedMappingEndsAtTheLastContact(t *testing.T) {
+	for _, locks := range []bool{false, true} {
+		withClaimants(t, func(t *testing.T, a, b claimant) {
+			a.put("db/f")
+			a.ok(a.take("db", false))
+			dir := b.ino("db")
+			f, err := a.v.Open(bg, a.ino("db/f"), readWrite)
+			a.ok(err)
+			f.Guard(1, fence.Users{}, func() {})
+			if locks {
+				lock := meta.FileLock{Kind: meta.LockPosix, Owner: 1, Write: true, Start: 100, End: 100}
+				f.Locking(lock)
+				a.ok(a.v.SetLock(bg, f.Ino(), lock, false))
+			}
+			writeBack := func() error {
+				_, err := f.WriteAt(bg, []byte("new"), 0, volume.WriteFlags{Cached: true, By: t})
+				return err
+			}
+			a.ok(writeBack())
+			time.Sleep(time.Minute)
+
+			resumed, paused := make(chan struct{}), time.Now()
+			a.before(meta.CodeListOwners, func() { <-resumed })
+			time.AfterFunc(2*time.Second, func() { _ = writeBack() })
+			_, err = volume.OwnersOf(b.v).Take(bg, dir, "", true)
+			time.Sleep(time.Minute)
+			close(resumed)
+			a.ok(err, a.v.Reset(bg, a.c.NewLeased(t, nil)))
+			time.Sleep(time.Minute)
+			if writeBack() == nil {
+				t.Error("the old owner still writes")
+			}
+			_ = f.Release(bg, 0)
+			list := a.v.Mappings()
+			if len(list) != 1 || list[0].Closed.After(paused) || paused.Sub(list[0].Closed) > 10*time.Second || list[0].Wrote.After(paused) {
+				t.Errorf("locks: %v; paused at %v: %+v", locks, paused, list)
+			}
+		})
+	}
 }

@@ -1,6 +1,9 @@
 package volume
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Mappings lists the files whose mapped pages this machine has lately written without a lock.
 func (v *Volume) Mappings() []Mapping { return v.inodes.mappings.recent() }
@@ -14,8 +17,11 @@ func (f *File) noteMapped(off, n int64) {
 	m := Mapping{Ino: in.ino, Wrote: time.Now()}
 	m.Dir, m.Name = v.client.names.of(in.ino)
 	v.inodes.mu.Lock()
-	m.Opened = in.firstOpen
+	m.Opened = cmp.Or(in.firstOpen, m.Wrote)
 	v.inodes.mu.Unlock()
 	in.mapped.Store(true)
 	v.inodes.mappings.note(m)
+	if _, fenced := v.fences.OnFile(in.ino); fenced { // since the write was checked
+		v.inodes.mappings.noteFenced(in)
+	}
 }

@@ -92,7 +92,11 @@ func (f *File) checkOwner() error {
 // heard catches up with the leader if a renewal's stamp is new. After a failure, the next renewal
 // starts it again.
 func (ow *Owners) heard(stamp uint64) {
-	if stamp == ow.followed.Load() || !ow.catching.CompareAndSwap(false, true) {
+	if stamp == ow.followed.Load() {
+		ow.v.inodes.mappings.noteContact()
+		return
+	}
+	if !ow.catching.CompareAndSwap(false, true) {
 		return
 	}
 	ow.v.bg.start(func() {
