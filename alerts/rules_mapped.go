@@ -4,6 +4,7 @@ package alerts
 // back. By then nothing can be refused, so people are told.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -63,8 +64,19 @@ type MappedFile struct {
 	Machines []honeyant.NodeID
 }
 
+const mappedKey = "files/mapped"
+
+// mayHideMappings reports whether a machine has told nothing, and may soon do so again. One that
+// stays away must not keep the alert for ever.
+func (m *Machine) mayHideMappings() bool {
+	return cmp.Or(m.Latest, m.Facts) == nil && (m.State == honeyant.NodeUp || m.Spared > 0)
+}
+
 func (v *view) mapped() {
 	if len(v.Mapped) == 0 {
+		if v.standing(mappedKey) && slices.ContainsFunc(v.Machines, func(m Machine) bool { return m.mayHideMappings() }) {
+			v.add(Finding{Key: mappedKey, Keep: true})
+		}
 		return
 	}
 	var names, machines []string
@@ -80,7 +92,7 @@ func (v *view) mapped() {
 			machines = append(machines, m.displayName())
 		}
 	}
-	v.add(Finding{Key: "files/mapped", Level: Warning, Effect: Failing, Repeat: day, Stage: len(v.Mapped),
+	v.add(Finding{Key: mappedKey, Level: Warning, Effect: Failing, Repeat: day, Stage: len(v.Mapped),
 		Over:  "No file is written through mappings on several machines any more.",
 		Title: "Several machines write the same file through memory mappings, and may undo each other's changes.",
 		Cause: fmt.Sprintf("Programs on %s have written %s without a lock that carries the pages. LMDB and Berkeley DB do that.", and(machines), and(names)),

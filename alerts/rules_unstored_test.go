@@ -2,8 +2,10 @@ package alerts_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/alerts"
@@ -74,5 +76,25 @@ func TestMachineNamesItsOwnUnstoredFiles(t *testing.T) {
 	alone := here.Judge(nil)
 	if again := here.Judge(alone); len(again) != 1 || !strings.Contains(verdictText(again), "40 files wait") {
 		t.Errorf("%+v", again)
+	}
+}
+
+func TestMappedAlertStandsWhileFactsAreMissing(t *testing.T) {
+	const key = "files/mapped"
+	for name, c := range map[string]struct {
+		change func(*alerts.Machine)
+		kept   bool
+	}{
+		"all have told":    {func(*alerts.Machine) {}, false},
+		"one has not":      {func(m *alerts.Machine) { m.Facts = nil }, true},
+		"one is just down": {func(m *alerts.Machine) { m.Facts, m.State, m.Spared = nil, honeyant.NodeDown, time.Minute }, true},
+		"one stays away":   {func(m *alerts.Machine) { m.Facts, m.State = nil, honeyant.NodeDown }, false},
+	} {
+		s := colony()
+		c.change(&s.Machines[1])
+		found := alerts.Judge(s, &alerts.Settings{}, []string{key})
+		if kept := slices.ContainsFunc(found, func(f alerts.Finding) bool { return f.Key == key && f.Keep }); kept != c.kept {
+			t.Errorf("%s: %+v", name, found)
+		}
 	}
 }

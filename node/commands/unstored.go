@@ -149,9 +149,11 @@ func (h *health) askLatest(ctx context.Context) (add func(*picture)) {
 		answered <- h.facts.gather(ctx, m)
 	}()
 	return func(p *picture) {
-		facts := <-answered
+		latest, facts := <-answered, map[honeyant.NodeID]*alerts.Facts{}
 		for i := range p.now.Machines {
-			p.now.Machines[i].Latest = facts[p.now.Machines[i].ID]
+			machine := &p.now.Machines[i]
+			machine.Latest = latest[machine.ID]
+			facts[machine.ID] = cmp.Or(machine.Latest, machine.Facts)
 		}
 		p.now.Mapped = h.facts.losses.mappedFiles(ctx, facts)
 	}
