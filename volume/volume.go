@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/fence"
@@ -100,6 +101,9 @@ func (v *Volume) Opens() []honeyant.Ino {
 	}
 	return open
 }
+
+// Deadline returns how long a call waits for other machines. See Options.Deadline.
+func (v *Volume) Deadline() time.Duration { return v.o.Deadline }
 
 // LostWrites returns the losses since the volume was opened, by file and directory, newest first.
 // Data of deleted files is not reported.

@@ -24,6 +24,8 @@ const (
 	// wait for one page repeat it one after the other.
 	rereadWithin   = 3 * time.Second
 	rereadDeadline = time.Second
+	// deadlineSlack allows for a store that gives up a moment before its caller does.
+	deadlineSlack = 50 * time.Millisecond
 )
 
 // failedReads has the reads into the page cache that have just waited in vain. It is safe for
@@ -95,8 +97,13 @@ func (f *failedReads) read(c *call, h *handle, in *gofuse.ReadIn, p []byte) (int
 		defer end()
 		c.ctx = ctx
 	}
+	began := time.Now()
 	n, err := c.fs.read(c, h.File, p, int64(in.Offset))
-	if err != nil && honeyant.KindOf(err) == honeyant.Unavailable {
+	if err == nil || honeyant.KindOf(err) != honeyant.Unavailable {
+		return n, err
+	}
+	// After an early failure, the repetition is the call's one wait.
+	if repetition || time.Since(began) >= c.fs.volume.Deadline()-deadlineSlack {
 		f.note(in, repetition)
 	}
 	return n, err

@@ -58,6 +58,13 @@ func TestOneWaitForAReadThatAsksAgain(t *testing.T) {
 		read("a call after a pause", again, gofuse.EIO, deadline)
 		read("another part", gofuse.ReadIn{Fh: first.Fh, Offset: 200 * page, Size: page}, gofuse.EIO, deadline)
 
+		refuse := func(context.Context, honeyant.ChunkRef, int, uint32) error { return honeyant.Stale }
+		c.Chunks.BeforeRead.Store(&refuse)
+		read("a read-ahead that fails at once", ahead, gofuse.EIO, 0)
+		c.Chunks.BeforeRead.Store(&hang)
+		read("its repetition, which is the first to wait", again, gofuse.EIO, deadline)
+		time.Sleep(deadline)
+
 		read("another read-ahead", ahead, gofuse.EIO, deadline)
 		c.Chunks.BeforeRead.Store(nil)
 		read("a repetition whose store answers", again, gofuse.OK, 0)
