@@ -23,7 +23,7 @@ type keeper struct {
 	done     chan struct{}
 	unlisted chan struct{}        // closed before done, when only the stores may still have the log
 	series   rollbackSeries       // see storedLog
-	lane     atomic.Pointer[lane] // of the log's policy, once it exists
+	lane     atomic.Pointer[lane] // of the log's policy, once that is known
 
 	mu sync.Mutex // guards users; taken before any inode's lock
 	// users ends with the file that has the log now. The leader may still list it for the others.
@@ -36,8 +36,8 @@ type logUser struct {
 	log *syncLog
 }
 
-// mayStart reports whether a file can get a keeper. Those that wait for their stores do not count.
-// ls.mu is held.
+// mayStart reports whether a file can get a keeper. Those that wait for their stores count only in
+// their own lane; see enter. ls.mu is held.
 func (ls *syncLogs) mayStart(in *inode) bool {
 	busy := 0
 	for _, k := range ls.kept {
@@ -46,6 +46,23 @@ func (ls *syncLogs) mayStart(in *inode) bool {
 		}
 	}
 	return ls.kept[in] == nil && busy < maxSyncLogs && wire.LevelOf(ls.o.Map()) >= feature.SyncLogs
+}
+
+// enter puts a keeper into a lane, unless that has maxSyncLogs of them.
+func (ls *syncLogs) enter(k *keeper, l *lane) bool {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	others := 0
+	for _, other := range ls.kept {
+		if other.lane.Load() == l {
+			others++
+		}
+	}
+	if others >= maxSyncLogs {
+		return false
+	}
+	k.lane.Store(l)
+	return true
 }
 
 // start runs keep for a file, if it may. in.mu is held.
@@ -76,10 +93,9 @@ func (ls *syncLogs) start(in *inode, series rollbackSeries) {
 // keep creates a file's log, waits until it is idle or has ended, and closes it. It returns the
 // files whose references it still has.
 func (ls *syncLogs) keep(k *keeper, in *inode) []logUser {
-	l := ls.create(in, k.series)
+	l := ls.create(k, in)
 	users, served := []logUser{{in, l}}, 0
 	if l != nil {
-		k.lane.Store(ls.placer.lanes.of(l.policy))
 		k.mu.Lock()
 		in.mu.Lock()
 		if k.users = users; !in.logLost {
@@ -105,7 +121,7 @@ func (ls *syncLogs) keep(k *keeper, in *inode) []logUser {
 }
 
 // create makes a log on stores that satisfy the file's policy, or returns nil.
-func (ls *syncLogs) create(in *inode, series rollbackSeries) *syncLog {
+func (ls *syncLogs) create(k *keeper, in *inode) *syncLog {
 	ctx, cancel := context.WithTimeout(ls.bg.ctx, logDeadline)
 	defer cancel()
 	s, m := ls.link.Current(), ls.o.Map()
@@ -117,7 +133,10 @@ func (ls *syncLogs) create(in *inode, series rollbackSeries) *syncLog {
 	if len(stores) < logCopies(m, policy) || slices.ContainsFunc(stores, m.IsBucket) {
 		return nil
 	}
-	l := newSyncLog(s, stores, policy, series)
+	if !ls.enter(k, ls.placer.lanes.of(policy)) {
+		return nil
+	}
+	l := newSyncLog(s, stores, policy, k.series)
 	if err := ls.o.SyncLogs.Create(ctx, l.id, stores); err != nil {
 		ls.o.Log.Debug("no sync log was created", "inode", uint64(in.ino), "error", err)
 		ls.remove(l)
