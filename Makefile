@@ -104,7 +104,8 @@ core-packages = . ./chunk ./consensus ./internal/mount/kernelcache ./meta ./meta
 # make test-more also runs these slow tests of the core.
 slow-tests = $(addprefix Test,AMillionEntries AppendsInTurns AttrsAreKeptOverCommits ChainsInACircle \
   ClosedBytesAreWaitedFor CountingUnderLocks CrashAmidConcurrentWork CrashAmidUpkeep \
-  CurrentFilesShowTheLastHoldersWrites EvictionLosesNoChange LargeDirectoryIsTakenInParts \
+  CurrentFilesShowTheLastHoldersWrites EachRowOfThePosixTableHolds \
+  EvictionLosesNoChange LargeDirectoryIsTakenInParts \
   LeasesAreHeldWhereTheyAreCounted LocksHoldNoFlushUp ManyFilesLeaveNoLeases ManyFilesOverASlowLink ManyTinyChunks \
   NodeLostInTheMiddle OneOfEach RelayBetweenEncodings RenameReplacesWholeFiles SlowLinksAreKeptBusy SuiteOnLocalDisk \
   SuiteOneVolume SyncPassesAnEviction UnfinishedNeighbourHidesNothing WalkOverWhatWasLetGo)
@@ -236,7 +237,7 @@ race race-core: export GORACE ?= atexit_sleep_ms=50
 # These take minutes under the race detector. `make test`, `test-more` and `race` run them.
 BULK_TESTS := ^Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|ClosedBytes|LeasesAreHeld|$\
   LocksHoldNo|WhatIsSynced|AttrsAreKept|RenameReplaces|AcceptedWrites|LetGoOf|NumbersDoNot|ChangesSurvive|$\
-  UnknownReplicas|RepairUsesTheWhole|DefragCrash|RepackCrash|CrashAfterEveryRecord)
+  UnknownReplicas|RepairUsesTheWhole|DefragCrash|RepackCrash|CrashAfterEveryRecord|EachRowOfThePosix)
 
 # It takes PACKAGES, PATIENCE and TESTFLAGS.
 race-core.packages = $(race.packages)
