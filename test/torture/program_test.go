@@ -46,6 +46,8 @@ var workloads = []workload{
 	{name: "churn", prepare: prepareChurn, step: churn, audit: auditFiles},
 	{name: "counters", prepare: prepareCounters, step: increment, audit: auditCounters, parts: lockKinds},
 	{name: "turns", prepare: prepareCounters, step: incrementInTurns, audit: auditCounters, parts: lockKinds},
+	{name: "guarded", prepare: prepareCounters, step: incrementGuarded, audit: auditCounters, parts: lockKinds},
+	{name: "spool", prepare: prepareSpool, step: handOver, audit: auditSpool},
 	{name: "rewrites", prepare: prepareRewrites, step: rewrite, audit: auditRewrites},
 	{name: "pages", prepare: prepareTables, step: updateTable, audit: auditTables},
 	{name: "binds", prepare: machineDirs, step: bindAndRead, audit: auditBinds},

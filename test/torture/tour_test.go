@@ -33,7 +33,7 @@ type stop struct {
 var tour = []stop{
 	{"restore-rewritten", 3, "leader", "0s", "scraps"},
 	{"kill-compaction", 1, "leader", "0s", "churn"},
-	{"kill", 4, "follower", "forever", "files"},
+	{"kill", 4, "follower", "forever", "files,spool"},
 	{"kill", 2, "leader", "forever", "appends,sqlite-journal"},
 	{"kill", 3, "leader", "5s", "sqlite-full,postgres"},
 	{"hang-disk", 3, "leader", "long", "appends"},
@@ -54,7 +54,7 @@ var tour = []stop{
 	{"restore-zone", 4, "leader", "0s", "appends,files"},
 	{"restore-bucket", 3, "leader", "0s", "appends,sqlite-wal"},
 	{"cut", 3, "follower", "9s", "services,sqlite-wal"},
-	{"cut-in", 3, "leader", "9s", "counters,sessions"},
+	{"cut-in", 3, "leader", "9s", "counters,sessions,guarded"},
 	{"cut-out", 3, "follower", "9s", "names,bursts"},
 	{"cut-link", 3, "follower", "5s", "moves,mixed,caches"},
 	{"pause", 3, "leader", "9s", "services,sqlite"},
