@@ -130,13 +130,14 @@ test test-more: GOFLAGS += -vet=off '-toolexec=env GOGC=400'
 test test-more race race-core: export RAPID_SEED ?= 1
 
 # With the packages in .ci/run, it runs the same tests as in CI.
-root-tests = mounts posix differential upgrade edges nat docker kills kernels tour
+root-tests = mounts posix differential order upgrade edges nat docker kills kernels tour
 test-root.needs = $(call needs-of,$(root-tests))
 test-root.packages = $(call packages-of,$(root-tests)) libnfs-utils
 test-root: ## minutes | before a merge: mounts, kills, upgrades, Docker, Linux 6.1, NFS, faults
 	$(MAKE) test PACKAGES=./frontend/fuse
 	$(MAKE) mounts posix upgrade edges HONEYANT_SEED=1
 	$(MAKE) differential DURATION=0 TESTFLAGS=-without=crash,exec
+	$(MAKE) order DURATION=0 SEED=1
 	$(MAKE) nat
 	$(MAKE) docker
 	$(MAKE) kills KILLS=3
