@@ -55,7 +55,7 @@ func (p *program) sqlite() (*sqlshell.Shell, error) {
 
 func prepareSQLite(p *program) error {
 	s, err := p.sqlite()
-	defer s.Close()
+	defer s.Quit()
 	return errors.Join(err, s.Expect("create table t(id unique, pad);", ""))
 }
 
@@ -93,12 +93,12 @@ func openSQLite(p *program) (user, error) {
 		}
 		return err
 	}
-	return user{step, s.Close}, errors.Join(err, look())
+	return user{step, s.Quit}, errors.Join(err, look())
 }
 
 func auditSQLite(p *program) error {
 	s, err := p.sqlite()
-	defer s.Close()
+	defer s.Quit()
 	err = errors.Join(err, s.Expect("pragma integrity_check;", "ok"))
 	if err == nil {
 		_, err = p.read(final, databaseName, func() ([]int64, error) { return rows(s) })
@@ -117,7 +117,7 @@ func openImports(p *program) (user, error) {
 		return user{step: func() error { return testcolony.Run("flock", service, "true") }}, nil
 	}
 	holder := sqlshell.Start(exec.Command("flock", "--no-fork", service, "sh"), "echo")
-	return user{p.importOnce, holder.Close}, holder.Expect("", "")
+	return user{p.importOnce, holder.Quit}, holder.Expect("", "")
 }
 
 func (p *program) importOnce() error {

@@ -61,7 +61,7 @@ func (p *program) listAndInsert(s *sqlshell.Shell, key, statement string) {
 func serveSQLite(p *program) {
 	p.do(op{Do: other, Key: p.key()}, func(*op) error {
 		s, err := p.sqlite(p.key("db"))
-		defer s.Close()
+		defer s.Quit()
 		if err = errors.Join(err, s.Expect("pragma journal_mode;", "wal")); err == nil {
 			p.listAndInsert(s, p.key("db"), sqliteInsert)
 		}

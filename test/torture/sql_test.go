@@ -73,7 +73,7 @@ func (p *program) sqlite(key string, inherit ...*os.File) (*sqlshell.Shell, erro
 
 func (p *program) createSQLite(key, journal string) error {
 	s, err := p.sqlite(key)
-	defer s.Close()
+	defer s.Quit()
 	return errors.Join(err, s.Expect("pragma journal_mode="+journal+"; create table t(id integer primary key, twin unique, pad);", journal))
 }
 
@@ -95,7 +95,7 @@ func (p *program) insertSQLite(key, statement string, inherit ...*os.File) {
 		s, err = p.sqlite(key, inherit...)
 		return err
 	})
-	defer s.Close()
+	defer s.Quit()
 	if opened {
 		p.insert(s, key, statement)
 	}
@@ -130,7 +130,7 @@ func auditSQLite(p *program) {
 	for _, key := range p.changed() {
 		p.auditRows(key, func() (string, error) {
 			s, err := p.sqlite(key)
-			defer s.Close()
+			defer s.Quit()
 			if err := errors.Join(err, s.Expect("pragma integrity_check;", "ok")); err != nil {
 				return "", err
 			}
@@ -201,7 +201,7 @@ func (p *program) withPostgres(use func(*sqlshell.Shell) error) error {
 		}
 	}
 	s := sqlshell.Start(exec.Command(postgresProgram("psql"), "-XqAt", "-h", "127.0.0.1", "postgres", "nobody"), `\echo`)
-	defer s.Close()
+	defer s.Quit()
 	return use(s)
 }
 

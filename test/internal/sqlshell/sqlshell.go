@@ -52,8 +52,8 @@ func (s *Shell) Expect(sql, want string) error {
 	return err
 }
 
-// Close ends the input, and waits for the program.
-func (s *Shell) Close() {
+// Quit ends the input, and waits for the program. It is safe after a start that has failed.
+func (s *Shell) Quit() {
 	s.in.Close()
 	s.cmd.Wait()
 }
