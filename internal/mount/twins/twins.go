@@ -79,8 +79,8 @@ func (t *Table) with(ino honeyant.Ino, do func(*file)) {
 }
 
 // Load notes that the kernel has read size bytes of pages at off, and got data. Zeros follow that.
-// complete is false if a page has got no twin. If dropped is not nil, the caller must have the kernel
-// write back and drop the file's pages, and then call it.
+// complete is false if a page has got no twin. If dropped is not nil, the caller must have the
+// kernel write back and drop the file's pages, and then call it.
 func (t *Table) Load(ino honeyant.Ino, off, size int64, data []byte) (complete bool, dropped func()) {
 	complete = true
 	t.with(ino, func(f *file) {
