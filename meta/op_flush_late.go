@@ -155,11 +155,13 @@ func (l *lateChange) apply(tx *Tx) (Reply, error) {
 	if (premises{tx, l.v}).hold(p, l.op) {
 		reply, err = l.op.eval(tx)
 	}
-	switch {
-	case err != nil:
+	// The remedy for a rename takes the file from its place, so it is barred as well.
+	moves := l.op.Code() == CodeRename && !p.Awaited && !p.Fenced
+	if l.barred && (err == nil || moves) {
+		return nil, errAfterLoss
+	}
+	if err != nil {
 		l.verdict = verdict
-	case l.barred:
-		err = errAfterLoss
 	}
 	return reply, err
 }
@@ -167,13 +169,17 @@ func (l *lateChange) apply(tx *Tx) (Reply, error) {
 // lostName reports whether a change that conflicts may have taken or released a lock, which another
 // machine has won. Nobody has won a name in a directory that is gone.
 func (l *lateChange) lostName(tx *Tx, parent *Inode) bool {
+	now, p := premises{tx, l.v}, l.premise
+	there := now.at(l.name())
 	switch o := l.op.(type) {
 	case *Make:
-		return parent.Attr.Nlink > 0 && (o.Exclusive || o.Mode&honeyant.ModeType != honeyant.ModeFile)
+		return there != 0 && (o.Exclusive || o.Mode&honeyant.ModeType != honeyant.ModeFile)
 	case *Unlink, *Rmdir:
-		return premises{tx, l.v}.at(l.name()) != l.premise.Subject.Ino
+		return there != p.Subject.Ino
+	case *Rename:
+		return parent.Attr.Nlink > 0 && (there != p.Target.Ino || now.at(o.OldParent, o.OldName) != p.Subject.Ino)
 	}
-	return parent.Attr.Nlink > 0
+	return there != 0
 }
 
 // exposes reports whether users can read a file whom a chmod that conflicts was to keep out.

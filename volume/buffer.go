@@ -69,7 +69,7 @@ func (wr *writer) laneOf(in *inode) *lane {
 // each time it has taken in.mu, and stops at an error. in.write is held.
 func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w WriteFlags, recheck func() error) (int, error) {
 	pool, killPriv := wr.pool, w.KillPriv
-	by := wr.client.fences.AuthorOf(localstate.ThreadOf(ctx))
+	by := wr.client.fences.AuthorOf(localstate.ThreadOf(ctx), wr.client.state.Naming())
 	l := wr.laneOf(in)
 	memory := l.memory
 	if off+int64(len(p)) <= honeyant.InlineLimit && l.failing.Load() {

@@ -135,15 +135,18 @@ func TestFsyncTellsOfFencedBytes(t *testing.T) {
 	})
 }
 
-// script is a shell in a process group of its own, with two commands that it has started.
+// script is a shell in a process group of its own, with two commands that it has started. It
+// starts a third when the first ends.
 type script struct {
 	t        *testing.T
 	shell    *exec.Cmd
 	commands [2]int
+	out      *bufio.Reader
 }
 
 func startScript(t *testing.T) *script {
-	s := &script{t: t, shell: exec.Command("sh", "-c", "sleep 600 & echo $!; sleep 600 & echo $!; wait; exec sleep 600")}
+	const text = "sleep 600 & a=$!; echo $a; sleep 600 & echo $!; wait $a; sleep 600 & echo $!; wait; exec sleep 600"
+	s := &script{t: t, shell: exec.Command("sh", "-c", text)}
 	s.shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	out, err := s.shell.StdoutPipe()
 	if err == nil {
@@ -151,7 +154,8 @@ func startScript(t *testing.T) *script {
 	}
 	if err == nil {
 		t.Cleanup(s.end)
-		_, err = fmt.Fscan(bufio.NewReader(out), &s.commands[0], &s.commands[1])
+		s.out = bufio.NewReader(out)
+		_, err = fmt.Fscan(s.out, &s.commands[0], &s.commands[1])
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -159,12 +163,16 @@ func startScript(t *testing.T) *script {
 	return s
 }
 
-// endCommand returns once the shell has seen the end of its first command.
-func (s *script) endCommand() {
+// endCommand ends the first command, and returns the one that follows it.
+func (s *script) endCommand() (next int) {
 	err := syscall.Kill(s.commands[0], syscall.SIGKILL)
-	for err == nil {
-		err = syscall.Kill(s.commands[0], 0)
+	if err == nil {
+		_, err = fmt.Fscan(s.out, &next)
 	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return next
 }
 
 func (s *script) end() {
@@ -306,6 +314,9 @@ func TestEachKindOfLostNameFences(t *testing.T) {
 			return nil
 		}
 	}
+	finishes := func(s *silence, ctx context.Context, v *volume.Volume) error {
+		return errors.Join(writing("job")(s, ctx, v), claims(s, ctx, v))
+	}
 	for name, c := range map[string]struct {
 		a, b   change
 		fenced bool
@@ -317,6 +328,7 @@ func TestEachKindOfLostNameFences(t *testing.T) {
 		"unlink":                    {removes, removes, true},
 		"unlink of a moved file":    {removes, claims, true},
 		"unlink of a changed file":  {removes, writing("job"), false},
+		"rename of a changed file":  {finishes, writing("job"), false},
 		"create without O_EXCL":     {writing("lock"), exclusive, false},
 		"names that do not collide": {removes, exclusive, false},
 	} {
@@ -344,12 +356,16 @@ func TestWhoIsFencedForAName(t *testing.T) {
 	})
 	withSilence(t, "the script of a command that has ended", func(s *silence) {
 		sc := startScript(s.T)
+		s.ok(exec.Command("sleep", "0.02").Run()) // start times are in hundredths of a second
+		next := 0
 		s.loseName(as(sc.commands[0]), func() {
-			sc.endCommand()
-			s.put(as(sc.commands[1]), s.a, s.dir, "result", "late", volume.OpenFlags{})
+			next = sc.endCommand()
+			s.put(as(next), s.a, s.dir, "result", "late", volume.OpenFlags{})
+			s.put(as(sc.commands[1]), s.a, s.dir, "elder", "job", volume.OpenFlags{})
 		})
-		s.has(map[string]string{"d/old": "original.", keptAs + "result": "late"})
-		s.fenced(true, sc.shell.Process.Pid, sc.commands[1])
+		s.has(map[string]string{"d/old": "original.", "d/elder": "job", keptAs + "result": "late"})
+		s.fenced(true, sc.shell.Process.Pid, next)
+		s.fenced(false, sc.commands[1])
 		s.fenced(false, os.Getpid(), startScript(s.T).commands[0])
 	})
 	withSilence(t, "a script that has ended too", func(s *silence) {
@@ -385,4 +401,56 @@ func TestBytesThatAnOwnerKeepsOutAreKept(t *testing.T) {
 			s.has(map[string]string{"d/old": "original.", keptAs + "new": data, keptAs + "old": "original." + data})
 		})
 	}
+}
+
+// The bytes are still buffered, in the journal, or in a commit that waits.
+func TestMappedWritesOfALoserGoAside(t *testing.T) {
+	for _, after := range []time.Duration{0, 1500 * time.Millisecond} {
+		for _, closes := range []bool{false, true} {
+			withSilence(t, fmt.Sprint("after ", after, ", close ", closes), func(s *silence) {
+				pid := startScript(s.T).commands[0]
+				f, err := s.a.Open(as(pid), s.old, readWrite)
+				s.ok(err)
+				f.Guard(1, fence.Users{Opener: uint32(pid)}, func() {})
+				s.loseName(as(pid), func() {
+					_, err = f.WriteAt(bg, []byte("LOSER"), 0, volume.WriteFlags{Cached: true})
+					s.ok(err)
+					time.Sleep(after)
+					if closes {
+						go func() { _ = f.Flush(bg, 0) }() // only where the bytes end counts
+					}
+				})
+				s.has(map[string]string{"d/old": "original.", keptAs + "old": "LOSERnal."})
+			})
+		}
+	}
+}
+
+func TestLostRenameOfAHardLinkSparesTheOriginal(t *testing.T) {
+	withSilence(t, "write", func(s *silence) {
+		loser := as(startScript(s.T).commands[0])
+		_, err := s.a.Link(bg, s.old, s.dir, "tmp")
+		s.ok(errors.Join(err, s.a.Sync(bg)))
+		s.bulk(loser)
+		s.ok(s.a.Rename(loser, &meta.Rename{OldParent: s.dir, OldName: "tmp", NewParent: s.dir, NewName: "lock", NoReplace: true}))
+		s.cut.Store(true)
+		s.put(loser, s.a, s.dir, "old", "LOSER", volume.OpenFlags{})
+		s.away(2*time.Second, func() { s.put(bg, s.b, s.dir, "lock", "won", volume.OpenFlags{}) })
+		s.has(map[string]string{"d/old": "original.", "d/lock": "won", keptAs + "lock": "original.", keptAs + "old": "LOSERnal."})
+	})
+}
+
+func TestLosersRenameThatConflictsIsLeftOut(t *testing.T) {
+	withSilence(t, "rename", func(s *silence) {
+		loser := as(startScript(s.T).commands[0])
+		s.bulk(loser)
+		s.ok(s.mkdir(loser, s.a, "lock"))
+		s.cut.Store(true)
+		s.ok(s.a.Rename(loser, &meta.Rename{OldParent: s.dir, OldName: "old", NewParent: s.dir, NewName: "bak"}))
+		s.away(2*time.Second, func() {
+			s.ok(s.mkdir(bg, s.b, "lock"))
+			s.put(bg, s.b, s.dir, "bak", "won", volume.OpenFlags{})
+		})
+		s.has(map[string]string{"d/old": "original.", "d/bak": "won"})
+	})
 }

@@ -32,7 +32,7 @@ func New(o Options) (*Volume, error) {
 		Late: o.late, NameOf: v.client.names.of, AuthorOf: v.fences.AuthorOf, Conflict: func(l Loss, kept *localstate.Copy) { v.writer.conflict(l, kept) },
 		LazyNames: func(dir honeyant.Ino) bool { return v.admission.policies.lazyNames(v.bg, dir) },
 		HeldUp:    func(ctx context.Context, ino honeyant.Ino) bool { return v.writer.heldUp(ctx, ino) },
-		LoseNames: v.loseNames, NameLost: v.fences.NameLost, SetLosersAside: v.setLosersAside,
+		LoseNames: v.loseNames, NameLost: v.fences.LoserWrote, SetLosersAside: v.setLosersAside,
 		LeftOut: v.losses.record, SetAside: func(l Loss, kept *localstate.Copy) { v.writer.setAside(l, kept) },
 		StoreClosed: func(inos []honeyant.Ino, matters func(honeyant.Ino) bool) bool {
 			return v.writer.storeClosed(inos, matters)

@@ -29,7 +29,7 @@ func (v *Volume) loseNames(changes []fence.Authors) bool {
 func (v *Volume) setLosersAside() {
 	for _, in := range v.inodes.written() {
 		in.mu.Lock()
-		lost := v.fences.NameLost(in.authors) && !in.allAside()
+		lost := v.fences.LoserWrote(in.ino, in.authors) && !in.allAside()
 		in.mu.Unlock()
 		if lost {
 			err := honeyant.E("volume.Flush", honeyant.Unavailable, in.object(), localstate.ErrNameLost)

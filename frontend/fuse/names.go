@@ -252,9 +252,6 @@ func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newNa
 	}
 	switch in.Flags {
 	case 0:
-		if refusal := (volumeGuard{fs}).refusal(c.ctx, op.NewParent, newName); refusal != gofuse.OK {
-			return refusal
-		}
 	case unix.RENAME_NOREPLACE:
 		op.NoReplace = true
 	case unix.RENAME_EXCHANGE:
@@ -263,6 +260,16 @@ func (fs *FS) Rename(cancel <-chan struct{}, in *gofuse.RenameIn, oldName, newNa
 		op.NoReplace, op.Exchange = true, true
 	default:
 		return gofuse.EINVAL
+	}
+	refusal := gofuse.OK
+	if in.Flags != unix.RENAME_NOREPLACE {
+		refusal = (volumeGuard{fs}).refusal(c.ctx, op.NewParent, newName)
+	}
+	if in.Flags == unix.RENAME_EXCHANGE && refusal == gofuse.OK {
+		refusal = (volumeGuard{fs}).refusal(c.ctx, op.OldParent, oldName)
+	}
+	if refusal != gofuse.OK {
+		return refusal
 	}
 	fs.bound.beforeRemoval(c.ctx)
 	moved := func(bool) { fs.outdateReal(in.NodeId, in.Newdir) }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/frontend/fuse"
@@ -53,6 +54,11 @@ func TestNoProgramEndsAVolume(t *testing.T) {
 		want("lookup", fs.Lookup(nil, &root, volumes.Dir, new(gofuse.EntryOut)), gofuse.OK)
 
 		want("a rename onto a volume", rename("data"), gofuse.EBUSY)
+		inside := gofuse.InHeader{NodeId: uint64(above)}
+		for _, names := range [][2]string{{"plain", "data"}, {"data", "plain"}} {
+			exchange := &gofuse.RenameIn{InHeader: inside, Newdir: uint64(above), Flags: unix.RENAME_EXCHANGE}
+			want("an exchange with a volume", fs.Rename(nil, exchange, names[0], names[1]), gofuse.EBUSY)
+		}
 		want("rmdir of a volume", rmdir("data"), gofuse.EBUSY)
 		want("rmdir of what no container can name", rmdir("data@trash"), gofuse.OK)
 		_, err := owners.Take(ctx, data, "docker", false)

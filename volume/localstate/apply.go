@@ -204,6 +204,8 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 		if rec != nil {
 			rec.premise = premise
 			rec.origin = Origin{by, tree}
+			renamed, ok := r.(*meta.RenameReply)
+			rec.linked = ok && renamed.Moved.Nlink > 1
 		}
 		switch {
 		case rec == nil:
@@ -267,8 +269,11 @@ func (ap *applier) authorsOf(ctx context.Context, op meta.Op) fence.Authors {
 		by, _ := ctx.Value(AuthorsKey{}).(fence.Authors)
 		return by
 	}
-	return ap.o.AuthorOf(ThreadOf(ctx))
+	return ap.o.AuthorOf(ThreadOf(ctx), mayLock(op) || ap.journal.naming.Load())
 }
+
+// Naming reports whether the journal may have a change of a name. It takes no lock.
+func (ap *applier) Naming() bool { return ap.journal.naming.Load() }
 
 // basisOf returns the premise and the tree of a change that is about to be made. mu is held.
 func (ap *applier) basisOf(op meta.Op) (*meta.Premise, honeyant.TreeID) {

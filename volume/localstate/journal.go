@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -30,6 +31,8 @@ type journal struct {
 
 	start       func(func()) bool                                  // Options.Start
 	storeClosed func([]honeyant.Ino, func(honeyant.Ino) bool) bool // Options.StoreClosed
+
+	naming atomic.Bool // false only if all records, except inherited ones, are commits
 
 	mu      *spin.Mutex          // the State's lock; guards what follows
 	records []*record            // in order
@@ -191,6 +194,9 @@ func (j *journal) needs(ino honeyant.Ino) bool { return j.pending[ino] > 0 || j.
 // push appends the record that begin returned, and wakes the flusher if its timing changes.
 func (j *journal) push(r *record) {
 	j.records = append(j.records, r)
+	if r.rec.Op.Code() != meta.CodeCommit {
+		j.naming.Store(true)
+	}
 	j.bytes += r.bytes
 	older := len(j.records) == 1 || r.at.Before(j.oldest)
 	if older {
@@ -254,6 +260,7 @@ func (j *journal) takeOff(n int) {
 	if len(j.records) > 0 {
 		j.done = j.records[0].seq - 1
 	}
+	j.naming.Store(j.done < j.named)
 	j.awaited = slices.DeleteFunc(j.awaited, func(r *record) bool { return r.lost || r.seq <= j.done })
 	var oldest time.Time
 	for _, r := range j.records {

@@ -33,12 +33,12 @@ func (fl *flusher) fenceLosers(s *session.Session, batch []*record, conflicts []
 	fl.mu.Lock()
 	for _, k := range conflicts {
 		// These inodes have no name outside /.conflicts, so they need no copy.
-		if r := batch[k.Index]; k.Dir != 0 && k.Copy == 0 && r.rec.Op.Code() != meta.CodeLink {
+		if r := batch[k.Index]; k.Dir != 0 && k.Copy == 0 && r.rec.Op.Code() != meta.CodeLink && !r.linked {
 			fl.copies.add(cmp.Or(r.rec.Ino, r.premise.Subject.Ino))
 		}
 	}
 	for _, r := range fl.journal.after(batch[len(batch)-1]) {
-		r.fenced = r.fenced || fl.o.NameLost(r.origin.Authors)
+		r.fenced = r.fenced || fl.o.byLoser(r.rec.Op, r.origin.Authors)
 	}
 	fl.mu.Unlock()
 	fl.setFencedAside(s, honeyant.E("volume.Fence", honeyant.Unavailable, "", ErrNameLost))
@@ -50,13 +50,22 @@ func (fl *flusher) fenceLosers(s *session.Session, batch []*record, conflicts []
 	}
 }
 
-// refuseLoser returns the error for a change whose author has lost a name before it. It takes no
-// lock. The kind for a commit is that of any other conflict, which sends it to a copy.
+// byLoser reports whether the author of a change has lost a name before it.
+func (o *Options) byLoser(op meta.Op, by fence.Authors) bool {
+	var written honeyant.Ino
+	if commit, ok := op.(*meta.Commit); ok {
+		written = commit.Ino
+	}
+	return o.NameLost != nil && o.NameLost(written, by)
+}
+
+// refuseLoser returns the error for a loser's change. The kind for buffered bytes is that of any
+// other conflict, which sends them to a copy. The caller of an append still waits.
 func (o *Options) refuseLoser(op meta.Op, by fence.Authors) error {
-	if o.NameLost == nil || !o.NameLost(by) || InodeOf(op) == 0 || op.Code() == meta.CodeEndLog {
+	if !o.byLoser(op, by) || InodeOf(op) == 0 || op.Code() == meta.CodeEndLog {
 		return nil
 	}
-	if op.Code() == meta.CodeCommit {
+	if commit, ok := op.(*meta.Commit); ok && !commit.Append {
 		return honeyant.E("volume.Fence", honeyant.Exist, "", ErrNameLost)
 	}
 	return honeyant.E("volume.Fence", honeyant.Unavailable, "", ErrNameLost)

@@ -69,7 +69,7 @@ type Options struct {
 	// NameOf returns a file's last known name. It must not block, and is needed with Late.
 	NameOf func(honeyant.Ino) (dir honeyant.Ino, name string)
 	// AuthorOf is fence.Table.AuthorOf. It is called without the lock, and may be nil.
-	AuthorOf func(thread uint32) fence.Authors
+	AuthorOf func(thread uint32, named bool) fence.Authors
 	// Conflict reports that a change did not take effect. If kept is not nil, the file's
 	// uncommitted bytes belong there. It is called like Files.Lose, and is needed with Late.
 	Conflict func(l losses.Loss, kept *Copy)
@@ -78,10 +78,10 @@ type Options struct {
 	SetAside func(l losses.Loss, kept *Copy)
 	LeftOut  func(l losses.Loss)
 	// LoseNames bars the authors of changes whose names are lost, and reports whether there are
-	// any. NameLost is fence.Table.NameLost. SetLosersAside sends the buffered bytes for which that
-	// is true to copies. Only NameLost is called with the lock. All three may be nil.
+	// any. NameLost is fence.Table.LoserWrote. SetLosersAside sends the buffered bytes for which
+	// that is true to copies. Only NameLost is called with the lock. All three may be nil.
 	LoseNames      func([]fence.Authors) bool
-	NameLost       func(fence.Authors) bool
+	NameLost       func(honeyant.Ino, fence.Authors) bool
 	SetLosersAside func()
 	// LazyNames reports whether a directory is known to have the policy names=lazy. 0 stands for
 	// the volume's default. It must not block, and may be nil.

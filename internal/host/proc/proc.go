@@ -109,6 +109,7 @@ type Stat struct {
 	Parent, Group int
 	Used          uint64 // processor time, in ticks
 	Start         uint64 // in ticks since boot; with the ID it names a process for good
+	LeadsTerminal bool   // it leads a session that has a terminal, as a login shell does
 }
 
 // ErrGone means that a process has ended. Its exit code may still be there.
@@ -126,8 +127,8 @@ func (p Process) Stat() (Stat, error) {
 }
 
 func parseStat(text string) (Stat, error) {
-	const state, parent, group, user, system, start = 0, 1, 2, 11, 12, 19 // after the name
-	_, rest, _ := strings.Cut(text, "(")
+	const state, parent, group, session, terminal, user, system, start = 0, 1, 2, 3, 4, 11, 12, 19 // after the name
+	id, rest, _ := strings.Cut(text, " (")
 	end := strings.LastIndexByte(rest, ')') // the name may contain anything
 	f := strings.Fields(rest[end+1:])
 	if end < 0 || len(f) <= start {
@@ -137,7 +138,8 @@ func parseStat(text string) (Stat, error) {
 		return Stat{}, ErrGone
 	}
 	at := func(i int) uint64 { return uint64(number(f[i])) }
-	return Stat{rest[:end], int(at(parent)), int(at(group)), at(user) + at(system), at(start)}, nil
+	leads := f[session] == id && f[terminal] != "0"
+	return Stat{rest[:end], int(at(parent)), int(at(group)), at(user) + at(system), at(start), leads}, nil
 }
 
 // Stats describes all live processes that can be seen, by their IDs.

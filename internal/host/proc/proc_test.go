@@ -13,8 +13,8 @@ func TestParseStat(t *testing.T) {
 		want       Stat
 		err        bool
 	}{
-		{"plain", "9 (sh) S" + rest, Stat{"sh", 1, 77, 7, 12345}, false},
-		{"brackets and spaces in the name", "9 (a) R (b) S" + rest, Stat{"a) R (b", 1, 77, 7, 12345}, false},
+		{"plain", "9 (sh) S" + rest, Stat{"sh", 1, 77, 7, 12345, false}, false},
+		{"brackets and spaces in the name", "9 (a) R (b) S" + rest, Stat{"a) R (b", 1, 77, 7, 12345, false}, false},
 		{"zombie", "9 (sh) Z" + rest, Stat{}, true},
 		{"cut", "9 (sh) S 1 77", Stat{}, true},
 		{"no name", "9 S 1", Stat{}, true},

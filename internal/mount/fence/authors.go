@@ -1,6 +1,7 @@
 package fence
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -16,6 +17,7 @@ type author struct {
 	lock    honeyant.Ino // a file that it or an ancestor had locked; 0: none
 	number  uint64       // of its last change; rises with each
 	free    bool         // no lock was in use on the machine
+	first   uint64       // if set, it stands for any process with a change from this number on
 }
 
 // anyLock stands for more than maxLocks files, or an unknown one.
@@ -23,7 +25,7 @@ const anyLock = ^honeyant.Ino(0)
 
 const maxLocks = 8
 
-// maxAuthors bounds a list. A longer one loses an author that is free, or counts as Unknown.
+// maxAuthors bounds a list. In a longer one, a single entry stands for many.
 const maxAuthors = 64
 
 // Unknown may have relied on any lock.
@@ -46,13 +48,27 @@ func (a Authors) With(more Authors) Authors {
 			a[n] = one
 		}
 	}
-	if n := slices.IndexFunc(a, func(by author) bool { return by.free }); len(a) > maxAuthors && n >= 0 {
-		a = slices.Delete(slices.Clone(a), n, n+1)
+	if len(a) > maxAuthors {
+		a = a.merge(author{free: true})
 	}
 	if len(a) > maxAuthors {
-		return Unknown
+		a = a.merge(author{lock: anyLock})
 	}
 	return a
+}
+
+// merge returns the list with one entry in the place of the authors that are as free as that.
+func (a Authors) merge(crowd author) (rest Authors) {
+	for _, by := range a {
+		if by.free != crowd.free {
+			rest = append(rest, by)
+		} else if by.number != 0 {
+			first := cmp.Or(by.first, by.number)
+			crowd.first = min(cmp.Or(crowd.first, first), first)
+			crowd.number = max(crowd.number, by.number)
+		}
+	}
+	return append(rest, crowd)
 }
 
 // Under reports whether any of the authors held a lock on a file, or else whether one is unknown.
@@ -64,11 +80,15 @@ func (a Authors) Under(ino honeyant.Ino) (held, unknown bool) {
 	return held, unknown && !held
 }
 
-// AuthorOf returns the author of a change that a thread makes now. It reads /proc once a second for
-// each thread. Hold no lock.
-func (t *Table) AuthorOf(thread uint32) Authors {
+// AuthorOf returns the author of a change that a thread makes now. named means that this or an
+// earlier change of a name is unconfirmed. Without that, a lock or a loser, nobody needs to know.
+// Otherwise it reads /proc once a second for each thread. Hold no lock.
+func (t *Table) AuthorOf(thread uint32, named bool) Authors {
 	if thread == 0 {
 		return Unknown
+	}
+	if !named && t.locking.Load() == 0 && !t.standings.losers.Load() {
+		return nil
 	}
 	by := author{process: t.families.of(thread, maxAncestors), number: t.changes.Add(1), free: t.locking.Load() == 0}
 	switch {

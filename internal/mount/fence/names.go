@@ -2,6 +2,7 @@ package fence
 
 import (
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"sync"
@@ -22,15 +23,20 @@ import (
 type standing struct {
 	server bool
 	since  uint64   // the number of the change that lost
+	found  uint64   // the number of the last change before that was known
 	dir    *os.File // its directory in /proc, which no later process with its ID shares; nil: ended
 
 	// When it was found ended, as the number of the last change and as a time.
 	until uint64
 	ended time.Time
+
+	// If it only answers for a command: its children from before, which cannot have relied on
+	// that. Each is spared up to the number of a change. Never modified.
+	elders map[uint32]uint64
 }
 
-// initProcess is the ancestor of all. So it is fenced only for its own calls, and alone.
-const initProcess = 1
+// whileAlive is the number up to which an elder is spared that has not ended.
+const whileAlive = math.MaxUint64
 
 // keepEnded is how long a loser that has ended is remembered. Its bytes may be on their way.
 const keepEnded = time.Hour
@@ -53,18 +59,30 @@ func (s *standings) load() map[uint32]standing {
 // processes that are fenced, and the files that have newly fenced descriptors. Hold no lock.
 func (t *Table) LoseNames(changes []Authors) (processes []uint32, fenced []honeyant.Ino) {
 	t.updateStandings(func(all map[uint32]standing) {
+		now := t.changes.Load()
 		for _, by := range slices.Concat(changes...) {
 			if by.process == nil {
 				continue
 			}
 			p := answerable(by.process, all)
-			if spared(p.id, all) || slices.Contains(processes, p.id) {
+			if spared(p.id, all) || p != by.process && slices.Contains(processes, p.id) {
 				continue
 			}
-			processes = append(processes, p.id)
-			if all[p.id].dir == nil {
-				all[p.id] = standing{since: by.number, until: t.changes.Load(), ended: time.Now(), dir: p.open()}
+			if !slices.Contains(processes, p.id) {
+				processes = append(processes, p.id)
 			}
+			s := all[p.id]
+			if s.dir == nil && s.found != now {
+				s = standing{since: by.number, found: now, until: now, ended: time.Now(), dir: p.open()}
+			}
+			s.elders = nil
+			if p != by.process {
+				s.elders = childrenBefore(p.id, by.process.seen)
+			}
+			if before := all[p.id]; before.dir != nil { // a second loss spares no more than the first
+				maps.DeleteFunc(s.elders, func(id uint32, _ uint64) bool { return before.elders[id] != whileAlive })
+			}
+			all[p.id] = s
 		}
 	})
 	if len(processes) == 0 {
@@ -75,17 +93,32 @@ func (t *Table) LoseNames(changes []Authors) (processes []uint32, fenced []honey
 }
 
 // answerable returns the process that may go on as if it had the name: the author, or else its
-// nearest living ancestor in the same process group and of the same user. That leaves out login
-// shells, and servers whose workers change their user.
+// nearest living ancestor in the same process group and of the same user. That leaves out servers
+// whose workers change their user. Nor is it a login shell, or the first process of a container.
 func answerable(p *ancestry, all map[uint32]standing) *ancestry {
-	for p.parent != nil && !spared(p.id, all) && !p.lives() {
+	for p.parent != nil && !p.init && !spared(p.id, all) && !p.lives() {
 		up := p.parent
-		if up.group != p.group || up.user != p.user || up.id == initProcess || spared(up.id, all) {
+		if up.group != p.group || up.user != p.user || up.init || spared(up.id, all) || statOf(up.id).LeadsTerminal {
 			break
 		}
 		p = up
 	}
 	return p
+}
+
+// childrenBefore returns the living children of a process that had started before a time.
+func childrenBefore(parent uint32, limit uint64) map[uint32]uint64 {
+	children := map[uint32]uint64{}
+	all, _ := proc.All() // without it none is spared
+	for _, id := range all {
+		if p := readProcess(uint32(id)); p == nil || p.parent != parent {
+			continue
+		}
+		if start := statOf(uint32(id)).Start; start != 0 && start < limit {
+			children[uint32(id)] = whileAlive
+		}
+	}
+	return children
 }
 
 // spared reports whether a process works for others, who would all be fenced with it for good.
@@ -120,28 +153,48 @@ func (t *Table) NameLost(by Authors) bool {
 		return false
 	}
 	all := t.standings.load()
-	return slices.ContainsFunc(by, func(one author) bool {
-		for p := one.process; p != nil && !all[p.id].server; p = p.parent {
-			s, lost := all[p.id]
-			if p.id == initProcess && p != one.process {
-				break
-			}
-			if lost && one.number > s.since && (s.dir != nil || one.number <= s.until) {
+	return slices.ContainsFunc(by, func(one author) bool { return one.followsLoss(all) })
+}
+
+func (by author) followsLoss(all map[uint32]standing) bool {
+	if by.first != 0 { // any loser may be among them
+		for _, s := range all {
+			if by.number > s.since && by.first <= s.found {
 				return true
 			}
 		}
+	}
+	var child *ancestry
+	for p := by.process; p != nil && !all[p.id].server; child, p = p, p.parent {
+		s, lost := all[p.id]
+		// The first process is the ancestor of all, so it is fenced alone.
+		exempt := child != nil && (p.init || by.number <= s.elders[child.id])
+		if lost && !exempt && by.number > s.since && (s.dir != nil || by.number <= s.until) {
+			return true
+		}
+	}
+	return false
+}
+
+// LoserWrote is NameLost for bytes of a file. Writes through a mapping name no thread, so those of
+// unknown authors count if a fenced descriptor can write to the file. It reads no /proc.
+func (t *Table) LoserWrote(ino honeyant.Ino, by Authors) bool {
+	if !t.standings.losers.Load() {
 		return false
-	})
+	}
+	_, writes := t.OnFile(ino)
+	unknown := func(one author) bool { return one.process == nil && !one.free }
+	return writes && slices.ContainsFunc(by, unknown) || t.NameLost(by)
 }
 
 // BarsChanges reports whether a thread's process or one of its ancestors has lost a name. Hold no
 // lock.
 func (t *Table) BarsChanges(thread uint32) bool {
-	if !t.standings.losers.Load() || !t.NameLost(t.AuthorOf(thread)) {
+	if !t.standings.losers.Load() || !t.NameLost(t.AuthorOf(thread, true)) {
 		return false
 	}
 	t.updateStandings(func(map[uint32]standing) {}) // another process may have that ID by now
-	return t.NameLost(t.AuthorOf(thread))
+	return t.NameLost(t.AuthorOf(thread, true))
 }
 
 // Serves notes that a thread's process works for many users, and ends its fence for a name. It is
@@ -174,6 +227,12 @@ func (t *Table) updateStandings(change func(map[uint32]standing)) {
 			s.until = t.changes.Load()
 			s.ended = time.Now()
 		}
+		s.elders = maps.Clone(s.elders)
+		for elder, until := range s.elders {
+			if until == whileAlive && readProcess(elder) == nil {
+				s.elders[elder] = t.changes.Load()
+			}
+		}
 		if s.dir != nil || !s.server && time.Since(s.ended) < keepEnded {
 			all[id] = s
 		}
@@ -182,10 +241,10 @@ func (t *Table) updateStandings(change func(map[uint32]standing)) {
 	t.standings.all.Store(&all)
 }
 
-// lives reports whether the process has not ended.
+// lives reports whether the process has not ended. After a long silence, another may have its ID.
 func (a *ancestry) lives() bool {
 	p := readProcess(a.id)
-	return p != nil && p.id == a.id
+	return p != nil && p.id == a.id && statOf(a.id).Start <= a.seen
 }
 
 // open returns the process's directory in /proc, or nil if it has ended.

@@ -3,6 +3,7 @@ package fence
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -15,6 +16,7 @@ type process struct {
 	id, parent uint32
 	group      string // its process group
 	user       string // all its user IDs
+	init       bool   // it is process 1 of its PID namespace
 
 	read   bool             // its descriptors
 	mounts map[uint64][]int // the mount IDs of its open inodes; nil: the kernel does not tell
@@ -27,7 +29,8 @@ func readProcess(thread uint32) *process {
 		return nil
 	}
 	return &process{
-		dir: proc.Of(thread), id: uint32(status.Number("Tgid", 10)), parent: uint32(status.Number("PPid", 10)),
+		init: strings.HasSuffix("\t"+status.Text("NSpid"), "\t1"),
+		dir:  proc.Of(thread), id: uint32(status.Number("Tgid", 10)), parent: uint32(status.Number("PPid", 10)),
 		group: strings.Clone(status.Text("NSpgid")), user: strings.Clone(status.Text("Uid")),
 	}
 }
@@ -50,4 +53,22 @@ func (p *process) hasOpen(f file) (open, known bool) {
 func isMountOf(p proc.Process, id int, device uint64) bool {
 	table, _ := p.Mounts() // the process may have ended
 	return slices.ContainsFunc(table, func(m proc.Mount) bool { return m.ID == id && unix.Mkdev(m.Major, m.Minor) == device })
+}
+
+// statDeadline ends the wait for a process in execve, which may itself be waiting for this daemon.
+const statDeadline = time.Second
+
+// statOf returns the zero value if it cannot tell. It is too slow for the path of every call.
+func statOf(id uint32) proc.Stat {
+	result := make(chan proc.Stat, 1)
+	go func() {
+		s, _ := proc.Of(id).Stat() // it may have ended
+		result <- s
+	}()
+	select {
+	case s := <-result:
+		return s
+	case <-time.After(statDeadline):
+		return proc.Stat{}
+	}
 }
