@@ -5,11 +5,14 @@ import (
 	"time"
 )
 
+// treeRoomKey begins the key of a finding that one policy has no room.
+const treeRoomKey = "room"
+
 // copies is about directories whose files have fewer copies, or less room, than people may expect.
 func (v *view) copies() {
 	for _, t := range v.Trees {
 		if t.Full {
-			f := Finding{Key: "room" + t.Path, Level: Warning, Hold: 30 * time.Second, Repeat: day, Effect: Full, Over: "There is room again for " + t.Files + ".",
+			f := Finding{Key: treeRoomKey + t.Path, Level: Warning, Hold: 30 * time.Second, Repeat: day, Effect: Full, Over: "There is room again for " + t.Files + ".",
 				Title: fmt.Sprintf("There is no room for more of %s.", t.Files), Cause: "The stores that their policy allows are full.",
 				Do: "Delete some, or let their policy use more stores: honeyant policy set"}
 			if t.Open < t.Needed {

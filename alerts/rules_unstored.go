@@ -66,7 +66,7 @@ func (v *view) unstored(m *Machine) {
 		f.Level, f.Effect, f.Hold = Critical, Unreadable, 10*time.Second
 		f.Do += "Bring the missing stores back, or let the policy do without them: honeyant help failures#written-files-wait"
 	} else {
-		f.Do += "If it lasts, check its links and the disks: honeyant doctor"
+		f.Do += "If it lasts, check its links and disks there: honeyant doctor"
 	}
 	v.add(f)
 }

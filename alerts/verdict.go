@@ -90,6 +90,9 @@ func Sum(found []Finding, spare Spare) Verdict {
 	} else {
 		v.Headline = means
 	}
+	if worst == Full && !slices.ContainsFunc(v.Findings, func(f Finding) bool { return f.Effect == Full && !strings.HasPrefix(f.Key, treeRoomKey) }) {
+		v.Headline = strings.Replace(v.Headline, "nothing new can be written", "nothing new can be written under that policy", 1)
+	}
 	if loss >= 0 && v.Findings[0].Effect != Lost {
 		v.Headline = strings.Replace(v.Headline, "All files are there", "Apart from the losses on record, all files are there", 1)
 	}
