@@ -96,6 +96,9 @@ func (a *auditor) setPolicy(ctx context.Context, op *meta.SetPolicy) *act {
 	}
 	names, _ := buckets.Load(ctx, applied{a.state}) // without them, buckets are named by their IDs
 	did.text = "set the policy of " + dir + " to " + policyWord("copies", op.Policy, names)
+	if op.Policy.SyncNames || op.Policy.LazyNames {
+		did.text += " " + policyWord("names", op.Policy, names)
+	}
 	for _, key := range []string{"bucket", "far"} {
 		if op.Named.For(op.Policy)&inheritedKeys[key] != 0 {
 			did.text += " " + policyWord(key, op.Policy, names)

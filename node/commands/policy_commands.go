@@ -67,6 +67,9 @@ func (pc *policyCommands) policyStatus(path string, p honeyant.Policy, names buc
 	if p.SyncNames || p.LazyNames {
 		s.Names = namesText(p)
 	}
+	if int(p.MinCopies) > t.Asked {
+		s.Notes = append(s.Notes, fmt.Sprintf("min_copies=%d counts only up to the %d copies that are asked for. Set copies=%[1]d too.", p.MinCopies, t.Asked))
+	}
 	if p.LazyNames {
 		s.Notes = append(s.Notes, "A crash or a pause can undo the last second's changes of names here. Keep queues, lock directories and SQLite databases elsewhere.")
 	}
