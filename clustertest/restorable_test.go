@@ -60,9 +60,12 @@ func (b *bucketColony) appendPieces(name string) {
 func (b *bucketColony) thinPack(dir string) {
 	at := clustertest.Files{Host: b.Leader(), Unsynced: true}
 	name := func(i int) string { return fmt.Sprintf("%s/small%d", dir, i) }
+	for i := range 40 { // first, since a create that waits takes the closed files along
+		b.must(at.Create(b.TB.Context(), name(i), nil))
+	}
 	for i := range 40 {
 		b.files[name(i)] = randomBytes(20_000)
-		b.must(at.Create(b.TB.Context(), name(i), b.files[name(i)]))
+		b.must(at.Append(b.TB.Context(), name(i), b.files[name(i)]))
 	}
 	b.must(at.Sync(b.TB.Context()))
 	b.must(b.write(dir + "/last")) // the writer is through with the packs
