@@ -48,7 +48,7 @@ func (l *lateChange) nameAside(tx *Tx) (Reply, error) {
 // copyWhole makes the change in a copy of the file, which has the size that the session saw.
 func (l *lateChange) copyWhole(tx *Tx) (Reply, error) {
 	was := &l.premise.Subject
-	if err := l.makeCopy(tx, "the late version is"); err != nil {
+	if err := l.makeCopy(tx, "", "the late version is"); err != nil {
 		return nil, err
 	}
 	size := was.Size
@@ -130,19 +130,23 @@ func (l *lateChange) intact(tx *Tx, now *Inode, spans []span) bool {
 
 // copyWritten makes the change in an empty file.
 func (l *lateChange) copyWritten(tx *Tx) (Reply, error) {
-	if err := l.makeCopy(tx, "the late version is partial: its writes, without the rest of the file, are"); err != nil {
+	mark := ""
+	if tx.Level >= feature.Conflicts {
+		mark = "partial-" // its owner cannot read the record of losses
+	}
+	if err := l.makeCopy(tx, mark, "the late version is partial: its writes, without the rest of the file, are"); err != nil {
 		return nil, err
 	}
 	return Redirect(l.op, l.kept.Copy).eval(tx)
 }
 
-func (l *lateChange) makeCopy(tx *Tx, what string) error {
+func (l *lateChange) makeCopy(tx *Tx, mark, what string) error {
 	was := &l.premise.Subject
 	if !was.Named { // a deleted file, or a copy itself
 		return honeyant.Conflict
 	}
 	l.kept.Copy = honeyant.Ino(tx.next(record.CounterInode))
-	if err := l.chooseName(tx, was.UID, l.kept.Copy, cmp.Or(l.premise.Name, "file"), what); err != nil {
+	if err := l.chooseName(tx, was.UID, l.kept.Copy, mark+cmp.Or(l.premise.Name, "file"), what); err != nil {
 		return err
 	}
 	mode := was.Mode & 0o777

@@ -162,7 +162,11 @@ func TestCopyHasNoBytesOfTheOtherMachine(t *testing.T) {
 				}
 				s.writeAt(s.a, ino, ours, part)
 				s.away(length, func() { s.writeAt(s.b, ino, theirs, c.at) })
-				got, all := s.aside()["0/N-big"], s.recorded()
+				copyName := "0/N-big"
+				if c.want != ours+ours {
+					copyName = "0/N-partial-big"
+				}
+				got, all := s.aside()[copyName], s.recorded()
 				if got != c.want {
 					s.Errorf("the copy has %d bytes of ours and %d of theirs", strings.Count(got, "A"), strings.Count(got, "B"))
 				}

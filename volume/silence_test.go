@@ -263,7 +263,7 @@ func TestConflictsKeepBothVersions(t *testing.T) {
 			"rewrite rewrite": {rewrites, rewrites, files{"d/old": "theirs", aside + "old": ours}, "version is in"},
 			"append append":   {appends, appends, files{"d/old": "original.theirs", aside + "old": "original." + ours}, "version is in"},
 			"late append":     {appendsLate, appends, files{"d/old": "original.theirs", aside + "old": "original." + ours}, "version is in"},
-			"append rewrite":  {appends, rewrites, files{"d/old": "theirs", aside + "old": strings.Repeat("\x00", 9) + ours}, "without the rest"},
+			"append rewrite":  {appends, rewrites, files{"d/old": "theirs", aside + "partial-old": strings.Repeat("\x00", 9) + ours}, "without the rest"},
 			"replace replace": {replaces, replaces, files{"d/old": "theirs", aside + "old": ours}, "version is in"},
 			"replace append":  {replaces, appends, files{"d/old": "original.theirs", aside + "old": ours}, "version is in"},
 			"replace create":  {replaces, creates, files{"d/old": ours, "d/new": "theirs"}, "version is in"},
@@ -450,7 +450,7 @@ func TestOverdueWriteOverwritesNothing(t *testing.T) {
 		write(s, f, []byte("AAAA"), 0)
 		s.away(time.Minute, func() { write(s, g, []byte("BBBB"), 0) })
 		kindIs(s.T, f.Fsync(bg, false), honeyant.Unavailable)
-		s.has(map[string]string{"d/old": "BBBBinal.", ".conflicts/0/N-old": "AAAA"}) // inline bytes do not tell who wrote which
+		s.has(map[string]string{"d/old": "BBBBinal.", ".conflicts/0/N-partial-old": "AAAA"}) // inline bytes do not tell who wrote which
 	})
 	withSilence(t, "with its mtime set", func(s *silence) {
 		ours := strings.Repeat("A", 9000)
