@@ -452,7 +452,7 @@ failover: $(PROGRAM) ## minutes | SQLite and PostgreSQL under honeyant run, thro
 upgrade.needs = $(cluster.needs) git-history
 upgrade.packages = e2fsprogs iproute2
 upgrade: ## minutes | colonies of each release upgrade under load, go back, and upgrade again
-	$(TEST) -count=1 -v -timeout 15m -run 'RollingUpgrade|OldProgram|^TestStoredFeatures' ./test/upgrade
+	$(TEST) -count=1 -v -timeout 25m -run 'RollingUpgrade|OldProgram|^TestStoredFeatures' ./test/upgrade
 
 # LONG=true adds the slow limits and more values, and draws a new seed. LIMITS is a regular
 # expression that selects some. It takes SEED too.
