@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/internal/mount/handover"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/meta"
@@ -29,10 +30,12 @@ func New(o Options) (*Volume, error) {
 		Volume: o.Volume, Files: files{v}, Context: v.bg.ctx, Start: v.bg.start, Credit: v.quota,
 		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
 		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Left: left, Log: o.Log,
-		Late: o.late, NameOf: v.client.names.of, AuthorOf: v.fences.AuthorOf, Conflict: func(l Loss, kept *localstate.Copy) { v.writer.conflict(l, kept) },
-		LazyNames: func(dir honeyant.Ino) bool { return v.admission.policies.lazyNames(v.bg, dir) },
-		HeldUp:    func(ctx context.Context, ino honeyant.Ino) bool { return v.writer.heldUp(ctx, ino) },
-		LoseNames: v.loseNames, NameLost: v.fences.LoserWrote, SetLosersAside: v.setLosersAside,
+		Late: o.late, NameOf: v.client.names.of, Conflict: func(l Loss, kept *localstate.Copy) { v.writer.conflict(l, kept) },
+		AuthorOf:        func(thread uint32) fence.Authors { return v.fences.AuthorOf(thread, false) },
+		AuthorAmidNames: func(thread uint32) fence.Authors { return v.fences.AuthorOf(thread, true) },
+		LazyNames:       func(dir honeyant.Ino) bool { return v.admission.policies.lazyNames(v.bg, dir) },
+		HeldUp:          func(ctx context.Context, ino honeyant.Ino) bool { return v.writer.heldUp(ctx, ino) },
+		LoseNames:       v.loseNames, NameLost: v.fences.LoserWrote, SetLosersAside: v.setLosersAside,
 		LeftOut: v.losses.record, SetAside: func(l Loss, kept *localstate.Copy) { v.writer.setAside(l, kept) },
 		StoreClosed: func(inos []honeyant.Ino, matters func(honeyant.Ino) bool) bool {
 			return v.writer.storeClosed(inos, matters)

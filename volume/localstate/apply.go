@@ -269,7 +269,10 @@ func (ap *applier) authorsOf(ctx context.Context, op meta.Op) fence.Authors {
 		by, _ := ctx.Value(AuthorsKey{}).(fence.Authors)
 		return by
 	}
-	return ap.o.AuthorOf(ThreadOf(ctx), mayLock(op) || ap.journal.naming.Load())
+	if ap.o.AuthorAmidNames != nil && (mayLock(op) || ap.journal.naming.Load()) {
+		return ap.o.AuthorAmidNames(ThreadOf(ctx))
+	}
+	return ap.o.AuthorOf(ThreadOf(ctx))
 }
 
 // Naming reports whether the journal may have a change of a name. It takes no lock.

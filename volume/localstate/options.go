@@ -69,7 +69,9 @@ type Options struct {
 	// NameOf returns a file's last known name. It must not block, and is needed with Late.
 	NameOf func(honeyant.Ino) (dir honeyant.Ino, name string)
 	// AuthorOf is fence.Table.AuthorOf. It is called without the lock, and may be nil.
-	AuthorOf func(thread uint32, named bool) fence.Authors
+	AuthorOf func(thread uint32) fence.Authors
+	// AuthorAmidNames, unless nil, replaces AuthorOf while a change of a name is unconfirmed.
+	AuthorAmidNames func(thread uint32) fence.Authors
 	// Conflict reports that a change did not take effect. If kept is not nil, the file's
 	// uncommitted bytes belong there. It is called like Files.Lose, and is needed with Late.
 	Conflict func(l losses.Loss, kept *Copy)
