@@ -19,10 +19,11 @@ const (
 	Fourth  Level = 4 // what the fourth release reads and writes
 	Fifth   Level = 5 // what release 0.5.0 reads and writes
 	Sixth   Level = 6 // what release 0.6.0 reads and writes
-	Seventh Level = 7 // open: no release has it yet
+	Seventh Level = 7 // what release 0.7.0 reads and writes
+	Eighth  Level = 8 // open: no release has it yet
 
 	// Newest is the highest level that this program knows.
-	Newest = Seventh
+	Newest = Eighth
 )
 
 // LevelOf returns the level of a colony by its map; First without one.

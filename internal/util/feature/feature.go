@@ -104,7 +104,7 @@ const (
 	CheckedPoints = 6 // a recovery point may be incomplete or damaged, and far zones are guarded
 )
 
-// Level 7, open.
+// Level 7, closed.
 const (
 	Trials = 7 // the leader tries each change of a site or service, and may take it back
 
@@ -123,4 +123,13 @@ const (
 	Placement = 7 // runners tell their trials and memory, and the colony records where starts worked
 
 	Apps = 7 // sites and services may run the releases of an application
+)
+
+// Level 8, open.
+const (
+	Comparisons = 8 // the replicas of the metadata are compared at one index of the log
+
+	PrivateFiles = 8 // a site may hide its private files
+
+	AppData = 8 // a release tells its data from its code, and may bring its .env file
 )

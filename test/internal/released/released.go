@@ -22,6 +22,7 @@ const (
 	Level4 = "4231448e202840f7a36ba0aa4418f1738c70e402" // 0.4.0
 	Level5 = "047f86cd9c1668266ac60f21b3e1383da0c8362b" // 0.5.0
 	Level6 = "09155f2575fab2d01a9d4c0a5473d002fd3bfa7a" // 0.6.0
+	Level7 = "43895b5d336071381111f5846c903a7192b08c04" // 0.7.0
 )
 
 // Release is the first one that wrote a level.
@@ -39,6 +40,7 @@ var All = []Release{
 	{"0.4.0", 4, Level4},
 	{"0.5.0", 5, Level5},
 	{"0.6.0", 6, Level6},
+	{"0.7.0", 7, Level7},
 }
 
 // ldflags name the version "released". Its package has moved in 0.4.0.
