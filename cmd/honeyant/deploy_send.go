@@ -1,0 +1,100 @@
+// The receiver of a deploy runs on a member: on one that ssh reaches, or on this machine.
+// Invariant: both ways carry the same stream.
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/fleet"
+	"github.com/honeyant/honeyant/internal/deploy/parcel"
+	"github.com/honeyant/honeyant/internal/ui/human"
+)
+
+// sendParcel returns with the receiver's exit code.
+func sendParcel(cmd *cobra.Command, o *options, r *parcel.Request) error {
+	theirInput, to, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	from, theirOutput, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	sent := make(chan error, 1)
+	go func() {
+		s := parcel.Sender{Request: r, To: to, From: from, Output: os.Stdout, Progress: showSending()}
+		sent <- s.Run()
+	}()
+	code, err := runReceiver(cmd, o, theirInput, theirOutput)
+	_ = errors.Join(theirInput.Close(), theirOutput.Close()) // the sender ends then
+	unsent := <-sent
+	switch {
+	case err != nil && cmd.Context().Err() != nil:
+		return errors.New("interrupted. If all files have arrived, the deploy may go on; see: honeyant app ls")
+	case err != nil:
+		return err
+	case errors.Is(unsent, parcel.ErrNoGreeting):
+		return fmt.Errorf("%w. If its honeyant is older than this one, run: honeyant upgrade", unsent)
+	case unsent != nil || code == 0:
+		return unsent
+	}
+	return command.Silent(code)
+}
+
+func runReceiver(cmd *cobra.Command, o *options, in, out *os.File) (code int, _ error) {
+	args := []string{receiveCommand, fmt.Sprint("--json=", o.json)}
+	if !mayBeNode(cmd) {
+		code, err := fleet.Pipe(cmd.Context(), fleet.Options{Remember: colonyFile(), Say: sayOnStderr(0)}, in, out, args)
+		if honeyant.KindOf(err) != honeyant.NotExist {
+			return code, err
+		}
+	}
+	if onDesk {
+		return 0, honeyant.E("", honeyant.Unavailable, "", errors.New("this machine knows no colony; name its machines with: honeyant up USER@HOST"))
+	}
+	return runSelf(cmd.Context(), in, out, append(args, "--dir", o.dir))
+}
+
+func runSelf(ctx context.Context, in, out *os.File, args []string) (code int, _ error) {
+	program, err := os.Executable()
+	if err != nil {
+		return 0, err
+	}
+	child := exec.CommandContext(ctx, program, args...)
+	child.Stdin, child.Stdout, child.Stderr = in, out, os.Stderr
+	child.Cancel = func() error { return child.Process.Signal(os.Interrupt) } // it says what goes on
+	err = child.Run()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
+		return exit.ExitCode(), nil
+	}
+	return 0, cmp.Or(ctx.Err(), err)
+}
+
+// showSending returns a Progress for a terminal.
+func showSending() func(sent, total int64) {
+	const pace = 200 * time.Millisecond
+	terminal, last, shown := command.IsTerminal(os.Stderr), time.Time{}, false
+	return func(sent, total int64) {
+		switch {
+		case last.IsZero():
+			last = time.Now()
+		case sent == total && shown:
+			fmt.Fprint(os.Stderr, "\r\x1b[K")
+		case sent < total && terminal && time.Since(last) > pace:
+			fmt.Fprintf(os.Stderr, "\r\x1b[K%s of %s", human.Size(sent), human.Size(total))
+			last, shown = time.Now(), true
+		}
+	}
+}
