@@ -65,6 +65,7 @@ func newDeploy(o *options) *cobra.Command {
 	f.StringVar(&d.Database, "db", "", "give it its own database: postgres or mariadb")
 	f.StringVar(&d.EnvFile, "env-file", "", "add the variables of this .env file to its environment; - is standard input")
 	f.StringVar(&d.Changed, "changed", "", "if it has changed files that the release changes too: keep or replace (default: refuse)")
+	f.StringVar(&d.Private, "private", "", "keys, dumps, databases and names with a dot, for static files and --php: hide or publish (default: hide)")
 	f.BoolVar(&d.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
 	command.DurationVar(f, &d.trial, "trial", usualTrial, "time for which the release may fail before it is taken back; 0 keeps it in any case")
 	siteflags.Define(f, &d.Options)
@@ -88,6 +89,8 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		return fmt.Errorf("--db %q: write postgres or mariadb", d.Database)
 	case given("changed") && d.Changed != parcel.Keep && d.Changed != parcel.Replace:
 		return fmt.Errorf("--changed %q: write keep or replace", d.Changed)
+	case given("private") && d.Private != parcel.Hide && d.Private != parcel.Publish:
+		return fmt.Errorf("--private %q: write hide or publish", d.Private)
 	case given("redirect"):
 		return errors.New("a redirect is a site of its own: honeyant site add www.example.org --redirect example.org")
 	case len(d.Sites) == 0 && (d.Internal || hosting.Site{SiteOptions: d.Options}.IsAdjusted()):

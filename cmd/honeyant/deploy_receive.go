@@ -51,7 +51,11 @@ func openColony(ctx context.Context, o *options) (*rollout.Colony, error) {
 	}
 	say := func(text string) { sayOnStderr(0)("", text) }
 	c := &rollout.Colony{Call: call, Mount: mounts[0], Changes: changeClient(call, mounts[0]), Say: say}
-	return c, needLevel(ctx, call, feature.Apps, "applications")
+	c.Level, err = formatLevel(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	return c, checkLevel(c.Level, feature.Apps, "applications")
 }
 
 func receiveRelease(ctx context.Context, o *options, in *parcel.Receiver) error {

@@ -112,17 +112,6 @@ func needOwnUsers(ctx context.Context, call daemonCall) error {
 	return needLevel(ctx, call, feature.OwnUsers, "own users")
 }
 
-func needLevel(ctx context.Context, call daemonCall, level uint32, what string) error {
-	var state struct {
-		Level uint32 `json:"level"`
-	}
-	err := call(ctx, "upgrade.state", struct{}{}, &state)
-	if err == nil && state.Level < level {
-		return command.Usagef("%s need format level %d; upgrade all machines, then run: honeyant upgrade --finish", what, level)
-	}
-	return err
-}
-
 // wallAround returns the wall behind which a directory would lie, and all walls.
 func wallAround(ctx context.Context, call daemonCall, dir string, q walls.Query) (*walls.Wall, []walls.Wall, error) {
 	if err := needOwnUsers(ctx, call); err != nil {

@@ -26,6 +26,12 @@ const (
 	Replace = "replace"
 )
 
+// The values of Request.Private.
+const (
+	Hide    = "hide"
+	Publish = "publish"
+)
+
 // Request is what a person has asked for. A zero field leaves what the application has.
 type Request struct {
 	Name   string `json:"name,omitempty"`
@@ -38,6 +44,7 @@ type Request struct {
 
 	PHP      bool     `json:"php,omitempty"`
 	Public   string   `json:"public,omitempty"`
+	Private  string   `json:"private,omitempty"`
 	Port     int      `json:"port,omitempty"`
 	Command  []string `json:"command,omitempty"`
 	Database string   `json:"database,omitempty"`

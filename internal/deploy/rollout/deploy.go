@@ -65,6 +65,9 @@ func (a *Application) draft(ctx context.Context, r *parcel.Request) (*apps.Relea
 	if err != nil {
 		return nil, err
 	}
+	if err := a.choosePrivate(&spec, r); err != nil {
+		return nil, err
+	}
 	next := &apps.Release{Spec: spec, Env: map[string]string{}}
 	if a.Current != nil {
 		maps.Copy(next.Env, a.Current.Env)

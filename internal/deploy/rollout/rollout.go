@@ -30,11 +30,19 @@ const lockPatience = 15 * time.Second
 type Colony struct {
 	Call    changes.Call
 	Mount   string
+	Level   uint32 // of the formats
 	Changes *changes.Client
 	Say     func(string) // progress
 }
 
 func (c *Colony) registry() registry.Client { return registry.Client{Call: c.Call} }
+
+func (c *Colony) needLevel(level uint32, flag string) error {
+	if c.Level < level {
+		return refusal("%s needs format level %d; upgrade all machines, then run: honeyant upgrade --finish", flag, level)
+	}
+	return nil
+}
 
 // Application is one for which no other command runs until Close.
 type Application struct {

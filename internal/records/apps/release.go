@@ -38,6 +38,8 @@ type Spec struct {
 	Internal bool     `json:"internal,omitempty"`
 	// AskedPort is --port of a Compose project. Port follows from it and the project's files.
 	AskedPort int `json:"asked_port,omitempty"`
+	// Private is "hide" or "publish". An application from before level 8 has neither.
+	Private string `json:"private,omitempty"`
 	// KeepChanged leaves the files that the application has changed, without a question.
 	KeepChanged bool `json:"keep_changed,omitempty"`
 
