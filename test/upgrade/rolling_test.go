@@ -14,7 +14,20 @@ import (
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
-var releases = flag.String("releases", "all", "whose colonies are upgraded: all, or ends for the first and the last")
+var releases = flag.String("releases", "all", "whose programs are run: all, or ends for the first and the last")
+
+// chosen returns those of the releases that the flag asks for. Each one costs a build.
+func chosen(t *testing.T, all []released.Release) []released.Release {
+	t.Helper()
+	switch *releases {
+	case "all":
+		return all
+	case "ends":
+		return []released.Release{all[0], all[len(all)-1]}
+	}
+	t.Fatalf("-releases=%s: say all or ends", *releases)
+	return nil
+}
 
 // Machines of a release are upgraded one by one, go back, and are upgraded again, while programs
 // work on all of them. The leader is always the last, so each version leads machines of the other.
@@ -27,15 +40,7 @@ func TestRollingUpgrade(t *testing.T) {
 		c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, released.Level1), NoMounts: true})
 		upgradeAll(t, c, 1, (*machine).Stop, (*machine).Stop, func() {})
 	})
-	later := released.All[1:]
-	switch *releases {
-	case "all":
-	case "ends":
-		later = later[len(later)-1:]
-	default:
-		t.Fatalf("-releases=%s: say all or ends", *releases)
-	}
-	for _, r := range later {
+	for _, r := range chosen(t, released.All)[1:] {
 		t.Run(r.Version, func(t *testing.T) {
 			c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, r.Commit)})
 			whole(c.Machines[0])
@@ -109,7 +114,7 @@ func TestOldProgramIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the released programs: make upgrade")
 	}
-	older := released.All[:wire.Newest-1]
+	older := chosen(t, released.All[:wire.Newest-1])
 	c := testcolony.Start(t, testcolony.Options{Program: present(t), Machines: 3 + len(older), Later: len(older), NoMounts: true})
 	one, m := c.Machines[0], c.Machines[1]
 	whole(one)
