@@ -133,20 +133,20 @@ func (h *host) withdraw(ctx context.Context) error {
 
 // record adds what this Up has given to the file that it has just written.
 func (c *consent) record(cluster string) {
-	r, err := recall(c.o.Remember)
-	if err != nil || cluster == "" {
+	if c.o.Remember == "" || cluster == "" {
 		return // a replacement then names the flag
 	}
-	if r.Allowed == nil {
-		r.Allowed = map[string][]string{}
-	}
-	for _, h := range c.hosts {
-		if h.allowed {
-			key := consentKey(cluster, h.node)
-			r.Allowed[key] = union(r.Allowed[key], h.allow)
+	_ = update(c.o.Remember, func(r *remembered) { // likewise
+		if r.Allowed == nil {
+			r.Allowed = map[string][]string{}
 		}
-	}
-	_ = r.save(c.o.Remember) // likewise
+		for _, h := range c.hosts {
+			if h.allowed {
+				key := consentKey(cluster, h.node)
+				r.Allowed[key] = union(r.Allowed[key], h.allow)
+			}
+		}
+	})
 }
 
 // tellLacks names what the machines still need for the colony's sites and services.

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -73,7 +74,7 @@ func actSSH(args []string) int {
 		line = strings.ReplaceAll(line, dir, root+dir)
 	}
 	line = strings.ReplaceAll(line, " /usr/lib/systemd/system /lib/systemd/system", "")
-	cmd := exec.Command("sh", "-c", line)
+	cmd := exec.Command("sh", "-c", (fakeMachine{root}).read(loginScript)+"\n"+line)
 	cmd.Env = append(os.Environ(), actEnv+"=honeyant", "PATH="+filepath.Join(root, "bin")+":"+os.Getenv("PATH"))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	fmt.Println("Welcome! You have mail.")
@@ -109,6 +110,7 @@ func (m fakeMachine) has(path string) bool { _, err := os.Stat(m.at(path)); retu
 const (
 	member     = "var/lib/honeyant/colony"
 	cert       = "var/lib/honeyant/identity/node.crt"
+	caCert     = "var/lib/honeyant/identity/ca.crt"
 	pidFile    = "run/honeyant.pid"
 	readyFile  = "run/ready"
 	mounted    = "var/lib/honeyant/mounted"
@@ -118,12 +120,13 @@ const (
 
 // Files that make a machine or its colony unhealthy.
 const (
-	off        = "off"        // its packets are dropped
-	trouble    = "trouble"    // the key of a finding in its status
-	leaderless = "leaderless" // it reaches no leader
-	ousted     = "ousted"     // the others have removed it
-	draining   = "var/lib/honeyant/draining"
-	setAside   = "var/lib/honeyant/removed-1/colony"
+	off         = "off"        // its packets are dropped
+	trouble     = "trouble"    // the key of a finding in its status
+	leaderless  = "leaderless" // it reaches no leader
+	ousted      = "ousted"     // the others have removed it
+	loginScript = "bashrc"     // its shell runs this before each command
+	draining    = "var/lib/honeyant/draining"
+	setAside    = "var/lib/honeyant/removed-1/colony"
 )
 
 func (m fakeMachine) runs() bool {
@@ -281,6 +284,7 @@ func actHoneyant(args []string) int {
 		return m.probe(args[1:])
 	case "init":
 		m.write(member, m.name())
+		m.write(caCert, rand.Text())
 		m.write(cert, "")
 		return 0
 	case "join":
@@ -293,6 +297,7 @@ func actHoneyant(args []string) int {
 			return refuse(3, "i/o timeout")
 		}
 		m.write(member, door.read(member))
+		m.write(caCert, door.read(caCert))
 		m.write(cert, "")
 		return 0
 	case "--version", "refresh-service":

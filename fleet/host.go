@@ -26,6 +26,7 @@ type Options struct {
 	Here      bool              // this machine may be in a colony itself
 	Advertise map[string]string // for Up: where the others reach a machine; the rest is found by trying
 	Remember  string            // the file in which Up notes the machines for Run; "": none
+	Choice    Choice            // for Run: which of the colonies
 	// Build, if set, says that Program is not for Linux. It returns the file of honeyant or
 	// honeyant-gateway for an architecture that has none beside Program or in Programs.
 	Build func(ctx context.Context, name, arch string) (string, error)
@@ -69,6 +70,7 @@ type facts struct {
 	removed                      bool   // from it; it still has its old identity
 	drained                      bool   // and then removed, by a Down that was interrupted
 	aside                        bool   // it keeps the data from before a removal
+	colonyID                     string // see knownColony.ID
 	keyFile                      string // where a member reads its disk key; "" if it is not encrypted
 	port                         string
 	pinned                       bool   // its configuration names the address to announce
@@ -95,7 +97,7 @@ func newFleet(o Options) (*fleet, error) {
 	f := &fleet{o: o, gateways: map[string]*program{}}
 	seen := map[string]bool{}
 	for _, name := range o.Hosts {
-		if name == "" || strings.HasPrefix(name, "-") || strings.ContainsAny(name, " \t\n") {
+		if !isMachineName(name) {
 			return nil, honeyant.E(op, honeyant.Invalid, name, errors.New("not a machine name: use user@host, or a name from your ssh configuration"))
 		}
 		if seen[name] {
@@ -114,6 +116,10 @@ func newFleet(o Options) (*fleet, error) {
 		f.hosts = append(f.hosts, f.newHost(name, f.ssh))
 	}
 	return f, nil
+}
+
+func isMachineName(name string) bool {
+	return name != "" && !strings.HasPrefix(name, "-") && !strings.ContainsAny(name, " \t\n")
 }
 
 func (f *fleet) newHost(name string, via *ssh) *host {
@@ -210,6 +216,7 @@ func (h *host) look(ctx context.Context) error {
 		member: found["member"] != "", removed: found["removed"] != "", drained: found["drained"] != "", aside: found["aside"] != "",
 		pinned: found["pinned"] != "", nat: found["nat"] != "", port: found["port"], before: found["before"]}
 	h.removed, h.drained = h.member && (h.removed || h.drained), h.member && h.drained
+	h.colonyID = found["colony"]
 	h.distribution = cmp.Or(h.distribution, "Linux")
 	if _, err := strconv.ParseUint(h.port, 10, 16); err != nil {
 		h.port = config.DefaultPort

@@ -51,6 +51,9 @@ owner() {
 
 sum() { sha256sum <"$1" | cut -d ' ' -f 1; }
 
+# colony prints what is the same on all members of a colony, and on no other machine.
+colony() { [ ! -e $dir/identity/ca.crt ] || sum $dir/identity/ca.crt; }
+
 look() {
   file=$(program)
   echo "system $(uname -s)"
@@ -67,6 +70,7 @@ look() {
     echo "package $(owner "$file")"
   fi
   [ -e $dir/identity/node.crt ] && [ ! -e $dir/identity/ca.key ] && echo "member yes"
+  echo "colony $(colony)"
   [ -e $dir/removed ] && echo "removed yes"
   [ -e $dir/identity/drained ] && echo "drained yes"
   ls -d $dir/removed-* >/dev/null 2>&1 && echo "aside yes"

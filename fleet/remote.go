@@ -3,13 +3,10 @@ package fleet
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,80 +14,24 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/config"
 )
 
-// remembered is the file of Options.Remember: how to log in to the colony of the last Up.
-type remembered struct {
-	Hosts []string `json:"hosts"`
-	SSH   []string `json:"ssh,omitempty"`
-	// Allowed has the consent that Up gave, by colony and node.
-	Allowed map[string][]string `json:"allowed,omitempty"`
-}
-
-func recall(path string) (r remembered, err error) {
-	raw, err := os.ReadFile(path)
-	if err != nil {
-		return r, err
-	}
-	if err := json.Unmarshal(raw, &r); err != nil {
-		return r, fmt.Errorf("%s: %w. Delete it, or run honeyant up again", path, err)
-	}
-	return r, nil
-}
-
-func (r remembered) save(path string) error {
-	if len(r.Hosts) == 0 {
-		return os.Remove(path)
-	}
-	raw, err := json.MarshalIndent(r, "", "  ")
-	if err := errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700)); err != nil {
-		return err
-	}
-	return config.WriteFile(path, append(raw, '\n'), 0o600)
-}
-
-// remember saves the members for Run.
-func (f *fleet) remember() {
-	earlier, _ := recall(f.o.Remember) // there may be none
-	r := remembered{SSH: f.o.SSH, Allowed: earlier.Allowed}
-	for _, h := range f.hosts {
-		if h.member && !h.isClient() { // a client would be refused most commands
-			r.Hosts = append(r.Hosts, h.login)
-		}
-	}
-	if f.o.Remember == "" || len(r.Hosts) == 0 {
-		return
-	}
-	if err := r.save(f.o.Remember); err != nil {
-		f.say(nil, "Commands on this machine will not find the colony: %s", honeyant.Plain(err))
-	}
-}
-
-// forget takes a machine off the list for Run.
-func (f *fleet) forget(h *host) {
-	r, err := recall(f.o.Remember)
-	if err == nil && slices.Contains(r.Hosts, h.login) {
-		r.Hosts = slices.DeleteFunc(r.Hosts, func(login string) bool { return login == h.login })
-		_ = r.save(f.o.Remember) // Run passes over a machine that is no member
-	}
-}
-
 // CommandLine returns the shell line by which a person runs honeyant with args on the first machine
-// that o.Remember names. flags are for ssh. Errors: NotExist if no colony is remembered.
+// of o.Choice. flags are for ssh. Errors: NotExist if no colony is known or named, Invalid.
 func CommandLine(o Options, flags, args []string) (string, error) {
-	r, err := recallColony(o.Remember)
+	r, err := recall(o.Remember)
 	if err != nil {
 		return "", err
 	}
-	if len(r.SSH) == 0 {
-		r.SSH = []string{"ssh"}
+	c, err := r.choose(o.Choice)
+	if err != nil {
+		return "", err
 	}
 	there := append([]string{"honeyant"}, args...)
-	if user, _, named := strings.Cut(r.Hosts[0], "@"); named && user != "root" {
+	if user, _, named := strings.Cut(c.Hosts[0], "@"); named && user != "root" {
 		there = slices.Insert(there, 0, "sudo")
 	}
-	return strings.Join(shellWords(slices.Concat(r.SSH, flags, r.Hosts[:1], shellWords(there))), " "), nil // two shells read it
+	return strings.Join(shellWords(slices.Concat(c.sshCommand(), flags, c.Hosts[:1], shellWords(there))), " "), nil // two shells read it
 }
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
@@ -106,17 +47,10 @@ func shellWords(words []string) (quoted []string) {
 	return quoted
 }
 
-func recallColony(path string) (remembered, error) {
-	r, err := recall(path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && len(r.Hosts) == 0 {
-		return r, honeyant.E("fleet.Run", honeyant.NotExist, path, nil)
-	}
-	return r, err
-}
-
-// Run runs honeyant with args on a remembered machine that answers, with this process's input and
-// output, and returns its exit code. It uses o.Remember and o.Say only. terminal lets the command
-// ask questions. Errors: NotExist if no colony is remembered, Unavailable.
+// Run runs honeyant with args on a machine of o.Choice that answers, with this process's input and
+// output, and returns its exit code. It uses o.Remember, o.Choice and o.Say only. terminal lets the
+// command ask questions. Errors: NotExist if no colony is known or named, Invalid if it is not
+// clear which one is meant, Unavailable.
 func Run(ctx context.Context, o Options, terminal bool, args []string) (code int, err error) {
 	return relay(ctx, o, streams{os.Stdin, os.Stdout, terminal}, args)
 }
@@ -133,25 +67,30 @@ type streams struct {
 }
 
 func relay(ctx context.Context, o Options, with streams, args []string) (code int, err error) {
-	r, err := recallColony(o.Remember)
+	r, err := recall(o.Remember)
 	if err != nil {
 		return 0, err
 	}
-	s, err := newSSH(r.SSH)
+	colony, err := r.choose(o.Choice)
+	if err != nil {
+		return 0, err
+	}
+	s, err := newSSH(colony.SSH)
 	if err != nil {
 		return 0, err
 	}
 	c := &contest{ssh: s, say: o.Say}
 	defer c.close()
-	h := c.pick(ctx, r.Hosts)
+	h := c.pick(ctx, colony.Hosts)
 	switch {
 	case ctx.Err() != nil:
 		return 0, context.Canceled
 	case h == nil:
-		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, "", fmt.Errorf("no machine in %s answers. Run honeyant up with the present ones", o.Remember))
-	case h.name != r.Hosts[0]:
-		r.Hosts = slices.Insert(slices.DeleteFunc(r.Hosts, func(login string) bool { return login == h.name }), 0, h.name)
-		_ = r.save(o.Remember) // it only saves time
+		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, "", fmt.Errorf("no machine of the colony answers at %s. Name one that does with --colony USER@HOST", strings.Join(colony.Hosts, ", ")))
+	}
+	err = r.arrive(o, colony, h)
+	if err != nil {
+		return 0, err
 	}
 	o.Say("", "On "+h.name+":")
 	return h.attach(ctx, with, args)
@@ -214,7 +153,7 @@ func (c *contest) pick(ctx context.Context, logins []string) (stopped *host) {
 			case r.err != nil:
 				c.say(r.name, honeyant.Plain(r.err))
 			case !r.member || r.removed:
-				c.say(r.name, "is no longer in a colony")
+				c.say(r.name, "is in no colony")
 			default:
 				c.say(r.name, "its daemon does not run")
 				stopped = cmp.Or(stopped, r.host)
@@ -234,14 +173,20 @@ func (h *host) attach(ctx context.Context, with streams, args []string) (int, er
 	if with.terminal && h.ssh.sockets != "" {
 		flags = []string{"-t", "-o", "LogLevel=ERROR"}
 	}
-	cmd := h.ssh.on(ctx, h.login, asRootLine(`exec "$@"`, append([]string{h.program}, args...)), flags...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = with.in, with.out, os.Stderr
-	err := cmd.Run()
-	if exit := new(exec.ExitError); errors.As(err, &exit) && exit.ExitCode() > 0 && exit.ExitCode() != noLogin {
+	cmd := h.ssh.on(ctx, h.login, asRootLine(markedCommand, append([]string{h.program}, args...)), flags...)
+	cmd.Stdin, cmd.Stderr = with.in, os.Stderr
+	out := &afterMarker{to: with.out}
+	err, unwritten := out.run(ctx, cmd)
+	exit, _ := errors.AsType[*exec.ExitError](err)
+	switch {
+	case unwritten != nil && ctx.Err() == nil:
+		return 0, fmt.Errorf("the output is incomplete: %w", unwritten)
+	case unwritten == nil && !out.begun && (err == nil || len(out.login) > 0):
+		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, h.name, fmt.Errorf("the login has ended without running the command: %q", lastLine(string(out.login))))
+	case exit != nil && exit.ExitCode() > 0 && exit.ExitCode() != noLogin:
 		return exit.ExitCode(), nil
-	}
-	if err != nil {
-		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, h.name, fmt.Errorf("the connection ended before the command: %w", err))
+	case err != nil || unwritten != nil:
+		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, h.name, fmt.Errorf("the connection ended before the command: %w", cmp.Or(err, unwritten)))
 	}
 	return 0, nil
 }

@@ -103,9 +103,11 @@ func (s *ssh) on(ctx context.Context, login, line string, flags ...string) *exec
 	return exec.CommandContext(ctx, s.command[0], slices.Concat(s.command[1:], flags, []string{"--", login, line})...)
 }
 
-// asRootLine returns the shell line that runs a script with arguments as root.
+// asRootLine returns the shell line that runs a script with arguments as root. It replaces the
+// login shell, which could print at its exit. Without the variable, a member cannot pass a command
+// on to another colony.
 func asRootLine(script string, words []string) string {
-	line := "sh -c " + quote(asRoot) + " sh " + quote(script) + " honeyant"
+	line := "exec sh -c " + quote(asRoot) + " sh " + quote("unset HONEYANT_COLONY\n"+script) + " honeyant"
 	for _, w := range words {
 		line += " " + quote(w)
 	}
@@ -172,7 +174,7 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 		if w.begun {
 			w.each(string(line))
 		}
-		w.begun = w.begun || string(line)+"\n" == answers
+		w.begun = w.begun || strings.HasSuffix(string(line)+"\n", answers)
 		w.rest = rest
 	}
 }

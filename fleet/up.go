@@ -115,7 +115,7 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 		}
 	}
 	f.join(ctx, first, plan)
-	f.remember()
+	f.remember(ctx, first)
 	f.settle(ctx, first, plan)
 	if plan.Mount != "" {
 		f.each(func(h *host) error { return f.mount(ctx, h, plan.Mount) })
