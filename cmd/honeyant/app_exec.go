@@ -8,8 +8,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -22,24 +24,33 @@ import (
 
 func appExec(o *options) *cobra.Command {
 	var run remote.Command
-	var database bool
+	var database, dump bool
 	c := &cobra.Command{
 		Use: "exec NAME|DIR [-- COMMAND...]", Short: "Run a command or a shell as an application or a service", Args: cobra.MinimumNArgs(1),
 		Long: "Runs on the machine that runs it, with its user, directory and environment, and ends with the command's exit code. " +
 			"Without a command it opens a shell, or the prompt of a recipe's database. DIR is the directory of a service. See: honeyant help logs",
-		Example: "  honeyant app exec shop\n  honeyant app exec api -- ./manage.py migrate\n  honeyant app exec /srv/colony/db -- pg_dump > dump.sql",
+		Example: "  honeyant app exec shop\n  honeyant app exec api -- ./manage.py migrate\n  honeyant app exec shop --dump > shop.sql",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if dash := cmd.ArgsLenAtDash(); len(args) > 1 && dash != 1 {
 				return command.Usagef("put -- between the name and the command, such as: honeyant app exec shop -- ls -l")
 			}
+			if database && !dump && len(args) > 1 {
+				return command.Usagef("--db opens a prompt, and takes no command. Give it SQL on standard input. For a dump, run: honeyant app exec %s --dump", args[0])
+			}
 			colony := remote.NewClient(o.dir)
 			run.Args = args[1:]
 			run.Target, err = findTarget(cmd.Context(), colony.Colony, args[0])
-			if err == nil && database {
+			switch {
+			case err == nil && dump:
+				err = run.AtDump(cmd.Context(), colony.Colony)
+			case err == nil && database:
 				err = run.AtDatabase(cmd.Context(), colony.Colony)
 			}
 			if err != nil {
 				return err
+			}
+			if missed := run.MissedByDump(cmd.Context(), colony.Colony); len(missed) > 0 {
+				printWarning(fmt.Sprintf("This dump lacks the data of %s, since each application has its own database. Run: honeyant app exec %s --dump", strings.Join(missed, ", "), missed[0]))
 			}
 			streams := remote.Streams{In: os.Stdin, Out: os.Stdout, Errors: os.Stderr}
 			if command.IsTerminal(os.Stdin) && command.IsTerminal(os.Stdout) {
@@ -55,6 +66,7 @@ func appExec(o *options) *cobra.Command {
 	}
 	c.Flags().StringVar(&run.Container, "container", "", "for Compose, the `SERVICE` of its file (default: the one that publishes the port)")
 	c.Flags().BoolVar(&database, "db", false, "open the SQL prompt of the application's database")
+	c.Flags().BoolVar(&dump, "dump", false, "print the application's database as SQL")
 	return c
 }
 

@@ -79,6 +79,16 @@ func rollBackOneDatabase(t *testing.T, c *container, kind string) {
 	if n, want := count(blog), len(writers[blog].Rows()); n != want {
 		t.Errorf("%s has %d rows; want %d", blog, n, want)
 	}
+	copied := "copy-" + kind
+	deploy(copied, "one")
+	c.mustType(fmt.Sprintf("honeyant app exec %s --dump >dump.sql; honeyant app exec %s --db <dump.sql", blog, copied))
+	if n, want := count(copied), count(blog); n != want {
+		t.Errorf("the dump has %d rows; want %d", n, want)
+	}
+	plain := map[string]string{"postgres": "pg_dump", "mariadb": "mariadb-dump app"}[kind]
+	if said := c.mustType(fmt.Sprintf("honeyant app exec /srv/colony/%s -- %s 2>&1 >/dev/null", kind, plain)); !strings.Contains(said, "--dump") {
+		t.Errorf("a dump without the applications' data has said: %q", said)
+	}
 	if left := c.mustType("ls /srv/colony /srv/colony/" + kind); strings.Contains(left, "app_") {
 		t.Errorf("a copy is left: %s", left)
 	}
