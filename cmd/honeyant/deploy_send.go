@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,7 +38,7 @@ func sendParcel(cmd *cobra.Command, o *options, r *parcel.Request) error {
 		s := parcel.Sender{Request: r, To: to, From: from, Output: os.Stdout, Progress: showSending()}
 		sent <- s.Run()
 	}()
-	code, err := runReceiver(cmd, o, theirInput, theirOutput)
+	code, err := runReceiver(cmd, o, r, theirInput, theirOutput)
 	_ = errors.Join(theirInput.Close(), theirOutput.Close()) // the sender ends then
 	unsent := <-sent
 	switch {
@@ -53,16 +54,27 @@ func sendParcel(cmd *cobra.Command, o *options, r *parcel.Request) error {
 	return command.Silent(code)
 }
 
-func runReceiver(cmd *cobra.Command, o *options, in, out *os.File) (code int, _ error) {
+func runReceiver(cmd *cobra.Command, o *options, r *parcel.Request, in, out *os.File) (code int, _ error) {
 	args := []string{receiveCommand, fmt.Sprint("--json=", o.json)}
-	if !mayBeNode(cmd) {
-		code, err := fleet.Pipe(cmd.Context(), fleet.Options{Remember: colonyFile(), Say: sayOnStderr(0)}, in, out, args)
-		if honeyant.KindOf(err) != honeyant.NotExist {
-			return code, err
-		}
+	opts, local, err := findColony(cmd)
+	if err != nil {
+		return 0, err
 	}
-	if onDesk {
-		return 0, honeyant.E("", honeyant.Unavailable, "", errors.New("this machine knows no colony; name its machines with: honeyant up USER@HOST"))
+	opts.Choice.Directory, err = filepath.EvalSymlinks(r.Source)
+	if err != nil {
+		return 0, err
+	}
+	if !local {
+		code, err = fleet.Pipe(cmd.Context(), opts, in, out, args)
+		if honeyant.KindOf(err) == honeyant.NotExist {
+			return 0, errNoColony
+		}
+		return code, err
+	}
+	went, _ := fleet.DeployedTo(opts) // a node has never needed that file
+	if len(went) > 0 && !cmd.Root().PersistentFlags().Changed("dir") {
+		return 0, command.Usagef("nothing was deployed, because %s has gone over ssh before, and this machine has a colony of its own. "+
+			"To choose, add --colony %s or --dir %s", r.Source, went[0], o.dir)
 	}
 	return runSelf(cmd.Context(), in, out, append(args, "--dir", o.dir))
 }

@@ -71,14 +71,20 @@ func named(all []*cobra.Command, name string) *cobra.Command {
 
 // elsewhere is reached by the commands that runOnColony has not run over ssh.
 func elsewhere(cmd *cobra.Command, _ []string) error {
-	line, err := fleet.CommandLine(fleet.Options{Remember: colonyFile()}, []string{"-t"}, os.Args[1:])
+	opts, _, err := findColony(cmd)
+	if err != nil {
+		return err
+	}
+	line, err := fleet.CommandLine(opts, []string{"-t"}, os.Args[1:])
 	switch {
 	case err == nil && pathOf(cmd) == "dashboard": // pointToColony adds the tunnel
 		return errors.New(socket.NoDaemon)
 	case err == nil:
 		return command.Usagef("%s needs Linux. Run it on a machine of the colony, such as:\n  %s", pathOf(cmd), line)
+	case honeyant.KindOf(err) != honeyant.NotExist:
+		return err
 	case isColonyWide(cmd):
-		return honeyant.E("", honeyant.Unavailable, "", errors.New("this machine knows no colony; name its machines with: honeyant up USER@HOST"))
+		return errNoColony
 	}
 	return command.Usagef("%s needs Linux. To set up Linux machines from here: honeyant up USER@HOST", pathOf(cmd))
 }

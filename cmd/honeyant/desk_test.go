@@ -49,7 +49,7 @@ func TestWhereCommandsRunFromADesk(t *testing.T) {
 case $3 in
 *"'look'") printf 'honeyant-answers\nsystem Linux\nprocessor x86_64\nmember yes\nprogram /h\n' ;;
 *"'daemon'") printf 'honeyant-answers\n1\n' ;;
-*) echo "$3" ;;
+*) echo "honeyant-output-begins:$3" ;;
 esac`
 	if err := errors.Join(os.WriteFile(member, []byte(script), 0o700), os.MkdirAll(filepath.Dir(colonyFile()), 0o700),
 		os.WriteFile(colonyFile(), fmt.Appendf(nil, `{"hosts": ["one"], "ssh": [%q]}`, member), 0o600)); err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"strings"
 
@@ -12,7 +13,7 @@ import (
 
 func newDown(o *options) *cobra.Command {
 	var flags fleetFlags
-	var yes, force bool
+	var yes, force, forget bool
 	c := &cobra.Command{
 		Use: "down USER@HOST...", Short: "Remove machines and uninstall honeyant over ssh", Args: cobra.MinimumNArgs(1),
 		Long: "Moves a machine's data to the others, verifies it, and removes the machine from the colony. " +
@@ -26,6 +27,13 @@ func newDown(o *options) *cobra.Command {
 			"It never takes the last copy of a file from a colony that works and goes on.",
 		Example: "  honeyant down root@10.0.0.3\n  honeyant down --force root@10.0.0.1 root@10.0.0.2",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if forget {
+				err := fleet.Forget(fleet.Options{Hosts: args, Remember: colonyFile()})
+				if err == nil {
+					fmt.Fprintf(os.Stderr, "This machine has forgotten %s. Nothing was changed there.\n", strings.Join(args, ", "))
+				}
+				return err
+			}
 			if !yes && !command.IsTerminal(os.Stdin) { // nobody could agree
 				return confirm("These machines would leave their colony, and honeyant would be uninstalled: "+strings.Join(args, ", "), false)
 			}
@@ -45,6 +53,7 @@ func newDown(o *options) *cobra.Command {
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	c.Flags().BoolVar(&force, "force", false, "proceed even if the colony is unreachable, gets too small, or ends")
+	c.Flags().BoolVar(&forget, "forget", false, "leave the machines as they are, and only take them off this machine's list of colonies")
 	flags.add(c.Flags())
 	return c
 }

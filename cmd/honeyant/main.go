@@ -63,6 +63,7 @@ func newRoot() *cobra.Command {
 	}
 	dir := cmp.Or(os.Getenv("HONEYANT_DIR"), "/var/lib/honeyant")
 	root.PersistentFlags().StringVar(&o.dir, "dir", dir, "directory of this node ($HONEYANT_DIR)")
+	root.PersistentFlags().String(colonyFlag, "", "run over ssh on the colony of this `USER@HOST` ($"+colonyVariable+")")
 	root.PersistentFlags().BoolVar(&o.json, "json", false, "print JSON")
 	addCommands(root, o)
 	root.SetHelpCommand(newHelp(root, o))

@@ -48,7 +48,7 @@ func needsThisMachine(cmd *cobra.Command, args []string, terminal bool) bool {
 	return false
 }
 
-// colonyFile is where `up` remembers its machines, or "" for a user without a home.
+// colonyFile is where this machine remembers its colonies, or "" for a user without a home.
 func colonyFile() string {
 	dir, err := os.UserConfigDir()
 	if err != nil {
@@ -62,29 +62,57 @@ func mayBeNode(cmd *cobra.Command) bool {
 	return !onDesk && (!errors.Is(err, fs.ErrNotExist) || cmd.Root().PersistentFlags().Changed("dir") || os.Getenv("HONEYANT_DIR") != "")
 }
 
-// runOnColony runs a command over ssh if this machine is no node, but has set up a colony. An error
-// keeps the command from running here too.
+// runOnColony runs a command over ssh if it names a colony, or if this machine knows one and is no
+// node. An error keeps the command from running here too.
 func runOnColony(cmd *cobra.Command, args []string) error {
-	if mayBeNode(cmd) {
+	if pathOf(cmd) == "deploy" { // it reads its directory here, and then finds its colony
 		return nil
 	}
-	opts := fleet.Options{Remember: colonyFile(), Say: sayOnStderr(0)}
+	typed := withoutColonyFlag(cmd, os.Args[1:])
 	terminal := command.IsTerminal(os.Stdin) && command.IsTerminal(os.Stdout)
 	if !isColonyWide(cmd) || needsThisMachine(cmd, args, terminal) {
-		return pointToColony(cmd, opts, os.Args[1:])
+		return runHere(cmd, typed)
 	}
-	typed, err := withKeyFile(cmd, os.Args[1:])
+	opts, local, err := findColony(cmd)
+	if err != nil || local {
+		return err
+	}
+	typed, err = withKeyFile(cmd, typed)
 	if err != nil {
 		return err
 	}
 	code, err := relay(cmd, opts, terminal, typed)
 	switch {
 	case honeyant.KindOf(err) == honeyant.NotExist:
+		insteadOfNoDaemon(cmd, errNoColony)
 		return nil
 	case err != nil:
 		return err
 	}
 	return command.Silent(code)
+}
+
+// runHere prepares a command that does not go to a colony, whichever is named.
+func runHere(cmd *cobra.Command, typed []string) error {
+	first, _, _ := strings.Cut(pathOf(cmd), " ")
+	if cmd.Hidden || !cmd.HasParent() || slices.Contains([]string{"help", "version", "completion"}, first) {
+		return nil
+	}
+	namesMachines := slices.Contains([]string{"up", "down", "upgrade"}, first)
+	switch {
+	case namesColony(cmd) && namesMachines:
+		return command.Usagef("%s works on the machines that it names, whichever colony they are in. Leave --colony out", first)
+	case !namesColony(cmd) && (namesMachines || mayBeNode(cmd)):
+		if os.Getenv(colonyVariable) != "" {
+			fmt.Fprintf(os.Stderr, "$%s does not apply to honeyant %s.\n", colonyVariable, pathOf(cmd))
+		}
+		return nil
+	}
+	opts, _, err := findColony(cmd)
+	if err != nil {
+		return err
+	}
+	return pointToColony(cmd, opts, typed)
 }
 
 // relay sends the file of `app env` as the input, since the other machine cannot read it.
@@ -110,22 +138,36 @@ func pointToColony(cmd *cobra.Command, opts fleet.Options, typed []string) error
 		typed = slices.DeleteFunc(slices.Clone(typed), func(word string) bool { return word == "--open" })
 	}
 	line, err := fleet.CommandLine(opts, flags, typed)
-	if err != nil || cmd.RunE == nil {
-		return nil // it knows of no colony
+	known := honeyant.KindOf(err) != honeyant.NotExist
+	switch {
+	case !known:
+		err = errNoColony
+	case err == nil && namesColony(cmd):
+		err = command.Usagef("%s works only on the machine that runs it. Run it on a machine of that colony, such as:\n  %s", pathOf(cmd), line)
+	case err == nil:
+		err = honeyant.E("", honeyant.Unavailable, "", fmt.Errorf("this machine is not in the colony. Run the command on one that is, such as:\n  %s", line))
 	}
-	elsewhere := honeyant.E("", honeyant.Unavailable, "", fmt.Errorf("this machine is not in the colony. Run the command on one that is, such as:\n  %s", line))
-	if pathOf(cmd) == "node promote" && !onDesk { // it asks no daemon, and would make a node's directory here
-		return elsewhere
+	makesNode := pathOf(cmd) == "node promote" && !onDesk // it asks no daemon, and would make a node's directory here
+	if namesColony(cmd) || known && makesNode {
+		return err
 	}
+	insteadOfNoDaemon(cmd, err)
+	return nil
+}
+
+// insteadOfNoDaemon replaces the advice to start a daemon.
+func insteadOfNoDaemon(cmd *cobra.Command, advice error) {
 	run := cmd.RunE
+	if run == nil {
+		return
+	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := run(cmd, args)
 		if err != nil && strings.Contains(err.Error(), socket.NoDaemon) {
-			return elsewhere
+			return advice
 		}
 		return err
 	}
-	return nil
 }
 
 // serviceDir is the directory of the node that the units start.

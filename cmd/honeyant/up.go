@@ -76,7 +76,7 @@ func newUp(o *options) *cobra.Command {
 			"there is none, they form a new one. A machine that was removed joins again, and sets its old data aside.\n\n" +
 			"Each machine gets an address at which all others reach it: a private one, that of a VPN, or " +
 			"the one that you gave to ssh. One such machine is enough: the others may be behind NAT. Afterwards status, node ls, policy and the like work on this " +
-			"machine too, over ssh.\n\n" +
+			"machine too, over ssh. If it knows several colonies, they need --colony; see: honeyant help colonies\n\n" +
 			"--allow sites also installs the gateway. With --replace, the new machine gets what this command allowed on the dead one.\n\n" +
 			"It uses your ssh configuration, keys and jump hosts. The remote user must be root or have " +
 			"passwordless sudo.",
