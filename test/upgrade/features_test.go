@@ -142,7 +142,8 @@ func (m featured) describe() string {
 // durable names, a file with two policies, a database and a far copy. Level 4 adds the index of the
 // trash, a loss, an inherited far place and a drill. Level 5 adds a conflict, patience, a removed
 // client, a longer path in the trash and a snapshot of a path that is not UTF-8. Level 6 adds lazy
-// names, a user, a link, a site and a service.
+// names, a user, a link, a site and a service. Level 7 adds two applications with their releases, a
+// job, a link that follows its folder, and a user who is kept to one site.
 func TestStoredFeatures(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the program: make upgrade")
@@ -167,6 +168,9 @@ func TestStoredFeatures(t *testing.T) {
 			}
 			if archive >= "testdata/features-6" {
 				checkSixthLevel(t, m)
+			}
+			if archive >= "testdata/features-7" {
+				checkSeventhLevel(t, m)
 			}
 		})
 	}
@@ -272,6 +276,9 @@ func TestMakeStoredFeatures(t *testing.T) {
 	}
 	if name >= "6" {
 		useSixthLevel(m)
+	}
+	if name >= "7" {
+		useSeventhLevel(m)
 	}
 
 	var full, backups []admin.BackupStatus
