@@ -82,6 +82,7 @@ func (v *hostingView) judge(standing []string) {
 	v.sites()
 	v.certificates()
 	v.names()
+	v.privateFiles()
 	v.dnsProvider()
 	v.runners()
 	v.spares()

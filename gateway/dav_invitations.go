@@ -22,7 +22,7 @@ func (m *davModule) serveInvitation(w http.ResponseWriter, r *http.Request) erro
 	switch {
 	case colony == nil:
 		return caddyhttp.Error(http.StatusNotFound, errors.New("only the colony's drives have invitations; see: honeyant help users"))
-	case !private(r):
+	case !isConfidential(r):
 		return caddyhttp.Error(http.StatusForbidden, access.NeedsHTTPS{Host: r.Host})
 	}
 	accepted := drive.ServeInvitation(w, r, colony, strings.TrimPrefix(r.URL.Path, invitationPath))

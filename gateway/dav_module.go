@@ -131,7 +131,7 @@ func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 		return m.serveInvitation(w, r)
 	}
 	ownLogin := userOf(r) == ""
-	if ownLogin && r.Method == http.MethodPost && r.URL.Query().Get("drive") == "logout" && private(r) {
+	if ownLogin && r.Method == http.MethodPost && r.URL.Query().Get("drive") == "logout" && isConfidential(r) {
 		return logout(w, r)
 	}
 	if err := m.login(w, r); err != nil {
@@ -213,7 +213,7 @@ func (m *davModule) login(w http.ResponseWriter, r *http.Request) error {
 	switch {
 	case !said && !m.isDashboard(r) && (m.Anonymous == anonymousWrite || m.Anonymous == anonymousRead && looks(r.Method)):
 		return nil
-	case !private(r):
+	case !isConfidential(r):
 		return caddyhttp.Error(http.StatusForbidden, access.NeedsHTTPS{Host: r.Host})
 	case said:
 		user, err := checkPassword(r, m.users)
@@ -244,9 +244,9 @@ func askForLogin(w http.ResponseWriter) error {
 	return caddyhttp.Error(http.StatusUnauthorized, errors.New("no name and password, or wrong ones"))
 }
 
-// private reports whether nobody can read along: the client, or the proxy before us that is
+// isConfidential reports whether nobody can read along: the client, or the proxy before us that is
 // trusted, speaks TLS or is on this machine.
-func private(r *http.Request) bool {
+func isConfidential(r *http.Request) bool {
 	if r.TLS != nil {
 		return true
 	}

@@ -101,8 +101,8 @@ func (m *filesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 	if fault := cmp.Or(steady.fault, site.NotOwn); err != nil && fault != nil { // it says 400, or 404 for an index
 		return caddyhttp.Error(http.StatusServiceUnavailable, fault)
 	}
-	if h, ok := errors.AsType[caddyhttp.HandlerError](err); ok && h.StatusCode == http.StatusNotFound && site.LedOut {
-		return caddyhttp.Error(http.StatusNotFound, access.ErrLeadsOut)
+	if h, ok := errors.AsType[caddyhttp.HandlerError](err); ok && h.StatusCode == http.StatusNotFound && site.LedOut != nil {
+		return caddyhttp.Error(http.StatusNotFound, site.LedOut)
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func (m *loginModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 	if access.IsProbe(r.Context()) && r.RequestURI == "/" && isSafe(r.Method) {
 		return next.ServeHTTP(&onlyStatus{to: w, header: http.Header{}}, r)
 	}
-	if !private(r) {
+	if !isConfidential(r) {
 		return caddyhttp.Error(http.StatusForbidden, access.NeedsHTTPS{Host: r.Host})
 	}
 	name, err := checkPassword(r, m.users)

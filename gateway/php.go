@@ -85,6 +85,8 @@ func (m *phpModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 		s, err = allowed(r, view, s)
 	}
 	switch {
+	case errors.Is(err, access.ErrLeadsOut):
+		return caddyhttp.Error(http.StatusNotFound, access.LeadsOut(ctx))
 	case err != nil:
 		return err
 	case s.file == "":

@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/internal/fastcgi"
 	"github.com/honeyant/honeyant/gateway/served"
 	"github.com/honeyant/honeyant/internal/host/htaccess"
+	"github.com/honeyant/honeyant/internal/host/private"
 )
 
 const indexScript = "index.php"
@@ -182,7 +183,7 @@ func lookAt(view *access.View, name string) (script, fileKind, error) {
 		return script{}, missing, caddyhttp.Error(http.StatusForbidden, err)
 	case err != nil:
 		return script{}, missing, caddyhttp.Error(http.StatusServiceUnavailable, err)
-	case name != "." && strings.Contains(strings.TrimPrefix("/"+name, "/.well-known"), "/."), !info.IsDir() && !info.Mode().IsRegular():
+	case private.HasDot(name), !info.IsDir() && !info.Mode().IsRegular():
 		return script{}, missing, caddyhttp.Error(http.StatusNotFound, fs.ErrNotExist)
 	case info.IsDir():
 		return script{}, directory, nil

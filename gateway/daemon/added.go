@@ -30,6 +30,7 @@ type Addition struct {
 	PHP       string   `json:"php,omitempty"`
 	FPM       string   `json:"-"`
 	Gate      string   `json:"-"`
+	AppDir    string   `json:"-"`
 	To        []string `json:"to,omitempty"`
 	Follow    string   `json:"follow,omitempty"`
 	Dav       string   `json:"dav,omitempty"`
@@ -37,6 +38,7 @@ type Addition struct {
 	Anonymous string   `json:"anonymous,omitempty"`
 	Internal  bool     `json:"internal,omitempty"`
 	Expose    []string `json:"expose,omitempty"`
+	Private   string   `json:"private,omitempty"`
 
 	S3         string `json:"s3,omitempty"`
 	SFTP       string `json:"sftp,omitempty"`

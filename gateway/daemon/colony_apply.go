@@ -71,12 +71,13 @@ func (f *follower) resolve(list siteList) []colonySite {
 			Root: s.site.Root, PHP: s.site.PHP, To: s.site.To, Follow: s.site.Follow, Dav: s.site.Dav, S3: s.site.S3,
 			SFTP: s.site.SFTP, SFTPListen: s.site.SFTPListen, Anonymous: s.site.Anonymous, Internal: s.site.Internal,
 			Expose: s.site.Expose, Dashboard: s.site.Dashboard, Terminal: s.site.Terminal, Admins: s.site.Admins,
-			SiteOptions: s.site.SiteOptions,
+			Private: s.site.Private, SiteOptions: s.site.SiteOptions,
 		}
 		s.add.Expose = slices.DeleteFunc(slices.Clone(s.add.Expose), func(word string) bool { return word == hosting.ExposeOthers })
 		s.add.FPM = phpfpm.PoolSocket(s.site.UID)
 		if app := s.site.Release.App; app != "" {
 			s.add.Gate = string(gatefile.Of(f.d.Colony, app))
+			s.add.AppDir = access.RealMount(list.Mount) + hosting.AppDir(app)
 		}
 		if s.site.SFTP == "" {
 			s.add.Site = []string{s.site.Name}

@@ -40,6 +40,7 @@ type monitor struct {
 	targets      atomic.Pointer[[]target]
 	parts        atomic.Pointer[parts]
 	wake         chan struct{}
+	private      privateSearch
 
 	contact  *contact
 	refuse   func(ports []int)
@@ -175,6 +176,9 @@ func (m *monitor) look(ctx context.Context, before map[string]*health, heard boo
 			}()
 		}
 		r.Probed, r.Release = h.probed, h.opening.release
+		if h.probed && h.fault == nil && open {
+			r.PrivateFiles = m.private.servedBy(ctx, t, m)
+		}
 		if !r.Refused {
 			r.Problem, r.Since = problemOf(h.fault), h.since
 		}

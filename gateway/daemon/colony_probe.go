@@ -162,9 +162,9 @@ func (t target) probe(ctx context.Context, agent string, ready bool) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeDeadline)
 	defer cancel()
-	status, err := t.ask(ctx, http.MethodHead, agent, ready) // it spares an application the page
+	status, err := t.ask(ctx, http.MethodHead, "/", agent, ready) // it spares an application the page
 	if status == http.StatusInternalServerError || status == http.StatusNotImplemented {
-		status, err = t.ask(ctx, http.MethodGet, agent, ready)
+		status, err = t.ask(ctx, http.MethodGet, "/", agent, ready)
 	}
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
@@ -194,7 +194,7 @@ func (t target) advice(status int) string {
 	return "Read the gateway's log there."
 }
 
-func (t target) ask(ctx context.Context, method, agent string, ready bool) (status int, err error) {
+func (t target) ask(ctx context.Context, method, path, agent string, ready bool) (status int, err error) {
 	scheme, host := "http", strings.Replace(t.host, "*", "honeyant-probe", 1)
 	if t.report.NeedsCertificate {
 		scheme = "https"
@@ -206,6 +206,7 @@ func (t target) ask(ctx context.Context, method, agent string, ready bool) (stat
 	if _, port, _ := net.SplitHostPort(t.address); host != "" {
 		req.Host = strings.TrimSuffix(strings.TrimSuffix(net.JoinHostPort(host, port), ":443"), ":80")
 	}
+	req.URL.Path = path
 	req.Header.Set("User-Agent", agent)
 	if !ready {
 		return askInside(req)

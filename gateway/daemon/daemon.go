@@ -309,7 +309,7 @@ func Check(s Source) error {
 // without listening, and leaves nothing behind. It is for processes that serve nothing, since
 // Caddy's modules share state.
 func Validate(s Source) (warnings []string, err error) {
-	register(nil, &gate{}, ledger.New(0)) // before reading: the directives belong to it
+	registerWithoutSockets() // before reading: the directives belong to it
 	config, warnings, err := s.read()
 	if err != nil {
 		return warnings, locate(err, s)

@@ -26,7 +26,7 @@ var (
 		"root": "give --root or --php", "fs": "give --root or --php", "php": "give --php", "php_fastcgi": "give --php",
 		"dav": "give --dav", "s3": "give --s3", "expose": "give --expose", "login": "give --login", "templates": "generate the pages",
 		"acme_server": "use a machine's Caddyfile", "import": "write those lines out", "invoke": "write those lines out",
-		"release": "use honeyant deploy",
+		"release": "use honeyant deploy", "app_dir": "use honeyant deploy",
 	}
 	// refusedAtTop would change ports, certificates or a machine's files. Blocks have other uses
 	// for these words.

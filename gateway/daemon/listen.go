@@ -6,6 +6,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
@@ -33,3 +34,6 @@ func register(sockets *life.Sockets, g *gate, l *ledger.Ledger) {
 	caddy.RegisterModule(&gateModule{gate: g})
 	caddy.RegisterModule(new(scripts))
 }
+
+// registerWithoutSockets is register for a process that serves nothing.
+var registerWithoutSockets = sync.OnceFunc(func() { register(nil, &gate{}, ledger.New(0)) })

@@ -5,21 +5,35 @@ package daemon
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
+	"github.com/honeyant/honeyant/internal/host/private"
+	"github.com/honeyant/honeyant/internal/records/hosting"
 )
 
 // exposePHP is the word of --expose that leaves hide_php out. A Caddyfile has no need of it.
 const exposePHP = "php"
 
 // filesBlock takes a directory and a directive that hides PHP.
-const filesBlock = `	root * %s
+var filesBlock = `	root * %s
 	encode
 	%s
 	file_server {
-		hide .git .hg .svn .env .env.* .htpasswd .user.ini
+		hide ` + strings.Join(private.Always, " ") + `
 	}
 `
+
+// fileRules returns the lines that hold for every file server of the site.
+func (s Source) fileRules() (lines string) {
+	if s.Private == hosting.HidePrivate {
+		lines += "\thide_private\n"
+	}
+	if s.AppDir != "" {
+		lines += "\tapp_dir * " + quote(s.AppDir) + "\n"
+	}
+	return lines
+}
 
 func (s Source) files() string {
 	if s.FPM != "" { // the site's own, so its limits reach no other

@@ -21,6 +21,7 @@ type Source struct {
 	PHP       string   // a directory with a PHP application
 	FPM       string   // its socket; "" the machine's
 	Gate      string   // of an application; see package gatefile
+	AppDir    string   // its directory, without symlinks
 	To        []string // origins to pass requests to
 	Follow    string   // DIRECTORY:PORT: the origin is the machine that owns the directory
 	Dav       string   // a directory for WebDAV clients
@@ -28,6 +29,7 @@ type Source struct {
 	Anonymous string   // what those may do there who do not log in: read, write, "" nothing
 	Internal  bool     // certificates of an authority made here, instead of ACME
 	Expose    []string // snapshots, symlinks, php
+	Private   string   // hide, publish or ""; see hosting.Site
 
 	S3         string // a directory of buckets
 	SFTP       string // a directory for SFTP clients
@@ -52,6 +54,8 @@ func (s Source) Validate() error {
 		return errors.New("with --config, the settings of SFTP, dashboard and terminal belong in the file")
 	case len(s.Expose) > 0 && s.Root+s.PHP+s.Dav+s.S3+s.SFTP == "":
 		return errors.New("--expose is for --root, --php, --dav, --s3 and --sftp; in a Caddyfile write `expose` in the site")
+	case s.Private != "" && s.Root+s.PHP == "":
+		return errors.New("--private is for --root and --php; in a Caddyfile write `hide_private` in the site")
 	case s.File != "":
 		return nil
 	case len(s.Site) == 0 && s.asSite("").Kinds() == 0 && !s.IsAdjusted(): // SFTP alone
@@ -70,7 +74,7 @@ func (s Source) Validate() error {
 func (s Source) asSite(name string) hosting.Site {
 	return hosting.Site{
 		Name: name, Root: s.Root, PHP: s.PHP, To: s.To, Follow: s.Follow, Dav: s.Dav, S3: s.S3, Anonymous: s.Anonymous, Internal: s.Internal,
-		Expose: s.Expose, Dashboard: s.Dashboard, Terminal: s.Terminal, Admins: s.Admins, SiteOptions: s.SiteOptions,
+		Expose: s.Expose, Private: s.Private, Dashboard: s.Dashboard, Terminal: s.Terminal, Admins: s.Admins, SiteOptions: s.SiteOptions,
 	}
 }
 
@@ -162,7 +166,7 @@ func (s Source) Text() ([]byte, error) {
 	b.WriteString(strings.TrimPrefix(s.expose(), "\t"))
 	switch {
 	case s.Root+s.PHP != "":
-		b.WriteString(s.files())
+		b.WriteString(s.fileRules() + s.files())
 	case s.Dav+s.S3 != "":
 		b.WriteString(s.siteDoors())
 	case s.Follow != "":

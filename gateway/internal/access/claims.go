@@ -44,7 +44,7 @@ var claimed atomic.Pointer[claims]
 
 // SetClaims tells all doors whose directories there are in the colony that is mounted at mount.
 func SetClaims(mount string, all []hosting.Claim) {
-	c := &claims{mount: realMount(mount), sites: map[string][]hosting.Claim{}}
+	c := &claims{mount: RealMount(mount), sites: map[string][]hosting.Claim{}}
 	for _, one := range all {
 		alias := path.Join(mount, one.Dir)
 		one.Dir = path.Join(c.mount, one.Dir)

@@ -20,10 +20,11 @@ var confined sync.Map
 // Confine keeps the doors of dir inside the colony that is mounted at mount. A symlink may lead to
 // the mount's parent, as /srv does on some systems.
 func Confine(dir, mount string) {
-	confined.Store(dir, realMount(mount))
+	confined.Store(dir, RealMount(mount))
 }
 
-func realMount(mount string) string {
+// RealMount resolves the symlinks above a mount point, and does not touch the mount.
+func RealMount(mount string) string {
 	return join(RealPath(filepath.Dir(mount)), filepath.Base(mount))
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/volume/fileapi"
 )
@@ -26,7 +27,7 @@ type Site struct {
 	Files   fs.FS // nil for those of this machine
 	Visitor Visitor
 
-	LedOut bool  // a symlink was refused
+	LedOut error // why a symlink was refused
 	NotOwn error // why the root was
 
 	view  *View  // of this machine's files
@@ -55,7 +56,9 @@ func (s *Site) Open(name string) (fs.File, error) {
 		open = s.openOther
 	}
 	f, err := open(rest)
-	s.LedOut = s.LedOut || errors.Is(err, ErrLeadsOut)
+	if errors.Is(err, ErrLeadsOut) {
+		s.LedOut = LeadsOut(s.Context)
+	}
 	if errors.Is(err, ErrNotOwn) || errors.Is(err, errMoved) {
 		s.NotOwn = err
 	}
@@ -87,11 +90,20 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 	if err != nil || info.IsDir() {
 		return s.view.Listing(f), nil
 	}
-	if kind, hides := s.Context.Value(hidePHPKey{}).(SiteKind); hides && info.Mode().IsRegular() {
-		if source, err := isPHP(name, f, kind); source || err != nil {
-			f.Close()
-			return nil, cmp.Or(err, fs.ErrNotExist)
-		}
+	if !info.Mode().IsRegular() {
+		return f, nil
+	}
+	hidden, err := s.view.isPrivateFile(name, f.Name(), f)
+	if kind, hides := s.Context.Value(hidePHPKey{}).(SiteKind); hides && !hidden && err == nil {
+		hidden, err = isPHP(name, f, kind)
+	}
+	return unlessHidden(f, hidden, err)
+}
+
+func unlessHidden(f fs.File, hidden bool, err error) (fs.File, error) {
+	if hidden || err != nil {
+		f.Close()
+		return nil, cmp.Or(err, fs.ErrNotExist)
 	}
 	return f, nil
 }
@@ -140,7 +152,8 @@ func (s *Site) openOther(name string) (fs.File, error) {
 	case isDir && info.IsDir():
 		return listing{dir, p, s.rules}, nil
 	default:
-		return f, nil
+		hidden, err := s.rules.isPrivateFile(name, p, f)
+		return unlessHidden(f, hidden, err)
 	}
 	f.Close()
 	return nil, err
@@ -163,12 +176,18 @@ type listing struct {
 	rules *rules
 }
 
+// omits opens nothing, so a file that is private only by its contents is listed, and gives 404.
+func (l listing) omits(e fs.DirEntry) bool {
+	p := join(l.path, e.Name())
+	return l.rules.step(p, false) < pass || !e.IsDir() && l.rules.guards(p) && private.ByName(p)
+}
+
 // ReadDir fills the page, since the file server asks only once.
 func (l listing) ReadDir(n int) (shown []fs.DirEntry, err error) {
 	for more := true; more; more = err == nil && len(shown) < n {
 		var some []fs.DirEntry
 		some, err = l.ReadDirFile.ReadDir(max(n-len(shown), 0))
-		shown = append(shown, slices.DeleteFunc(some, func(e fs.DirEntry) bool { return l.rules.step(join(l.path, e.Name()), false) < pass })...)
+		shown = append(shown, slices.DeleteFunc(some, l.omits)...)
 	}
 	if len(shown) > 0 && err == io.EOF {
 		err = nil

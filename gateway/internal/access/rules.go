@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/internal/host/private"
 )
 
 // Expose is what a site serves only if it asks for it.
@@ -107,10 +108,15 @@ type rules struct {
 	secrets  *secrets
 	pages    bool    // see Visitor
 	tenant   *tenant // nil for a site of this machine
+
+	hidesPrivate bool
+	app          string // the application's directory, which has top; "" none
 }
 
 func newRules(ctx context.Context, top, alias string, who Visitor, s *secrets) (*rules, error) {
 	r := &rules{Expose: Exposed(ctx), top: top, alias: alias, readOnly: who.ReadOnly, secrets: s, pages: who.pages}
+	r.hidesPrivate = who.pages && ctx.Value(hidePrivateKey{}) != nil
+	r.app = appAround(ctx, top)
 	if who.Users != nil {
 		var err error
 		if r.folders, r.limited, err = who.Users.Folders(who.Name); err != nil {
@@ -153,6 +159,8 @@ func (r *rules) step(p string, staged bool) right {
 	case within(r.top, p):
 		return max(pass, r.granted(p))
 	case Own(name) && !(staged && isStaged(name)), r.secrets.hides(p), !r.Snapshots && r.isSnapshots(p), r.isOthers(p):
+		return hidden
+	case private.HasDot(name) && r.guards(p):
 		return hidden
 	}
 	return r.granted(p)

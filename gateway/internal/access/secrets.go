@@ -186,6 +186,9 @@ func (s *secrets) pin(p string) {
 
 // hides reports whether p is a secret, or its copy in a snapshot of any directory above it.
 func (s *secrets) hides(p string) bool {
+	if s.isAppsOwn(p) {
+		return true
+	}
 	_, rest, _ := strings.Cut(p, "/"+honeyant.SnapshotDir+"/")
 	if i := strings.IndexByte(rest, '/'); i >= 0 {
 		return s.paths[p] || slices.ContainsFunc(s.inVolume, func(secret string) bool { return strings.HasSuffix(secret, rest[i:]) })

@@ -126,7 +126,10 @@ func (v *View) Unlimited() *View {
 
 // reaches reports whether a path may be the end of a walk.
 func (v *View) reaches(p string) bool {
-	return within(p, v.dir) || v.Symlinks && !within(p, v.top) && within(p, v.mount)
+	if within(p, v.top) {
+		return within(p, v.dir)
+	}
+	return within(p, v.dir) || v.app != "" && within(p, v.app) || v.Symlinks && within(p, v.mount)
 }
 
 // judge is step, and lets those who may write somewhere in a directory use its uploads and trash.

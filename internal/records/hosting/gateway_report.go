@@ -1,3 +1,7 @@
+// Only a gateway knows how its sites fare, so it tells its daemon.
+//
+// Invariant: a report may name a file, but has nothing of its contents.
+
 package hosting
 
 import "time"
@@ -9,6 +13,9 @@ type GatewayReport struct {
 
 	DNS *DNSReport `json:"dns,omitempty"` // nil unless the colony has a DNS provider
 }
+
+// MostPrivateFiles bounds SiteReport.PrivateFiles.
+const MostPrivateFiles = 5
 
 // SiteReport is the state of one name of a site on one gateway.
 type SiteReport struct {
@@ -27,6 +34,9 @@ type SiteReport struct {
 	// Problem says why the gateway does not serve it, or that it answers with errors.
 	Problem *Problem  `json:"problem,omitempty"`
 	Since   time.Time `json:"since,omitzero"` // of the Problem, or else since it is served
+
+	// PrivateFiles are some that it serves, if nobody has chosen to hide or publish them.
+	PrivateFiles []string `json:"private_files,omitempty"`
 
 	NeedsCertificate bool      `json:"needs_certificate,omitempty"`
 	CertificateFrom  time.Time `json:"certificate_from,omitzero"`

@@ -44,10 +44,19 @@ type Site struct {
 	Expose    []string `json:"expose,omitempty"`
 	Internal  bool     `json:"internal,omitempty"`
 
+	// Private needs level 8. Without it, private files are served, and `status` names them.
+	Private string `json:"private,omitempty"`
+
 	Release Release `json:"release,omitzero"`
 
 	SiteOptions
 }
+
+// The values of Site.Private.
+const (
+	HidePrivate    = "hide"
+	PublishPrivate = "publish"
+)
 
 // LoadSite returns a stored definition with the paths of a machine that has mounted the volume at
 // mount. After an error, only the name counts.
@@ -174,6 +183,10 @@ func (s Site) CheckServing() error {
 		return errors.New("--expose is for sites that serve a directory")
 	case slices.Contains(s.Expose, "php") && s.Root == "":
 		return errors.New("--expose php is for --root alone")
+	case s.Private != "" && s.Root+s.PHP == "":
+		return errors.New("--private is for --root and --php")
+	case s.Private != "" && s.Private != HidePrivate && s.Private != PublishPrivate:
+		return fmt.Errorf("--private %q: write hide or publish", s.Private)
 	case s.Follow != "" && (followed < 1 || portOf(s.Follow[followed+1:]) == 0):
 		return errors.New("--follow takes the service's directory and port, such as /srv/colony/app:8080")
 	case s.Anonymous != "" && s.Anonymous != "read" && s.Anonymous != "write":
@@ -235,6 +248,7 @@ func (s Site) FlagsWith(users string) string {
 		{"root", s.Root}, {"php", s.PHP}, {"to", strings.Join(s.To, ",")}, {"follow", s.Follow}, {"dav", s.Dav}, {"s3", s.S3},
 		{"sftp", s.SFTP}, {"sftp-listen", s.SFTPListen}, {"users", users}, {"anonymous", s.Anonymous}, {"dashboard", s.Dashboard},
 		{"terminal", s.Terminal}, {"admin", strings.Join(s.Admins, ",")}, {"expose", strings.Join(s.Expose, ",")},
+		{"private", s.Private},
 	} {
 		if f[1] != "" {
 			words = append(words, "--"+f[0], ShellWord(f[1]))

@@ -18,6 +18,7 @@ const (
 	SiteAlert        = "site"
 	CertificateAlert = "certificate"
 	NameAlert        = "name"
+	PrivateAlert     = "private"
 	DNSAlert         = "dns"
 	RunnerAlert      = "runner"
 	StandbyAlert     = "standby"
@@ -27,7 +28,7 @@ const (
 )
 
 var kinds = []string{GatewayAlert, ForwardingAlert, SitesAlert, SiteAlert, CertificateAlert, NameAlert, DNSAlert, RunnerAlert, StandbyAlert,
-	SpareAlert, SettingsAlert, ChangeAlert, JobAlert}
+	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert}
 
 // IsAlert reports whether a finding's key is of one of those kinds.
 func IsAlert(key string) bool {
