@@ -41,6 +41,7 @@ type releaseReport struct {
 func tryRelease(ctx context.Context, o *options, a *rollout.Application, change func() (rollout.Outcome, error)) error {
 	began := time.Now()
 	a.Changes.Waiting = tellOfStart(a)
+	a.MakePrivateDir()
 	out, err := change()
 	if err != nil {
 		return err
@@ -60,6 +61,7 @@ func tryRelease(ctx context.Context, o *options, a *rollout.Application, change 
 	if !o.json {
 		r.show(ctx, a, out)
 	}
+	r.tellOfFiles(ctx, a, out.Release)
 	r.Logins, err = o.inviteVisitors(ctx, out.Release.Spec.Options.Login)
 	if o.json {
 		return errors.Join(err, command.PrintJSON(os.Stdout, r))
@@ -143,14 +145,8 @@ func (r *releaseReport) show(ctx context.Context, a *rollout.Application, out ro
 	command.Printf(os.Stdout, "%s\n", text)
 	r.showSurvival(ctx, a)
 	showKeptData(os.Stdout, a.Current, out)
-	isNew := func(s siteState) bool {
-		return !slices.ContainsFunc(a.Live.Sites, func(old hosting.Site) bool { return old.Key() == s.Key() })
-	}
-	if slices.ContainsFunc(r.Sites, isNew) {
+	if r.hasNewSite(a) {
 		showRecords(r.Sites, r.gateways)
-		if out.Release.Spec.Kind == apps.PHP {
-			warnOfFiles(ctx, r.Sites[0].At(a.Mount))
-		}
 	}
 	if len(r.Sites) > 0 {
 		showSiteNotes(r.Sites, r.gateways)
@@ -159,6 +155,31 @@ func (r *releaseReport) show(ctx context.Context, a *rollout.Application, out ro
 		showLocalData(os.Stdout, s)
 		showFailures(os.Stdout, &s.ServiceStatus)
 		showUnable(os.Stdout, "it", s.Unable)
+	}
+}
+
+func (r *releaseReport) hasNewSite(a *rollout.Application) bool {
+	return slices.ContainsFunc(r.Sites, func(s siteState) bool {
+		return !slices.ContainsFunc(a.Live.Sites, func(old hosting.Site) bool { return old.Key() == s.Key() })
+	})
+}
+
+// tellOfFiles says which files visitors get against a person's likely wish, and which they do not.
+func (r *releaseReport) tellOfFiles(ctx context.Context, a *rollout.Application, live *apps.Release) {
+	if len(r.Sites) == 0 {
+		return
+	}
+	site, isNew := r.Sites[0].At(a.Mount), r.hasNewSite(a)
+	if !isNew && a.Current != nil && a.Current.Files == live.Files && a.Current.Spec.Private == live.Spec.Private {
+		return
+	}
+	if isNew || a.ChangesAccessRules(live) {
+		warnOfFiles(ctx, site)
+	}
+	tellOfPrivate(ctx, site)
+	if mark := a.ProjectMark(live); mark != "" {
+		printWarning("The site's directory has a " + mark + ", so visitors can download a project's source. " +
+			"Name the directory with the pages, such as --public dist. If all is meant for visitors, give --public .")
 	}
 }
 

@@ -72,6 +72,7 @@ func siteAdd(o *options) *cobra.Command {
 	f.StringVar(&s.Dashboard, "dashboard", "", "off: the drive has no /.dashboard/")
 	f.StringVar(&s.Terminal, "terminal", "", "add a terminal to the dashboard, with the shell of this system user")
 	f.StringSliceVar(&s.Expose, "expose", nil, "also serve snapshots, or what symlinks reach elsewhere in the colony: snapshots, symlinks; php lets --root serve PHP source; others serves the drives, PHP sites and services below it")
+	f.StringVar(&s.Private, "private", "", "keys, dumps, databases and names with a dot, for --root and --php: hide or publish (default: serve them)")
 	f.BoolVar(&s.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
 	siteflags.Define(f, &s.SiteOptions)
 	f.BoolVar(&s.replace, "replace", false, "replace the site of the same name")
@@ -180,6 +181,7 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, sites []hostin
 		return err
 	}
 	warnOfFiles(ctx, added[0].site.At(b.mount()))
+	tellOfPrivate(ctx, added[0].site.At(b.mount()))
 	b.warnIfOpen(ctx, sites[0].Name)
 	gateways, err := b.await(ctx, readyPatience, added, isSettled)
 	if err != nil {

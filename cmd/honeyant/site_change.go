@@ -60,6 +60,11 @@ func (b siteBook) try(ctx context.Context, r changes.Request) (sites []siteChang
 			return nil, err
 		}
 	}
+	if slices.ContainsFunc(r.Sites, func(s hosting.Site) bool { return s.Private != "" }) {
+		if err := needLevel(ctx, b.call, feature.PrivateFiles, "sites with --private"); err != nil {
+			return nil, err
+		}
+	}
 	before, err := b.versions(ctx)
 	if err != nil {
 		return nil, err

@@ -52,6 +52,9 @@ func warnOfLostFlags(earlier []storedSite, now []hosting.Site) {
 		if i < 0 {
 			continue
 		}
+		if earlier[i].Private == hosting.HidePrivate && s.Private == "" && s.Root+s.PHP != "" {
+			printWarning(s.Name + " no longer hides its private files. It had: --private hide")
+		}
 		if lost := earlier[i].Lost(s.SiteOptions); len(lost) > 0 {
 			had := hosting.Site{SiteOptions: earlier[i].SiteOptions}
 			printWarning(fmt.Sprintf("%s no longer has %s. It had: %s", s.Name, listed(lost), had.Flags()))

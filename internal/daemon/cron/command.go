@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/internal/daemon/remote"
 	"github.com/honeyant/honeyant/internal/host/compose"
 	"github.com/honeyant/honeyant/internal/host/killer"
+	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/jobs"
@@ -55,7 +56,11 @@ func (m *Machine) Run(ctx context.Context, id jobs.ID, say func(string)) error {
 	defer lock.Close()
 	r := Runner{Colony: m.Colony, Job: id, Self: m.Self, Machine: m.Name, Say: say, Allowed: m.allowed,
 		Prepare: func(ctx context.Context, live apps.Live, j *jobs.Job) (Start, *hosting.Problem) {
-			return m.prepare(ctx, live, j, lock)
+			start, lack := m.prepare(ctx, live, j, lock)
+			if lack == nil {
+				m.makePrivateDir(id.App, say)
+			}
+			return start, lack
 		}}
 	return r.Run(ctx)
 }
@@ -112,6 +117,18 @@ func (m *Machine) checkRelease(live hosting.Release) *hosting.Problem {
 		return &hosting.Problem{Text: fmt.Sprintf("release %d was not installed yet", live.Number), Do: "See: honeyant app ls " + live.App + "."}
 	}
 	return nil
+}
+
+// makePrivateDir only logs a failure, since not every job needs the directory.
+func (m *Machine) makePrivateDir(app string, say func(string)) {
+	tree, err := release.Open(m.Mount, app, 0)
+	if err == nil {
+		defer tree.Close()
+		err = private.MakeDir(tree.Dir)
+	}
+	if err != nil {
+		say("The application has no directory for private files: " + err.Error())
+	}
 }
 
 func installedIn(mount, app string) (string, error) {

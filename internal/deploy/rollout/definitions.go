@@ -50,9 +50,10 @@ func site(named hosting.Release, spec *apps.Spec, uid uint32) hosting.Site {
 	s := hosting.Site{Release: named}
 	switch spec.Kind {
 	case apps.Static:
-		s.Root = path.Join(dir, spec.Public)
+		s.Root, s.Private = path.Join(dir, spec.Public), spec.Private
 	case apps.PHP:
 		s.PHP, s.Home, s.UID = path.Join(dir, spec.Public), dir, uid
+		s.Private = spec.Private
 	default:
 		s.Follow = fmt.Sprint(dir, ":", spec.Port)
 	}

@@ -90,6 +90,7 @@ func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) 
 	}
 	next := &apps.Release{Note: fmt.Sprint("back to ", target.Number), Files: target.Files, Spec: a.present(), Env: target.Env}
 	next.Spec.Public, next.Spec.Command = target.Spec.Public, target.Spec.Command
+	a.keepHidden(&next.Spec, target)
 	if target.Spec.Port != 0 {
 		next.Spec.Port, next.Spec.AskedPort = target.Spec.Port, target.Spec.AskedPort
 	}
