@@ -36,13 +36,15 @@ const module = "github.com/honeyant/honeyant"
 
 // sideways lists the imports within a layer that are part of the design.
 var sideways = map[string]bool{
-	"internal/host -> internal/util/wait":  true,
-	"internal/host -> internal/util/howto": true,
-	"kv -> rpc/wire":                       true, // rpc/wire is the encoding everybody shares; it imports only the root
-	"gateway -> internal/door":             true, // the gateway is a client of the daemon
-	"internal/door -> admin":               true,
-	"node -> internal/daemon":              true, // its parts
-	"doctor -> internal/daemon/docker":     true, // it asks the engine
+	"internal/host -> internal/util/wait":       true,
+	"internal/host -> internal/util/howto":      true,
+	"internal/host -> internal/util/companion":  true,
+	"internal/host -> internal/ui/typed/dotenv": true, // a Compose project has such a file
+	"kv -> rpc/wire":                            true, // rpc/wire is the encoding everybody shares; it imports only the root
+	"gateway -> internal/door":                  true, // the gateway is a client of the daemon
+	"internal/door -> admin":                    true,
+	"node -> internal/daemon":                   true, // its parts
+	"doctor -> internal/daemon/docker":          true, // it asks the engine
 }
 
 func layerOf(path string) (layer int, role string, ok bool) {

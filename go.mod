@@ -12,6 +12,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/lightsail v1.73.0
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.118.1
 	github.com/aws/smithy-go v1.29.0
+	github.com/bmatcuk/doublestar/v4 v4.10.7
 	github.com/buildbarn/go-xdr v0.0.0-20261005144839-a2095890273e
 	github.com/caddyserver/caddy/v2 v2.11.9
 	github.com/cockroachdb/pebble/v2 v2.1.7

@@ -52,6 +52,11 @@ type Manifest struct {
 	// return with the files of the release before, whose sum is Base.
 	Replaces []Entry `json:"replaces,omitempty"`
 	Base     string  `json:"base,omitempty"`
+
+	// Ignored has the topmost paths that git ignored when they came.
+	Ignored []string `json:"ignored,omitempty"`
+	// Inherited has the files that an earlier release has brought, and that the directory lacked.
+	Inherited []string `json:"inherited,omitempty"`
 }
 
 // Check refuses a manifest that Scan cannot have made.
@@ -88,6 +93,13 @@ func (m *Manifest) Find(name string) (e Entry, found bool) {
 		return e, false
 	}
 	return m.Entries[i], true
+}
+
+// Sort gives the entries the order that Scan does.
+func Sort(entries []Entry) {
+	slices.SortFunc(entries, func(a, b Entry) int {
+		return strings.Compare(strings.ReplaceAll(a.Path, "/", "\x00"), strings.ReplaceAll(b.Path, "/", "\x00"))
+	})
 }
 
 // Encode returns the manifest as a file, and that file's sum.
