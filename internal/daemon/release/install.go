@@ -20,6 +20,7 @@ type Tree struct {
 	Dir   *os.Root
 	Store Store
 	UID   uint32 // gets the new files, as their user and group
+	Roles manifest.Roles
 
 	step func() error // lets tests cut an Install off; may be nil
 }
@@ -45,6 +46,7 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 	}
 	known.releases[sum] = p.target
 	known.Own = slices.Sorted(maps.Keys(p.own))
+	known.Bringing = p.bringing()
 	if err := t.writeState("", known); err != nil {
 		return nil, err
 	}
@@ -65,22 +67,8 @@ func (t *Tree) plan(sum string) (*plan, state, error) {
 	if err != nil {
 		return nil, known, err
 	}
-	p, err := newPlan(t.Dir, known, sum, target)
+	p, err := newPlan(t.Dir, t.Roles, known, sum, target)
 	return p, known, err
-}
-
-// Conflicts returns the paths that Install would keep now.
-func (t *Tree) Conflicts(target *manifest.Manifest) ([]string, error) {
-	known, err := readState(t.Dir)
-	if err != nil {
-		return nil, err
-	}
-	_, sum := target.Encode()
-	p, err := newPlan(t.Dir, known, sum, target)
-	if err != nil {
-		return nil, err
-	}
-	return p.kept, nil
 }
 
 // Save copies a file or link of the application into the store, for Manifest.Replaces. It leaves a

@@ -336,3 +336,17 @@ func TestTheNextInstallMendsOneThatWasCutOff(t *testing.T) {
 		r.has(all)
 	}
 }
+
+func TestAFirstInstallThatWasCutOffIsFinished(t *testing.T) {
+	r := newRig(t)
+	cut := errors.New("the power has failed")
+	r.step = func() error { return cut }
+	for _, version := range []string{"1", "1", "2"} {
+		if _, err := r.Install(t.Context(), r.keep(r.list(files{"same": "1", "index": version}))); err != cut {
+			t.Fatal(err)
+		}
+	}
+	r.step = nil
+	r.deploy(files{"same": "1", "index": "3"})
+	r.has(files{"same": "1", "index": "3"})
+}

@@ -39,6 +39,10 @@ type plan struct {
 	kept    []string // the application's, in the place of something that is wanted
 	fates   map[string]fate
 	seen    sync.Map // of *entry, by path
+
+	data    *data
+	added   manifest.Paths // the puts that replace nothing
+	dropped []string       // the application's, where a release had something that is not wanted
 }
 
 // fate is what becomes of a directory that has changes below it.
@@ -50,8 +54,9 @@ const (
 	blocked      // the application has something else there
 )
 
-func newPlan(dir *os.Root, known state, sum string, target *manifest.Manifest) (*plan, error) {
+func newPlan(dir *os.Root, roles manifest.Roles, known state, sum string, target *manifest.Manifest) (*plan, error) {
 	p := &plan{dir: dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]fate{}}
+	p.data, p.added = newData(dir, roles, known.Bringing), manifest.Paths{}
 	for _, name := range known.Own {
 		p.own[name] = true
 	}
@@ -65,7 +70,10 @@ func newPlan(dir *os.Root, known state, sum string, target *manifest.Manifest) (
 	for _, m := range known.releases {
 		p.learn(m, sum)
 	}
-	names := p.changed(len(known.releases), known.Kept)
+	for _, e := range slices.Concat(target.Replaces, p.returned) {
+		p.data.replaced[e.Path] = true
+	}
+	names := p.changed(known)
 	p.lookAhead(names)
 	for _, name := range names {
 		if err := p.decide(name); err != nil {
@@ -99,14 +107,19 @@ func (p *plan) outcome() paths {
 			kept = append(kept, e.Path)
 		}
 	}
+	for _, name := range p.data.left.Sorted() {
+		if _, wanted := p.want[name]; wanted {
+			kept = append(kept, name)
+		}
+	}
 	return paths{Own: slices.Sorted(maps.Keys(own)), Kept: kept}
 }
 
 // changed returns the paths on which the releases disagree, and those within what was kept.
 // Each comes after its parents.
-func (p *plan) changed(releases int, kept []string) []string {
+func (p *plan) changed(known state) []string {
 	due := map[string]bool{}
-	for _, name := range kept {
+	for _, name := range known.Kept {
 		due[name] = true
 	}
 	isDue := func(name string) bool {
@@ -127,7 +140,7 @@ func (p *plan) changed(releases int, kept []string) []string {
 		}
 	}
 	for name, e := range p.want {
-		if releases == 0 || len(p.brought[name]) < releases || p.differs(e) || isDue(name) {
+		if known.First || len(p.brought[name]) < len(known.releases) || p.differs(e) || isDue(name) {
 			add(name)
 		}
 	}
@@ -146,14 +159,22 @@ func (p *plan) decide(name string) error {
 		return nil
 	}
 	var found *entry
+	var left bool
 	var err error
 	if above == stays {
 		found, err = p.lookOnce(name)
 	}
+	if above == stays && err == nil {
+		left, err = p.leaveData(name, found)
+	}
 	switch {
 	case err != nil:
 		return err
+	case left:
+		p.fates[name] = blocked
+		return nil
 	case found == nil:
+		p.added[name] = true
 		p.fates[name] = vacant
 		delete(p.own, name)
 	case wanted && found.SameContent(want) && !want.IsDir() && (p.own[name] || !slices.ContainsFunc(p.brought[name], found.SameContent)):
@@ -187,6 +208,8 @@ func (p *plan) keep(found *entry, wanted bool) {
 	p.fates[found.Path] = blocked
 	if wanted {
 		p.kept = append(p.kept, found.Path)
+	} else {
+		p.dropped = append(p.dropped, found.Path)
 	}
 }
 
@@ -206,6 +229,9 @@ func (p *plan) isOurs(found *entry, wholly bool) (bool, error) {
 	for _, d := range all {
 		inner, err := p.look(path.Join(found.Path, d.Name()))
 		if err != nil || inner == nil {
+			return false, err
+		}
+		if isData, err := p.data.has(inner); isData || err != nil {
 			return false, err
 		}
 		if ours, err := p.isOurs(inner, true); !ours {
@@ -250,6 +276,12 @@ func (p *plan) lookOnce(name string) (*entry, error) {
 
 // look returns what is at a path, or nil. It reads a file only if a release has one of that size.
 func (p *plan) look(name string) (*entry, error) {
+	if name == manifest.EnvFile {
+		first, err := head(p.dir, name, len(manifest.EnvFileHead))
+		if string(first) == manifest.EnvFileHead || err != nil { // it has only stood in for the project's own
+			return nil, err
+		}
+	}
 	return describe(p.dir, name, func(size int64) bool {
 		return slices.ContainsFunc(p.versions(name), func(e entry) bool { return e.Size == size })
 	})

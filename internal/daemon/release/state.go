@@ -72,6 +72,10 @@ type state struct {
 type paths struct {
 	Own  []string `json:"own,omitempty"`  // it had these first, with the same content
 	Kept []string `json:"kept,omitempty"` // it has another content, so each Install looks again
+	// First says that no Install has ended yet, so any file of the releases may be missing.
+	First bool `json:"first,omitempty"`
+	// Bringing has the databases of which an Install that was cut off may have put only some files.
+	Bringing []string `json:"bringing,omitempty"`
 }
 
 // readState skips what is damaged. Files that no manifest explains count as the application's, so
@@ -80,6 +84,7 @@ func readState(dir *os.Root) (state, error) {
 	known := state{releases: map[string]*manifest.Manifest{}}
 	f, err := openRegular(dir, StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
+		known.First = true
 		return known, nil
 	}
 	if err != nil {
@@ -88,7 +93,9 @@ func readState(dir *os.Root) (state, error) {
 	defer f.Close()
 	lines := bufio.NewScanner(io.LimitReader(f, maxState))
 	lines.Buffer(nil, maxState+1)
+	isCutOff := false
 	for lines.Scan() {
+		isCutOff = isCutOff || len(lines.Bytes()) == 0
 		m := &manifest.Manifest{}
 		if json.Unmarshal(lines.Bytes(), m) == nil && len(m.Entries) > 0 && m.Check() == nil {
 			_, sum := m.Encode()
@@ -97,6 +104,8 @@ func readState(dir *os.Root) (state, error) {
 		}
 		_ = json.Unmarshal(lines.Bytes(), &known.paths) // the first line is no JSON
 	}
+	alone := isCutOff && len(known.releases) == 1 // 0.7.0 does not note that
+	known.First = known.First || alone || len(known.releases) == 0
 	return known, lines.Err()
 }
 

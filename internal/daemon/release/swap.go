@@ -100,6 +100,9 @@ func (t *Tree) mayReplace(p *plan, name string) (bool, error) {
 			return false, err
 		}
 	}
+	if taken, err := p.isTaken(name); taken || err != nil {
+		return false, err
+	}
 	found, err := p.look(name)
 	return err == nil && (found == nil || p.explains(found)), err
 }

@@ -1,0 +1,81 @@
+// A person should hear what a deploy does to the live files, before anything stops.
+//
+// Invariant: a preview changes nothing, and comes from the plan that an Install makes.
+
+package release
+
+import (
+	"slices"
+
+	"github.com/honeyant/honeyant/internal/host/manifest"
+)
+
+// Preview is what an Install would do now. The first three lists have no directories.
+type Preview struct {
+	Added, Changed, Removed []string
+
+	Data      manifest.Paths // they stay as they are, whatever the release has there
+	Conflicts []string       // the application has written them, and the release has other ones
+	Dropped   []string       // the application has written them, and the release no longer has them
+}
+
+// FirstPreview is that for an application without a directory.
+func FirstPreview(target *manifest.Manifest) *Preview {
+	v := &Preview{}
+	for _, e := range target.Entries {
+		if !e.IsDir() {
+			v.Added = append(v.Added, e.Path)
+		}
+	}
+	return v
+}
+
+// Preview looks at the directory while the application runs. An Install looks again.
+func (t *Tree) Preview(target *manifest.Manifest) (*Preview, error) {
+	known, err := readState(t.Dir)
+	if err != nil {
+		return nil, err
+	}
+	_, sum := target.Encode()
+	p, err := newPlan(t.Dir, t.Roles, known, sum, target)
+	if err != nil {
+		return nil, err
+	}
+	v := &Preview{Data: p.data.left, Conflicts: p.kept, Dropped: p.dropped}
+	for _, name := range t.Roles.Data {
+		if _, err := t.Dir.Lstat(name); err == nil {
+			v.Data[name] = true
+		}
+	}
+	for _, e := range p.puts {
+		switch {
+		case e.IsDir():
+		case p.added[e.Path]:
+			v.Added = append(v.Added, e.Path)
+		default:
+			v.Changed = append(v.Changed, e.Path)
+		}
+	}
+	for _, name := range p.removes {
+		if slices.ContainsFunc(p.brought[name], func(e entry) bool { return !e.IsDir() }) {
+			v.Removed = append(v.Removed, name)
+		}
+	}
+	return v, nil
+}
+
+// Conflicts returns the paths that Install would keep now.
+func (t *Tree) Conflicts(target *manifest.Manifest) ([]string, error) {
+	v, err := t.Preview(target)
+	if err != nil {
+		return nil, err
+	}
+	return v.Conflicts, nil
+}
+
+// Manifest returns that of the installed release as the directory itself has it, or nil.
+func (t *Tree) Manifest() *manifest.Manifest {
+	sum, _ := Installed(t.Dir)   // then it is empty
+	known, _ := readState(t.Dir) // the same
+	return known.releases[sum]
+}
