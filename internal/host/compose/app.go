@@ -20,10 +20,11 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/honeyant/honeyant/internal/host/composefile"
+	"github.com/honeyant/honeyant/internal/host/manifest"
+	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
 )
 
-// envFileHead tells the .env of Honeyant from one that an application has written.
-const envFileHead = "# Honeyant keeps this file. The values are those of: honeyant app env\n"
+const envFileHead = manifest.EnvFileHead
 
 var (
 	// machineVariable would lead Compose to other programs or another engine.
@@ -38,6 +39,14 @@ type App struct {
 	Name string
 	Env  map[string]string
 	Port int // of its sites; 0 if it has none
+	// Own is nil for a project of 0.7.0, whose containers get all of Env.
+	Own *OwnVariables
+}
+
+// OwnVariables leaves it to a project's files which container gets what.
+type OwnVariables struct {
+	Shared    []string            // the names in Env that each container gets
+	Translate func(string) string // makes a value fit for a container
 }
 
 // AppLine is `docker compose up` for the files of an App.
@@ -45,6 +54,7 @@ type AppLine struct {
 	Line
 	app   App
 	files *composefile.Project
+	seen  map[string]string // the variables that Compose sees
 }
 
 // Line reads the files in dir, and finds the Compose that this machine has.
@@ -59,11 +69,16 @@ func (a App) Line(ctx context.Context, dir string) (*AppLine, error) {
 func (a App) line(dir string, program []string) (*AppLine, error) {
 	a.Env = maps.Clone(a.Env)
 	maps.DeleteFunc(a.Env, func(name, _ string) bool { return machineVariable.MatchString(name) || !plainName.MatchString(name) })
-	files, err := composefile.Read(dir, a.Env)
+	seen := a.Env
+	if a.Own != nil {
+		text, _ := os.ReadFile(filepath.Join(dir, manifest.EnvFile)) // it is optional
+		seen = dotenv.Skim(text, a.Env)
+	}
+	files, err := composefile.Read(dir, seen)
 	if err != nil {
 		return nil, err
 	}
-	l := &AppLine{Line{Dir: dir, program: program, flags: []string{"-p", composefile.ProjectName(a.Name)}}, a, files}
+	l := &AppLine{Line{Dir: dir, program: program, flags: []string{"-p", composefile.ProjectName(a.Name)}}, a, files, seen}
 	for _, file := range files.Files { // the two kinds of Compose would choose differently
 		l.flags = append(l.flags, "-f", l.absolute(file))
 	}
@@ -162,7 +177,7 @@ func (l *AppLine) adapt(text []byte) ([]byte, error) {
 		return nil, errors.Join(errors.New("Compose has printed no project"), err)
 	}
 	spellOut(&file)
-	printed, err := composefile.Parse(text, l.app.Env)
+	printed, err := composefile.Parse(text, l.seen)
 	if err != nil {
 		return nil, err
 	}
@@ -176,7 +191,11 @@ func (l *AppLine) adapt(text []byte) ([]byte, error) {
 	for entry := range slices.Chunk(field(file.Content[0], "services").Content, 2) {
 		name, service := entry[0].Value, entry[1]
 		set(service, "pull_policy", nil) // the images are pinned
-		l.addVariables(service)
+		if l.app.Own == nil {
+			l.addVariables(service)
+		} else {
+			l.addSharedVariables(name, service)
+		}
 		if l.app.Port != 0 {
 			l.publish(printed, name, service, web)
 		}
@@ -194,6 +213,26 @@ func (l *AppLine) addVariables(service *yaml.Node) {
 	for _, name := range slices.Sorted(maps.Keys(l.app.Env)) {
 		if field(env, name).Kind == 0 && !strings.HasPrefix(name, "COMPOSE_") && !slices.Contains(settings, name) {
 			set(env, name, quoted(strings.ReplaceAll(l.app.Env[name], "$", "$$")))
+		}
+	}
+	set(service, "environment", env)
+}
+
+// addSharedVariables also treats the colony's variables as lines of the .env, where that is a
+// service's env_file. They win over that file's own, as they do in ${NAME}.
+func (l *AppLine) addSharedVariables(name string, service *yaml.Node) {
+	env := &yaml.Node{Kind: yaml.MappingNode, Content: slices.Clone(field(service, "environment").Content)}
+	for entry := range slices.Chunk(env.Content, 2) {
+		if text := l.app.Own.Translate(entry[1].Value); text != entry[1].Value {
+			entry[1] = quoted(text)
+		}
+	}
+	takesAll := l.files.TakesEnvFile(name)
+	isServer := serverImage.MatchString(field(service, "image").Value)
+	for _, variable := range slices.Sorted(maps.Keys(l.app.Env)) {
+		isShared := slices.Contains(l.app.Own.Shared, variable) && !isServer && field(env, variable).Kind == 0
+		if isShared || takesAll && !l.files.Sets(name, variable) {
+			set(env, variable, quoted(strings.ReplaceAll(l.app.Env[variable], "$", "$$")))
 		}
 	}
 	set(service, "environment", env)

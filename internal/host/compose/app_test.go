@@ -108,3 +108,29 @@ func TestAServiceComesAfterThoseThatItNeeds(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestContainersGetWhatTheirFileGivesThem(t *testing.T) {
+	const project = `services:
+  web: {env_file: .env, environment: [MODE=web]}
+  sandbox: {}
+  db: {image: postgres}
+`
+	const printed = `services:
+  web: {environment: {MODE: web, KEY: file, CACHE: here, DB_HOST: laptop}}
+  sandbox: {}
+  db: {image: postgres}
+`
+	own := &OwnVariables{Shared: []string{"DB_HOST"}, Translate: strings.NewReplacer("here", "there").Replace}
+	l := appLine(t, t.TempDir(), project, App{Env: map[string]string{"MODE": "all", "KEY": "a$b", "DB_HOST": "colony"}, Own: own})
+	text, err := l.adapt([]byte(printed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file struct {
+		Services map[string]struct{ Environment map[string]string }
+	}
+	const want = "map[db:{map[]} sandbox:{map[DB_HOST:colony]} web:{map[CACHE:there DB_HOST:colony KEY:a$$b MODE:web]}]"
+	if err := yaml.Unmarshal(text, &file); err != nil || fmt.Sprint(file.Services) != want {
+		t.Errorf("%v, %v", file.Services, err)
+	}
+}

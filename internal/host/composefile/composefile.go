@@ -16,6 +16,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
 )
 
 // Both are in the order in which Compose 2 looks.
@@ -52,6 +54,7 @@ type service struct {
 	Image       string
 	NetworkMode string `yaml:"network_mode"`
 	EnvFile     any    `yaml:"env_file"`
+	Environment any
 	Profiles    []string
 	Ports       []any
 	Expose      []any
@@ -112,30 +115,21 @@ func (p *Project) each(visit func(name string, s service)) {
 	}
 }
 
-var reference = regexp.MustCompile(`^(\w+)(:?)([-+?]?)(.*)$`)
-
-// expand interpolates a value. A default within a default is not understood.
 func (p *Project) expand(value any) string {
 	if value == nil {
 		return ""
 	}
-	return os.Expand(fmt.Sprint(value), func(inner string) string {
-		m := reference.FindStringSubmatch(inner)
-		if m == nil {
-			return inner
-		}
-		text, set := p.env[m[1]]
-		set = set && (text != "" || m[2] == "")
-		if m[3] == "-" && !set || m[3] == "+" && set {
-			return m[4]
-		}
-		return text
-	})
+	return dotenv.Interpolate(fmt.Sprint(value), p.env)
 }
 
-// NamesEnvFile reports whether a service has the project's .env as its env_file.
-func (p *Project) NamesEnvFile() (found bool) {
-	for _, s := range slices.Concat(slices.Collect(maps.Values(p.services))...) {
+// NamesEnvFile reports whether any service TakesEnvFile.
+func (p *Project) NamesEnvFile() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(p.services)), p.TakesEnvFile)
+}
+
+// TakesEnvFile reports whether a service has the project's .env as its env_file.
+func (p *Project) TakesEnvFile(name string) (found bool) {
+	for _, s := range p.services[name] {
 		files, isList := s.EnvFile.([]any)
 		if !isList {
 			files = []any{s.EnvFile}
@@ -148,6 +142,42 @@ func (p *Project) NamesEnvFile() (found bool) {
 		}
 	}
 	return found
+}
+
+// environment returns what a service lists under that key. A bare name has a nil value.
+func (s service) environment() map[string]any {
+	if all, isMap := s.Environment.(map[string]any); isMap {
+		return all
+	}
+	all := map[string]any{}
+	list, _ := s.Environment.([]any) // or it has none
+	for _, line := range list {
+		name, value, assigned := strings.Cut(fmt.Sprint(line), "=")
+		all[name] = nil
+		if assigned {
+			all[name] = value
+		}
+	}
+	return all
+}
+
+// Sets reports whether a service's environment gives a variable its value.
+func (p *Project) Sets(name, variable string) bool {
+	return slices.ContainsFunc(p.services[name], func(s service) bool { return s.environment()[variable] != nil })
+}
+
+// Fixes returns those of some variables to which a service gives a value that names none of them.
+func (p *Project) Fixes(names []string) []string {
+	fixed := map[string]bool{}
+	isOne := func(match []string) bool { return slices.Contains(names, match[1]) }
+	p.each(func(_ string, s service) {
+		for name, value := range s.environment() {
+			if value != nil && slices.Contains(names, name) && !slices.ContainsFunc(variable.FindAllStringSubmatch(fmt.Sprint(value), -1), isOne) {
+				fixed[name] = true
+			}
+		}
+	})
+	return slices.Sorted(maps.Keys(fixed))
 }
 
 var variable = regexp.MustCompile(`\$\{?(\w+)`)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
@@ -27,7 +28,8 @@ var (
 	reference  = regexp.MustCompile(`\$\{[^}\n]*\}`)
 	escaped    = regexp.MustCompile(`\\[nrt"\\$]|` + reference.String())
 
-	escapes = map[string]string{`\n`: "\n", `\r`: "\r", `\t`: "\t", `\"`: `"`, `\\`: `\`, `\$`: "$"}
+	lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+	escapes  = map[string]string{`\n`: "\n", `\r`: "\r", `\t`: "\t", `\"`: `"`, `\\`: `\`, `\$`: "$"}
 
 	errLarge = fmt.Errorf("it is larger than %d KiB; put large values into files", MaxBytes>>10)
 )
@@ -35,8 +37,9 @@ var (
 // IsName reports whether a variable can have that name.
 func IsName(name string) bool { return validName.MatchString(name) }
 
-// Read returns the variables. Of two with one name, the later counts.
-func Read(from io.Reader) (map[string]string, error) {
+// Read returns the variables. Of two with one name, the later counts. A value that names one
+// of the later variables, which the file itself lacks, waits for Complete.
+func Read(from io.Reader, later ...string) (map[string]string, error) {
 	data, err := io.ReadAll(io.LimitReader(from, MaxBytes+1))
 	if err != nil {
 		return nil, err
@@ -48,8 +51,8 @@ func Read(from io.Reader) (map[string]string, error) {
 	if err != nil || strings.ContainsRune(string(data), 0) {
 		return nil, errors.New("it is not text; save it as UTF-8")
 	}
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data))
-	r := reader{rest: text, env: map[string]string{}}
+	text := lineEnds.Replace(string(data))
+	r := reader{rest: text, env: map[string]string{}, later: later}
 	for r.skipComments(); r.rest != ""; r.skipComments() {
 		read := len(text) - len(r.rest)
 		if err := r.variable(); err != nil {
@@ -63,6 +66,8 @@ type reader struct {
 	rest     string
 	env      map[string]string
 	expanded int
+	later    []string
+	skims    bool // see Skim
 }
 
 func (r *reader) line() (line string) {
@@ -111,6 +116,9 @@ func (r *reader) value() (string, error) {
 }
 
 func (r *reader) expand(text string, special *regexp.Regexp) (_ string, err error) {
+	if r.skims {
+		return r.interpolate(text)
+	}
 	text = special.ReplaceAllStringFunc(text, func(word string) string {
 		if plain, ok := escapes[word]; ok {
 			return plain
@@ -126,6 +134,8 @@ func (r *reader) expand(text string, special *regexp.Regexp) (_ string, err erro
 			err = errors.New("it has one ${...} inside another; write the default out, or put the value in single quotes")
 		case value == "" && hasFallback:
 			return fallback
+		case !known && slices.Contains(r.later, name):
+			return mark + name + mark
 		case !known:
 			err = errors.New("its ${...} names no variable above it; define that, or put the value in single quotes")
 		}
