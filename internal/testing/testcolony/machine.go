@@ -204,7 +204,11 @@ type Result struct {
 func (m *Machine) Call(limit time.Duration, args ...string) (Result, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	cmd := m.Command(ctx, m.Program, slices.Concat(args, []string{"--dir", m.Dir})...)
+	own := slices.Index(args, "--") // what follows is another program's
+	if own < 0 {
+		own = len(args)
+	}
+	cmd := m.Command(ctx, m.Program, slices.Concat(args[:own], []string{"--dir", m.Dir}, args[own:])...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	began := time.Now()
