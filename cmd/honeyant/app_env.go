@@ -54,6 +54,7 @@ func appEnv(o *options) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				showNotices(a)
 				return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Try(ctx, next, changes.Request{}) })
 			})
 		},

@@ -6,9 +6,11 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,7 +30,8 @@ const (
 
 type deployFlags struct {
 	parcel.Request
-	trial time.Duration
+	trial  time.Duration
+	dotEnv bool
 }
 
 func newDeploy(o *options) *cobra.Command {
@@ -38,16 +41,17 @@ func newDeploy(o *options) *cobra.Command {
 		Long: "DIR has a compose.yaml, a program that COMMAND starts, a PHP application or static files. Only what has changed is sent. " +
 			"The colony remembers the flags, so the next time DIR is enough.\n\n" +
 			"Requests wait while a release goes live. One that exits or answers with errors is taken back, also if this command has ended. " +
-			"What the application has written stays. See: honeyant help deploy",
+			"What the application has written stays, and so do its databases and the paths of --data. See: honeyant help deploy",
 		Example: "  honeyant deploy ./shop --site shop.example.org\n" +
 			"  honeyant deploy ./api --site api.example.org --port 8080 --db postgres -- ./api\n" +
 			"  honeyant deploy ./blog --site example.org --php --db mariadb\n" +
-			"  honeyant deploy ./dist --site www.example.org --spa\n  honeyant deploy ./shop",
+			"  honeyant deploy ./dist --site www.example.org --spa\n  honeyant deploy ./blog --data uploads --exclude tests/ --dry-run\n  honeyant deploy ./shop",
 		DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := d.read(cmd, args); err != nil {
 				return command.Usage(err)
 			}
+			d.Warn = printWarning
 			left, err := d.Pack(cmd.Context(), args[0])
 			if err != nil {
 				return command.Usage(err)
@@ -64,6 +68,11 @@ func newDeploy(o *options) *cobra.Command {
 	f.StringVar(&d.Public, "public", "", "the part of DIR that is served, for static files and --php")
 	f.StringVar(&d.Database, "db", "", "give it its own database: postgres or mariadb")
 	f.StringVar(&d.EnvFile, "env-file", "", "add the variables of this .env file to its environment; - is standard input")
+	f.BoolVar(&d.dotEnv, "dotenv", false, "deploy DIR's .env as a file that only the application can read (default: for a Compose project)")
+	f.StringArrayVar(&d.Data, "data", nil, "a path in DIR that is data: it is brought only if the application has none, and then left alone; may be repeated")
+	f.StringArrayVar(&d.Code, "code", nil, "a path that is always replaced or removed as DIR has it, such as a database that is only read; may be repeated")
+	f.StringArrayVar(&d.Exclude, "exclude", nil, "leave out what this pattern matches, written as in .gitignore; may be repeated")
+	f.BoolVar(&d.DryRun, "dry-run", false, "only say what the deploy would add, change, remove and keep")
 	f.StringVar(&d.Changed, "changed", "", "if it has changed files that the release changes too: keep or replace (default: refuse)")
 	f.StringVar(&d.Private, "private", "", "keys, dumps, databases and names with a dot, for static files and --php: hide or publish (default: hide)")
 	f.BoolVar(&d.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
@@ -100,6 +109,12 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	if given("public") {
 		d.Public = path.Clean(d.Public)
 	}
+	if given("dotenv") {
+		d.KeepDotEnv = &d.dotEnv
+	}
+	if err := errors.Join(cleanPaths("data", args[0], d.Data), cleanPaths("code", args[0], d.Code)); err != nil {
+		return err
+	}
 	if given("trial") {
 		d.Trial = &d.trial
 	}
@@ -115,15 +130,29 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	return err
 }
 
-func (d *deployFlags) tellOfLeftOut(left []string) {
-	left = slices.DeleteFunc(left, func(name string) bool {
-		return path.Base(name) == ".git" || name == manifest.EnvFile && (d.Env != nil || d.DotEnv != nil)
-	})
-	for _, name := range left {
-		text := "Left out: " + name
-		if name == manifest.EnvFile {
-			text += ". To use its variables, add --env-file " + hosting.ShellWord(path.Join(d.Source, name))
+// cleanPaths makes them begin at the application's top. A shell's completion puts DIR first.
+func cleanPaths(flag, dir string, names []string) error {
+	for i, name := range names {
+		inside, hasDir := strings.CutPrefix(path.Clean(name), path.Clean(dir)+"/")
+		if _, err := os.Lstat(path.Join(dir, name)); !hasDir || err == nil {
+			inside = path.Clean(name)
 		}
-		command.PrintText(os.Stderr, "", text)
+		if !fs.ValidPath(inside) || inside == "." || strings.ContainsAny(inside, "*?") {
+			return fmt.Errorf("--%s %q: name one file or directory inside %s, such as uploads", flag, name, dir)
+		}
+		names[i] = inside
+	}
+	return nil
+}
+
+// tellOfLeftOut names what a person would not expect. The receiver tells of the .env.
+func (d *deployFlags) tellOfLeftOut(left []string) {
+	flags, _ := manifest.ParsePatterns(".", d.Exclude...) // Pack has checked them
+	expected := slices.Concat(manifest.Leftovers, d.Checkout.Excluded, flags)
+	for _, name := range left {
+		isExpected := path.Base(name) == ".git" || name == manifest.EnvFile && d.Checkout.HasDotEnv || expected.Match(name, true)
+		if !isExpected || d.DryRun && name != manifest.EnvFile {
+			command.PrintText(os.Stderr, "", "Left out: "+name)
+		}
 	}
 }

@@ -73,6 +73,9 @@ func receiveRelease(ctx context.Context, o *options, in *parcel.Receiver) error 
 	}
 	defer a.Close()
 	warnOfRelease(a, next)
+	if r.DryRun {
+		return previewRelease(o, a, next, r)
+	}
 	if err := a.Receive(ctx, next, r, in.Ask); err != nil {
 		return err
 	}
@@ -93,7 +96,25 @@ func receiveRelease(ctx context.Context, o *options, in *parcel.Receiver) error 
 	return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Try(ctx, next, how) })
 }
 
+func previewRelease(o *options, a *rollout.Application, next *apps.Release, r *parcel.Request) error {
+	if err := a.Preview(next, r); err != nil {
+		return err
+	}
+	if o.json {
+		return command.PrintJSON(os.Stdout, map[string]any{"app": a.App.Name, "dry_run": true, "files": a.Summary})
+	}
+	command.Printf(os.Stdout, "This was a dry run, so %s has not changed.\n", a.App.Name)
+	return nil
+}
+
+func showNotices(a *rollout.Application) {
+	for _, text := range a.Notices {
+		printWarning(text)
+	}
+}
+
 func warnOfRelease(a *rollout.Application, next *apps.Release) {
+	showNotices(a)
 	if a.Current != nil {
 		for _, flag := range a.Current.Spec.Options.Lost(next.Spec.Options) {
 			printWarning(fmt.Sprintf("The site no longer has %s. With --site, give all flags that it is to have.", flag))

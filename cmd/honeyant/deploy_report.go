@@ -33,6 +33,7 @@ type releaseReport struct {
 	Sites   []siteState      `json:"sites"`
 	Service *listedService   `json:"service,omitempty"`
 	Logins  []accounts.Login `json:"logins,omitempty"`
+	Files   *rollout.Summary `json:"files,omitempty"`
 
 	gateways []hosting.Machine
 }
@@ -46,7 +47,7 @@ func tryRelease(ctx context.Context, o *options, a *rollout.Application, change 
 	if err != nil {
 		return err
 	}
-	r := releaseReport{App: a.App.Name, Release: out.Release.Number, Live: changes.Works(out.Change), Change: out.Change, Sites: []siteState{}}
+	r := releaseReport{App: a.App.Name, Release: out.Release.Number, Live: changes.Works(out.Change), Change: out.Change, Sites: []siteState{}, Files: a.Summary}
 	if !r.Live {
 		showFailedRelease(ctx, o, a, out, began)
 		showKeptData(os.Stderr, a.Current, out)

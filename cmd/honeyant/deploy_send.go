@@ -60,6 +60,7 @@ func runReceiver(cmd *cobra.Command, o *options, r *parcel.Request, in, out *os.
 	if err != nil {
 		return 0, err
 	}
+	opts.Choice.DryRun = r.DryRun
 	opts.Choice.Directory, err = filepath.EvalSymlinks(r.Source)
 	if err != nil {
 		return 0, err

@@ -19,8 +19,10 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/daemon/release"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
@@ -127,6 +129,12 @@ func (o order) install(ctx context.Context, colony registry.Client) error {
 	if all[o.Release.App].release != o.Release {
 		return errors.New("its sites name another release now")
 	}
+	app, err := apps.Load(ctx, colony, o.Release.App)
+	if err != nil && !errors.Is(err, honeyant.NotExist) {
+		return err
+	}
+	tree.Roles = app.Roles
+	tree.Roles.Static = o.UID == 0
 	kept, err := tree.Install(ctx, o.Release.Files)
 	for _, name := range kept {
 		fmt.Fprintln(os.Stdout, name)

@@ -24,6 +24,10 @@ import (
 // localHost is where programs reach the colony's services. In a container, it is the container.
 var localHost = regexp.MustCompile(`\b127\.0\.0\.7\b`)
 
+func forContainers(value string) string {
+	return localHost.ReplaceAllString(value, forward.ContainerHost)
+}
+
 func (s *Service) isApp() bool { return s.Release != hosting.Release{} }
 
 // runFile names one of the service's files for Compose.
@@ -41,9 +45,12 @@ func loadApp(ctx context.Context, s *Service, named hosting.Release) (compose.Ap
 	if len(r.Spec.Sites) > 0 {
 		app.Port = r.Spec.Port
 	}
+	if r.Spec.OwnVariables {
+		app.Own = &compose.OwnVariables{Shared: apps.DatabaseVariables, Translate: forContainers}
+	}
 	app.Env, err = apps.Environment(ctx, colony, named)
 	for name, value := range app.Env {
-		app.Env[name] = localHost.ReplaceAllString(value, forward.ContainerHost)
+		app.Env[name] = forContainers(value)
 	}
 	return app, err
 }

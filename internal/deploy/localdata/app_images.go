@@ -68,7 +68,7 @@ func (w *workshop) open(ctx context.Context) error {
 }
 
 func (w *workshop) copyRelease(ctx context.Context) error {
-	tree, err := openTree(w.Service, 0)
+	tree, err := openTree(ctx, w.Service, 0)
 	if err != nil {
 		return err
 	}

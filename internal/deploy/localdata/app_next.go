@@ -118,7 +118,7 @@ func (k *Keeper) prepare(ctx context.Context, wanted servicedata.Preparation, ui
 }
 
 func (k *Keeper) stageFiles(ctx context.Context, named hosting.Release, uid uint32) error {
-	tree, err := openTree(&k.Service, uid)
+	tree, err := openTree(ctx, &k.Service, uid)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/daemon/release"
+	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
@@ -40,11 +41,14 @@ func (l *launch) install(ctx context.Context) error {
 	if err := l.Release.Check(); err != nil {
 		return err
 	}
-	tree, err := openTree(&l.Service, l.uid())
+	tree, err := openTree(ctx, &l.Service, l.uid())
 	if err != nil {
 		return err
 	}
 	defer tree.Close()
+	if err := private.MakeDir(tree.Dir); err != nil {
+		l.Say("it has no directory for private files: " + err.Error())
+	}
 	kept, err := tree.Install(ctx, l.Release.Files)
 	for _, name := range kept {
 		l.Say(fmt.Sprintf("%s stays as the application has written it", name))
@@ -60,6 +64,15 @@ func (l *launch) uid() uint32 {
 }
 
 // openTree opens the application's directory. New files go to uid.
-func openTree(s *Service, uid uint32) (*release.Tree, error) {
-	return release.Open(strings.TrimSuffix(s.Dir, s.Path), s.Release.App, uid)
+func openTree(ctx context.Context, s *Service, uid uint32) (*release.Tree, error) {
+	app, err := apps.Load(ctx, registry.Client{Call: s.call}, s.Release.App)
+	if err != nil {
+		return nil, err
+	}
+	tree, err := release.Open(strings.TrimSuffix(s.Dir, s.Path), s.Release.App, uid)
+	if err != nil {
+		return nil, err
+	}
+	tree.Roles = app.Roles
+	return tree, nil
 }

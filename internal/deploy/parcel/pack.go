@@ -1,6 +1,6 @@
 // Only the sender can read the person's directory, and the receiver decides before it gets a file.
 //
-// Invariant: a .env file is never a part of the manifest.
+// Invariant: a .env file is never a part of the manifest that is sent.
 
 package parcel
 
@@ -10,14 +10,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/host/composefile"
 	"github.com/honeyant/honeyant/internal/host/manifest"
+	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
 )
 
@@ -30,7 +30,7 @@ func (r *Request) Pack(ctx context.Context, dir string) (left []string, err erro
 	if info, err := os.Stat(r.Source); err != nil || !info.IsDir() {
 		return nil, fmt.Errorf("%s is no directory; name the one with the application, such as: honeyant deploy ./shop", dir)
 	}
-	r.Manifest, left, err = manifest.Scan(ctx, r.Source)
+	left, err = r.scan(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("in %s: %w", r.Source, err)
 	}
@@ -42,6 +42,25 @@ func (r *Request) Pack(ctx context.Context, dir string) (left []string, err erro
 		return left, nil
 	}
 	return left, r.packProject()
+}
+
+func (r *Request) scan(ctx context.Context) (left []string, _ error) {
+	c := &Checkout{}
+	r.Checkout = c
+	if err := c.readIgnoreFile(r.Source); err != nil {
+		return nil, err
+	}
+	flags, err := manifest.ParsePatterns(".", r.Exclude...)
+	if err != nil {
+		return nil, fmt.Errorf("--exclude: %w", err)
+	}
+	r.Manifest, left, err = manifest.Scan(ctx, r.Source, slices.Concat(c.Excluded, flags)...)
+	if err != nil && !errors.As(err, &c.Unreadable) { // the receiver knows whether those are needed
+		return nil, err
+	}
+	c.readDotEnv(r.Source)
+	c.Git = manifest.ReadGit(ctx, r.Source, r.Manifest)
+	return left, nil
 }
 
 // entryOf returns the path under which the manifest has a file, or "".
@@ -75,25 +94,30 @@ func (r *Request) checkScript() error {
 	if bytes.HasPrefix(line, []byte("#!")) && bytes.HasSuffix(line, []byte("\r\n")) {
 		return fmt.Errorf("%s has the line ends of Windows, so Linux cannot start it; save it with LF", r.Command[0])
 	}
+	if bytes.HasPrefix(line, []byte("#!"+r.Source+"/")) && r.Warn != nil {
+		r.Warn(fmt.Sprintf("The first line of %s names an interpreter in %s, which the colony's machines may lack. "+
+			"In a virtualenv, start the module instead, such as: -- .venv/bin/python -m %s", r.Command[0], r.Source, filepath.Base(r.Command[0])))
+	}
 	return nil
 }
 
-func (r *Request) packProject() (err error) {
+func (r *Request) packProject() error {
+	project, err := composefile.Read(r.Source, r.Env)
+	withDotEnv, failure := composefile.Read(r.Source, dotenv.Skim(r.Checkout.DotEnv, r.Env))
 	if r.Env == nil {
-		r.DotEnv, err = ReadEnv(filepath.Join(r.Source, manifest.EnvFile))
+		err = failure
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	env := map[string]string{}
-	maps.Copy(env, r.DotEnv)
-	maps.Copy(env, r.Env)
-	project, err := composefile.Read(r.Source, env)
 	if err != nil {
 		return err
 	}
+	var names []string // only the receiver knows whether the .env counts
+	for _, p := range []*composefile.Project{project, withDotEnv} {
+		if p != nil {
+			names = append(names, p.Files...)
+		}
+	}
 	r.Compose = map[string][]byte{}
-	for _, name := range project.Files {
+	for _, name := range names {
 		r.Compose[name], err = os.ReadFile(filepath.Join(r.Source, name))
 		if err != nil {
 			return err
@@ -112,7 +136,7 @@ func ReadEnv(name string) (_ map[string]string, err error) {
 		}
 		defer f.Close()
 	}
-	env, err := dotenv.Read(f)
+	env, err := dotenv.Read(f, apps.DatabaseVariables...)
 	if err != nil && name != "-" {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

@@ -18,6 +18,8 @@ import (
 const (
 	greeting   = "honeyant-parcel 1"
 	wantPrefix = "honeyant-parcel wants "
+	// takesCheckout follows the greeting of a receiver that knows Request.Checkout.
+	takesCheckout = " checkout"
 )
 
 // The values of Request.Changed.
@@ -53,12 +55,24 @@ type Request struct {
 	Compose map[string][]byte `json:"compose,omitempty"`
 
 	Env    map[string]string `json:"env,omitempty"`
-	DotEnv map[string]string `json:"dot_env,omitempty"` // of a Compose project, for its first deploy
+	DotEnv map[string]string `json:"dot_env,omitempty"` // of a Compose project, between programs that lack Checkout
 	// EnvFile is where Env comes from. Pack makes that a path of the manifest, or "".
 	EnvFile string `json:"env_file,omitempty"`
 
+	// KeepDotEnv says whether the .env is to be a file of the release.
+	KeepDotEnv *bool `json:"keep_dot_env,omitempty"`
+
+	Data    []string `json:"data,omitempty"` // see manifest.Roles
+	Code    []string `json:"code,omitempty"`
+	Exclude []string `json:"exclude,omitempty"` // lines as in a .gitignore
+
+	DryRun  bool           `json:"dry_run,omitempty"`
 	Changed string         `json:"changed,omitempty"`
 	Trial   *time.Duration `json:"trial_nanoseconds,omitempty"`
 
 	Manifest *manifest.Manifest `json:"manifest"`
+	Checkout *Checkout          `json:"checkout,omitempty"` // nil from 0.7.0
+
+	// Warn gets what the sender itself has to say. It may be nil.
+	Warn func(string) `json:"-"`
 }

@@ -2,13 +2,19 @@ package parcel
 
 import (
 	"bytes"
+	"compress/flate"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/honeyant/honeyant/internal/host/manifest"
 )
 
 func packed(t *testing.T, files map[string]string) *Request {
@@ -84,11 +90,18 @@ func TestAReceiverThatEndsEarly(t *testing.T) {
 
 func TestOnlyAComposeProjectBringsItsEnvFile(t *testing.T) {
 	files := map[string]string{".env": "KEY=secret", "index.html": ""}
-	if r := packed(t, files); r.DotEnv != nil || len(r.Manifest.Entries) != 1 {
+	old := func() *Request {
+		r, err := packed(t, files).forOldReceiver()
+		if err != nil || r.Checkout != nil {
+			t.Fatalf("%+v, %v", r, err)
+		}
+		return r
+	}
+	if r := old(); r.DotEnv != nil || len(r.Manifest.Entries) != 1 {
 		t.Errorf("%+v", r)
 	}
 	files["compose.yaml"] = "services: {web: {image: web}}"
-	if r := packed(t, files); r.DotEnv["KEY"] != "secret" || len(r.Compose) != 1 || len(r.Manifest.Entries) != 2 {
+	if r := old(); r.DotEnv["KEY"] != "secret" || len(r.Compose) != 1 || len(r.Manifest.Entries) != 2 {
 		t.Errorf("%+v", r)
 	}
 }
@@ -98,5 +111,38 @@ func TestAScriptFromWindowsIsRefused(t *testing.T) {
 	r.Command = []string{"./run"}
 	if _, err := r.Pack(t.Context(), r.Source); err == nil || !strings.Contains(err.Error(), "line ends") {
 		t.Error(err)
+	}
+}
+
+func TestAnOldReceiverGetsOnlyWhatItKnows(t *testing.T) {
+	old := func(from io.Reader, to io.Writer) {
+		fmt.Fprintln(to, greeting)
+		var keys map[string]any
+		if json.NewDecoder(flate.NewReader(from)).Decode(&keys) == nil {
+			fmt.Fprint(to, slices.Sorted(maps.Keys(keys)))
+		}
+	}
+	r := packed(t, map[string]string{"a": "", ".env": "KEY=secret", ".gitignore": "a"})
+	var warned string
+	r.Warn = func(text string) { warned = text }
+	if said, err := exchange(t, r, old); said != "[manifest source]" || err != nil || !strings.Contains(warned, "honeyant upgrade") {
+		t.Errorf("it gets %s, with the warning %q: %v", said, warned, err)
+	}
+	r.DryRun = true
+	if said, err := exchange(t, r, old); said != "" || !errors.Is(err, ErrOldReceiver) {
+		t.Errorf("a dry run would be a deploy: %s, %v", said, err)
+	}
+	r = packed(t, map[string]string{"a": "", manifest.IgnoreFile: "uploads/"})
+	if said, err := exchange(t, r, old); said != "" || !errors.Is(err, ErrOldReceiver) {
+		t.Errorf("it would delete what is left out: %s, %v", said, err)
+	}
+}
+
+func TestAnIgnoreFileAsEditorsSaveIt(t *testing.T) {
+	for _, text := range []string{"b\n!.DS_Store", "\ufeffb\r\n!.DS_Store\r\n", "# why\rb  \r!.DS_Store"} {
+		r := packed(t, map[string]string{"a": "", "b": "", ".DS_Store": "", "a~": "", manifest.IgnoreFile: text})
+		if all := r.Manifest.Entries; len(all) != 2 || all[0].Path != ".DS_Store" || all[1].Path != "a" {
+			t.Errorf("%q: %v", text, all)
+		}
 	}
 }

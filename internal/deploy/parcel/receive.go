@@ -15,8 +15,8 @@ import (
 	"github.com/honeyant/honeyant/internal/host/manifest"
 )
 
-// maxRequest leaves room for the flags and the environment.
-const maxRequest = manifest.MaxBytes + 1<<20
+// maxRequest leaves room for the flags, the environment and the checkout.
+const maxRequest = manifest.MaxBytes + 16<<20
 
 // Receiver is the colony's side.
 type Receiver struct {
@@ -28,7 +28,7 @@ type Receiver struct {
 
 // Receive reads the Request.
 func Receive(from io.Reader, to io.Writer) (*Receiver, error) {
-	if _, err := fmt.Fprintln(to, greeting); err != nil {
+	if _, err := fmt.Fprintln(to, greeting+takesCheckout); err != nil {
 		return nil, err
 	}
 	unpacked := flate.NewReader(from)

@@ -48,11 +48,12 @@ func (s *Sender) Run() error {
 }
 
 func (s *Sender) send(lines *bufio.Reader) error {
-	if _, found := s.await(lines, greeting); !found {
-		return ErrNoGreeting
+	request, err := s.greet(lines)
+	if err != nil {
+		return err
 	}
 	packed, _ := flate.NewWriter(s.To, flate.BestSpeed) // the level is valid
-	if errors.Join(json.NewEncoder(packed).Encode(s.Request), packed.Flush()) != nil {
+	if errors.Join(json.NewEncoder(packed).Encode(request), packed.Flush()) != nil {
 		return nil
 	}
 	list, found := s.await(lines, wantPrefix)
@@ -77,6 +78,22 @@ func (s *Sender) send(lines *bufio.Reader) error {
 	}
 	_ = packed.Close() // as above
 	return nil
+}
+
+// greet returns the request in the form that the receiver knows.
+func (s *Sender) greet(lines *bufio.Reader) (*Request, error) {
+	knows, found := s.await(lines, greeting)
+	switch {
+	case !found:
+		return nil, ErrNoGreeting
+	case strings.Contains(knows, takesCheckout):
+		return s.Request, nil
+	}
+	request, err := s.Request.forOldReceiver()
+	if err == nil && s.Request.Warn != nil {
+		s.Request.Warn("The colony's honeyant is older than this one, and its deploys can delete a database or uploads. Run: honeyant upgrade")
+	}
+	return request, err
 }
 
 // await passes other lines on, and returns the rest of the one with a prefix.

@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/servicedata"
+	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
 )
 
 // maxEnv leaves the rest of a release's record to its flags.
@@ -192,18 +193,24 @@ func (a *Application) WithEnv(set map[string]string, unset []string) (*apps.Rele
 		}
 		delete(next.Env, name)
 	}
+	if err := a.variables(&next.Spec, "").check(next.Env); err != nil {
+		return nil, err
+	}
+	dotenv.Complete(next.Env, a.App.Database.Variables())
 	if !maps.Equal(next.Env, a.Current.Env) {
 		next.Note = "environment"
 	}
 	return next, checkEnv(next)
 }
 
-// UseDatabase makes a new release of one that would change nothing else, if the database is new.
+// UseDatabase completes the variables that name the database's. It makes a new release of one that
+// would change nothing else, if the database is new.
 func (a *Application) UseDatabase(next *apps.Release, db *apps.Database) {
 	if next.Note == "" && (a.App.Database == nil || a.App.Database.Address != db.Address) {
 		next.Note = "database"
 	}
 	a.App.Database = db
+	dotenv.Complete(next.Env, db.Variables())
 }
 
 // AwaitEarlier returns when the definitions that a failed release has given way to work again.

@@ -13,14 +13,16 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/deploy/parcel"
+	"github.com/honeyant/honeyant/internal/host/manifest"
 	"github.com/honeyant/honeyant/internal/host/ownuser"
 	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // Begin returns the application that a request means, which may be new, and its next release
-// without files.
+// without files. For a dry run, it makes nothing.
 func (c *Colony) Begin(ctx context.Context, r *parcel.Request) (*Application, *apps.Release, error) {
 	known, err := registry.ListJSON[apps.App](ctx, c.registry(), registry.Apps)
 	if err != nil {
@@ -44,38 +46,45 @@ func (c *Colony) Begin(ctx context.Context, r *parcel.Request) (*Application, *a
 }
 
 func (a *Application) begin(ctx context.Context, r *parcel.Request) (*apps.Release, error) {
-	if _, err := a.draft(ctx, r); err != nil { // a refusal leaves no directory behind
-		return nil, err
+	next, err := a.draft(ctx, r) // a refusal leaves no directory behind
+	if err != nil || r.DryRun {
+		return next, err
 	}
 	if err := a.lock(ctx); err != nil {
 		return nil, err
 	}
-	next, err := a.draft(ctx, r)
+	next, err = a.draft(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return next, a.settle(ctx, next.Spec.Kind, r.Source)
+	return next, a.settle(ctx, next.Spec.Kind, r)
 }
 
 func (a *Application) draft(ctx context.Context, r *parcel.Request) (*apps.Release, error) {
 	if err := a.load(ctx); err != nil {
 		return nil, err
 	}
-	spec, err := completeSpec(a.present(), r)
+	a.Notices, a.dotEnv = nil, nil
+	if err := a.choosePaths(r); err != nil {
+		return nil, err
+	}
+	offered := *r
+	offered.Manifest = &manifest.Manifest{Entries: a.offered}
+	spec, err := completeSpec(a.present(), &offered)
 	if err != nil {
 		return nil, err
 	}
 	if err := a.choosePrivate(&spec, r); err != nil {
 		return nil, err
 	}
-	next := &apps.Release{Spec: spec, Env: map[string]string{}}
-	if a.Current != nil {
-		maps.Copy(next.Env, a.Current.Env)
+	if err := a.chooseDotEnv(&spec, r); err != nil {
+		return nil, err
 	}
-	if len(next.Env) == 0 && r.Env == nil && spec.Kind == apps.Compose {
-		maps.Copy(next.Env, r.DotEnv)
+	next := &apps.Release{Spec: spec}
+	next.Env, err = a.variables(&spec, r.Database).choose(r)
+	if err != nil {
+		return nil, err
 	}
-	maps.Copy(next.Env, r.Env)
 	if err := a.findPort(next, r); err != nil {
 		return nil, err
 	}
@@ -117,7 +126,7 @@ func (a *Application) checkDefinitions(ctx context.Context, spec *apps.Spec) err
 }
 
 // settle gives the application its record, its user and its directory.
-func (a *Application) settle(ctx context.Context, kind apps.Kind, source string) (err error) {
+func (a *Application) settle(ctx context.Context, kind apps.Kind, r *parcel.Request) (err error) {
 	uid := a.App.UID
 	if uid == 0 && needsUser(kind) {
 		uid, err = hosting.TakeID(ctx, a.registry(), 0)
@@ -125,7 +134,12 @@ func (a *Application) settle(ctx context.Context, kind apps.Kind, source string)
 	if err != nil {
 		return err
 	}
-	a.App, err = apps.Update(ctx, a.registry(), a.App.Name, func(app *apps.App) { app.UID, app.Source = uid, source })
+	a.App, err = apps.Update(ctx, a.registry(), a.App.Name, func(app *apps.App) {
+		app.UID, app.Source = uid, r.Source
+		if a.Level >= feature.AppData {
+			app.Origin = cmp.Or(checkout(r).Git.Origin, app.Origin)
+		}
+	})
 	if err != nil {
 		return err
 	}

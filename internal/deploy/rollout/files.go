@@ -38,37 +38,59 @@ func (a *Application) Receive(ctx context.Context, next *apps.Release, r *parcel
 	if err != nil {
 		return err
 	}
-	m, before := &manifest.Manifest{Entries: r.Manifest.Entries}, a.currentManifest(tree.Store)
-	if before != nil && slices.Equal(before.Entries, m.Entries) {
-		*m = *before
+	before := a.currentManifest(tree)
+	m, conflicts, err := a.plan(tree, before, next, r)
+	if err != nil {
+		return err
 	}
 	stored := storedFiles(tree.Store, releases)
 	err = release.Durably(tree.Store.Root, func() error {
-		if err := a.settleConflicts(tree, m, next.Spec.KeepChanged, r.Changed == parcel.Replace, stored); err != nil {
+		if err := a.saveReplaced(tree, m, conflicts, stored); err != nil {
 			return err
 		}
-		if err := a.fetch(tree.Store, m, stored, ask); err != nil {
+		if err := a.fetch(tree.Store, m, r.Manifest, stored, ask); err != nil {
 			return err
 		}
 		text, sum := m.Encode()
 		next.Files = sum
-		if stored[sum] {
-			return nil
-		}
-		return tree.Store.Put(manifest.Entry{Sum: sum, Size: int64(len(text))}, bytes.NewReader(text))
+		return putText(tree.Store, text, stored)
 	})
+	if err != nil {
+		return err
+	}
 	next.Note = note(a.Current, next, difference(before, m))
 	if _, lost := tree.Dir.Lstat(release.StateFile); next.Note == "" && a.IsLive() && errors.Is(lost, fs.ErrNotExist) {
 		next.Note = "all files again" // the machines install only for a new definition
 	}
-	return err
+	if commit := checkout(r).Git.Commit; next.Note != "" && commit != "" {
+		next.Note += fmt.Sprintf(", on commit %.60s", commit)
+	}
+	return a.rememberPaths(ctx)
 }
 
-func (a *Application) currentManifest(store release.Store) *manifest.Manifest {
+func textEntry(text []byte) manifest.Entry {
+	sum, size, _ := manifest.Digest(bytes.NewReader(text)) // memory cannot fail
+	return manifest.Entry{Sum: sum, Size: size}
+}
+
+func putText(store release.Store, text []byte, stored map[string]bool) error {
+	e := textEntry(text)
+	if stored[e.Sum] {
+		return nil
+	}
+	stored[e.Sum] = true
+	return store.Put(e, bytes.NewReader(text))
+}
+
+// currentManifest returns nil before the first release.
+func (a *Application) currentManifest(tree *release.Tree) *manifest.Manifest {
 	if a.Current == nil {
 		return nil
 	}
-	m, _ := store.Manifest(a.Current.Files) // then this deploy brings all files
+	m, err := tree.Store.Manifest(a.Current.Files)
+	if err != nil { // a person may have deleted the store
+		return tree.Manifest()
+	}
 	return m
 }
 
@@ -106,18 +128,10 @@ func storedFiles(store release.Store, releases []apps.Release) map[string]bool {
 	return stored
 }
 
-// settleConflicts goes on only as a person has chosen.
-func (a *Application) settleConflicts(tree *release.Tree, m *manifest.Manifest, keep, replace bool, stored map[string]bool) error {
-	paths, err := tree.Conflicts(m)
-	switch {
-	case err != nil || len(paths) == 0:
-		return err
-	case keep:
-		a.Say("These stay as the application has written them:" + listPaths(paths))
+// saveReplaced stores the application's versions of some files, so that a rollback returns them.
+func (a *Application) saveReplaced(tree *release.Tree, m *manifest.Manifest, paths []string, stored map[string]bool) error {
+	if len(paths) == 0 {
 		return nil
-	case !replace:
-		return refusal("the application has written what this release would overwrite:%s\n"+
-			"Nothing was deployed. Add --changed keep to leave those as they are, or --changed replace. A rollback brings replaced files back", listPaths(paths))
 	}
 	m.Replaces, m.Base = nil, ""
 	if a.Current != nil {
@@ -145,11 +159,21 @@ func listPaths(paths []string) string {
 	return text.String()
 }
 
-func (a *Application) fetch(store release.Store, m *manifest.Manifest, stored map[string]bool, ask Asker) error {
+// fetch gets the contents that m needs from the offered ones.
+func (a *Application) fetch(store release.Store, m, offered *manifest.Manifest, stored map[string]bool, ask Asker) error {
+	if a.dotEnv != nil {
+		if err := putText(store, a.dotEnv, stored); err != nil {
+			return err
+		}
+	}
+	needed := map[manifest.Entry]bool{}
+	for _, e := range m.Entries {
+		needed[e] = true
+	}
 	var wanted []int
 	var size int64
-	for i, e := range m.Entries {
-		if e.Sum != "" && !stored[e.Sum] && !store.HasLarge(e) {
+	for i, e := range offered.Entries {
+		if needed[e] && e.Sum != "" && !stored[e.Sum] && !store.HasLarge(e) {
 			wanted = append(wanted, i)
 			size += e.Size
 			stored[e.Sum] = true
@@ -163,7 +187,7 @@ func (a *Application) fetch(store release.Store, m *manifest.Manifest, stored ma
 		return err
 	}
 	for _, i := range wanted {
-		if err := store.Put(m.Entries[i], contents); err != nil {
+		if err := store.Put(offered.Entries[i], contents); err != nil {
 			return err
 		}
 	}

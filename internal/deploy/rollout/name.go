@@ -36,7 +36,10 @@ func chooseName(r *parcel.Request, known []apps.App, live map[string]apps.Live) 
 			fromHere = append(fromHere, a.Name)
 		}
 	}
-	name := nameOf(r.Source)
+	if running := slices.DeleteFunc(slices.Clone(fromHere), func(name string) bool { return live[name].Release.Number == 0 }); len(running) == 1 {
+		fromHere = running
+	}
+	name, origin := nameOf(r.Source), checkout(r).Git.Origin
 	switch taken := slices.IndexFunc(known, func(a apps.App) bool { return a.Name == name }); {
 	case len(fromHere) > 1:
 		return "", refusal("this directory was deployed as %s; choose with --name", hosting.Listed(fromHere))
@@ -44,6 +47,8 @@ func chooseName(r *parcel.Request, known []apps.App, live map[string]apps.Live) 
 		return "", refusal("this directory is the application %s, which has other sites. To give it these instead, add --name %[1]s. For a second one, choose another --name", fromHere[0])
 	case len(fromHere) == 1:
 		return fromHere[0], nil
+	case taken >= 0 && origin != "" && known[taken].Origin == origin && len(r.Sites) == 0: // another clone
+		return name, nil
 	case taken >= 0:
 		return "", refusal("the application %s was deployed from %s. To update it from here, add --name %[1]s. For a new one, choose another --name", name, known[taken].Source)
 	case !hosting.IsAppName(name):

@@ -11,7 +11,10 @@ import (
 
 	"github.com/honeyant/honeyant/internal/deploy/parcel"
 	"github.com/honeyant/honeyant/internal/host/composefile"
+	"github.com/honeyant/honeyant/internal/host/manifest"
 	"github.com/honeyant/honeyant/internal/records/apps"
+	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
 )
 
 func (a *Application) findPort(next *apps.Release, r *parcel.Request) error {
@@ -27,19 +30,50 @@ func (a *Application) findPort(next *apps.Release, r *parcel.Request) error {
 	if err := unpack(dir, r.Compose); err != nil {
 		return err
 	}
+	env := dotenv.Skim(a.projectDotEnv(s), next.Env)
 	switch {
 	case len(s.Sites) > 0:
-		s.Port, a.Exposed, err = composefile.PublishedPort(dir, a.App.Name, next.Env, s.AskedPort)
+		s.Port, a.Exposed, err = composefile.PublishedPort(dir, a.App.Name, env, s.AskedPort)
 	case s.AskedPort != 0:
-		s.Port, err = composefile.PortWithoutSite(dir, next.Env, s.AskedPort)
+		s.Port, err = composefile.PortWithoutSite(dir, env, s.AskedPort)
 	}
 	if len(s.Sites) == 0 { // then all ports stay as the file has them
-		a.Exposed = composefile.OpenPorts(dir, next.Env)
+		a.Exposed = composefile.OpenPorts(dir, env)
 	}
 	if err != nil {
 		return refusal("%w", err)
 	}
+	a.variables(s, r.Database).tellOfFixed(dir, env)
 	return nil
+}
+
+// projectDotEnv returns the .env that the next release will have, which may be the live one's.
+func (a *Application) projectDotEnv(s *apps.Spec) []byte {
+	if a.dotEnv != nil || !s.DotEnv {
+		return a.dotEnv
+	}
+	tree, err := a.tree()
+	if err != nil {
+		return nil
+	}
+	defer tree.Close()
+	m := a.currentManifest(tree)
+	if m == nil {
+		return nil
+	}
+	e, _ := m.Find(manifest.EnvFile)
+	text, _ := tree.Store.ReadFile(e.Sum) // then it has none
+	return text
+}
+
+func (v *variables) tellOfFixed(dir string, env map[string]string) {
+	project, err := composefile.Read(dir, env)
+	if err != nil || !v.hasDatabase {
+		return
+	}
+	if fixed := project.Fixes(apps.DatabaseVariables); len(fixed) > 0 {
+		v.notice("The Compose file sets %s itself, and wins over --db. To use the colony's database, remove that setting.", hosting.Listed(fixed))
+	}
 }
 
 func unpack(dir string, files map[string][]byte) error {

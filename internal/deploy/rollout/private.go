@@ -92,7 +92,7 @@ func (a *Application) keepHidden(s *apps.Spec, target *apps.Release) {
 }
 
 // MakePrivateDir makes the directory that is never served. Only its own machine may change the
-// directory of a service, so one that lacks it gets it before its next job.
+// directory of a service, so a service gets it at its start.
 func (a *Application) MakePrivateDir() {
 	if a.Current != nil && hasService(a.Current.Spec.Kind) {
 		return

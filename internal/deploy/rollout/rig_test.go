@@ -30,11 +30,13 @@ type rig struct {
 	Colony
 	store     registry.Client
 	source    string
+	oldSender bool       // it is 0.7.0
 	answering sync.Mutex // a pause is renewed beside the other calls
 	change    hosting.Change
 	snapshots []snapshot.Snapshot
 	events    []string
 	sent      []string // by the last deploy
+	said      string   // the same
 }
 
 func newRig(t *testing.T) *rig {
@@ -42,7 +44,7 @@ func newRig(t *testing.T) *rig {
 		t.Skip("an application's files get their own user")
 	}
 	r := &rig{T: t, store: registrytest.New(), source: t.TempDir() + "/shop"}
-	r.Colony = Colony{Call: r.answer, Mount: t.TempDir(), Say: func(string) {}}
+	r.Colony = Colony{Call: r.answer, Mount: t.TempDir(), Say: func(text string) { r.said += text + "\n" }}
 	r.Changes = &changes.Client{Call: r.answer, Mount: r.Mount, Warn: func(text string) { t.Error(text) }}
 	return r
 }
@@ -103,6 +105,9 @@ func (r *rig) propose(change changes.Request) {
 	tree, err := release.Open(r.Mount, named.App, 0)
 	r.ok(err)
 	defer tree.Close()
+	app, err := apps.Load(r.Context(), r.store, named.App)
+	r.ok(err)
+	tree.Roles = app.Roles
 	m, err := tree.Store.Manifest(named.Files)
 	r.ok(err)
 	if has(m, "broken") {
@@ -126,12 +131,15 @@ func (r *rig) propose(change changes.Request) {
 	}
 }
 
+// spelt gives files what a word cannot have.
+var spelt = strings.NewReplacer("DB:", "SQLite format 3\x00", ";", "\n")
+
 // write takes pairs such as "index.php=1".
 func (r *rig) write(dir, files string) {
 	for pair := range strings.FieldsSeq(files) {
 		name, text, _ := strings.Cut(pair, "=")
 		r.ok(os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
-		r.ok(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+		r.ok(os.WriteFile(filepath.Join(dir, name), []byte(spelt.Replace(text)), 0o644))
 	}
 }
 
@@ -140,12 +148,19 @@ func (r *rig) try(files string, request parcel.Request) (Outcome, error) {
 	r.write(r.source, files)
 	_, err := request.Pack(r.Context(), r.source)
 	r.ok(err)
+	if r.oldSender {
+		request.DotEnv, _ = request.Checkout.DotEnvVariables()
+		request.Checkout = nil
+	}
 	a, next, err := r.Begin(r.Context(), &request)
 	if err != nil {
 		return Outcome{}, err
 	}
 	defer a.Close()
-	r.sent = nil
+	r.sent, r.said = nil, strings.Join(a.Notices, "\n")+"\n"
+	if request.DryRun {
+		return Outcome{}, a.Preview(next, &request)
+	}
 	err = a.Receive(r.Context(), next, &request, func(wanted []int) (io.Reader, error) {
 		var contents bytes.Buffer
 		for _, i := range wanted {
@@ -159,7 +174,24 @@ func (r *rig) try(files string, request parcel.Request) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
+	if request.Database != "" {
+		db := &apps.Database{Name: "app_shop", Address: "127.0.0.7:5432", Server: "/db"}
+		_, err = apps.Update(r.Context(), r.store, a.App.Name, func(app *apps.App) { app.Database = db })
+		r.ok(err)
+		a.UseDatabase(next, db)
+	}
 	return a.Try(r.Context(), next, changes.Request{})
+}
+
+// says looks at the last deploy. A text that begins with "!" must be missing.
+func (r *rig) says(texts ...string) {
+	r.Helper()
+	for _, text := range texts {
+		text, missing := strings.CutPrefix(text, "!")
+		if strings.Contains(r.said, text) == missing {
+			r.Errorf("%q is said: %t, in:\n%s", text, missing, r.said)
+		}
+	}
 }
 
 func (r *rig) deploy(files string, request parcel.Request) Outcome {
@@ -193,7 +225,7 @@ func (r *rig) runs(number int, files string) {
 	r.Helper()
 	for pair := range strings.FieldsSeq(files) {
 		name, want, _ := strings.Cut(pair, "=")
-		if text, _ := os.ReadFile(r.Mount + "/apps/shop/" + name); string(text) != want {
+		if text, _ := os.ReadFile(r.Mount + "/apps/shop/" + name); string(text) != spelt.Replace(want) {
 			r.Errorf("%s has %q, want %q", name, text, want)
 		}
 	}

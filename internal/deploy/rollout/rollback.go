@@ -90,6 +90,9 @@ func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) 
 	}
 	next := &apps.Release{Note: fmt.Sprint("back to ", target.Number), Files: target.Files, Spec: a.present(), Env: target.Env}
 	next.Spec.Public, next.Spec.Command = target.Spec.Public, target.Spec.Command
+	if next.Spec.Kind == apps.Compose { // its variables belong to the way in which they are passed on
+		next.Spec.DotEnv, next.Spec.OwnVariables = target.Spec.DotEnv, target.Spec.OwnVariables
+	}
 	a.keepHidden(&next.Spec, target)
 	if target.Spec.Port != 0 {
 		next.Spec.Port, next.Spec.AskedPort = target.Spec.Port, target.Spec.AskedPort

@@ -54,6 +54,12 @@ type Application struct {
 	// Exposed are the ports of the next release that Docker will open to the world.
 	Exposed []string
 
+	// Notices say which of two sources wins in the next release, and what is left out of it.
+	Notices []string
+	// Summary is what the next release does to the files. Receive and Preview set it.
+	Summary *Summary
+
+	choices
 	unlock func()
 }
 
@@ -78,6 +84,10 @@ func (a *Application) Close() {
 	if a.unlock != nil {
 		a.unlock()
 	}
+}
+
+func (a *Application) notice(format string, args ...any) {
+	a.Notices = append(a.Notices, fmt.Sprintf(format, args...))
 }
 
 // Dir returns the application's directory on this machine.
@@ -114,6 +124,7 @@ func (a *Application) load(ctx context.Context) error {
 		return err
 	}
 	a.App, a.Live, a.Current = app, all[app.Name], nil
+	a.roles = app.Roles
 	if a.Live.Release.Paused {
 		return refusal("%s is stopped for a rollback of its data; wait a minute, and try again", app.Name)
 	}
@@ -140,7 +151,13 @@ func (a *Application) needLive() error {
 }
 
 func (a *Application) tree() (*release.Tree, error) {
-	return release.Open(a.Mount, a.App.Name, a.App.UID)
+	tree, err := release.Open(a.Mount, a.App.Name, a.App.UID)
+	if err != nil {
+		return nil, err
+	}
+	tree.Roles = a.roles
+	tree.Roles.Static = a.Current != nil && a.Current.Spec.Kind == apps.Static
+	return tree, nil
 }
 
 // makeClosed gives a directory to a user only while it is empty.

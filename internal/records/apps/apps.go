@@ -11,6 +11,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/manifest"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
@@ -23,6 +24,12 @@ type App struct {
 	Source string `json:"source"`        // the directory that was deployed last, on its machine
 	// Worked is the last release that was seen to work. A removed application goes on from it.
 	Worked int `json:"worked,omitempty"`
+
+	// Origin is that of the repository from which it was deployed last. See manifest.Git.
+	Origin string `json:"origin,omitempty"`
+	// Roles and Exclude are no part of a release: a rollback must not take data for code again.
+	Roles   manifest.Roles `json:"roles,omitzero"`
+	Exclude []string       `json:"exclude,omitempty"` // lines as in a .gitignore
 
 	Database *Database `json:"database,omitempty"`
 	// DatabaseMade is set once its server has had the database. From then on, none is made anew.

@@ -18,6 +18,9 @@ type Database struct {
 	Password string `json:"password"`
 }
 
+// DatabaseVariables are the names of a Database's variables.
+var DatabaseVariables = []string{"DATABASE_URL", "DB_HOST", "DB_NAME", "DB_PASSWORD", "DB_PORT", "DB_USER"}
+
 // Variables returns a new map. It is empty for nil.
 func (d *Database) Variables() map[string]string {
 	if d == nil {

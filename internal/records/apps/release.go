@@ -1,6 +1,7 @@
 // A release is all that a deploy has said: the files, how to run them, and the environment.
 //
-// Invariant: only this record and the database's hold an application's secrets.
+// Invariant: only this record and the database's hold an application's secrets, unless it has
+// a .env of its own.
 
 package apps
 
@@ -40,6 +41,10 @@ type Spec struct {
 	AskedPort int `json:"asked_port,omitempty"`
 	// Private is "hide" or "publish". An application from before level 8 has neither.
 	Private string `json:"private,omitempty"`
+	// DotEnv makes the .env a file of each release.
+	DotEnv bool `json:"dot_env,omitempty"`
+	// OwnVariables gives containers only what their Compose file does, and those of the database.
+	OwnVariables bool `json:"own_variables,omitempty"`
 	// KeepChanged leaves the files that the application has changed, without a question.
 	KeepChanged bool `json:"keep_changed,omitempty"`
 

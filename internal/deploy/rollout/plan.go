@@ -1,0 +1,122 @@
+// A deploy decides about all files, and says so, before it gets the first one.
+//
+// Invariant: a dry run and a deploy decide alike, and the decision itself changes nothing.
+
+package rollout
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"github.com/honeyant/honeyant/internal/daemon/release"
+	"github.com/honeyant/honeyant/internal/deploy/parcel"
+	"github.com/honeyant/honeyant/internal/host/manifest"
+	"github.com/honeyant/honeyant/internal/records/apps"
+	"github.com/honeyant/honeyant/internal/util/feature"
+)
+
+// Preview says what Receive would make of a request.
+func (a *Application) Preview(next *apps.Release, r *parcel.Request) error {
+	tree, err := a.tree()
+	if errors.Is(err, fs.ErrNotExist) {
+		_, _, err = a.plan(nil, nil, next, r)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	_, _, err = a.plan(tree, a.currentManifest(tree), next, r)
+	return err
+}
+
+// plan returns the next release's manifest, and the application's files that a person wants
+// replaced. tree is nil for an application that has none yet.
+func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *apps.Release, r *parcel.Request) (_ *manifest.Manifest, replaced []string, _ error) {
+	g := a.gathering(before, &next.Spec, r)
+	m := g.gather()
+	if err := m.Check(); err != nil {
+		return nil, nil, refusal("with the files that stay from earlier releases, %w. To remove such a path, add --code PATH", err)
+	}
+	if before != nil && slices.Equal(before.Entries, m.Entries) {
+		m.Replaces, m.Base = before.Replaces, before.Base
+	}
+	v, err := preview(tree, m)
+	if err != nil {
+		return nil, nil, err
+	}
+	replacing := r.Changed == parcel.Replace
+	if len(v.Conflicts) > 0 && !replacing && !next.Spec.KeepChanged {
+		return nil, nil, refusal("the application has written what this release would overwrite:%s\n"+
+			"Nothing was deployed. Add --changed keep to leave those as they are, or --changed replace. A rollback brings replaced files back. "+
+			"To leave a path to the application for good, add --data PATH", listPaths(v.Conflicts))
+	}
+	a.Summary = a.summary(g, m, v, replacing)
+	for _, line := range a.Summary.Lines(r.DryRun) {
+		a.Say(line)
+	}
+	if replacing {
+		replaced = v.Conflicts
+	}
+	return a.settleData(m, before, v.Data, a.Level), replaced, nil
+}
+
+func (c *choices) gathering(before *manifest.Manifest, s *apps.Spec, r *parcel.Request) *gathering {
+	g := &gathering{offered: c.offered, before: before, git: checkout(r).Git, excluded: c.excluded, code: manifest.PathsOf(c.roles.Code)}
+	g.lacksDotEnv = s.DotEnv && c.dotEnv == nil
+	if c.dotEnv != nil {
+		e := textEntry(c.dotEnv)
+		e.Path, e.Mode = manifest.EnvFile, 0o600
+		g.offered = append(slices.Clone(g.offered), e)
+		manifest.Sort(g.offered)
+	}
+	return g
+}
+
+func preview(tree *release.Tree, m *manifest.Manifest) (*release.Preview, error) {
+	if tree == nil {
+		return release.FirstPreview(m), nil
+	}
+	return tree.Preview(m)
+}
+
+func (c *choices) summary(g *gathering, m *manifest.Manifest, v *release.Preview, replacing bool) *Summary {
+	s := summarize(v, m, replacing)
+	known := manifest.PathsOf(slices.Concat(c.roles.Data, c.roles.Code))
+	had := map[manifest.Entry]bool{}
+	if g.before != nil {
+		maps.Copy(known, g.ignoredBefore())
+		for _, e := range g.before.Entries {
+			had[e] = true
+		}
+	}
+	s.Ignored = newlyIgnored(m, known, v.Added)
+	unsent := manifest.Paths{}
+	for _, e := range g.offered {
+		thing := cmp.Or(v.Data.Above(e.Path), v.Data.Above(manifest.MainFile(e.Path)))
+		if thing != "" && !had[e] && !slices.Contains(c.roles.Data, thing) {
+			unsent[thing] = true
+		}
+	}
+	s.Unsent = unsent.Sorted()
+	return &s
+}
+
+// settleData returns the manifest to store. It is the earlier one, if only data differ.
+func (c *choices) settleData(m, before *manifest.Manifest, data manifest.Paths, level uint32) *manifest.Manifest {
+	leaveData(m, before, data)
+	if before != nil && slices.Equal(before.Entries, m.Entries) {
+		same := *before
+		return &same
+	}
+	if level < feature.AppData {
+		m.Ignored, m.Inherited = nil, nil
+		return m
+	}
+	named := slices.DeleteFunc(slices.Clone(c.roles.Data), func(name string) bool { return !data[name] })
+	drop(m, manifest.PathsOf(named)) // the store would keep their first state for ever
+	return m
+}
