@@ -1,11 +1,9 @@
 package consensus
 
 import (
-	"context"
 	"errors"
 	"time"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -15,14 +13,6 @@ import (
 // Once raft's loop runs again, it finds its lease expired and steps down.
 
 var errAside = errors.New("this leader has stepped aside")
-
-// HandOver transfers the leadership to a voter, and returns when this node no longer leads. After
-// an error it keeps leading.
-func (n *Node) HandOver(ctx context.Context, to honeyant.NodeID) error {
-	const op = "consensus.HandOver"
-	n.pacer.stir() // while resting, raft would never time out a failed transfer
-	return n.await(ctx, op, n.raft.LeadershipTransferToServer(serverID(to), serverAddress(to)))
-}
 
 // StepAside ends this node's leadership in a term without waiting for its disk. It does nothing
 // in another term.

@@ -40,5 +40,12 @@
 //	    of its log is refused at the start. [42]
 //	C16 A follower applies only entries that a message has shown to be in the leader's log. [1]
 //	C17 A heartbeat that changes the term or the role is handled by raft's main loop. So a node
-//	    appends entries of its own only in a term that it has won. [1]
+//	    appends entries of its own only in a term that it has won. No other heartbeat overlaps
+//	    a change of the term, so the term never falls. [1]
+//	C18 A leader whose proposals one transfer of the leadership has blocked for 10 s halts.
+//	C19 A message with entries of the log is sent only if its term was still this node's after the
+//	    entries were read. [1]
+//
+// Several of these work around faults of hashicorp/raft. library_internal_test.go reproduces those
+// in the library alone, and fails when a new version makes a workaround unnecessary.
 package consensus

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"sync"
 
 	hraft "github.com/hashicorp/raft"
 )
@@ -9,7 +10,9 @@ import (
 // raft answers heartbeats beside its main loop, so that a slow disk does not look like death. But
 // there they also change the term and the role, and the loop does not notice. A former leader would
 // write its next proposal under the new leader's term, and later take it for that leader's entry.
-// So a heartbeat that changes term or role goes through the loop like any other message (C17).
+// So a heartbeat that changes term or role goes through the loop like any other message, and the
+// loop changes the term only when no other heartbeat is being answered (C17).
+// See https://github.com/hashicorp/raft/issues/695.
 
 // orderedTransport lets only those heartbeats pass the main loop that leave term and role alone.
 type orderedTransport struct {
@@ -48,22 +51,80 @@ func (t *orderedTransport) Consumer() <-chan hraft.RPC { return t.inbox }
 // SetHeartbeatHandler implements raft.Transport.
 func (t *orderedTransport) SetHeartbeatHandler(answer func(hraft.RPC)) {
 	t.gatedTransport.SetHeartbeatHandler(func(call hraft.RPC) {
-		heartbeat, ok := call.Command.(*hraft.AppendEntriesRequest)
-		if ok && t.changesNothing(heartbeat.Term) {
-			answer(call)
-		} else {
+		if !t.answerAtOnce(call, answer) {
 			t.deliver(call)
 		}
 	})
 }
 
-// changesNothing reports whether a term is past, or this node follows its leader already. No lock
-// holds that true: a heartbeat that stalls through a whole round of votes can still race the loop.
-func (t *orderedTransport) changesNothing(term uint64) bool {
+// answerAtOnce answers a heartbeat if its term is past, or this node follows its leader already.
+func (t *orderedTransport) answerAtOnce(call hraft.RPC, answer func(hraft.RPC)) (answered bool) {
+	heartbeat, ok := call.Command.(*hraft.AppendEntriesRequest)
 	r := t.log.raft.Load()
-	if r == nil {
+	if !ok || r == nil {
 		return false
 	}
 	own := r.CurrentTerm()
-	return term < own || term == own && r.State() == hraft.Follower
+	if heartbeat.Term < own {
+		answer(call) // raft only rejects it
+		return true
+	}
+	if heartbeat.Term > own || r.State() != hraft.Follower || !t.log.terms.enter(own) {
+		return false
+	}
+	defer t.log.terms.leave()
+	answer(call)
+	return true
+}
+
+// termGate keeps a new term waiting while heartbeats of the old one are answered. raft reads the
+// term and then the role. If an election came in between, the heartbeat would depose this node and
+// store its own, older term. The zero value is ready. Safe for concurrent use.
+type termGate struct {
+	mu     sync.Mutex    // guards all below
+	term   uint64        // the highest that raft has begun to store
+	inside int           // heartbeats that are being answered
+	empty  chan struct{} // closed when the last of them leaves
+}
+
+// enter admits a heartbeat unless its term is ending. If it does, call leave.
+func (g *termGate) enter(term uint64) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if term < g.term {
+		return false
+	}
+	if g.inside == 0 {
+		g.empty = make(chan struct{})
+	}
+	g.inside++
+	return true
+}
+
+func (g *termGate) leave() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.inside--
+	if g.inside == 0 {
+		close(g.empty)
+	}
+}
+
+// raise returns when a term may be stored. A heartbeat may store its own term again, and does not
+// wait for that. It waits for nothing but the disk, which the caller needs too.
+func (g *termGate) raise(term uint64) {
+	g.mu.Lock()
+	waits, empty := term > g.term && g.inside > 0, g.empty
+	g.term = max(g.term, term)
+	g.mu.Unlock()
+	if waits {
+		<-empty
+	}
+}
+
+// newest returns the term that this node is in, or is entering.
+func (g *termGate) newest() uint64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.term
 }

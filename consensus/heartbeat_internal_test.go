@@ -2,9 +2,12 @@ package consensus
 
 import (
 	"errors"
+	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	hraft "github.com/hashicorp/raft"
 )
@@ -48,4 +51,37 @@ func TestAFormerLeaderWritesNothingInTheNewTerm(t *testing.T) {
 	if err := r.Apply([]byte("late"), 0).Error(); !errors.Is(err, hraft.ErrNotLeader) || r.LastIndex() != last {
 		t.Errorf("%v; the log has grown from %d to %d", err, last, r.LastIndex())
 	}
+}
+
+// C17: a heartbeat stalls inside raft, and then stores its term as it does after an election.
+func TestAStalledHeartbeatCannotLowerTheTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := &Options{FS: vfs.NewMem(), Log: slog.New(slog.DiscardHandler), Limits: Limits{}.withDefaults()}
+		log := &overlappedLog{logStore: must(openLogStore("log", o, func(err error) { t.Error(err) }))}
+		defer log.close()
+		log.raft.Store(newBare(t).follow())
+		store := func(term uint64) {
+			err := log.SetUint64([]byte(termKey), term)
+			if err != nil {
+				t.Error(err)
+			}
+		}
+		store(1)
+		network := &orderedTransport{gatedTransport: gatedTransport{log: log}}
+		heartbeat := hraft.RPC{Command: &hraft.AppendEntriesRequest{Term: 1}}
+		go network.answerAtOnce(heartbeat, func(hraft.RPC) {
+			time.Sleep(time.Minute)
+			store(1)
+		})
+		synctest.Wait()
+		go store(2)
+		synctest.Wait()
+		if network.answerAtOnce(heartbeat, func(hraft.RPC) {}) {
+			t.Error("a heartbeat passes the main loop while its term ends")
+		}
+		time.Sleep(2 * time.Minute)
+		if term := must(log.GetUint64([]byte(termKey))); term != 2 {
+			t.Errorf("the stored term is %d, want 2", term)
+		}
+	})
 }

@@ -192,7 +192,7 @@ const standIn hraft.LogType = 255
 // be able to confirm that it matches the leader at that index, and raft looks for the term only in
 // the log. Without this, a follower with uncommitted entries after its snapshot would be sent an
 // older snapshot, again and again. Only the term of the fake entry is right, so the transport
-// refuses to send it.
+// refuses to send it. https://github.com/hashicorp/raft/issues/697 has another way into that loop.
 func (s *logStore) beforeFirst(index, first uint64, l *hraft.Log) error {
 	if s.covered != nil && index > 1 && first == index+1 {
 		if at, term := s.covered(); at == index {

@@ -27,6 +27,7 @@ type Node struct {
 	verify    *verifier
 	pacer     *pacer
 	past      *past
+	transfers *transfers
 
 	incarnation incarnation
 	superseded  sync.Once
@@ -92,11 +93,13 @@ func (n *Node) open() error {
 	n.transport = newTransport(n.ctx, layer, n.o.Timings.Network, newRaftLog(n.o.Log))
 	n.transport.last = n.log.durable
 	n.progress, n.pacer = newProgress(n), &pacer{n: n}
+	n.transfers = &transfers{n: n, refused: make(chan struct{}, 1)}
 	n.transport.redundant = n.progress.redundant
 	n.verify = &verifier{confirm: n.confirm, life: n.ctx}
 	n.log.stored = n.entriesStored
 	leading := make(chan bool, 16)
 	n.overlap = &overlappedLog{logStore: n.log, past: n.past}
+	n.transport.term = n.overlap.terms.newest
 	network := newOrderedTransport(gatedTransport{n.transport, n.overlap})
 	raft, err := hraft.NewRaft(n.config(leading), n.fsm, n.overlap, n.overlap, n.snapshots, network)
 	if err != nil {
@@ -107,6 +110,7 @@ func (n *Node) open() error {
 	n.work.Go(n.past.run)
 	n.work.Go(func() { n.watchLeadership(leading) })
 	n.work.Go(n.watchLog)
+	n.work.Go(n.transfers.watch)
 	n.progress.start()
 	return nil
 }
@@ -276,6 +280,7 @@ func (n *Node) Propose(cmd []byte) (wait func() (result any, err error)) {
 		go func() { done <- future.Error() }()
 		select {
 		case err := <-done:
+			n.transfers.note(err)
 			if err != nil {
 				return nil, raftError(op, err)
 			}
@@ -294,7 +299,7 @@ func (n *Node) Propose(cmd []byte) (wait func() (result any, err error)) {
 
 // endWith makes a future's Error return when dead is closed. raft's futures have a channel for
 // that, but raft does not always set it. A future that is queued when raft shuts down would then
-// block its waiter for ever.
+// block its waiter for ever (https://github.com/hashicorp/raft/issues/498).
 func endWith(f hraft.Future, dead chan struct{}) {
 	v := reflect.ValueOf(f)
 	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
@@ -340,13 +345,6 @@ func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }
 // Self is this node's ID.
 func (n *Node) Self() honeyant.NodeID { return n.o.Self }
 
-// TransferLeadership transfers the leadership to the most up-to-date voter, and returns when this
-// node no longer leads. After an error it keeps leading.
-func (n *Node) TransferLeadership(ctx context.Context) error {
-	n.pacer.stir() // see HandOver
-	return n.await(ctx, "consensus.TransferLeadership", n.raft.LeadershipTransfer())
-}
-
 // await waits for one of raft's futures, or until ctx ends.
 func (n *Node) await(ctx context.Context, op string, f hraft.Future) error {
 	endWith(f, n.dead)
@@ -354,6 +352,7 @@ func (n *Node) await(ctx context.Context, op string, f hraft.Future) error {
 	go func() { done <- f.Error() }()
 	select {
 	case err := <-done:
+		n.transfers.note(err)
 		return raftError(op, err)
 	case <-ctx.Done():
 		return honeyant.E(op, honeyant.Unavailable, "", context.Cause(ctx))

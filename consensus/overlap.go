@@ -23,6 +23,7 @@ type overlappedLog struct {
 	past    *past
 	raft    atomic.Pointer[hraft.Raft] // nil while raft starts
 	pending atomic.Pointer[logWrite]   // stays set after a failure, which halts the node
+	terms   termGate
 
 	voteTerm uint64 // of the vote that raft's main goroutine is about to record
 }
@@ -126,6 +127,9 @@ func (l *overlappedLog) DeleteRange(lower, upper uint64) error {
 // SetUint64 implements raft.StableStore. A new term waits for the background write, because as a
 // follower this node acknowledges the entries in its log without storing them again.
 func (l *overlappedLog) SetUint64(key []byte, value uint64) error {
+	if string(key) == termKey {
+		l.terms.raise(value)
+	}
 	if err := l.settle(); err != nil {
 		return l.stop(err)
 	}

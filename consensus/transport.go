@@ -16,7 +16,7 @@ import (
 // transport is raft's network transport with pipelines that cannot hang. In raft's own, when a
 // follower rejects entries, the goroutine that reads replies exits while the sender waits for it
 // for ever. Replication to that follower then stops until the leader changes, and raft never shuts
-// down.
+// down (https://github.com/hashicorp/raft/issues/612).
 //
 // Snapshots use a separate transport with a longer timeout. raft allows time for sending the bytes,
 // but not for the follower's disk to install them.
@@ -28,6 +28,7 @@ type transport struct {
 	// redundant reports whether a message need not be sent, because its receiver rests.
 	redundant func(hraft.ServerID, *hraft.AppendEntriesRequest) bool
 	last      func() (index, term uint64) // of this node's log
+	term      func() uint64               // this node's newest
 	aside     atomic.Uint64               // the term in which this node has stepped aside
 }
 
@@ -52,8 +53,8 @@ func newTransport(life context.Context, layer *streamLayer, timeout time.Duratio
 
 // AppendEntries implements raft.Transport. It answers heartbeats on behalf of resting members.
 func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress, args *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
-	if args.Term == t.aside.Load() {
-		return errAside
+	if err := t.checkTerm(args.Term); err != nil {
+		return err
 	}
 	if heartbeat := args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0; heartbeat && t.redundant(id, args) {
 		*resp = hraft.AppendEntriesResponse{Term: args.Term, Success: true}
@@ -66,6 +67,22 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 	return t.NetworkTransport.AppendEntries(id, target, args, resp)
 }
 
+var errFormerTerm = errors.New("the message is from a term that this node has left")
+
+// checkTerm refuses a message of a term that this node no longer leads (C19). raft's sender
+// outlives its term, and reads the log entry by entry. If the next leader replaces entries
+// meanwhile, the message joins two logs, and a member that is still in the old term would store it.
+// No public issue of the library is known for this.
+func (t *transport) checkTerm(term uint64) error {
+	switch {
+	case term == t.aside.Load():
+		return errAside
+	case term < t.term():
+		return errFormerTerm
+	}
+	return nil
+}
+
 var errTrimmed = errors.New("the log was trimmed while the message was read from it")
 
 // hasStandIn reports whether a message has a fake entry in place of a command (C16). raft's next
@@ -76,7 +93,8 @@ func hasStandIn(args *hraft.AppendEntriesRequest) bool {
 
 // limitCommit lets a message commit nothing beyond its own end (C16). raft's follower commits as
 // far as its log reaches, but only up to the message's end is that log known to be the leader's.
-// Later entries may be a former leader's, which never committed.
+// Later entries may be a former leader's, which never committed. No public issue of the library
+// is known for this.
 func limitCommit(args *hraft.AppendEntriesRequest) {
 	end := args.PrevLogEntry + uint64(len(args.Entries))
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, end)
@@ -181,8 +199,8 @@ type pipeline struct {
 // AppendEntries implements raft.AppendPipeline. If it blocks longer than the network timeout, it
 // closes the pipeline, and raft falls back to single calls.
 func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) (hraft.AppendFuture, error) {
-	if args.Term == p.t.aside.Load() {
-		return nil, errAside
+	if err := p.t.checkTerm(args.Term); err != nil {
+		return nil, err
 	}
 	if p.t.redundant(p.to, args) {
 		return nil, nil // raft takes the futures from Consumer

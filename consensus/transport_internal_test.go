@@ -44,8 +44,9 @@ func formerLeader(t *testing.T) (*hraft.Raft, hraft.ServerAddress) {
 // sender sends entries of the leader of term 2, which has committed all up to index 3.
 type sender func(previous uint64, entries ...*hraft.Log) error
 
-// inBothWays runs a test on a formerLeader, with single calls and with a pipeline.
-func inBothWays(t *testing.T, test func(t *testing.T, follower *hraft.Raft, send sender)) {
+// inBothWays runs a test on a formerLeader, with single calls and with a pipeline. The sending node
+// is in the given term by now.
+func inBothWays(t *testing.T, term uint64, test func(t *testing.T, follower *hraft.Raft, send sender)) {
 	for _, way := range []string{"call", "pipeline"} {
 		t.Run(way, func(t *testing.T) {
 			follower, address := formerLeader(t)
@@ -53,6 +54,7 @@ func inBothWays(t *testing.T, test func(t *testing.T, follower *hraft.Raft, send
 				NetworkTransport: loopbackTransport(t), life: t.Context(), timeout: time.Minute,
 				redundant: func(hraft.ServerID, *hraft.AppendEntriesRequest) bool { return false },
 				last:      func() (uint64, uint64) { return 3, 2 },
+				term:      func() uint64 { return term },
 			}
 			test(t, follower, func(previous uint64, entries ...*hraft.Log) error {
 				m := &hraft.AppendEntriesRequest{
@@ -81,7 +83,7 @@ func TestAFollowerCommitsOnlyWhatItSharesWithTheLeader(t *testing.T) {
 		entries  []*hraft.Log
 		commits  uint64
 	}{{1, nil, 1}, {1, []*hraft.Log{shared}, 2}, {2, nil, 2}, {2, []*hraft.Log{own}, 3}}
-	inBothWays(t, func(t *testing.T, follower *hraft.Raft, send sender) {
+	inBothWays(t, 2, func(t *testing.T, follower *hraft.Raft, send sender) {
 		for i, step := range steps {
 			if err := send(step.previous, step.entries...); err != nil {
 				t.Fatal(err)
@@ -100,8 +102,18 @@ func TestATrimmedEntryIsNotSent(t *testing.T) {
 	if err := trimmed.beforeFirst(3, 4, &entry); err != nil {
 		t.Fatal(err)
 	}
-	inBothWays(t, func(t *testing.T, follower *hraft.Raft, send sender) {
+	inBothWays(t, 2, func(t *testing.T, follower *hraft.Raft, send sender) {
 		if err := send(2, &entry); !errors.Is(err, errTrimmed) || follower.CommitIndex() != 0 {
+			t.Errorf("%v; it has committed entry %d", err, follower.CommitIndex())
+		}
+	})
+}
+
+// The leader of term 3 has replaced entry 3 after raft read entry 2 for this message (C19).
+func TestAMessageOfAFormerTermIsNotSent(t *testing.T) {
+	inBothWays(t, 3, func(t *testing.T, follower *hraft.Raft, send sender) {
+		err := send(2, &hraft.Log{Index: 3, Term: 3})
+		if !errors.Is(err, errFormerTerm) || follower.CommitIndex() != 0 {
 			t.Errorf("%v; it has committed entry %d", err, follower.CommitIndex())
 		}
 	})
