@@ -40,6 +40,7 @@ type leadership struct {
 	hire    func(context.Context) (staff, error)
 
 	examiner atomic.Pointer[examiner] // nil while this node does not lead
+	overdue  int                      // missed deadlines since its last epoch; only for expectEpoch
 
 	mu sync.Mutex // guards the fields below
 	staff
@@ -66,6 +67,7 @@ func (l *leadership) begin(term uint64) {
 	e := newExaminer(ctx, l.exams, term)
 	l.examiner.Store(e)
 	l.done.Go(e.run)
+	l.done.Go(func() { l.expectEpoch(ctx) })
 	l.done.Add(2)
 	go func() {
 		defer l.done.Done()
