@@ -57,6 +57,7 @@ type Facts struct {
 	Clones   *[]Clone   `json:"clones,omitempty"`
 
 	Fenced *[]FencedProcess `json:"fenced_processes,omitempty"`
+	Warned *[]WarnedProcess `json:"warned_processes,omitempty"`
 
 	Hosting *hosting.Report `json:"hosting,omitempty"`
 	Uptime  time.Duration   `json:"uptime_ns,omitempty"` // of the daemon

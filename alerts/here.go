@@ -20,6 +20,7 @@ func (h *Here) Judge(found []Finding) []Finding {
 	v.mounts(&h.Machine)
 	v.unstored(&h.Machine)
 	fencedProcesses(v, &h.Machine)
+	warnedProcesses(v, &h.Machine)
 	for i, text := range h.Waits {
 		v.add(Finding{Key: fmt.Sprintf("wait/%d", i+1), Level: Notice, Shown: true, Title: text})
 	}
@@ -30,7 +31,7 @@ func (h *Here) Judge(found []Finding) []Finding {
 		v.add(Finding{Key: "unwatched", Level: Notice, Shown: true, Title: h.Unwatched})
 	}
 	id := h.Machine.ID.String()
-	own := []string{"mount/" + id, "lost/" + id, unstoredKey + id, fencedKey + id}
+	own := []string{"mount/" + id, "lost/" + id, unstoredKey + id, fencedKey + id, warnedKey + id}
 	found = slices.DeleteFunc(slices.Clone(found), func(f Finding) bool { return slices.Contains(own, f.Key) })
 	return append(v.found, found...)
 }

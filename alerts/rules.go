@@ -95,6 +95,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 		v.mounts(m)
 		v.unstored(m)
 		fencedProcesses(v, m)
+		warnedProcesses(v, m)
 	}
 	v.disks()
 	v.waitingFiles()

@@ -19,6 +19,7 @@ func (v *view) laptop(m *Machine) {
 		v.mounts(m)
 		v.unstored(m)
 		fencedProcesses(v, m)
+		warnedProcesses(v, m)
 	} else {
 		kinds = append(kinds, "mount", "lost", "unstored", "fenced")
 	}

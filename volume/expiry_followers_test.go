@@ -3,10 +3,12 @@ package volume_test
 import (
 	"fmt"
 	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/mount/fence"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/volume"
 )
@@ -31,6 +33,35 @@ func TestALateMarkerFails(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		kindIs(s.T, s.mkdir(as(next), s.a, "done"), honeyant.Unavailable)
 		s.fenced(false, next)
+	})
+}
+
+func TestAFollowerIsListedBeforeAndAfterItsError(t *testing.T) {
+	withSilence(t, "", func(s *silence) {
+		listed := func(want ...fence.Warned) {
+			s.Helper()
+			if got := volume.WarnedProcesses(s.a); !slices.Equal(got, want) {
+				s.Errorf("got %+v, want %+v", got, want)
+			}
+		}
+		sc, job := s.produce()
+		s.unlock(job)
+		closeFile(s, job.File)
+		sc.endCommand()
+		listed()
+		s.loses(job, 5*time.Second)
+		time.Sleep(5 * time.Minute)
+		shell := fence.Warned{ID: uint32(sc.shell.Process.Pid), Command: "sh"}
+		listed(shell)
+		if got := volume.FencedProcesses(s.a); len(got) > 0 { // a service would be restarted
+			s.Errorf("fenced: %+v", got)
+		}
+		kindIs(s.T, s.mkdir(as(sc.shell.Process.Pid), s.a, "done"), honeyant.Unavailable)
+		shell.Failed = true
+		sc.end()
+		listed(shell)
+		time.Sleep(time.Hour)
+		listed()
 	})
 }
 

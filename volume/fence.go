@@ -154,3 +154,12 @@ func FencedProcesses(v *Volume) []fence.Process {
 	}
 	return all
 }
+
+// WarnedProcesses lists the processes that get, or have got, one error for a lost file. v may be
+// nil.
+func WarnedProcesses(v *Volume) []fence.Warned {
+	if v == nil {
+		return nil
+	}
+	return v.fences.Warned()
+}

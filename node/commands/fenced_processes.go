@@ -17,8 +17,9 @@ import (
 // shownFenced bounds the size of a machine's facts.
 const shownFenced = 200
 
-// addFenced adds the fenced processes to this machine's facts. v may be nil.
+// addFenced adds the fenced and the warned processes to this machine's facts. v may be nil.
 func (lo *losses) addFenced(ctx context.Context, v *volume.Volume, f *alerts.Facts) {
+	addWarned(v, f)
 	all := volume.FencedProcesses(v)
 	if len(all) == 0 {
 		return
@@ -34,6 +35,22 @@ func (lo *losses) addFenced(ctx context.Context, v *volume.Volume, f *alerts.Fac
 		list = append(list, one)
 	}
 	f.Fenced = &list
+}
+
+func addWarned(v *volume.Volume, f *alerts.Facts) {
+	all := volume.WarnedProcesses(v)
+	if len(all) == 0 {
+		return
+	}
+	var list []alerts.WarnedProcess
+	for _, p := range all[:min(len(all), shownFenced)] {
+		one := alerts.WarnedProcess{PID: p.ID, Command: p.Command, Failed: p.Failed}
+		if !p.Failed { // otherwise the ID may be another process's by now
+			one.Unit = unitOfProcess(p.ID)
+		}
+		list = append(list, one)
+	}
+	f.Warned = &list
 }
 
 // unitOfProcess returns the service of systemd that runs a process, or "".

@@ -55,6 +55,9 @@ func newFamily(head *ancestry, since, seen uint64) *family {
 	return &family{head: head, since: since, seen: seen, elders: childrenBefore(head.id, seen)}
 }
 
+// over reports whether a brief warning has run out.
+func (f *family) over() bool { return f.brief && time.Now().After(f.until) }
+
 // add enters a family, and widens it by one with the same head.
 func (all Followers) add(f *family) {
 	if known := all[f.head.id]; known != nil {
@@ -87,6 +90,7 @@ type warnings struct {
 	any atomic.Bool
 	mu  sync.Mutex
 	due Followers
+	got []told // the processes whose change has failed, the latest last
 }
 
 // Warn makes the next change of each family fail. Hold no lock.
@@ -148,7 +152,11 @@ func (t *Table) TakeWarning(thread uint32) bool {
 	}
 	p := t.families.of(thread, maxAncestors)
 	t.passWarnings(p.related)
-	return t.endWarning(p)
+	if !t.endWarning(p) {
+		return false
+	}
+	t.warnings.noteTold(p)
+	return true
 }
 
 // Told notes that a fence has refused a thread's call, which is warning enough. Hold no lock.
@@ -171,7 +179,7 @@ func (t *Table) endWarning(p *ancestry) bool {
 	w := &t.warnings
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	maps.DeleteFunc(w.due, func(_ uint32, f *family) bool { return f.brief && time.Now().After(f.until) })
+	maps.DeleteFunc(w.due, func(_ uint32, f *family) bool { return f.over() })
 	f := w.due.of(author{process: p, number: t.changes.Load()})
 	if f != nil {
 		delete(w.due, f.head.id)
