@@ -48,6 +48,7 @@ type Host struct {
 	stores   int // as configured
 	node     atomic.Pointer[node.Node]
 	dead     atomic.Bool
+	pause    pause
 
 	handshakes atomic.Int64
 }
@@ -120,7 +121,7 @@ func (h *Host) parts() node.Parts {
 		},
 		Disk:     h.store,
 		Cache:    func(string) (disk.FS, error) { return disk.NewMemory(0), nil },
-		FS:       h.Disk.Files(),
+		FS:       h.pause.files(h.Disk.Files()),
 		Buckets:  h.c.o.Buckets,
 		JobCalls: h.c.o.JobCalls,
 		Clock:    func() time.Duration { return 0 }, // only fake time ends leases, however slow the machine
@@ -272,7 +273,7 @@ func (n *network) Dial(ctx context.Context, addr string, to honeyant.NodeID, p r
 	if err := n.host.c.distances.handshake(ctx, n.host.ID, to); err != nil {
 		return nil, err
 	}
-	return n.host.c.ports.dial(ctx, n.host.ID, to, func() (rpc.Conn, error) { return n.rpcNode.Dial(ctx, addr, to, p) })
+	return n.host.c.ports.dial(ctx, n.host.ID, to, func() (rpc.Conn, error) { return n.host.pause.conn(n.rpcNode.Dial(ctx, addr, to, p)) })
 }
 
 // Listen implements rpc.Network.
@@ -292,7 +293,7 @@ func (l *listener) Accept() (rpc.Conn, error) {
 		conn, err := l.Listener.Accept()
 		l.host.handshakes.Add(1)
 		if err != nil || conn.Peer() == 0 || l.id.Authorize(conn.Peer()) == nil {
-			return conn, err
+			return l.host.pause.conn(conn, err)
 		}
 		conn.Close()
 	}
