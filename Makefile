@@ -169,7 +169,7 @@ ci: ## 50 min | what a change must pass: lint, desk, race-core and the three abo
 	.ci/run
 
 # It first checks that this machine has all that the tests need.
-all-tests = lint desk lint-scripts lint-workflows xterm-check test test-more test-bulk race-core race test-root test-long upgrade crash cluster fuzz \
+all-tests = lint desk lint-scripts lint-workflows xterm-check test test-more test-bulk race-core race test-root test-long upgrade shuffle crash cluster fuzz \
   fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years \
   differential order torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases survival deploys greed walls tutorial guides lifetime buckets object-lock \
   gateway gateway-tools gateway-soak applications webdav doors minio doors-limits browser drive release-check \
@@ -269,6 +269,20 @@ race-core: ## 27 min | the part of it for CI: packages whose goroutines share st
 test-bulk: ## 2 min | the tests that race-core leaves out, without the race detector
 	@bulk=$(call with-test,$(PACKAGES),$(BULK_TESTS)); \
 	  [ -z "$$bulk" ] || $(SHORT) -run '^$(BULK_TESTS)' $(TESTFLAGS) $$bulk
+
+# Chance decides which goroutine runs next, and where one is preempted in raft and consensus.
+# It makes SHUFFLES runs, with the seeds from SEED on, or from a new one. It takes TESTFLAGS.
+SHUFFLES ?= 300
+preempted = -l -dwarf=false -c=1 -d=maymorestack=runtime.shufflePreempt
+shuffle: GOFLAGS += -vet=off '-toolexec=env GOGC=400' '-gcflags=all=-l -dwarf=false -c=1'
+shuffle: ## minutes | the tests of consensus under a scheduler that shuffles goroutines
+	$(GO) run ./internal/testing/shuffle bin/shuffle
+	$(GO) test -c -o bin/shuffle/consensus -overlay bin/shuffle/overlay.json -ldflags=-s \
+	  -gcflags 'github.com/hashicorp/raft=$(preempted)' -gcflags './consensus=$(preempted)' ./consensus
+	@cd consensus; first=$(or $(SEED),$$((RANDOM * 32768 + RANDOM))); \
+	for ((seed = first; seed < first + $(SHUFFLES); seed++)); do echo "seed $$seed"; \
+	  GOMAXPROCS=1 HONEYANT_SEED=$$seed ../bin/shuffle/consensus -test.short -test.timeout $(PATIENCE) $(TESTFLAGS) || \
+	    { echo "Seed $$seed has failed. doc/internals/testing.md says how to repeat that." >&2; exit 1; }; done
 
 crash: ## minutes | power cuts: drop what was not synced, reopen, check; many seeds
 	$(TEST) -run 'Crash|Power|Recover' ./...

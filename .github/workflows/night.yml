@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix: # long tests that need only Debian's packages
-        target: [ci, vulncheck, test-long, race, crash, fuzz, cluster, promises, years, model, torture, hiccups, failover, differential, edges, gateway, upgrade,
+        target: [ci, vulncheck, test-long, race, shuffle, crash, fuzz, cluster, promises, years, model, torture, hiccups, failover, differential, edges, gateway, upgrade,
           order, systemd, survival, databases, tutorial, guides, browser, drive]
     runs-on: ubuntu-latest
     timeout-minutes: 300
