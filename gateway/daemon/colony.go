@@ -37,8 +37,6 @@ const (
 	startPatience = 2 * time.Second
 	// listDeadline bounds one reading of the colony's sites.
 	listDeadline = 15 * time.Second
-	// watchDeadline bounds a long poll, which the daemon ends after a minute.
-	watchDeadline = 75 * time.Second
 )
 
 // siteList is what the colony wants served, and where this machine has mounted it.
@@ -98,7 +96,7 @@ func (f *follower) start(ctx context.Context) error {
 		stored := f.restore()
 		f.listed.Store(&stored.siteList)
 		earlier = f.resolve(siteList{Mount: stored.Mount, Entries: slices.Concat(stored.Entries, stored.Earlier)})
-		f.fetch(ctx, startPatience)
+		_ = f.fetch(ctx, startPatience) // then the stored list counts
 	}
 	f.obey(ctx)
 	own, err := f.d.Source.snapshot(f.parts != nil)
@@ -126,8 +124,10 @@ func (f *follower) obey(ctx context.Context) {
 	case allowed && f.parts == nil:
 		ctx, f.endParts = context.WithCancel(ctx)
 		f.parts, f.applied = startParts(ctx, f), nil
-		go f.watch(ctx, registry.Sites)
-		go f.watch(ctx, registry.Services)
+		read := func(ctx context.Context) error { return f.fetch(ctx, listDeadline) }
+		go f.registry.Follow(ctx, registry.Sites, read, nil)
+		go f.registry.Follow(ctx, registry.Services, read, nil)
+		go f.awaitMount(ctx)
 	case !allowed && f.parts != nil:
 		f.close()
 		f.deleteCopy() // nothing keeps it current now, and the sites stay if the next load fails
@@ -207,31 +207,15 @@ func (f *follower) step(ctx, whole context.Context) {
 	}
 }
 
-// watch keeps listed current until ctx ends.
-func (f *follower) watch(ctx context.Context, prefix string) {
-	var seen uint64
-	for ctx.Err() == nil {
-		limit := watchDeadline
-		if !f.fetch(ctx, listDeadline) {
-			_ = wait.For(ctx, consentPace) // the loop sees the end
-			continue
-		}
-		if f.listed.Load().Mount == "" { // no watch tells of a new mount
-			limit = consentPace
-		}
-		poll, cancel := context.WithTimeout(ctx, limit)
-		stamp, err := f.registry.Watch(poll, prefix, seen)
-		if err == nil {
-			seen = stamp
-		} else {
-			_ = wait.For(poll, time.Second)
-		}
-		cancel()
+// awaitMount asks until the colony is mounted, since the registry does not tell of that.
+func (f *follower) awaitMount(ctx context.Context) {
+	for wait.For(ctx, consentPace) == nil && f.listed.Load().Mount == "" {
+		_ = f.fetch(ctx, listDeadline) // the next round tries again
 	}
 }
 
-// fetch reads the colony's sites, and reports whether the colony has answered.
-func (f *follower) fetch(ctx context.Context, limit time.Duration) bool {
+// fetch reads the colony's sites.
+func (f *follower) fetch(ctx context.Context, limit time.Duration) error {
 	f.fetching.Lock()
 	defer f.fetching.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -239,25 +223,29 @@ func (f *follower) fetch(ctx context.Context, limit time.Duration) bool {
 	was := f.listed.Load()
 	entries, err := f.registry.List(ctx, registry.Sites)
 	if err != nil {
-		return false
+		return err
 	}
 	mounts, err := f.daemon.MountPoints(ctx)
 	if err != nil {
-		return false
+		return err
 	}
 	services, err := f.fetchServices(ctx, was.Services)
 	if err != nil {
-		return false
+		return err
 	}
 	now := &siteList{chooseMount(mounts, was.Mount), entries, services}
 	same := func(a, b registry.Entry) bool {
 		return a.Key == b.Key && a.Version == b.Version && bytes.Equal(a.Value, b.Value)
 	}
 	if now.Mount == was.Mount && slices.EqualFunc(now.Entries, was.Entries, same) && slices.Equal(services, was.Services) {
-		return true
+		return nil
 	}
 	defer wait.Wake(f.wake)
-	return f.listed.CompareAndSwap(was, now)
+	stored := f.listed.CompareAndSwap(was, now)
+	if !stored {
+		return errors.New("the machine's consent has changed meanwhile")
+	}
+	return nil
 }
 
 // chooseMount keeps the last mount point while it is configured, and while a daemon that has just

@@ -19,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant/gateway/users"
 	"github.com/honeyant/honeyant/internal/records/accounts"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -27,9 +26,7 @@ const (
 	callDeadline = 15 * time.Second
 	// copyDeadline is how long a start waits for the colony before it uses the copy.
 	copyDeadline = 2 * time.Second
-	// watchDeadline bounds a long poll, which the colony ends after a minute.
-	watchDeadline = time.Minute + callDeadline
-	retryPause    = time.Second
+	retryPause   = time.Second
 )
 
 type usersCopy struct {
@@ -55,28 +52,17 @@ func (u *usersCopy) follow(ctx context.Context) {
 	answered := sync.OnceFunc(func() { close(u.answered) })
 	defer answered()
 	defer time.AfterFunc(callDeadline, answered).Stop()
-	var seen uint64
-	for failing := false; ctx.Err() == nil; {
+	read := func(ctx context.Context) error {
 		err := u.fetch(ctx)
 		asked()
 		if err == nil {
 			answered()
-			seen, err = u.awaitChange(ctx, seen)
 		}
-		if err != nil && !failing && ctx.Err() == nil {
-			u.log.Warn("the colony's users cannot be followed; the last known ones count", "code", string(code.ColonyDown), "error", err.Error())
-		}
-		failing = err != nil
-		if failing {
-			_ = wait.For(ctx, retryPause) // the loop sees the end too
-		}
+		return err
 	}
-}
-
-func (u *usersCopy) awaitChange(ctx context.Context, seen uint64) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, watchDeadline)
-	defer cancel()
-	return u.registry.Watch(ctx, accounts.Prefix, seen)
+	u.registry.Follow(ctx, accounts.Prefix, read, func(err error) {
+		u.log.Warn("the colony's users cannot be followed; the last known ones count", "code", string(code.ColonyDown), "error", err.Error())
+	})
 }
 
 func (u *usersCopy) fetch(ctx context.Context) error {

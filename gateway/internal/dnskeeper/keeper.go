@@ -23,8 +23,6 @@ const (
 	// machinePace stretches that in a large colony, where each gateway asks all machines.
 	machinePace    = 100 * time.Millisecond
 	surveyDeadline = 10 * time.Second
-	// watchDeadline bounds a long poll, which the daemon ends after a minute.
-	watchDeadline = 75 * time.Second
 )
 
 // Keeper is one gateway's part. It is safe for concurrent use.
@@ -85,32 +83,23 @@ func (k *Keeper) change(f func()) {
 
 // run keeps the records with whichever provider the registry has.
 func (k *Keeper) run(ctx context.Context) {
-	var stamp, running uint64
+	var running uint64
+	var known bool
 	stop := func() {}
-	defer func() { stop() }()
-	for ctx.Err() == nil {
-		limited, cancel := context.WithTimeout(ctx, watchDeadline)
-		next, err := k.registry.Watch(limited, hosting.DNSProviderKey, stamp)
-		var p hosting.DNSProvider
-		version := running
-		if err == nil && next != stamp {
-			p, version, err = hosting.LoadDNSProvider(limited, k.registry)
+	k.registry.Follow(ctx, hosting.DNSProviderKey, func(ctx context.Context) error {
+		limited, cancel := context.WithTimeout(ctx, surveyDeadline)
+		defer cancel()
+		p, version, err := hosting.LoadDNSProvider(limited, k.registry)
+		if err != nil || known && version == running {
+			return err
 		}
-		cancel()
-		if err != nil {
-			_ = wait.For(ctx, surveyPace) // the loop sees the end
-			continue
-		}
-		if next != stamp {
-			k.names.hold(version != 0)
-		}
-		stamp = next
-		if version != running {
-			stop()
-			running = version
-			stop = k.begin(ctx, p, version)
-		}
-	}
+		k.names.hold(version != 0)
+		stop()
+		known, running = true, version
+		stop = k.begin(ctx, p, version)
+		return nil
+	}, nil)
+	stop()
 }
 
 func (k *Keeper) begin(ctx context.Context, p hosting.DNSProvider, version uint64) (stop func()) {

@@ -25,7 +25,6 @@ import (
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // retryPace is the time between two tries of what has failed.
@@ -96,22 +95,13 @@ func (k *Keeper) forgetEarlierBoot() {
 }
 
 func (k *Keeper) follow(whole, period context.Context) {
-	for seen := uint64(0); period.Err() == nil; {
-		stamp, err := k.Colony.Watch(period, registry.Sites, seen)
-		if err == nil && stamp == seen {
-			continue
-		}
-		var all map[string]wanted
+	k.Colony.Follow(period, registry.Sites, func(period context.Context) error {
+		all, err := list(period, k.Colony)
 		if err == nil {
-			all, err = list(period, k.Colony)
+			k.keep(whole, all)
 		}
-		if err != nil {
-			_ = wait.For(period, retryPace) // the loop sees the end
-			continue
-		}
-		seen = stamp
-		k.keep(whole, all)
-	}
+		return err
+	}, nil)
 }
 
 // list returns the applications that have a site. The leader stores their sites one by one, so the

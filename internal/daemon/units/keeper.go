@@ -25,7 +25,7 @@ import (
 const (
 	// silence is how long a runner's report counts, and how long a new unit has for its first.
 	silence = 3*hosting.ServiceReportPace + 5*time.Second
-	// keepPace is the time between rounds while there are services, and between failed calls.
+	// keepPace is the time between rounds while there are services.
 	keepPace = 3 * time.Second
 )
 
@@ -92,26 +92,18 @@ func (k *Keeper) Run(ctx context.Context, colony registry.Client) {
 
 // follow sends each new list of the definitions.
 func (k *Keeper) follow(ctx context.Context, colony registry.Client, lists chan<- []definition) {
-	for seen := uint64(0); ctx.Err() == nil; {
-		stamp, err := colony.Watch(ctx, registry.Services, seen)
-		if err == nil && stamp == seen {
-			continue
-		}
-		var all []definition
-		if err == nil {
-			all, err = list(ctx, colony)
-		}
+	read := func(ctx context.Context) error {
+		all, err := list(ctx, colony)
 		if err != nil {
-			k.log.Debug("cannot read the colony's services", "error", err)
-			_ = wait.For(ctx, keepPace) // the loop ends with ctx
-			continue
+			return err
 		}
 		select {
 		case lists <- all:
-			seen = stamp
 		case <-ctx.Done():
 		}
+		return nil
 	}
+	colony.Follow(ctx, registry.Services, read, func(err error) { k.log.Debug("cannot read the colony's services", "error", err) })
 }
 
 func list(ctx context.Context, colony registry.Client) (all []definition, _ error) {

@@ -24,10 +24,9 @@ import (
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
-// poolPace is how soon a pool follows a change of the machine's PHP or of its consent.
+// poolPace is how soon a pool follows a change of the machine's PHP.
 const poolPace = 10 * time.Second
 
 const poolUnitText = unitMark + ` To change it: systemctl edit honeyant-php@.service
@@ -95,56 +94,63 @@ func NewPools(systemd *Systemd) *Pools {
 
 // Run returns when ctx ends, and leaves the pools running.
 func (p *Pools) Run(ctx context.Context, reporter *hosting.Reporter, colony registry.Client, log *slog.Logger) {
+	for ctx.Err() == nil {
+		consent, changed := reporter.Consent()
+		period, cancel := context.WithCancel(ctx)
+		lists := make(chan poolList, 1)
+		var follower sync.WaitGroup
+		if consent.Sites {
+			_ = os.MkdirAll(p.dir, 0o700) // keep reports what follows
+			read := func(ctx context.Context) error { return sendPools(ctx, colony, lists) }
+			follower.Go(func() { colony.Follow(period, registry.Sites, read, nil) })
+		} else {
+			lists <- poolList{}
+		}
+		p.keepUntil(ctx, changed, lists, log)
+		cancel()
+		follower.Wait()
+	}
+}
+
+// keepUntil does nothing before the first list, and returns when the consent changes.
+func (p *Pools) keepUntil(ctx context.Context, changed <-chan struct{}, lists <-chan poolList, log *slog.Logger) {
 	var wanted poolList
-	keep := func() {
+	var again <-chan time.Time
+	for {
+		select {
+		case wanted = <-lists:
+		case <-again:
+		case <-changed:
+			return
+		case <-ctx.Done():
+			return
+		}
 		p.mu.Lock()
-		defer p.mu.Unlock()
 		p.held = wanted.held
 		err := p.keep(ctx, wanted.ids)
+		p.mu.Unlock()
 		if err != nil && ctx.Err() == nil {
 			log.Warn("cannot update the PHP pools of the colony's sites", "error", err)
 		}
-	}
-	for ctx.Err() == nil {
-		consent, changed := reporter.Consent()
-		if consent.Sites {
-			_ = os.MkdirAll(p.dir, 0o700) // keep reports what follows
-			wanted.await(ctx, colony)
-			if wanted.stamp != 0 {
-				keep()
-			}
-			continue
-		}
-		wanted = poolList{}
-		keep()
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		again = nil
+		if err != nil || len(wanted.ids)+len(wanted.held) > 0 {
+			again = time.After(poolPace)
 		}
 	}
 }
 
 // poolList has the users of the colony's PHP sites.
 type poolList struct {
-	stamp uint64 // 0 until they are known
-	ids   []uint32
-	held  []uint32 // those of applications
+	ids  []uint32
+	held []uint32 // those of applications
 }
 
-// await returns after a change, or after poolPace.
-func (l *poolList) await(ctx context.Context, colony registry.Client) {
-	period, cancel := context.WithTimeout(ctx, poolPace)
-	defer cancel()
-	stamp, err := colony.Watch(period, registry.Sites, l.stamp)
-	var entries []registry.Entry
-	if err == nil {
-		entries, err = colony.List(period, registry.Sites)
-	}
+func sendPools(ctx context.Context, colony registry.Client, lists chan<- poolList) error {
+	entries, err := colony.List(ctx, registry.Sites)
 	if err != nil {
-		_ = wait.For(period, keepPace) // the caller looks at ctx
-		return
+		return err
 	}
-	*l = poolList{stamp: stamp}
+	var l poolList
 	for _, e := range entries {
 		var s hosting.Site
 		err := json.Unmarshal(e.Value, &s)
@@ -156,6 +162,11 @@ func (l *poolList) await(ctx context.Context, colony registry.Client) {
 			l.ids = append(l.ids, s.UID)
 		}
 	}
+	select {
+	case lists <- l:
+	case <-ctx.Done():
+	}
+	return nil
 }
 
 func (p *Pools) file(id uint32, kind string) string { return fmt.Sprintf("%s/%d.%s", p.dir, id, kind) }

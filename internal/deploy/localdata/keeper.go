@@ -19,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/servicedata"
-	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // checkPace is the time between checks while the record stays the same.
@@ -93,7 +92,7 @@ func (k *Keeper) open(ctx context.Context, def *hosting.Service) (err error) {
 	if err := k.refresh(ctx); err != nil {
 		return err
 	}
-	go k.follow(ctx)
+	go registry.Client{Call: k.Call}.Follow(ctx, servicedata.Key(k.Path), k.refresh, nil)
 	return nil
 }
 
@@ -109,20 +108,6 @@ func (k *Keeper) refresh(ctx context.Context) error {
 		if stored {
 			return nil
 		}
-	}
-}
-
-func (k *Keeper) follow(ctx context.Context) {
-	for seen := uint64(0); ctx.Err() == nil; {
-		stamp, err := registry.Client{Call: k.Call}.Watch(ctx, servicedata.Key(k.Path), seen)
-		if err == nil && stamp != seen {
-			err = k.refresh(ctx)
-		}
-		if err != nil {
-			_ = wait.For(ctx, retryPace) // the loop ends with ctx
-			continue
-		}
-		seen = stamp
 	}
 }
 

@@ -122,26 +122,14 @@ func (s *Standby) load(ctx context.Context) (*hosting.Service, uint64, error) {
 // watchDefinition stops nothing while the colony does not answer. The runner decides that.
 func (s *Standby) watchDefinition(ctx context.Context, release hosting.Release, version uint64, stop func(error)) {
 	key := hosting.ServiceKey(s.Path)
-	var seen uint64
-	for ctx.Err() == nil {
-		stamp, err := s.Registry.Watch(ctx, key, seen)
-		if err == nil && stamp == seen {
-			continue
-		}
-		var e registry.Entry
-		if err == nil {
-			e, err = s.Registry.Get(ctx, key)
-		}
-		switch {
-		case err != nil:
-			_ = wait.For(ctx, lookPace) // the loop ends with ctx
-		case e.Version != version:
+	s.Registry.Follow(ctx, key, func(ctx context.Context) error {
+		e, err := s.Registry.Get(ctx, key)
+		if err == nil && e.Version != version {
 			gates.AwaitDrain(ctx, s.Registry, release, e)
 			stop(errChanged)
-		default:
-			seen = stamp
 		}
-	}
+		return err
+	}, nil)
 }
 
 // watchConsent is apart from look, which may wait for the mount.
