@@ -110,6 +110,30 @@ func TestMakeTestAllRunsEveryTest(t *testing.T) {
 	}
 }
 
+// A suite that nothing runs soon stops working.
+func TestEachSuiteRunsInCIOrAtNight(t *testing.T) {
+	find := func(pattern, file string) (words []string) {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(pattern).FindAllSubmatch(text, -1) {
+			words = append(words, regexp.MustCompile(`[\w-]+`).FindAllString(string(m[1]), -1)...)
+		}
+		return words
+	}
+	running := slices.Concat(find(`(?m)^[^#\n]*\brun ([a-z-]+)`, ".ci/run"), find(`(?s)target: \[(.*?)\]`, ".github/workflows/night.yml"))
+	suites := find(`(?s)\nall-tests = (.*?[^\\])\n`, "Makefile")
+	if len(suites) == 0 {
+		t.Fatal("the Makefile lists no suites")
+	}
+	for _, suite := range suites {
+		if !slices.Contains(running, suite) {
+			t.Errorf("nothing runs make %s: add it to .ci/run or to .github/workflows/night.yml", suite)
+		}
+	}
+}
+
 func TestMakeTestAllBeginsOnlyWithAllThatItNeeds(t *testing.T) {
 	const began = "a-suite-began"
 	dir := t.TempDir()

@@ -10,9 +10,12 @@ jobs:
   test:
     strategy:
       fail-fast: false
-      matrix: # long tests that need only Debian's packages
-        target: [ci, vulncheck, test-long, race, shuffle, crash, fuzz, cluster, promises, years, model, torture, hiccups, failover, differential, edges, gateway, upgrade,
-          order, systemd, survival, databases, tutorial, guides, browser, drive]
+      matrix: # each target of make test-all that make ci does not run at its full length
+        target: [ci, vulncheck, test-long, race, shuffle, crash, fuzz, cluster, promises, years, model, torture, hiccups, failover, differential,
+          edges, gateway, upgrade, order, systemd, survival, databases, tutorial, guides, browser, drive, lint-workflows, xterm-check, fuse,
+          jobs, mix, entries, kills, kernels, nfs, programs, pjdfstest, safeguards, torture-kernel, refill, mixed, recipes, compose,
+          container, container-lifetime, week, deploys, greed, lifetime, buckets, object-lock, gateway-tools, gateway-soak, applications,
+          webdav, doors, minio, doors-limits, release-check, inotify-kernel, csi-sanity, kubernetes]
     runs-on: ubuntu-latest
     timeout-minutes: 300
     container:
@@ -29,4 +32,7 @@ jobs:
         with: {fetch-depth: 0, persist-credentials: false}
       - run: git config --system --add safe.directory "$PWD"
       - run: apt-get update && make "packages-$TARGET" | xargs -r apt-get install -y --no-install-recommends
+      - uses: mamba-org/setup-micromamba@v2
+        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
+      - run: .ci/tools "$TARGET"
       - run: make "$TARGET"
