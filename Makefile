@@ -171,7 +171,7 @@ ci: ## 50 min | what a change must pass: lint, desk, race-core and the three abo
 # It first checks that this machine has all that the tests need.
 all-tests = lint desk lint-scripts lint-workflows xterm-check test test-more test-bulk race-core race test-root test-long upgrade shuffle crash cluster fuzz \
   fuse promises jobs mix entries kills kernels nfs programs pjdfstest model safeguards years \
-  differential order torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases survival deploys greed walls tutorial guides lifetime buckets object-lock \
+  differential order torture-kernel hiccups failover refill systemd mixed recipes compose container container-lifetime databases survival week deploys greed walls tutorial guides lifetime buckets object-lock \
   gateway gateway-tools gateway-soak applications webdav doors minio doors-limits browser drive release-check \
   inotify-kernel csi-sanity kubernetes
 test-all.needs = $(call needs-of,$(all-tests) torture)
@@ -217,7 +217,7 @@ PYTHON_LINT ?= ruff check --no-cache --extend-select ANN
 lint-scripts.needs = git-history ruff npx
 lint-scripts.packages = shellcheck
 lint-scripts: ## 6 s | new shell, Python and JavaScript files
-	$(call new-files,'*.sh') | xargs -0 shellcheck .ci/run
+	$(call new-files,'*.sh') | xargs -0 shellcheck .ci/run .ci/tools
 	$(call new-files,'*.py') | xargs -0r $(PYTHON_LINT)
 	$(call new-files,'*.js' ':!*.min.js') | xargs -0r $(ESLINT)
 
@@ -562,6 +562,14 @@ deploys: build ## minutes | Gitea, Node-RED and WordPress: deploys, rollbacks an
 	test/systemd/programs.sh $(CURDIR)/bin/deploys
 	HONEYANT_SYSTEMD=deploys HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 3h -run TestDeploys \
 	  ./test/systemd -rounds='$(ROUNDS)' -apps='$(APPS)' $(TESTFLAGS)
+
+# ROUNDS='writers|life' selects rounds, and STEPS says how long they are. It takes SEED and PROGRAM.
+week.needs = $(mounting)
+week.packages = $(survival.packages) git php-fpm python3
+week: build ## minutes | a developer's deploys and rollbacks must cost a visitor nothing
+	test/docker/unpack.sh $(DOCKER)
+	HONEYANT_SYSTEMD=week HONEYANT_TEST_DOCKER=$(DOCKER) $(SEED:%=HONEYANT_SEED=%) $(TEST) -count=1 -v -timeout 2h -run TestWeek \
+	  ./test/systemd -rounds='$(ROUNDS)' -steps=$(or $(STEPS),12) -programs=$(abspath $(dir $(PROGRAM)))
 
 walls.needs = $(mounting)
 walls.packages = $(survival.packages) php-fpm procps

@@ -1,0 +1,200 @@
+// The wiring between a command, the leader and a machine is where a user or a variable gets lost.
+// So an application says itself as whom it runs, with what, and which data it has.
+//
+// Invariant: whenever it answers, its rows and its files are of one moment.
+
+package systemd_test
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/honeyant/honeyant/admin"
+	records "github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry"
+)
+
+// diaryServer writes each entry to its database and to a file. As a job, it only notes who it is.
+const diaryServer = `import http.server, os, subprocess, sys
+RELEASE = open("release").read()
+if RELEASE == "bad":
+    sys.exit("this release cannot start")
+def who():
+    return " ".join([RELEASE, "root" if os.getuid() == 0 else "own-user", os.environ.get("GREETING", "-"), os.environ.get("DB_DATABASE", "-")])
+def sql(text):
+    return subprocess.check_output(["psql", os.environ["DATABASE_URL"], "-qAtc", text], text=True).split()
+def append(name, text):
+    with open(name, "a") as f:
+        f.write(text); f.flush(); os.fsync(f.fileno())
+if sys.argv[1:]:
+    sys.exit(append("job", who()))
+sql("create table if not exists entries (what text)"); append("entries", "")
+class Diary(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        if self.path.startswith("/add/"):
+            sql("insert into entries values ('%s')" % self.path[5:]); append("entries", self.path[5:] + " ")
+        text = who()
+        if self.path == "/entries":
+            text = " ".join(sql("select * from entries order by 1")) + "|" + open("entries").read().strip()
+        if self.path == "/job":
+            text = open("job").read()
+        self.send_response(200); self.end_headers(); self.wfile.write(text.encode())
+    do_HEAD = do_GET
+    def log_message(*_): pass
+http.server.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Diary).serve_forever()
+`
+
+// life is that application's.
+type life struct {
+	*week
+	database string
+	entries  []string
+	written  int
+}
+
+func (w *week) liveALife() {
+	l := &life{week: w}
+	l.begin()
+	l.update("two")
+	l.is("two", "hello")
+	l.failToUpdate()
+	l.is("two", "hello")
+
+	w.does("echo GREETING=bye | honeyant app env diary --file -")
+	l.is("two", "bye")
+	w.does("honeyant app job add diary note --schedule @yearly -- python3 server.py job; honeyant app job run diary note")
+	w.shows("diary.test/job", "two own-user bye "+l.database)
+	l.write()
+	w.does("honeyant app rollback diary")
+	l.is("two", "hello")
+
+	before := l.updateAndWrite("three")
+	w.does("honeyant app rollback diary --data")
+	l.entries = before
+	l.is("two", "hello")
+
+	l.cutDeploys()
+	l.cutRollbacks()
+	w.does("honeyant app rm diary")
+}
+
+func (l *life) begin() {
+	l.save("diary/server.py", diaryServer)
+	l.save("diary/release", "one")
+	l.save("diary.env", "GREETING=hello\nPORT=3000\nDATABASE_URL=sqlite:///dev.db\nDB_DATABASE=${DB_NAME}\n")
+	said := l.does("honeyant deploy diary --site diary.test --internal --port 8081 --db postgres --env-file diary.env -- python3 server.py")
+	if !strings.Contains(said, "PORT") || !strings.Contains(said, "DATABASE_URL") {
+		l.t.Error("the deploy does not say that its flags win over the file")
+	}
+	l.database = strings.TrimSpace(l.desk().mustType("honeyant app env diary --show DB_NAME"))
+	l.is("one", "hello")
+	l.write()
+}
+
+func (l *life) is(release, greeting string) {
+	l.t.Helper()
+	l.shows("diary.test/", release+" own-user "+greeting+" "+l.database)
+	l.shows("diary.test/entries", l.listed(l.entries))
+}
+
+func (l *life) listed(entries []string) string {
+	return strings.Join(entries, " ") + "|" + strings.Join(entries, " ")
+}
+
+func (l *life) write() {
+	l.written++
+	what := fmt.Sprintf("entry%03d", l.written)
+	l.page("diary.test/")
+	if _, ok := l.fetch("diary.test/add/" + what); !ok {
+		l.t.Fatalf("the diary does not take %s", what)
+	}
+	l.entries = append(l.entries, what)
+}
+
+func (l *life) update(release string) {
+	l.save("diary/release", release)
+	l.insists("honeyant deploy diary --name diary --site diary.test --internal")
+}
+
+// updateAndWrite returns the entries from before the update.
+func (l *life) updateAndWrite(release string) (before []string) {
+	before = l.entries[:len(l.entries):len(l.entries)]
+	l.update(release)
+	l.write()
+	return before
+}
+
+func (l *life) failToUpdate() {
+	l.save("diary/release", "bad")
+	said, live := l.tries("honeyant deploy diary")
+	if live || !strings.Contains(said, "this release cannot start") {
+		l.t.Error("a bad release is live, or its last words are missing")
+	}
+}
+
+// cuts returns after how many lines a command is killed: each number in a long run.
+func (l *life) cuts(first, last int) (lines []int) {
+	for _, i := range l.dice.Perm(last - first + 1) {
+		lines = append(lines, first+i)
+	}
+	return lines[:min(len(lines), max(1, *weekSteps/3))]
+}
+
+// cutDeploys moves the site to a name with a login. The old name must never serve the new release.
+func (l *life) cutDeploys() {
+	for i, lines := range l.cuts(2, 4) {
+		for _, withLeader := range []bool{false, true}[i%2:] {
+			release := fmt.Sprint("cut", lines, withLeader)
+			for _, c := range l.machines[:3] {
+				c.write("/root/diary/server.py", diaryServer)
+				c.write("/root/diary/release", release)
+			}
+			l.cutOff("honeyant deploy /root/diary --name diary --site staff.test --internal --login anna", lines, withLeader)
+			l.watchUntilSettled(func() {
+				if page, _ := l.fetch("diary.test/"); strings.Contains(page, release) {
+					l.t.Errorf("the name that was dropped serves the new release: %s", page)
+				}
+			})
+			l.update("after-" + release)
+			l.is("after-"+release, "hello")
+		}
+	}
+}
+
+func (l *life) cutRollbacks() {
+	for i, lines := range l.cuts(1, 3) {
+		for _, withLeader := range []bool{true, false}[:2-(i+1)%2] {
+			l.update("earlier")
+			before := l.updateAndWrite("later")
+			l.cutOff("honeyant app rollback diary --data", lines, withLeader)
+			l.watchUntilSettled(func() {
+				if page, ok := l.fetch("diary.test/entries"); ok && page != l.listed(before) && page != l.listed(l.entries) {
+					l.t.Errorf("the application runs on half of the earlier data: %s", page)
+				}
+			})
+			if strings.HasPrefix(l.page("diary.test/"), "earlier") {
+				l.entries = before
+				l.is("earlier", "hello")
+			} else {
+				l.is("later", "hello")
+			}
+		}
+	}
+}
+
+// watchUntilSettled ends when no change of the application is under way.
+func (l *life) watchUntilSettled(look func()) {
+	l.world.await("the end of the change", func() error {
+		look()
+		daemon := admin.NewClient(fmt.Sprintf("/proc/%d/root/var/lib/honeyant", l.desk().init))
+		changes, err := registry.ListJSON[records.Change](l.t.Context(), registry.Client{Call: daemon.Call}, records.ChangePrefix)
+		for _, c := range changes {
+			isWatched := c.State == records.Working && !c.Pause
+			if c.App == "diary" && c.State.Open() && !isWatched {
+				return fmt.Errorf("it goes on: %+v", c)
+			}
+		}
+		return err
+	})
+	look()
+}
