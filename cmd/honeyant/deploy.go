@@ -115,6 +115,9 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	if err := errors.Join(cleanPaths("data", args[0], d.Data), cleanPaths("code", args[0], d.Code)); err != nil {
 		return err
 	}
+	for i, line := range d.Exclude {
+		d.Exclude[i] = anchored(args[0], line)
+	}
 	if given("trial") {
 		d.Trial = &d.trial
 	}
@@ -145,10 +148,31 @@ func cleanPaths(flag, dir string, names []string) error {
 	return nil
 }
 
+// anchored makes a pattern of a path as a shell completes it.
+func anchored(dir, line string) string {
+	line, takesBack := strings.CutPrefix(line, "!")
+	inside, hasDir := strings.CutPrefix(strings.TrimPrefix(line, "./"), path.Clean(dir)+"/")
+	if _, err := os.Lstat(path.Join(dir, path.Base(dir))); hasDir && err != nil { // else DIR has such a path itself
+		line = "/" + inside
+	} else if strings.HasPrefix(line, "./") {
+		line = line[1:]
+	}
+	if takesBack {
+		return "!" + line
+	}
+	return line
+}
+
 // tellOfLeftOut names what a person would not expect. The receiver tells of the .env.
 func (d *deployFlags) tellOfLeftOut(left []string) {
 	flags, _ := manifest.ParsePatterns(".", d.Exclude...) // Pack has checked them
 	expected := slices.Concat(manifest.Leftovers, d.Checkout.Excluded, flags)
+	for _, p := range flags {
+		matches := func(name string) bool { return manifest.Patterns{p}.Match(name, true) }
+		if !strings.HasPrefix(p, "!") && !slices.ContainsFunc(left, matches) {
+			printWarning("Nothing in the directory matches --exclude " + strings.TrimPrefix(p, "**/") + ".")
+		}
+	}
 	for _, name := range left {
 		isExpected := path.Base(name) == ".git" || name == manifest.EnvFile && d.Checkout.HasDotEnv || expected.Match(name, true)
 		if !isExpected || d.DryRun && name != manifest.EnvFile {

@@ -10,8 +10,10 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/honeyant/honeyant/internal/host/manifest"
+	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/util/companion"
 )
 
@@ -23,6 +25,7 @@ type data struct {
 	bringing manifest.Paths // see state
 	replaced manifest.Paths // by --changed replace, in the release that comes or goes
 	listings map[string]listing
+	signed   sync.Map // what hasSignature has said, by path
 
 	left      manifest.Paths // the things that the plan leaves alone
 	databases manifest.Paths // the files that it may replace
@@ -79,10 +82,13 @@ func (d *data) find(name string, found *entry) (*thing, error) {
 
 func (d *data) findDirectory(name string) (*thing, error) {
 	t := &thing{path: name, parts: []string{name}, isDir: true}
-	if d.named[name] {
+	if d.named[name] && name != private.Dir {
 		return t, nil
 	}
 	inside, err := d.list(name)
+	if d.named[name] && !inside.isEmpty { // the colony makes that one itself
+		return t, err
+	}
 	if !inside.isDatabase {
 		return nil, err
 	}
@@ -91,6 +97,9 @@ func (d *data) findDirectory(name string) (*thing, error) {
 
 // shows reports whether a part proves that there is a thing at main.
 func (d *data) shows(main, part string) (bool, error) {
+	if is, seen := d.signed.Load(part); seen && !d.named[main] {
+		return is.(bool), nil
+	}
 	if !d.named[main] {
 		return hasSignature(d.dir, part)
 	}

@@ -88,7 +88,8 @@ func TestNamedDataComeOnlyWhereThereAreNone(t *testing.T) {
 	live := files{"public/uploads/a": "1", "public/uploads/b": "1", "secret.bin": "1"}
 	r.deploy(live)
 	r.write(files{".private": "/"})
-	live[".private"] = "/"
+	live[".private/key"] = "1"
+	r.deploy(live)
 	r.deploy(files{"public/uploads/a": "2", "public/uploads/c": "2", "secret.bin": "2", "secret.bin-wal": "2", ".private/a": "2"})
 	r.has(live)
 	r.deploy(files{"public": "a file"}, "public")

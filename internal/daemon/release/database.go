@@ -42,12 +42,13 @@ var markers = regexp.MustCompile(`^(PG_VERSION|ibdata1|WiredTiger\.turtle|lock\.
 type listing struct {
 	sides      map[string][]string // by their main file
 	isDatabase bool
+	isEmpty    bool
 }
 
 // list reads a directory in pieces, since it may have a million uploads.
 func list(root *os.Root, dir string) (listing, error) {
 	const piece = 4096
-	l := listing{sides: map[string][]string{}}
+	l := listing{sides: map[string][]string{}, isEmpty: true}
 	d, err := root.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return l, nil
@@ -60,6 +61,7 @@ func list(root *os.Root, dir string) (listing, error) {
 		var names []string
 		names, err = d.Readdirnames(piece)
 		for _, name := range names {
+			l.isEmpty = false
 			l.isDatabase = l.isDatabase || markers.MatchString(name)
 			if main := manifest.MainFile(name); main != name {
 				main = path.Join(dir, main)

@@ -263,6 +263,9 @@ func (p *plan) lookAhead(names []string) {
 		if found, err := p.look(name); err == nil {
 			p.seen.Store(name, found)
 		}
+		if is, err := hasSignature(p.dir, name); err == nil {
+			p.data.signed.Store(name, is)
+		}
 		return nil
 	})
 }

@@ -10,6 +10,9 @@ import (
 	"github.com/honeyant/honeyant/internal/host/manifest"
 )
 
+// namedData is how many inherited paths a preview opens, to name the databases among them.
+const namedData = 100
+
 // Preview is what an Install would do now. The first three lists have no directories.
 type Preview struct {
 	Added, Changed, Removed []string
@@ -42,9 +45,10 @@ func (t *Tree) Preview(target *manifest.Manifest) (*Preview, error) {
 		return nil, err
 	}
 	v := &Preview{Data: p.data.left, Conflicts: p.kept, Dropped: p.dropped}
-	for _, name := range t.Roles.Data {
-		if _, err := t.Dir.Lstat(name); err == nil {
-			v.Data[name] = true
+	for _, name := range slices.Concat(t.Roles.Data, target.Inherited[:min(len(target.Inherited), namedData)]) {
+		found, _ := describe(t.Dir, name, func(int64) bool { return false }) // this only names what stays anyway
+		if thing, _ := p.data.find(name, found); thing != nil && !p.data.isCode(thing) {
+			v.Data[thing.path] = true
 		}
 	}
 	for _, e := range p.puts {

@@ -58,7 +58,9 @@ func (r *Request) scan(ctx context.Context) (left []string, _ error) {
 	if err != nil && !errors.As(err, &c.Unreadable) { // the receiver knows whether those are needed
 		return nil, err
 	}
-	c.readDotEnv(r.Source)
+	if !slices.Concat(c.Excluded, flags).Match(manifest.EnvFile, false) {
+		c.readDotEnv(r.Source)
+	}
 	c.Git = manifest.ReadGit(ctx, r.Source, r.Manifest)
 	return left, nil
 }

@@ -62,8 +62,8 @@ func TestWhatGitIgnoredStaysWhenACloneLacksIt(t *testing.T) {
 
 func TestAnIgnoredPathThatIsThereLosesItsOldFiles(t *testing.T) {
 	playNew(t, func(r *rig) {
-		r.deploy("index.php=1 .gitignore=assets;new assets/list=1 assets/1.js=1", php)
-		r.deploy("index.php=1 .gitignore=assets;new assets/list=2 assets/2.js=2 new=1", again)
+		r.deploy("index.php=1 .gitignore=assets;new assets/list=1 assets/same=1 assets/1.js=1", php)
+		r.deploy("index.php=1 .gitignore=assets;new assets/list=2 assets/same=1 assets/2.js=2 new=1", again)
 		r.says("Removes  assets/1.js", "Git ignores new, but")
 		r.runs(2, "assets/1.js= assets/2.js=2")
 	})
@@ -170,7 +170,7 @@ func TestADryRunSaysTheSameAndChangesNothing(t *testing.T) {
 }
 
 func TestAnotherCloneNeedsNoName(t *testing.T) {
-	known := []apps.App{{Name: "shop", Source: "/home/shop", Origin: "one"}, {Name: "copy", Source: "/home/shop"}}
+	known := []apps.App{{Name: "shop", Source: "/home/shop", Origin: "one"}, {Name: "copy", Source: "/home/shop", Worked: 1}}
 	live := map[string]apps.Live{"shop": {Release: (&apps.Release{Number: 1}).Named()}}
 	for _, c := range [][3]string{{"/ci/shop", "one", "shop"}, {"/ci/shop", "two", ""}, {"/ci/shop", "", ""}, {"/home/shop", "", "shop"}} {
 		r := &parcel.Request{Source: c[0], Checkout: &parcel.Checkout{Git: manifest.Git{Origin: c[1]}}}
@@ -178,4 +178,38 @@ func TestAnotherCloneNeedsNoName(t *testing.T) {
 			t.Errorf("%q: %q, %v", c, name, err)
 		}
 	}
+}
+
+func TestNoNameIsGuessedAmongTheCopiesOfAProject(t *testing.T) {
+	live := map[string]apps.Live{"shop": {Release: (&apps.Release{Number: 1}).Named()}}
+	for _, stagedFrom := range []string{"/ci/shop", "/home/shop"} {
+		known := []apps.App{{Name: "shop", Source: "/home/shop", Origin: "one"}, {Name: "staging", Source: stagedFrom, Origin: "one"}}
+		source := map[string]string{"/ci/shop": "/staging/shop", "/home/shop": "/home/shop"}[stagedFrom]
+		r := &parcel.Request{Source: source, Checkout: &parcel.Checkout{Git: manifest.Git{Origin: "one"}}}
+		if name, err := chooseName(r, known, live); err == nil {
+			t.Errorf("%s goes to %s", source, name)
+		}
+	}
+}
+
+func TestAColleaguesLocalRunDeletesNoUploads(t *testing.T) {
+	for _, level := range []uint32{feature.Apps, feature.AppData} {
+		play(t, func(r *rig) {
+			const uploads = " data/a=a data/b=b data/up/c=c "
+			r.Level = level
+			r.deploy("index.php=1 .gitignore=data data/app.db=DB:1"+uploads, php)
+			for n, version := range []string{"2", "3"} {
+				r.deploy(".gitignore=data data/app.db=DB:2 data/x=x data/y=y data/z=z data/up/x=x data/up/y=y index.php="+version, again)
+				r.runs(2+n, uploads)
+			}
+		})
+	}
+}
+
+func TestCodeAroundDataLeavesThemAlone(t *testing.T) {
+	playNew(t, func(r *rig) {
+		r.deploy("index.php=1 wp/old=1 wp/up/a=a", parcel.Request{PHP: true, Sites: php.Sites, Data: []string{"wp/up"}})
+		r.deploy("index.php=2", parcel.Request{Code: []string{"wp"}})
+		r.runs(2, "wp/old= wp/up/a=a")
+	})
 }

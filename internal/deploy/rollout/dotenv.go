@@ -37,6 +37,8 @@ func (a *Application) chooseDotEnv(s *apps.Spec, r *parcel.Request) error {
 		return refusal("static files have no environment; leave --dotenv out")
 	case s.Kind == apps.PHP && s.Private == parcel.Publish && (s.Public == "" || s.Public == "."):
 		return refusal("with --private publish, the site's directory is no place for secrets; add --private hide, or --dotenv=false")
+	case r.KeepDotEnv != nil && a.excluded.Match(manifest.EnvFile, false):
+		return refusal("--dotenv asks for the .env, but --exclude or %s leaves it out; remove one of the two", manifest.IgnoreFile)
 	case a.excluded.Match(manifest.EnvFile, false):
 	case c.DotEnvError != "":
 		return refusal("%s", c.DotEnvError)

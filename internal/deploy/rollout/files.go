@@ -52,6 +52,9 @@ func (a *Application) Receive(ctx context.Context, next *apps.Release, r *parcel
 			return err
 		}
 		text, sum := m.Encode()
+		if len(text) > manifest.MaxBytes {
+			return refusal("the names of the release's files take more than %d MiB; leave some out", manifest.MaxBytes>>20)
+		}
 		next.Files = sum
 		return putText(tree.Store, text, stored)
 	})

@@ -25,6 +25,8 @@ type gathering struct {
 	code     manifest.Paths
 	// lacksDotEnv says that the application wants its .env, and that the directory has none.
 	lacksDotEnv bool
+	// knowsInherited says that the colony's format tells inherited files from offered ones.
+	knowsInherited bool
 }
 
 // gather returns the manifest. Its Inherited has the files that stay without being offered.
@@ -60,7 +62,8 @@ func (g *gathering) staying(wasIgnored manifest.Paths) func(name string) bool {
 	inherited := manifest.PathsOf(g.before.Inherited)
 	leftovers := manifest.Leftovers.Roots(g.before.Entries)
 	excluded := g.excluded.Roots(g.before.Entries)
-	renewed := g.renewed(wasIgnored, inherited)
+	rebuilt := g.rebuilt(wasIgnored)
+	renewed := g.renewed(inherited)
 	return func(name string) bool {
 		root := wasIgnored.Above(name)
 		switch {
@@ -70,28 +73,48 @@ func (g *gathering) staying(wasIgnored manifest.Paths) func(name string) bool {
 			return g.lacksDotEnv
 		case excluded.Covers(name):
 			return true
-		case renewed[root] && isBuilt(root):
+		case rebuilt[root]:
 			return false
 		}
-		return inherited[name] || root != "" && !renewed[root]
+		return inherited.Covers(name) || root == name || root != "" && !renewed[name]
 	}
 }
 
-// renewed returns the ignored paths of which the directory has a later state. One with only other
-// files is no such state: it may have the uploads of a local test.
-func (g *gathering) renewed(wasIgnored, inherited manifest.Paths) manifest.Paths {
-	had := manifest.Paths{}
-	for _, e := range g.before.Entries {
-		had[e.Path] = !e.IsDir() && !inherited[e.Path]
-	}
-	renewed := manifest.Paths{}
+// rebuilt returns the ignored paths that a tool makes, and that the directory has.
+func (g *gathering) rebuilt(wasIgnored manifest.Paths) manifest.Paths {
+	roots := manifest.Paths{}
 	for _, e := range g.offered {
-		root := wasIgnored.Above(e.Path)
-		if root != "" && !e.IsDir() && (had[e.Path] || isBuilt(root)) {
-			renewed[root] = true
+		if root := wasIgnored.Above(e.Path); root != "" && !e.IsDir() && isBuilt(root) {
+			roots[root] = true
 		}
 	}
-	return renewed
+	return roots
+}
+
+// renewed returns the earlier files that were deleted from a directory which still has most others.
+// One with few of them is another directory: it may have the uploads of a local test.
+func (g *gathering) renewed(inherited manifest.Paths) manifest.Paths {
+	if !g.knowsInherited {
+		return nil
+	}
+	offered := manifest.Paths{}
+	for _, e := range g.offered {
+		offered[e.Path] = true
+	}
+	files := slices.DeleteFunc(slices.Clone(g.before.Entries), func(e manifest.Entry) bool { return e.IsDir() || inherited.Covers(e.Path) })
+	balance := map[string]int{}
+	for _, e := range files {
+		if offered[e.Path] {
+			balance[path.Dir(e.Path)]++
+		} else {
+			balance[path.Dir(e.Path)]--
+		}
+	}
+	deleted := manifest.Paths{}
+	for _, e := range files {
+		deleted[e.Path] = balance[path.Dir(e.Path)] > 0
+	}
+	return deleted
 }
 
 func isBuilt(root string) bool {
@@ -99,8 +122,9 @@ func isBuilt(root string) bool {
 }
 
 // inherit gives m the entries of another manifest that it lacks and that stay, with their parents.
-// It returns the paths of those entries.
-func inherit(m, from *manifest.Manifest, stays func(name string) bool) (inherited []string) {
+// It returns the topmost of those entries.
+func inherit(m, from *manifest.Manifest, stays func(name string) bool) []string {
+	inherited := manifest.Paths{}
 	isDir := map[string]bool{".": true}
 	for _, e := range m.Entries {
 		isDir[e.Path] = e.IsDir()
@@ -117,12 +141,12 @@ func inherit(m, from *manifest.Manifest, stays func(name string) bool) (inherite
 		}
 		m.Entries = append(m.Entries, e)
 		isDir[e.Path] = e.IsDir()
-		if stays(e.Path) {
-			inherited = append(inherited, e.Path)
+		if stays(e.Path) && !inherited.Covers(e.Path) {
+			inherited[e.Path] = true
 		}
 	}
 	manifest.Sort(m.Entries)
-	return inherited
+	return inherited.Sorted()
 }
 
 // leaveData makes m say about the live data what the release before has said. So nothing of them is

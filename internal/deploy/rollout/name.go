@@ -27,19 +27,27 @@ func chooseName(r *parcel.Request, known []apps.App, live map[string]apps.Live) 
 		}
 		return r.Name, nil
 	}
-	var fromHere []string
+	var fromHere, notRemoved []string
+	clones := 0
+	name, origin := nameOf(r.Source), checkout(r).Git.Origin
 	for _, a := range known {
-		if servesOneOf(live[a.Name], r.Sites) && (a.Source == r.Source || a.Name == nameOf(r.Source)) {
+		if servesOneOf(live[a.Name], r.Sites) && (a.Source == r.Source || a.Name == name) {
 			return a.Name, nil
 		}
-		if a.Source == r.Source {
-			fromHere = append(fromHere, a.Name)
+		if origin != "" && a.Origin == origin {
+			clones++
+		}
+		if a.Source != r.Source {
+			continue
+		}
+		fromHere = append(fromHere, a.Name)
+		if a.Worked == 0 || live[a.Name].Release.Number != 0 {
+			notRemoved = append(notRemoved, a.Name)
 		}
 	}
-	if running := slices.DeleteFunc(slices.Clone(fromHere), func(name string) bool { return live[name].Release.Number == 0 }); len(running) == 1 {
-		fromHere = running
+	if len(notRemoved) == 1 {
+		fromHere = notRemoved
 	}
-	name, origin := nameOf(r.Source), checkout(r).Git.Origin
 	switch taken := slices.IndexFunc(known, func(a apps.App) bool { return a.Name == name }); {
 	case len(fromHere) > 1:
 		return "", refusal("this directory was deployed as %s; choose with --name", hosting.Listed(fromHere))
@@ -47,7 +55,7 @@ func chooseName(r *parcel.Request, known []apps.App, live map[string]apps.Live) 
 		return "", refusal("this directory is the application %s, which has other sites. To give it these instead, add --name %[1]s. For a second one, choose another --name", fromHere[0])
 	case len(fromHere) == 1:
 		return fromHere[0], nil
-	case taken >= 0 && origin != "" && known[taken].Origin == origin && len(r.Sites) == 0: // another clone
+	case taken >= 0 && clones == 1 && known[taken].Origin == origin && len(r.Sites) == 0:
 		return name, nil
 	case taken >= 0:
 		return "", refusal("the application %s was deployed from %s. To update it from here, add --name %[1]s. For a new one, choose another --name", name, known[taken].Source)

@@ -37,6 +37,7 @@ func (a *Application) Preview(next *apps.Release, r *parcel.Request) error {
 // replaced. tree is nil for an application that has none yet.
 func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *apps.Release, r *parcel.Request) (_ *manifest.Manifest, replaced []string, _ error) {
 	g := a.gathering(before, &next.Spec, r)
+	g.knowsInherited = a.Level >= feature.AppData
 	m := g.gather()
 	if err := m.Check(); err != nil {
 		return nil, nil, refusal("with the files that stay from earlier releases, %w. To remove such a path, add --code PATH", err)
@@ -61,7 +62,7 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 	if replacing {
 		replaced = v.Conflicts
 	}
-	return a.settleData(m, before, v.Data, a.Level), replaced, nil
+	return a.settleData(m, before, v.Data, a.Level, next.Spec.Kind), replaced, nil
 }
 
 func (c *choices) gathering(before *manifest.Manifest, s *apps.Spec, r *parcel.Request) *gathering {
@@ -106,7 +107,7 @@ func (c *choices) summary(g *gathering, m *manifest.Manifest, v *release.Preview
 }
 
 // settleData returns the manifest to store. It is the earlier one, if only data differ.
-func (c *choices) settleData(m, before *manifest.Manifest, data manifest.Paths, level uint32) *manifest.Manifest {
+func (c *choices) settleData(m, before *manifest.Manifest, data manifest.Paths, level uint32, kind apps.Kind) *manifest.Manifest {
 	leaveData(m, before, data)
 	if before != nil && slices.Equal(before.Entries, m.Entries) {
 		same := *before
@@ -114,6 +115,9 @@ func (c *choices) settleData(m, before *manifest.Manifest, data manifest.Paths, 
 	}
 	if level < feature.AppData {
 		m.Ignored, m.Inherited = nil, nil
+		return m
+	}
+	if kind == apps.Compose { // its images are built from the release
 		return m
 	}
 	named := slices.DeleteFunc(slices.Clone(c.roles.Data), func(name string) bool { return !data[name] })

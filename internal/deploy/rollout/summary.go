@@ -49,7 +49,7 @@ func summarize(v *release.Preview, m *manifest.Manifest, replacing bool) Summary
 	var inherited []string
 	stays := manifest.PathsOf(m.Inherited)
 	for _, e := range m.Entries {
-		if stays[e.Path] && !e.IsDir() && !v.Data.Holds(e.Path) {
+		if stays.Covers(e.Path) && !e.IsDir() && !v.Data.Holds(e.Path) {
 			inherited = append(inherited, e.Path)
 		}
 	}
@@ -111,9 +111,9 @@ func (s *Summary) Lines(whole bool) (lines []string) {
 	say("Removes  %s", spelled(s.Removed))
 	say("Keeps    %s: the application's data", s.Data)
 	say("Keeps    %s: written by the application", spelled(s.Written))
-	say("Keeps    %s: deployed earlier, and now missing or left out", spelled(s.Inherited))
+	say("Keeps    %s: deployed earlier, and now missing or left out. --code PATH removes such a path.", spelled(s.Inherited))
 	say("Your copy of %s is not deployed, because a deploy never replaces data. If the application only reads it, add --code PATH.", s.Unsent)
-	say("Git ignores %s, but the deploy takes that along. Name what is data with --data PATH, and what is not needed with --exclude PATH.", s.Ignored)
+	say("Git ignores %s, but the deploy takes ignored files along. Name what is data with --data PATH, and what is not needed with --exclude PATH.", s.Ignored)
 	return lines
 }
 

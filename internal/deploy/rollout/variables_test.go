@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/internal/daemon/release"
 	"github.com/honeyant/honeyant/internal/deploy/parcel"
 	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
@@ -87,6 +88,7 @@ func TestAProgramGetsItsEnvFileOnRequest(t *testing.T) {
 		r.deploy("index.php=1 .env=A=2;DATABASE_URL=sqlite", parcel.Request{Database: "postgres"})
 		r.says("The DATABASE_URL of --db or --port wins", "!Left out")
 		r.runs(3, ".env=A=2;DATABASE_URL=sqlite")
+		r.refuses("index.php=1 .env=A=3 .honeyantignore=.env", parcel.Request{KeepDotEnv: &yes}, "leaves it out")
 		r.refuses("index.php=1", parcel.Request{Private: parcel.Publish}, "no place for secrets")
 		r.deploy("index.php=1 .env=A=2", parcel.Request{KeepDotEnv: &no})
 		r.runs(4, ".env=")
@@ -131,5 +133,19 @@ func TestAComposeFileThatBeatsTheDatabaseIsNamed(t *testing.T) {
 	playNew(t, func(r *rig) {
 		r.deploy(`compose.yaml={"services":{"a":{"environment":["DB_HOST=db","DB_USER=${DB_USER}","DB_NAME"]}}}`, parcel.Request{Database: "postgres"})
 		r.says("The Compose file sets DB_HOST itself")
+	})
+}
+
+func TestABuildStillSeesNamedData(t *testing.T) {
+	playNew(t, func(r *rig) {
+		r.project("content/a=1", parcel.Request{Data: []string{"content"}})
+		next := r.project("content/a=2 code=1", again)
+		tree, err := release.Open(r.Mount, "shop", 0)
+		r.ok(err)
+		defer tree.Close()
+		if m, err := tree.Store.Manifest(next.Files); err != nil || !has(m, "content/a") {
+			t.Errorf("%+v, %v", m, err)
+		}
+		r.runs(2, "content/a=1")
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/util/companion"
 )
 
@@ -67,9 +68,6 @@ func (all Paths) Holds(name string) bool { return all.Covers(name) || all[MainFi
 // Sorted returns them as a list.
 func (all Paths) Sorted() []string { return slices.Sorted(maps.Keys(all)) }
 
-// privateDir is the place in each application that is never served.
-const privateDir = ".private"
-
 // packageDirs have what a package manager has installed. A database there is a part of a library.
 var packageDirs = []string{"node_modules", "vendor", "site-packages"}
 
@@ -82,11 +80,11 @@ type Roles struct {
 	Static bool `json:"-"`
 }
 
-// With returns the roles with further paths. Each takes the place of what was said within it.
+// With returns the roles with further paths. Data stay data until their very path is named as code.
 func (r Roles) With(data, code []string) (Roles, error) {
-	named := PathsOf(slices.Concat(data, code))
-	r.Data = append(slices.DeleteFunc(slices.Clone(r.Data), named.Covers), data...)
-	r.Code = append(slices.DeleteFunc(slices.Clone(r.Code), named.Covers), code...)
+	isCode := func(name string) bool { return slices.Contains(code, name) }
+	r.Data = append(slices.DeleteFunc(slices.Clone(r.Data), isCode), data...)
+	r.Code = append(slices.DeleteFunc(slices.Clone(r.Code), PathsOf(data).Covers), code...)
 	r.Data, r.Code = PathsOf(r.Data).Sorted(), PathsOf(r.Code).Sorted()
 	for _, name := range r.Code {
 		if above := PathsOf(r.Data).Above(name); above != "" {
@@ -99,8 +97,8 @@ func (r Roles) With(data, code []string) (Roles, error) {
 // DataPaths returns the paths that are data, whatever they hold.
 func (r Roles) DataPaths() Paths {
 	all := PathsOf(r.Data)
-	if !slices.Contains(r.Code, privateDir) {
-		all[privateDir] = true
+	if !slices.Contains(r.Code, private.Dir) {
+		all[private.Dir] = true
 	}
 	return all
 }

@@ -56,7 +56,7 @@ func Scan(ctx context.Context, dir string, excluded ...string) (m *Manifest, lef
 			left = append(left, name)
 			return skip(d)
 		case !utf8.ValidString(name):
-			return fmt.Errorf("the name %q is not UTF-8; rename it", name)
+			return fmt.Errorf("the name %q is not UTF-8; rename it, or list it in %s", name, IgnoreFile)
 		case len(m.Entries) == MaxEntries:
 			return errTooMany
 		}
