@@ -151,7 +151,7 @@ func TestTheLibrarysTransferOutlivesItsTerm(t *testing.T) {
 	InLeakyBubble(t, func(t *testing.T) {
 		b := newBare(t)
 		b.sending = func(m *hraft.AppendEntriesRequest) {
-			if m.PrevLogEntry == 2 && m.Term == 2 {
+			if m.Term == 2 && m.PrevLogEntry == 2 && len(m.Entries) > 0 {
 				time.Sleep(time.Minute)
 			}
 		}
