@@ -134,8 +134,8 @@ func (w *week) shows(address, want string) {
 	}
 }
 
-// cutOff kills a command on a member once it has printed some lines, and returns false if the command
-// has ended before. With the leader, it kills that daemon at the same moment.
+// cutOff kills a command on a member once it has printed some lines, and returns false if the
+// command has ended before. With the leader, it kills that daemon at the same moment.
 func (w *week) cutOff(command string, lines int, withLeader bool) bool {
 	w.t.Helper()
 	leader := w.leader()

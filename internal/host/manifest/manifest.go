@@ -55,7 +55,7 @@ type Manifest struct {
 
 	// Ignored has the topmost paths that git ignored when they came.
 	Ignored []string `json:"ignored,omitempty"`
-	// Inherited has the topmost paths that an earlier release has brought, and that the directory lacked.
+	// Inherited has the topmost paths from an earlier release that the directory lacked.
 	Inherited []string `json:"inherited,omitempty"`
 }
 
