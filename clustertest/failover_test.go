@@ -38,12 +38,13 @@ type oneService struct {
 }
 
 type serviceRunner struct {
-	signals chan os.Signal
-	dead    atomic.Bool // its calls go nowhere
-	calls   atomic.Int32
-	done    chan struct{}
-	code    int
-	err     error
+	signals  chan os.Signal
+	dead     atomic.Bool // its calls go nowhere
+	replaced atomic.Bool // it is stopped for a new definition
+	calls    atomic.Int32
+	done     chan struct{}
+	code     int
+	err      error
 
 	mu   sync.Mutex
 	said string
@@ -128,6 +129,7 @@ func (s *oneService) run(id honeyant.NodeID) *serviceRunner {
 		client.Candidate = m
 	}
 	runner := failover.Runner{Colony: client, Health: client.Health, Timeout: client.Timeout, StopSignal: syscall.SIGINT, StopTimeout: failover.DefaultStopTimeout, Signals: r.signals,
+		Replaced: r.replaced.Load,
 		Say: func(text string) {
 			s.c.TB.Logf("%s %s: %s", time.Now().Format("04:05.00"), id, text)
 			r.mu.Lock()

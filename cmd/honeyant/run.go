@@ -39,9 +39,10 @@ type runFlags struct {
 	stored                          bool // it is one of the colony's services
 
 	// Only such a one has a definition, and the machine's latest report on it.
-	def    *hosting.Service
-	latest func() hosting.ServiceReport
-	data   *localdata.Keeper
+	def      *hosting.Service
+	latest   func() hosting.ServiceReport
+	data     *localdata.Keeper
+	replaced func() bool // see failover.Runner
 }
 
 func newRun(o *options) *cobra.Command {
@@ -167,7 +168,7 @@ func (f *runFlags) run(ctx context.Context, o *options, spec killer.Spec) (code 
 	machine := &candidate.Candidate{Dir: dir, Latest: f.latest, Containers: spec.Containers.Processes}
 	f.standFor(ctx, &colony, machine)
 	r := failover.Runner{Colony: colony, Timeout: f.timeout, StopSignal: spec.StopSignal, StopTimeout: spec.StopTimeout, Signals: signals, Say: say, Health: colony.Health,
-		Processes: machine.Processes,
+		Processes: machine.Processes, Replaced: f.replaced,
 		Start: func(epoch uint64, d time.Duration) (failover.Process, error) {
 			if err := failover.CheckFree(f.port); err != nil {
 				return nil, err

@@ -140,6 +140,7 @@ func (o *options) runStored(ctx context.Context, data *localdata.Keeper, s *host
 	dir := data.Dir
 	f, args := flagsOf(dir, s), s.Command
 	f.def, f.latest, f.data = s, latest, data
+	f.replaced = func() bool { return errors.Is(context.Cause(ctx), standby.ErrChanged) }
 	if s.Recipe != "" {
 		sockets := "/run/" + s.Unit()
 		if err := errors.Join(os.MkdirAll(sockets, 0o755), os.Chown(sockets, int(s.UID), -1)); err != nil {

@@ -2,6 +2,7 @@ package failover_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"strings"
 	"syscall"
@@ -49,7 +50,11 @@ func TestAServiceIsChangedRestartedAndRestored(t *testing.T) {
 	says(0, "runs on", "one", good...)
 	c.Must(os.WriteFile(dir+"/code", []byte("two"), 0o644))
 	says(0, "service restart", "one", good...)
+	export, err := os.Create(dir + "/export") // as by a job
+	c.Must(err)
 	says(0, "has restarted", "two", "service", "restart", dir)
+	_, err = export.WriteString("after the restart")
+	c.Must(errors.Join(err, export.Sync(), export.Close()))
 
 	lost := m.Spawn(m.Command(context.Background(), m.Program, append([]string{"--dir", m.Dir}, add("printf bad >running; exit 1")...)...), m.Log)
 	c.Until(deadline, "the bad change", func() bool { return runs("bad") })

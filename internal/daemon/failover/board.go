@@ -91,6 +91,9 @@ type Order struct {
 	Placed bool  `json:"placed,omitempty"`
 	Pause  bool  `json:"pause,omitempty"` // the command must not start again yet
 	Check  int64 `json:"check,omitempty"` // names a check of the settings, for which a hand-over waits
+	// Stay means that the definition has changed, and that the runner may leave the directory to
+	// the next one on its machine.
+	Stay bool `json:"stay,omitempty"`
 	// Start is Worked or Failed, if the runner's definition has started on its machine.
 	Start string `json:"start,omitempty"`
 }
@@ -214,6 +217,9 @@ func (s *service) hear(r Report) {
 	if !s.leaving { // it may have come back from a silence
 		s.next = 0
 	}
+	if s.current(r.Node) { // it has stayed through a change
+		s.resident = 0
+	}
 	s.noteRun(r)
 	s.noteSettings(r)
 	s.escape()
@@ -324,7 +330,7 @@ func (b *Board) List() (all []Service) {
 			one.State = Ended
 		case s.owner.Node == 0:
 			one.State = Waiting
-		case !s.present(s.owner.Node):
+		case !s.present(s.owner.Node) && !s.awaitsNextRunner():
 			one.State = Silent
 		case s.leaving && s.checking.IsZero():
 			one.State = Stopping

@@ -108,8 +108,20 @@ func (s *service) best(machines []honeyant.NodeID) honeyant.NodeID {
 	})
 }
 
-// noteResident keeps an application's next release on its machine. Only that has its files in the
-// cache and its new images, and visitors wait meanwhile.
+// stays reports whether the owner keeps the directory while a runner of the new definition starts
+// there. A release of the directory would fence the files that other programs have open in it.
+func (s *service) stays() bool {
+	return s.runners[s.owner.Node].placed() && !s.current(s.owner.Node) && !s.removed && !s.leaving
+}
+
+// awaitsNextRunner ends when a stand-by may take over, as from any silent owner.
+func (s *service) awaitsNextRunner() bool {
+	last := s.runners[s.owner.Node]
+	return s.stays() && !last.Running && time.Since(last.at) < last.Timeout
+}
+
+// noteResident keeps an application's next release on its machine if the runner does not stay, as
+// one of 0.7.0. Only that machine has the files in its cache and the new images.
 func (s *service) noteResident() {
 	s.resident = 0
 	if path.Dir(s.record.Path) == hosting.AppsDir && !s.removed {
@@ -166,6 +178,7 @@ func (b *Board) Advise(r Report, o *Order) {
 	}
 	if o.Verb == Keep {
 		o.Pause = time.Now().Before(s.retry)
+		o.Stay = s.stays()
 	}
 	if o.Verb == Keep && s.leaving && !s.checking.IsZero() {
 		o.Check = s.checking.UnixNano()

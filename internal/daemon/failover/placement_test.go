@@ -252,3 +252,17 @@ func TestARemovedServiceWithoutAPortLeavesNoProblem(t *testing.T) {
 		want("honeyant run has taken its place", 1)
 	})
 }
+
+func TestAnApplicationThatHasStayedCanBeHandedOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fleet{owners: make([]Owner, 1), path: "/apps/shop"}
+		f.pass(time.Minute)
+		f.changes++
+		f.pass(time.Minute)
+		_ = f.HandOver(0, f.owners[0].Epoch, 3)
+		f.pass(4 * time.Second)
+		if f.owners[0].Node != 3 {
+			t.Errorf("it runs on %s", f.owners[0].Node)
+		}
+	})
+}

@@ -73,6 +73,9 @@ type Runner struct {
 	Health      *Health // nil: no checks
 	// Processes lists those of the command. Without it, a fenced one is not noticed.
 	Processes func(context.Context) []int
+	// Replaced reports whether the runner is stopped only to make way for one with a newer
+	// definition. It may be nil.
+	Replaced func() bool
 
 	said   string
 	claims bool   // the machine may own the directory through this runner
@@ -143,6 +146,12 @@ func (o Order) Permits(r Report) time.Duration {
 	return max(o.Timeout, r.Timeout) - margin
 }
 
+// stays reports whether the directory is left to the machine's next runner. If none comes, the
+// owner is silent, and another machine takes over after the timeout.
+func (r *Runner) stays(last answer) bool {
+	return last.err == nil && last.Stay && r.Replaced != nil && r.Replaced()
+}
+
 // standBy returns when it is this machine's turn, or nil after a signal that stops.
 func (r *Runner) standBy(ctx context.Context) (t *tenure, err error) {
 	waiting, cancel := context.WithCancel(ctx)
@@ -163,13 +172,14 @@ func (r *Runner) standBy(ctx context.Context) (t *tenure, err error) {
 			}
 			cancel()
 			<-done
-			if epoch == 0 && r.claims { // a take may have succeeded without its answer
-				a := r.report(ctx, false)
-				if a.err == nil && a.owns(a.Epoch) {
-					epoch = a.Epoch
-				}
+			var last answer
+			if r.claims {
+				last = r.report(ctx, false)
 			}
-			if epoch != 0 {
+			if epoch == 0 && last.err == nil && last.owns(last.Epoch) { // the answer to a take was lost
+				epoch = last.Epoch
+			}
+			if epoch != 0 && !r.stays(last) {
 				r.release(ctx, epoch)
 			}
 			return nil, nil
@@ -293,6 +303,7 @@ func (t *tenure) serve(ctx context.Context) (out killer.Outcome, err error) {
 		t.say("the command has ended: another machine takes over")
 	case t.hung != "" && !t.leaving && !t.stopping && out.Error == "":
 	case t.placed && t.exited(out): // the next order says where it starts
+	case t.stopping && t.stays(last):
 	case !expired:
 		t.release(ctx, t.epoch)
 	}

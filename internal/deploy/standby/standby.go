@@ -57,7 +57,7 @@ type Standby struct {
 
 // The reasons for an end that are no failure.
 var (
-	errChanged   = errors.New("the service was changed or removed")
+	ErrChanged   = errors.New("the service was changed or removed")
 	errWithdrawn = errors.New("this machine no longer allows services")
 	errUnable    = errors.New("this machine can no longer stand by")
 )
@@ -126,7 +126,7 @@ func (s *Standby) watchDefinition(ctx context.Context, release hosting.Release, 
 		e, err := s.Registry.Get(ctx, key)
 		if err == nil && e.Version != version {
 			gates.AwaitDrain(ctx, s.Registry, release, e)
-			stop(errChanged)
+			stop(ErrChanged)
 		}
 		return err
 	}, nil)
