@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/internal/daemon/changes"
 	"github.com/honeyant/honeyant/internal/daemon/failover"
 	"github.com/honeyant/honeyant/internal/deploy/recipe"
+	"github.com/honeyant/honeyant/internal/deploy/rollout"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
@@ -26,7 +28,8 @@ import (
 func serviceRestart(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "restart DIR", Short: "Stop a service, and start it with its present files", Args: cobra.ExactArgs(1),
-		Long:    "Waits until it answers again, which may be on another machine. Its files are not taken back if it fails, so take a snapshot before you change them.",
+		Long: "Starts it again on its machine, and waits until it answers. For the directory of an application, this is honeyant app restart.\n\n" +
+			"Its files are not taken back if it fails, so take a snapshot before you change them.",
 		Example: "  honeyant service restart /srv/colony/app",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, call := cmd.Context(), o.client().Call
@@ -41,12 +44,25 @@ func serviceRestart(o *options) *cobra.Command {
 			if err := o.checkRecipeSettings(ctx, at, stored); err != nil {
 				return err
 			}
-			if err := awaitAnswer(ctx, changeClient(call, at.mount), changes.Request{Restart: []string{at.path}}); err != nil {
+			if err := o.restart(ctx, at, stored); err != nil {
 				return err
 			}
 			return o.done(command.Clean(at.local()) + " has restarted, and runs.")
 		},
 	}
+}
+
+// restart lets the requests of an application wait meanwhile. That needs root and a mount.
+func (o *options) restart(ctx context.Context, at servicePlace, stored registry.Entry) error {
+	var def hosting.Service
+	_ = json.Unmarshal(stored.Value, &def) // then the leader says what is wrong
+	if def.Release.App == "" || at.mount == "" || os.Geteuid() != 0 {
+		return awaitAnswer(ctx, changeClient(o.client().Call, at.mount), changes.Request{Restart: []string{at.path}})
+	}
+	return withApp(ctx, o, def.Release.App, func(a *rollout.Application) error {
+		out, err := a.Restart(ctx)
+		return checkRuns(out.Change, err)
+	})
 }
 
 // checkRecipeSettings comes before a database stops: no earlier definition would mend its settings.
@@ -88,7 +104,11 @@ func awaitAnswer(ctx context.Context, colony *changes.Client, r changes.Request)
 		}
 		return nil
 	}
-	change, err := colony.Try(ctx, r)
+	return checkRuns(colony.Try(ctx, r))
+}
+
+// checkRuns turns a change that does not work into an error.
+func checkRuns(change hosting.Change, err error) error {
 	if err != nil || changes.Works(change) {
 		return err
 	}
