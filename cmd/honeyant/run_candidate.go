@@ -25,7 +25,8 @@ func (f *runFlags) standFor(ctx context.Context, colony *failover.Client, c *can
 		colony.Health.Greets = func() bool { return r.Answers(failover.Address(f.port)) }
 		c.Settings = func(ctx context.Context) *hosting.Problem { return recipe.CheckSettings(ctx, c.Dir, f.def) }
 	}
-	c.Note = f.data.StartNote(f.def)
+	c.Note = f.data.StartNote(*f.def)
+	c.SharedNote = func(ctx context.Context) string { return f.data.SharedNote(ctx, *f.def) }
 	c.Start(ctx)
 	colony.Candidate, colony.Judged = c, c.Judged
 }

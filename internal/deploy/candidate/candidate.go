@@ -28,8 +28,9 @@ const (
 
 // Candidate implements failover.Candidate. The process must have no children but the service's.
 type Candidate struct {
-	Dir        string // of the service
-	Note       string // a file, see note.go
+	Dir        string                       // of the service
+	Note       string                       // a file, see note.go
+	SharedNote func(context.Context) string // names another, or ""; may be nil
 	Latest     func() hosting.ServiceReport
 	Containers func(context.Context) []int            // their first processes
 	Settings   func(context.Context) *hosting.Problem // nil if they cannot be checked
@@ -41,6 +42,7 @@ type Candidate struct {
 	running bool
 	asked   int64
 	start   string // see failover.Order
+	verdict string // the last start that the board has told of
 }
 
 // Start looks at the machine until ctx ends.

@@ -1,6 +1,7 @@
 package candidate
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 
@@ -22,6 +23,35 @@ func TestTheLastStartOutlastsTheRunnerAndOverrulesATrial(t *testing.T) {
 			if want := start == failover.Worked; runner(!want).Standing(false).Tried != want {
 				t.Errorf("it has %s, and the next runner does not know", start)
 			}
+		}
+	})
+}
+
+func TestReleasesWithTheSameNeedsShareAStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir() + "/"
+		for i, step := range []struct {
+			release, needs string
+			tried          bool
+			start          string
+		}{
+			{"1", "flask", false, failover.Worked},
+			{"2", "flask", true, ""},
+			{"3", "django", false, ""},
+			{"4", "flask", true, failover.Failed},
+			{"2", "flask", true, ""}, // 4 is taken back
+			{"5", "flask", false, failover.Worked},
+			{"4", "flask", false, ""},
+		} {
+			c := &Candidate{Note: dir + step.release, Latest: func() (none hosting.ServiceReport) { return none }}
+			c.SharedNote = func(context.Context) string { return dir + step.needs }
+			c.Start(t.Context())
+			synctest.Wait()
+			if c.Standing(false).Tried != step.tried {
+				t.Errorf("step %d: want %+v", i, step)
+			}
+			c.Judged(step.start)
+			synctest.Wait()
 		}
 	})
 }

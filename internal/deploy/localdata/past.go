@@ -8,10 +8,8 @@ package localdata
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"syscall"
 
 	"github.com/honeyant/honeyant/internal/records/hosting"
@@ -72,10 +70,4 @@ func (s *Service) Confirm(ctx context.Context) error {
 func (s *Service) unwatchedPast() hosting.Problem {
 	return hosting.Problem{Text: "it has run before its writes were watched, so it may have unknown data on a local disk",
 		Do: fmt.Sprintf("Move each such path in with `%s PATH`. When none is left: %s", s.step("--move-in"), s.step("--confirm"))}
-}
-
-// StartNote names this machine's file on how a definition has started here.
-func (k *Keeper) StartNote(def *hosting.Service) string {
-	text, _ := json.Marshal(def) // it has only plain values
-	return filepath.Join(k.NodeDir, "starts", fmt.Sprintf("%.16x-%d", sha256.Sum256(text), k.record.Load().Generation))
 }

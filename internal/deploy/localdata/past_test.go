@@ -59,7 +59,7 @@ func TestAnotherServiceInheritsNoPromise(t *testing.T) {
 		{removed: true, otherCommand: true},
 	} {
 		r := newRig(t)
-		note := r.keeper().StartNote(nil)
+		note := r.keeper().StartNote(hosting.Service{})
 		check(t, r.Ignore(t.Context(), "/"))
 		if c.removed {
 			_, err := r.Retire(t.Context())
@@ -72,7 +72,7 @@ func TestAnotherServiceInheritsNoPromise(t *testing.T) {
 			r.Command = []string{"app"}
 		}
 		k := r.keeper()
-		if k.skips("/opt/app") != c.inherits || (k.StartNote(nil) == note) != c.inherits {
+		if k.skips("/opt/app") != c.inherits || (k.StartNote(hosting.Service{}) == note) != c.inherits {
 			t.Errorf("%+v: %+v", c, k.record.Load())
 		}
 		refused(t, r.start(bob), "on the disk of ada")

@@ -1,0 +1,51 @@
+package localdata
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/honeyant/honeyant/internal/host/manifest"
+	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/servicedata"
+)
+
+func TestWhatEndsARehearsal(t *testing.T) {
+	def := hosting.Service{Command: []string{"python3", "app.py"}, Release: hosting.Release{App: "api", Number: 1, Files: "a"}}
+	next := def
+	next.Release = hosting.Release{App: "api", Number: 2, Files: "b"}
+	base := manifest.Entry{Path: "package.json", Sum: "1"}
+	same := func(next hosting.Service, e manifest.Entry, name, value string) bool {
+		before := needsOf(def, []manifest.Entry{base}, map[string]string{})
+		return reflect.DeepEqual(before, needsOf(next, []manifest.Entry{base, e}, map[string]string{name: value}))
+	}
+	source := manifest.Entry{Path: "app.py", Mode: 0o644, Sum: "2"}
+	for path, want := range map[string]bool{
+		"app.py": true, "static/clock.json": true, "lib/block": true, "views/vendor.html": true,
+		"requirements.txt": false, "requirements/prod.txt": false, "web/package-lock.json": false, "Gemfile.lock": false,
+		"node_modules/a/index.js": false, "lib/libvips.so.42": false, "app.jar": false, ".ruby-version": false,
+	} {
+		if same(next, manifest.Entry{Path: path, Mode: 0o644, Sum: "2"}, "SECRET", "x") != want {
+			t.Errorf("%s: the rehearsal stays: %t", path, !want)
+		}
+	}
+	other := next
+	other.Command = []string{"gunicorn", "app"}
+	for what, stays := range map[string]bool{
+		"a command":   same(other, source, "SECRET", "x"),
+		"a program":   same(next, manifest.Entry{Path: "api", Mode: 0o755, Sum: "2"}, "SECRET", "x"),
+		"a link":      same(next, manifest.Entry{Path: "lib", Target: "/opt/lib"}, "SECRET", "x"),
+		"a file":      same(next, source, "CA_FILE", "/etc/ca.pem"),
+		"a load path": same(next, source, "PYTHONPATH", "lib:/opt/lib"),
+	} {
+		if stays {
+			t.Errorf("the rehearsal outlasts a change of %s", what)
+		}
+	}
+	k := &Keeper{}
+	k.record.Store(&servicedata.Record{})
+	restarted := def
+	restarted.Release.Restarts++
+	if k.StartNote(restarted) != k.StartNote(def) || k.StartNote(next) == k.StartNote(def) {
+		t.Error("a restart must keep the note of its release, and another release must not")
+	}
+}
