@@ -10,6 +10,7 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
+	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/ledger"
 )
 
@@ -29,6 +30,9 @@ func (m *finishModule) CaddyModule() caddy.ModuleInfo {
 
 // ServeHTTP lets next go on without its client. Only who looks is answered from a cache.
 func (m *finishModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
+	if access.IsProbe(r.Context()) { // it leaves each stream and each large page
+		return next.ServeHTTP(w, r)
+	}
 	if r.Method != http.MethodGet || r.Header.Get("Upgrade") != "" {
 		return next.ServeHTTP(w, r)
 	}

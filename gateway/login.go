@@ -80,16 +80,31 @@ func checkPassword(r *http.Request, file *users.File) (user string, _ error) {
 	return name, nil
 }
 
-// onlyStatus passes only the status on.
+// onlyStatus passes only the status on. It does so at once, since the page may never end.
 type onlyStatus struct {
 	to     http.ResponseWriter
 	header http.Header
+	told   bool
 }
 
-func (w *onlyStatus) Header() http.Header         { return w.header }
-func (w *onlyStatus) WriteHeader(status int)      { w.to.WriteHeader(status) }
-func (w *onlyStatus) Write(p []byte) (int, error) { return len(p), nil }
-func (w *onlyStatus) Flush()                      {}
+func (w *onlyStatus) Header() http.Header { return w.header }
+
+func (w *onlyStatus) WriteHeader(status int) {
+	if w.told || status < http.StatusOK {
+		return
+	}
+	w.told = true
+	w.to.Header().Set("Content-Length", "0")
+	w.to.WriteHeader(status)
+	_ = http.NewResponseController(w.to).Flush() // else the status follows at the page's end
+}
+
+func (w *onlyStatus) Write(p []byte) (int, error) {
+	w.WriteHeader(http.StatusOK)
+	return len(p), nil
+}
+
+func (w *onlyStatus) Flush() { w.WriteHeader(http.StatusOK) }
 
 // parseLogin reads `login NAME... { users FILE }`.
 func parseLogin(h httpcaddyfile.Helper) (caddyhttp.MiddlewareHandler, error) {

@@ -92,7 +92,7 @@ func (t target) searchPrivate(ctx context.Context, agent string) (served []strin
 		if file == "" {
 			continue
 		}
-		status, _ := t.ask(ctx, http.MethodHead, "/"+file, agent, false) // the probe tells of a failure
+		status := t.statusOf(ctx, "/"+file, agent) // the probe tells of a failure
 		if status == http.StatusOK {
 			served = append(served, name)
 		}

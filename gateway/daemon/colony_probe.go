@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -162,13 +163,16 @@ func (t target) probe(ctx context.Context, agent string, ready bool) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeDeadline)
 	defer cancel()
-	status, err := t.ask(ctx, http.MethodHead, "/", agent, ready) // it spares an application the page
-	if status == http.StatusInternalServerError || status == http.StatusNotImplemented {
-		status, err = t.ask(ctx, http.MethodGet, "/", agent, ready)
+	req, err := t.request(ctx, http.MethodGet, "/", agent)
+	if err != nil {
+		return err
 	}
+	status, err := visit(req, t.sender(ready))
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return errNoAnswer
+	case errors.Is(err, errBrokenOff):
+		return &fault{err.Error(), t.advice(http.StatusInternalServerError)}
 	case err != nil:
 		return err
 	case status < http.StatusInternalServerError:
@@ -194,28 +198,50 @@ func (t target) advice(status int) string {
 	return "Read the gateway's log there."
 }
 
-func (t target) ask(ctx context.Context, method, path, agent string, ready bool) (status int, err error) {
-	scheme, host := "http", strings.Replace(t.host, "*", "honeyant-probe", 1)
+// statusOf asks inside the gateway whether a path is served. It returns 0 without an answer.
+func (t target) statusOf(ctx context.Context, path, agent string) int {
+	req, err := t.request(ctx, http.MethodHead, path, agent)
+	if err != nil {
+		return 0
+	}
+	resp, err := t.sender(false)(req)
+	if err != nil {
+		return 0
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode
+}
+
+func (t target) serverName() string { return strings.Replace(t.host, "*", "honeyant-probe", 1) }
+
+// request has the address that a visitor would type.
+func (t target) request(ctx context.Context, method, path, agent string) (*http.Request, error) {
+	site := url.URL{Scheme: "http", Host: t.address, Path: path}
 	if t.report.NeedsCertificate {
-		scheme = "https"
+		site.Scheme = "https"
 	}
-	req, err := http.NewRequestWithContext(ctx, method, scheme+"://"+t.address+"/", nil)
+	if _, port, _ := net.SplitHostPort(t.address); t.host != "" {
+		site.Host = strings.TrimSuffix(strings.TrimSuffix(net.JoinHostPort(t.serverName(), port), ":443"), ":80")
+	}
+	req, err := http.NewRequestWithContext(ctx, method, site.String(), nil)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	if _, port, _ := net.SplitHostPort(t.address); host != "" {
-		req.Host = strings.TrimSuffix(strings.TrimSuffix(net.JoinHostPort(host, port), ":443"), ":80")
-	}
-	req.URL.Path = path
 	req.Header.Set("User-Agent", agent)
-	if !ready {
-		return askInside(req)
+	return req, nil
+}
+
+// sender takes each request to the gateway's own socket, whatever its host is.
+func (t target) sender(ready bool) roundTripper {
+	return func(asked *http.Request) (*http.Response, error) {
+		req := asked.Clone(asked.Context())
+		req.Host, req.URL.Host = asked.URL.Host, t.address
+		if !ready {
+			return askInside(req)
+		}
+		// The certificate is the gateway's own, and is judged in its cache.
+		trusting := &tls.Config{ServerName: t.serverName(), InsecureSkipVerify: true}
+		transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true, TLSClientConfig: trusting}
+		return transport.RoundTrip(req)
 	}
-	// The certificate is the gateway's own, and is judged in its cache.
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{ServerName: host, InsecureSkipVerify: true}}
-	resp, err := transport.RoundTrip(req)
-	if err != nil {
-		return 0, err
-	}
-	return resp.StatusCode, resp.Body.Close()
 }

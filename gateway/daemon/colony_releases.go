@@ -8,10 +8,12 @@ package daemon
 import (
 	"context"
 	"crypto/tls"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/caddyserver/caddy/v2"
@@ -85,12 +87,12 @@ func hideReleases(r hosting.Release) {
 
 // askInside passes a request to the routes of its port. A new application must be judged before it
 // has its certificate, without which no handshake works.
-func askInside(req *http.Request) (status int, _ error) {
+func askInside(req *http.Request) (*http.Response, error) {
 	local, err := netip.ParseAddrPort(req.URL.Host)
 	app, _ := caddy.ActiveContext().AppIfConfigured("http") // then it is nil
 	running, serves := app.(*caddyhttp.App)
 	if err != nil || !serves {
-		return 0, errNoAnswer
+		return nil, errNoAnswer
 	}
 	hasPort := func(text string) bool {
 		at, err := caddy.ParseNetworkAddress(text)
@@ -100,60 +102,79 @@ func askInside(req *http.Request) (status int, _ error) {
 		if !slices.ContainsFunc(server.Listen, hasPort) {
 			continue
 		}
-		ctx, cancel := context.WithCancel(context.WithValue(req.Context(), http.LocalAddrContextKey, net.TCPAddrFromAddrPort(local)))
-		defer cancel()
-		w := &statusWriter{header: http.Header{}, status: make(chan int, 1)}
-		go w.serve(server, received(ctx, req))
-		select {
-		case status = <-w.status:
-			return status, nil
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		}
+		ctx := context.WithValue(req.Context(), http.LocalAddrContextKey, net.TCPAddrFromAddrPort(local))
+		return answerOf(server, req.WithContext(ctx))
 	}
-	return 0, errNoAnswer
+	return nil, errNoAnswer
+}
+
+// answerOf runs a handler as a server would. The request ends when the answer's body is closed.
+func answerOf(h http.Handler, req *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancel(req.Context())
+	body, sink := io.Pipe()
+	context.AfterFunc(ctx, func() { sink.CloseWithError(ctx.Err()) })
+	w := &pipedWriter{header: http.Header{}, body: sink, head: make(chan *http.Response, 1)}
+	go w.serve(h, received(ctx, req))
+	select {
+	case resp := <-w.head:
+		resp.Body = pipedBody{body, cancel}
+		return resp, nil
+	case <-ctx.Done():
+		cancel()
+		return nil, ctx.Err()
+	}
+}
+
+type pipedBody struct {
+	io.Reader
+	leave context.CancelFunc
+}
+
+func (b pipedBody) Close() error {
+	b.leave()
+	return nil
 }
 
 // received returns a request as a server would have read it.
 func received(ctx context.Context, sent *http.Request) *http.Request {
 	r := sent.Clone(ctx)
-	r.RemoteAddr, r.RequestURI, r.Body = r.URL.Host, r.URL.Path, http.NoBody
+	r.RemoteAddr, r.RequestURI, r.Body = r.URL.Host, r.URL.RequestURI(), http.NoBody
 	r.TLS = &tls.ConnectionState{Version: tls.VersionTLS13, HandshakeComplete: true, ServerName: hosting.Site{Name: r.Host}.Host()}
 	r.URL.Scheme, r.URL.Host = "", ""
 	return r
 }
 
-// statusWriter tells the first final status of an answer, and drops the rest.
-type statusWriter struct {
+// pipedWriter tells the first final status of an answer with its headers, and then pipes the body.
+type pipedWriter struct {
 	header http.Header
-	status chan int
+	body   *io.PipeWriter
+	head   chan *http.Response
+	told   sync.Once
 }
 
-func (w *statusWriter) serve(h http.Handler, r *http.Request) {
+func (w *pipedWriter) serve(h http.Handler, r *http.Request) {
 	defer func() {
 		if recover() != nil { // that is how a handler aborts
 			w.WriteHeader(http.StatusBadGateway)
+			w.body.CloseWithError(io.ErrUnexpectedEOF)
 		}
 		w.WriteHeader(http.StatusOK)
+		w.body.Close()
 	}()
 	h.ServeHTTP(w, r)
 }
 
-func (w *statusWriter) Header() http.Header { return w.header }
+func (w *pipedWriter) Header() http.Header { return w.header }
 
-func (w *statusWriter) WriteHeader(status int) {
-	if status < http.StatusOK {
-		return
-	}
-	select {
-	case w.status <- status:
-	default:
+func (w *pipedWriter) WriteHeader(status int) {
+	if status >= http.StatusOK {
+		w.told.Do(func() { w.head <- &http.Response{StatusCode: status, Header: w.header.Clone(), ContentLength: -1} })
 	}
 }
 
-func (w *statusWriter) Write(p []byte) (int, error) {
+func (w *pipedWriter) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
-	return len(p), nil
+	return w.body.Write(p)
 }
 
-func (w *statusWriter) Flush() {}
+func (w *pipedWriter) Flush() { w.WriteHeader(http.StatusOK) }
