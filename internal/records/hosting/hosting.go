@@ -24,9 +24,18 @@ type Report struct {
 	Services []ServiceReport `json:"services,omitempty"`
 	// Forwarding says what keeps connections from the services, each with the next step.
 	Forwarding []string `json:"forwarding,omitempty"`
+	// Unreached has the services to whose machine this one cannot connect.
+	Unreached []Unreached `json:"unreached,omitempty"`
 
 	Stalled bool   `json:"stalled,omitempty"` // its writes wait for the colony
 	Bytes   uint64 `json:"bytes,omitempty"`   // read and written on its mounts
+}
+
+// Unreached is a service that the applications of one machine do not reach.
+type Unreached struct {
+	Path  string `json:"path"`
+	Owner string `json:"owner"` // the ID of the machine that was tried
+	Cause string `json:"cause"`
 }
 
 // Problem is something that a person has to mend.

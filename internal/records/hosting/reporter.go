@@ -91,3 +91,10 @@ func (r *Reporter) SetForwarding(all []string) {
 	defer r.mu.Unlock()
 	r.report.Forwarding = all
 }
+
+// SetUnreached replaces the services that the forwarder does not reach.
+func (r *Reporter) SetUnreached(all []Unreached) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Unreached = all
+}

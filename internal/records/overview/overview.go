@@ -15,7 +15,7 @@ import (
 type App struct {
 	Name     string             `json:"name"`
 	Kind     apps.Kind          `json:"kind,omitempty"`
-	State    availability.State `json:"state"` // the worst of its sites and its service
+	State    availability.State `json:"state"` // that of its verdict
 	Live     int                `json:"release"`
 	Sites    []string           `json:"sites,omitempty"`
 	Service  string             `json:"service,omitempty"` // its path
@@ -36,4 +36,7 @@ type Release struct {
 type Apps struct {
 	Shown []App `json:"shown"`
 	More  int   `json:"more,omitempty"`
+
+	// Verdicts has all of them, by name. An older leader sends none.
+	Verdicts map[string]*availability.Verdict `json:"verdicts,omitempty"`
 }

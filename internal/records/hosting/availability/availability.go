@@ -36,6 +36,7 @@ type Colony struct {
 	Machines []Machine // without clients
 	Sites    []Definition
 	Services []Run
+	Apps     []App
 	Settled  bool   // the leader has led for so long that all runners have reported
 	Damage   string // why definitions may be missing
 }
@@ -74,10 +75,14 @@ func (m *Machine) Unsure() bool { return m.Up && (!m.Heard || m.Uptime < reportT
 type Assessment struct {
 	Sites    []Site
 	Services []Service
+
+	damaged bool // parts of an application may be missing
 }
 
 // Assess judges each site and service.
-func (c *Colony) Assess() Assessment { return Assessment{Sites: c.sites(), Services: c.services()} }
+func (c *Colony) Assess() Assessment {
+	return Assessment{Sites: c.sites(), Services: c.services(), damaged: c.Damage != ""}
+}
 
 // rank sorts what needs a person to the front.
 func rank(s State, canLose int) int {

@@ -44,6 +44,10 @@ type Service struct {
 	LocalData []Lack
 	Spares    []string // the stand-bys that are fit, and have shown that they can run it
 	Cramped   bool     // they may lack the memory
+	Unreached []Lack   // the machines that cannot connect to its owner
+
+	runners []*Machine        // its owner and its stand-bys
+	marks   map[string]string // see Verdict
 }
 
 // Lack is why a machine that allows services cannot run one.
@@ -63,8 +67,10 @@ func (c *Colony) services() (all []Service) {
 			}
 		}
 		if s.State == Served {
+			c.addUnreached(&s)
 			c.countSpares(&s)
 		}
+		c.addRunners(&s)
 		all = append(all, s)
 	}
 	sorting.SortStable(all, func(a, b Service) int {
@@ -91,6 +97,18 @@ func (c *Colony) addReports(s *Service) {
 			}
 			if len(r.LocalData) > 0 {
 				s.LocalData = append(s.LocalData, Lack{m, r.LocalData})
+			}
+		}
+	}
+}
+
+// addUnreached leaves out what machines still say of an earlier owner.
+func (c *Colony) addUnreached(s *Service) {
+	for i := range c.Machines {
+		m := &c.Machines[i]
+		for _, u := range m.Report.Unreached {
+			if u.Path == s.Name && u.Owner == s.Owner {
+				s.Unreached = append(s.Unreached, Lack{m, []hosting.Problem{{Text: u.Cause}}})
 			}
 		}
 	}

@@ -6,22 +6,74 @@
 package availability
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
+
+// The marks of a machine that stands by, and does not count.
+const (
+	Failed   = "failed"
+	NoMemory = "no memory"
+	Untried  = "untried"
+	Unfit    = "unfit"
+)
+
+// Mark says what the board of fail-over has against a stand-by, or is "".
+func (r *Run) Mark(machine string) string {
+	_, failed := r.Failed[machine]
+	switch {
+	case failed:
+		return Failed
+	case r.LacksMemory(machine):
+		return NoMemory
+	case slices.Contains(r.Untried, machine):
+		return Untried
+	}
+	return ""
+}
+
+// LacksMemory reports whether the service would not fit on a stand-by, even if it moved alone.
+func (r *Run) LacksMemory(machine string) bool {
+	free, known := r.Free[machine]
+	return known && free < r.Memory
+}
+
+// mark adds what the leader knows of the machine itself.
+func (s *Service) mark(m *Machine) string {
+	switch {
+	case slices.ContainsFunc(s.Doubted, func(l Lack) bool { return l.Machine == m }):
+		return Failed
+	case !m.Fit, s.cutOff(m):
+		return Unfit
+	}
+	return s.Mark(m.ID)
+}
+
+func (c *Colony) addRunners(s *Service) {
+	s.marks = map[string]string{}
+	for i := range c.Machines {
+		m := &c.Machines[i]
+		standsBy := slices.Contains(s.Standby, m.ID)
+		if standsBy || m.ID == s.Owner {
+			s.runners = append(s.runners, m)
+		}
+		if mark := s.mark(m); standsBy && mark != "" {
+			s.marks[cmp.Or(m.Name, m.ID)] = mark
+		}
+	}
+}
 
 // countSpares works out how many machines a service that is served can lose.
 func (c *Colony) countSpares(s *Service) {
 	ownerFit := false
 	for i := range c.Machines {
 		m := &c.Machines[i]
-		_, failed := s.Failed[m.ID]
-		doubted := slices.ContainsFunc(s.Doubted, func(l Lack) bool { return l.Machine == m })
-		switch {
-		case !m.Fit, s.cutOff(m):
+		switch mark := s.mark(m); {
 		case m.ID == s.Owner:
-			ownerFit = true
-		case slices.Contains(s.Standby, m.ID) && !slices.Contains(s.Untried, m.ID) && !failed && !doubted:
+			ownerFit = m.Fit && !s.cutOff(m)
+		case !slices.Contains(s.Standby, m.ID), slices.Contains(s.Untried, m.ID):
+		case mark == "", mark == NoMemory: // fits judges the memory
 			s.Spares = append(s.Spares, m.ID)
 		}
 	}
