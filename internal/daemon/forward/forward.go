@@ -32,15 +32,16 @@ func (r Route) address() string { return hosting.Service{Port: r.Port}.LocalAddr
 
 // Options configure a Forwarder.
 type Options struct {
-	Self     honeyant.NodeID
-	Network  rpc.Network
-	Resolve  rpc.Resolver
-	Loopback Loopback
-	Routes   func(context.Context) ([]Route, error)
-	Owner    func(ctx context.Context, path string) (honeyant.NodeID, error) // 0: nobody
-	Most     int                                                             // connections at once
-	Problems func([]string)                                                  // gets all at each change
-	Log      *slog.Logger
+	Self      honeyant.NodeID
+	Network   rpc.Network
+	Resolve   rpc.Resolver
+	Loopback  Loopback
+	Routes    func(context.Context) ([]Route, error)
+	Owner     func(ctx context.Context, path string) (honeyant.NodeID, error) // 0: nobody
+	Most      int                                                             // connections at once
+	Problems  func([]string)                                                  // gets all at each change
+	Unreached func([]hosting.Unreached)                                       // the same
+	Log       *slog.Logger
 }
 
 // Forwarder is one daemon's end of all forwarded connections. Safe for concurrent use.
@@ -60,15 +61,17 @@ type Forwarder struct {
 	out       map[honeyant.NodeID]*dial
 	in        map[honeyant.NodeID]*link
 	problems  map[string]string // by subject
-	carried   map[Route]int     // connections
-	crowded   Route             // the last that found no room
+	unreached map[*listener]hosting.Unreached
+	carried   map[Route]int // connections
+	crowded   Route         // the last that found no room
 }
 
 // New makes a forwarder. Nothing runs before Run.
 func New(o Options) *Forwarder {
 	return &Forwarder{o: o, wake: make(chan struct{}, 1), carried: map[Route]int{}, waiting: make(slots, mostWaiting),
 		listeners: map[Route]*listener{}, offers: map[Route]*offer{}, out: map[honeyant.NodeID]*dial{},
-		in: map[honeyant.NodeID]*link{}, problems: map[string]string{}, fund: fund{free: o.Most * Bytes / fundShare}}
+		in: map[honeyant.NodeID]*link{}, problems: map[string]string{}, unreached: map[*listener]hosting.Unreached{},
+		fund: fund{free: o.Most * Bytes / fundShare}}
 }
 
 // Run forwards until ctx ends. Without services it has no timer and sends nothing.

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/daemon/forward"
 	"github.com/honeyant/honeyant/internal/daemon/forward/forwardtest"
+	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/memnet"
 )
@@ -46,6 +47,7 @@ type machine struct {
 	forwardtest.Loopback
 	net      *memnet.Node
 	problems atomic.Value
+	report   hosting.Reporter
 }
 
 type withContainers struct{ *forwardtest.Loopback }
@@ -69,9 +71,10 @@ func withColonyOf(t *testing.T, places int, test func(c *colony)) {
 			m := &machine{net: c.world.Node(id, id.String())}
 			m.Forwarder = forward.New(forward.Options{
 				Self: id, Network: m.net, Loopback: withContainers{&m.Loopback}, Most: places, Log: slog.New(slog.DiscardHandler),
-				Resolve:  func(id honeyant.NodeID) (string, bool) { return id.String(), true },
-				Problems: func(all []string) { m.problems.Store(all) },
-				Routes:   func(context.Context) ([]forward.Route, error) { c.asked.Add(1); return *c.routes.Load(), nil },
+				Resolve:   func(id honeyant.NodeID) (string, bool) { return id.String(), true },
+				Problems:  func(all []string) { m.problems.Store(all) },
+				Unreached: m.report.SetUnreached,
+				Routes:    func(context.Context) ([]forward.Route, error) { c.asked.Add(1); return *c.routes.Load(), nil },
 				Owner: func(context.Context, string) (honeyant.NodeID, error) {
 					c.asked.Add(1)
 					return honeyant.NodeID(c.owner.Load()), nil
@@ -467,4 +470,33 @@ func TestAQueryIsOneFrameEachWay(t *testing.T) {
 			t.Errorf("%d writes on the network", c.frames.Load())
 		}
 	})
+}
+
+func TestAMachineReportsThatItIsCutOffFromAService(t *testing.T) {
+	for name, mend := range map[string]func(*colony){
+		"the way is open again":  func(c *colony) { c.world.HealAll() },
+		"the service has moved":  func(c *colony) { c.run(3, echo) },
+		"the service is removed": func(c *colony) { c.define() },
+	} {
+		withColony(t, func(c *colony) {
+			unreached := func() []hosting.Unreached { return c.machines[2].report.Report().Unreached }
+			c.run(1, echo)
+			c.world.Cut(1, 2)
+			impatient := c.connect(2)
+			time.Sleep(2 * time.Second)
+			impatient.Close()
+			if got := unreached(); len(got) > 0 {
+				t.Errorf("%s: a hiccup is reported: %v", name, got)
+			}
+			time.Sleep(time.Minute)
+			if got := unreached(); len(got) != 1 || got[0].Path != "/db" || got[0].Owner != "n1" || got[0].Cause == "" {
+				t.Errorf("%s: the report is %v", name, got)
+			}
+			mend(c)
+			time.Sleep(20 * time.Second)
+			if got := unreached(); len(got) > 0 {
+				t.Errorf("%s, but the report stays: %v", name, got)
+			}
+		})
+	}
 }

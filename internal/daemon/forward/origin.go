@@ -52,7 +52,8 @@ type listener struct {
 	open   atomic.Bool   // it has the port
 	closed chan struct{} // it has given the port up
 
-	waiting slots // its own
+	waiting  slots       // its own
+	watching atomic.Bool // watchReach runs
 
 	mu     sync.Mutex // guards all below
 	owner  honeyant.NodeID
@@ -127,10 +128,14 @@ func (l *listener) note(err error, last bool) (down bool) {
 	return false
 }
 
-func (l *listener) try(ctx context.Context) (p path, err error) {
+func (l *listener) lastOwner() honeyant.NodeID {
 	l.mu.Lock()
-	owner := l.owner
-	l.mu.Unlock()
+	defer l.mu.Unlock()
+	return l.owner
+}
+
+func (l *listener) try(ctx context.Context) (p path, err error) {
+	owner := l.lastOwner()
 	switch {
 	case owner == 0:
 		return nil, errNoOwner
@@ -140,6 +145,9 @@ func (l *listener) try(ctx context.Context) (p path, err error) {
 		p, err = l.f.connect(ctx, l.Route)
 	default:
 		p, err = l.f.openAt(ctx, owner, l.Route)
+		if err != nil {
+			l.watchReach(owner)
+		}
 	}
 	if err != nil {
 		l.f.leave(l.Route)
