@@ -3,6 +3,8 @@ package admin
 import (
 	"slices"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 )
 
 // ServiceStatus is a directory for which machines run `honeyant run --one`.
@@ -29,6 +31,9 @@ type ServiceStatus struct {
 	// Memory is what it needs, and FreeMemory what those of Standby have, as far as that is known.
 	Memory     int64            `json:"memory_bytes,omitempty"`
 	FreeMemory map[string]int64 `json:"free_memory_bytes,omitempty"`
+
+	// Verdict is only in a Status, and not in that of an older leader.
+	Verdict *availability.Verdict `json:"verdict,omitempty"`
 }
 
 // ServiceFailure is a start that has failed.

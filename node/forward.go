@@ -17,7 +17,7 @@ import (
 func (n builder) newForwarder() *forward.Forwarder {
 	return forward.New(forward.Options{
 		Self: n.identity.Self(), Network: n.net, Resolve: n.colony.resolve, Loopback: n.parts.Loopback, Log: n.log,
-		Most: int(n.cfg.MemoryBytes() / 2 / forward.Bytes), Problems: n.hosting.SetForwarding,
+		Most: int(n.cfg.MemoryBytes() / 2 / forward.Bytes), Problems: n.hosting.SetForwarding, Unreached: n.hosting.SetUnreached,
 		Owner: func(ctx context.Context, dir string) (owner honeyant.NodeID, err error) {
 			err = n.commands.AskLeader(ctx, "service.owner", dir, &owner)
 			return owner, err

@@ -61,7 +61,7 @@ func (n *Node) noteGateway(_ context.Context, g hosting.GatewayReport) (hosting.
 // hostingFacts is nil for a machine that has nothing to do with sites or services.
 func (n *Node) hostingFacts() *hosting.Report {
 	r := n.hosting.Report()
-	if r.Allowed == (hosting.Consent{}) && r.Gateway == nil && !r.GatewayLost && r.GatewayProblem == nil && len(r.Services)+len(r.Forwarding) == 0 {
+	if r.Allowed == (hosting.Consent{}) && r.Gateway == nil && !r.GatewayLost && r.GatewayProblem == nil && len(r.Services)+len(r.Forwarding)+len(r.Unreached) == 0 {
 		return nil
 	}
 	n.commands.NoteWork(&r)
