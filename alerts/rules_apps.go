@@ -59,3 +59,16 @@ func (v *hostingView) nameApplication(f *Finding, s *availability.Site) {
 		f.Do = strings.TrimSuffix(f.Do, ".") + ". The application's log: honeyant app logs " + app
 	}
 }
+
+// nameUsers adds to the finding of a service which applications keep their database there.
+func (v *hostingView) nameUsers(f *Finding, s *availability.Service) {
+	var names []string
+	for _, app := range v.colony.Apps {
+		if app.Database == s.Name {
+			names = append(names, app.Name)
+		}
+	}
+	if len(names) > 0 {
+		f.Cause = strings.TrimSpace(f.Cause + " The service holds the database of " + some(names) + ".")
+	}
+}

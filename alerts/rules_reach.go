@@ -21,7 +21,8 @@ func (v *hostingView) forwarding() {
 	for i := range v.colony.Machines {
 		m := &v.colony.Machines[i]
 		var causes []string
-		for _, text := range m.Report.Forwarding[:min(len(m.Report.Forwarding), mostNamed)] {
+		all := slices.Concat(m.Report.Forwarding, v.unreachedFrom(m))
+		for _, text := range all[:min(len(all), mostNamed)] {
 			causes = append(causes, sentence(text))
 		}
 		if len(causes) > 0 {
@@ -30,6 +31,19 @@ func (v *hostingView) forwarding() {
 				Cause: strings.Join(causes, " "), Do: fmt.Sprintf("Mend that on %s. Its log has more: %s", m, howto.Log(m.String()))})
 		}
 	}
+}
+
+// unreachedFrom describes the services that work, and from which a machine is cut off.
+func (v *hostingView) unreachedFrom(m *availability.Machine) (texts []string) {
+	for _, s := range v.served.Services {
+		for _, l := range s.Unreached {
+			if l.Machine == m {
+				texts = append(texts, fmt.Sprintf("Its applications do not reach the service in %s, because it cannot connect to %s: %s. "+
+					"Check the firewalls and the route between the two.", s.Name, s.Owner, l.Problems[0].Text))
+			}
+		}
+	}
+	return texts
 }
 
 // dnsReports returns the machines whose gateway knows of a DNS provider.

@@ -48,6 +48,7 @@ func (v *hostingView) noRunner(s *availability.Service) Finding {
 		f.Cause = strings.TrimSpace("Its runner has ended without releasing the directory, and no other stands by. " + f.Cause)
 		f.Do = "Start the same honeyant run on a machine. If it is not wanted any more: honeyant owner take --force DIR && honeyant owner release DIR"
 	}
+	v.nameUsers(&f, s)
 	v.failsIf(&f, s.State == availability.Down)
 	return f
 }
@@ -61,6 +62,7 @@ func (v *hostingView) noStandby(s *availability.Service) Finding {
 	if s.Unit == "" {
 		f.Cause, f.Do = "It stops if its machine fails.", "Start the same honeyant run on one more machine."
 	}
+	v.nameUsers(&f, s)
 	return f
 }
 

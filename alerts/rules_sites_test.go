@@ -235,6 +235,16 @@ func TestSitesAndServicesAreJudged(t *testing.T) {
 			keys: "runner//db critical failing", headline: "But 1 service is down.", says: "Start the same honeyant run"},
 		"the owner cannot forward": {change: func(h hosts) { h.report(0).Forwarding = []string{"no route"} }, keys: "forwarding/n1 warning failing",
 			headline: "n1 (ada) cannot forward connections to a service.", says: "no route."},
+		"a machine is cut off from the database": {change: func(h hosts) {
+			h.report(1).Unreached = []hosting.Unreached{{Path: "/db", Owner: "n1", Cause: "no route"}}
+		}, keys: "forwarding/n2 warning failing", headline: "n2 (bob) cannot forward", says: "/db, because it cannot connect to n1: no route."},
+		"so are all while its machine is dead": {change: func(h hosts) {
+			h.kill(0)
+			h.report(1).Unreached = []hosting.Unreached{{Path: "/db", Owner: "n1"}}
+		}, keys: "runner//db critical"},
+		"an application needs it": {change: func(h hosts) {
+			h.db().Untried, h.Hosting.Apps = h.db().Standby, []availability.App{{Name: "blog", Database: "/db"}}
+		}, keys: "spare//db shown", headline: dbAlone, says: "holds the database of blog."},
 		"the DNS provider refuses": {change: func(h hosts) { h.report(0).Gateway.DNS = refused }, keys: "dns/provider warning", headline: promised, says: "wrong key."},
 		"another gateway reaches it": {change: func(h hosts) {
 			h.report(0).Gateway.DNS, h.report(1).Gateway.DNS = refused, &hosting.DNSReport{Asked: true}
@@ -270,6 +280,11 @@ func TestSitesAndServicesAreJudged(t *testing.T) {
 		}
 		if keys != c.keys || !strings.Contains(v.Headline, c.headline) || !strings.Contains(text, c.says) || v.Health == "critical" {
 			t.Errorf("%s: %s, with %q:\n%s\n%s", name, v.Health, keys, v.Headline, text)
+		}
+		all, blog := h.Availability(), availability.App{Sites: []string{"example.org"}, Database: "/db"}
+		judged := all.OfApp(blog, availability.Files{CanLose: 1, Certain: true})
+		if v.Headline == promised && judged.CanLose == 0 || strings.Contains(v.Headline, dbAlone) && judged.CanLose > 0 {
+			t.Errorf("%s: the headline is %q, and the application's verdict %+v", name, v.Headline, judged)
 		}
 	}
 }

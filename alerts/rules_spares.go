@@ -35,6 +35,7 @@ func (v *hostingView) spares() {
 			v.unproven(s, &f)
 		}
 		if f.Title != "" {
+			v.nameUsers(&f, s)
 			all = append(all, f)
 		}
 	}
@@ -46,10 +47,6 @@ func quote(all []availability.Lack) (cause, do string) {
 	causes := sayOnce(all, func(p hosting.Problem) string { return sentence(p.Text) })
 	steps := sayOnce(all, func(p hosting.Problem) string { return strings.TrimSuffix(p.Do, ".") })
 	return strings.Join(causes, " "), strings.Join(steps, ". ")
-}
-
-func rehearsal(s *availability.Service) string {
-	return "honeyant service rehearse " + typed.Clean(hosting.ShellWord(s.Name))
 }
 
 func (v *hostingView) memoryOf(s *availability.Service) (cause, do string) {
@@ -71,7 +68,7 @@ func (v *hostingView) memoryOf(s *availability.Service) (cause, do string) {
 	}
 	do = "Stop other programs there, give the machines more memory, or add one: honeyant up --allow services USER@HOST"
 	if slices.ContainsFunc(s.Untried, func(id string) bool { return s.Free[id] >= s.Memory }) {
-		do = "An untried machine has room. Move it there and back: " + rehearsal(s)
+		do = "An untried machine has room. Move it there and back: " + typed.Clean(s.Rehearsal())
 	}
 	return cause + ". Free: " + some(free) + ".", do
 }
@@ -97,7 +94,7 @@ func (v *hostingView) unproven(s *availability.Service, f *Finding) {
 		if s.Unit != "" {
 			log = "`" + s.Log() + "`"
 		}
-		f.Do = fmt.Sprintf("Mend what %s shows on %s. Then try again: %s", log, failed[0].Machine, rehearsal(s))
+		f.Do = fmt.Sprintf("Mend what %s shows on %s. Then try again: %s", log, failed[0].Machine, typed.Clean(s.Rehearsal()))
 	}
 	switch {
 	case len(unable) > 0 && len(s.Spares) == 0:
@@ -109,7 +106,7 @@ func (v *hostingView) unproven(s *availability.Service, f *Finding) {
 	case len(untried) > 0 && len(s.Spares) == 0:
 		f.Title = "The stand-bys of the service in " + path + " are untried."
 		f.Cause = fmt.Sprintf("It has not run on %s since it was added, was changed or last failed there.", some(untried))
-		f.Do = "Move it there and back, which restarts it: " + rehearsal(s)
+		f.Do = "Move it there and back, which restarts it: " + typed.Clean(s.Rehearsal())
 	}
 	f.Level, f.Shown, f.Hold = Notice, true, 0
 }

@@ -1,12 +1,14 @@
 // An application's records hold its secrets, and a status must fit into one answer.
 //
-// Invariant: only the fields of package overview leave the leader, and each list is bounded.
+// Invariant: only the fields of package overview leave the leader, and only the short verdicts
+// grow with the number of applications.
 
 package commands
 
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +29,30 @@ const (
 	shownRuns     = 3
 )
 
+// addApps names the parts of the picture's live applications.
+func (hs *hostingSource) addApps(ctx context.Context, p *picture) error {
+	if len(p.apps) == 0 {
+		return nil
+	}
+	c, databases := &p.now.Hosting, map[string]string{}
+	err := eachStored(ctx, hs.store, c, registry.Apps, func(_ registry.Entry, a apps.App) {
+		if a.Database != nil {
+			databases[a.Name] = a.Database.Server
+		}
+	})
+	for _, name := range slices.Sorted(maps.Keys(p.apps)) {
+		app, live := availability.App{Name: name, Database: databases[name]}, p.apps[name]
+		for _, site := range live.Sites {
+			app.Sites = append(app.Sites, site.Name)
+		}
+		if live.Service != nil {
+			app.Service = live.Service.Path
+		}
+		c.Apps = append(c.Apps, app)
+	}
+	return err
+}
+
 // addJobs needs the live applications in the picture.
 func (hs *hostingSource) addJobs(ctx context.Context, p *picture) error {
 	if len(p.apps) == 0 { // all jobs rest
@@ -44,8 +70,13 @@ func (hs *hostingSource) addJobs(ctx context.Context, p *picture) error {
 
 // overview returns nothing for a colony without applications.
 func (hs *hostingSource) overview(ctx context.Context, p *picture) (all overview.Apps) {
-	for name, live := range p.apps {
-		all.Shown = append(all.Shown, describeApp(p, name, live))
+	if len(p.apps) == 0 {
+		return all
+	}
+	all.Verdicts = map[string]*availability.Verdict{}
+	for _, app := range p.now.Hosting.Apps {
+		all.Verdicts[app.Name] = p.served.OfApp(app, p.files())
+		all.Shown = append(all.Shown, describeApp(p, app, all.Verdicts[app.Name]))
 	}
 	sorting.SortStable(all.Shown, func(a, b overview.App) int { return cmp.Or(urgency(&b)-urgency(&a), strings.Compare(a.Name, b.Name)) })
 	all.More = max(0, len(all.Shown)-shownApps)
@@ -56,30 +87,22 @@ func (hs *hostingSource) overview(ctx context.Context, p *picture) (all overview
 	return all
 }
 
-// appStates are in the order of their need for a person.
-var appStates = []availability.State{availability.Served, availability.Starting, availability.Unknown, availability.Down}
-
 func urgency(a *overview.App) int {
-	n := 2 * slices.Index(appStates, a.State)
+	n := 2 * availability.Urgency(a.State)
 	if len(a.Jobs) > 0 && a.Jobs[0].Trouble() != nil {
 		n++
 	}
 	return n
 }
 
-func describeApp(p *picture, name string, live apps.Live) overview.App {
-	a := overview.App{Name: name, State: availability.Served, Live: live.Release.Number, Machines: []string{}, Releases: []overview.Release{}, Jobs: shownJobsOf(p, name)}
-	worsen := func(s availability.State) {
-		a.State = appStates[max(slices.Index(appStates, a.State), slices.Index(appStates, s))]
-	}
-	for _, site := range live.Sites {
-		a.Sites = append(a.Sites, site.Name)
-	}
+func describeApp(p *picture, app availability.App, v *availability.Verdict) overview.App {
+	live := p.apps[app.Name]
+	a := overview.App{Name: app.Name, State: v.State, Live: live.Release.Number, Sites: app.Sites,
+		Machines: []string{}, Releases: []overview.Release{}, Jobs: shownJobsOf(p, app.Name)}
 	for _, site := range p.served.Sites {
 		if site.Local || !slices.Contains(a.Sites, site.Name) {
 			continue
 		}
-		worsen(site.State)
 		for _, g := range site.Gateways {
 			if live.Service == nil && g.State == availability.Served && !slices.Contains(a.Machines, g.Name) {
 				a.Machines = append(a.Machines, g.Name)
@@ -90,11 +113,6 @@ func describeApp(p *picture, name string, live apps.Live) overview.App {
 		return a
 	}
 	a.Service, a.Address = live.Service.Path, live.Service.LocalAddress()
-	for _, s := range p.served.Services {
-		if s.Name == a.Service {
-			worsen(s.State)
-		}
-	}
 	if i := slices.IndexFunc(p.services, func(s admin.ServiceStatus) bool { return s.Path == a.Service && s.Name != "" }); i >= 0 {
 		a.Machines = append(a.Machines, p.services[i].Name)
 	}

@@ -81,6 +81,9 @@ func (hs *hostingSource) addTo(ctx context.Context, p *picture) error {
 	if err := hs.addStored(ctx, p); err != nil {
 		return err
 	}
+	if err := hs.addApps(ctx, p); err != nil {
+		return err
+	}
 	return hs.addJobs(ctx, p)
 }
 
@@ -225,9 +228,20 @@ func (ls *leaderServices) age() time.Duration {
 	return time.Since(ls.made)
 }
 
-// showHosted puts the sites, and the sum of sites and services, into a status.
+// files is what the headline would say of the files.
+func (p *picture) files() availability.Files {
+	return availability.Files{CanLose: p.spare.Machines, Certain: p.spare.Counted && p.spare.Doubt == ""}
+}
+
+// showHosted puts the sites, the services' verdicts, and the sum of both into a status.
 func showHosted(ctx context.Context, s *admin.Status, p *picture) {
 	s.Sites, s.Availability = p.served.Sites[:min(len(p.served.Sites), shownSites)], p.spare.Hosted
+	for i := range s.Services {
+		one := &s.Services[i]
+		if judged := p.served.Service(one.Path); judged.Owner == one.Node { // else it is a replaced directory
+			one.Verdict = judged.Verdict(p.files())
+		}
+	}
 	sorting.SortStable(s.Services, func(a, b admin.ServiceStatus) int { return cmp.Compare(a.Path, b.Path) })
 	if rights.IsClient(p.m, callerOf(ctx)) {
 		hideHosted(s)
