@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/internal/daemon/failover"
 	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/jobs"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
@@ -36,6 +37,8 @@ type listedApp struct {
 	Database  string          `json:"database,omitempty"`
 	Releases  []listedRelease `json:"releases"` // the newest first
 	Jobs      []jobs.Listed   `json:"jobs,omitempty"`
+
+	Verdict *availability.Verdict `json:"verdict,omitempty"` // of one that is live
 }
 
 type listedRelease struct {
@@ -65,6 +68,12 @@ func appList(o *options) *cobra.Command {
 				showApp(&all[0])
 			default:
 				showApps(all, plain)
+				for _, l := range all {
+					showDenial(os.Stdout, l.Name, l.Verdict)
+				}
+				for _, s := range plain {
+					showDenial(os.Stdout, s.Path, s.Verdict)
+				}
 			}
 			return nil
 		},
@@ -98,6 +107,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 	if err != nil {
 		return nil, nil, err
 	}
+	v.askVerdicts(ctx, call)
 	all = []listedApp{}
 	for _, a := range known {
 		releases, err := registry.ListJSON[apps.Release](ctx, colony, apps.ReleasePrefix(a.Name))
@@ -133,7 +143,9 @@ func describeApp(a apps.App, releases []apps.Release, sites []storedSite, v *ser
 	if s := v.service(dir); s.def != nil && s.def.Release.App == a.Name {
 		l.Release, l.State, l.Machines = s.def.Release.Number, s.State, strings.Fields(s.Name)
 	}
-	if l.State == failover.Running && !served {
+	l.Verdict = v.status.Applications.Verdicts[a.Name]
+	down := l.Verdict != nil && l.Verdict.State == availability.Down
+	if l.State == failover.Running && (down || !served) {
 		l.State = "not served"
 	}
 	stayed := map[int]bool{cmp.Or(l.Release, a.Worked): true}
@@ -169,6 +181,9 @@ func showApp(l *listedApp) {
 	command.Printf(os.Stdout, "\nIts files are in %s.\n", l.Directory)
 	if l.Database != "" {
 		command.Printf(os.Stdout, "It has a database of %s.\n", l.Database)
+	}
+	if l.Release != 0 {
+		showVerdict(os.Stdout, l.Verdict)
 	}
 	var rows [][]string
 	for _, r := range l.Releases {

@@ -1,7 +1,8 @@
 //go:build linux && !desk
 
 // What a release's trial has shown, for `deploy` and the commands of `app`.
-// Invariant: "live" means that the leader has seen it work, and survival is said as `status` would.
+// Invariant: "live" means that the leader has seen it work, and only the leader's verdict
+// promises survival.
 
 package main
 
@@ -21,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/internal/records/accounts"
 	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -34,6 +36,8 @@ type releaseReport struct {
 	Service *listedService   `json:"service,omitempty"`
 	Logins  []accounts.Login `json:"logins,omitempty"`
 	Files   *rollout.Summary `json:"files,omitempty"`
+
+	Verdict *availability.Verdict `json:"verdict,omitempty"` // nil under an older leader
 
 	gateways []hosting.Machine
 }
@@ -60,7 +64,7 @@ func tryRelease(ctx context.Context, o *options, a *rollout.Application, change 
 		return fmt.Errorf("release %d is live, but its state is not known; see `honeyant app ls`: %w", r.Release, err)
 	}
 	if !o.json {
-		r.show(ctx, a, out)
+		r.show(a, out)
 	}
 	r.tellOfFiles(ctx, a, out.Release)
 	r.Logins, err = o.inviteVisitors(ctx, out.Release.Spec.Options.Login)
@@ -87,7 +91,7 @@ func tellOfStart(a *rollout.Application) func() error {
 	}
 }
 
-// survey waits for the certificates and the stand-bys.
+// survey waits for the certificates and the stand-bys, and then asks for the verdict.
 func (r *releaseReport) survey(ctx context.Context, a *rollout.Application) error {
 	b := siteBook{call: a.Call, mounts: []string{a.Mount}}
 	stored, err := b.list(ctx)
@@ -118,6 +122,9 @@ func (r *releaseReport) survey(ctx context.Context, a *rollout.Application) erro
 		r.Service = &listedService{}
 		(&serviceAddition{call: a.Call, at: at}).awaitStandbys(ctx, r.Service, service.Version)
 	}
+	var judged serviceSurvey
+	judged.askVerdicts(ctx, a.Call)
+	r.Verdict = judged.status.Applications.Verdicts[r.App]
 	return err
 }
 
@@ -128,7 +135,7 @@ func siteURL(s hosting.Site) string {
 	return fmt.Sprint("port ", s.Port())
 }
 
-func (r *releaseReport) show(ctx context.Context, a *rollout.Application, out rollout.Outcome) {
+func (r *releaseReport) show(a *rollout.Application, out rollout.Outcome) {
 	var addresses []string
 	for _, s := range r.Sites {
 		addresses = append(addresses, siteURL(s.Site))
@@ -144,7 +151,10 @@ func (r *releaseReport) show(ctx context.Context, a *rollout.Application, out ro
 		text = "Nothing has changed. " + text
 	}
 	command.Printf(os.Stdout, "%s\n", text)
-	r.showSurvival(ctx, a)
+	if r.Service != nil && r.Service.Name != "" {
+		command.Printf(os.Stdout, "It runs on %s.\n", r.Service.Name)
+	}
+	showVerdict(os.Stdout, r.Verdict)
 	showKeptData(os.Stdout, a.Current, out)
 	if r.hasNewSite(a) {
 		showRecords(r.Sites, r.gateways)

@@ -19,6 +19,8 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/daemon/failover"
+	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/node/commands"
@@ -49,6 +51,7 @@ func serviceList(o *options) *cobra.Command {
 			}
 			if len(v.defined) > 0 && err == nil { // they know nothing of `honeyant run`
 				err = v.askMachines(cmd.Context(), o.client().Call)
+				v.askVerdicts(cmd.Context(), o.client().Call)
 			}
 			// A client may not read the definitions, and an older leader has none.
 			if err != nil && exitCode(err) != command.Refused {
@@ -92,11 +95,58 @@ func showServiceTable(w io.Writer, all []listedService) {
 	}
 	command.PrintWideTable(w, header, rows, "runs")
 	for _, s := range all {
+		showDenial(w, s.Path, s.Verdict)
 		showProblems(w, &s.ServiceStatus)
 		showFailures(w, &s.ServiceStatus)
 		showLocalData(w, &s)
 		showUnable(w, s.Path, slices.DeleteFunc(slices.Clone(s.Unable), func(u unableMachine) bool { return u.unwilling && len(s.Standby) > 0 }))
 	}
+}
+
+// standbyText marks the machines that do not count.
+func standbyText(s *admin.ServiceStatus) string {
+	var all []string
+	for _, machine := range s.Standby {
+		mark := boardRun(s).Mark(machine)
+		if s.Verdict != nil {
+			mark = s.Verdict.Marks[machine]
+		}
+		if mark != "" {
+			machine += " (" + mark + ")"
+		}
+		all = append(all, machine)
+	}
+	return strings.Join(all, ", ")
+}
+
+// showVerdict prints the leader's words. nil means that it has given none.
+func showVerdict(w io.Writer, v *availability.Verdict) {
+	v = cmp.Or(v, availability.Unjudged())
+	command.PrintText(w, "", v.Text)
+	if v.Do != "" {
+		fmt.Fprintln(w, " ", command.Clean(v.Do)) // a command must stay on one line
+	}
+}
+
+// showDenial follows a table, if the leader promises nothing for one of its rows.
+func showDenial(w io.Writer, name string, v *availability.Verdict) {
+	if v != nil && v.CanLose == 0 {
+		fmt.Fprintln(w)
+		command.PrintText(w, command.Paint(w, command.Warn, "! "), name+": "+v.Text)
+		fmt.Fprintln(w, " ", command.Clean(v.Do))
+	}
+}
+
+// showFailures leaves it to a service's problems to tell of a failure everywhere.
+func showFailures(w io.Writer, s *admin.ServiceStatus) {
+	var all []unableMachine
+	for _, f := range s.Failed {
+		if s.Proven && slices.Contains(s.Standby, f.Machine) {
+			do := "Mend that there, and try again: " + boardRun(s).Rehearsal()
+			all = append(all, unableMachine{Machine: f.Machine, Problem: hosting.Problem{Text: f.Cause, Do: do}})
+		}
+	}
+	showUnable(w, s.Path, all)
 }
 
 func showLocalData(w io.Writer, s *listedService) {

@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/internal/daemon/failover"
 	"github.com/honeyant/honeyant/internal/deploy/recipe"
 	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 )
@@ -32,6 +33,7 @@ type serviceRig struct {
 	mount  string
 	colony registry.Client
 	denied atomic.Bool
+	older  atomic.Bool  // the leader, which gives no verdict
 	asked  atomic.Int32 // the machines
 }
 
@@ -49,6 +51,7 @@ func newServiceRig(t *testing.T) *serviceRig {
 	methods := leader.Methods()
 	maps.Copy(methods, admin.Methods{
 		"service.list":     answer(func() any { return r.leadersBoard() }),
+		"status":           answer(func() any { r.asked.Add(1); return r.status() }),
 		"mounts":           answer(func() any { return admin.MountsStatus{Mounted: []string{mount}} }),
 		"service.find":     answer(func() any { return failover.Place{} }),
 		"service.ls":       answer(func() any { board, _ := r.state(); return board }),
@@ -77,6 +80,26 @@ func (r *serviceRig) leadersBoard() []admin.ServiceStatus {
 		board[i].Path = strings.TrimPrefix(board[i].Path, r.mount)
 	}
 	return board
+}
+
+func (r *serviceRig) status() admin.Status {
+	s := admin.Status{Services: r.leadersBoard()}
+	if r.older.Load() {
+		return s
+	}
+	_, machines := r.state()
+	var c availability.Colony
+	for _, m := range machines {
+		c.Machines = append(c.Machines, availability.Machine{ID: m.Name, Up: true, Fit: true, Heard: true, Report: m.Report})
+	}
+	for _, one := range s.Services {
+		c.Services = append(c.Services, availability.Run{Definition: availability.Definition{Name: one.Path}, Owner: one.Name, Running: true, Standby: one.Standby})
+	}
+	all := c.Assess()
+	for i, one := range s.Services {
+		s.Services[i].Verdict = all.Service(one.Path).Verdict(availability.Files{CanLose: 1, Certain: true})
+	}
+	return s
 }
 
 func (r *serviceRig) state() (board []admin.ServiceStatus, _ []hosting.Machine) {
@@ -256,6 +279,16 @@ func TestServiceAddPromisesNothingForLocalData(t *testing.T) {
 	if out := newServiceRig(t).says("add ~/app -- local", command.Done, "/var/app", "Move that in"); strings.Contains(out, "takes over") {
 		t.Error(out)
 	}
+}
+
+func TestServiceAddPromisesNothingUnderAnOlderLeader(t *testing.T) {
+	r := newServiceRig(t)
+	r.older.Store(true)
+	if out := r.says("add ~/app -- app", command.Done, "Standing by: b.", "It is not known"); strings.Contains(out, "takes over") {
+		t.Error(out)
+	}
+	r.older.Store(false)
+	r.says("ls", command.Done, "~/by-hand: It may not survive")
 }
 
 func TestAnOwnUserTakesNoDataFromAService(t *testing.T) {

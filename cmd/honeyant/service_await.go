@@ -60,6 +60,9 @@ func (a *serviceAddition) try(ctx context.Context, o *options) error {
 	if err := a.awaitAddress(ctx, &s); err != nil {
 		return err
 	}
+	if !a.inPassing {
+		a.addVerdict(ctx, &s)
+	}
 	if stored.Version == a.old.Version {
 		command.PrintText(os.Stderr, "", "Nothing was changed, so it was not restarted. To run new code: honeyant service restart "+hosting.ShellWord(a.at.local()))
 	}
@@ -74,6 +77,12 @@ func (a *serviceAddition) look(ctx context.Context, s *listedService) *serviceSu
 	}
 	*s = v.service(a.at.path)
 	return v
+}
+
+func (a *serviceAddition) addVerdict(ctx context.Context, s *listedService) {
+	v := serviceSurvey{mount: a.at.mount}
+	v.askVerdicts(ctx, a.call)
+	s.Verdict = v.verdictOf(&s.ServiceStatus)
 }
 
 // tellProgress returns a changes.Client.Waiting that updates s.
@@ -207,11 +216,13 @@ func (a *serviceAddition) showNoStart(w io.Writer, change hosting.Change) {
 }
 
 func (a *serviceAddition) showStarted(w io.Writer, s *listedService) {
-	then := takeOverText(w, &s.ServiceStatus)
-	if len(s.LocalData) > 0 {
-		then = command.Paint(w, command.Bad, "Not all of its data would survive that machine.")
+	if v := s.Verdict; v != nil && v.CanLose > 0 {
+		spares := slices.DeleteFunc(slices.Clone(s.Standby), func(machine string) bool { return v.Marks[machine] != "" })
+		command.Printf(w, "%s runs on %s. If that machine fails, %s takes over.\n", a.title(), s.Name, enumerate(spares, "or"))
+	} else {
+		command.Printf(w, "%s runs on %s. Standing by: %s.\n", a.title(), s.Name, cmp.Or(standbyText(&s.ServiceStatus), "none"))
+		showVerdict(w, v)
 	}
-	fmt.Fprintln(w, command.Clean(a.title()+" runs on "+s.Name+"."), then)
 	row := func(name, value string) {
 		if value != "" {
 			fmt.Fprintf(w, "  %-9s %s\n", name, value)

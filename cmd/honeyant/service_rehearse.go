@@ -97,9 +97,9 @@ func (r rehearsal) run(ctx context.Context) (failures error) {
 	home := r.Name
 	for _, machine := range slices.Clone(r.Standby) {
 		switch {
-		case lacksMemory(&r.ServiceStatus, machine): // the kernel might kill another service
+		case boardRun(&r.ServiceStatus).LacksMemory(machine): // the kernel might kill another service
 			failures = errors.Join(failures, fmt.Errorf("%s needs %s of memory, and %s has %s free", r.Path, human.Size(r.Memory), machine, human.Size(r.FreeMemory[machine])))
-		case standbyMark(&r.ServiceStatus, machine) != "" && ctx.Err() == nil:
+		case boardRun(&r.ServiceStatus).Mark(machine) != "" && ctx.Err() == nil:
 			r.say(fmt.Sprintf("Trying %s on %s...", r.Path, machine))
 			failures = errors.Join(failures, r.try(ctx, machine))
 		}
@@ -125,6 +125,15 @@ func (r rehearsal) try(ctx context.Context, machine string) error {
 		return fmt.Errorf("%s did not keep %s; see: honeyant service ls", machine, r.Path)
 	}
 	return err
+}
+
+// failureOn returns the zero value unless the last start on a machine has failed.
+func failureOn(s *admin.ServiceStatus, machine string) admin.ServiceFailure {
+	i := slices.IndexFunc(s.Failed, func(f admin.ServiceFailure) bool { return f.Machine == machine })
+	if i < 0 {
+		return admin.ServiceFailure{}
+	}
+	return s.Failed[i]
 }
 
 // moveTo first lets a move end that follows a failed start.

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/sorting"
 )
@@ -28,6 +29,7 @@ type serviceSurvey struct {
 	board    []admin.ServiceStatus
 	defined  []hosting.Service
 	machines []hosting.Machine
+	status   admin.Status // once askVerdicts has asked
 }
 
 // listedService is a service in the output of `service ls` and `service add`.
@@ -67,6 +69,31 @@ func (v *serviceSurvey) askMachines(ctx context.Context, call daemonCall) error 
 	return call(ctx, "hosting.machines", nil, &v.machines)
 }
 
+// askVerdicts may take as long. After an error there is no verdict, and so no promise.
+func (v *serviceSurvey) askVerdicts(ctx context.Context, call daemonCall) {
+	_ = call(ctx, "status", nil, &v.status)
+}
+
+// verdictOf returns nil if the leader has not judged that run of the service.
+func (v *serviceSurvey) verdictOf(s *admin.ServiceStatus) *availability.Verdict {
+	for _, judged := range v.status.Services {
+		if v.mount+judged.Path == s.Path && judged.Node == s.Node {
+			return judged.Verdict
+		}
+	}
+	return nil
+}
+
+// boardRun has what the board says of the stand-bys, by their names.
+func boardRun(s *admin.ServiceStatus) *availability.Run {
+	run := &availability.Run{Untried: s.Untried, Memory: s.Memory, Free: s.FreeMemory, Failed: map[string]string{}}
+	run.Name = s.Path
+	for _, f := range s.Failed {
+		run.Failed[f.Machine] = f.Cause
+	}
+	return run
+}
+
 // surveyLeader returns what the board knows even if the rest fails.
 func surveyLeader(ctx context.Context, call daemonCall, mount string) (*serviceSurvey, error) {
 	v := &serviceSurvey{mount: mount}
@@ -99,6 +126,7 @@ func (v *serviceSurvey) all() []listedService {
 	}
 	for _, s := range v.board {
 		if !slices.ContainsFunc(v.defined, func(def hosting.Service) bool { return v.mount+def.Path == s.Path }) {
+			s.Verdict = v.verdictOf(&s)
 			all = append(all, listedService{ServiceStatus: s})
 		}
 	}
@@ -114,6 +142,7 @@ func (v *serviceSurvey) service(path string) listedService {
 			s.ServiceStatus = found
 		}
 	}
+	s.Verdict = v.verdictOf(&s.ServiceStatus)
 	i := slices.IndexFunc(v.defined, func(def hosting.Service) bool { return def.Path == path })
 	if i < 0 {
 		return s

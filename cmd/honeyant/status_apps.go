@@ -28,6 +28,9 @@ func showAppLines(w io.Writer, all overview.Apps) {
 				text += fmt.Sprintf("; job %s %s", j.Name, run.Result)
 			}
 		}
+		if v := all.Verdicts[a.Name]; v != nil {
+			text += ". " + v.Text
+		}
 		line(w, "app", "%s", command.Clean(text))
 	}
 	if more := len(all.Shown) + all.More - len(shown); more > 0 {

@@ -19,7 +19,12 @@ func sampleApps(tail string) overview.Apps {
 	job := func(name, schedule string, last jobs.Run) jobs.Status {
 		return jobs.Status{ID: jobs.ID{App: "shop", Name: name}, Schedule: schedule, Next: now.Add(time.Hour), Past: []jobs.Run{last}}
 	}
-	return overview.Apps{More: 2, Shown: []overview.App{
+	verdicts := map[string]*availability.Verdict{
+		"wiki": {State: availability.Down, Text: "It is down, because its database does not work."},
+		"shop": {State: availability.Served, Text: "It may not survive the failure of a machine, because mail is cut off from its database."},
+		"blog": {State: availability.Served, CanLose: 1, Text: "It survives the failure of any one machine."},
+	}
+	return overview.Apps{More: 2, Verdicts: verdicts, Shown: []overview.App{
 		{Name: "wiki", Kind: apps.Compose, State: availability.Down, Live: 1, Sites: []string{"wiki.example.org"}, Address: "127.0.0.7:13000", Machines: []string{},
 			Releases: []overview.Release{{Number: 1, Time: now, Note: "3 files"}}},
 		{Name: "shop", Kind: apps.Command, State: availability.Served, Live: 11, Sites: []string{"shop.example.org"}, Address: "127.0.0.7:18080", Machines: []string{"web" + tail},
@@ -35,8 +40,9 @@ func sampleApps(tail string) overview.Apps {
 func TestStatusHasALineForEachApplication(t *testing.T) {
 	var out strings.Builder
 	showAppLines(&out, sampleApps(""))
-	for _, want := range []string{"wiki: down, release 1 on no machine", "shop: served, release 11 on web; job report missed\n", "and 2 more"} {
-		if !strings.Contains(out.String(), want) {
+	for _, want := range []string{"wiki: down, release 1 on no machine", "shop: served, release 11 on web; job report missed. It may not survive",
+		"mail is cut off from its database.", "and 2 more"} {
+		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 			t.Errorf("%q is missing in:\n%s", want, &out)
 		}
 	}

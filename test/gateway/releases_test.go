@@ -147,7 +147,7 @@ func TestReleasesOfAColony(t *testing.T) {
 		a.try(deploy(1, "1", ""), true, "")
 		seen := visitors(t, "http://127.0.0.1:8080/", a, b)
 		a.try(deploy(2, "2", ""), true, "")
-		a.try(deploy(3, "3", "http_response_code(500);"), false, "it answers 500")
+		a.try(deploy(3, "3", "if ($_SERVER['REQUEST_METHOD'] == 'HEAD') exit; http_response_code(500);"), false, "it answers 500")
 		onlyAnswers(t, seen("22 200"), "11 200", "22 200", "33 500")
 	})
 	run("static", func(t *testing.T, a member) {
@@ -168,6 +168,16 @@ func TestReleasesOfAColony(t *testing.T) {
 		a.try(torn, false, "the release lacks index.html")
 		onlyAnswers(t, seen("page 2 200"), "page 1 200", "page 2 200")
 		a.says(2, "belongs to the application www", "site", "add", ":8081", "--redirect", "http://a.test", "--replace")
+
+		// The commands print one verdict, and the database is a part of it.
+		record, _ := json.Marshal(apps.App{Name: "www", Database: &apps.Database{Server: "/gone"}})
+		check(t, registry.Client{Call: admin.NewClient(a.Dir).Call}.Put(t.Context(), apps.Key("www"), record))
+		for _, command := range [][]string{{"status", "--json"}, {"app", "ls", "www", "--json"}} {
+			a.Colony.Until(time.Minute, "the verdict of "+command[0], func() bool {
+				said, _ := a.Call(time.Minute, command...) // it is asked again
+				return strings.Contains(said.Out, "because its database has not been seen to work")
+			})
+		}
 	})
 	run("service", func(t *testing.T, a member) {
 		deploy := func(number, port int) changes.Request {

@@ -1,7 +1,6 @@
-// Applications, with their releases and scheduled jobs. The findings above have the causes.
+// Applications, with their releases and scheduled jobs, and then sites and services. The findings above have the causes.
+// Invariant: only the leader's verdict says that something survives a machine.
 
-/** @type {Object<string, string[]>} the word and the look of each state */
-const appStates = { served: ["runs", "ok"], down: ["down", "critical"] };
 /** @type {Object<string, string>} */
 const appKinds = { static: "static files", php: "PHP", command: "command", compose: "Compose" };
 /** @type {Object<string, string>} */
@@ -20,16 +19,59 @@ const jobRow = (job) => {
       time && `last ${when(time)}${last.machine ? ` on ${last.machine}` : ""}`, job.next && `next ${when(job.next)}`)));
 };
 
-/** @param {any} app @returns {Node} */
-const application = (app) => {
-  const [word, look] = appStates[app.state] ?? [app.state, "muted"];
-  return el("div", "row", heading(app.name, word, `state ${look}`),
+/** @param {any} app @param {any} verdict @returns {Node} */
+const application = (app, verdict) => {
+  const look = app.state === "down" ? "critical" : verdictLook(verdict);
+  return el("div", "row", heading(app.name, app.state === "served" ? "runs" : app.state, `state ${look}`),
     aside([...app.sites ?? [], app.address].filter(Boolean).join(", "), ""),
     aside(joined(appKinds[app.kind], app.machines.length ? `on ${app.machines.join(", ")}` : "on no machine")),
+    verdictText(verdict),
     app.releases.length > 0 && [el("h3", "", "Releases"), el("ul", "releases small", app.releases.map((r) => releaseRow(r, app.release)))],
     app.jobs && [el("h3", "", "Jobs"), ...app.jobs.map(jobRow)]);
 };
 
 /** @param {any} all the leader has put the worst first */
-const applications = (all) => grid("applications", "Applications", (all?.shown ?? []).map(application),
+const applications = (all) => grid("applications", "Applications", (all?.shown ?? []).map((app) => application(app, all.verdicts?.[app.name])),
   all?.more > 0 && el("p", "muted small", `and ${count(all.more, "other")}: `, el("code", "", "honeyant app ls")));
+
+const shownServices = 12;
+
+const gatewayWords = {
+  served: "served by", unnamed: "not in DNS:", starting: "starting on", failing: "fails on",
+  "no-certificate": "no certificate on", stopped: "no gateway on", down: "machine down:", unknown: "no report from",
+};
+const site = (s) => {
+  const on = (state) => s.gateways.filter((g) => state === (g.state === "served" && g.not_in_dns ? "unnamed" : g.state)).map((g) => g.name).join(", ");
+  const whole = s.can_lose_nodes > 0 && s.gateways.every((g) => g.state === "served");
+  const look = s.state === "down" ? "critical" : s.state !== "served" ? "muted" : whole ? "ok" : "degraded";
+  const until = s.gateways.map((g) => g.certificate_until).filter(Boolean).toSorted((a, b) => new Date(a) - new Date(b))[0];
+  return el("div", "row", heading(s.name, s.state === "served" && !s.can_lose_nodes ? "served, no spare" : s.state, `state ${look}`),
+    Object.entries(gatewayWords).map(([state, words]) => aside(on(state) && `${words} ${on(state)}`, ["served", "unnamed", "unknown"].includes(state) ? "muted" : "degraded")),
+    aside(["nowhere", "elsewhere"].includes(s.points) && `its name points ${s.points}`, "degraded"),
+    aside(until && `certificate until ${when(until)}`, s.gateways.some((g) => g.certificate_expiring) || new Date(until) < new Date() ? "degraded" : "muted"));
+};
+// The leader has put the worst first.
+const sites = (s) => {
+  const shown = (s.sites ?? []).slice(0, shownServices), more = (s.availability?.sites.total ?? 0) - shown.length;
+  grid("sites", "Sites", shown.map(site), more > 0 && el("p", "muted small", `and ${count(more, "other")}: `, el("code", "", "honeyant site ls")));
+};
+
+const problemWords = { forked: "forks", exits: "keeps exiting", hangs: "does not answer", unreached: "cut off", settings: "bad settings" };
+const unattended = (s) => ["silent", "ended"].includes(s.state) && s.standby.length === 0;
+const failure = (s) => s.problems?.find((p) => p.kind !== "killed");
+// The findings above have the causes.
+const service = (s) => {
+  const failing = failure(s);
+  const look = unattended(s) ? "critical" : s.verdict || !failing ? verdictLook(s.verdict) : "degraded";
+  const marked = (name) => Object.hasOwn(s.verdict?.standby_marks ?? {}, name) ? `${name} (${s.verdict.standby_marks[name]})` : name;
+  return el("div", "row", heading(s.path, failing ? problemWords[failing.kind] ?? failing.kind : unattended(s) ? "does not run" : s.state, `state ${look}`),
+    aside(joined(s.name ? `on ${s.name}` : "on no machine", s.standby.length ? `standing by: ${s.standby.map(marked).join(", ")}` : "none stands by")),
+    (s.problems ?? []).map((p) => aside(joined(`${p.kind === "exits" ? count(p.count, "exit") : p.kind} on ${p.machines.join(", ")}`, when(p.at)), "degraded")),
+    verdictText(s.verdict),
+    s.state === "running" && s.standby.length > 0 && offers.handOver(s));
+};
+const services = (all = []) => {
+  const needs = (s) => failure(s) ? 3 : unattended(s) ? 2 : s.problems || !s.verdict?.can_lose_nodes ? 1 : 0;
+  grid("services", "Services", all.toSorted((a, b) => needs(b) - needs(a)).slice(0, shownServices).map(service),
+    all.length > shownServices && el("p", "muted small", `and ${count(all.length - shownServices, "other")}: `, el("code", "", "honeyant service ls")));
+};

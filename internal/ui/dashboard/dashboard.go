@@ -14,7 +14,7 @@ var files embed.FS
 // Page fetches the daemon's answers from addresses beside its own, named after their methods.
 var Page = strings.NewReplacer(
 	"<style>", "<style>\n"+read("page.css"),
-	"<script>", "<script>\n"+read("text.js", "charts.js", "colony.js", "storage.js", "links.js", "services.js", "apps.js", "commands.js", "overview.js", "poll.js"),
+	"<script>", "<script>\n"+read("text.js", "charts.js", "colony.js", "storage.js", "links.js", "apps.js", "commands.js", "overview.js", "poll.js"),
 ).Replace(read("page.html"))
 
 func read(names ...string) (all string) {

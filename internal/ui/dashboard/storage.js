@@ -47,3 +47,10 @@ const exported = (s) => list("exports", "Exports", s.nodes.flatMap((n) => ((n.id
   heading(e.path, `${e.protocol.toUpperCase()} on ${n.name}`),
   aside(joined(`to ${e.to.join(", ")}`, e.read_only && "read-only", e.tls_cert && "TLS only", e.no_root_squash && "no root squash", e.clients && `clients: ${e.clients.join(", ")}`)),
   e.problem ? aside(e.problem, "degraded") : el("p", "small", ...copyable(e.linux ?? e.windows ?? ""))))));
+
+const holders = { docker: "Docker", csi: "Kubernetes", run: "honeyant run" };
+const volumes = (all) => grid("volumes", "Volumes", all.shown.map((v) => el("div", "row",
+  v.removing ? heading(v.name, "partly removed", "degraded") : v.owner ? heading(v.name, `on ${v.owner}`) : heading(v.name, v.shared ? "shared" : "no owner", "muted"),
+  v.size_bytes > 0 && bar(v.used_bytes ?? 0, v.size_bytes),
+  aside(joined(v.size_bytes ? `${bytes(v.used_bytes ?? 0)} of ${bytes(v.size_bytes)}` : "no size limit", Object.hasOwn(holders, v.holder) ? holders[v.holder] : v.holder)))),
+all.more > 0 && aside(`and ${count(all.more, "other")}`));

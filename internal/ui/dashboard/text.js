@@ -57,5 +57,9 @@ const money = (m) => new Intl.NumberFormat("en", { style: "currency", currency: 
 const joined = (...parts) => parts.filter(Boolean).join(" · ");
 const heading = (name, figure, look = "") => el("div", "top", el("b", "", name), el("span", look, figure));
 const aside = (text, look = "muted") => text && el("p", `small ${look}`, text);
+// The leader's judgment, in its own words. An older leader has none, and then nothing is shown as safe.
+const verdictLook = (v) => v?.can_lose_nodes > 0 ? "ok" : { served: "degraded", down: "critical" }[v?.state] ?? "muted";
+const verdictText = (v) => aside(v?.text, v?.can_lose_nodes > 0 ? "muted" : verdictLook(v));
 // A section without rows stays empty, which hides it.
 const list = (id, title, rows, ...after) => show(id, rows.length > 0 && [el("h2", "", title), rows, ...after]);
+const grid = (id, title, rows, ...after) => list(id, title, rows.length ? [el("div", "pairs", rows)] : [], ...after);
