@@ -105,10 +105,10 @@ func (s *State) appliedIn(epoch uint64) uint64 {
 	return s.applied.Seq
 }
 
-// Apply applies one log entry. The result is EpochOpened for an epoch-open, and nil for a batch
-// that took effect. It is honeyant.Superseded if the entry was already applied, or if the batch is
-// not exactly (current epoch, last seq + 1). After an error this replica cannot continue, and the
-// caller must stop its metadata role (rule 9).
+// Apply applies one log entry. The result is EpochOpened for an epoch-open, nil for a batch
+// that took effect, and a Position for a mark. It is honeyant.Superseded if the entry was already
+// applied, or if the batch is not exactly (current epoch, last seq + 1). After an error this
+// replica cannot continue, and the caller must stop its metadata role (rule 9).
 func (s *State) Apply(index, term uint64, cmd []byte) (result any, err error) {
 	const op = "meta.Apply"
 	s.mu.Lock()
@@ -127,6 +127,9 @@ func (s *State) Apply(index, term uint64, cmd []byte) (result any, err error) {
 	case m.Kind == commandEpoch:
 		next.Epoch, next.Seq = index, 0
 		result = EpochOpened{Epoch: index}
+	case m.isMark():
+		batch = &kv.Batch{}
+		result = next.position()
 	case m.Epoch == next.Epoch && m.Seq == next.Seq+1 && next.Epoch != 0:
 		next.Seq++
 	default:

@@ -31,15 +31,15 @@ func (d *DB) Get(key []byte) ([]byte, bool, error) {
 
 // Scan implements kv.Reader.
 func (d *DB) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
-	return d.scan(lower, upper, fn, (*pebble.Iterator).First, (*pebble.Iterator).Next)
+	return d.scan(d.db, lower, upper, fn, (*pebble.Iterator).First, (*pebble.Iterator).Next)
 }
 
 // ScanReverse implements kv.Reader.
 func (d *DB) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool) error {
-	return d.scan(lower, upper, fn, (*pebble.Iterator).Last, (*pebble.Iterator).Prev)
+	return d.scan(d.db, lower, upper, fn, (*pebble.Iterator).Last, (*pebble.Iterator).Prev)
 }
 
-func (d *DB) scan(lower, upper []byte, fn func(key, value []byte) bool, first, next func(*pebble.Iterator) bool) (err error) {
+func (d *DB) scan(from pebble.Reader, lower, upper []byte, fn func(key, value []byte) bool, first, next func(*pebble.Iterator) bool) (err error) {
 	if upper != nil && bytes.Compare(lower, upper) >= 0 {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (d *DB) scan(lower, upper []byte, fn func(key, value []byte) bool, first, n
 		return honeyant.E("pebblekv.Scan", honeyant.Unavailable, d.dir, pebble.ErrClosed)
 	}
 	defer d.calls.leave()
-	it, err := d.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := from.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return honeyant.E("pebblekv.Scan", kindOf(err), d.dir, err)
 	}
