@@ -56,6 +56,9 @@ type Options struct {
 	Tight func() bool
 	// Spared reports whether a replica of a replaced backup must stay. Default: never.
 	Spared func(honeyant.ChunkID, honeyant.Replica) bool
+	// Unconfirmed reports whether the state may be wrong. No older backup ends meanwhile. Default:
+	// never.
+	Unconfirmed func() bool
 	// Before is called before each backup, to store in the metadata what the backup should include.
 	// Default: nothing.
 	Before func(ctx context.Context)
@@ -81,6 +84,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Tight == nil {
 		o.Tight = func() bool { return false }
+	}
+	if o.Unconfirmed == nil {
+		o.Unconfirmed = func() bool { return false }
 	}
 	if o.Spared == nil {
 		o.Spared = func(honeyant.ChunkID, honeyant.Replica) bool { return false }
@@ -318,7 +324,8 @@ func (w *writer) backUp(life context.Context, list *List, smaller bool) (*Kept, 
 func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 	m := w.m
 	now := w.m.o.Map()
-	if now != nil { // a bucket keeps its point until it has a backup again
+	confirmed := !m.o.Unconfirmed()
+	if now != nil && confirmed { // a bucket keeps its point until it has a backup again
 		unnamed = list.dropPoints(func(p *Point) bool {
 			return !slices.Contains(now.FarPlaces(), p.Place) && (!now.IsBucket(p.Place.Bucket) || w.kept.In(p.Place.Bucket))
 		})
@@ -334,11 +341,14 @@ func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 		m.o.Log.Warn("most files are gone since the last backup", "detail", alarm)
 	}
 	stay, gone := expire(all, append(keep, m.hourly(all)...), buckets...)
+	if !confirmed {
+		stay, gone = all, nil
+	}
 	list.Kept = stay
 	list.Alarm = alarm
 	problem := ""
 	err = list.save(w.ctx, m.o.Meta, w.level)
-	for errors.Is(err, honeyant.TooLarge) { // rather fewer backups than none
+	for confirmed && errors.Is(err, honeyant.TooLarge) { // rather fewer backups than none
 		last := len(list.Kept) - 1
 		for last > 0 && slices.ContainsFunc(list.Kept, list.Kept[last].isBaseOf) {
 			last--

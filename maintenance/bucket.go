@@ -155,7 +155,7 @@ func (c *collector) visit(ctx context.Context, p *worker.Pace, a *audit) error {
 	}
 	expired, err := c.expired(ctx, a.store)
 	expired = slices.DeleteFunc(expired, a.objects.Spares)
-	if err != nil || len(expired) == 0 {
+	if err != nil || len(expired) == 0 || c.s.o.Unconfirmed() {
 		return err
 	}
 	if err := c.prove(ctx, a); err != nil {

@@ -12,7 +12,7 @@ import (
 // version that it hides may be the last copy of a chunk.
 func (s *Service) Complete(ctx context.Context, m *honeyant.Map, store honeyant.StoreID) (bool, error) {
 	missing, err := s.countMissing(ctx, m, store)
-	return err == nil && missing == 0 && !s.o.Unsure(), err
+	return err == nil && missing == 0 && !s.o.Unsure() && !s.o.Unconfirmed(), err
 }
 
 // leaveKept takes a refused deletion for done. The daily audit finds the object again, and must not

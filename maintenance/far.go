@@ -70,6 +70,9 @@ func (f *farCopier) step(ctx context.Context, p *worker.Pace) (more bool, err er
 		return false, nil
 	}
 	f.forgetOthers(m.FarPlaces())
+	if f.s.o.Unconfirmed() {
+		return false, nil // each new point ends an older one
+	}
 	if err := f.s.past.step(ctx, m); err != nil {
 		f.s.o.Log.Debug("older recovery points stay for now", "error", err)
 	}

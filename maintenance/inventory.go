@@ -401,7 +401,7 @@ func (v *inventory) expire(ctx context.Context, m *honeyant.Map, state *Inventor
 	var bad badItems
 	for s, since := range v.quarantine {
 		mayBeLast := slices.ContainsFunc(state.unchecked, func(u suspect) bool { return u.id == s.id })
-		if time.Since(since) < v.s.o.Quarantine || state.Refused != "" || mayBeLast || v.oldPointNeeds(m, s) || v.s.Overtaken(ctx, m, m.FarPlaceOf(s.store)) {
+		if time.Since(since) < v.s.o.Quarantine || state.Refused != "" || v.s.o.Unconfirmed() || mayBeLast || v.oldPointNeeds(m, s) || v.s.Overtaken(ctx, m, m.FarPlaceOf(s.store)) {
 			state.Quarantined++
 			continue
 		}

@@ -126,6 +126,29 @@ func TestUnknownReplicas(t *testing.T) {
 	})
 }
 
+// Rule 48: the quarantine does not end while the metadata may be wrong.
+func TestUnknownReplicasWaitForTheComparison(t *testing.T) {
+	run(t, 2, func(r *rig) {
+		r.write(1, 2)
+		gone := r.ok(&meta.OpenSession{Node: 1, Name: "gone"}).(*meta.SessionReply).Session
+		r.ok(&meta.CloseSession{Session: gone})
+		unknown := honeyant.NewChunkID(1, gone, 3)
+		r.stores.put(1, unknown)
+		confirmed := time.Now().Add(time.Hour)
+		r.o.Quarantine = time.Minute
+		r.o.Unconfirmed = func() bool { return time.Now().Before(confirmed) }
+		r.start()
+		<-time.After(59 * time.Minute)
+		if !r.stores.has(1, unknown) {
+			t.Error("deleted while the metadata was unconfirmed")
+		}
+		<-time.After(20 * time.Minute)
+		if r.stores.has(1, unknown) {
+			t.Error("still there after the confirmation")
+		}
+	})
+}
+
 // Rule 10: too many unknown replicas, or some of another incarnation, and nothing is deleted.
 func TestInventoryRefuses(t *testing.T) {
 	for name, make := range map[string]func(r *rig){

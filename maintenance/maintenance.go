@@ -68,6 +68,9 @@ type Options struct {
 	// Unsure reports whether a node that is away may have changes that the metadata has lost.
 	// Unknown chunks of this incarnation stay meanwhile. Default: never.
 	Unsure func() bool
+	// Unconfirmed reports whether the other replicas have yet to confirm the metadata. Meanwhile
+	// nothing unknown is deleted, and no recovery point is made or ended. Default: never.
+	Unconfirmed func() bool
 	// Incarnation is the one that a promotion or restore is about to begin, or 0.
 	Incarnation uint32
 	// Points makes recovery points and backups; its Job belongs among the Workers. nil: no far
@@ -100,6 +103,9 @@ type Options struct {
 func (o Options) withDefaults() Options {
 	if o.Unsure == nil {
 		o.Unsure = func() bool { return false }
+	}
+	if o.Unconfirmed == nil {
+		o.Unconfirmed = func() bool { return false }
 	}
 	def := func(d *time.Duration, v time.Duration) {
 		if *d == 0 {

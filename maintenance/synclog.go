@@ -219,7 +219,7 @@ func (r *replayer) sweep(ctx context.Context) {
 	ctx, cancel := r.s.step(ctx)
 	defer cancel()
 	m := r.s.o.Map()
-	if m == nil || m.FeatureLevel < feature.SyncLogs || r.s.o.Unsure() {
+	if m == nil || m.FeatureLevel < feature.SyncLogs || r.s.o.Unsure() || r.s.o.Unconfirmed() {
 		return
 	}
 	strays := map[strayLog]bool{}
