@@ -40,6 +40,9 @@ type Status struct {
 	Memory    MemoryStatus   `json:"memory"`                   // of this node
 	UptimeSec float64        `json:"uptime_seconds"`
 
+	// MetadataAgreed is when a majority of the machines with metadata last had the same.
+	MetadataAgreed time.Time `json:"metadata_agreed,omitzero"`
+
 	Paths []PathStatus `json:"paths,omitempty"` // of machines behind NAT; all other pairs connect directly
 	// BesidesRelays is what CanLose would be if no relay could fail. It is 0 unless that is more.
 	BesidesRelays int `json:"can_lose_besides_relays,omitempty"`
@@ -423,6 +426,8 @@ type FsckReport struct {
 	DamagedStores []string `json:"damaged_stores,omitempty"`  // no scrub has cleared them since; OK does not depend on them
 
 	PastDamaged int `json:"past_damaged,omitempty"` // kept points that have lost data; only new damage is a fault
+
+	Agreeing []string `json:"metadata_agrees_on,omitempty"` // the machines whose metadata was found equal
 }
 
 // Bad reports whether the check found a fault.

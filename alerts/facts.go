@@ -59,6 +59,8 @@ type Facts struct {
 	Fenced *[]FencedProcess `json:"fenced_processes,omitempty"`
 	Warned *[]WarnedProcess `json:"warned_processes,omitempty"`
 
+	OddCopy OddCopy `json:"odd_copy,omitzero"`
+
 	Hosting *hosting.Report `json:"hosting,omitempty"`
 	Uptime  time.Duration   `json:"uptime_ns,omitempty"` // of the daemon
 }

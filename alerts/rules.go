@@ -96,6 +96,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 		v.unstored(m)
 		fencedProcesses(v, m)
 		warnedProcesses(v, m)
+		oddReplica(v, m)
 	}
 	v.disks()
 	v.waitingFiles()
@@ -117,6 +118,7 @@ func Judge(s *Snapshot, set *Settings, standing []string) []Finding {
 	v.heldFormats()
 	v.limits()
 	v.voters()
+	disputedReplicas(v)
 	v.backup()
 	v.drill()
 	v.snapshots()
@@ -334,7 +336,7 @@ func (v *view) dropOthers(standing []string) {
 			gone = !v.hasStore(parts[1])
 		case "idle":
 			gone = !v.member(parts[1]) || v.set.idle() < 0
-		case "node", "unfit", "store", "disk", "inodes", "steal", "mount", "lost", "clone", "store-clone":
+		case "node", "unfit", "store", "disk", "inodes", "steal", "mount", "lost", "clone", "store-clone", "odd":
 			gone = !v.member(parts[1])
 		case "far":
 			gone = !v.hasFar(key)

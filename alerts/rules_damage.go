@@ -16,7 +16,9 @@ import (
 // damageKey begins the key of a finding about a store that has damaged copies.
 const damageKey = "damage/"
 
-func isDamage(f Finding) bool { return strings.HasPrefix(f.Key, damageKey) }
+func isDamage(f Finding) bool {
+	return strings.HasPrefix(f.Key, damageKey) || strings.HasPrefix(f.Key, oddKey)
+}
 
 // damage is about the stores that no scrub has cleared since they damaged a copy.
 func (v *view) damage(m *Machine) {

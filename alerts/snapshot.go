@@ -23,6 +23,7 @@ type Snapshot struct {
 	Services  []ServiceProblem
 	Patience  Patience
 	Voters    Voters
+	Replicas  Replicas
 	Weakest   Path
 	Backup    Backup
 	Drill     Drill

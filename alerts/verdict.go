@@ -104,6 +104,9 @@ func Sum(found []Finding, spare Spare) Verdict {
 	if loss >= 0 && v.Findings[0].Effect != Lost {
 		v.Headline = strings.Replace(v.Headline, "All files are there", "Apart from the losses on record, all files are there", 1)
 	}
+	if slices.ContainsFunc(v.Findings, isDispute) {
+		v.Headline = unproven.Replace(v.Headline)
+	}
 	v.Headline += spare.besides(worst)
 	return v
 }

@@ -188,6 +188,9 @@ func (c *checkpoint) Drop() {
 
 // Restore implements consensus.StateMachine.
 func (d *database) Restore(dir string) error {
+	if d.replica != nil {
+		d.replica.Replacing()
+	}
 	return d.watcher.Replace(func() error { return d.State.Restore(dir) })
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/node/internal/compare"
 	"github.com/honeyant/honeyant/rpc"
 )
 
@@ -37,7 +38,7 @@ func TestEachProtocolIsClassifiedForClients(t *testing.T) {
 
 func TestEachControlCallIsClassifiedForClients(t *testing.T) {
 	notForClients := []rpc.Method{cluster.MethodMap, cluster.MethodJoin, cluster.MethodVault, methodParting, methodExports, methodVerify,
-		commands.MethodRegistryChanged}
+		commands.MethodRegistryChanged, compare.Method}
 	all := slices.Collect(maps.Keys(builder{Node: new(Node)}.controlMethods()))
 	for i, name := range declared(t, "../cluster/message.go", `(?m)^\t(Method\w+)`) {
 		if name != "MethodFree" {

@@ -18,6 +18,7 @@ func (n builder) newCommands() *commands.Node {
 	return &commands.Node{
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
 		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets, Reserve: &n.reserved, Defects: defect.ListOf(n.leadership.ctx),
+		Referee: n.leadership.currentReferee,
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
 		Losses: n.losses, Leading: n.leadership, Long: n.leadership.longCommands, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
 		Mounts: n.mounts, Resumed: n.mounts.Resumed, Exports: n.exported.own, TrashListing: turn.New(1),
@@ -69,6 +70,7 @@ func (n *Node) facts() alerts.Facts {
 	f.OpenFiles, f.Chunks = n.mounts.OpenFiles(), n.stores.mostChunks()
 	f.CallDeadline = n.cfg.CallDeadline
 	f.Inodes = cmp.Or(f.Inodes, n.fullestInodes())
+	f.OddCopy = n.home.newestOddCopy()
 	f.Clones = cloneFacts(n.identity.Self(), n.guard, n.stores)
 	f.Hosting, f.Uptime = n.hostingFacts(), time.Since(n.began)
 	f.Cache = n.cached.total().Monthly(time.Since(n.began))

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/node/internal/compare"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -35,6 +36,7 @@ type database struct {
 	failed atomic.Pointer[func(error)] // told when it fails
 
 	watcher backup.Watcher
+	replica *compare.Replica // nil if no node runs on this database
 
 	policies atomic.Uint64 // changes of them that were applied
 	files    atomic.Uint64 // likewise of files
@@ -126,7 +128,34 @@ func (d *database) Apply(index, term uint64, cmd []byte) (any, error) {
 	if err == nil && d.mirrorSaid {
 		err = d.State.Flush()
 	}
+	if err == nil && d.replica != nil {
+		err = d.tellReplica(index, result)
+	}
 	return result, err
+}
+
+// tellReplica passes marks and skipped batches on to the comparisons.
+func (d *database) tellReplica(index uint64, result any) error {
+	if result == any(honeyant.Superseded) {
+		d.replica.Skipped(index)
+	}
+	at, marked := result.(meta.Position)
+	if !marked {
+		return nil
+	}
+	snapshot, err := d.db.Load().Snapshot()
+	if err == nil {
+		d.replica.Marked(at, snapshot)
+	}
+	return err
+}
+
+// Close closes the database after its last reader finishes.
+func (d *database) Close() error {
+	if d.replica != nil {
+		d.replica.Drop()
+	}
+	return d.State.Close()
 }
 
 func (d *database) watch(b *kv.Batch) {

@@ -39,6 +39,10 @@ func (n events) halted(err error) {
 	switch m := n.colony.Map(); {
 	case errors.Is(err, consensus.ErrWentBack) && n.colony.joined():
 		err = fmt.Errorf("%w. %s", err, n.trust.troubleText())
+	case errors.Is(err, errOddLeader):
+		mark = markOddLeader
+	case errors.Is(err, errOdd):
+		mark = markOdd
 	case errors.Is(err, consensus.ErrDiverged) && holdersOf(m, n.identity.Self()).voters > 1:
 		mark, err = markDiverged, fmt.Errorf("%w; the next start moves this copy aside and fetches the leader's", err)
 	case errors.Is(err, consensus.ErrDiverged):

@@ -76,4 +76,7 @@ func (h *home) setAside() error {
 	return h.unmark(supersededFile)
 }
 
-func asideSuffix(why string) string { return why + time.Now().UTC().Format("20060102-150405.000") }
+// asideTime is the layout of the time in the names of what was moved aside.
+const asideTime = "20060102-150405.000"
+
+func asideSuffix(why string) string { return why + time.Now().UTC().Format(asideTime) }

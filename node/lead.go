@@ -14,6 +14,7 @@ import (
 	longjob "github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/maintenance"
+	"github.com/honeyant/honeyant/node/internal/compare"
 	"github.com/honeyant/honeyant/snapshot"
 )
 
@@ -36,6 +37,7 @@ type leadership struct {
 		TransferLeadership(context.Context) error
 	}
 	exams   examinerNeeds
+	vet     func(context.Context)       // comes before the first epoch of a term
 	prepare func(context.Context) error // comes before anything is served in an epoch
 	hire    func(context.Context) (staff, error)
 
@@ -54,6 +56,7 @@ type staff struct {
 	backup  *backup.Maker
 	keeper  *snapshot.Keeper
 	watcher *alerts.Watcher
+	referee *compare.Referee
 	voters  *worker.Group
 	long    *longjob.Table // of commands
 }
@@ -71,6 +74,7 @@ func (l *leadership) begin(term uint64) {
 	l.done.Add(2)
 	go func() {
 		defer l.done.Done()
+		l.vet(ctx)
 		l.leader.Lead(ctx, term)
 	}()
 	go func() {
@@ -168,6 +172,13 @@ func (l *leadership) Snapshots() (*snapshot.Keeper, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.keeper, l.keeper != nil
+}
+
+// currentReferee returns what compares the replicas, or nil if this node does not lead.
+func (l *leadership) currentReferee() *compare.Referee {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.referee
 }
 
 // MapChanged wakes the jobs after a change of the map.

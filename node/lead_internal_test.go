@@ -64,7 +64,7 @@ func (s *stage) examine(_ context.Context, id honeyant.NodeID, connect []honeyan
 
 func newStage(t *testing.T) (*stage, *leadership) {
 	s := &stage{m: colonyOf("v", "v", "v"), opened: make(chan struct{})}
-	l := &leadership{ctx: t.Context(), log: discard, leader: stageLeader{s}, tracker: s, quorum: s,
+	l := &leadership{ctx: t.Context(), log: discard, leader: stageLeader{s}, tracker: s, quorum: s, vet: func(context.Context) {},
 		exams: examinerNeeds{self: 1, nodeCtx: t.Context(), logger: discard, tracker: s, quorum: s, examine: s.examine}}
 	t.Cleanup(l.end)
 	return s, l

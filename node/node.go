@@ -39,6 +39,7 @@ import (
 	"github.com/honeyant/honeyant/node/buckets"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/node/exports"
+	"github.com/honeyant/honeyant/node/internal/compare"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/volume/fileapi"
@@ -128,6 +129,7 @@ type others struct {
 // metadata is this node's copy of it, and the way to the leader.
 type metadata struct {
 	database   *database
+	replica    *compare.Replica
 	damage     *damage
 	trust      *trust
 	verifier   *verifier
@@ -258,6 +260,7 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	n.start(n.commands.ReportSilences)
 	n.start(n.verifier.monitorDatabase)
 	n.start(n.verifier.verifyAlways)
+	n.start(n.replica.Run)
 	n.start(n.peers.seek)
 	n.start(newRemoval(n).monitor)
 	n.start(b.monitorClone)
@@ -362,6 +365,8 @@ func (n builder) openCopy(last *honeyant.Map) (err error) {
 		return err
 	}
 	n.database.room = n.disk.room
+	n.replica = compare.NewReplica(n.identity.Self(), replicaHost{n.Node}, n.log)
+	n.database.replica = n.replica
 	n.leader = meta.NewLeader(n.database.State, lateProposer{&n.metadata}, meta.LeaderOptions{
 		StoreUp: n.storeUp, Full: n.disk.isFull, RenewPatience: renewPatience, Log: n.log,
 		MaxLeases: int(n.pools.Names / 48), // 64 Ki with the least memory

@@ -24,6 +24,9 @@ import (
 const (
 	markDamaged  = "damaged\n"  // verify all files
 	markDiverged = "diverged\n" // the files are sound, but the colony has gone another way
+
+	markOdd       = "odd\n"        // the state differs from that of the other replicas
+	markOddLeader = "odd leader\n" // and this node has led with it
 )
 
 var (
@@ -34,7 +37,7 @@ var (
 
 // Repairable reports whether an error from Fault leaves the mounts intact, so that the next daemon
 // may take them over.
-func Repairable(err error) bool { return errors.Is(err, errDamaged) }
+func Repairable(err error) bool { return errors.Is(err, errDamaged) || errors.Is(err, errOdd) }
 
 // holders are the nodes that keep metadata, according to a map.
 type holders struct {
@@ -95,6 +98,8 @@ func (rp *repairer) open() error {
 		if err = noteOffline(rp.home.fs, rp.path, lost); err == nil {
 			err = rp.home.moveAside(".diverged-", rp.dir.Raft(), rp.dir.Meta())
 		}
+	case markOdd, markOddLeader:
+		err = rp.moveOddAside(string(mark) == markOddLeader)
 	default:
 		err = rp.repair(last, true)
 	}

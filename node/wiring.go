@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/node/internal/compare"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/snapshot"
 	"github.com/honeyant/honeyant/trash"
@@ -72,6 +73,7 @@ func (n builder) wireColony() {
 		known: n.colony.Map, archive: n.archive}
 	n.leadership = &leadership{ctx: defect.With(n.ctx, defect.NewList(n.log)), log: n.log, leader: n.leader, tracker: n.tracker, quorum: n.quorum,
 		prepare: n.trust.skipNumbers, hire: n.hire,
+		vet: func(ctx context.Context) { n.replica.Vet(ctx, n.quorum) },
 		exams: examinerNeeds{self: self, nodeCtx: n.ctx, logger: n.log, downAfter: n.cfg.DownAfter, tracker: n.tracker,
 			quorum: n.quorum, known: n.colony.Map, control: n.colony, examine: n.exams.examine}}
 }
@@ -81,6 +83,7 @@ func (n builder) controlMethods() cluster.Methods {
 	return cluster.Methods{ // the compiler refuses a number that is taken
 		methodParting: n.parting.serve, methodPeers: n.peers.serve, methodDay: n.day.serve, methodExports: n.exported.serve,
 		methodDistance: n.distances.serve, methodExam: n.exams.serve, methodVerify: n.verifier.serve,
+		compare.Method: n.replica.Serve,
 		// The commands are made after the agent, which takes this table.
 		commands.MethodAudit: audit{n.Node}.serve,
 		commands.MethodAdmin: func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
@@ -111,11 +114,13 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	calls := n.parts.jobCalls(n.leader, n.chunks)
 	before := &backupPrep{log: n.log, direct: calls.Meta, tracked: n.tracker.Map, view: n.database.View,
 		owned: n.buckets.Owned, pause: n.leader.PauseSyncLogs, aside: n.database.aside}
+	referee := compare.NewReferee(ctx, n.replica, n.quorum, n.leader.Direct(), n.database.Level)
 	past := retention.NewCatalog(calls.Meta, n.commands.State.View())
 	maker := backup.NewMaker(backup.Options{
 		Meta: calls.Meta, Chunks: calls.Chunks, Map: n.tracker.Map, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
 		Copy:    func(use func(kv.Reader) error) error { return before.copyState(ctx, use) },
 		Watcher: &n.database.watcher, Tight: n.disk.isFull, Changes: n.database.files.Load, Spared: past.Spares,
+		Unconfirmed: referee.Unconfirmed,
 	})
 	watcher := n.commands.NewWatcher()
 	incarnation, err := promotedTo(n.path)
@@ -128,6 +133,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 		Logs: n.leader, SyncLogs: calls.SyncLogs, Lost: n.losses.Record, State: n.database.View(),
 		Points: maker, Past: past, Changes: n.database.files.Load, FarEvery: n.cfg.FarEvery, Incarnation: incarnation,
 		NoteChange: func() { n.database.files.Add(1) }, Glance: n.buckets.Glance, Rewinds: n.buckets.Rewinds, Reserve: &n.reserved,
+		Unconfirmed: referee.Unconfirmed,
 	})
 	if err != nil {
 		return staff{}, err
@@ -157,7 +163,8 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 		measure: n.distances.from, fitness: n.leadership.Fitness, handOver: n.quorum.HandOver}
 	err = errors.Join(err, group.Start(ctx, worker.Job{Name: "seat", Every: seatEvery, Run: seat.step}), group.Start(ctx, n.commands.LossJob()))
 	err = errors.Join(err, group.Start(ctx, n.commands.PatienceJob()), group.Start(ctx, n.commands.ChangeJob()))
-	return staff{service: service, backup: maker, keeper: keeper, watcher: watcher, voters: group}, err
+	err = errors.Join(err, group.Start(ctx, referee.Job()))
+	return staff{service: service, backup: maker, keeper: keeper, watcher: watcher, referee: referee, voters: group}, err
 }
 
 // progress is cluster.TrackerOptions.Progress.

@@ -26,7 +26,7 @@ func newFsck(o *options) *cobra.Command {
 			}
 			return cobra.NoArgs(cmd, args)
 		},
-		Long: "Checks the metadata and compares it with every store. Checks that each bucket can restore the colony. " +
+		Long: "Checks the metadata, and compares it between the machines and with every store. Checks that each bucket can restore the colony. " +
 			"It goes on if you interrupt the command; run it again to follow it.\n\n" +
 			"  lost      a file has data without a sound copy; reading that part fails\n" +
 			"  waiting   a file cannot be used until the sync log with its last second is back\n" +
@@ -167,6 +167,9 @@ func confirmIncarnation(ctx context.Context, o *options, yes bool) error {
 
 func showFsck(r *admin.FsckReport) {
 	command.Printf(os.Stdout, "%d inodes, %d chunks, %d replicas (%s)\n", r.Inodes, r.Chunks, r.Replicas, human.Size(int64(r.ReplicaBytes)))
+	if len(r.Agreeing) > 1 {
+		command.Printf(os.Stdout, "the metadata is the same on %s\n", strings.Join(r.Agreeing, ", "))
+	}
 	for _, f := range r.Faults {
 		command.Printf(os.Stdout, "fault: %s\n", f)
 	}

@@ -68,7 +68,7 @@ func (a *auditor) describers() map[string]describer {
 var quietMethods = slices.Concat(
 	// They only read.
 	strings.Fields(`alerts.ls backup.ls backup.past cache colony.contents colony.data colony.exports colony.status
-		colony.trips colony.volumes days export.ls file.read file.sum file.why fsck fsck.lost fsck.start job.get
+		colony.trips colony.volumes days export.ls file.read file.sum file.why fsck fsck.compare fsck.lost fsck.start job.get
 		lease.holders losses.ls mounts node.drained node.drained.start node.show node.try owner.get owner.ls
 		patience.get ping policy.cost policy.get policy.reach policy.try quota.ls service.find service.list service.ls
 		setup.ls setup.names snapshot.having snapshot.ls snapshot.restored snapshot.schedules snapshot.versions status walls.list

@@ -10,7 +10,7 @@ var notForClients = strings.Fields(`
 	audit.act node.drain node.drained node.drained.start node.label node.try store.add store.rm
 	node.survey node.out node.resign
 	token.create token.ls token.revoke worker.pace worker.pause worker.resume scrub stock
-	fsck fsck.start fsck.confirm fsck.release fsck.lost fsck.giveup fsck.giveup.start
+	fsck fsck.start fsck.compare fsck.confirm fsck.release fsck.lost fsck.giveup fsck.giveup.start
 	backup.make backup.make.start backup.verify backup.verify.start backup.keep alerts.set alerts.test
 	service.attend service.note service.handover setup.names setup.open setup.seal
 	change.check change.propose change.get change.resume

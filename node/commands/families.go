@@ -34,6 +34,7 @@ type families struct {
 	drill           *drill.Drill
 	workers         *workerCommands
 	fsck            *fsckCommands
+	comparisons     *comparisons
 	leaderSnapshots *leaderSnapshots
 	leaderTrash     *leaderTrash
 	leaderUpgrade   *leaderUpgrade
@@ -109,8 +110,9 @@ func (f *families) wireLeader(n *Node) {
 		leading: n.Leading, bucketReport: f.bucketReport}
 	f.drill = n.Drill
 	f.workers = &workerCommands{log: n.Log, direct: direct, state: n.State, leading: n.Leading, jobs: f.jobs}
+	f.comparisons = &comparisons{referee: n.Referee, tracker: n.Tracker}
 	f.fsck = &fsckCommands{memoryCap: n.Config.MemoryBytes(), direct: direct, state: n.State, tracker: n.Tracker,
-		leading: n.Leading, mounts: n.Mounts, verify: n.Verify, losses: f.losses, bucketReport: f.bucketReport}
+		leading: n.Leading, mounts: n.Mounts, verify: n.Verify, comparisons: f.comparisons, losses: f.losses, bucketReport: f.bucketReport}
 	f.leaderSnapshots = &leaderSnapshots{leading: n.Leading}
 	f.leaderTrash = &leaderTrash{direct: direct, state: n.State, tracker: n.Tracker, listing: n.TrashListing}
 	f.leaderUpgrade = &leaderUpgrade{tracker: n.Tracker}
@@ -120,7 +122,7 @@ func (f *families) wireLeader(n *Node) {
 		leading: n.Leading, fitness: n.Fitness, locked: n.Agent.Locked, voters: f.voters, trees: f.trees, bucketReport: f.bucketReport,
 		facts: f.facts, backups: f.backups, leaderTrash: f.leaderTrash, services: f.leaderServices,
 		farReport: &farReport{every: n.Config.FarEvery, state: n.State, leading: n.Leading, buckets: n.Buckets},
-		hosting:   newHostingSource(n.State, f.leaderServices), events: f.recorder}
+		hosting:   newHostingSource(n.State, f.leaderServices), events: f.recorder, comparisons: f.comparisons}
 	f.leaderStatus = &leaderStatus{leading: n.Leading, roster: f.roster, inspector: f.inspector, backups: f.backups,
 		workers: f.workers, health: f.health}
 	f.data = &dataCommands{tracker: n.Tracker, leading: n.Leading, trees: f.trees, facts: f.facts,

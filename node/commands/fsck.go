@@ -22,6 +22,7 @@ type fsckCommands struct {
 	leading      Leading
 	mounts       Mounts
 	verify       func(context.Context) []string
+	comparisons  *comparisons
 	bucketReport *bucketReport
 	losses       *losses
 	counted      lossCount
@@ -39,6 +40,12 @@ func (fc *fsckCommands) fsck(ctx context.Context, _ admin.None) (admin.FsckRepor
 	} else if err != nil {
 		return report, err
 	}
+	job.Tell(ctx, "comparing the copies of the metadata", 0, 0)
+	compared, err := fc.comparisons.now(ctx, admin.None{})
+	if err != nil {
+		return report, err
+	}
+	report.Agreeing, report.Faults = compared.Agreeing, append(report.Faults, compared.Faults...)
 	faults, err := fc.state.Check(ctx, fc.memoryCap/checkShare)
 	if errors.Is(err, honeyant.NoSpace) { // what is lost must be told on a full disk too
 		report.StoresSkipped, err = []string{noRoomToCheck}, nil

@@ -75,6 +75,7 @@ type health struct {
 	leaderTrash  *leaderTrash
 	services     *leaderServices
 	hosting      *hostingSource
+	comparisons  *comparisons
 }
 
 // look builds a picture, without the facts that machines report themselves. With fresh it
@@ -137,6 +138,7 @@ func (h *health) look(ctx context.Context, fresh bool) (*picture, error) {
 		return nil, err
 	}
 	s.Weakest = weakest
+	s.Replicas = h.comparisons.known()
 	s.Voters.MayLose = h.voters.spare(ctx)
 	text, alone := h.voters.mirrorText(p.m, len(s.Servers()), func(id honeyant.NodeID) bool { return holdsAll(trees, &copied, id) })
 	s.Voters.Mirror = text

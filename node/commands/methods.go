@@ -33,6 +33,7 @@ func (f *families) leaderMethods() admin.Methods {
 		"scrub":         admin.Typed(f.workers.scrubNow),
 		"stock":         admin.Typed(f.stores.takeStock),
 		"fsck":          admin.Typed(f.fsck.fsck),
+		"fsck.compare":  admin.Typed(f.comparisons.now),
 		"fsck.confirm":  admin.Typed(f.fsck.confirmIncarnation),
 		"fsck.release":  admin.Typed(f.fsck.release),
 		"fsck.lost":     admin.Typed(f.fsck.listLost),

@@ -34,6 +34,7 @@ import (
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/node/buckets"
+	"github.com/honeyant/honeyant/node/internal/compare"
 	"github.com/honeyant/honeyant/node/internal/drill"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -94,6 +95,8 @@ type Node struct {
 	HandOver func(context.Context) error
 	// Verify has all nodes read their copies of the metadata, and lists what is wrong.
 	Verify func(context.Context) []string
+	// Referee returns what compares those copies, or nil if this node does not lead.
+	Referee func() *compare.Referee
 
 	once  sync.Once
 	wired families

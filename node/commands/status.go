@@ -120,6 +120,7 @@ func (ls *leaderStatus) colonyStatus(ctx context.Context, _ admin.None) (admin.S
 		return admin.Status{}, err
 	}
 	s.Patience = p.patience
+	s.MetadataAgreed = p.now.Replicas.Agreed
 	s.Paths, s.BesidesRelays = p.paths, p.besidesRelays
 	s.Backup, s.Drill = ls.backups.newestBackup(m), p.drill
 	if keeper, ok := ls.leading.Snapshots(); ok {

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/util/fitness"
+	"github.com/honeyant/honeyant/node/internal/compare"
 )
 
 func TestStatusWithoutALeaderShowsWhoAnswers(t *testing.T) {
@@ -37,7 +38,7 @@ func TestNewLeaderPromisesNoSpareMachine(t *testing.T) {
 		vo, backups := threeVoters(found), &backupCommands{state: r, leading: l}
 		ls := &leaderStatus{leading: l, roster: r.roster(), backups: backups, workers: &workerCommands{state: r},
 			inspector: &inspector{tracker: r.tracker, leases: r.colony.Leader},
-			health: &health{services: &leaderServices{epoch: func() (uint64, bool) { return 1, true }}, dir: r.t.TempDir(), log: discard, direct: r.direct, tracker: r.tracker, leading: l, fitness: vo.fitness, locked: noneLocked, voters: vo,
+			health: &health{comparisons: &comparisons{referee: func() *compare.Referee { return nil }}, services: &leaderServices{epoch: func() (uint64, bool) { return 1, true }}, dir: r.t.TempDir(), log: discard, direct: r.direct, tracker: r.tracker, leading: l, fitness: vo.fitness, locked: noneLocked, voters: vo,
 				trees: &treeReport{state: r}, bucketReport: &bucketReport{state: r}, farReport: &farReport{state: r}, backups: backups, leaderTrash: &leaderTrash{direct: r.direct, state: r}}}
 		s, err := ls.colonyStatus(r.ctx, admin.None{})
 		if err != nil || len(s.Nodes) != 3 || s.CanLose != 0 || !slices.Equal(s.Doubt, []string{"The copies are still being counted."}) {
