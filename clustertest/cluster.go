@@ -40,6 +40,7 @@ type Options struct {
 	Level    wire.Level           // of the formats at the start; 0: the newest
 	NAT      []honeyant.NodeID    // these machines are behind NAT, and know it
 	Log      slog.Handler         // also gets what the nodes log, with the node in the attribute "at"
+	Planted  bool                 // the test makes replicas of the metadata differ; else that fails it
 }
 
 // Cluster is a colony in one bubble. Its methods are for the test's own goroutine unless
@@ -75,7 +76,7 @@ func Run(t *testing.T, o Options, test func(c *Cluster)) {
 // newCluster founds a colony, which ends with the test.
 func newCluster(tb testing.TB, o Options, seed uint64) *Cluster {
 	c := &Cluster{TB: tb, World: memnet.New(), Rand: rand.New(rand.NewPCG(seed, 7)), Seed: seed, o: o,
-		log: logger(tb), root: tb.TempDir(), hosts: map[honeyant.NodeID]*Host{}}
+		log: logger(tb, o.Planted), root: tb.TempDir(), hosts: map[honeyant.NodeID]*Host{}}
 	if o.Log != nil {
 		c.log = slog.New(slog.NewMultiHandler(c.log.Handler(), o.Log))
 	}
@@ -95,8 +96,9 @@ func nameLeftovers() {
 	}
 }
 
-// logger returns the nodes' log. It fails the test for a panic that a leader has caught.
-func logger(tb testing.TB) *slog.Logger {
+// logger returns the nodes' log. It fails the test for a panic that a leader has caught, and
+// for replicas that differ, unless that is planted.
+func logger(tb testing.TB, planted bool) *slog.Logger {
 	var level slog.Level
 	var to io.Writer = os.Stderr
 	if level.UnmarshalText([]byte(os.Getenv("HONEYANT_TEST_LOG"))) != nil {
@@ -105,6 +107,9 @@ func logger(tb testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: level, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == "stack" {
 			tb.Errorf("a leader has caught a panic:\n%s", a.Value)
+		}
+		if a.Key == "odd" && !planted {
+			tb.Errorf("a comparison has found differing metadata: %s", a.Value)
 		}
 		return a
 	}}))
@@ -384,9 +389,12 @@ func (c *Cluster) check(err error) {
 // end takes all down.
 func (c *Cluster) end() {
 	c.Heal()
-	var wg sync.WaitGroup
 	for _, h := range c.Hosts() {
 		h.Disk.Undo()
+	}
+	c.compareReplicas()
+	var wg sync.WaitGroup
+	for _, h := range c.Hosts() {
 		wg.Go(func() {
 			if err := h.stop(); err != nil && !errors.Is(err, honeyant.Unavailable) && !c.TB.Failed() {
 				c.TB.Errorf("stop %v: %v", h.ID, err)

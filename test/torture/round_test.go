@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -500,6 +501,27 @@ func (r *round) checkFsck(ask *machine) {
 		return err == nil && (report.OK || len(report.Faults) == 0 && len(r.living) < len(r.Machines))
 	}) {
 		r.found("all files are right, but fsck says %+v, %v", report, err)
+	}
+	r.checkReplicas(ask, &report)
+}
+
+// checkReplicas demands that fsck has compared the replicas of the metadata, and that no earlier
+// comparison has replaced one.
+func (r *round) checkReplicas(ask *machine, report *admin.FsckReport) {
+	if len(r.living) == len(r.Machines) && len(r.living) > 1 && !r.within(healLimit, func() bool {
+		if len(report.Agreeing) >= min(len(r.living), 3) {
+			return true
+		}
+		ask.Ask(callsEnd, report, "fsck")
+		return false
+	}) {
+		r.found("the metadata is known to be equal only on %v", report.Agreeing)
+	}
+	for _, m := range r.Machines {
+		odd, _ := filepath.Glob(filepath.Join(m.Dir, "meta.odd-*"))
+		if len(odd) > 0 {
+			r.found("the metadata of %s differed from that of the others: %s", m.Name, odd)
+		}
 	}
 }
 

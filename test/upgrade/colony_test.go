@@ -73,6 +73,27 @@ func until(m *machine, what string, holds func() error) {
 	}
 }
 
+// agree waits until a comparison has found all replicas of the metadata equal. None may have been
+// replaced on the way.
+func agree(c *testcolony.Colony) {
+	c.T.Helper()
+	one := c.Machines[0]
+	until(one, "all replicas agree", func() error {
+		var report admin.FsckReport
+		_, err := one.Ask(patience, &report, "fsck")
+		if len(report.Agreeing) < min(len(c.Machines), 3) {
+			return fmt.Errorf("fsck says %+v, %v", report, err)
+		}
+		return nil
+	})
+	for _, m := range c.Machines {
+		odd, _ := filepath.Glob(filepath.Join(m.Dir, "meta.odd-*"))
+		if len(odd) > 0 {
+			c.T.Errorf("the metadata of %s differed: %s", m.Name, odd)
+		}
+	}
+}
+
 // whole waits until all machines are up, and nothing has to be copied.
 func whole(m *machine) admin.Status {
 	m.Colony.T.Helper()

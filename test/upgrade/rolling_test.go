@@ -80,6 +80,7 @@ func upgradeAll(t *testing.T, c *testcolony.Colony, from wire.Level, stop, again
 	if got, out := level(one), one.OK("upgrade").Out; got != from || !strings.Contains(out, "held back") {
 		t.Errorf("level %d: %s", got, out)
 	}
+	agree(c) // on what the release has written
 	checked := func(*machine) { check() }
 	roll(c, old, stop, checked)
 	l.check(c.Machines)
@@ -89,6 +90,7 @@ func upgradeAll(t *testing.T, c *testcolony.Colony, from wire.Level, stop, again
 	l.end()
 	l.check(c.Machines)
 	one.OK("fsck")
+	agree(c)
 }
 
 // roll replaces the program of each machine, that of the leader last.
