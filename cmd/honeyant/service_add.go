@@ -224,13 +224,13 @@ func (a *serviceAddition) fit(ctx context.Context, colony *serviceSurvey) (err e
 func (a *serviceAddition) storePassword(ctx context.Context) error {
 	typed := a.password
 	return a.registry().Update(ctx, hosting.PasswordKey(a.def.Path), func(old []byte) ([]byte, error) {
-		var known servicePasswords
+		var known recipe.Passwords
 		if len(old) > 0 {
 			if err := json.Unmarshal(old, &known); err != nil {
 				return nil, err
 			}
 		}
-		present := known.of(a.old.Value)
+		present := known.Of(a.old.Value)
 		switch {
 		case typed != "":
 		case present != "":
@@ -241,7 +241,7 @@ func (a *serviceAddition) storePassword(ctx context.Context) error {
 		a.adopted = a.adopted && typed == "" && present == ""
 		a.def.Verifier = a.recipe.Verifier(a.password, a.def.Path)
 		if a.password != known.Latest {
-			known = known.next(a.password, present)
+			known = known.Next(a.password, present)
 		}
 		return json.Marshal(known)
 	})

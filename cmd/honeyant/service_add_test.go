@@ -266,15 +266,6 @@ func TestATrialOfZeroKeepsABadChange(t *testing.T) {
 	r.says("restart ~/app", command.Failed)
 }
 
-func TestAPasswordOutlastsSeveralChangesThatAreTakenBack(t *testing.T) {
-	redis, _ := recipe.Named("redis")
-	first, _ := json.Marshal(hosting.Service{Path: "/db", Recipe: "redis", Verifier: redis.Verifier("first", "/db")})
-	known := servicePasswords{Latest: "first"}.next("second", "first").next("third", "second")
-	if got := known.of(first); got != "first" {
-		t.Errorf("%q of %+v", got, known)
-	}
-}
-
 func TestServiceAddPromisesNothingForLocalData(t *testing.T) {
 	if out := newServiceRig(t).says("add ~/app -- local", command.Done, "/var/app", "Move that in"); strings.Contains(out, "takes over") {
 		t.Error(out)

@@ -1,15 +1,11 @@
 //go:build linux && !desk
 
-// The password of a recipe lies in the registry, apart from the definition, so that it is still
-// there when a service is removed and added again. The definition's hash says which one counts.
-
 package main
 
 import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -18,37 +14,6 @@ import (
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
-
-// servicePasswords is what the registry has at hosting.PasswordKey.
-type servicePasswords struct {
-	Latest string `json:"latest"`
-	Before string `json:"before,omitempty"`
-	// Earlier ones count again if several changes in a row are taken back. The newest is first.
-	Earlier []string `json:"earlier,omitempty"`
-}
-
-// earlierPasswords bounds servicePasswords.Earlier.
-const earlierPasswords = 8
-
-// next returns the passwords for a change from the present one.
-func (p servicePasswords) next(password, present string) servicePasswords {
-	known := func(one string) bool { return one == "" || one == password || one == present }
-	earlier := slices.DeleteFunc(append([]string{p.Before}, p.Earlier...), known)
-	return servicePasswords{Latest: password, Before: present, Earlier: earlier[:min(len(earlier), earlierPasswords)]}
-}
-
-// of returns the password of a stored definition, or the latest if there is none.
-func (p servicePasswords) of(definition []byte) string {
-	var s hosting.Service
-	_ = json.Unmarshal(definition, &s) // then it has no recipe
-	r, err := recipe.Named(s.Recipe)
-	for _, one := range append([]string{p.Before}, p.Earlier...) {
-		if err == nil && r.Verifier(one, s.Path) == s.Verifier {
-			return one
-		}
-	}
-	return p.Latest
-}
 
 func servicePassword(o *options) *cobra.Command {
 	return &cobra.Command{
@@ -69,14 +34,14 @@ func servicePassword(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var known servicePasswords
+			var known recipe.Passwords
 			if json.Unmarshal(stored.Value, &known) != nil {
 				return command.Usagef("%s has no password, since no recipe has made it; see: honeyant service ls", at.local())
 			}
 			if o.json {
-				return command.PrintJSON(os.Stdout, map[string]string{"password": known.of(def.Value)})
+				return command.PrintJSON(os.Stdout, map[string]string{"password": known.Of(def.Value)})
 			}
-			fmt.Println(known.of(def.Value))
+			fmt.Println(known.Of(def.Value))
 			return nil
 		},
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/records/accounts"
 	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/links"
 )
 
@@ -195,8 +196,8 @@ func (b siteBook) addressOf(ctx context.Context, s hosting.Site) string {
 	}
 	host := "localhost"
 	gateways, _ := b.gateways(ctx) // the link works under any name
-	if records := addressRecords(gateways); len(records) > 0 {
-		host = records[0].address
+	if records := availability.AddressRecords(gateways); len(records) > 0 {
+		host = records[0].Address
 	}
 	return "http://" + net.JoinHostPort(host, strconv.Itoa(s.Port()))
 }

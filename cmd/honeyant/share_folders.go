@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"slices"
-	"strings"
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/records/accounts"
@@ -30,7 +28,7 @@ func (o *options) warnOfFoldersIn(ctx context.Context, l listedLink, mount strin
 		return
 	}
 	var names []string
-	for _, dir := range foldersIn(all, l) {
+	for _, dir := range accounts.FoldersBelow(all, l.Path, l.User) {
 		names = append(names, path.Join(mount, dir))
 	}
 	if more := len(names) - foldersNamed; more > 0 {
@@ -39,28 +37,4 @@ func (o *options) warnOfFoldersIn(ctx context.Context, l listedLink, mount strin
 	if len(names) > 0 {
 		command.Printf(os.Stderr, "Warning: the link includes users' folders: %s.\nTo take it back: honeyant share rm %s\n", listed(names), l.ID)
 	}
-}
-
-// foldersIn returns the folders below a link's directory. Of a user's link, it returns those that
-// lie below one of the user's own.
-func foldersIn(all accounts.All, l listedLink) (dirs []string) {
-	below := func(dir, top string) bool {
-		return dir != top && strings.HasPrefix(dir, strings.TrimSuffix(top, "/")+"/")
-	}
-	reached := []accounts.Folder{{Path: "/"}}
-	if l.User != "" {
-		reached = accounts.Resolve(l.User, slices.Concat(all.FoldersOf(l.User), all.FoldersOf(accounts.Everybody), all.FoldersOf(accounts.Anonymous)))
-	}
-	shown := func(dir string) bool {
-		return below(dir, l.Path) && slices.ContainsFunc(reached, func(f accounts.Folder) bool { return below(dir, f.Path) })
-	}
-	for _, a := range all.Accounts {
-		for _, f := range accounts.Resolve(a.Name, a.Folders) {
-			if a.Name != accounts.Anonymous && shown(f.Path) {
-				dirs = append(dirs, f.Path)
-			}
-		}
-	}
-	slices.Sort(dirs)
-	return slices.Compact(dirs)
 }

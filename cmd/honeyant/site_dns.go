@@ -19,6 +19,8 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/daemon/changes"
 	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 )
 
 func siteDNS(o *options) *cobra.Command {
@@ -82,6 +84,31 @@ func siteDNSProvider(o *options, kind string) *cobra.Command {
 	return c
 }
 
+// completeProvider checks the flags, and then reads the key.
+func completeProvider(p *hosting.DNSProvider) (err error) {
+	what := "API token"
+	if p.Kind == hosting.RFC2136 {
+		what = "Key, as ALGORITHM:NAME:SECRET"
+		p.Server, err = hosting.ParseNameServer(p.Server)
+		if err != nil {
+			return command.Usage(err)
+		}
+	}
+	var text string
+	if command.IsTerminal(os.Stdin) {
+		text, err = promptHidden(what, "paste it, or give it on standard input")
+	} else {
+		text, err = command.Input(func() (string, error) { return saved.Text(os.Stdin) })
+	}
+	if err != nil {
+		return err
+	}
+	if err := p.ParseKey(strings.TrimSpace(text)); err != nil {
+		return command.Usage(err)
+	}
+	return nil
+}
+
 // setProvider has the colony try a provider.
 func (b siteBook) setProvider(ctx context.Context, p hosting.DNSProvider) error {
 	if err := b.needGateway(ctx); err != nil {
@@ -97,35 +124,6 @@ func (b siteBook) setProvider(ctx context.Context, p hosting.DNSProvider) error 
 	return errTakenBack(change)
 }
 
-// dnsState is what `site dns` shows.
-type dnsState struct {
-	Provider string            `json:"provider"` // "" if there is none
-	Server   string            `json:"server,omitempty"`
-	KeptBy   string            `json:"kept_by,omitempty"` // a machine
-	Names    []hosting.DNSName `json:"names"`
-	Problem  *hosting.Problem  `json:"problem,omitempty"`
-}
-
-// dnsStateOf takes the first gateway that has no problem with the provider, or else the first.
-func dnsStateOf(p hosting.DNSProvider, version uint64, gateways []hosting.Machine) dnsState {
-	s := dnsState{Names: []hosting.DNSName{}}
-	if version == 0 {
-		return s
-	}
-	s.Provider, s.Server = cmp.Or(p.Kind, "unknown"), p.Server
-	for _, m := range gateways {
-		g := m.Report.Gateway
-		if g == nil || g.DNS == nil || g.DNS.Version != version || !g.DNS.Asked {
-			continue
-		}
-		if s.KeptBy == "" || s.Problem != nil && g.DNS.Problem == nil {
-			s.KeptBy, s.Problem = machineName(m), g.DNS.Problem
-			s.Names = append([]hosting.DNSName{}, g.DNS.Names...)
-		}
-	}
-	return s
-}
-
 func (o *options) showDNS(ctx context.Context, b siteBook) error {
 	p, version, err := hosting.LoadDNSProvider(ctx, b.registry())
 	if err != nil {
@@ -135,7 +133,7 @@ func (o *options) showDNS(ctx context.Context, b siteBook) error {
 	if err != nil {
 		return err
 	}
-	s := dnsStateOf(p, version, gateways)
+	s := availability.DNSStateOf(p, version, gateways)
 	switch where := cmp.Or(s.Server, s.Provider); {
 	case o.json:
 		return command.PrintJSON(os.Stdout, s)

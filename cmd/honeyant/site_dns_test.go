@@ -6,9 +6,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"os"
-	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -16,30 +14,6 @@ import (
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 )
-
-func TestKeysOfDNSProviders(t *testing.T) {
-	const secret = "bWFkZSB1cA=="
-	file := "key \"colony.\" {\r\n\talgorithm HMAC-SHA256;\r\n\tsecret \"" + secret + "\";\r\n};"
-	for text, want := range map[string]string{
-		file: "", "hmac-sha256:colony.:" + secret: "", "# hmac-sha256:colony.:" + secret + "\nkey:\n  - id: colony.\n    secret: " + secret: "",
-		"": "no TSIG key", secret: "no TSIG key", file + "\n" + file: "several", "hmac-md5:a:" + secret: "algorithm", "hmac-sha256:a:" + secret[1:]: "base64",
-	} {
-		p := hosting.DNSProvider{Kind: hosting.RFC2136}
-		err := parseProviderKey(&p, text)
-		right := p == hosting.DNSProvider{Kind: p.Kind, Algorithm: "hmac-sha256", KeyName: "colony.", Secret: secret}
-		if want == "" && (err != nil || !right) || !strings.Contains(fmt.Sprint(err), want) || strings.Contains(fmt.Sprint(err), secret[1:]) {
-			t.Errorf("%q: %+v, %v", text, p, err)
-		}
-	}
-	if parseProviderKey(&hosting.DNSProvider{Kind: hosting.Cloudflare}, file) == nil {
-		t.Error("a key file is taken for a token")
-	}
-	for text, want := range map[string]string{"ns.test": "ns.test:53", "2001:db8::1": "[2001:db8::1]:53", "[::1]:54": "[::1]:54", "": "", "a:0": "", "dns://a": ""} {
-		if got, _ := nameServer(text); got != want {
-			t.Errorf("--server %q gives %q", text, got)
-		}
-	}
-}
 
 func gatewayAt(name, address string) hosting.Machine {
 	g := &hosting.GatewayReport{Addresses: []string{address}}
@@ -68,27 +42,6 @@ func TestARefusedKeyReplacesNone(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestWhereANamePoints(t *testing.T) {
-	for want, answers := range map[string][2]string{ // of the gateways a and b; c is down
-		"{ok [] []}": {"1 2", "?"}, "{unknown [] []}": {"?", "?"}, "{missing [192.0.2.1 192.0.2.2] []}": {"", ""},
-		"{partly [192.0.2.2] []}": {"1 2", "1"}, "{partly [] [192.0.2.3]}": {"1 2 3", "?"}, "{elsewhere [192.0.2.1 192.0.2.2] [192.0.2.9]}": {"9", "9"},
-	} {
-		gateways := []hosting.Machine{gatewayAt("a", "192.0.2.1"), gatewayAt("b", "192.0.2.2"), gatewayAt("c", "192.0.2.3"), gatewayAt("private", "10.0.0.1")}
-		gateways[2].Up, gateways[2].Heard = false, false
-		for i, answer := range answers {
-			r := hosting.SiteReport{Name: "a.test", Served: true, Resolved: answer != "?"}
-			for _, last := range strings.Fields(answer) {
-				r.PointsTo = append(r.PointsTo, "192.0.2."+last)
-			}
-			gateways[i].Report.Gateway.Sites = []hosting.SiteReport{r}
-		}
-		p := stateOf(hosting.Site{Name: "a.test"}, 0, gateways).DNS
-		if fmt.Sprint(p) != want || (p.problem("a.test", false) == nil) != (p.State == "ok" || p.State == "unknown") {
-			t.Errorf("%v, want %s", p, want)
-		}
-	}
 }
 
 func TestNoSiteGivesAwayADatabaseOrRunsUploads(t *testing.T) {

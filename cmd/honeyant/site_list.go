@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// A definition says only what is wanted. Invariant: a machine is shown as serving a site only if
-// its gateway has just said so of this very definition.
+// `site ls` shows each of the colony's sites with what its gateways report. Invariant: it lists
+// even an entry that it cannot read, so that a person can remove it.
 
 package main
 
@@ -18,6 +18,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -53,38 +54,19 @@ func namesOfSites(all []storedSite) (names []string) {
 // siteState is a site with what its gateways report.
 type siteState struct {
 	hosting.Site
-	ServedBy []string      `json:"served_by"`
-	Gateways []siteGateway `json:"gateways"`
-	DNS      pointing      `json:"dns,omitzero"`
-}
-
-type siteGateway struct {
-	Machine string `json:"machine"`
-	// State is serving, failing, refused, loading or down.
-	State  string              `json:"state"`
-	Report *hosting.SiteReport `json:"report,omitempty"`
+	ServedBy []string                   `json:"served_by"`
+	Gateways []availability.SiteGateway `json:"gateways"`
+	DNS      availability.Pointing      `json:"dns,omitzero"`
 }
 
 func stateOf(site hosting.Site, version uint64, gateways []hosting.Machine) siteState {
-	s := siteState{Site: site, ServedBy: []string{}, Gateways: []siteGateway{}}
-	for _, m := range gateways {
-		g := siteGateway{Machine: machineName(m), State: "serving", Report: siteReportOf(m, site.Key())}
-		switch r := g.Report; {
-		case !m.Heard || m.Report.Gateway == nil:
-			g.State = "down"
-		case r == nil || r.Version != version:
-			g.State, g.Report = "loading", nil
-		case r.Refused:
-			g.State = "refused"
-		case r.Problem != nil:
-			g.State = "failing"
-		}
+	s := siteState{Site: site, ServedBy: []string{}, Gateways: availability.SiteGateways(site, version, gateways)}
+	for _, g := range s.Gateways {
 		if g.State == "serving" || g.State == "failing" {
 			s.ServedBy = append(s.ServedBy, g.Machine)
 		}
-		s.Gateways = append(s.Gateways, g)
 	}
-	s.DNS = pointingOf(s, gateways)
+	s.DNS = availability.PointingOf(site, s.Gateways, gateways)
 	return s
 }
 
@@ -129,7 +111,7 @@ func (b siteBook) showSites(states []siteState, gateways []hosting.Machine) {
 	}
 	var rows [][]string
 	for _, s := range states {
-		rows = append(rows, []string{s.Name, b.flags(s.Site), s.gatewaysCell(), s.DNS.cell(), s.certificateCell()})
+		rows = append(rows, []string{s.Name, b.flags(s.Site), s.gatewaysCell(), pointingCell(s.DNS), s.certificateCell()})
 	}
 	command.PrintWideTable(os.Stdout, []string{"site", "serves", "gateways", "dns", "certificate"}, rows, "serves")
 	if len(gateways) == 0 {
@@ -186,9 +168,9 @@ func showSiteNotes(states []siteState, gateways []hosting.Machine) {
 	var notes hosting.Notes
 	for _, m := range gateways {
 		if !m.Heard {
-			notes.Add("The colony knows of no working gateway", machineName(m), gatewayProblem(m))
+			notes.Add("The colony knows of no working gateway", machineName(m), availability.GatewayProblem(m))
 		} else if m.Report.Gateway == nil || m.Report.GatewayProblem != nil {
-			notes.Add("There is no working gateway", machineName(m), gatewayProblem(m))
+			notes.Add("There is no working gateway", machineName(m), availability.GatewayProblem(m))
 		}
 	}
 	for _, s := range states {
@@ -231,18 +213,6 @@ func (s siteState) noteCertificate(notes *hosting.Notes) {
 	for _, m := range machines {
 		notes.Add(about, m, p)
 	}
-}
-
-func gatewayProblem(m hosting.Machine) *hosting.Problem {
-	switch {
-	case !m.Up:
-		return &hosting.Problem{Text: "the machine is down, or the others cannot reach it", Do: "If it runs, it may still serve visitors; check its firewall. See: honeyant status"}
-	case !m.Heard:
-		return &hosting.Problem{Text: "the machine does not answer", Do: "See: honeyant status"}
-	case m.Report.GatewayProblem != nil:
-		return m.Report.GatewayProblem
-	}
-	return &hosting.Problem{Text: "it has not reported yet", Do: "Look again in a minute: honeyant site ls"}
 }
 
 func showProblem(text, do string) {

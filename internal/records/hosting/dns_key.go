@@ -1,28 +1,23 @@
-//go:build linux && !desk
+// A provider's key, in the forms in which people have it.
+//
+// Invariant: no error repeats the input.
 
-// A provider's key, in the forms in which people have it. Invariant: no error repeats the input.
-
-package main
+package hosting
 
 import (
 	"encoding/base64"
 	"errors"
 	"net"
 	"net/netip"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 )
 
 var (
 	cloudflareToken = regexp.MustCompile(`^[\w-]{20,}$`)
-	hostName        = regexp.MustCompile(`^[\w-]{1,63}(\.[\w-]{1,63})*\.?$`)
+	domainName      = regexp.MustCompile(`^[\w-]{1,63}(\.[\w-]{1,63})*\.?$`)
 
 	// bindKey begins a key file of BIND.
 	bindKey       = regexp.MustCompile(`(?m)^\s*key\s+"?([^\s"{]+)"?\s*\{`)
@@ -34,46 +29,23 @@ var (
 	tsigAlgorithms = []string{"hmac-sha1", "hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"}
 )
 
-// completeProvider checks the flags, and then reads the key.
-func completeProvider(p *hosting.DNSProvider) (err error) {
-	what := "API token"
-	if p.Kind == hosting.RFC2136 {
-		what = "Key, as ALGORITHM:NAME:SECRET"
-		p.Server, err = nameServer(p.Server)
-		if err != nil {
-			return command.Usage(err)
-		}
-	}
-	var text string
-	if command.IsTerminal(os.Stdin) {
-		text, err = promptHidden(what, "paste it, or give it on standard input")
-	} else {
-		text, err = command.Input(func() (string, error) { return saved.Text(os.Stdin) })
-	}
-	if err != nil {
-		return err
-	}
-	if err := parseProviderKey(p, strings.TrimSpace(text)); err != nil {
-		return command.Usage(err)
-	}
-	return nil
-}
-
-func nameServer(text string) (string, error) {
+// ParseNameServer returns HOST:PORT for a name server, with or without its port.
+func ParseNameServer(text string) (string, error) {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
 		host, port = strings.Trim(text, "[]"), "53"
 	}
 	_, noAddress := netip.ParseAddr(host)
 	number, err := strconv.ParseUint(port, 10, 16)
-	if err != nil || number == 0 || noAddress != nil && !hostName.MatchString(host) {
+	if err != nil || number == 0 || noAddress != nil && !domainName.MatchString(host) {
 		return "", errors.New("name the zones' primary server: --server ns1.example.org, or with a port 192.0.2.1:53")
 	}
 	return net.JoinHostPort(host, port), nil
 }
 
-func parseProviderKey(p *hosting.DNSProvider, text string) error {
-	if p.Kind == hosting.Cloudflare {
+// ParseKey takes the key from a text, as the provider's kind needs it.
+func (p *DNSProvider) ParseKey(text string) error {
+	if p.Kind == Cloudflare {
 		if !cloudflareToken.MatchString(text) {
 			return errors.New("that is no API token of Cloudflare; give the token alone, on standard input")
 		}
@@ -96,8 +68,8 @@ func parseProviderKey(p *hosting.DNSProvider, text string) error {
 	decoded, err := base64.StdEncoding.DecodeString(p.Secret)
 	switch {
 	case !slices.Contains(tsigAlgorithms, p.Algorithm):
-		return errors.New("the key's algorithm is none of " + listed(tsigAlgorithms) + "; make a new one: tsig-keygen colony")
-	case !hostName.MatchString(p.KeyName):
+		return errors.New("the key's algorithm is none of " + Listed(tsigAlgorithms) + "; make a new one: tsig-keygen colony")
+	case !domainName.MatchString(p.KeyName):
 		return errors.New("the key's name is no domain name")
 	case err != nil || len(decoded) == 0:
 		return errors.New("the key's secret is not in base64; copy it whole")

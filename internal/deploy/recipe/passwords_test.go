@@ -1,0 +1,17 @@
+package recipe
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/honeyant/honeyant/internal/records/hosting"
+)
+
+func TestAPasswordOutlastsSeveralChangesThatAreTakenBack(t *testing.T) {
+	redis, _ := Named("redis")
+	first, _ := json.Marshal(hosting.Service{Path: "/db", Recipe: "redis", Verifier: redis.Verifier("first", "/db")})
+	known := Passwords{Latest: "first"}.Next("second", "first").Next("third", "second")
+	if got := known.Of(first); got != "first" {
+		t.Errorf("%q of %+v", got, known)
+	}
+}
