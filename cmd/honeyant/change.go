@@ -6,7 +6,6 @@
 package main
 
 import (
-	"os"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -18,8 +17,6 @@ import (
 func changeClient(call daemonCall, mount string) *changes.Client {
 	return &changes.Client{Call: call, Mount: mount, Warn: printWarning}
 }
-
-func printWarning(text string) { command.PrintText(os.Stderr, "Warning: ", text) }
 
 func trialFlag(f *pflag.FlagSet, to *time.Duration, usual time.Duration) {
 	command.DurationVar(f, to, "trial", usual, "time for which a change may fail before it is taken back; 0 keeps it in any case")

@@ -36,3 +36,5 @@ func (o *options) done(text string) error {
 	fmt.Println(text)
 	return nil
 }
+
+func printWarning(text string) { command.PrintText(os.Stderr, "Warning: ", text) }

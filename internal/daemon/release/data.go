@@ -28,13 +28,14 @@ type data struct {
 	signed   sync.Map // what hasSignature has said, by path
 
 	left      manifest.Paths // the things that the plan leaves alone
+	written   manifest.Paths // the databases that count as code, but have changed
 	databases manifest.Paths // the files that it may replace
 }
 
 func newData(dir *os.Root, roles manifest.Roles, bringing []string) *data {
 	return &data{
 		dir: dir, roles: roles, named: roles.DataPaths(), bringing: manifest.PathsOf(bringing),
-		replaced: manifest.Paths{}, listings: map[string]listing{}, left: manifest.Paths{}, databases: manifest.Paths{},
+		replaced: manifest.Paths{}, listings: map[string]listing{}, left: manifest.Paths{}, written: manifest.Paths{}, databases: manifest.Paths{},
 	}
 }
 
@@ -132,6 +133,7 @@ func (p *plan) leaveData(name string, found *entry) (bool, error) {
 		p.data.databases[t.path] = !t.isDir
 		return false, err
 	}
+	p.data.written[t.path] = true
 	if _, wanted := p.want[t.path]; !wanted {
 		p.data.left[t.path] = true
 		return true, nil

@@ -17,9 +17,11 @@ const namedData = 100
 type Preview struct {
 	Added, Changed, Removed []string
 
-	Data      manifest.Paths // they stay as they are, whatever the release has there
-	Conflicts []string       // the application has written them, and the release has other ones
-	Dropped   []string       // the application has written them, and the release no longer has them
+	Data manifest.Paths // they stay as they are, whatever the release has there
+	// Written has the databases among the Data and the Conflicts to which the application has written.
+	Written   manifest.Paths
+	Conflicts []string // the application has written them, and the release has other ones
+	Dropped   []string // the application has written them, and the release no longer has them
 }
 
 // FirstPreview is that for an application without a directory.
@@ -44,11 +46,16 @@ func (t *Tree) Preview(target *manifest.Manifest) (*Preview, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &Preview{Data: p.data.left, Conflicts: p.kept, Dropped: p.dropped}
+	v := &Preview{Data: p.data.left, Written: p.data.written, Conflicts: p.kept, Dropped: p.dropped}
 	for _, name := range slices.Concat(t.Roles.Data, target.Inherited[:min(len(target.Inherited), namedData)]) {
 		found, _ := describe(t.Dir, name, func(int64) bool { return false }) // this only names what stays anyway
 		if thing, _ := p.data.find(name, found); thing != nil && !p.data.isCode(thing) {
 			v.Data[thing.path] = true
+		}
+	}
+	for _, name := range v.Data.Sorted() {
+		if parts, err := p.writtenParts(&thing{path: name, parts: manifest.WithSideFiles(name)}); len(parts) > 0 || err != nil {
+			v.Written[name] = true
 		}
 	}
 	for _, e := range p.puts {

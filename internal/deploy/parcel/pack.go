@@ -50,6 +50,10 @@ func (r *Request) scan(ctx context.Context) (left []string, _ error) {
 	if err := c.readIgnoreFile(r.Source); err != nil {
 		return nil, err
 	}
+	above := filepath.Join(filepath.Dir(r.Source), manifest.IgnoreFile)
+	if _, err := os.Stat(above); err == nil && c.Excluded == nil && r.Warn != nil {
+		r.Warn(above + " does not count, because it is not in the deployed directory. Give its patterns with --exclude.")
+	}
 	flags, err := manifest.ParsePatterns(".", r.Exclude...)
 	if err != nil {
 		return nil, fmt.Errorf("--exclude: %w", err)

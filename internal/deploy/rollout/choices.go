@@ -21,6 +21,7 @@ const maxChoices = 100
 // choices is what a deploy has asked for, with what is remembered.
 type choices struct {
 	roles      manifest.Roles
+	newData    []string // those of this request
 	exclusions []string
 	excluded   manifest.Patterns // also by the directory's own file
 	offered    []manifest.Entry  // without what is excluded
@@ -39,6 +40,7 @@ func (a *Application) choosePaths(r *parcel.Request) (err error) {
 	if err != nil {
 		return refusal("%w", err)
 	}
+	a.newData = r.Data
 	a.exclusions = withExclusions(a.App.Exclude, r.Exclude)
 	if len(a.roles.Data)+len(a.roles.Code)+len(a.exclusions) > maxChoices {
 		return refusal("an application remembers %d paths and patterns at most; name whole directories, or use %s", maxChoices, manifest.IgnoreFile)

@@ -29,7 +29,7 @@ func TestALocalDatabaseIsNeitherSentNorARelease(t *testing.T) {
 			if !r.deploy("index.php=1 shop.db=DB:test shop.db-wal=test", again).Repeated || len(r.sent) > 0 {
 				t.Errorf("a local test is a release, with %q", r.sent)
 			}
-			r.says("Keeps    shop.db: the application's data", "Your copy of shop.db is not deployed")
+			r.says("Keeps    shop.db: the application's data", "!--code")
 			r.deploy("index.php=2", again)
 			r.says("Changes  index.php", "Keeps    shop.db", "!Removes", "!Your copy")
 			r.runs(2, "index.php=2 shop.db=DB:seed shop.db-wal=orders")
@@ -107,12 +107,14 @@ func TestADatabaseThatIsOnlyReadCanBeCode(t *testing.T) {
 	playNew(t, func(r *rig) {
 		r.deploy("index.php=1 geo.db=DB:1", php)
 		r.deploy("index.php=2 geo.db=DB:2", parcel.Request{Changed: parcel.Replace})
-		r.says("--code PATH")
+		r.says("Your copy of geo.db is not deployed", "--code PATH")
 		r.runs(2, "geo.db=DB:1")
 		r.deploy("index.php=2 geo.db=DB:2", parcel.Request{Code: []string{"geo.db"}})
 		r.runs(3, "geo.db=DB:2")
 		r.write(r.Mount, "apps/shop/geo.db-wal=rows")
 		r.refuses("index.php=2 geo.db=DB:3", again, "\n  geo.db\n  geo.db-wal\n")
+		r.deploy("index.php=2 geo.db=DB:3", parcel.Request{Changed: parcel.Replace})
+		r.says("This replaces the live database geo.db")
 	})
 }
 
@@ -211,5 +213,16 @@ func TestCodeAroundDataLeavesThemAlone(t *testing.T) {
 		r.deploy("index.php=1 wp/old=1 wp/up/a=a", parcel.Request{PHP: true, Sites: php.Sites, Data: []string{"wp/up"}})
 		r.deploy("index.php=2", parcel.Request{Code: []string{"wp"}})
 		r.runs(2, "wp/old= wp/up/a=a")
+	})
+}
+
+func TestCommonMistakesAreNamed(t *testing.T) {
+	playNew(t, func(r *rig) {
+		r.deploy("index.php=1 uploads/a=a", php)
+		r.refuses("test.php=1", again, "lose its front page")
+		r.deploy("index.php=1 uploads/a=a", parcel.Request{Data: []string{"upload"}, Env: map[string]string{"A": "1"}, DryRun: true})
+		r.says("Neither the directory nor the application has upload.", "Changes  its environment")
+		r.source += "-clone"
+		r.refuses("index.php=1", php, "add --name shop")
 	})
 }

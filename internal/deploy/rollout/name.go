@@ -28,11 +28,15 @@ func chooseName(r *parcel.Request, known []apps.App, live map[string]apps.Live) 
 		return r.Name, nil
 	}
 	var fromHere, notRemoved []string
+	var owner string // of one of the sites
 	clones := 0
 	name, origin := nameOf(r.Source), checkout(r).Git.Origin
 	for _, a := range known {
 		if servesOneOf(live[a.Name], r.Sites) && (a.Source == r.Source || a.Name == name) {
 			return a.Name, nil
+		}
+		if servesOneOf(live[a.Name], r.Sites) {
+			owner = a.Name
 		}
 		if origin != "" && a.Origin == origin {
 			clones++
@@ -57,6 +61,8 @@ func chooseName(r *parcel.Request, known []apps.App, live map[string]apps.Live) 
 		return fromHere[0], nil
 	case taken >= 0 && clones == 1 && known[taken].Origin == origin && len(r.Sites) == 0:
 		return name, nil
+	case owner != "":
+		return "", refusal("the application %s has that site. To update it from this directory, add --name %[1]s", owner)
 	case taken >= 0:
 		return "", refusal("the application %s was deployed from %s. To update it from here, add --name %[1]s. For a new one, choose another --name", name, known[taken].Source)
 	case !hosting.IsAppName(name):

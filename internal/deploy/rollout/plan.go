@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"path"
 	"slices"
 
 	"github.com/honeyant/honeyant/internal/daemon/release"
@@ -29,8 +30,14 @@ func (a *Application) Preview(next *apps.Release, r *parcel.Request) error {
 		return err
 	}
 	defer tree.Close()
-	_, _, err = a.plan(tree, a.currentManifest(tree), next, r)
-	return err
+	if _, _, err := a.plan(tree, a.currentManifest(tree), next, r); err != nil || a.Current == nil {
+		return err
+	}
+	next.Files = a.Current.Files
+	if others := note(a.Current, next, ""); others != "" {
+		a.Say("Changes  its " + others)
+	}
+	return nil
 }
 
 // plan returns the next release's manifest, and the application's files that a person wants
@@ -48,6 +55,9 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 	v, err := preview(tree, m)
 	if err != nil {
 		return nil, nil, err
+	}
+	if page := path.Join(next.Spec.Public, "index.php"); next.Spec.Kind == apps.PHP && losesFrontPage(m, v, page) && !g.code.Covers(page) {
+		return nil, nil, refusal("%s has no %s, so the site would lose its front page. Check the directory. To remove that file, add --code %[2]s", r.Source, page)
 	}
 	replacing := r.Changed == parcel.Replace
 	if len(v.Conflicts) > 0 && !replacing && !next.Spec.KeepChanged {
@@ -77,6 +87,10 @@ func (c *choices) gathering(before *manifest.Manifest, s *apps.Spec, r *parcel.R
 	return g
 }
 
+func losesFrontPage(m *manifest.Manifest, v *release.Preview, page string) bool {
+	return slices.Contains(v.Removed, page) && !has(m, path.Join(path.Dir(page), "index.html"))
+}
+
 func preview(tree *release.Tree, m *manifest.Manifest) (*release.Preview, error) {
 	if tree == nil {
 		return release.FirstPreview(m), nil
@@ -98,11 +112,19 @@ func (c *choices) summary(g *gathering, m *manifest.Manifest, v *release.Preview
 	unsent := manifest.Paths{}
 	for _, e := range g.offered {
 		thing := cmp.Or(v.Data.Above(e.Path), v.Data.Above(manifest.MainFile(e.Path)))
-		if thing != "" && !had[e] && !slices.Contains(c.roles.Data, thing) {
+		if thing != "" && !had[e] && !v.Written[thing] && !slices.Contains(c.roles.Data, thing) {
 			unsent[thing] = true
 		}
 	}
 	s.Unsent = unsent.Sorted()
+	if replacing {
+		s.Overwritten = slices.DeleteFunc(v.Written.Sorted(), v.Data.Holds)
+	}
+	for _, name := range c.newData {
+		if !v.Data[name] && !has(m, name) {
+			s.Unknown = append(s.Unknown, name)
+		}
+	}
 	return &s
 }
 

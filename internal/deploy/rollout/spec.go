@@ -136,7 +136,7 @@ func checkProgram(word string, r *parcel.Request) error {
 		return refusal("%q is no program. Write the command's words apart, or: -- sh -c 'LINE'. Variables go into --env-file", word)
 	case !isOwnProgram(word):
 	case !found && !slices.ContainsFunc(r.Manifest.Entries, isAbove):
-		return refusal("%s has no %s", r.Source, word)
+		return refusal("%s has no %s; build or install it there first", r.Source, word)
 	case found && e.Target == "" && (e.IsDir() || e.Mode&0o100 == 0):
 		return refusal("%s cannot be started; run: chmod +x %s", word, hosting.ShellWord(path.Join(r.Source, word)))
 	}

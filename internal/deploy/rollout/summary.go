@@ -9,7 +9,9 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/honeyant/honeyant/internal/daemon/release"
 	"github.com/honeyant/honeyant/internal/host/manifest"
@@ -35,8 +37,9 @@ type Summary struct {
 	Inherited []Group  `json:"inherited,omitempty"` // files that stay although the directory lacks them
 	Ignored   []string `json:"ignored,omitempty"`   // paths that git ignores, and that come for the first time
 
-	// Unsent has the databases that stay although the directory has a changed one.
-	Unsent []string `json:"unsent,omitempty"`
+	Unsent      []string `json:"unsent,omitempty"`      // untouched databases that stay, although the directory has other ones
+	Overwritten []string `json:"overwritten,omitempty"` // databases that were written to, and are replaced on request
+	Unknown     []string `json:"unknown,omitempty"`     // paths of --data that exist nowhere
 }
 
 func summarize(v *release.Preview, m *manifest.Manifest, replacing bool) Summary {
@@ -103,7 +106,7 @@ func (s *Summary) Lines(whole bool) (lines []string) {
 			names = append(names[:shownGroups:shownGroups], fmt.Sprint("and ", more, " more"))
 		}
 		if len(names) > 0 {
-			lines = append(lines, fmt.Sprintf(format, strings.Join(names, ", ")))
+			lines = append(lines, fmt.Sprintf(format, strings.Join(printable(names), ", ")))
 		}
 	}
 	say("Adds     %s", spelled(s.Added))
@@ -113,8 +116,21 @@ func (s *Summary) Lines(whole bool) (lines []string) {
 	say("Keeps    %s: written by the application", spelled(s.Written))
 	say("Keeps    %s: deployed earlier, and now missing or left out. --code PATH removes such a path.", spelled(s.Inherited))
 	say("Your copy of %s is not deployed, because a deploy never replaces data. If the application only reads it, add --code PATH.", s.Unsent)
+	say("This replaces the live database %s, and what the application has written there leaves it. honeyant app rollback brings that back.", s.Overwritten)
+	say("Neither the directory nor the application has %s. It counts as data anyway; check the spelling of --data.", s.Unknown)
 	say("Git ignores %s, but the deploy takes ignored files along. Name what is data with --data PATH, and what is not needed with --exclude PATH.", s.Ignored)
 	return lines
+}
+
+// printable keeps a name with a line break from passing for a line of the summary.
+func printable(names []string) []string {
+	names = slices.Clone(names)
+	for i, name := range names {
+		if strings.ContainsFunc(name, unicode.IsControl) {
+			names[i] = strconv.Quote(name)
+		}
+	}
+	return names
 }
 
 // spelled puts the largest groups first.

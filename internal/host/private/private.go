@@ -54,6 +54,8 @@ var (
 	copies   = set(".bak .backup .old .orig .save .tmp")
 	// secrets are the extensions of dumps, databases and stores of keys.
 	secrets = set(".sql .dump .pgdump .sqlite .sqlite3 .db .db3 .mdb .accdb .p12 .pfx .jks .keystore .kdbx .ppk")
+	// toolFiles have Composer's passwords, and what PHP says of its errors.
+	toolFiles = set("auth.json error_log error.log debug.log php_errors.log")
 
 	variablesName = regexp.MustCompile(`(^|\.)env(\.(local|dev|development|test|staging|prod|production))?$`)
 	// sideName matches shop.db-wal, but no page such as my-journal.
@@ -85,7 +87,7 @@ func (n fileName) isPrivate() bool {
 	if assets[n.ext] {
 		return false
 	}
-	return secrets[n.ext] || variablesName.MatchString(n.stem) || sideName.MatchString(n.stem) || n.packed && backupName.MatchString(n.stem)
+	return secrets[n.ext] || toolFiles[n.stem] || variablesName.MatchString(n.stem) || sideName.MatchString(n.stem) || n.packed && backupName.MatchString(n.stem)
 }
 
 // ByName reports whether the last name of a file's path marks it as private. It leaves dots to

@@ -173,3 +173,11 @@ func TestTheDirectoryGoesToTheApplicationButNoTargetOfALink(t *testing.T) {
 		}
 	}
 }
+
+func TestPasswordsAndErrorsOfToolsArePrivate(t *testing.T) {
+	for name, want := range map[string]bool{"auth.json": true, "wp-content/debug.log": true, "error_log.gz": true, "author.json": false, "build.log": false} {
+		if ByName(name) != want {
+			t.Errorf("%s: want %t", name, want)
+		}
+	}
+}
