@@ -48,7 +48,12 @@ func newLeaderChanges(n *Node, f *families) *leaderChanges {
 
 func (lc *leaderChanges) method(name string) admin.Method {
 	return func(ctx context.Context, params json.RawMessage) (any, error) {
-		if err := meta.NeedLevel(lc.level(), feature.Trials); err != nil {
+		needed := wire.Level(feature.Trials)
+		var r changes.Request
+		if json.Unmarshal(params, &r) == nil && len(r.Drop) > 0 {
+			needed = feature.Procedures
+		}
+		if err := meta.NeedLevel(lc.level(), needed); err != nil {
 			return nil, err
 		}
 		return lc.keeper.Methods()[name](ctx, params)

@@ -6,14 +6,78 @@ package changes
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
-func (d definition) app() string { return cmp.Or(d.site.Release.App, d.service.Release.App) }
+// gatePatience is how long a dropped site waits for the gates to leave a release that has failed.
+const gatePatience = 10 * time.Second
+
+func (d definition) release() hosting.Release { return cmp.Or(d.site.Release, d.service.Release) }
+func (d definition) app() string              { return d.release().App }
+
+// deploys reports whether the plan stores a definition of that application.
+func (p *plan) deploys(app string) bool {
+	return app != "" && slices.ContainsFunc(p.Steps, func(s step) bool { return define(s.Key, s.After).app() == app })
+}
+
+func splitDropped(steps []step) (dropped, others []step) {
+	for _, s := range steps {
+		if s.dropsSite() {
+			dropped = append(dropped, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	return dropped, others
+}
+
+// awaitGates keeps a dropped site from coming back to a gate that is still open on the new release.
+func (k *Keeper) awaitGates(ctx context.Context, t *trial) {
+	isOpen := func(m hosting.Machine) bool {
+		g := m.Report.Gate(t.App)
+		return m.Up && g.State == hosting.GateOpen && g.Release.Number == t.Release
+	}
+	ctx, cancel := context.WithTimeout(ctx, gatePatience)
+	defer cancel()
+	for ctx.Err() == nil {
+		var machines []hosting.Machine
+		err := k.Call(ctx, "hosting.machines", nil, &machines)
+		if err == nil && !slices.ContainsFunc(machines, isOpen) {
+			return
+		}
+		_ = wait.For(ctx, quickPace) // the loop sees the end
+	}
+}
+
+// noteWorked records the release from which an application goes on after its removal.
+func (h *hearing) noteWorked(ctx context.Context) error {
+	var r hosting.Release
+	for _, s := range h.steps {
+		r = cmp.Or(r, define(s.Key, s.After).release())
+	}
+	if r.App == "" {
+		return nil
+	}
+	app, err := apps.Load(ctx, h.colony, r.App)
+	switch {
+	case errors.Is(err, honeyant.NotExist), errors.Is(err, honeyant.Corrupt): // the trial needs none
+		return nil
+	case err != nil || app.Worked == r.Number:
+		return err
+	}
+	_, err = apps.Update(ctx, h.colony, r.App, func(app *apps.App) { app.Worked = r.Number })
+	return err
+}
 
 func (d *draft) checkApplications(r *Request) error {
 	for _, s := range d.Steps {
@@ -33,8 +97,8 @@ func (d *draft) checkApplications(r *Request) error {
 	return nil
 }
 
-// oldNames returns the sites that a deploy has removed for new ones, once its release worked. If it
-// is taken back after that, the new ones go too.
+// oldNames returns the sites that a command has removed for new ones, as it does below level 8 once
+// its release works. If that is taken back later, the new ones go too.
 func (b *books) oldNames(t *trial, live []step) (gone []step) {
 	if !slices.ContainsFunc(live, func(s step) bool { return s.isDeployed() && len(s.Before) == 0 }) {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 )
 
@@ -58,7 +59,63 @@ func TestAChangeEndsAPauseWhereverTheLeaderDies(t *testing.T) {
 	}
 }
 
-// The command removes the old name as soon as the release works, while the leader still watches.
+func moved(number int) Request {
+	r := shop(number)
+	r.Sites[0].Name, r.Drop = "new.test", []string{"sites/shop.test"}
+	return r
+}
+
+func TestADroppedSiteGoesFirstAndComesBackLast(t *testing.T) {
+	for diesAfter := range 12 {
+		for _, fails := range []bool{false, true} {
+			play(t, func(c *colony) {
+				_, err := apps.Update(c.Context(), c.store, "shop", func(*apps.App) {})
+				if err != nil {
+					c.Fatal(err)
+				}
+				c.works(shop(1))
+				time.Sleep(2 * Watch)
+				c.set("2 errs", fails)
+				c.locked(func() {
+					c.diesAt = c.writes + diesAfter
+					c.afterWrite = func() {
+						if len(c.list("sites/")) > 1 {
+							c.Error("the old name and the new one are both stored")
+						}
+					}
+				})
+				c.abandon(moved(2))
+				want, worked := "new.test --root /apps/shop/2", 2
+				if fails {
+					want, worked = "shop.test --root /apps/shop/1", 1
+				}
+				c.settles(want)
+				if app, _ := apps.Load(c.Context(), c.store, "shop"); app.Worked != worked {
+					c.Errorf("release %d has worked, want %d", app.Worked, worked)
+				}
+			})
+		}
+	}
+}
+
+func TestADroppedSiteComesBackAfterTwoBadReleases(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(shop(1))
+		time.Sleep(2 * Watch)
+		c.set("2 errs", true)
+		c.set("3 errs", true)
+		c.abandon(moved(2))
+		third := moved(3)
+		third.Drop = nil
+		c.ends(third, hosting.TakenBack, "it answers 500")
+		c.settles("shop.test --root /apps/shop/1")
+		c.takes(Steady, 11*time.Second, func() { c.works(moved(4)) })
+		c.set("4 errs", true)
+		c.settles("shop.test --root /apps/shop/1")
+	})
+}
+
+// Below level 8, the command removes the old name while the leader still watches.
 func TestALateTakingBackLeavesARenamedApplicationItsSite(t *testing.T) {
 	play(t, func(c *colony) {
 		c.works(shop(1))

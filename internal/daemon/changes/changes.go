@@ -48,6 +48,9 @@ type Request struct {
 	Services []hosting.Service    `json:"services,omitempty"`
 	Provider *hosting.DNSProvider `json:"provider,omitempty"`
 
+	// Drop has the keys of definitions that go first, and come back last if the change is taken back.
+	Drop []string `json:"drop,omitempty"`
+
 	// These name stored services. Await only watches them. Pause stands alone: it stops them until
 	// Resume, or until nobody asks for the change any more.
 	Await   []string `json:"await,omitempty"`
@@ -95,7 +98,7 @@ func (r *Request) Keys() (keys []string) {
 	if r.Provider != nil {
 		keys = append(keys, hosting.DNSProviderKey)
 	}
-	return keys
+	return append(keys, r.Drop...)
 }
 
 func (r *Request) isPause() bool { return len(r.Pause)+len(r.Hold) > 0 }

@@ -178,6 +178,13 @@ func (d *draft) addSteps(b *books, r *Request) error {
 		}
 		d.Steps = append(d.Steps, s)
 	}
+	for _, key := range r.Drop {
+		s := b.step(key, nil)
+		if !s.isSite() && !s.isService() {
+			return refusal("%q is the key of no site or service", key)
+		}
+		d.Steps = append(d.Steps, s)
+	}
 	if r.Provider != nil {
 		d.Steps = append(d.Steps, b.step(hosting.DNSProviderKey, encode(r.Provider)))
 	}
@@ -211,7 +218,8 @@ func (d *draft) followPort(b *books, service hosting.Service) {
 }
 
 // inherit takes the way back from the changes that this one overtakes before they have worked. It
-// also takes on the sites that have followed such a service to its port.
+// also takes on the sites that have followed such a service to its port, and those that such a
+// release has dropped.
 func (d *draft) inherit(b *books) {
 	for _, t := range b.open() {
 		steps, _ := b.live(t)
@@ -223,7 +231,7 @@ func (d *draft) inherit(b *books) {
 			i := slices.IndexFunc(d.Steps, func(s step) bool { return s.Key == earlier.Key })
 			if i >= 0 {
 				d.Steps[i].Before = earlier.Before
-			} else if whole {
+			} else if whole || earlier.dropsSite() && d.deploys(t.App) {
 				d.Steps = append(d.Steps, step{Key: earlier.Key, Before: earlier.Before, After: earlier.After})
 			}
 		}

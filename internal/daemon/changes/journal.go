@@ -39,6 +39,8 @@ func (s step) isService() bool { return strings.HasPrefix(s.Key, registry.Servic
 func (s step) isSite() bool    { return strings.HasPrefix(s.Key, registry.Sites) }
 func (s step) path() string    { return "/" + strings.TrimPrefix(s.Key, registry.Services) }
 
+func (s step) dropsSite() bool { return s.isSite() && len(s.After) == 0 }
+
 // reversible is false for a new service: it stays, and starts once a machine can run it.
 func (s step) reversible() bool {
 	return !bytes.Equal(s.Before, s.After) && (len(s.Before) > 0 || !s.isService())

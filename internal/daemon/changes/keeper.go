@@ -202,7 +202,8 @@ func (k *Keeper) write(ctx context.Context, b *books, key string, value []byte) 
 }
 
 func (k *Keeper) store(ctx context.Context, b *books, t *trial) error {
-	for _, s := range t.Steps {
+	dropped, others := splitDropped(t.Steps)
+	for _, s := range append(dropped, others...) {
 		if !s.Write || b.entries[s.Key].Version != s.From {
 			continue
 		}
@@ -241,7 +242,24 @@ func (k *Keeper) takeBack(ctx context.Context, b *books, t *trial) error {
 
 func (k *Keeper) undo(ctx context.Context, b *books, t *trial) error {
 	steps, _ := b.live(t)
-	for _, s := range append(b.oldNames(t, steps), steps...) {
+	dropped, others := splitDropped(steps)
+	if err := k.putBack(ctx, b, append(b.oldNames(t, others), others...)); err != nil {
+		return err
+	}
+	if len(dropped) > 0 {
+		k.awaitGates(ctx, t)
+	}
+	if err := k.putBack(ctx, b, dropped); err != nil {
+		return err
+	}
+	if len(t.Why) > 0 {
+		k.Log.Warn("took a change back", "of", t.Subject(), "why", t.Why[0].Text)
+	}
+	return k.journal.set(ctx, t, hosting.TakenBack)
+}
+
+func (k *Keeper) putBack(ctx context.Context, b *books, steps []step) error {
+	for _, s := range steps {
 		if !s.reversible() {
 			continue
 		}
@@ -249,10 +267,7 @@ func (k *Keeper) undo(ctx context.Context, b *books, t *trial) error {
 			return err
 		}
 	}
-	if len(t.Why) > 0 {
-		k.Log.Warn("took a change back", "of", t.Subject(), "why", t.Why[0].Text)
-	}
-	return k.journal.set(ctx, t, hosting.TakenBack)
+	return nil
 }
 
 // end leaves the definitions as they are. No earlier change takes back what a person has chosen to

@@ -25,14 +25,15 @@ type colony struct {
 	store registry.Client
 	mount string
 
-	mu       sync.Mutex
-	leader   *Keeper
-	resign   context.CancelFunc
-	facts    map[string]bool
-	writes   int
-	diesAt   int // the leader dies after that write, before it learns the outcome
-	calls    int
-	warnings []string
+	mu         sync.Mutex
+	leader     *Keeper
+	resign     context.CancelFunc
+	facts      map[string]bool
+	writes     int
+	diesAt     int // the leader dies after that write, before it learns the outcome
+	calls      int
+	afterWrite func() // may be nil
+	warnings   []string
 }
 
 func play(t *testing.T, test func(c *colony)) {
@@ -94,6 +95,9 @@ func (c *colony) answer(ctx context.Context, method string, params, result any) 
 			return refusal("it is full")
 		}
 		c.writes++
+		if c.afterWrite != nil {
+			defer c.afterWrite()
+		}
 		if c.writes == c.diesAt {
 			defer c.elect()
 		}

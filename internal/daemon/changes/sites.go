@@ -63,7 +63,7 @@ func (h *hearing) loading() verdict {
 	var refusals hosting.Notes
 	var pending bool
 	for _, s := range h.steps {
-		if !s.isSite() || h.trial.Worked {
+		if !s.isSite() || s.dropsSite() || h.trial.Worked {
 			continue
 		}
 		_, wasServed := h.trial.Served[s.Key]

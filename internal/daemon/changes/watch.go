@@ -131,8 +131,10 @@ func (k *Keeper) round(ctx context.Context, seen map[string]*clocks) (open bool,
 	defer cancel()
 	stored := map[string]bool{} // before the look
 	err := k.with(ctx, func(b *books) error {
-		for _, t := range b.open() {
-			stored[t.ID] = true
+		for _, t := range b.trials {
+			if len(t.Steps) > 0 { // also one that has just ended: the next round deletes its plan
+				stored[t.ID] = true
+			}
 		}
 		return nil
 	})
@@ -186,7 +188,7 @@ func (h *hearing) hold(ctx context.Context) error {
 		clear(h.clocks.services)
 		clear(h.clocks.releases)
 		return nil
-	case len(h.steps) == 0:
+	case !slices.ContainsFunc(h.steps, func(s step) bool { return !s.dropsSite() || t.Keep }):
 		return h.end(ctx, b, t, hosting.Replaced)
 	case t.Pause:
 		return h.holdPause(ctx)
@@ -235,14 +237,19 @@ func (h *hearing) decide(ctx context.Context, v verdict) error {
 		return h.fail(ctx, b, t, append(v.why[:min(len(v.why), 3)], late))
 	case v.health != well || c.well < h.steady():
 		return nil
-	case c.well >= Watch || !h.needsWatch():
-		t.Worked = true
-		return h.end(ctx, b, t, hosting.Kept)
-	case !t.Worked:
-		t.Worked = true
-		return h.journal.set(ctx, t, hosting.Working)
 	}
-	return nil
+	watched := c.well >= Watch || !h.needsWatch()
+	if t.Worked && !watched {
+		return nil
+	}
+	if err := h.noteWorked(ctx); err != nil {
+		return err
+	}
+	t.Worked = true
+	if watched {
+		return h.end(ctx, b, t, hosting.Kept)
+	}
+	return h.journal.set(ctx, t, hosting.Working)
 }
 
 // steady is how long the change must work before its command may say so.

@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/servicedata"
 	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // maxEnv leaves the rest of a release's record to its flags.
@@ -147,26 +148,41 @@ func (a *Application) run(ctx context.Context, r *apps.Release, named hosting.Re
 	if r == a.Current {
 		spec = a.present()
 	}
-	request := definitions(named, &spec, a.App.UID, a.Live)
+	request := a.definitions(named, &spec, a.App.UID)
 	request.Trial, request.Keep, request.Ends = how.Trial, how.Keep, how.Ends
 	out.Release = r
 	out.Change, err = a.Changes.Try(ctx, request)
 	if err != nil || !changes.Works(out.Change) {
 		return out, err
 	}
-	for _, s := range dropped(a.Live, &spec) {
-		if err := a.registry().Put(ctx, s.Key(), nil); err != nil {
-			return out, err
+	return out, a.conclude(ctx, r, dropped(a.Live, &spec))
+}
+
+// conclude follows a release that works. The next deploy catches up on what it has not pruned.
+func (a *Application) conclude(ctx context.Context, r *apps.Release, gone []hosting.Site) error {
+	if a.Level < feature.Procedures {
+		if err := a.concludeForLeader(ctx, r, gone); err != nil {
+			return err
 		}
-		a.Say("Removed the site " + s.Name + ".")
 	}
-	if _, err := apps.Update(ctx, a.registry(), r.App, func(app *apps.App) { app.Worked = r.Number }); err != nil {
-		return out, err
+	for _, s := range gone {
+		a.Say("Removed the site " + s.Name + ".")
 	}
 	if err := a.prune(ctx, r); err != nil {
 		a.Changes.Warn("Old releases stay until the next deploy: " + err.Error())
 	}
-	return out, nil
+	return nil
+}
+
+// concludeForLeader does what a leader of 0.7.0 leaves to the command.
+func (a *Application) concludeForLeader(ctx context.Context, r *apps.Release, gone []hosting.Site) error {
+	for _, s := range gone {
+		if err := a.registry().Put(ctx, s.Key(), nil); err != nil {
+			return err
+		}
+	}
+	_, err := apps.Update(ctx, a.registry(), r.App, func(app *apps.App) { app.Worked = r.Number })
+	return err
 }
 
 // Restart starts the live release again.

@@ -1,6 +1,7 @@
 // An application runs as ordinary sites and one service.
 //
-// Invariant: all of them get the same release in one change, also a site that is to go.
+// Invariant: all of them get the same release in one change. A site that is to go never serves
+// that release without its login.
 
 package rollout
 
@@ -14,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/composefile"
 	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 func needsUser(kind apps.Kind) bool { return kind == apps.PHP || kind == apps.Command }
@@ -21,7 +23,7 @@ func needsUser(kind apps.Kind) bool { return kind == apps.PHP || kind == apps.Co
 func hasService(kind apps.Kind) bool { return kind == apps.Command || kind == apps.Compose }
 
 // definitions returns the change that runs a release as a user.
-func definitions(named hosting.Release, spec *apps.Spec, uid uint32, live apps.Live) changes.Request {
+func (a *Application) definitions(named hosting.Release, spec *apps.Spec, uid uint32) changes.Request {
 	r := changes.Request{Replace: true}
 	if hasService(spec.Kind) {
 		r.Services = []hosting.Service{service(named, spec, uid)}
@@ -31,10 +33,17 @@ func definitions(named hosting.Release, spec *apps.Spec, uid uint32, live apps.L
 		s.Name, s.Internal, s.SiteOptions = name, spec.Internal, spec.Options
 		r.Sites = append(r.Sites, s)
 	}
-	r.Sites = hosting.Respell(r.Sites, siteNames(live))
-	for _, old := range dropped(live, spec) {
-		s := site(named, spec, uid)
+	r.Sites = hosting.Respell(r.Sites, siteNames(a.Live))
+	for _, old := range dropped(a.Live, spec) {
+		if a.Level >= feature.Procedures {
+			r.Drop = append(r.Drop, old.Key())
+			continue
+		}
+		s := site(named, spec, uid) // an older leader drops none, so it stays until the release works
 		s.Name, s.Internal, s.SiteOptions = old.Name, old.Internal, old.SiteOptions
+		if len(spec.Options.Login) > 0 {
+			s.SiteOptions = spec.Options
+		}
 		r.Sites = append(r.Sites, s)
 	}
 	return r

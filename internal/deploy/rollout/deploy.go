@@ -122,7 +122,7 @@ func (a *Application) checkMachines(ctx context.Context, spec *apps.Spec) error 
 
 func (a *Application) checkDefinitions(ctx context.Context, spec *apps.Spec) error {
 	example := hosting.Release{App: a.App.Name, Number: a.App.Last + 1, Files: strings.Repeat("0", 64)}
-	return a.Changes.Check(ctx, definitions(example, spec, cmp.Or(a.App.UID, ownuser.Last), a.Live))
+	return a.Changes.Check(ctx, a.definitions(example, spec, cmp.Or(a.App.UID, ownuser.Last)))
 }
 
 // settle gives the application its record, its user and its directory.

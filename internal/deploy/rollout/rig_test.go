@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/snapshot"
 )
@@ -33,6 +34,7 @@ type rig struct {
 	oldSender bool       // it is 0.7.0
 	answering sync.Mutex // a pause is renewed beside the other calls
 	change    hosting.Change
+	proposed  changes.Request
 	snapshots []snapshot.Snapshot
 	events    []string
 	sent      []string // by the last deploy
@@ -93,6 +95,7 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 }
 
 func (r *rig) propose(change changes.Request) {
+	r.proposed = change
 	r.change = hosting.Change{ID: change.ID, State: hosting.Working}
 	if len(change.Pause)+len(change.Hold) > 0 {
 		r.events = append(r.events, "pause")
@@ -119,6 +122,13 @@ func (r *rig) propose(change changes.Request) {
 	put := func(key string, definition any) {
 		text, _ := json.Marshal(definition)
 		r.ok(r.store.Put(r.Context(), key, text))
+	}
+	for _, key := range change.Drop {
+		r.ok(r.store.Put(r.Context(), key, nil))
+	}
+	if r.Level >= feature.Procedures {
+		app.Worked = named.Number
+		put(apps.Key(app.Name), app)
 	}
 	for _, s := range change.Sites {
 		put(s.Key(), s)

@@ -132,4 +132,6 @@ const (
 	PrivateFiles = 8 // a site may hide its private files
 
 	AppData = 8 // a release tells its data from its code, and may bring its .env file
+
+	Procedures = 8 // a change may drop sites, and the colony finishes restores and changes of user
 )
