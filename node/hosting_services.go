@@ -8,6 +8,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/daemon/changes"
 	"github.com/honeyant/honeyant/internal/daemon/gates"
 	"github.com/honeyant/honeyant/internal/daemon/units"
 	"github.com/honeyant/honeyant/internal/records/registry"
@@ -31,9 +32,14 @@ func (n builder) keepServices() {
 		n.start(func(ctx context.Context) { own.Run(ctx, n.hosting, n.commands.Registry(), n.log) })
 	}
 	if n.options.Daemon {
-		installer := gates.Installer{NodeDir: n.path, Mount: func() string { return mounts.Follow()() }, Scope: systemd != nil, Log: n.log}
+		children := gates.Children{NodeDir: n.path, Mount: func() string { return mounts.Follow()() }, Scope: systemd != nil, Log: n.log}
 		colony := registry.Client{Call: n.units.Daemon}
-		n.start((&gates.Keeper{NodeDir: n.path, Reporter: n.hosting, Colony: colony, Pools: pools, Install: installer.Install, Log: n.log}).Run)
+		n.start((&gates.Keeper{NodeDir: n.path, Reporter: n.hosting, Colony: colony, Pools: pools, Install: children.Install, Log: n.log}).Run)
+		resume := func(ctx context.Context, dir string) error {
+			_, err := children.Run(ctx, changes.Argument, "takes the steps of a change", dir)
+			return err
+		}
+		n.start((&changes.Member{Colony: colony, Consent: n.hosting.Consent, Resume: resume, Log: n.log}).Run)
 	}
 	if !n.options.Quiet {
 		n.start(func(ctx context.Context) { n.units.Run(ctx, n.commands.Registry()) })

@@ -72,7 +72,7 @@ func appRollback(o *options) *cobra.Command {
 				how = onTrial(trial)
 			}
 			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
-				way.PrepareDatabase = databaseLink{o, a.Mount}.prepareRestore
+				way.Databases = databaseLink{o, a.Mount}
 				return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Rollback(ctx, way, how) })
 			})
 		},
@@ -91,6 +91,13 @@ func appRemove(o *options) *cobra.Command {
 		Example: "  honeyant app rm shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
+			colony, err := openColony(ctx, o)
+			if err != nil {
+				return err
+			}
+			if err := colony.AbandonRestore(ctx, args[0]); err != nil {
+				return err
+			}
 			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
 				if err := removeApp(ctx, a); err != nil {
 					return err

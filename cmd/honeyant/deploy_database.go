@@ -18,19 +18,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/daemon/changes"
 	"github.com/honeyant/honeyant/internal/daemon/failover"
 	"github.com/honeyant/honeyant/internal/daemon/remote"
 	"github.com/honeyant/honeyant/internal/deploy/appdb"
 	"github.com/honeyant/honeyant/internal/deploy/recipe"
+	"github.com/honeyant/honeyant/internal/deploy/rollout"
 	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/snapshot"
 )
 
@@ -47,18 +45,22 @@ type databaseLink struct {
 }
 
 func (l databaseLink) client() *appdb.Client {
-	return &appdb.Client{Registry: registry.Client{Call: l.o.client().Call}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Copy: l.copy,
+	return &appdb.Client{Registry: registry.Client{Call: changes.Patient(l.o.client().Call)}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Copy: l.copy,
 		Say: func(text string) { command.PrintText(os.Stderr, "", text) }}
 }
 
-// prepareRestore begins to return one database to a snapshot of its server's directory, while the
-// application may still run. Call finish once that has stopped, and discard in any case.
-func (l databaseLink) prepareRestore(ctx context.Context, db *apps.Database, snapshot string) (finish func(context.Context) error, discard func(), _ error) {
+// Prepare is for rollout.Databases.
+func (l databaseLink) Prepare(ctx context.Context, db *apps.Database, snapshot string) (finish func(context.Context) error, _ error) {
 	r, err := l.client().Prepare(ctx, db, snapshot)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return r.Switch, func() { r.Discard(ctx) }, nil
+	return r.Switch, nil
+}
+
+// Discard is for rollout.Databases.
+func (l databaseLink) Discard(ctx context.Context, db *apps.Database) error {
+	return l.client().Discard(ctx, db)
 }
 
 // addServer does what `service add DIR --recipe` does.
@@ -92,19 +94,8 @@ func (l databaseLink) await(ctx context.Context, server hosting.Service) error {
 
 // copy fails if a file is missing.
 func (l databaseLink) copy(ctx context.Context, name, from, to string) error {
-	w := snapshot.Wanted{Name: name, Path: typed.EscapePath(l.mount + from), To: typed.EscapePath(l.mount + to), Exact: true}
-	var r node.RestoreReply
-	if err := l.o.client().Call(ctx, "snapshot.restore", w, &r); err != nil {
-		return err
-	}
-	err := follow(ctx, l.o, func() (string, bool, error) {
-		err := l.o.client().Call(ctx, "snapshot.restored", node.RestoredRequest{ID: r.ID}, &r.Restored)
-		return countText(r.Files), r.Done, err
-	})
-	if err == nil && r.Error != "" {
-		err = honeyant.E("", r.Kind, "", errors.New(r.Error))
-	}
-	return cmp.Or(err, incomplete(r.Missing, 0))
+	w := snapshot.Wanted{Name: name, Path: l.mount + from, To: l.mount + to, Exact: true}
+	return rollout.RestoreSnapshot(ctx, changes.Patient(l.o.client().Call), w)
 }
 
 func (l databaseLink) send(ctx context.Context, server hosting.Service, r appdb.Request) error {

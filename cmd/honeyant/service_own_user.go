@@ -10,13 +10,13 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"os"
 	"path"
 	"regexp"
 	"slices"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/daemon/changes"
 	"github.com/honeyant/honeyant/internal/daemon/walls"
 	"github.com/honeyant/honeyant/internal/deploy/localdata"
 	"github.com/honeyant/honeyant/internal/deploy/standby"
@@ -101,14 +101,10 @@ func (a *serviceAddition) giveDirectory(ctx context.Context) error {
 		}
 		return err
 	}
-	gift, err := walls.NewGift(top, id)
+	_, err = giveToUser(ctx, changeClient(a.call, a.at.mount), a.at.path, id, changes.Request{})
 	if err != nil {
 		return err
 	}
-	if err := gift.Give(ctx); err != nil {
-		return errors.Join(err, gift.Undo(context.WithoutCancel(ctx)))
-	}
-	tellOfGift(top.Name(), id, gift)
 	a.def.SetOwnUser(id)
 	return nil
 }

@@ -51,7 +51,12 @@ func (b siteBook) versions(ctx context.Context) (map[string]uint64, error) {
 }
 
 // try has the colony change sites. It returns them also beside an error, if they may be stored.
-func (b siteBook) try(ctx context.Context, r changes.Request) (sites []siteChange, _ error) {
+func (b siteBook) try(ctx context.Context, r changes.Request) ([]siteChange, error) {
+	return b.tryWith(ctx, r, b.changes().Try)
+}
+
+// tryWith is try with another way to send the change.
+func (b siteBook) tryWith(ctx context.Context, r changes.Request, send func(context.Context, changes.Request) (hosting.Change, error)) (sites []siteChange, _ error) {
 	if err := b.needGateway(ctx); err != nil {
 		return nil, err
 	}
@@ -71,7 +76,7 @@ func (b siteBook) try(ctx context.Context, r changes.Request) (sites []siteChang
 	}
 	earlier, _ := b.list(ctx) // without it, the leader refuses another spelling
 	r.Sites = hosting.Respell(r.Sites, namesOfSites(earlier))
-	change, err := b.changes().Try(ctx, r)
+	change, err := send(ctx, r)
 	if change.ID == "" {
 		return nil, err
 	}

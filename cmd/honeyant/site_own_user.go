@@ -1,10 +1,8 @@
 //go:build linux && !desk
 
-// A PHP site's user is in its definition and on its files, and the leader takes back only the
-// former. So the command watches a change of user itself.
+// `site add --own-user` finds the directory that is to go to the site's user.
 //
-// Invariant: if a gateway that served the site fails afterwards, both are put back. After a killed
-// command, the same command finishes the work.
+// Invariant: it gives away no directory that another site or service uses.
 
 package main
 
@@ -16,7 +14,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"time"
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/daemon/changes"
@@ -27,9 +24,6 @@ import (
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
-
-// poolPatience lets each gateway start a pool, and ask the site more than once.
-const poolPatience = 45 * time.Second
 
 const sharedAdvice = "See: honeyant help walls#directories-that-are-shared"
 
@@ -160,85 +154,29 @@ func (b siteBook) enclose(ctx context.Context, w *walls.Wall, all []walls.Wall, 
 		}
 		r.Replace = true
 	}
-	top, err := standby.OpenDirectory(changes.Actual(b.mount(), "/")+w.Path, false)
+	return b.tryWith(ctx, r, func(ctx context.Context, r changes.Request) (hosting.Change, error) {
+		return giveToUser(ctx, b.changes(), w.Path, id, r)
+	})
+}
+
+var encloseScript = walls.EncloseScript(func(dir string) (*os.File, error) { return standby.OpenDirectory(dir, false) })
+
+// giveToUser has the colony give a directory to a user, and store the sites of a request.
+func giveToUser(ctx context.Context, colony *changes.Client, dir string, id uint32, r changes.Request) (hosting.Change, error) {
+	level, err := formatLevel(ctx, colony.Call)
 	if err != nil {
-		return nil, err
+		return hosting.Change{}, err
 	}
-	defer top.Close()
-	gift, err := walls.NewGift(top, id)
+	p, err := walls.Enclose(ctx, colony.Call, dir, id, r)
 	if err != nil {
-		return nil, err
+		return hosting.Change{}, err
 	}
-	added, err := b.changeUser(ctx, r, gift)
-	switch {
-	case err == nil:
-		tellOfGift(top.Name(), id, gift)
-	case added == nil:
-		err = errors.Join(err, gift.Undo(context.WithoutCancel(ctx)))
+	say := func(text string) { command.PrintText(os.Stderr, "", text) }
+	if err := colony.Perform(ctx, level, p, encloseScript, say); err != nil {
+		return hosting.Change{}, err
 	}
-	return added, err
-}
-
-func tellOfGift(dir string, id uint32, gift *walls.Gift) {
-	command.PrintText(os.Stderr, "", fmt.Sprintf("%s belongs to the user %s, and is closed to others.", dir, ownuser.Name(id)))
-	if gift.Left() > 0 {
-		printWarning(fmt.Sprintf("Files with a hard link outside of it have kept their owner. To list them: find %s ! -uid %d", hosting.ShellWord(dir), id))
-	}
-}
-
-// changeUser returns no sites beside an error if the old definitions are in force.
-func (b siteBook) changeUser(ctx context.Context, r changes.Request, gift *walls.Gift) ([]siteChange, error) {
-	stored, unread := b.list(ctx)
-	before, err := b.gateways(ctx)
-	if err := cmp.Or(unread, err); err != nil {
-		return nil, err
-	}
-	old := map[string][]byte{}
-	var watched bool
-	for _, s := range stored {
-		old[s.entry.Key] = s.entry.Value
-		watched = watched || !r.Keep && s.UID != r.Sites[0].UID && slices.Contains(r.Keys(), s.entry.Key)
-	}
-	if err := gift.Give(ctx); err != nil {
-		return nil, err
-	}
-	r.Keep = r.Keep || watched
-	added, err := b.try(ctx, r)
-	if err != nil || !watched {
-		return added, err
-	}
-	if err := gift.Give(ctx); err != nil { // what the old user has made meanwhile
-		return added, err
-	}
-	lost, err := b.lostSince(ctx, before, added)
-	if err != nil || len(lost) == 0 {
-		return added, err
-	}
-	for _, c := range added {
-		if err := b.registry().Swap(ctx, c.site.Key(), c.version, old[c.site.Key()]); err != nil {
-			return added, err
-		}
-	}
-	return nil, command.Usagef("%s %s\nThe site keeps its user and its files' owners", lost[0].Sentence(), lost[0].Do)
-}
-
-// lostSince returns the problems of the gateways that served the sites before.
-func (b siteBook) lostSince(ctx context.Context, before []hosting.Machine, sites []siteChange) (lost hosting.Notes, _ error) {
-	works := func(r *hosting.SiteReport, c siteChange) bool { return hasLoaded(r, c) && r.Answers() && !r.Refused }
-	after, err := b.await(ctx, poolPatience, sites, works)
-	for _, m := range after {
-		i := slices.IndexFunc(before, func(then hosting.Machine) bool { return then.ID == m.ID })
-		if i < 0 {
-			continue
-		}
-		for _, c := range sites {
-			then, now := siteReportOf(before[i], c.site.Key()), siteReportOf(m, c.site.Key())
-			if then != nil && then.Problem == nil && hasLoaded(now, c) {
-				lost.Add(c.site.Name+" fails under its own user", machineName(m), now.Problem)
-			}
-		}
-	}
-	return lost, err
+	say(fmt.Sprintf("%s belongs to the user %s, and is closed to others.", colony.Mount+dir, ownuser.Name(id)))
+	return p.Change, nil
 }
 
 func (b siteBook) warnIfOpen(ctx context.Context, name string) {

@@ -40,17 +40,19 @@ func TestAChangeEndsAPauseWhereverTheLeaderDies(t *testing.T) {
 			c.works(shopService(1, "good"))
 			time.Sleep(2 * Watch)
 			c.locked(func() { c.diesAt = c.writes + diesAfter })
-			err := c.client().During(c.Context(), shopPause, func(pause string) error {
-				if site := decode[hosting.Site](c.entry("sites/shop.test").Value); !site.Release.Paused || c.entry("services/apps/shop").Version != 0 {
-					c.Errorf("it is not stopped: %+v", site)
-				}
-				earlier := shopService(2, "earlier")
-				c.refuses(earlier, "a restore has stopped")
-				earlier.Ends, earlier.Keep = pause, true
-				c.works(earlier)
-				return nil
-			})
-			if err != nil {
+			pause := shopPause
+			pause.ID = "pause"
+			if err := c.client().Pause(c.Context(), pause); err != nil {
+				c.Fatal(err)
+			}
+			if site := decode[hosting.Site](c.entry("sites/shop.test").Value); !site.Release.Paused || c.entry("services/apps/shop").Version != 0 {
+				c.Errorf("it is not stopped: %+v", site)
+			}
+			earlier := shopService(2, "earlier")
+			c.refuses(earlier, "a restore has stopped")
+			earlier.Ends, earlier.Keep = pause.ID, true
+			c.works(earlier)
+			if err := c.client().EndPause(c.Context(), pause.ID); err != nil {
 				c.Fatal(err)
 			}
 			time.Sleep(time.Hour)
@@ -136,7 +138,7 @@ func TestAnApplicationStartsAgainAfterAFailedRestore(t *testing.T) {
 	play(t, func(c *colony) {
 		c.works(shopService(1, "good"))
 		failure := errors.New("the colony is full")
-		if err := c.client().During(c.Context(), shopPause, func(string) error { return failure }); !errors.Is(err, failure) {
+		if err := c.client().Paused(c.Context(), shopPause.Pause, func() error { return failure }); !errors.Is(err, failure) {
 			c.Fatal(err)
 		}
 		c.runsRelease(1)

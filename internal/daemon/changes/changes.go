@@ -4,6 +4,8 @@
 // journal, with the last ones that worked, and only then stores them. It watches what the machines
 // report, and takes the change back if it does not work within its time of trial.
 //
+// A Procedure is a list of steps that also touch files or databases. A member carries it out.
+//
 // Invariants: a change is stored whole or not at all, and any leader finishes what another has
 // begun. Taking back never overwrites a later change, and touches no file. What is not known is no
 // failure.
@@ -41,14 +43,14 @@ type Call = func(ctx context.Context, method string, params, result any) error
 
 // Request is a change that is made whole or not at all. Paths are from the volume's root.
 type Request struct {
-	// ID makes it safe to repeat a request. A Client chooses it.
+	// ID makes it safe to repeat a request. A Client chooses it if it is empty.
 	ID string `json:"id,omitempty"`
 
 	Sites    []hosting.Site       `json:"sites,omitempty"`
 	Services []hosting.Service    `json:"services,omitempty"`
 	Provider *hosting.DNSProvider `json:"provider,omitempty"`
 
-	// Drop has the keys of definitions that go first, and come back last if the change is taken back.
+	// Drop has the keys of definitions to remove. Such sites go first, and come back last.
 	Drop []string `json:"drop,omitempty"`
 
 	// These name stored services. Await only watches them. Pause stands alone: it stops them until

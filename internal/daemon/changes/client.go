@@ -5,6 +5,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -79,9 +80,11 @@ func (c *Client) complete(r Request) Request {
 	if c.actual == nil {
 		c.actual = map[string]string{}
 	}
-	r.ID, r.Mount, r.Actual = rand.Text(), c.Mount, c.actual
+	r.ID, r.Mount, r.Actual = cmp.Or(r.ID, newID()), c.Mount, c.actual
 	return r
 }
+
+func newID() string { return rand.Text() }
 
 // send looks at the directories for which the leader asks.
 func (c *Client) send(ctx context.Context, leader Call, method string, r Request) (Reply, error) {
@@ -133,6 +136,13 @@ func (c *Client) follow(ctx context.Context, leader Call, id string) (hosting.Ch
 // mayPass reports whether a call has found no leader, or has lost it.
 func mayPass(err error) bool {
 	return errors.Is(err, honeyant.Unavailable) || errors.Is(err, honeyant.NotLeader) || errors.Is(err, honeyant.Superseded) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// Patient returns a Call that waits for the next leader.
+func Patient(leader Call) Call {
+	return func(ctx context.Context, method string, params, result any) error {
+		return patiently(ctx, leader, method, params, result)
+	}
 }
 
 func patiently(ctx context.Context, leader Call, method string, params, result any) error {

@@ -187,7 +187,15 @@ func (k *Keeper) resume(ctx context.Context, id string) (admin.None, error) {
 		if t == nil || !t.Pause || !t.State.Open() {
 			return nil
 		}
-		return k.fail(ctx, b, t, nil)
+		p, err := k.holder(ctx, id)
+		if err != nil {
+			return err
+		}
+		var why []hosting.Problem
+		if p != nil { // its command may be gone
+			why = []hosting.Problem{{Text: p.Failure, Do: "Nothing was restored. Mend that, and repeat the rollback."}}
+		}
+		return k.fail(ctx, b, t, why)
 	})
 }
 

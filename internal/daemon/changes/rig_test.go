@@ -205,7 +205,7 @@ func (c *colony) entry(key string) registry.Entry {
 func (c *colony) client() *Client {
 	call := func(ctx context.Context, method string, params, result any) error {
 		c.mu.Lock()
-		if c.facts["half upgraded"] {
+		if c.facts["half upgraded"] || strings.HasPrefix(method, "registry.") {
 			defer c.mu.Unlock()
 			return c.answer(ctx, method, params, result)
 		}

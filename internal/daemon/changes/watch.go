@@ -188,7 +188,7 @@ func (h *hearing) hold(ctx context.Context) error {
 		clear(h.clocks.services)
 		clear(h.clocks.releases)
 		return nil
-	case !slices.ContainsFunc(h.steps, func(s step) bool { return !s.dropsSite() || t.Keep }):
+	case !slices.ContainsFunc(h.steps, func(s step) bool { return len(s.After) > 0 || t.Pause }):
 		return h.end(ctx, b, t, hosting.Replaced)
 	case t.Pause:
 		return h.holdPause(ctx)

@@ -7,30 +7,66 @@ package walls
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/config"
 )
 
-type owner struct{ uid, gid uint32 }
+type owner struct{ UID, GID uint32 }
 
-// Gift is a tree that goes to a user. It remembers the owners, so that it can be undone.
+// Gift is a tree that goes to a user.
 type Gift struct {
 	top    *os.File
 	id     uint32
-	was    unix.Stat_t
-	owners map[uint64]owner // by inode
+	device uint64
+	was    former
 	linked map[uint64]uint64
+}
+
+// former is what Undo brings back.
+type former struct {
+	Top    owner            `json:"top"`
+	Mode   uint32           `json:"mode"`
+	Owners map[uint64]owner `json:"owners"` // by inode
 }
 
 // NewGift changes nothing yet.
 func NewGift(top *os.File, id uint32) (*Gift, error) {
-	g := &Gift{top: top, id: id, owners: map[uint64]owner{}}
-	err := again(func() error { return unix.Fstat(int(top.Fd()), &g.was) })
-	return g, err
+	var st unix.Stat_t
+	err := again(func() error { return unix.Fstat(int(top.Fd()), &st) })
+	was := former{Top: owner{st.Uid, st.Gid}, Mode: st.Mode & 0o7777, Owners: map[uint64]owner{}}
+	return &Gift{top: top, id: id, device: uint64(st.Dev), was: was}, err
+}
+
+// Note writes the present owners to a file, durably, so that any machine can undo the gift.
+func (g *Gift) Note(ctx context.Context, file string) error {
+	err := g.walk(ctx, g.top, ".", func(st *unix.Stat_t) owner {
+		now := owner{st.Uid, st.Gid}
+		if now != (owner{g.id, g.id}) {
+			g.was.Owners[st.Ino] = now
+		}
+		return now
+	})
+	if err != nil {
+		return err
+	}
+	text, _ := json.Marshal(g.was) // numbers cannot fail
+	return config.WriteFile(file, text, 0o600)
+}
+
+// Recall reads what Note has written.
+func (g *Gift) Recall(file string) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, &g.was)
 }
 
 // Give changes the owners and closes the tree, durably. It may be repeated.
@@ -46,9 +82,6 @@ func (g *Gift) Give(ctx context.Context) error {
 			}
 			delete(g.linked, st.Ino)
 		}
-		if _, known := g.owners[st.Ino]; !known && now != to {
-			g.owners[st.Ino] = now
-		}
 		return to
 	})
 	if err != nil {
@@ -60,19 +93,19 @@ func (g *Gift) Give(ctx context.Context) error {
 // Left counts the files that kept their owner, because they have a name outside the tree.
 func (g *Gift) Left() int { return len(g.linked) }
 
-// Undo brings the owners and the mode back. What is new goes to the former owner of the top.
+// Undo brings the noted owners and mode back. What is new goes to the former owner of the top.
 func (g *Gift) Undo(ctx context.Context) error {
 	err := g.walk(ctx, g.top, ".", func(st *unix.Stat_t) owner {
-		former, known := g.owners[st.Ino]
+		then, known := g.was.Owners[st.Ino]
 		switch {
 		case known:
-			return former
-		case st.Uid == g.id && g.was.Uid != g.id:
-			return owner{g.was.Uid, g.was.Gid}
+			return then
+		case st.Uid == g.id && g.was.Top.UID != g.id:
+			return g.was.Top
 		}
 		return owner{st.Uid, st.Gid}
 	})
-	return errors.Join(err, g.setMode(g.was.Mode&0o7777))
+	return errors.Join(err, g.setMode(g.was.Mode))
 }
 
 func (g *Gift) setMode(mode uint32) error {
@@ -99,7 +132,7 @@ func (g *Gift) walk(ctx context.Context, parent *os.File, name string, choose fu
 	defer f.Close()
 	var st unix.Stat_t
 	err = again(func() error { return unix.Fstat(int(f.Fd()), &st) })
-	if err != nil || st.Dev != g.was.Dev {
+	if err != nil || uint64(st.Dev) != g.device {
 		return unlessGone(f, err)
 	}
 	if st.Mode&unix.S_IFMT == unix.S_IFDIR {
@@ -115,7 +148,7 @@ func (g *Gift) walk(ctx context.Context, parent *os.File, name string, choose fu
 	if to == (owner{st.Uid, st.Gid}) || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return unlessGone(f, again(func() error { return unix.Fchownat(int(f.Fd()), "", int(to.uid), int(to.gid), unix.AT_EMPTY_PATH) }))
+	return unlessGone(f, again(func() error { return unix.Fchownat(int(f.Fd()), "", int(to.UID), int(to.GID), unix.AT_EMPTY_PATH) }))
 }
 
 func unlessGone(f *os.File, err error) error {

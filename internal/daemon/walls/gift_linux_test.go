@@ -26,6 +26,8 @@ func TestAGiftStaysInItsTreeAndCanBeUndone(t *testing.T) {
 	defer top.Close()
 	gift, err := NewGift(top, 70001)
 	must(t, err)
+	notes := t.TempDir() + "/owners"
+	must(t, gift.Note(t.Context(), notes))
 	for range 2 {
 		must(t, gift.Give(t.Context()))
 		run("find * ! -uid 70001 -o ! -gid 70001; stat -c %a site", "other other/file site/hard 700")
@@ -37,6 +39,9 @@ func TestAGiftStaysInItsTreeAndCanBeUndone(t *testing.T) {
 	must(t, gift.Give(t.Context()))
 	run("stat -c %u site/.service/volumes/db site/.service/paths", "999 70001")
 	run("touch site/new; chown 70001:70001 site/new", "")
+	gift, err = NewGift(top, 70001) // as on another machine
+	must(t, err)
+	must(t, gift.Recall(notes))
 	must(t, gift.Undo(t.Context()))
 	run("stat -c %u:%g site site/a site/soft site/new; stat -c %a site", "33:34 5:6 0:0 33:34 751")
 }

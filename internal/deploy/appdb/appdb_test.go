@@ -102,7 +102,7 @@ func (r *rig) story(rich, proof, want string) (shop *apps.Database) {
 	refused(t, abandoned.Switch(ctx), "another restore")
 	bystander, forgotten := r.session(blog), r.session(shop)
 	check(t, restore.Switch(ctx))
-	restore.Discard(ctx)
+	check(t, r.Discard(ctx, shop))
 	r.isClean()
 	if !bystander() || forgotten() {
 		t.Error("a restore must end the sessions of its own database, and only those")

@@ -142,14 +142,13 @@ type Restore struct {
 }
 
 // Prepare does the slow part of a restore, while the application may run. It makes an earlier
-// restore of the same database fail. After a success, the caller must call Discard.
+// restore of the same database fail. The caller must call Discard in any case.
 func (c *Client) Prepare(ctx context.Context, db *apps.Database, snapshot string) (*Restore, error) {
 	server, err := c.server(ctx, db)
 	if err != nil {
 		return nil, err
 	}
 	r := &Restore{c, server, db, token()}
-	c.Say(fmt.Sprintf("Reading the database in the snapshot %s...", snapshot))
 	err = r.removeCopies()
 	if err == nil {
 		err = c.Copy(ctx, snapshot, server.Path, scratchPrefix(server.Path, db.Name)+r.attempt)
@@ -158,8 +157,7 @@ func (c *Client) Prepare(ctx context.Context, db *apps.Database, snapshot string
 		err = r.send(ctx, Prepare)
 	}
 	if err != nil {
-		r.Discard(ctx)
-		return nil, fmt.Errorf("the database cannot go back to the snapshot %s, and is unchanged: %w", snapshot, err)
+		return nil, fmt.Errorf("the database cannot go back to the snapshot %s: %w", snapshot, err)
 	}
 	return r, nil
 }
@@ -167,18 +165,21 @@ func (c *Client) Prepare(ctx context.Context, db *apps.Database, snapshot string
 // Switch replaces the database. The application must have stopped.
 func (r *Restore) Switch(ctx context.Context) error {
 	if err := r.send(ctx, Switch); err != nil {
-		return fmt.Errorf("the restore of the database has not finished: %w. Run the same command again", err)
+		return fmt.Errorf("the restore of the database has not finished: %w", err)
 	}
 	return nil
 }
 
-// Discard removes the copies, also if ctx has ended.
-func (r *Restore) Discard(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardDeadline)
+// Discard removes the copies that any restore of a database has left.
+func (c *Client) Discard(ctx context.Context, db *apps.Database) error {
+	ctx, cancel := context.WithTimeout(ctx, discardDeadline)
 	defer cancel()
-	if err := errors.Join(r.removeCopies(), r.send(ctx, Discard)); err != nil {
-		r.client.Say(fmt.Sprintf("A copy of the database stays until its next restore: %v", err))
+	server, err := c.server(ctx, db)
+	if err != nil {
+		return err
 	}
+	r := &Restore{c, server, db, token()}
+	return errors.Join(r.removeCopies(), r.send(ctx, Discard))
 }
 
 func (r *Restore) send(ctx context.Context, step Step) error {

@@ -151,7 +151,7 @@ func (m mariaDB) switchOver(ctx context.Context) error {
 		err = m.ensure(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("%w. The application cannot log in until the next rollback or deploy", err)
+		return fmt.Errorf("%w. The application cannot log in until the restore has finished", err)
 	}
 	return nil
 }

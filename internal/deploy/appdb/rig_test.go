@@ -153,7 +153,7 @@ func (r *rig) restore(db *apps.Database, snapshot string) {
 	r.t.Helper()
 	restore := r.prepare(db, snapshot)
 	check(r.t, restore.Switch(r.t.Context()))
-	restore.Discard(r.t.Context())
+	check(r.t, r.Discard(r.t.Context(), db))
 }
 
 // client connects as an application does, with the user of db.

@@ -149,7 +149,7 @@ func (a *Application) run(ctx context.Context, r *apps.Release, named hosting.Re
 		spec = a.present()
 	}
 	request := a.definitions(named, &spec, a.App.UID)
-	request.Trial, request.Keep, request.Ends = how.Trial, how.Keep, how.Ends
+	request.Trial, request.Keep = how.Trial, how.Keep
 	out.Release = r
 	out.Change, err = a.Changes.Try(ctx, request)
 	if err != nil || !changes.Works(out.Change) {

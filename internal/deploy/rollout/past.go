@@ -12,9 +12,10 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/daemon/changes"
 	"github.com/honeyant/honeyant/internal/records/apps"
+	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/snapshot"
 )
 
@@ -23,10 +24,23 @@ const (
 	// keptMoments is for how many releases the data from before them stay.
 	keptMoments = 3
 
-	// leaderPatience is how long a wait for a snapshot or a restore outlasts the leader's absence.
-	leaderPatience = time.Minute
-	askPace        = 200 * time.Millisecond
+	askPace = 200 * time.Millisecond
+	// turnDeadline is how long a restore waits for others. The colony makes one at a time.
+	turnDeadline = 10 * time.Minute
+	// turnPace is far above askPace, so that the other one sees its result.
+	turnPace = 2 * time.Second
+	// maxLost is how many restores may begin whose result the leader no longer knows.
+	maxLost = 10
 )
+
+var errIncomplete = errors.New("cannot be restored whole; see: honeyant fsck")
+
+// snapshotRequest has the parameters of the daemon's commands for snapshots.
+type snapshotRequest struct {
+	Path string `json:"path,omitempty"`
+	Name string `json:"name,omitempty"`
+	ID   string `json:"id,omitempty"` // of a restore
+}
 
 // FilesSnapshot names that of an application's directory from before a release.
 func FilesSnapshot(app string, number int) string { return fmt.Sprintf("app.%s.%d", app, number) }
@@ -40,17 +54,22 @@ func (a *Application) snapshot(ctx context.Context, r *apps.Release) error {
 		return nil
 	}
 	a.Say("Taking a snapshot of its data...")
+	return a.saveData(ctx, r.Number)
+}
+
+func (a *Application) saveData(ctx context.Context, number int) error {
 	// A file that no row names does less harm than a row without its file. So the rows come first.
 	if db := a.App.Database; db != nil {
-		if err := a.takeSnapshot(ctx, a.Mount+db.Server, DatabaseSnapshot(r.App, r.Number)); err != nil {
+		if err := a.takeSnapshot(ctx, a.Mount+db.Server, DatabaseSnapshot(a.App.Name, number)); err != nil {
 			return err
 		}
 	}
-	return a.takeSnapshot(ctx, a.Dir(), FilesSnapshot(r.App, r.Number))
+	return a.takeSnapshot(ctx, a.Dir(), FilesSnapshot(a.App.Name, number))
 }
 
 func (a *Application) takeSnapshot(ctx context.Context, dir, name string) error {
-	if err := a.Call(ctx, "snapshot.create", commands.SnapshotRequest{Path: dir, Name: name}, nil); err != nil {
+	err := a.Call(ctx, "snapshot.create", snapshotRequest{Path: dir, Name: name}, nil)
+	if err != nil && !errors.Is(err, honeyant.Exist) { // a number is used once, so the step is repeated
 		return err
 	}
 	return await(ctx, func() (bool, error) {
@@ -70,7 +89,7 @@ func (a *Application) takeSnapshot(ctx context.Context, dir, name string) error 
 // findSnapshot returns nil if there is none of that name.
 func (a *Application) findSnapshot(ctx context.Context, name string) (*snapshot.Snapshot, error) {
 	var all []snapshot.Snapshot
-	err := a.Call(ctx, "snapshot.ls", nil, &all)
+	err := changes.Patient(a.Call)(ctx, "snapshot.ls", nil, &all)
 	i := slices.IndexFunc(all, func(s snapshot.Snapshot) bool { return s.Name == name })
 	if i < 0 {
 		return nil, err
@@ -80,20 +99,54 @@ func (a *Application) findSnapshot(ctx context.Context, name string) (*snapshot.
 
 // await has no deadline while the leader answers, like the work that it follows.
 func await(ctx context.Context, ask func() (done bool, _ error)) error {
-	for heard := time.Now(); ; {
+	for {
 		done, err := ask()
-		switch {
-		case done:
-			return err
-		case err == nil:
-			heard = time.Now()
-		case !errors.Is(err, honeyant.Unavailable) || time.Since(heard) > leaderPatience:
+		if done || err != nil {
 			return err
 		}
 		if err := wait.For(ctx, askPace); err != nil {
 			return err
 		}
 	}
+}
+
+// RestoreSnapshot waits for other restores, and begins again after a change of leader. It fails if
+// a file is missing. The paths are this machine's.
+func RestoreSnapshot(ctx context.Context, call changes.Call, w snapshot.Wanted) error {
+	w.Path, w.To = typed.EscapePath(w.Path), typed.EscapePath(w.To)
+	lost := 0
+	for waited := time.Duration(0); ; waited += turnPace { // its own restores take any time
+		again, err := tryRestore(ctx, call, w)
+		if errors.Is(err, honeyant.NotExist) {
+			lost++
+		}
+		if !again || waited >= turnDeadline || lost == maxLost {
+			return err
+		}
+		if err := wait.For(ctx, turnPace); err != nil {
+			return err
+		}
+	}
+}
+
+func tryRestore(ctx context.Context, call changes.Call, w snapshot.Wanted) (again bool, _ error) {
+	var r snapshot.Restored
+	if err := call(ctx, "snapshot.restore", w, &r); err != nil {
+		return errors.Is(err, honeyant.Conflict), err
+	}
+	err := await(ctx, func() (bool, error) {
+		err := call(ctx, "snapshot.restored", snapshotRequest{ID: r.ID}, &r)
+		return r.Done || r.Error != "", err
+	})
+	switch {
+	case err != nil: // a leader knows only its own last restore
+		return errors.Is(err, honeyant.NotExist), err
+	case r.Error != "":
+		return false, honeyant.E("", r.Kind, "", errors.New(r.Error))
+	case r.Missing > 0:
+		return false, fmt.Errorf("%s %w", countFiles(int(r.Missing)), errIncomplete)
+	}
+	return false, nil
 }
 
 func (a *Application) prune(ctx context.Context, live *apps.Release) error {
@@ -130,7 +183,7 @@ func (a *Application) removeSnapshots(ctx context.Context, r *apps.Release) erro
 	for _, name := range []string{FilesSnapshot(r.App, r.Number), DatabaseSnapshot(r.App, r.Number)} {
 		s, err := a.findSnapshot(ctx, name)
 		if s != nil {
-			err = a.Call(ctx, "snapshot.rm", commands.SnapshotRequest{Name: name}, nil)
+			err = a.Call(ctx, "snapshot.rm", snapshotRequest{Name: name}, nil)
 		}
 		if err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/daemon/changes"
 	"github.com/honeyant/honeyant/internal/daemon/release"
 	"github.com/honeyant/honeyant/internal/deploy/parcel"
@@ -21,7 +22,6 @@ import (
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/snapshot"
 )
 
@@ -73,13 +73,16 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 	case "change.get":
 		reply = r.change
 	case "snapshot.create":
-		name := params.(commands.SnapshotRequest).Name
+		name := params.(snapshotRequest).Name
+		if slices.ContainsFunc(r.snapshots, func(s snapshot.Snapshot) bool { return s.Name == name }) {
+			return honeyant.Exist
+		}
 		r.snapshots = append(r.snapshots, snapshot.Snapshot{Name: name, State: snapshot.Ready})
 		r.events = append(r.events, "save "+name)
 	case "snapshot.ls":
 		reply = r.snapshots
 	case "snapshot.rm":
-		r.snapshots = slices.DeleteFunc(r.snapshots, func(s snapshot.Snapshot) bool { return s.Name == params.(commands.SnapshotRequest).Name })
+		r.snapshots = slices.DeleteFunc(r.snapshots, func(s snapshot.Snapshot) bool { return s.Name == params.(snapshotRequest).Name })
 	case "snapshot.restore":
 		r.events = append(r.events, "restore "+params.(snapshot.Wanted).Name)
 	case "snapshot.restored":
@@ -87,7 +90,7 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 	default:
 		return r.store.Call(ctx, method, params, result)
 	}
-	if reply == nil {
+	if reply == nil || result == nil {
 		return nil
 	}
 	text, _ := json.Marshal(reply)
@@ -99,6 +102,12 @@ func (r *rig) propose(change changes.Request) {
 	r.change = hosting.Change{ID: change.ID, State: hosting.Working}
 	if len(change.Pause)+len(change.Hold) > 0 {
 		r.events = append(r.events, "pause")
+		return
+	}
+	for _, key := range change.Drop {
+		r.ok(r.store.Put(r.Context(), key, nil))
+	}
+	if len(change.Drop) == len(change.Keys()) {
 		return
 	}
 	var named hosting.Release
@@ -122,9 +131,6 @@ func (r *rig) propose(change changes.Request) {
 	put := func(key string, definition any) {
 		text, _ := json.Marshal(definition)
 		r.ok(r.store.Put(r.Context(), key, text))
-	}
-	for _, key := range change.Drop {
-		r.ok(r.store.Put(r.Context(), key, nil))
 	}
 	if r.Level >= feature.Procedures {
 		app.Worked = named.Number
@@ -219,6 +225,7 @@ func (r *rig) refuses(files string, request parcel.Request, why string) {
 }
 
 func (r *rig) rollback(w Way) (Outcome, error) {
+	r.Changes.Call = r.Call // a test may have replaced it
 	a, err := r.Open(r.Context(), "shop")
 	r.ok(err)
 	defer a.Close()

@@ -125,8 +125,8 @@ func (a *Application) load(ctx context.Context) error {
 	}
 	a.App, a.Live, a.Current = app, all[app.Name], nil
 	a.roles = app.Roles
-	if a.Live.Release.Paused {
-		return refusal("%s is stopped for a rollback of its data; wait a minute, and try again", app.Name)
+	if err := a.checkNoRestore(ctx); err != nil {
+		return err
 	}
 	releases, err := a.Releases(ctx)
 	wanted := cmp.Or(a.Live.Release.Number, app.Worked)

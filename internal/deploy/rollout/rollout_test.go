@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/daemon/changes"
 	"github.com/honeyant/honeyant/internal/deploy/parcel"
 	"github.com/honeyant/honeyant/internal/records/apps"
 	"github.com/honeyant/honeyant/internal/records/hosting"
@@ -218,25 +219,18 @@ func TestDataGoBackOnlyAfterThePresentOnesAreSaved(t *testing.T) {
 		r.ok(err)
 		r.deploy("index.php=2 broken=", again)
 		r.deploy("index.php=3 broken=", again)
-		var failure error
-		way := Way{Before: 2, Data: true}
-		way.PrepareDatabase = func(_ context.Context, _ *apps.Database, name string) (func(context.Context) error, func(), error) {
-			return func(context.Context) error {
-				r.events = append(r.events, "restore "+name)
-				return failure
-			}, func() {}, nil
-		}
-		r.events, failure = nil, errors.New("the server is down")
-		if _, err := r.rollback(way); !errors.Is(err, failure) || slices.Contains(r.events, "restore app.shop.2") {
+		db := &databases{r, errors.New("the server is down")}
+		way := Way{Before: 2, Data: true, Databases: db}
+		if _, err := r.rollback(way); !errors.Is(err, changes.ErrStuck) || !strings.Contains(err.Error(), "is down") || slices.Contains(r.events, "start") {
 			t.Errorf("%v after %q", err, r.events)
 		}
-		r.events, failure = nil, nil
+		r.events, db.failure = nil, nil
 		out, err := r.rollback(way)
 		r.ok(err)
 		if out.CutOff != 4 {
 			t.Errorf("it names %d as the try that has failed", out.CutOff)
 		}
-		const want = "pause, save app.shop.5.db, save app.shop.5, restore app.shop.2.db, restore app.shop.2, start"
+		const want = "pause, save app.shop.5.db, save app.shop.5, restore app.shop.2, restore app.shop.2.db, start"
 		if got := strings.Join(r.events, ", "); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}

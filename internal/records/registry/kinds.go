@@ -29,6 +29,7 @@ var kinds = []Kind{
 	{TLS + "acme/", "the keys of the accounts at certificate authorities", noReplacement + "deactivate the old accounts.", ""},
 	{TLS + "pki/", "the keys of the authority for internal sites", noReplacement + "remove its root from all devices.", ""},
 	{TLS + "sftp/", "the host keys of SFTP", noReplacement + "let users forget the old ones.", ""},
+	{"procedures/", "the commands of applications whose data are being restored", "Revoke their secrets too.", ""},
 	{"plans/", "the earlier commands and DNS keys of changes on trial", "Revoke their secrets too.", ""},
 
 	{Prefix: TLS + "last_clean.json"},

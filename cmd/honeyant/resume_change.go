@@ -1,0 +1,33 @@
+//go:build linux && !desk
+
+// The daemon takes the steps of a restore or a change of user in a child process.
+// Invariant: this command only calls package changes.
+
+package main
+
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/internal/daemon/changes"
+	"github.com/honeyant/honeyant/internal/daemon/gates"
+	"github.com/honeyant/honeyant/internal/daemon/walls"
+	"github.com/honeyant/honeyant/internal/deploy/rollout"
+)
+
+func newResumeChange(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: changes.Argument, Short: "Take the steps that are left of a change; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
+		Example: "  honeyant " + changes.Argument,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return gates.ServeChild(os.Stdin, func(mount, dir string) error {
+				scripts := map[string]changes.Script{
+					rollout.RestoreKind: rollout.RestoreScript(databaseLink{o, mount}),
+					walls.EncloseKind:   encloseScript,
+				}
+				return changeClient(o.client().Call, mount).Resume(cmd.Context(), dir, scripts)
+			})
+		},
+	}
+}

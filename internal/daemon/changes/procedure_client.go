@@ -1,0 +1,137 @@
+// A command sends a procedure to the colony, follows it, and prints.
+//
+// Invariant: once the registry has the procedure, the end of the command changes nothing.
+
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+const (
+	// takerPatience is how long a command waits for a member to begin. None may have a mount.
+	takerPatience = 15 * time.Second
+	// maxOrder leaves the rest of a procedure's record to its results.
+	maxOrder = registry.MaxValue - 12<<10
+)
+
+// ErrStuck is a part of the error for a procedure that can neither go on nor be undone for now.
+var ErrStuck = errors.New("the change is neither finished nor undone")
+
+// Perform returns when a procedure has ended or is stuck, and leaves its last state in p. level is
+// that of the colony's formats.
+func (c *Client) Perform(ctx context.Context, level uint32, p *Procedure, script Script, say func(string)) error {
+	steps, err := script(&Client{Call: Patient(c.Call), Mount: c.Mount, Warn: p.Warn}, p)
+	if err != nil {
+		return err
+	}
+	told := 0
+	tell := func() {
+		for ; told <= p.Next && !p.Undoing; told++ {
+			if steps[told].Say != "" {
+				say(steps[told].Say)
+			}
+		}
+	}
+	if level < feature.Procedures || len(encode(p)) > maxOrder {
+		c.performHere(ctx, p, steps, tell, say)
+	} else {
+		err = c.followProcedure(ctx, p, script, tell)
+	}
+	for line := range strings.Lines(p.Warning) {
+		c.Warn(strings.TrimSpace(line))
+	}
+	switch {
+	case err != nil:
+		return err
+	case p.Stuck != "":
+		return fmt.Errorf("%w: %s", ErrStuck, strings.TrimSpace(p.Failure+"\n"+p.Stuck))
+	case p.Undoing:
+		return honeyant.E("", p.Class, "", errors.New(p.Failure))
+	}
+	return nil
+}
+
+// performHere is for a colony whose members may know no procedures, and for one that is too large.
+func (c *Client) performHere(ctx context.Context, p *Procedure, steps []Step, tell func(), say func(string)) {
+	forget := context.AfterFunc(ctx, func() { say("Finishing the change first, since the colony cannot go on with this one...") })
+	defer forget()
+	work, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	go c.keepPaused(work, p.PauseID())
+	for !p.Ended && p.Stuck == "" {
+		tell()
+		_ = p.advance(work, steps) // it is in p.Stuck
+	}
+}
+
+func (c *Client) followProcedure(ctx context.Context, p *Procedure, script Script, tell func()) error {
+	call := Patient(c.Call)
+	if err := p.begin(ctx, call); err != nil {
+		return err
+	}
+	for began := time.Now(); ; {
+		now, err := loadProcedure(ctx, call, p.Dir)
+		switch {
+		case ctx.Err() != nil:
+			return errors.New("interrupted. The colony goes on with the change; see: honeyant status")
+		case err != nil:
+			return fmt.Errorf("%w. The colony goes on with the change; see: honeyant status", err)
+		case now.ID != p.ID:
+			return errors.New("the colony no longer knows this change; see: honeyant status")
+		}
+		*p = *now
+		tell()
+		switch {
+		case p.Ended:
+			_ = p.forget(ctx, call) // the next one takes its place in any case
+			return nil
+		case p.Stuck != "":
+			return nil
+		case p.Takers == 0 && time.Since(began) > takerPatience:
+			err := c.Resume(context.WithoutCancel(ctx), p.Dir, map[string]Script{p.Kind: script})
+			if err != nil && p.forget(ctx, call) == nil { // else it has begun, and the record tells more
+				return fmt.Errorf("nothing was changed: %w", err)
+			}
+		}
+		_ = wait.For(ctx, quickPace) // the loop sees the end
+	}
+}
+
+func (p *Procedure) begin(ctx context.Context, call Call) error {
+	earlier, err := loadProcedure(ctx, call, p.Dir)
+	if err != nil {
+		return err
+	}
+	if earlier.isOpen() {
+		return refusal("another change of %s is under way; wait for its end, and try again", p.Dir)
+	}
+	p.version = earlier.version
+	err = p.save(ctx, call)
+	if errors.Is(err, errOvertaken) { // a member may have begun already; the next read tells
+		return nil
+	}
+	return err
+}
+
+func (p *Procedure) forget(ctx context.Context, call Call) error {
+	return registry.Client{Call: call}.Swap(ctx, procedureKey(p.Dir), p.version, nil)
+}
+
+// Abandon gives up a procedure that is stuck, and removes the definitions that it has paused. So
+// nothing starts on data that are half restored.
+func (c *Client) Abandon(ctx context.Context, p *Procedure, keys []string) error {
+	if _, err := c.Try(ctx, Request{Drop: keys, Ends: p.PauseID(), Keep: true}); err != nil {
+		return err
+	}
+	return registry.Client{Call: c.Call}.Put(ctx, procedureKey(p.Dir), nil)
+}
