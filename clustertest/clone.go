@@ -21,7 +21,7 @@ func (h *Host) Clone(i Image) *Host {
 	c := h.c
 	c.clones++
 	link := honeyant.NodeID(firstClone + c.clones)
-	clone := &Host{ID: h.ID, Addr: fmt.Sprintf("10.0.1.%d:7268", c.clones), c: c, link: link, stores: h.stores, Disk: newDisk(c.path(link, 0))}
+	clone := &Host{ID: h.ID, Addr: fmt.Sprintf("10.0.1.%d:7268", c.clones), c: c, link: link, stores: h.stores, Disk: newDisk(c.path(link, 0)), pause: new(pause)}
 	clone.PutBack(i, true)
 	cfg, err := config.Load(clone.dir)
 	c.check(err)

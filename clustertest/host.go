@@ -48,13 +48,13 @@ type Host struct {
 	stores   int // as configured
 	node     atomic.Pointer[node.Node]
 	dead     atomic.Bool
-	pause    pause
+	pause    *pause // a pointer, so that a Host stays comparable
 
 	handshakes atomic.Int64
 }
 
 func (c *Cluster) newHost(id honeyant.NodeID) *Host {
-	h := &Host{ID: id, Addr: fmt.Sprintf("10.0.0.%d:7268", id), c: c, link: id, dir: c.path(id, 0)}
+	h := &Host{ID: id, Addr: fmt.Sprintf("10.0.0.%d:7268", id), c: c, link: id, dir: c.path(id, 0), pause: new(pause)}
 	h.Disk = newDisk(h.dir)
 	c.hosts[id] = h
 	return h

@@ -58,7 +58,7 @@ func (h *Host) ReadBackup(each func(key, value []byte) error) error {
 
 // Admits lets one more machine join, which gets that ID, and does not start it.
 func (c *Cluster) Admits(id honeyant.NodeID) error {
-	h := &Host{ID: id, Addr: fmt.Sprintf("10.0.0.%d:7268", id), c: c, dir: c.path(id, 0)}
+	h := &Host{ID: id, Addr: fmt.Sprintf("10.0.0.%d:7268", id), c: c, dir: c.path(id, 0), pause: new(pause)}
 	h.Disk = newDisk(h.dir)
 	var join admin.Join
 	if err := c.Leader().Command("token.create", admin.TokenRequest{}, &join); err != nil {
