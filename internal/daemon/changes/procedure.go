@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -91,7 +92,10 @@ func loadProcedure(ctx context.Context, call Call, dir string) (*Procedure, erro
 	return &p, err
 }
 
-func (p *Procedure) isOpen() bool { return p.ID != "" && !p.Ended }
+// isOpen is false for a record whose paths could lead out of the colony. Any member can write one.
+func (p *Procedure) isOpen() bool {
+	return validID.MatchString(p.ID) && path.Clean("/"+p.Dir) == p.Dir && !p.Ended
+}
 
 // IsStored reports whether the registry has it, so that the colony goes on with it.
 func (p *Procedure) IsStored() bool { return p.version != 0 }
@@ -182,11 +186,11 @@ func (c *Client) Resume(ctx context.Context, dir string, scripts map[string]Scri
 }
 
 // awaitLock asks once a second, since each try is a call to the leader.
-func awaitLock(ctx context.Context, path string) (unlock func(), _ error) {
+func awaitLock(ctx context.Context, file string) (unlock func(), _ error) {
 	once, cancel := context.WithCancel(ctx)
 	cancel()
 	for {
-		unlock, err := lockfile.Take(once, path)
+		unlock, err := lockfile.Take(once, file)
 		if !errors.Is(err, context.Canceled) {
 			return unlock, err
 		}

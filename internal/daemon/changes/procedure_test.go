@@ -134,6 +134,19 @@ func TestAProcedureNeedsNoMemberAndNoUpgrade(t *testing.T) {
 	}
 }
 
+func TestNoProcedureLeadsOutOfTheColony(t *testing.T) {
+	play(t, func(c *colony) {
+		for _, p := range []Procedure{{ID: "a", Dir: "/../other"}, {ID: "a/../../b", Dir: "/www"}} {
+			if err := p.save(c.Context(), c.store.Call); err != nil {
+				c.Fatal(err)
+			}
+			if open, _ := OpenProcedure(c.Context(), c.store.Call, p.Dir); open != nil {
+				c.Errorf("a member would carry out %+v", p)
+			}
+		}
+	})
+}
+
 func TestAStuckProcedureStartsNothing(t *testing.T) {
 	for _, mended := range []bool{false, true} {
 		playExchange(t, func(e *exchange) {

@@ -56,17 +56,25 @@ func (g *Gift) Note(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	text, _ := json.Marshal(g.was) // numbers cannot fail
-	return config.WriteFile(file, text, 0o600)
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|unix.O_NOFOLLOW, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := json.NewEncoder(f).Encode(g.was); err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), config.SyncDir(filepath.Dir(file)))
 }
 
 // Recall reads what Note has written.
 func (g *Gift) Recall(file string) error {
-	text, err := os.ReadFile(file)
+	f, err := os.OpenFile(file, os.O_RDONLY|unix.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(text, &g.was)
+	defer f.Close()
+	return json.NewDecoder(f).Decode(&g.was)
 }
 
 // Give changes the owners and closes the tree, durably. It may be repeated.

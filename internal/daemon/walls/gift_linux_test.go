@@ -27,6 +27,10 @@ func TestAGiftStaysInItsTreeAndCanBeUndone(t *testing.T) {
 	gift, err := NewGift(top, 70001)
 	must(t, err)
 	notes := t.TempDir() + "/owners"
+	must(t, os.Symlink(notes, notes+".link"))
+	if gift.Note(t.Context(), notes+".link") == nil {
+		t.Error("the notes were written through a symlink")
+	}
 	must(t, gift.Note(t.Context(), notes))
 	for range 2 {
 		must(t, gift.Give(t.Context()))

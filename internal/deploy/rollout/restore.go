@@ -117,6 +117,9 @@ func RestoreScript(databases Databases) changes.Script {
 		if err := json.Unmarshal(p.Order, &r.order); err != nil {
 			return nil, err
 		}
+		if !hosting.IsAppName(r.order.App) {
+			return nil, fmt.Errorf("%q is no application's name", r.order.App)
+		}
 		colony := &Colony{Call: c.Call, Mount: c.Mount, Changes: c}
 		r.Application = &Application{Colony: colony, App: apps.App{Name: r.order.App}}
 		pause := r.order.Pause
