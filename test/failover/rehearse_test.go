@@ -47,9 +47,10 @@ func TestARehearsalFindsWhatAStandbyLacks(t *testing.T) {
 	def, err := store.Get(t.Context(), hosting.ServiceKey("/app"))
 	c.Must(err)
 	c.Must(store.Put(t.Context(), def.Key, def.Value)) // as a restart does; the runners end
-	c.Until(deadline, "the end of the runners", func() bool {
+	c.Until(deadline, "the end of the runners, with the same owner", func() bool {
 		all = nil
-		return store.Call(t.Context(), "service.ls", nil, &all) == nil && len(all) == 0
+		err := store.Call(t.Context(), "service.ls", nil, &all)
+		return err == nil && len(all) == 1 && all[0].State == "silent" && all[0].Here && len(all[0].Standby) == 0
 	})
 	standBy(a, "/app")
 	standBy(b, "/app")
