@@ -142,7 +142,7 @@ type Restore struct {
 }
 
 // Prepare does the slow part of a restore, while the application may run. It makes an earlier
-// restore of the same database fail. The caller must call Discard in any case.
+// restore of the same database fail. After a success, the caller must call Discard.
 func (c *Client) Prepare(ctx context.Context, db *apps.Database, snapshot string) (*Restore, error) {
 	server, err := c.server(ctx, db)
 	if err != nil {
@@ -157,7 +157,8 @@ func (c *Client) Prepare(ctx context.Context, db *apps.Database, snapshot string
 		err = r.send(ctx, Prepare)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the database cannot go back to the snapshot %s: %w", snapshot, err)
+		_ = c.Discard(ctx, db) // the next restore clears up too
+		return nil, fmt.Errorf("the database cannot go back to the snapshot %s, and is unchanged by this try: %w", snapshot, err)
 	}
 	return r, nil
 }
