@@ -6,7 +6,9 @@
 package systemd_test
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/admin"
@@ -142,8 +144,8 @@ func (l *life) cuts(first, last int) (lines []int) {
 
 // cutDeploys moves the site to a name with a login. The old name must never serve the new release.
 func (l *life) cutDeploys() {
-	for i, lines := range l.cuts(2, 4) {
-		for _, withLeader := range []bool{false, true}[i%2:] {
+	for _, lines := range l.cuts(3, 4) {
+		for _, withLeader := range []bool{false, true} {
 			release := fmt.Sprint("cut", lines, withLeader)
 			for _, c := range l.machines[:3] {
 				c.write("/root/diary/server.py", diaryServer)
@@ -162,8 +164,8 @@ func (l *life) cutDeploys() {
 }
 
 func (l *life) cutRollbacks() {
-	for i, lines := range l.cuts(1, 3) {
-		for _, withLeader := range []bool{true, false}[:2-(i+1)%2] {
+	for _, lines := range l.cuts(2, 4) {
+		for _, withLeader := range []bool{false, true} {
 			l.update("earlier")
 			before := l.updateAndWrite("later")
 			l.cutOff("honeyant app rollback diary --data", lines, withLeader)
@@ -187,14 +189,19 @@ func (l *life) watchUntilSettled(look func()) {
 	l.world.await("the end of the change", func() error {
 		look()
 		daemon := admin.NewClient(fmt.Sprintf("/proc/%d/root/var/lib/honeyant", l.desk().init))
-		changes, err := registry.ListJSON[records.Change](l.t.Context(), registry.Client{Call: daemon.Call}, records.ChangePrefix)
+		colony := registry.Client{Call: daemon.Call}
+		procedures, unread := registry.ListJSON[struct{ Ended bool }](l.t.Context(), colony, "procedures/")
+		if slices.Contains(procedures, struct{ Ended bool }{}) {
+			return errors.New("its data are being restored")
+		}
+		changes, err := registry.ListJSON[records.Change](l.t.Context(), colony, records.ChangePrefix)
 		for _, c := range changes {
 			isWatched := c.State == records.Working && !c.Pause
 			if c.App == "diary" && c.State.Open() && !isWatched {
 				return fmt.Errorf("it goes on: %+v", c)
 			}
 		}
-		return err
+		return errors.Join(unread, err)
 	})
 	look()
 }

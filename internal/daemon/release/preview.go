@@ -18,7 +18,7 @@ type Preview struct {
 	Added, Changed, Removed []string
 
 	Data manifest.Paths // they stay as they are, whatever the release has there
-	// Written has the databases among the Data and the Conflicts to which the application has written.
+	// Written has the databases among the Data and the Conflicts that are not as they came.
 	Written   manifest.Paths
 	Conflicts []string // the application has written them, and the release has other ones
 	Dropped   []string // the application has written them, and the release no longer has them
