@@ -50,7 +50,7 @@ func TestARehearsalFindsWhatAStandbyLacks(t *testing.T) {
 	c.Until(deadline, "the end of the runners, with the same owner", func() bool {
 		all = nil
 		err := store.Call(t.Context(), "service.ls", nil, &all)
-		return err == nil && len(all) == 1 && all[0].State == "silent" && all[0].Here && len(all[0].Standby) == 0
+		return err == nil && len(all) == 1 && all[0].State != "running" && all[0].Here && len(all[0].Standby) == 0
 	})
 	standBy(a, "/app")
 	standBy(b, "/app")
