@@ -541,7 +541,7 @@ databases.needs = $(systemd.needs)
 databases.packages = $(systemd.packages) mariadb-server redis-server
 databases: bin/honeyant ## 10 min | the commands of both pages on databases, with power cuts
 	HONEYANT_SYSTEMD=databases $(TEST) -count=1 -v -timeout 40m -run TestDatabases ./test/systemd
-	$(TEST) -count=1 ./internal/deploy/recipe
+	$(TEST) -count=1 ./internal/hosting/database
 
 # It takes SEED. ROUNDS='power|home' selects rounds, and APPS='compose|redis' applications.
 # PROGRAM must have its gateway beside it.

@@ -28,23 +28,32 @@ var layers = []struct {
 	{3, "consensus"}, {3, "cluster"}, {3, "replica"}, {3, "diskcache"}, {3, "linked"}, {3, "backup"}, {3, "internal/records"}, {3, "internal/mount"},
 	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"},
 	{5, "frontend"}, {5, "gateway"}, {5, "admin"}, {5, "alerts"}, {5, "vm"}, {5, "internal/door"},
-	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/daemon"},
+	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/daemon"}, {6, "internal/hosting"},
 	{7, "clustertest"}, {7, "cmd"}, {7, "test"}, {7, "internal/desk"}, {7, "internal/deploy"}, {7, "internal/testing"},
 }
+
+// hostingOrder lists the packages of internal/hosting. Each may import only those before it.
+var hostingOrder = []string{
+	"", "availability", "source", "compose", "database", "forward", "failover", "remote", "release",
+	"changes", "agent", "standby", "rollout",
+}
+
+// sharedHosting lies in layer 4, below the rest: the gateway and the program for a Mac import it.
+var sharedHosting = []string{"internal/hosting", "internal/hosting/availability", "internal/hosting/source"}
 
 const module = "github.com/honeyant/honeyant"
 
 // sideways lists the imports within a layer that are part of the design.
 var sideways = map[string]bool{
-	"internal/host -> internal/util/wait":       true,
-	"internal/host -> internal/util/howto":      true,
-	"internal/host -> internal/util/companion":  true,
-	"internal/host -> internal/ui/typed/dotenv": true, // a Compose project has such a file
-	"kv -> rpc/wire":                            true, // rpc/wire is the encoding everybody shares; it imports only the root
-	"gateway -> internal/door":                  true, // the gateway is a client of the daemon
-	"internal/door -> admin":                    true,
-	"node -> internal/daemon":                   true, // its parts
-	"doctor -> internal/daemon/docker":          true, // it asks the engine
+	"internal/host -> internal/util/wait":           true,
+	"internal/host -> internal/util/howto":          true,
+	"kv -> rpc/wire":                                true, // rpc/wire is the encoding everybody shares; it imports only the root
+	"gateway -> internal/door":                      true, // the gateway is a client of the daemon
+	"internal/door -> admin":                        true,
+	"node -> internal/daemon":                       true, // its parts
+	"doctor -> internal/daemon/docker":              true, // it asks the engine
+	"node -> internal/hosting":                      true,
+	"internal/hosting -> internal/daemon/registrar": true, // forward watches the registry's settings
 }
 
 func layerOf(path string) (layer int, role string, ok bool) {
@@ -54,6 +63,9 @@ func layerOf(path string) (layer int, role string, ok bool) {
 		if match && len(l.path) > best {
 			best, layer, role, ok = len(l.path), l.layer, l.path, true
 		}
+	}
+	if slices.Contains(sharedHosting, path) {
+		layer = 4
 	}
 	return layer, role, ok
 }
@@ -142,6 +154,33 @@ func TestImportsPointDown(t *testing.T) {
 				t.Errorf("%s (layer %d) imports %s (layer %d): arrows point down", f.path, layer, target, toLayer)
 			case toLayer == layer && toRole != role && toRole != "" && !sideways[role+" -> "+target] && !sideways[role+" -> "+toRole] && layer != 7:
 				t.Errorf("%s imports %s of the same layer: declare an interface and join the two in node", f.path, target)
+			}
+		}
+	}
+}
+
+// hostingRank returns the place of a directory in hostingOrder, or -1 if it has none.
+func hostingRank(dir string) (rank int, inTree bool) {
+	below, inTree := strings.CutPrefix(dir+"/", "internal/hosting/")
+	name, _, _ := strings.Cut(below, "/")
+	return slices.Index(hostingOrder, name), inTree
+}
+
+func TestHostingImportsRunOneWay(t *testing.T) {
+	for _, f := range goFiles(t) {
+		rank, inTree := hostingRank(f.dir)
+		if !inTree || isTest(f) {
+			continue
+		}
+		if rank < 0 {
+			t.Errorf("%s: add its package to hostingOrder, and to internal/hosting/doc.go", f.path)
+			continue
+		}
+		for _, imp := range f.ast.Imports {
+			path, _ := strconv.Unquote(imp.Path.Value)
+			target := strings.TrimPrefix(path, module+"/")
+			if toRank, inTree := hostingRank(target); inTree && toRank > rank {
+				t.Errorf("%s imports %s, which comes later in hostingOrder", f.path, target)
 			}
 		}
 	}

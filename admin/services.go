@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
 
 // ServiceStatus is a directory for which machines run `honeyant run --one`.

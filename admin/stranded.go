@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 

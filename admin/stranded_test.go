@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
 
 func TestTheLastMachineOfASiteOrServiceIsNamed(t *testing.T) {

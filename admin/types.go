@@ -3,8 +3,7 @@ package admin
 import (
 	"time"
 
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
-	"github.com/honeyant/honeyant/internal/records/overview"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
 
 // Status is what `honeyant status --json` prints.
@@ -60,7 +59,7 @@ type Status struct {
 	Sites        []availability.Site  `json:"sites,omitempty"`       // up to 50, the worst first
 	Availability availability.Summary `json:"availability,omitzero"` // of all sites and services
 
-	Applications overview.Apps `json:"applications,omitzero"`
+	Applications availability.Overview `json:"applications,omitzero"`
 }
 
 // Finding is a problem or a note about the colony's health.

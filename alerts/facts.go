@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/inodes"
 	"github.com/honeyant/honeyant/internal/host/kubelet"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // Facts are what a machine's own node knows of it, for the leader. Counters count since the machine

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
-	"github.com/honeyant/honeyant/internal/records/jobs"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
@@ -24,18 +24,18 @@ func (v *hostingView) scheduledJobs() {
 	v.addSome(availability.JobAlert, "job", all)
 }
 
-func jobTrouble(id jobs.ID, run *jobs.Run) Finding {
+func jobTrouble(id hosting.JobID, run *hosting.JobRun) Finding {
 	job := typed.Clean("The " + id.Words())
 	f := Finding{Key: availability.JobAlert + "/" + id.String(), Level: Warning, Repeat: day, Over: job + " has run well again.",
-		Title: job + " has failed.", Cause: fmt.Sprintf("Its run began at %s. %s", jobs.Stamp(run.Began), sentence(run.Why.Text))}
+		Title: job + " has failed.", Cause: fmt.Sprintf("Its run began at %s. %s", hosting.ScheduleTime(run.Began), sentence(run.Why.Text))}
 	first := "Read its output: honeyant app logs " + id.App + "."
 	switch run.Result {
-	case jobs.Missed:
+	case hosting.RunMissed:
 		f.Title, f.Cause, first = job+" has missed a run.", sentence(run.Why.Text), sentence(run.Why.Do)
 		if !run.Due.IsZero() {
-			f.Cause = fmt.Sprintf("It was due at %s. %s", jobs.Stamp(run.Due), f.Cause)
+			f.Cause = fmt.Sprintf("It was due at %s. %s", hosting.ScheduleTime(run.Due), f.Cause)
 		}
-	case jobs.Lost:
+	case hosting.RunLost:
 		f.Title, first = job+" has lost a run with its machine.", "Check what that run has done."
 	}
 	f.Do = typed.Clean(strings.TrimSpace(fmt.Sprintf("%s To run it now: honeyant app job run %s %s", first, id.App, id.Name)))
@@ -44,7 +44,7 @@ func jobTrouble(id jobs.ID, run *jobs.Run) Finding {
 
 // isJobGone reports whether a job was removed, or rests.
 func (v *hostingView) isJobGone(name string) bool {
-	return !slices.ContainsFunc(v.Jobs, func(j jobs.Status) bool { return j.ID.String() == name && !j.Rests })
+	return !slices.ContainsFunc(v.Jobs, func(j hosting.JobStatus) bool { return j.ID.String() == name && !j.Rests })
 }
 
 // nameApplication adds to the finding of a site whose it is.

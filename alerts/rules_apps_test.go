@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/jobs"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 func findingOf(s *alerts.Snapshot, key string, standing ...string) (f alerts.Finding, found bool) {
@@ -22,10 +21,10 @@ func findingOf(s *alerts.Snapshot, key string, standing ...string) (f alerts.Fin
 func TestAJobsAlertNamesTheNextStepAndEndsWithAGoodRun(t *testing.T) {
 	const key = "job/shop/mail"
 	now := time.Now()
-	s := &alerts.Snapshot{Now: now, Jobs: []jobs.Status{{ID: jobs.ID{App: "shop", Name: "mail"}}}}
+	s := &alerts.Snapshot{Now: now, Jobs: []hosting.JobStatus{{ID: hosting.JobID{App: "shop", Name: "mail"}}}}
 	job := &s.Jobs[0]
-	for result, want := range map[jobs.Result]string{jobs.Failed: "honeyant app logs shop", jobs.Missed: "Install it.", jobs.Lost: "lost a run"} {
-		job.Past = []jobs.Run{{Result: jobs.Stopped}, {Result: result, Due: now, Why: hosting.Problem{Text: "Why.", Do: "Install it."}}}
+	for result, want := range map[hosting.RunResult]string{hosting.RunFailed: "honeyant app logs shop", hosting.RunMissed: "Install it.", hosting.RunLost: "lost a run"} {
+		job.Past = []hosting.JobRun{{Result: hosting.RunStopped}, {Result: result, Due: now, Why: hosting.Problem{Text: "Why.", Do: "Install it."}}}
 		f, _ := findingOf(s, key)
 		if f.Shown || f.Over == "" || !strings.Contains(f.Title+f.Do, want) || !strings.HasSuffix(f.Do, "honeyant app job run shop mail") {
 			t.Errorf("%s: %+v", result, f)
@@ -35,7 +34,7 @@ func TestAJobsAlertNamesTheNextStepAndEndsWithAGoodRun(t *testing.T) {
 	if f, _ := findingOf(s, key, key); !f.Drop {
 		t.Errorf("while it rests: %+v", f)
 	}
-	job.Rests, job.Past[0].Result = false, jobs.OK
+	job.Rests, job.Past[0].Result = false, hosting.RunOK
 	if f, found := findingOf(s, key, key); found {
 		t.Errorf("after a good run: %+v", f)
 	}

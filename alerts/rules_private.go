@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 

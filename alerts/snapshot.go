@@ -5,9 +5,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
-	"github.com/honeyant/honeyant/internal/records/jobs"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/fitness"
 	"github.com/honeyant/honeyant/internal/util/limit"
@@ -43,7 +42,7 @@ type Snapshot struct {
 
 	Hosting availability.Colony // without the machines' reports, which are in their Facts
 	Trials  []hosting.Change    // the latest changes of sites and services
-	Jobs    []jobs.Status       // of applications
+	Jobs    []hosting.JobStatus // of applications
 
 	Damaged map[honeyant.StoreID]uint64 // copies found damaged since a scrub last cleared the store
 }

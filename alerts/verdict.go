@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 

@@ -8,7 +8,7 @@ package alerts
 import (
 	"fmt"
 
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
 
 // counted returns such as "1 site and 2 services", and how many that is.

@@ -10,8 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/host/killer"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/node/commands"
 )
 
@@ -32,7 +31,7 @@ func (s *oneService) reports(ask honeyant.NodeID, kind, text string) (all admin.
 }
 
 // exit ends the command, and starts its runner again as systemd would.
-func (s *oneService) exit(f *fakeCommand, out killer.Outcome) (old *serviceRunner, next *fakeCommand) {
+func (s *oneService) exit(f *fakeCommand, out failover.Outcome) (old *serviceRunner, next *fakeCommand) {
 	s.c.TB.Helper()
 	old = s.runners[f.node]
 	f.end(out)
@@ -68,7 +67,7 @@ func TestServiceReportsAKill(t *testing.T) {
 		clustertest.Sleep(15 * time.Second)
 		s.reports(a, "killed", "has not confirmed the ownership")
 
-		s.exit(third, killer.Outcome{Code: killer.KilledCode})
+		s.exit(third, failover.Outcome{Code: failover.KilledCode})
 		s.reports(a, "killed", "lack of memory")
 	})
 }
@@ -78,7 +77,7 @@ func TestServiceReportsACommandThatCircles(t *testing.T) {
 		var last *serviceRunner
 		for range 3 {
 			s.reports(1, "", "")
-			last, f = s.exit(f, killer.Outcome{Code: 1})
+			last, f = s.exit(f, failover.Outcome{Code: 1})
 			clustertest.Sleep(2 * time.Second)
 		}
 		all := s.reports(1, "exits", "3 times in a row")
@@ -97,7 +96,7 @@ func TestServiceReportsACommandThatForks(t *testing.T) {
 	withService(t, false, func(s *oneService, f *fakeCommand) {
 		s.runners[f.node%3+1].stop()
 		s.runners[(f.node+1)%3+1].stop()
-		f.end(killer.Outcome{Forked: true})
+		f.end(failover.Outcome{Forked: true})
 		r := s.runners[f.node]
 		if <-r.done; r.err == nil || !strings.Contains(r.err.Error(), "foreground") {
 			t.Errorf("the runner ends with %d, %v", r.code, r.err)
@@ -115,7 +114,7 @@ func TestServiceRunsBesideAnOlderDaemon(t *testing.T) {
 		s.older.Store(true)
 		first.deaf.Store(true)
 		mustAll(s.c, s.handOver(first.node, ""))
-		if old, _ := s.exit(s.awaitOther(first, 32*time.Second), killer.Outcome{Code: 5}); old.code != 5 || old.err != nil {
+		if old, _ := s.exit(s.awaitOther(first, 32*time.Second), failover.Outcome{Code: 5}); old.code != 5 || old.err != nil {
 			t.Errorf("the runner ends with %d, %v", old.code, old.err)
 		}
 	})

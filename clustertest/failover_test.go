@@ -16,8 +16,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/host/killer"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/node/commands"
 )
 
@@ -62,31 +61,31 @@ type fakeCommand struct {
 	timer   *time.Timer
 	deaf    atomic.Bool
 	hangs   atomic.Bool // it does not answer at its port
-	end     func(killer.Outcome)
+	end     func(failover.Outcome)
 	started chan struct{}
-	ended   chan killer.Outcome
+	ended   chan failover.Outcome
 }
 
-func (f *fakeCommand) Extend(d time.Duration)       { f.timer.Reset(d) }
-func (f *fakeCommand) Kill()                        { f.end(killer.Outcome{Code: 137, Killed: true}) }
-func (f *fakeCommand) Started() <-chan struct{}     { return f.started }
-func (f *fakeCommand) Ended() <-chan killer.Outcome { return f.ended }
+func (f *fakeCommand) Extend(d time.Duration)         { f.timer.Reset(d) }
+func (f *fakeCommand) Kill()                          { f.end(failover.Outcome{Code: 137, Killed: true}) }
+func (f *fakeCommand) Started() <-chan struct{}       { return f.started }
+func (f *fakeCommand) Ended() <-chan failover.Outcome { return f.ended }
 
 func (f *fakeCommand) Signal(s syscall.Signal) {
 	if !f.deaf.Load() {
-		f.end(killer.Outcome{Code: 128 + int(s)})
+		f.end(failover.Outcome{Code: 128 + int(s)})
 	}
 }
 
 func (f *fakeCommand) Stop() {
 	f.Signal(syscall.SIGINT)
-	time.AfterFunc(failover.DefaultStopTimeout, func() { f.end(killer.Outcome{Code: 137, Overdue: true}) })
+	time.AfterFunc(failover.DefaultStopTimeout, func() { f.end(failover.Outcome{Code: 137, Overdue: true}) })
 }
 
 func (s *oneService) start(id honeyant.NodeID, d time.Duration) *fakeCommand {
-	f := &fakeCommand{node: id, started: make(chan struct{}), ended: make(chan killer.Outcome, 1)}
+	f := &fakeCommand{node: id, started: make(chan struct{}), ended: make(chan failover.Outcome, 1)}
 	var once sync.Once
-	f.end = func(out killer.Outcome) {
+	f.end = func(out failover.Outcome) {
 		once.Do(func() {
 			s.now.CompareAndSwap(f, nil)
 			f.ended <- out
@@ -319,7 +318,7 @@ func TestServicePassesSignalsAndExitCodes(t *testing.T) {
 	withService(t, false, func(s *oneService, first *fakeCommand) {
 		s.runners[first.node%3+1].signals <- syscall.SIGHUP // a standby ignores it
 		s.runners[(first.node+1)%3+1].signals <- syscall.SIGHUP
-		first.end(killer.Outcome{Code: 42})
+		first.end(failover.Outcome{Code: 42})
 		second := s.awaitOther(first, time.Second)
 		s.runners[second.node].signals <- syscall.SIGUSR1
 		third := s.awaitOther(second, time.Second)
@@ -377,7 +376,7 @@ func TestStandbyReportsSeldomAndStillTakesOverAtOnce(t *testing.T) {
 					t.Errorf("the runner of %s has made %d calls", id, r.calls.Load())
 				}
 			}
-			first.end(killer.Outcome{})
+			first.end(failover.Outcome{})
 			s.awaitOther(first, 350*time.Millisecond)
 		})
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/daemon/forward/forwardtest"
+	"github.com/honeyant/honeyant/internal/hosting/forward/forwardtest"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/rpc"
 	"github.com/honeyant/honeyant/rpc/memnet"

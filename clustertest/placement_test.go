@@ -11,9 +11,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/host/killer"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/node/commands"
@@ -44,7 +43,7 @@ func (m *fakeCandidate) Standing(running bool) failover.Standing {
 func (m *fakeCandidate) started(f *fakeCommand) {
 	m.starts.Add(1)
 	if m.broken.Load() {
-		time.AfterFunc(time.Second, func() { f.end(killer.Outcome{Code: 1}) })
+		time.AfterFunc(time.Second, func() { f.end(failover.Outcome{Code: 1}) })
 	}
 }
 
@@ -134,7 +133,7 @@ func TestServiceThatFailsEverywhereStaysAndBacksOff(t *testing.T) {
 		for _, m := range s.machines {
 			m.broken.Store(true)
 		}
-		f.end(killer.Outcome{Code: 1})
+		f.end(failover.Outcome{Code: 1})
 		clustertest.Sleep(10 * time.Second)
 		epoch := s.status(2).Epoch
 		for range 20 {
@@ -205,7 +204,7 @@ func TestServiceLeavesNothingWhenItIsRemoved(t *testing.T) {
 			for _, m := range s.machines {
 				m.broken.Store(true)
 			}
-			f.end(killer.Outcome{Code: 1})
+			f.end(failover.Outcome{Code: 1})
 			clustertest.Sleep(10 * time.Second)
 			s.define(nil)
 			if dies != 0 {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/internal/host/packages"
 	"github.com/honeyant/honeyant/internal/host/sandbox"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // checkThumbnails is for machines that may serve the colony's drives.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/test/browser"
 )
 

@@ -19,8 +19,8 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/daemon"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/mount/syncmark"
-	"github.com/honeyant/honeyant/internal/records/hosting"
 )
 
 // startFPM runs the machine's PHP-FPM with a pool of its own, and returns its socket.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/daemon"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 const madeUpDump = "--\n-- PostgreSQL database dump\n-- made up"

@@ -1,5 +1,5 @@
 // While an application's release changes, its directory is neither the old one nor the new one. The
-// directive `release` holds its requests meanwhile. The daemon says when: see package gatefile.
+// directive `release` holds its requests meanwhile. The daemon says when: see hosting.Gate.
 //
 // Invariant: a request holds the gate for as long as a new release could change its answer.
 
@@ -17,14 +17,14 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/internal/host/gatefile"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 var errHeld = errors.New("the application's release has not started in time; see: honeyant app ls")
 
 // releaseModule is the same for all releases, so a deploy needs no reload.
 type releaseModule struct {
-	Gate gatefile.Gate `json:"gate"`
+	Gate hosting.Gate `json:"gate"`
 }
 
 // CaddyModule implements caddy.Module.
@@ -34,7 +34,7 @@ func (m *releaseModule) CaddyModule() caddy.ModuleInfo {
 
 // ServeHTTP waits at the gate. No other deadline of the request runs meanwhile.
 func (m *releaseModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
-	limited, cancel := context.WithTimeoutCause(r.Context(), gatefile.HoldLimit, errHeld)
+	limited, cancel := context.WithTimeoutCause(r.Context(), hosting.GateHoldLimit, errHeld)
 	pass, waited, err := m.Gate.Enter(limited)
 	cancel()
 	if err != nil {
@@ -105,5 +105,5 @@ func parseRelease(h httpcaddyfile.Helper) (caddyhttp.MiddlewareHandler, error) {
 	if !h.AllArgs(&gate) {
 		return nil, h.ArgErr()
 	}
-	return &releaseModule{Gate: gatefile.Gate(gate)}, nil
+	return &releaseModule{Gate: hosting.Gate(gate)}, nil
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/internal/host/gatefile"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 func TestOnlyAProgramsAnswerDelaysARelease(t *testing.T) {
@@ -26,7 +26,7 @@ func TestOnlyAProgramsAnswerDelaysARelease(t *testing.T) {
 		{http.StatusOK, "text/event-stream; charset=utf-8", false, false},
 		{http.StatusSwitchingProtocols, "", false, false},
 	} {
-		m := &releaseModule{Gate: gatefile.Of(t.TempDir(), "shop")}
+		m := &releaseModule{Gate: hosting.GateOf(t.TempDir(), "shop")}
 		now, cancel := context.WithCancel(t.Context())
 		cancel()
 		answer := caddyhttp.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
@@ -48,11 +48,11 @@ func TestOnlyAProgramsAnswerDelaysARelease(t *testing.T) {
 }
 
 func TestARequestWaitsAMinuteForARelease(t *testing.T) {
-	m := &releaseModule{Gate: gatefile.Of(t.TempDir(), "shop")}
+	m := &releaseModule{Gate: hosting.GateOf(t.TempDir(), "shop")}
 	synctest.Test(t, func(t *testing.T) {
 		w, began := httptest.NewRecorder(), time.Now()
 		err := m.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil), nil)
-		if statusOf(err) != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || time.Since(began) != gatefile.HoldLimit {
+		if statusOf(err) != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || time.Since(began) != hosting.GateHoldLimit {
 			t.Errorf("after %s: %v, %v", time.Since(began), w.Header(), err)
 		}
 	})

@@ -13,7 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/daemon"
 	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 type siteOptions = hosting.SiteOptions

@@ -9,7 +9,7 @@ import (
 	"path"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/daemon/forward"
+	"github.com/honeyant/honeyant/internal/hosting/forward"
 )
 
 // newForwarder may take half of the memory cap if all its connections are stalled, and a sixteenth

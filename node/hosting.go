@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/gatewayunit"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/worker"
@@ -37,7 +37,7 @@ func (n builder) startHosting() {
 	n.start(n.commands.KeepServices)
 	n.scheduleJobs()
 	if n.options.Daemon {
-		n.start(gatewayunit.New(n.path, n.hosting, n.mounts.List).Keep)
+		n.start(agent.NewGatewayUnit(n.path, n.hosting, n.mounts.List).Keep)
 	}
 }
 

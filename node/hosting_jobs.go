@@ -8,8 +8,7 @@ import (
 	"cmp"
 	"path/filepath"
 
-	"github.com/honeyant/honeyant/internal/daemon/cron"
-	"github.com/honeyant/honeyant/internal/daemon/units"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
 )
 
 func (n builder) scheduleJobs() {
@@ -18,16 +17,16 @@ func (n builder) scheduleJobs() {
 	}
 	self := n.identity.Self()
 	dir, _ := filepath.Abs(n.path) // the daemon has opened it
-	launcher := &cron.Launcher{NodeDir: dir, Self: self,
-		Mount: units.Mounts{Preferred: n.mounts.Preferred, Mounted: func() []string { return n.mounts.List().Mounted }}.Follow(),
+	launcher := &agent.JobLauncher{NodeDir: dir, Self: self,
+		Mount: agent.Mounts{Preferred: n.mounts.Preferred, Mounted: func() []string { return n.mounts.List().Mounted }}.Follow(),
 		Machine: func() string {
 			one, _ := n.Map().Node(self) // then it has no name
 			return cmp.Or(one.Name, self.String())
 		}}
-	if systemd := units.OwnSystemd(); systemd != nil {
+	if systemd := agent.OwnSystemd(); systemd != nil {
 		launcher.Program = systemd.Program
 	}
-	scheduler := &cron.Scheduler{Colony: n.commands.Registry(), Self: self, Consent: n.hosting.Consent, Changed: n.commands.RegistryNotice,
+	scheduler := &agent.Scheduler{Colony: n.commands.Registry(), Self: self, Consent: n.hosting.Consent, Changed: n.commands.RegistryNotice,
 		Launch: launcher.Launch, Log: n.log}
 	n.start(scheduler.Run)
 }

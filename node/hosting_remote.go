@@ -5,12 +5,12 @@
 package node
 
 import (
-	"github.com/honeyant/honeyant/internal/daemon/remote"
-	"github.com/honeyant/honeyant/internal/daemon/units"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
+	"github.com/honeyant/honeyant/internal/hosting/remote"
 )
 
 func (n builder) remoteHost(systemd bool) remote.Host {
-	mounts := units.Mounts{Preferred: n.mounts.Preferred, Mounted: func() []string { return n.mounts.List().Mounted }}
+	mounts := agent.Mounts{Preferred: n.mounts.Preferred, Mounted: func() []string { return n.mounts.List().Mounted }}
 	return remote.Host{Self: n.identity.Self(), Colony: n.commands.Registry(), Consent: n.hosting.Consent,
 		Mount: func() string { return mounts.Follow()() }, Systemd: systemd}
 }

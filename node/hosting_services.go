@@ -8,33 +8,32 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/gates"
-	"github.com/honeyant/honeyant/internal/daemon/units"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 func (n builder) keepServices() {
-	mounts := units.Mounts{Preferred: n.mounts.Preferred, Mounted: func() []string { return n.mounts.List().Mounted }}
-	var systemd *units.Systemd
+	mounts := agent.Mounts{Preferred: n.mounts.Preferred, Mounted: func() []string { return n.mounts.List().Mounted }}
+	var systemd *agent.Systemd
 	if n.options.Daemon {
-		systemd = units.OwnSystemd()
+		systemd = agent.OwnSystemd()
 	}
 	n.serveRemote(systemd != nil)
-	n.units = units.NewKeeper(n.hosting, systemd, mounts.Follow(), n.log)
+	n.units = agent.NewUnits(n.hosting, systemd, mounts.Follow(), n.log)
 	if n.options.Daemon {
 		n.units.Daemon = admin.NewClient(n.path).Call
 	}
-	var pools gates.Pools
+	var pools agent.AppPools
 	if systemd != nil {
-		own := units.NewPools(systemd)
+		own := agent.NewPools(systemd)
 		pools = own
 		n.start(func(ctx context.Context) { own.Run(ctx, n.hosting, n.commands.Registry(), n.log) })
 	}
 	if n.options.Daemon {
-		children := gates.Children{NodeDir: n.path, Mount: func() string { return mounts.Follow()() }, Scope: systemd != nil, Log: n.log}
+		children := agent.Children{NodeDir: n.path, Mount: func() string { return mounts.Follow()() }, Scope: systemd != nil, Log: n.log}
 		colony := registry.Client{Call: n.units.Daemon}
-		n.start((&gates.Keeper{NodeDir: n.path, Reporter: n.hosting, Colony: colony, Pools: pools, Install: children.Install, Log: n.log}).Run)
+		n.start((&agent.Gates{NodeDir: n.path, Reporter: n.hosting, Colony: colony, Pools: pools, Install: children.Install, Log: n.log}).Run)
 		resume := func(ctx context.Context, dir string) error {
 			_, err := children.Run(ctx, changes.Argument, "takes the steps of a change", dir)
 			return err

@@ -13,12 +13,12 @@ import (
 // and their goroutines already ask. Until join it knows no map and reaches nobody.
 type membership struct {
 	ready   chan struct{} // closed by join; all parts of the node that lead are there then
-	agent   agent
+	agent   memberAgent
 	control rpc.Caller
 }
 
-// agent is the part of cluster.Agent that the node's parts use.
-type agent interface {
+// memberAgent is the part of cluster.Agent that the node's parts use.
+type memberAgent interface {
 	Map() *honeyant.Map
 	Resolve(honeyant.NodeID) (string, bool)
 	Leader() honeyant.NodeID
@@ -30,7 +30,7 @@ type agent interface {
 func newMembership() *membership { return &membership{ready: make(chan struct{})} }
 
 // join must be called once.
-func (m *membership) join(a agent, control rpc.Caller) {
+func (m *membership) join(a memberAgent, control rpc.Caller) {
 	m.agent, m.control = a, control
 	close(m.ready)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 type fakeAgent struct {
-	agent
+	memberAgent
 	m *honeyant.Map
 }
 

@@ -22,13 +22,13 @@ import (
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/daemon/clones"
 	"github.com/honeyant/honeyant/internal/daemon/docker"
-	"github.com/honeyant/honeyant/internal/daemon/forward"
 	"github.com/honeyant/honeyant/internal/daemon/mounts"
 	"github.com/honeyant/honeyant/internal/daemon/nat"
-	"github.com/honeyant/honeyant/internal/daemon/units"
 	"github.com/honeyant/honeyant/internal/host/memcap"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
+	"github.com/honeyant/honeyant/internal/hosting/forward"
 	"github.com/honeyant/honeyant/internal/mount/reserve"
-	"github.com/honeyant/honeyant/internal/records/hosting"
 	"github.com/honeyant/honeyant/internal/records/lossbook"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/turn"
@@ -170,7 +170,7 @@ type services struct {
 	exports    *exports.Table
 	docker     *docker.Plugin // nil if it is off
 	hosting    *hosting.Reporter
-	units      *units.Keeper
+	units      *agent.Units
 	toRemote   admin.Route
 	socket     *admin.Server
 	userSocket *admin.Server

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/daemon/forward"
+	"github.com/honeyant/honeyant/internal/hosting/forward"
 	"github.com/honeyant/honeyant/internal/records/lossbook"
 	"github.com/honeyant/honeyant/internal/util/version"
 	"github.com/honeyant/honeyant/meta"

@@ -36,8 +36,8 @@ const (
 	ProtoBench    Proto = "honeyant-bench/1"    // bench/pair: measuring the way between nodes
 	ProtoRelay    Proto = "honeyant-relay/1"    // internal/daemon/nat: reaching machines behind NAT
 	ProtoInstance Proto = "honeyant-instance/1" // internal/daemon/clones: whether an identity is taken
-	ProtoForward  Proto = "honeyant-forward/1"  // internal/daemon/forward: connections to services
-	ProtoRemote   Proto = "honeyant-remote/1"   // internal/daemon/remote: logs and commands of services
+	ProtoForward  Proto = "honeyant-forward/1"  // internal/hosting/forward: connections to services
+	ProtoRemote   Proto = "honeyant-remote/1"   // internal/hosting/remote: logs and commands of services
 	ProtoProgram  Proto = "http/1.1"            // node: the program for machines that are to join, without a client certificate
 )
 

@@ -12,10 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/deploy/rollout"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -111,7 +110,7 @@ func appRemove(o *options) *cobra.Command {
 
 func removeApp(ctx context.Context, a *rollout.Application) error {
 	if a.IsLive() { // the command that has deployed it may not have seen it work
-		_, err := apps.Update(ctx, registry.Client{Call: a.Call}, a.App.Name, func(app *apps.App) { app.Worked = a.Live.Release.Number })
+		_, err := hosting.UpdateApp(ctx, registry.Client{Call: a.Call}, a.App.Name, func(app *hosting.App) { app.Worked = a.Live.Release.Number })
 		if err != nil {
 			return err
 		}

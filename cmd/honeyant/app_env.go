@@ -18,10 +18,10 @@ import (
 	"golang.org/x/term"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/deploy/parcel"
-	"github.com/honeyant/honeyant/internal/deploy/rollout"
-	"github.com/honeyant/honeyant/internal/records/apps"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
 	"github.com/honeyant/honeyant/internal/ui/typed/saved"
@@ -74,7 +74,7 @@ func (e *envFlags) read() (map[string]string, error) {
 	case e.show != "":
 		return nil, errors.New("--show changes nothing; give it by itself")
 	case e.file != "":
-		return command.Input(func() (map[string]string, error) { return parcel.ReadEnv(e.file) })
+		return command.Input(func() (map[string]string, error) { return source.ReadEnv(e.file) })
 	case e.set == "":
 		return nil, nil
 	case !dotenv.IsName(name):
@@ -102,11 +102,11 @@ func askValue(name string) (string, error) {
 
 func showEnv(ctx context.Context, o *options, app, wanted string) error {
 	colony := registry.Client{Call: o.client().Call}
-	current, err := apps.Current(ctx, colony, app)
+	current, err := hosting.CurrentRelease(ctx, colony, app)
 	if err != nil {
 		return err
 	}
-	env, err := apps.Environment(ctx, colony, current.Named())
+	env, err := hosting.ReleaseEnvironment(ctx, colony, current.Named())
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/remote"
+	"github.com/honeyant/honeyant/internal/hosting/remote"
 )
 
 func appExec(o *options) *cobra.Command {

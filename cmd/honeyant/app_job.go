@@ -23,10 +23,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/cron"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/jobs"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/logqueue"
@@ -45,8 +43,8 @@ func appJob(o *options) *cobra.Command {
 	return c
 }
 
-func jobID(args []string) (jobs.ID, error) {
-	id := jobs.ID{App: args[0], Name: args[1]}
+func jobID(args []string) (hosting.JobID, error) {
+	id := hosting.JobID{App: args[0], Name: args[1]}
 	if err := id.Check(); err != nil {
 		return id, command.Usage(err)
 	}
@@ -54,7 +52,7 @@ func jobID(args []string) (jobs.ID, error) {
 }
 
 func appJobAdd(o *options) *cobra.Command {
-	var j jobs.Job
+	var j hosting.Job
 	c := &cobra.Command{
 		Use: "add NAME JOB --schedule CRON -- COMMAND...", Short: "Add a scheduled job, or change one", Args: cobra.MinimumNArgs(3),
 		Long: "The schedule has cron's five fields, or is a word such as @daily. Its times are UTC, unless it begins with CRON_TZ=ZONE. " +
@@ -78,9 +76,9 @@ func appJobAdd(o *options) *cobra.Command {
 	return c
 }
 
-func addJob(ctx context.Context, o *options, j jobs.Job) error {
+func addJob(ctx context.Context, o *options, j hosting.Job) error {
 	j.Schedule = strings.Join(strings.Fields(j.Schedule), " ")
-	when, err := jobs.ParseSchedule(j.Schedule)
+	when, err := hosting.ParseSchedule(j.Schedule)
 	if err != nil {
 		return command.Usagef("%w. Write minute, hour, day, month and weekday in quotes, such as '0 3 * * *'; see: honeyant help cron", err)
 	}
@@ -88,10 +86,10 @@ func addJob(ctx context.Context, o *options, j jobs.Job) error {
 		return command.Usage(err)
 	}
 	colony := registry.Client{Call: o.client().Call}
-	if _, err := apps.Load(ctx, colony, j.App); err != nil {
+	if _, err := hosting.LoadApp(ctx, colony, j.App); err != nil {
 		return err
 	}
-	if err := jobs.Add(ctx, colony, j); err != nil {
+	if err := hosting.AddJob(ctx, colony, j); err != nil {
 		return err
 	}
 	var next []time.Time
@@ -110,8 +108,8 @@ func addJob(ctx context.Context, o *options, j jobs.Job) error {
 }
 
 // adviceOnJob says what keeps a job from running, or else how to try it.
-func adviceOnJob(ctx context.Context, colony registry.Client, id jobs.ID) string {
-	live, unlisted := apps.ListLive(ctx, colony)
+func adviceOnJob(ctx context.Context, colony registry.Client, id hosting.JobID) string {
+	live, unlisted := hosting.ListLiveApps(ctx, colony)
 	if _, found := live[id.App]; !found && unlisted == nil {
 		return "But it rests until " + id.App + " is deployed again."
 	}
@@ -129,9 +127,9 @@ func appJobList(o *options) *cobra.Command {
 		Example: "  honeyant app job ls\n  honeyant app job ls shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			colony, app := registry.Client{Call: o.client().Call}, strings.Join(args, "")
-			all, err := jobs.List(cmd.Context(), colony, app)
+			all, err := hosting.ListJobs(cmd.Context(), colony, app)
 			if err == nil && len(all) == 0 && app != "" {
-				_, err = apps.Load(cmd.Context(), colony, app)
+				_, err = hosting.LoadApp(cmd.Context(), colony, app)
 			}
 			switch {
 			case err != nil:
@@ -151,7 +149,7 @@ func appJobList(o *options) *cobra.Command {
 	}
 }
 
-func showJobs(w io.Writer, all []jobs.Listed) {
+func showJobs(w io.Writer, all []hosting.ListedJob) {
 	var rows [][]string
 	for _, j := range all {
 		var words []string
@@ -160,14 +158,14 @@ func showJobs(w io.Writer, all []jobs.Listed) {
 		}
 		next := "-"
 		if !j.Next.IsZero() {
-			next = jobs.Stamp(j.Next)
+			next = hosting.ScheduleTime(j.Next)
 		}
 		rows = append(rows, []string{j.App, j.Name, j.Schedule, j.Summary(), next, strings.Join(words, " ")})
 	}
 	command.PrintWideTable(w, []string{"app", "job", "schedule", "state", "next", "command"}, rows, "command", "next")
 }
 
-func showRuns(w io.Writer, all []jobs.Listed) {
+func showRuns(w io.Writer, all []hosting.ListedJob) {
 	var rows [][]string
 	for _, j := range all {
 		for _, r := range j.Past {
@@ -180,8 +178,8 @@ func showRuns(w io.Writer, all []jobs.Listed) {
 	}
 }
 
-func tookText(r *jobs.Run) string {
-	if r.Result == jobs.Missed || r.Result == jobs.Lost {
+func tookText(r *hosting.JobRun) string {
+	if r.Result == hosting.RunMissed || r.Result == hosting.RunLost {
 		return "-"
 	}
 	return human.About(r.Ended.Sub(r.Began))
@@ -197,16 +195,16 @@ func appJobRun(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			run, err := jobs.Ask(cmd.Context(), registry.Client{Call: o.client().Call}, id, func(news string) { fmt.Fprintln(os.Stderr, command.Clean(news)) })
+			run, err := hosting.AskForRun(cmd.Context(), registry.Client{Call: o.client().Call}, id, func(news string) { fmt.Fprintln(os.Stderr, command.Clean(news)) })
 			switch {
 			case err != nil:
 				return err
 			case o.json:
 				err = command.PrintJSON(os.Stdout, run)
-			case run.Result == jobs.OK:
+			case run.Result == hosting.RunOK:
 				fmt.Printf("The %s has run well, in %s. Its output: honeyant app logs %s\n", id.Words(), tookText(&run), id.App)
 			}
-			if run.Result != jobs.OK {
+			if run.Result != hosting.RunOK {
 				return fmt.Errorf("the %s has not run well. %s Its output: honeyant app logs %s", id.Words(), command.Clean(run.Why.Text), id.App)
 			}
 			return err
@@ -223,7 +221,7 @@ func appJobRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := jobs.Remove(cmd.Context(), registry.Client{Call: o.client().Call}, id); err != nil {
+			if err := hosting.RemoveJob(cmd.Context(), registry.Client{Call: o.client().Call}, id); err != nil {
 				return err
 			}
 			return o.done("The " + id.Words() + " is removed.")
@@ -234,8 +232,8 @@ func appJobRemove(o *options) *cobra.Command {
 // newRunJob returns the process that carries out one run.
 func newRunJob(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: cron.Argument + " NODE MACHINE MOUNT NAME JOB", Short: "Claim and run a job that is due; the daemon starts this", Args: cobra.ExactArgs(5), Hidden: true,
-		Example: "  honeyant " + cron.Argument + " n1 web /srv/colony shop report",
+		Use: agent.JobArgument + " NODE MACHINE MOUNT NAME JOB", Short: "Claim and run a job that is due; the daemon starts this", Args: cobra.ExactArgs(5), Hidden: true,
+		Example: "  honeyant " + agent.JobArgument + " n1 web /srv/colony shop report",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			self, unknown := honeyant.ParseNodeID(args[0])
 			id, bad := jobID(args[3:])
@@ -245,7 +243,7 @@ func newRunJob(o *options) *cobra.Command {
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a log that has gone is no reason to stop
 			stderr := logqueue.New(os.Stderr)
 			defer stderr.Flush()
-			m := cron.Machine{Colony: registry.Client{Call: o.client().Call}, NodeDir: o.dir, Self: self, Name: args[1], Mount: args[2]}
+			m := agent.JobMachine{Colony: registry.Client{Call: o.client().Call}, NodeDir: o.dir, Self: self, Name: args[1], Mount: args[2]}
 			return m.Run(cmd.Context(), id, func(text string) { fmt.Fprintln(stderr, command.Clean("honeyant: "+id.Words()+": "+text)) })
 		},
 	}

@@ -17,26 +17,24 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
-	"github.com/honeyant/honeyant/internal/records/jobs"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 // listedApp is an application in the output of `app ls`.
 type listedApp struct {
-	Name      string          `json:"name"`
-	Directory string          `json:"directory"`
-	Kind      apps.Kind       `json:"kind,omitempty"`
-	State     string          `json:"state"`
-	Release   int             `json:"release,omitempty"` // the live one
-	Sites     []string        `json:"sites"`
-	Machines  []string        `json:"machines"` // that of its service, or else its gateways
-	Database  string          `json:"database,omitempty"`
-	Releases  []listedRelease `json:"releases"` // the newest first
-	Jobs      []jobs.Listed   `json:"jobs,omitempty"`
+	Name      string              `json:"name"`
+	Directory string              `json:"directory"`
+	Kind      hosting.AppKind     `json:"kind,omitempty"`
+	State     string              `json:"state"`
+	Release   int                 `json:"release,omitempty"` // the live one
+	Sites     []string            `json:"sites"`
+	Machines  []string            `json:"machines"` // that of its service, or else its gateways
+	Database  string              `json:"database,omitempty"`
+	Releases  []listedRelease     `json:"releases"` // the newest first
+	Jobs      []hosting.ListedJob `json:"jobs,omitempty"`
 
 	Verdict *availability.Verdict `json:"verdict,omitempty"` // of one that is live
 }
@@ -81,7 +79,7 @@ func appList(o *options) *cobra.Command {
 }
 
 func appNames(ctx context.Context, o *options) (names []string) {
-	all, _ := registry.ListJSON[apps.App](ctx, registry.Client{Call: o.client().Call}, registry.Apps) // then there is nothing to offer
+	all, _ := registry.ListJSON[hosting.App](ctx, registry.Client{Call: o.client().Call}, registry.Apps) // then there is nothing to offer
 	for _, a := range all {
 		names = append(names, a.Name)
 	}
@@ -91,10 +89,10 @@ func appNames(ctx context.Context, o *options) (names []string) {
 // listApps returns all, or the one with a name. It also returns the services of no application.
 func listApps(ctx context.Context, call daemonCall, name string) (all []listedApp, plain []listedService, _ error) {
 	colony := registry.Client{Call: call}
-	known, err := registry.ListJSON[apps.App](ctx, colony, registry.Apps)
+	known, err := registry.ListJSON[hosting.App](ctx, colony, registry.Apps)
 	if name != "" {
-		known = []apps.App{{}}
-		known[0], err = apps.Load(ctx, colony, name)
+		known = []hosting.App{{}}
+		known[0], err = hosting.LoadApp(ctx, colony, name)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -110,12 +108,12 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 	v.askVerdicts(ctx, call)
 	all = []listedApp{}
 	for _, a := range known {
-		releases, err := registry.ListJSON[apps.Release](ctx, colony, apps.ReleasePrefix(a.Name))
+		releases, err := registry.ListJSON[hosting.ReleaseRecord](ctx, colony, hosting.ReleasePrefix(a.Name))
 		if err != nil {
 			return nil, nil, err
 		}
 		l := describeApp(a, releases, sites, v)
-		l.Jobs, err = jobs.List(ctx, colony, a.Name)
+		l.Jobs, err = hosting.ListJobs(ctx, colony, a.Name)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -124,7 +122,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 	return all, slices.DeleteFunc(v.all(), func(s listedService) bool { return name != "" || s.def != nil && s.def.Release.App != "" }), nil
 }
 
-func describeApp(a apps.App, releases []apps.Release, sites []storedSite, v *serviceSurvey) listedApp {
+func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []storedSite, v *serviceSurvey) listedApp {
 	dir := hosting.AppDir(a.Name)
 	l := listedApp{Name: a.Name, Directory: v.mount + dir, State: stateStopped, Sites: []string{}, Machines: []string{}, Releases: []listedRelease{}}
 	if a.Database != nil {

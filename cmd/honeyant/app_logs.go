@@ -19,9 +19,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/remote"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/remote"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -85,7 +84,7 @@ func printLogLine(line remote.Line, asJSON bool) {
 func findTarget(ctx context.Context, colony registry.Client, typed string) (remote.Target, error) {
 	var unknown error
 	if hosting.IsAppName(typed) {
-		_, unknown = apps.Load(ctx, colony, typed)
+		_, unknown = hosting.LoadApp(ctx, colony, typed)
 		if !errors.Is(unknown, honeyant.NotExist) {
 			return remote.Target{App: typed}, unknown
 		}
@@ -99,7 +98,7 @@ func findTarget(ctx context.Context, colony registry.Client, typed string) (remo
 		return remote.Target{}, unknown
 	}
 	if name, within := strings.CutPrefix(at.path, hosting.AppsDir+"/"); within && err == nil {
-		if _, err := apps.Load(ctx, colony, name); err == nil {
+		if _, err := hosting.LoadApp(ctx, colony, name); err == nil {
 			return remote.Target{App: name}, nil
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 )
 
 func changeClient(call daemonCall, mount string) *changes.Client {

@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/commands"
 	"github.com/honeyant/honeyant/test/browser"

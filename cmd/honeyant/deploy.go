@@ -17,9 +17,8 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/cmd/internal/siteflags"
-	"github.com/honeyant/honeyant/internal/deploy/parcel"
-	"github.com/honeyant/honeyant/internal/host/manifest"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 )
 
 const (
@@ -29,7 +28,7 @@ const (
 )
 
 type deployFlags struct {
-	parcel.Request
+	source.Request
 	trial  time.Duration
 	dotEnv bool
 }
@@ -96,9 +95,9 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		return fmt.Errorf("--port %d: want 1 to %d", d.Port, hosting.MaxServicePort)
 	case given("db") && d.Database != "postgres" && d.Database != "mariadb":
 		return fmt.Errorf("--db %q: write postgres or mariadb", d.Database)
-	case given("changed") && d.Changed != parcel.Keep && d.Changed != parcel.Replace:
+	case given("changed") && d.Changed != source.Keep && d.Changed != source.Replace:
 		return fmt.Errorf("--changed %q: write keep or replace", d.Changed)
-	case given("private") && d.Private != parcel.Hide && d.Private != parcel.Publish:
+	case given("private") && d.Private != source.Hide && d.Private != source.Publish:
 		return fmt.Errorf("--private %q: write hide or publish", d.Private)
 	case given("redirect"):
 		return errors.New("a redirect is a site of its own: honeyant site add www.example.org --redirect example.org")
@@ -128,7 +127,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		}
 	}
 	if given("env-file") {
-		d.Env, err = parcel.ReadEnv(d.EnvFile)
+		d.Env, err = source.ReadEnv(d.EnvFile)
 	}
 	return err
 }
@@ -165,17 +164,17 @@ func anchored(dir, line string) string {
 
 // tellOfLeftOut names what a person would not expect. The receiver tells of the .env.
 func (d *deployFlags) tellOfLeftOut(left []string) {
-	flags, _ := manifest.ParsePatterns(".", d.Exclude...) // Pack has checked them
-	expected := slices.Concat(manifest.Leftovers, d.Checkout.Excluded, flags)
+	flags, _ := source.ParsePatterns(".", d.Exclude...) // Pack has checked them
+	expected := slices.Concat(source.Leftovers, d.Checkout.Excluded, flags)
 	for _, p := range flags {
-		matches := func(name string) bool { return manifest.Patterns{p}.Match(name, true) }
+		matches := func(name string) bool { return source.Patterns{p}.Match(name, true) }
 		if !strings.HasPrefix(p, "!") && !slices.ContainsFunc(left, matches) {
 			printWarning("Nothing in the directory matches --exclude " + strings.TrimPrefix(p, "**/") + ".")
 		}
 	}
 	for _, name := range left {
-		isExpected := path.Base(name) == ".git" || name == manifest.EnvFile && d.Checkout.HasDotEnv || expected.Match(name, true)
-		if !isExpected || d.DryRun && name != manifest.EnvFile {
+		isExpected := path.Base(name) == ".git" || name == source.EnvFile && d.Checkout.HasDotEnv || expected.Match(name, true)
+		if !isExpected || d.DryRun && name != source.EnvFile {
 			command.PrintText(os.Stderr, "", "Left out: "+name)
 		}
 	}

@@ -19,14 +19,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/daemon/remote"
-	"github.com/honeyant/honeyant/internal/deploy/appdb"
-	"github.com/honeyant/honeyant/internal/deploy/recipe"
-	"github.com/honeyant/honeyant/internal/deploy/rollout"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/database"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/remote"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/snapshot"
@@ -38,19 +36,19 @@ const (
 	serverDeadline = 3 * time.Minute
 )
 
-// databaseLink is what appdb needs of this machine.
+// databaseLink is what package database needs of this machine.
 type databaseLink struct {
 	o     *options
 	mount string
 }
 
-func (l databaseLink) client() *appdb.Client {
-	return &appdb.Client{Registry: registry.Client{Call: changes.Patient(l.o.client().Call)}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Copy: l.copy,
+func (l databaseLink) client() *database.Client {
+	return &database.Client{Registry: registry.Client{Call: changes.Patient(l.o.client().Call)}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Copy: l.copy,
 		Say: func(text string) { command.PrintText(os.Stderr, "", text) }}
 }
 
 // Prepare is for rollout.Databases.
-func (l databaseLink) Prepare(ctx context.Context, db *apps.Database, snapshot string) (finish func(context.Context) error, _ error) {
+func (l databaseLink) Prepare(ctx context.Context, db *hosting.AppDatabase, snapshot string) (finish func(context.Context) error, _ error) {
 	r, err := l.client().Prepare(ctx, db, snapshot)
 	if err != nil {
 		return nil, err
@@ -59,12 +57,12 @@ func (l databaseLink) Prepare(ctx context.Context, db *apps.Database, snapshot s
 }
 
 // Discard is for rollout.Databases.
-func (l databaseLink) Discard(ctx context.Context, db *apps.Database) error {
+func (l databaseLink) Discard(ctx context.Context, db *hosting.AppDatabase) error {
 	return l.client().Discard(ctx, db)
 }
 
 // addServer does what `service add DIR --recipe` does.
-func (l databaseLink) addServer(ctx context.Context, r *recipe.Recipe, path string) error {
+func (l databaseLink) addServer(ctx context.Context, r *database.Recipe, path string) error {
 	a := serviceAddition{call: l.o.client().Call, recipe: r, trial: changes.ServiceTrial, inPassing: true,
 		def: hosting.Service{Command: []string{}, Recipe: r.Name, StopSignal: r.StopSignal, StopTimeout: recipeStopTimeout, Timeout: failover.DefaultTimeout}}
 	return a.run(ctx, l.o, l.mount+path)
@@ -72,7 +70,7 @@ func (l databaseLink) addServer(ctx context.Context, r *recipe.Recipe, path stri
 
 // await says at once what the machines lack, so that a person can mend it meanwhile.
 func (l databaseLink) await(ctx context.Context, server hosting.Service) error {
-	r, err := recipe.Named(server.Recipe)
+	r, err := database.RecipeNamed(server.Recipe)
 	if err != nil || reachService(server.LocalAddress(), r) {
 		return err
 	}
@@ -98,7 +96,7 @@ func (l databaseLink) copy(ctx context.Context, name, from, to string) error {
 	return rollout.RestoreSnapshot(ctx, changes.Patient(l.o.client().Call), w)
 }
 
-func (l databaseLink) send(ctx context.Context, server hosting.Service, r appdb.Request) error {
+func (l databaseLink) send(ctx context.Context, server hosting.Service, r database.Request) error {
 	if err := l.await(ctx, server); err != nil {
 		return err
 	}
@@ -123,13 +121,13 @@ func newDatabaseStep() *cobra.Command {
 		Use: databaseCommand, Short: "Work on an application's database; honeyant deploy starts this", Args: cobra.NoArgs, Hidden: true,
 		Example: "  honeyant " + databaseCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var r appdb.Request
+			var r database.Request
 			if json.NewDecoder(cmd.InOrStdin()).Decode(&r) != nil {
 				return command.Usagef("only honeyant deploy starts this")
 			}
 			dir, err := os.Getwd()
 			if err == nil {
-				err = appdb.Serve(cmd.Context(), dir, r)
+				err = database.Serve(cmd.Context(), dir, r)
 			}
 			if err != nil {
 				fmt.Fprintln(os.Stderr, err) // the caller cleans it, and says where it is from

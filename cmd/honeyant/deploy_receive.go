@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/deploy/parcel"
-	"github.com/honeyant/honeyant/internal/deploy/rollout"
-	"github.com/honeyant/honeyant/internal/records/apps"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
@@ -28,7 +28,7 @@ func newReceive(o *options) *cobra.Command {
 		Example: "  honeyant " + receiveCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-			in, err := parcel.Receive(os.Stdin, os.Stdout)
+			in, err := source.Receive(os.Stdin, os.Stdout)
 			if err != nil {
 				return err
 			}
@@ -58,7 +58,7 @@ func openColony(ctx context.Context, o *options) (*rollout.Colony, error) {
 	return c, checkLevel(c.Level, feature.Apps, "applications")
 }
 
-func receiveRelease(ctx context.Context, o *options, in *parcel.Receiver) error {
+func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error {
 	r := &in.Request
 	colony, err := openColony(ctx, o)
 	if err != nil {
@@ -96,7 +96,7 @@ func receiveRelease(ctx context.Context, o *options, in *parcel.Receiver) error 
 	return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Try(ctx, next, how) })
 }
 
-func previewRelease(o *options, a *rollout.Application, next *apps.Release, r *parcel.Request) error {
+func previewRelease(o *options, a *rollout.Application, next *hosting.ReleaseRecord, r *source.Request) error {
 	if err := a.Preview(next, r); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func showNotices(a *rollout.Application) {
 	}
 }
 
-func warnOfRelease(a *rollout.Application, next *apps.Release) {
+func warnOfRelease(a *rollout.Application, next *hosting.ReleaseRecord) {
 	showNotices(a)
 	if a.Current != nil {
 		for _, flag := range a.Current.Spec.Options.Lost(next.Spec.Options) {

@@ -16,13 +16,12 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/remote"
-	"github.com/honeyant/honeyant/internal/deploy/rollout"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/remote"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -176,7 +175,7 @@ func (r *releaseReport) hasNewSite(a *rollout.Application) bool {
 }
 
 // tellOfFiles says which files visitors get against a person's likely wish, and which they do not.
-func (r *releaseReport) tellOfFiles(ctx context.Context, a *rollout.Application, live *apps.Release) {
+func (r *releaseReport) tellOfFiles(ctx context.Context, a *rollout.Application, live *hosting.ReleaseRecord) {
 	if len(r.Sites) == 0 {
 		return
 	}
@@ -195,7 +194,7 @@ func (r *releaseReport) tellOfFiles(ctx context.Context, a *rollout.Application,
 }
 
 // showKeptData names the ways to the data that a rollback has replaced.
-func showKeptData(w io.Writer, was *apps.Release, out rollout.Outcome) {
+func showKeptData(w io.Writer, was *hosting.ReleaseRecord, out rollout.Outcome) {
 	r := out.Release
 	if r.Restored && r != was {
 		command.Printf(w, "The data of just now are kept in the snapshot %s. To return to them: honeyant app rollback %s --before %d --data\n",
@@ -232,7 +231,7 @@ func showFailedRelease(ctx context.Context, o *options, a *rollout.Application, 
 }
 
 // showWayBack says that the earlier release runs only once it does.
-func showWayBack(ctx context.Context, a *rollout.Application, failed *apps.Release) {
+func showWayBack(ctx context.Context, a *rollout.Application, failed *hosting.ReleaseRecord) {
 	earlier := a.Live.Release.Number
 	if err := a.AwaitEarlier(ctx); err != nil {
 		command.Printf(os.Stderr, "\nIt was taken back, but release %d does not work yet:\n", earlier)
@@ -240,7 +239,7 @@ func showWayBack(ctx context.Context, a *rollout.Application, failed *apps.Relea
 	} else {
 		command.Printf(os.Stderr, "\nIt was taken back, and release %d is live again.\n", earlier)
 	}
-	if failed.Spec.Kind != apps.Static && failed.Number != earlier {
+	if failed.Spec.Kind != hosting.StaticApp && failed.Number != earlier {
 		command.Printf(os.Stderr, "All data stay. If it has spoilt them: honeyant app rollback %s --before %d --data\n", failed.App, failed.Number)
 	}
 }

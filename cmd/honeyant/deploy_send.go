@@ -18,12 +18,12 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/fleet"
-	"github.com/honeyant/honeyant/internal/deploy/parcel"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
 // sendParcel returns with the receiver's exit code.
-func sendParcel(cmd *cobra.Command, o *options, r *parcel.Request) error {
+func sendParcel(cmd *cobra.Command, o *options, r *source.Request) error {
 	theirInput, to, err := os.Pipe()
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func sendParcel(cmd *cobra.Command, o *options, r *parcel.Request) error {
 	defer from.Close()
 	sent := make(chan error, 1)
 	go func() {
-		s := parcel.Sender{Request: r, To: to, From: from, Output: os.Stdout, Progress: showSending()}
+		s := source.Sender{Request: r, To: to, From: from, Output: os.Stdout, Progress: showSending()}
 		sent <- s.Run()
 	}()
 	code, err := runReceiver(cmd, o, r, theirInput, theirOutput)
@@ -46,7 +46,7 @@ func sendParcel(cmd *cobra.Command, o *options, r *parcel.Request) error {
 		return errors.New("interrupted. If all files have arrived, the deploy may go on; see: honeyant app ls")
 	case err != nil:
 		return err
-	case errors.Is(unsent, parcel.ErrNoGreeting):
+	case errors.Is(unsent, source.ErrNoGreeting):
 		return fmt.Errorf("%w. If its honeyant is older than this one, run: honeyant upgrade", unsent)
 	case unsent != nil || code == 0:
 		return unsent
@@ -54,7 +54,7 @@ func sendParcel(cmd *cobra.Command, o *options, r *parcel.Request) error {
 	return command.Silent(code)
 }
 
-func runReceiver(cmd *cobra.Command, o *options, r *parcel.Request, in, out *os.File) (code int, _ error) {
+func runReceiver(cmd *cobra.Command, o *options, r *source.Request, in, out *os.File) (code int, _ error) {
 	args := []string{receiveCommand, fmt.Sprint("--json=", o.json)}
 	opts, local, err := findColony(cmd)
 	if err != nil {

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
 // The daemon installs the files of a static or PHP application in a child process.
-// Invariant: this command only calls package gates.
+// Invariant: this command only calls package agent.
 
 package main
 
@@ -10,16 +10,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/internal/daemon/gates"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 func newInstallRelease(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: gates.Argument, Short: "Give an application's directory the files of a release; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
-		Example: "  honeyant " + gates.Argument,
+		Use: agent.InstallArgument, Short: "Give an application's directory the files of a release; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
+		Example: "  honeyant " + agent.InstallArgument,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return gates.ServeInstall(cmd.Context(), registry.Client{Call: o.client().Call}, os.Stdin)
+			return agent.ServeInstall(cmd.Context(), registry.Client{Call: o.client().Call}, os.Stdin)
 		},
 	}
 }

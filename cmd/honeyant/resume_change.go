@@ -10,10 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/gates"
-	"github.com/honeyant/honeyant/internal/daemon/walls"
-	"github.com/honeyant/honeyant/internal/deploy/rollout"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 )
 
 func newResumeChange(o *options) *cobra.Command {
@@ -21,10 +20,10 @@ func newResumeChange(o *options) *cobra.Command {
 		Use: changes.Argument, Short: "Take the steps that are left of a change; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
 		Example: "  honeyant " + changes.Argument,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return gates.ServeChild(os.Stdin, func(mount, dir string) error {
+			return agent.ServeChild(os.Stdin, func(mount, dir string) error {
 				scripts := map[string]changes.Script{
 					rollout.RestoreKind: rollout.RestoreScript(databaseLink{o, mount}),
-					walls.EncloseKind:   encloseScript,
+					changes.EncloseKind: encloseScript,
 				}
 				return changeClient(o.client().Call, mount).Resume(cmd.Context(), dir, scripts)
 			})

@@ -20,13 +20,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/deploy/candidate"
-	"github.com/honeyant/honeyant/internal/deploy/localdata"
-	"github.com/honeyant/honeyant/internal/host/compose"
-	"github.com/honeyant/honeyant/internal/host/killer"
 	"github.com/honeyant/honeyant/internal/host/memcap"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 	"github.com/honeyant/honeyant/internal/util/logqueue"
 )
 
@@ -41,7 +39,7 @@ type runFlags struct {
 	// Only such a one has a definition, and the machine's latest report on it.
 	def      *hosting.Service
 	latest   func() hosting.ServiceReport
-	data     *localdata.Keeper
+	data     *standby.DataWatch
 	replaced func() bool // see failover.Runner
 }
 
@@ -87,7 +85,7 @@ func newRun(o *options) *cobra.Command {
 }
 
 // check finds mistakes now, and not when a machine that has stood by for months is needed.
-func (f *runFlags) check(args []string) (s killer.Spec, err error) {
+func (f *runFlags) check(args []string) (s failover.GuardSpec, err error) {
 	stop := unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(f.stopSignal), "SIG"))
 	switch {
 	case f.one == "" || len(args) == 0:
@@ -104,7 +102,7 @@ func (f *runFlags) check(args []string) (s killer.Spec, err error) {
 	if err := checkNoShellLine(".", args); err != nil {
 		return s, err
 	}
-	s = killer.Spec{Args: args, Up: f.up, Down: f.down, StopSignal: stop, StopTimeout: f.stopTimeout, Patient: f.patient}
+	s = failover.GuardSpec{Args: args, Up: f.up, Down: f.down, StopSignal: stop, StopTimeout: f.stopTimeout, Patient: f.patient}
 	if s.Path, err = exec.LookPath(args[0]); err != nil {
 		return s, command.Usagef("cannot run %q: %w. Install it on this machine, or give its full path", args[0], errors.Unwrap(err))
 	}
@@ -116,9 +114,9 @@ func (f *runFlags) check(args []string) (s killer.Spec, err error) {
 	return s, nil
 }
 
-func (f *runFlags) run(ctx context.Context, o *options, spec killer.Spec) (code int, err error) {
+func (f *runFlags) run(ctx context.Context, o *options, spec failover.GuardSpec) (code int, err error) {
 	signals := make(chan os.Signal, 16)
-	signal.Notify(signals, killer.Signals...)
+	signal.Notify(signals, failover.PassedSignals...)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a log that has gone is no reason to move
 	defer signal.Stop(signals)
 	dir, err := f.directory()
@@ -141,7 +139,7 @@ func (f *runFlags) run(ctx context.Context, o *options, spec killer.Spec) (code 
 		say(place.Warning)
 		place.Warning = "" // the place is part of each report
 	}
-	lock, err := killer.TakeLock(ctx, filepath.Join(o.dir, "run", fmt.Sprintf("%d.lock", place.Dir)), func() {
+	lock, err := failover.TakeLock(ctx, filepath.Join(o.dir, "run", fmt.Sprintf("%d.lock", place.Dir)), func() {
 		say("waiting for another honeyant run on this machine, or for the processes that it has left")
 	})
 	if err == nil {
@@ -159,13 +157,13 @@ func (f *runFlags) run(ctx context.Context, o *options, spec killer.Spec) (code 
 		return 0, err
 	}
 	if lock.Unclean {
-		killer.Down(spec)
+		failover.RunDown(spec)
 	}
 	colony := failover.Client{Call: daemon.Call, Place: place, Timeout: f.timeout, Forward: f.stored}
 	if f.port != 0 {
 		colony.Health = &failover.Health{Port: f.port, Check: new(failover.PortCheck).Check}
 	}
-	machine := &candidate.Candidate{Dir: dir, Latest: f.latest, Containers: spec.Containers.Processes}
+	machine := &standby.Candidate{Dir: dir, Latest: f.latest, Containers: spec.Containers.Processes}
 	f.standFor(ctx, &colony, machine)
 	r := failover.Runner{Colony: colony, Timeout: f.timeout, StopSignal: spec.StopSignal, StopTimeout: spec.StopTimeout, Signals: signals, Say: say, Health: colony.Health,
 		Processes: machine.Processes, Replaced: f.replaced,
@@ -177,7 +175,7 @@ func (f *runFlags) run(ctx context.Context, o *options, spec killer.Spec) (code 
 			if f.stored {
 				return f.data.Start(f.latest().Version, spec, lock, d)
 			}
-			return killer.Start(spec, lock, d)
+			return failover.StartGuard(spec, lock, d)
 		}}
 	return r.Run(context.WithoutCancel(ctx))
 }
@@ -207,11 +205,11 @@ func serviceDirectory(path string) (string, error) {
 // newGuard returns the process between honeyant run and its command.
 func newGuard() *cobra.Command {
 	return &cobra.Command{
-		Use: killer.Argument, Short: "kill a command when its runner dies; honeyant run starts this", Args: cobra.NoArgs, Hidden: true,
-		Example: "  honeyant " + killer.Argument,
+		Use: failover.GuardArgument, Short: "kill a command when its runner dies; honeyant run starts this", Args: cobra.NoArgs, Hidden: true,
+		Example: "  honeyant " + failover.GuardArgument,
 		RunE: func(*cobra.Command, []string) error {
 			go stayInMemory()
-			return killer.Main()
+			return failover.GuardMain()
 		},
 	}
 }

@@ -10,20 +10,20 @@ package main
 import (
 	"context"
 
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/deploy/candidate"
-	"github.com/honeyant/honeyant/internal/deploy/recipe"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/database"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 )
 
 // standFor lets the board place a stored service on this machine.
-func (f *runFlags) standFor(ctx context.Context, colony *failover.Client, c *candidate.Candidate) {
+func (f *runFlags) standFor(ctx context.Context, colony *failover.Client, c *standby.Candidate) {
 	if f.latest == nil {
 		return
 	}
-	if r, err := recipe.Named(f.def.Recipe); err == nil && colony.Health != nil {
+	if r, err := database.RecipeNamed(f.def.Recipe); err == nil && colony.Health != nil {
 		colony.Health.Greets = func() bool { return r.Answers(failover.Address(f.port)) }
-		c.Settings = func(ctx context.Context) *hosting.Problem { return recipe.CheckSettings(ctx, c.Dir, f.def) }
+		c.Settings = func(ctx context.Context) *hosting.Problem { return database.CheckSettings(ctx, c.Dir, f.def) }
 	}
 	c.Note = f.data.StartNote(*f.def)
 	c.SharedNote = func(ctx context.Context) string { return f.data.SharedNote(ctx, *f.def) }

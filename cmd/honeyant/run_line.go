@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 var assignment = regexp.MustCompile(`^[A-Za-z_]\w*=`)

@@ -19,11 +19,11 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/deploy/recipe"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/database"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -39,7 +39,7 @@ type serviceAddition struct {
 	ownUser   bool
 	inPassing bool // for another command, whose output it must leave alone
 
-	recipe   *recipe.Recipe // or nil
+	recipe   *database.Recipe // or nil
 	password string
 	adopted  bool // the directory had a database, and now gets another password
 
@@ -72,7 +72,7 @@ func serviceAdd(o *options) *cobra.Command {
 		},
 	}
 	f, s := c.Flags(), &a.def
-	f.StringVar(&s.Recipe, "recipe", "", "run a database: "+strings.Join(recipe.Names(), ", "))
+	f.StringVar(&s.Recipe, "recipe", "", "run a database: "+strings.Join(database.RecipeNames(), ", "))
 	f.StringVar(&a.password, "password", "", "the recipe's password, or - to read it from standard input (default: the one that it had, or a random one)")
 	f.IntVar(&s.Port, "port", 0, "port on which it listens at 127.0.0.1 (default: none, or the recipe's)")
 	f.StringVar(&s.User, "user", "", "run it as USER or USER:GROUP, by name or number (default: root, or the recipe's)")
@@ -83,7 +83,7 @@ func serviceAdd(o *options) *cobra.Command {
 	command.DurationVar(f, &s.StopTimeout, "stop-timeout", failover.DefaultStopTimeout, "time that it gets to stop before it is killed; 5m for a recipe")
 	command.DurationVar(f, &s.Timeout, "timeout", failover.DefaultTimeout, "silence after which another machine takes over; honeyant patience may raise it")
 	trialFlag(f, &a.trial, changes.ServiceTrial)
-	_ = c.RegisterFlagCompletionFunc("recipe", cobra.FixedCompletions(recipe.Names(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+	_ = c.RegisterFlagCompletionFunc("recipe", cobra.FixedCompletions(database.RecipeNames(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	return c
 }
 
@@ -96,7 +96,7 @@ func (a *serviceAddition) read(cmd *cobra.Command, args []string) (err error) {
 	case len(args) > 1 && cmd.ArgsLenAtDash() != 1:
 		return command.Usagef("name one directory, and put -- before the command: honeyant service add DIR --port N -- COMMAND")
 	case (len(args) > 1) == given("recipe"):
-		return command.Usagef("give either --recipe (%s) or a command after --", strings.Join(recipe.Names(), ", "))
+		return command.Usagef("give either --recipe (%s) or a command after --", strings.Join(database.RecipeNames(), ", "))
 	case given("port") && (s.Port < 1 || s.Port > hosting.MaxServicePort):
 		return command.Usagef("--port %d: want 1 to %d, since applications connect to that port plus 10000", s.Port, hosting.MaxServicePort)
 	case given("password") && !given("recipe"):
@@ -121,7 +121,7 @@ func (a *serviceAddition) read(cmd *cobra.Command, args []string) (err error) {
 }
 
 func (a *serviceAddition) readRecipe(given func(flag string) bool) (err error) {
-	a.recipe, err = recipe.Named(a.def.Recipe)
+	a.recipe, err = database.RecipeNamed(a.def.Recipe)
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (a *serviceAddition) readRecipe(given func(flag string) bool) (err error) {
 	if err != nil {
 		return err
 	}
-	return recipe.CheckPassword(a.password)
+	return database.CheckPassword(a.password)
 }
 
 func (a *serviceAddition) run(ctx context.Context, o *options, typed string) (err error) {
@@ -224,7 +224,7 @@ func (a *serviceAddition) fit(ctx context.Context, colony *serviceSurvey) (err e
 func (a *serviceAddition) storePassword(ctx context.Context) error {
 	typed := a.password
 	return a.registry().Update(ctx, hosting.PasswordKey(a.def.Path), func(old []byte) ([]byte, error) {
-		var known recipe.Passwords
+		var known database.Passwords
 		if len(old) > 0 {
 			if err := json.Unmarshal(old, &known); err != nil {
 				return nil, err

@@ -17,11 +17,11 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/deploy/recipe"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/database"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 )
@@ -41,13 +41,13 @@ func newServiceRig(t *testing.T) *serviceRig {
 	mount, _ := filepath.EvalSymlinks(t.TempDir())
 	r := &serviceRig{t: t, mount: mount, colony: registrytest.New()}
 	before := reachService
-	reachService = func(string, *recipe.Recipe) bool { return true }
+	reachService = func(string, *database.Recipe) bool { return true }
 	t.Cleanup(func() { reachService = before })
 	answer := func(v func() any) func(context.Context, json.RawMessage) (any, error) {
 		return func(context.Context, json.RawMessage) (any, error) { return v(), nil }
 	}
 	dir := alone(t)
-	leader := changes.NewKeeper(changes.Options{Call: admin.NewClient(dir).Call, Journal: registrytest.New(), Log: slog.New(slog.DiscardHandler)})
+	leader := changes.NewCoordinator(changes.Options{Call: admin.NewClient(dir).Call, Journal: registrytest.New(), Log: slog.New(slog.DiscardHandler)})
 	methods := leader.Methods()
 	maps.Copy(methods, admin.Methods{
 		"service.list":     answer(func() any { return r.leadersBoard() }),
@@ -216,7 +216,7 @@ func TestServiceListWaitsForNoMachineWithoutDefinitions(t *testing.T) {
 func TestServiceAddSaysThatNobodyCanConnect(t *testing.T) {
 	before := reachService
 	defer func() { reachService = before }()
-	reachService = func(string, *recipe.Recipe) bool { return false }
+	reachService = func(string, *database.Recipe) bool { return false }
 	synctest.Test(t, func(t *testing.T) {
 		a := serviceAddition{call: func(_ context.Context, _ string, _, result any) error {
 			if machines, ok := result.(*[]hosting.Machine); ok {

@@ -18,10 +18,10 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/deploy/recipe"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/database"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -136,7 +136,7 @@ func (a *serviceAddition) awaitStandbys(ctx context.Context, s *listedService, v
 }
 
 // reachService tries the way of an application.
-var reachService = func(address string, r *recipe.Recipe) bool {
+var reachService = func(address string, r *database.Recipe) bool {
 	if r != nil {
 		return r.Answers(address)
 	}

@@ -19,8 +19,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/deploy/localdata"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -71,7 +71,7 @@ func serviceData(o *options) *cobra.Command {
 	return c
 }
 
-func (o *options) serviceWithData(ctx context.Context, typed string) (*localdata.Service, error) {
+func (o *options) serviceWithData(ctx context.Context, typed string) (*standby.Service, error) {
 	call := o.client().Call
 	at, err := placeService(ctx, call, typed)
 	if err == nil && at.mount == "" {
@@ -93,7 +93,7 @@ func (o *options) serviceWithData(ctx context.Context, typed string) (*localdata
 	}
 	var def hosting.Service
 	err = json.Unmarshal(e.Value, &def)
-	return &localdata.Service{Call: call, Path: at.path, Dir: at.local(), NodeDir: nodeDir, Command: def.Command,
+	return &standby.Service{Call: call, Path: at.path, Dir: at.local(), NodeDir: nodeDir, Command: def.Command,
 		Say: func(text string) { command.PrintText(os.Stderr, "", text) }}, err
 }
 
@@ -106,7 +106,7 @@ type dataRow struct {
 }
 
 // showServiceData leaves the machines' words out if they cannot know of a change yet.
-func (o *options) showServiceData(ctx context.Context, s *localdata.Service, withProblems bool) error {
+func (o *options) showServiceData(ctx context.Context, s *standby.Service, withProblems bool) error {
 	r, err := s.Load(ctx)
 	if err != nil {
 		return err
@@ -156,10 +156,10 @@ func (o *options) showServiceData(ctx context.Context, s *localdata.Service, wit
 // newStartService returns the first step of a service's command.
 func newStartService() *cobra.Command {
 	return &cobra.Command{
-		Use: localdata.Argument, Short: "Lead a service to its data and start it; honeyant service run starts this", Args: cobra.NoArgs, Hidden: true,
-		Example: "  honeyant " + localdata.Argument,
+		Use: standby.LaunchArgument, Short: "Lead a service to its data and start it; honeyant service run starts this", Args: cobra.NoArgs, Hidden: true,
+		Example: "  honeyant " + standby.LaunchArgument,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return localdata.Launch(cmd.Context(), func(text string) { fmt.Fprintln(os.Stderr, command.Clean("honeyant: "+text)) })
+			return standby.Launch(cmd.Context(), func(text string) { fmt.Fprintln(os.Stderr, command.Clean("honeyant: "+text)) })
 		},
 	}
 }

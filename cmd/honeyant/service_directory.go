@@ -17,9 +17,8 @@ import (
 	"unicode"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/deploy/standby"
-	"github.com/honeyant/honeyant/internal/host/ownuser"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 )
 
 func (a *serviceAddition) makeDirectory() error {
@@ -119,8 +118,8 @@ func (a *serviceAddition) chooseUser(owner uint32, empty bool) {
 		s.UID = owner
 		if u, err := user.LookupId(fmt.Sprint(owner)); err == nil {
 			s.User = u.Username
-		} else if ownuser.Valid(owner) {
-			s.User = ownuser.Name(owner)
+		} else if hosting.IsOwnUser(owner) {
+			s.User = hosting.OwnUserName(owner)
 		}
 	}
 	s.GID = s.UID

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 )
 
 func TestServiceThatKeepsExitingIsNotRehearsed(t *testing.T) {

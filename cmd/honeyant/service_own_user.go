@@ -16,13 +16,10 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/walls"
-	"github.com/honeyant/honeyant/internal/deploy/localdata"
-	"github.com/honeyant/honeyant/internal/deploy/standby"
-	"github.com/honeyant/honeyant/internal/host/compose"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/servicedata"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 )
 
 func (a *serviceAddition) takeOwnUser(ctx context.Context) error {
@@ -37,7 +34,7 @@ func (a *serviceAddition) takeOwnUser(ctx context.Context) error {
 	case !a.ownUser:
 		return nil
 	case a.recipe == nil && compose.Of(a.at.local(), a.def.Command).Docker:
-		return command.Usagef("Docker needs root, and its containers have their own users. Leave --own-user out, and close the directory with: %s", walls.CloseCommand)
+		return command.Usagef("Docker needs root, and its containers have their own users. Leave --own-user out, and close the directory with: %s", changes.CloseWallsCommand)
 	case old.Recipe != "":
 		return errDatabaseHasUser
 	case a.old.Version != 0:
@@ -60,11 +57,11 @@ var inHome = regexp.MustCompile(`^(?:/root|/home/[^/]+)/(.+)`)
 
 // checkFormerHome keeps a program from starting empty, since an own user has another $HOME.
 func (a *serviceAddition) checkFormerHome(ctx context.Context) error {
-	r, err := servicedata.Load(ctx, a.registry(), a.at.path)
+	r, err := hosting.LoadData(ctx, a.registry(), a.at.path)
 	if err != nil {
 		return err
 	}
-	data := localdata.Service{Dir: a.at.local()}
+	data := standby.Service{Dir: a.at.local()}
 	places := map[string]string{}
 	for _, key := range r.Moved {
 		places[key] = data.Place(key)
@@ -110,7 +107,7 @@ func (a *serviceAddition) giveDirectory(ctx context.Context) error {
 }
 
 func (a *serviceAddition) chooseOwnID(ctx context.Context, top *os.File) (uint32, error) {
-	w, all, err := wallAround(ctx, a.call, a.at.path, walls.Query{Mount: a.at.mount, Services: []hosting.Service{a.def}})
+	w, all, err := wallAround(ctx, a.call, a.at.path, changes.WallQuery{Mount: a.at.mount, Services: []hosting.Service{a.def}})
 	if err != nil {
 		return 0, err
 	}

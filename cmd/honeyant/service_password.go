@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/deploy/recipe"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/database"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -34,7 +34,7 @@ func servicePassword(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var known recipe.Passwords
+			var known database.Passwords
 			if json.Unmarshal(stored.Value, &known) != nil {
 				return command.Usagef("%s has no password, since no recipe has made it; see: honeyant service ls", at.local())
 			}

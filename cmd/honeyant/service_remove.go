@@ -20,10 +20,10 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/deploy/localdata"
-	"github.com/honeyant/honeyant/internal/deploy/recipe"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/database"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
@@ -65,7 +65,7 @@ func removeService(ctx context.Context, call daemonCall, typed, app string) (str
 		return "", err
 	}
 	again := "To add it again: " + command.Clean(addLine(at.local(), &def))
-	data := localdata.Service{Call: call, Path: at.path}
+	data := standby.Service{Call: call, Path: at.path}
 	local, err := data.Retire(ctx)
 	if err != nil {
 		return "", fmt.Errorf("the service is removed, but its local data cannot be listed: %w\n%s", err, again)
@@ -116,7 +116,7 @@ var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 // addLine returns the command that makes a definition.
 func addLine(dir string, s *hosting.Service) string {
 	usual := hosting.Service{StopSignal: "TERM", StopTimeout: failover.DefaultStopTimeout, Timeout: failover.DefaultTimeout}
-	if r, err := recipe.Named(s.Recipe); err == nil {
+	if r, err := database.RecipeNamed(s.Recipe); err == nil {
 		usual.Port, usual.User, usual.StopSignal, usual.StopTimeout = r.Port, r.User, r.StopSignal, recipeStopTimeout
 	}
 	flags := func(s *hosting.Service) [][2]string {

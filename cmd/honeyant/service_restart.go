@@ -17,11 +17,11 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/deploy/recipe"
-	"github.com/honeyant/honeyant/internal/deploy/rollout"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/database"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -74,7 +74,7 @@ func (o *options) checkRecipeSettings(ctx context.Context, at servicePlace, stor
 	if err != nil || !consent.Services || at.mount == "" {
 		return nil
 	}
-	p := recipe.CheckSettings(ctx, at.local(), &def)
+	p := database.CheckSettings(ctx, at.local(), &def)
 	if p == nil {
 		return nil
 	}

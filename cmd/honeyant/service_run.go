@@ -22,16 +22,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
-	"github.com/honeyant/honeyant/internal/daemon/forward"
-	"github.com/honeyant/honeyant/internal/deploy/candidate"
-	"github.com/honeyant/honeyant/internal/deploy/localdata"
-	"github.com/honeyant/honeyant/internal/deploy/recipe"
-	"github.com/honeyant/honeyant/internal/deploy/standby"
-	"github.com/honeyant/honeyant/internal/host/compose"
-	"github.com/honeyant/honeyant/internal/host/killer"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
+	"github.com/honeyant/honeyant/internal/hosting/database"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/forward"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/logqueue"
 )
@@ -74,13 +71,13 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 	}
 	standing, restart := context.WithCancel(ctx)
 	defer restart()
-	data := &localdata.Keeper{Service: localdata.Service{Call: daemon.Call, Say: say, Path: at.path, Dir: at.local(), NodeDir: nodeDir},
+	data := &standby.DataWatch{Service: standby.Service{Call: daemon.Call, Say: say, Path: at.path, Dir: at.local(), NodeDir: nodeDir},
 		Credential: credential, Restart: restart}
 	host := &standby.Host{NodeDir: o.dir, CheckSource: forward.CheckSource, Dir: at.local(), Data: data, Starter: []string{proc.Self.Program(), recipeCommand},
 		Mounts: func(ctx context.Context) ([]string, error) { return mountPoints(ctx, daemon.Call) },
 		Clear:  func(ctx context.Context, s *hosting.Service) { o.clearRemains(ctx, data, s) }}
 	defer host.Close()
-	var work candidate.Work
+	var work standby.Work
 	var latest atomic.Pointer[hosting.ServiceReport] // a report precedes the runner
 	s := standby.Standby{Registry: registry.Client{Call: daemon.Call}, Path: at.path, Machine: host, Describe: host.Describe, Say: say,
 		Report: func(ctx context.Context, r hosting.ServiceReport) error {
@@ -106,14 +103,14 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 }
 
 // clearRemains does what the runner does at its start. If that fails, the port stays a lack.
-func (o *options) clearRemains(ctx context.Context, data *localdata.Keeper, s *hosting.Service) {
+func (o *options) clearRemains(ctx context.Context, data *standby.DataWatch, s *hosting.Service) {
 	place, err := failover.Find(ctx, o.client(), data.Dir)
 	if err != nil {
 		return
 	}
 	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	lock, err := killer.TakeLock(ctx, filepath.Join(o.dir, "run", fmt.Sprintf("%d.lock", place.Dir)), giveUp)
+	lock, err := failover.TakeLock(ctx, filepath.Join(o.dir, "run", fmt.Sprintf("%d.lock", place.Dir)), giveUp)
 	if err != nil { // they belong to another runner
 		return
 	}
@@ -122,7 +119,7 @@ func (o *options) clearRemains(ctx context.Context, data *localdata.Keeper, s *h
 		_ = data.Mind(compose.Of(data.Dir, s.Command)).End()
 	}
 	if lock.Unclean {
-		killer.Down(killer.Spec{Down: s.Down})
+		failover.RunDown(failover.GuardSpec{Down: s.Down})
 	}
 }
 
@@ -136,7 +133,7 @@ func flagsOf(dir string, s *hosting.Service) runFlags {
 		port: s.Port, stored: true}
 }
 
-func (o *options) runStored(ctx context.Context, data *localdata.Keeper, s *hosting.Service, latest func() hosting.ServiceReport) error {
+func (o *options) runStored(ctx context.Context, data *standby.DataWatch, s *hosting.Service, latest func() hosting.ServiceReport) error {
 	dir := data.Dir
 	f, args := flagsOf(dir, s), s.Command
 	f.def, f.latest, f.data = s, latest, data
@@ -148,12 +145,12 @@ func (o *options) runStored(ctx context.Context, data *localdata.Keeper, s *host
 		}
 		args = []string{proc.Self.Program(), recipeCommand, s.Recipe, dir, strconv.Itoa(s.Port), sockets}
 	}
-	spec, err := f.check(standby.Absolute(dir, args))
+	spec, err := f.check(standby.AbsoluteCommand(dir, args))
 	if err != nil {
 		return err
 	}
 	if s.Recipe != "" {
-		spec.UserEnv = append(spec.UserEnv, recipe.VerifierVariable+"="+s.Verifier)
+		spec.UserEnv = append(spec.UserEnv, database.VerifierVariable+"="+s.Verifier)
 	}
 	if s.HasOwnUser() {
 		spec.UserEnv = append(spec.UserEnv, "HOME="+dir)
@@ -174,10 +171,10 @@ func newStartRecipe() *cobra.Command {
 		Use: recipeCommand + " RECIPE DIR PORT SOCKETS", Short: "Prepare a database and start its server; honeyant service run starts this", Args: cobra.ExactArgs(4), Hidden: true,
 		Example: "  honeyant " + recipeCommand + " redis /srv/colony/cache 6379 /run/cache",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r, unknown := recipe.Named(args[0])
+			r, unknown := database.RecipeNamed(args[0])
 			port, bad := strconv.Atoi(args[2])
-			s := recipe.Server{Recipe: r, Dir: args[1], Port: port, RunDir: args[3], Verifier: os.Getenv(recipe.VerifierVariable)}
-			if errors.Join(unknown, bad, os.Unsetenv(recipe.VerifierVariable)) != nil || s.Verifier == "" {
+			s := database.Server{Recipe: r, Dir: args[1], Port: port, RunDir: args[3], Verifier: os.Getenv(database.VerifierVariable)}
+			if errors.Join(unknown, bad, os.Unsetenv(database.VerifierVariable)) != nil || s.Verifier == "" {
 				return command.Usagef("only honeyant service run starts this")
 			}
 			syscall.Umask(0o077)

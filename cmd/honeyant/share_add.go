@@ -21,9 +21,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/links"
 )
 

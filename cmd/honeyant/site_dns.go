@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 )
 

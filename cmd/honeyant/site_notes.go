@@ -15,9 +15,9 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/forward"
 	"github.com/honeyant/honeyant/internal/host/htaccess"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/forward"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 

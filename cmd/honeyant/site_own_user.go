@@ -16,11 +16,9 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/walls"
-	"github.com/honeyant/honeyant/internal/deploy/standby"
-	"github.com/honeyant/honeyant/internal/host/ownuser"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
@@ -69,11 +67,11 @@ func (b siteBook) tryPHP(ctx context.Context, r changes.Request, f ownUserFlags)
 	if !f.wanted {
 		return b.try(ctx, r)
 	}
-	w, all, err := wallAround(ctx, b.call, like.Home, walls.Query{Mount: b.mount(), Sites: r.Sites})
+	w, all, err := wallAround(ctx, b.call, like.Home, changes.WallQuery{Mount: b.mount(), Sites: r.Sites})
 	if err != nil {
 		return nil, err
 	}
-	foreign := slices.ContainsFunc(w.Services, func(s walls.Service) bool { return !s.Own })
+	foreign := slices.ContainsFunc(w.Services, func(s changes.WalledService) bool { return !s.Own })
 	if w.Path != like.Home || foreign || len(w.Drives) > 0 || w.Applications() > 1 && f.home == "" && like.UID == 0 {
 		return nil, command.Usagef("another site or service uses %s too. %s", b.mount()+w.Path, sharedAdvice)
 	}
@@ -96,7 +94,7 @@ func (b siteBook) homeOf(php, known, typed string) (home string, err error) {
 		return "", fmt.Errorf("%s leads through a symlink. Name the real directory of the whole application with --home", b.mount()+home)
 	case !changes.Within(changes.Actual(b.mount(), php), actual):
 		return "", fmt.Errorf("%s does not lie in %s. Name the directory of the whole application with --home", b.mount()+php, b.mount()+home)
-	case known+typed == "" && walls.IsPublicPart(php):
+	case known+typed == "" && changes.IsPublicPart(php):
 		return "", fmt.Errorf("name the directory of the whole application: --home %s, or --home %s", hosting.ShellWord(b.mount()+php), hosting.ShellWord(b.mount()+path.Dir(php)))
 	}
 	return home, nil
@@ -107,7 +105,7 @@ func needOwnUsers(ctx context.Context, call daemonCall) error {
 }
 
 // wallAround returns the wall behind which a directory would lie, and all walls.
-func wallAround(ctx context.Context, call daemonCall, dir string, q walls.Query) (*walls.Wall, []walls.Wall, error) {
+func wallAround(ctx context.Context, call daemonCall, dir string, q changes.WallQuery) (*changes.Wall, []changes.Wall, error) {
 	if err := needOwnUsers(ctx, call); err != nil {
 		return nil, nil, err
 	}
@@ -120,15 +118,15 @@ func wallAround(ctx context.Context, call daemonCall, dir string, q walls.Query)
 		return nil, nil, err
 	}
 	q.Snapshots = 1
-	all, err := walls.List(ctx, call, q)
-	i := slices.IndexFunc(all, func(w walls.Wall) bool { return w.Path != "/" && changes.Within(dir, w.Path) })
+	all, err := changes.ListWalls(ctx, call, q)
+	i := slices.IndexFunc(all, func(w changes.Wall) bool { return w.Path != "/" && changes.Within(dir, w.Path) })
 	if i < 0 {
 		return nil, nil, cmp.Or(err, command.Usagef("%s is not a directory that the colony stores", d.Name()))
 	}
 	return &all[i], all, nil
 }
 
-func ownID(ctx context.Context, call daemonCall, w *walls.Wall, all []walls.Wall) (uint32, error) {
+func ownID(ctx context.Context, call daemonCall, w *changes.Wall, all []changes.Wall) (uint32, error) {
 	if err := needOwnUsers(ctx, call); err != nil {
 		return 0, err
 	}
@@ -136,7 +134,7 @@ func ownID(ctx context.Context, call daemonCall, w *walls.Wall, all []walls.Wall
 }
 
 // enclose gives one user to all PHP sites behind a wall. r has those that a person has named.
-func (b siteBook) enclose(ctx context.Context, w *walls.Wall, all []walls.Wall, r changes.Request) ([]siteChange, error) {
+func (b siteBook) enclose(ctx context.Context, w *changes.Wall, all []changes.Wall, r changes.Request) ([]siteChange, error) {
 	id, err := ownID(ctx, b.call, w, all)
 	if err != nil {
 		return nil, err
@@ -159,7 +157,7 @@ func (b siteBook) enclose(ctx context.Context, w *walls.Wall, all []walls.Wall, 
 	})
 }
 
-var encloseScript = walls.EncloseScript(func(dir string) (*os.File, error) { return standby.OpenDirectory(dir, false) })
+var encloseScript = changes.EncloseScript(func(dir string) (*os.File, error) { return standby.OpenDirectory(dir, false) })
 
 // giveToUser has the colony give a directory to a user, and store the sites of a request.
 func giveToUser(ctx context.Context, colony *changes.Client, dir string, id uint32, r changes.Request) (hosting.Change, error) {
@@ -167,7 +165,7 @@ func giveToUser(ctx context.Context, colony *changes.Client, dir string, id uint
 	if err != nil {
 		return hosting.Change{}, err
 	}
-	p, err := walls.Enclose(ctx, colony.Call, dir, id, r)
+	p, err := changes.Enclose(ctx, colony.Call, dir, id, r)
 	if err != nil {
 		return hosting.Change{}, err
 	}
@@ -175,12 +173,12 @@ func giveToUser(ctx context.Context, colony *changes.Client, dir string, id uint
 	if err := colony.Perform(ctx, level, p, encloseScript, say); err != nil {
 		return hosting.Change{}, err
 	}
-	say(fmt.Sprintf("%s belongs to the user %s, and is closed to others.", colony.Mount+dir, ownuser.Name(id)))
+	say(fmt.Sprintf("%s belongs to the user %s, and is closed to others.", colony.Mount+dir, hosting.OwnUserName(id)))
 	return p.Change, nil
 }
 
 func (b siteBook) warnIfOpen(ctx context.Context, name string) {
-	warnOfGaps(ctx, b.call, b.mount(), func(w walls.Wall, _ walls.Gap) bool {
+	warnOfGaps(ctx, b.call, b.mount(), func(w changes.Wall, _ changes.Gap) bool {
 		named := func(s hosting.Site) bool { return hosting.SiteID(s.Name) == hosting.SiteID(name) }
 		return hosting.FindSite(w.Drives, name) >= 0 || slices.ContainsFunc(w.Sites, named)
 	})

@@ -15,9 +15,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/walls"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 )
 
 const orServeAlone = ", or serve it from this machine alone with `honeyant gateway add`"
@@ -86,7 +85,7 @@ func (b siteBook) makeDoors(s hosting.Site) (made []string) {
 		if dir == "" || err != nil {
 			continue
 		}
-		if _, err := b.inVolume(filepath.Dir(abs)); err == nil && os.Mkdir(abs, walls.Closed) == nil { // else inVolume says why
+		if _, err := b.inVolume(filepath.Dir(abs)); err == nil && os.Mkdir(abs, changes.WallMode) == nil { // else inVolume says why
 			made = append(made, abs)
 		}
 	}

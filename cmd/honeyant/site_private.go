@@ -16,9 +16,9 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/host/htaccess"
-	"github.com/honeyant/honeyant/internal/host/manifest"
 	"github.com/honeyant/honeyant/internal/host/private"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 )
 
 const (
@@ -74,7 +74,7 @@ func privateNote(ctx context.Context, s hosting.Site) string {
 // isForServer knows the files that nobody expects to be served.
 func isForServer(name string) bool {
 	others := []string{private.Dir, htaccess.Name, path.Base(hosting.StoreDir(""))}
-	return slices.Contains(slices.Concat(manifest.Reserved, others), path.Base(name))
+	return slices.Contains(slices.Concat(source.Reserved, others), path.Base(name))
 }
 
 func isHiddenAnyway(s hosting.Site, name string) bool {

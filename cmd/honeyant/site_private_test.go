@@ -9,7 +9,7 @@ import (
 	"testing/fstest"
 	"testing/synctest"
 
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 func TestACommandNamesThePrivateFilesOfASite(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 )
 
 func askToUncover(before, after []storedSite) error {

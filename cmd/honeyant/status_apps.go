@@ -13,13 +13,13 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/records/overview"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
 
 // statusApps is how many applications status lists.
 const statusApps = 10
 
-func showAppLines(w io.Writer, all overview.Apps) {
+func showAppLines(w io.Writer, all availability.Overview) {
 	shown := all.Shown[:min(len(all.Shown), statusApps)]
 	for _, a := range shown {
 		text := fmt.Sprintf("%s: %s, release %d on %s", a.Name, a.State, a.Live, cmp.Or(strings.Join(a.Machines, ", "), "no machine"))

@@ -7,33 +7,31 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
-	"github.com/honeyant/honeyant/internal/records/jobs"
-	"github.com/honeyant/honeyant/internal/records/overview"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
 
 // sampleApps has a note and a machine that end with tail.
-func sampleApps(tail string) overview.Apps {
+func sampleApps(tail string) availability.Overview {
 	now := time.Now()
-	job := func(name, schedule string, last jobs.Run) jobs.Status {
-		return jobs.Status{ID: jobs.ID{App: "shop", Name: name}, Schedule: schedule, Next: now.Add(time.Hour), Past: []jobs.Run{last}}
+	job := func(name, schedule string, last hosting.JobRun) hosting.JobStatus {
+		return hosting.JobStatus{ID: hosting.JobID{App: "shop", Name: name}, Schedule: schedule, Next: now.Add(time.Hour), Past: []hosting.JobRun{last}}
 	}
 	verdicts := map[string]*availability.Verdict{
 		"wiki": {State: availability.Down, Text: "It is down, because its database does not work."},
 		"shop": {State: availability.Served, Text: "It may not survive the failure of a machine, because mail is cut off from its database."},
 		"blog": {State: availability.Served, CanLose: 1, Text: "It survives the failure of any one machine."},
 	}
-	return overview.Apps{More: 2, Verdicts: verdicts, Shown: []overview.App{
-		{Name: "wiki", Kind: apps.Compose, State: availability.Down, Live: 1, Sites: []string{"wiki.example.org"}, Address: "127.0.0.7:13000", Machines: []string{},
-			Releases: []overview.Release{{Number: 1, Time: now, Note: "3 files"}}},
-		{Name: "shop", Kind: apps.Command, State: availability.Served, Live: 11, Sites: []string{"shop.example.org"}, Address: "127.0.0.7:18080", Machines: []string{"web" + tail},
-			Releases: []overview.Release{{Number: 12, Time: now, Note: "14 files changed" + tail}, {Number: 11, Time: now, Note: "set MAIL_HOST"}, {Number: 9, Time: now, Note: "1 file changed"}},
-			Jobs: []jobs.Status{job("report", "CRON_TZ=Europe/Berlin 30 6 * * mon", jobs.Run{Result: jobs.Missed, Due: now}),
-				job("mail", "*/5 * * * *", jobs.Run{Result: jobs.OK, Began: now, Machine: "web"})}},
-		{Name: "blog", Kind: apps.PHP, State: availability.Served, Live: 2, Sites: []string{"example.org", "www.example.org"}, Machines: []string{"web", "mail"},
-			Releases: []overview.Release{{Number: 2, Time: now, Note: "2 files changed"}},
-			Jobs:     []jobs.Status{{ID: jobs.ID{App: "blog", Name: "cron"}, Schedule: "@hourly", Running: &jobs.Run{Began: now, Machine: "mail"}}}},
+	return availability.Overview{More: 2, Verdicts: verdicts, Shown: []availability.AppOverview{
+		{Name: "wiki", Kind: hosting.ComposeApp, State: availability.Down, Live: 1, Sites: []string{"wiki.example.org"}, Address: "127.0.0.7:13000", Machines: []string{},
+			Releases: []availability.ReleaseOverview{{Number: 1, Time: now, Note: "3 files"}}},
+		{Name: "shop", Kind: hosting.CommandApp, State: availability.Served, Live: 11, Sites: []string{"shop.example.org"}, Address: "127.0.0.7:18080", Machines: []string{"web" + tail},
+			Releases: []availability.ReleaseOverview{{Number: 12, Time: now, Note: "14 files changed" + tail}, {Number: 11, Time: now, Note: "set MAIL_HOST"}, {Number: 9, Time: now, Note: "1 file changed"}},
+			Jobs: []hosting.JobStatus{job("report", "CRON_TZ=Europe/Berlin 30 6 * * mon", hosting.JobRun{Result: hosting.RunMissed, Due: now}),
+				job("mail", "*/5 * * * *", hosting.JobRun{Result: hosting.RunOK, Began: now, Machine: "web"})}},
+		{Name: "blog", Kind: hosting.PHPApp, State: availability.Served, Live: 2, Sites: []string{"example.org", "www.example.org"}, Machines: []string{"web", "mail"},
+			Releases: []availability.ReleaseOverview{{Number: 2, Time: now, Note: "2 files changed"}},
+			Jobs:     []hosting.JobStatus{{ID: hosting.JobID{App: "blog", Name: "cron"}, Schedule: "@hourly", Running: &hosting.JobRun{Began: now, Machine: "mail"}}}},
 	}}
 }
 

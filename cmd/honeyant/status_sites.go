@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
 
 // statusSites is how many sites status lists.

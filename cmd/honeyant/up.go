@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/fleet"
 	"github.com/honeyant/honeyant/internal/desk/crossbuild"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // fleetFlags are what all commands ask that work on machines over ssh.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/hosting"
 )
 
 func storeUsersSite(t *testing.T, o *options, s hosting.Site) {

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/hosting"
 )
 
 // warnOfReach says what a change of folders means for the sites. given is the new folder, or "".

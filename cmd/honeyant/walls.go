@@ -23,8 +23,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/doctor"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/walls"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 )
 
 const (
@@ -50,7 +49,7 @@ func wallsList(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			all, err := walls.List(cmd.Context(), b.call, walls.Query{Mount: b.mount()})
+			all, err := changes.ListWalls(cmd.Context(), b.call, changes.WallQuery{Mount: b.mount()})
 			if err != nil {
 				return err
 			}
@@ -59,7 +58,7 @@ func wallsList(o *options) *cobra.Command {
 	}
 }
 
-func (o *options) showWalls(mount string, all []walls.Wall) error {
+func (o *options) showWalls(mount string, all []changes.Wall) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, all)
 	}
@@ -82,7 +81,7 @@ func (o *options) showWalls(mount string, all []walls.Wall) error {
 		rows = append(rows, []string{path.Join(mount, w.Path), strings.Join(names, ", "), fmt.Sprint(w.Owner), fmt.Sprintf("%04o", w.Mode), state})
 	}
 	command.PrintWideTable(os.Stdout, []string{"directory", "of", "owner", "mode", "wall"}, rows, "of")
-	for _, gap := range walls.Gaps(all) {
+	for _, gap := range changes.Gaps(all) {
 		fmt.Println()
 		command.PrintText(os.Stdout, "! ", gap.Sentence(mount)+".")
 		fmt.Println(" ", command.Clean(gap.Do))
@@ -100,21 +99,21 @@ func wallsOpenSnapshots(o *options) *cobra.Command {
 			if err := call(cmd.Context(), "snapshot.open", nil, nil); err != nil {
 				return err
 			}
-			warnOfGaps(cmd.Context(), call, "", func(_ walls.Wall, g walls.Gap) bool { return g.Step == walls.HideSnapshots })
+			warnOfGaps(cmd.Context(), call, "", func(_ changes.Wall, g changes.Gap) bool { return g.Step == changes.HideSnapshots })
 			return o.done("Ordinary users can enter .snapshots.")
 		},
 	}
 }
 
 // glance has no answer for a client or an ordinary user, or from an older leader.
-func glance(ctx context.Context, call daemonCall, mount string) ([]walls.Wall, error) {
+func glance(ctx context.Context, call daemonCall, mount string) ([]changes.Wall, error) {
 	ctx, cancel := context.WithTimeout(ctx, glanceDeadline)
 	defer cancel()
-	all, err := walls.List(ctx, call, walls.Query{Mount: mount, Snapshots: glanceSnapshots})
+	all, err := changes.ListWalls(ctx, call, changes.WallQuery{Mount: mount, Snapshots: glanceSnapshots})
 	return all, cmp.Or(ctx.Err(), err)
 }
 
-func warnOfGaps(ctx context.Context, call daemonCall, mount string, counts func(walls.Wall, walls.Gap) bool) {
+func warnOfGaps(ctx context.Context, call daemonCall, mount string, counts func(changes.Wall, changes.Gap) bool) {
 	all, _ := glance(ctx, call, mount) // status names them later
 	for _, w := range all {
 		for _, gap := range w.Gaps {
@@ -127,14 +126,14 @@ func warnOfGaps(ctx context.Context, call daemonCall, mount string, counts func(
 
 // warnOfOldModes follows a restore, which brings the owners and modes of its snapshot back.
 func (o *options) warnOfOldModes(ctx context.Context, mount, restored string) {
-	warnOfGaps(ctx, o.client().Call, mount, func(w walls.Wall, g walls.Gap) bool {
-		return (g.Step == walls.GiveUser || g.Step == walls.CloseTop) && changes.Within(w.Path, path.Join("/", restored))
+	warnOfGaps(ctx, o.client().Call, mount, func(w changes.Wall, g changes.Gap) bool {
+		return (g.Step == changes.GiveUser || g.Step == changes.CloseTop) && changes.Within(w.Path, path.Join("/", restored))
 	})
 }
 
 // openStatus is what status adds to the daemon's answer.
 type openStatus struct {
-	Open []walls.Gap `json:"open,omitempty"`
+	Open []changes.Gap `json:"open,omitempty"`
 
 	mount string
 	late  bool
@@ -148,7 +147,7 @@ func findOpen(ctx context.Context, call daemonCall, s *admin.Status) (found open
 		found.mount = s.Mounts[0].Path
 	}
 	all, err := glance(ctx, call, found.mount)
-	found.Open, found.late = walls.Gaps(all), errors.Is(err, context.DeadlineExceeded)
+	found.Open, found.late = changes.Gaps(all), errors.Is(err, context.DeadlineExceeded)
 	return found
 }
 
@@ -161,8 +160,8 @@ func (s openStatus) show(w io.Writer) {
 		line(w, "open", "not checked in time (honeyant walls ls)")
 	case len(s.Open) > statusGaps:
 		line(w, "", "and %d more (honeyant walls ls)", len(s.Open)-statusGaps)
-	case slices.ContainsFunc(s.Open, func(g walls.Gap) bool { return g.Step != walls.ByHand }):
-		line(w, "", "to close: %s", walls.CloseCommand)
+	case slices.ContainsFunc(s.Open, func(g changes.Gap) bool { return g.Step != changes.ByHand }):
+		line(w, "", "to close: %s", changes.CloseWallsCommand)
 	case len(s.Open) > 0:
 		line(w, "", "what to do: honeyant walls ls")
 	}
@@ -176,7 +175,7 @@ func (o *options) wallFindings(ctx context.Context) (found []doctor.Finding) {
 		return nil
 	}
 	all, _ := glance(ctx, b.call, b.mount()) // the same
-	for _, gap := range walls.Gaps(all) {
+	for _, gap := range changes.Gaps(all) {
 		found = append(found, doctor.Finding{Subject: "walls", Level: doctor.Note, Text: command.Clean(gap.Sentence(b.mount())), Mend: command.Clean(gap.Do)})
 	}
 	return found

@@ -21,9 +21,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/daemon/walls"
-	"github.com/honeyant/honeyant/internal/deploy/standby"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 )
 
 func wallsClose(o *options) *cobra.Command {
@@ -64,24 +63,24 @@ func (o *options) closeWalls(ctx context.Context, dirs []string, yes bool) error
 	if err == nil {
 		err = o.showWalls(b.mount(), chosen)
 	}
-	if err == nil && len(walls.Gaps(chosen)) > 0 {
+	if err == nil && len(changes.Gaps(chosen)) > 0 {
 		return command.Silent(command.Failed)
 	}
 	return err
 }
 
-func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen []walls.Wall, _ error) {
+func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen []changes.Wall, _ error) {
 	if b.mount() == "" {
 		return nil, nil, errNotMounted
 	}
-	all, err := walls.List(ctx, b.call, walls.Query{Mount: b.mount()})
+	all, err := changes.ListWalls(ctx, b.call, changes.WallQuery{Mount: b.mount()})
 	if err != nil || len(dirs) == 0 {
 		return all, all, err
 	}
 	for _, typed := range dirs {
 		abs, _ := filepath.Abs(typed) // then it is not found
 		dir, _ := b.below(abs)
-		named := func(w walls.Wall) bool { return w.Path == dir }
+		named := func(w changes.Wall) bool { return w.Path == dir }
 		i := slices.IndexFunc(all, named)
 		if i < 0 {
 			return nil, nil, command.Usagef("%s is not the directory of a drive, PHP site or service; see: honeyant walls ls", typed)
@@ -93,19 +92,19 @@ func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen [
 	return all, chosen, nil
 }
 
-func (b siteBook) closingPlan(chosen []walls.Wall) string {
+func (b siteBook) closingPlan(chosen []changes.Wall) string {
 	var lines, last []string
 	for _, w := range chosen {
 		dir := command.Clean(fmt.Sprintf("%s (owner %d, mode %04o)", path.Join(b.mount(), w.Path), w.Owner, w.Mode))
 		for _, gap := range w.Gaps {
 			switch {
-			case gap.Step == walls.GiveUser:
+			case gap.Step == changes.GiveUser:
 				lines = append(lines, dir+" gets mode 0700. All files in it go to the site's own user.")
-			case gap.Step == walls.CloseTop && len(w.Services) > 0:
+			case gap.Step == changes.CloseTop && len(w.Services) > 0:
 				lines = append(lines, dir+" gets mode 0700, for the service's user alone. The service may be restarted.")
-			case gap.Step == walls.CloseTop:
+			case gap.Step == changes.CloseTop:
 				lines = append(lines, dir+" gets mode 0700, for root alone. Local users, services, SMB and NFS lose it.")
-			case gap.Step == walls.HideSnapshots:
+			case gap.Step == changes.HideSnapshots:
 				last = []string{"Only root and the drive will reach .snapshots, until: honeyant walls open-snapshots"}
 			}
 		}
@@ -113,17 +112,17 @@ func (b siteBook) closingPlan(chosen []walls.Wall) string {
 	return strings.Join(append(lines, last...), "\n")
 }
 
-func (b siteBook) closeWall(ctx context.Context, w *walls.Wall, all []walls.Wall) (err error) {
+func (b siteBook) closeWall(ctx context.Context, w *changes.Wall, all []changes.Wall) (err error) {
 	for _, gap := range w.Gaps {
 		switch gap.Step {
-		case walls.GiveUser:
+		case changes.GiveUser:
 			_, err = b.enclose(ctx, w, all, changes.Request{Replace: true})
-		case walls.CloseTop:
+		case changes.CloseTop:
 			err = b.closeTop(w)
 			if errors.Is(err, syscall.EROFS) && len(w.Services) > 0 { // another machine owns it
 				err = b.closeStopped(ctx, w)
 			}
-		case walls.HideSnapshots:
+		case changes.HideSnapshots:
 			err = b.call(ctx, "snapshot.close", nil, nil)
 		}
 		if err != nil {
@@ -133,7 +132,7 @@ func (b siteBook) closeWall(ctx context.Context, w *walls.Wall, all []walls.Wall
 	return nil
 }
 
-func (b siteBook) closeTop(w *walls.Wall) error {
+func (b siteBook) closeTop(w *changes.Wall) error {
 	top, err := standby.OpenDirectory(changes.Actual(b.mount(), "/")+w.Path, false)
 	if err != nil {
 		return err
@@ -142,10 +141,10 @@ func (b siteBook) closeTop(w *walls.Wall) error {
 	if err := top.Chown(int(w.RightOwner(uint32(os.Geteuid()))), -1); err != nil {
 		return err
 	}
-	return errors.Join(top.Chmod(walls.Closed), top.Sync())
+	return errors.Join(top.Chmod(changes.WallMode), top.Sync())
 }
 
-func (b siteBook) closeStopped(ctx context.Context, w *walls.Wall) error {
+func (b siteBook) closeStopped(ctx context.Context, w *changes.Wall) error {
 	paths := []string{w.Path}
 	if err := b.changes().Paused(ctx, paths, func() error { return b.closeTop(w) }); err != nil {
 		return err

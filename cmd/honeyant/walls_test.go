@@ -11,18 +11,18 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/walls"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/node"
 )
 
 func TestARestoreSaysWhatItHasOpened(t *testing.T) {
 	var r node.RestoreReply
 	r.Root, r.Path, r.Done = "/mnt", "/www", true
-	open := func(dir string) walls.Wall {
-		return walls.Wall{Path: dir, Gaps: []walls.Gap{{Path: dir, Step: walls.GiveUser}}}
+	open := func(dir string) changes.Wall {
+		return changes.Wall{Path: dir, Gaps: []changes.Gap{{Path: dir, Step: changes.GiveUser}}}
 	}
 	methods := admin.Methods{}
-	for name, answer := range map[string]any{"snapshot.restore": r, "snapshot.restored": r.Restored, "walls.list": []walls.Wall{open("/www"), open("/other")}} {
+	for name, answer := range map[string]any{"snapshot.restore": r, "snapshot.restored": r.Restored, "walls.list": []changes.Wall{open("/www"), open("/other")}} {
 		methods[name] = func(context.Context, json.RawMessage) (any, error) { return answer, nil }
 	}
 	s, err := admin.Listen(alone(t), methods, slog.New(slog.DiscardHandler))

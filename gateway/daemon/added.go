@@ -16,7 +16,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/honeyant/honeyant/gateway"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // Addition is a site, or the SFTP server, that a gateway serves besides its Caddyfile. The fields

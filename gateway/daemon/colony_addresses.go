@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // addressesVariable names the addresses of a machine that has them on no interface.

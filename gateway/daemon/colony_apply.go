@@ -17,9 +17,8 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/code"
 	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/host/gatefile"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
@@ -76,7 +75,7 @@ func (f *follower) resolve(list siteList) []colonySite {
 		s.add.Expose = slices.DeleteFunc(slices.Clone(s.add.Expose), func(word string) bool { return word == hosting.ExposeOthers })
 		s.add.FPM = phpfpm.PoolSocket(s.site.UID)
 		if app := s.site.Release.App; app != "" {
-			s.add.Gate = string(gatefile.Of(f.d.Colony, app))
+			s.add.Gate = string(hosting.GateOf(f.d.Colony, app))
 			s.add.AppDir = access.RealMount(list.Mount) + hosting.AppDir(app)
 		}
 		if s.site.SFTP == "" {

@@ -12,15 +12,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/records/servicedata"
 )
 
 // fetchServices returns the services' directories. A removed one leaves its data, and a restore
 // takes a definition away for a time, so the records that outlast it count too.
 func (f *follower) fetchServices(ctx context.Context, last []hosting.Claim) (all []hosting.Claim, _ error) {
-	for _, prefix := range []string{registry.Services, servicedata.Key(""), hosting.PasswordKey("")} {
+	for _, prefix := range []string{registry.Services, hosting.DataKey(""), hosting.PasswordKey("")} {
 		entries, err := f.registry.List(ctx, prefix)
 		if errors.Is(err, honeyant.Corrupt) { // it must not keep the sites from changing
 			all = append(all, last...)

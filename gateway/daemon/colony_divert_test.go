@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 func TestAPortClosesOnlyIfVisitorsGainByIt(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/door"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 

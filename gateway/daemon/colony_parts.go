@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/internal/credentials"
 	"github.com/honeyant/honeyant/gateway/internal/dnskeeper"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 var errWildcard = &fault{"public authorities sign a wildcard only after a DNS challenge, which the gateway cannot answer",

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/gateway/life"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // checkProtocols fails if HTTP and HTTPS meet on a port. Caddy would turn all of it to HTTPS.

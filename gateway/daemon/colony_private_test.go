@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway"
 	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 func TestOnlyPrivateFilesThatVisitorsGetAreReported(t *testing.T) {

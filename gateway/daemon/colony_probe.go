@@ -22,7 +22,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 var errNoAnswer = &fault{fmt.Sprintf("it gives no answer within %.0f s", probeDeadline.Seconds()), "See there what its requests wait for: honeyant gateway ps"}

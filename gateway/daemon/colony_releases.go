@@ -20,8 +20,7 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/host/gatefile"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 const (
@@ -43,7 +42,7 @@ type opening struct {
 
 func (t target) opening() (o opening) {
 	if t.add.Gate != "" {
-		o.since = gatefile.Gate(t.add.Gate).Opened(&o.release)
+		o.since = hosting.Gate(t.add.Gate).Opened(&o.release)
 	}
 	return o
 }
@@ -70,7 +69,7 @@ func (h *health) noteClosed() {
 	switch {
 	case h.closed.IsZero():
 		h.closed = time.Now()
-	case time.Since(h.closed) >= gatefile.HoldLimit: // visitors get errors from now on
+	case time.Since(h.closed) >= hosting.GateHoldLimit: // visitors get errors from now on
 		h.note(errClosed)
 		h.opening = opening{}
 	}

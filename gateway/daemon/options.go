@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // block returns a directive with the lines of its block, or "" if it has none.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // Source says where the configuration comes from: a file, or the few words that stand for one.
@@ -20,7 +20,7 @@ type Source struct {
 	Root      string   // a directory to serve
 	PHP       string   // a directory with a PHP application
 	FPM       string   // its socket; "" the machine's
-	Gate      string   // of an application; see package gatefile
+	Gate      string   // of an application; see hosting.Gate
 	AppDir    string   // its directory, without symlinks
 	To        []string // origins to pass requests to
 	Follow    string   // DIRECTORY:PORT: the origin is the machine that owns the directory

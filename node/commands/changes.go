@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/worker"
@@ -22,7 +22,7 @@ import (
 )
 
 type leaderChanges struct {
-	keeper *changes.Keeper
+	keeper *changes.Coordinator
 	level  func() wire.Level
 }
 
@@ -43,7 +43,7 @@ func newLeaderChanges(n *Node, f *families) *leaderChanges {
 		return leads && k.Restoring()
 	}
 	o := changes.Options{Call: call, Journal: registry.Client{Call: call}, Log: n.Log, Steady: changes.Steady, Restoring: restoring}
-	return &leaderChanges{keeper: changes.NewKeeper(o), level: n.Level}
+	return &leaderChanges{keeper: changes.NewCoordinator(o), level: n.Level}
 }
 
 func (lc *leaderChanges) method(name string) admin.Method {

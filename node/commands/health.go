@@ -12,9 +12,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/mount/reserve"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
 	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/limit"
 	"github.com/honeyant/honeyant/internal/util/voting"
@@ -46,7 +46,7 @@ type picture struct {
 	drill   *admin.DrillStatus
 
 	services      []admin.ServiceStatus
-	apps          map[string]apps.Live
+	apps          map[string]hosting.LiveApp
 	served        availability.Assessment // once it is judged
 	patience      *admin.PatienceStatus
 	paths         []admin.PathStatus

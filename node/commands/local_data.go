@@ -11,9 +11,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/records/servicedata"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
@@ -30,16 +30,16 @@ func (nc *nodeCommands) localData(ctx context.Context, id honeyant.NodeID) strin
 	}
 	var dirs []string
 	var read availability.Colony
-	prefix := servicedata.Key("")
-	err := eachStored(ctx, nc.registry, &read, prefix, func(e registry.Entry, r servicedata.Record) {
-		if len(r.On(servicedata.Machine{ID: id.String()})) > 0 {
+	prefix := hosting.DataKey("")
+	err := eachStored(ctx, nc.registry, &read, prefix, func(e registry.Entry, r hosting.DataRecord) {
+		if len(r.On(hosting.DataMachine{ID: id.String()})) > 0 {
 			dirs = append(dirs, "/"+strings.TrimPrefix(e.Key, prefix))
 		}
 	})
 	switch {
 	case len(dirs) > 0:
 		return fmt.Sprintf("These services have data that are only on the disk of %s, and are LOST with it: %s. To keep them, first run: %s",
-			id, typed.Clean(strings.Join(dirs, ", ")), servicedata.Command("DIRECTORY", "--move-in"))
+			id, typed.Clean(strings.Join(dirs, ", ")), hosting.DataCommand("DIRECTORY", "--move-in"))
 	case err != nil || read.Damage != "":
 		return fmt.Sprintf("It is not known whether a service has data on the disk of %s. See: honeyant service ls", id)
 	}

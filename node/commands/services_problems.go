@@ -8,10 +8,9 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
 	"github.com/honeyant/honeyant/internal/daemon/registrar"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -72,7 +71,7 @@ func (ls *leaderServices) problem(p failover.Problem, s *failover.Service) admin
 	one := admin.ServiceProblem{Kind: p.Kind, Count: p.Count, At: p.At, Epoch: p.Epoch, Machines: ls.names(p.Nodes)}
 	where, path := ls.name(p.Node), typed.UnescapePath(s.Path)
 	log := fmt.Sprintf("Read the log of its unit on %s: journalctl -u %s", where, ls.unit(path))
-	if app, below := strings.CutPrefix(path, hosting.AppDir("")); below && ls.isStored(apps.Key(app)) {
+	if app, below := strings.CutPrefix(path, hosting.AppDir("")); below && ls.isStored(hosting.AppKey(app)) {
 		log = "Read the application's log: honeyant app logs " + app
 	}
 	switch p.Kind {

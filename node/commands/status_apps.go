@@ -1,6 +1,6 @@
 // An application's records hold its secrets, and a status must fit into one answer.
 //
-// Invariant: only the fields of package overview leave the leader, and only the short verdicts
+// Invariant: only the fields of availability.Overview leave the leader, and only the short verdicts
 // grow with the number of applications.
 
 package commands
@@ -14,10 +14,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
-	"github.com/honeyant/honeyant/internal/records/jobs"
-	"github.com/honeyant/honeyant/internal/records/overview"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/sorting"
 )
@@ -35,7 +33,7 @@ func (hs *hostingSource) addApps(ctx context.Context, p *picture) error {
 		return nil
 	}
 	c, databases := &p.now.Hosting, map[string]string{}
-	err := eachStored(ctx, hs.store, c, registry.Apps, func(_ registry.Entry, a apps.App) {
+	err := eachStored(ctx, hs.store, c, registry.Apps, func(_ registry.Entry, a hosting.App) {
 		if a.Database != nil {
 			databases[a.Name] = a.Database.Server
 		}
@@ -59,17 +57,17 @@ func (hs *hostingSource) addJobs(ctx context.Context, p *picture) error {
 		return nil
 	}
 	c, states := &p.now.Hosting, map[string]registry.Entry{}
-	err := eachStored(ctx, hs.store, c, jobs.StatePrefix, func(e registry.Entry, _ struct{}) { states[e.Key] = e })
+	err := eachStored(ctx, hs.store, c, hosting.JobStatePrefix, func(e registry.Entry, _ struct{}) { states[e.Key] = e })
 	if err != nil {
 		return err
 	}
-	return eachStored(ctx, hs.store, c, registry.Jobs, func(_ registry.Entry, j jobs.Job) {
-		p.now.Jobs = append(p.now.Jobs, jobs.Judge(&j, states[j.StateKey()], p.apps[j.App], time.Now()))
+	return eachStored(ctx, hs.store, c, registry.Jobs, func(_ registry.Entry, j hosting.Job) {
+		p.now.Jobs = append(p.now.Jobs, hosting.JudgeJob(&j, states[j.StateKey()], p.apps[j.App], time.Now()))
 	})
 }
 
 // overview returns nothing for a colony without applications.
-func (hs *hostingSource) overview(ctx context.Context, p *picture) (all overview.Apps) {
+func (hs *hostingSource) overview(ctx context.Context, p *picture) (all availability.Overview) {
 	if len(p.apps) == 0 {
 		return all
 	}
@@ -78,7 +76,9 @@ func (hs *hostingSource) overview(ctx context.Context, p *picture) (all overview
 		all.Verdicts[app.Name] = p.served.OfApp(app, p.files())
 		all.Shown = append(all.Shown, describeApp(p, app, all.Verdicts[app.Name]))
 	}
-	sorting.SortStable(all.Shown, func(a, b overview.App) int { return cmp.Or(urgency(&b)-urgency(&a), strings.Compare(a.Name, b.Name)) })
+	sorting.SortStable(all.Shown, func(a, b availability.AppOverview) int {
+		return cmp.Or(urgency(&b)-urgency(&a), strings.Compare(a.Name, b.Name))
+	})
 	all.More = max(0, len(all.Shown)-shownApps)
 	all.Shown = all.Shown[:len(all.Shown)-all.More]
 	for i := range all.Shown {
@@ -87,7 +87,7 @@ func (hs *hostingSource) overview(ctx context.Context, p *picture) (all overview
 	return all
 }
 
-func urgency(a *overview.App) int {
+func urgency(a *availability.AppOverview) int {
 	n := 2 * availability.Urgency(a.State)
 	if len(a.Jobs) > 0 && a.Jobs[0].Trouble() != nil {
 		n++
@@ -95,10 +95,10 @@ func urgency(a *overview.App) int {
 	return n
 }
 
-func describeApp(p *picture, app availability.App, v *availability.Verdict) overview.App {
+func describeApp(p *picture, app availability.App, v *availability.Verdict) availability.AppOverview {
 	live := p.apps[app.Name]
-	a := overview.App{Name: app.Name, State: v.State, Live: live.Release.Number, Sites: app.Sites,
-		Machines: []string{}, Releases: []overview.Release{}, Jobs: shownJobsOf(p, app.Name)}
+	a := availability.AppOverview{Name: app.Name, State: v.State, Live: live.Release.Number, Sites: app.Sites,
+		Machines: []string{}, Releases: []availability.ReleaseOverview{}, Jobs: shownJobsOf(p, app.Name)}
 	for _, site := range p.served.Sites {
 		if site.Local || !slices.Contains(a.Sites, site.Name) {
 			continue
@@ -120,8 +120,8 @@ func describeApp(p *picture, app availability.App, v *availability.Verdict) over
 }
 
 // shownJobsOf puts those in trouble first.
-func shownJobsOf(p *picture, app string) []jobs.Status {
-	var troubled, well []jobs.Status
+func shownJobsOf(p *picture, app string) []hosting.JobStatus {
+	var troubled, well []hosting.JobStatus
 	for _, j := range p.now.Jobs {
 		if j.App != app {
 			continue
@@ -137,16 +137,16 @@ func shownJobsOf(p *picture, app string) []jobs.Status {
 	return all[:min(len(all), shownJobs)]
 }
 
-func (hs *hostingSource) addReleases(ctx context.Context, a *overview.App) {
-	var all []apps.Release
+func (hs *hostingSource) addReleases(ctx context.Context, a *availability.AppOverview) {
+	var all []hosting.ReleaseRecord
 	// After an error, status still tells the rest.
-	_ = eachStored(ctx, hs.store, &availability.Colony{}, apps.ReleasePrefix(a.Name), func(_ registry.Entry, r apps.Release) { all = append(all, r) })
+	_ = eachStored(ctx, hs.store, &availability.Colony{}, hosting.ReleasePrefix(a.Name), func(_ registry.Entry, r hosting.ReleaseRecord) { all = append(all, r) })
 	for _, r := range slices.Backward(all) {
 		if r.Number == a.Live {
 			a.Kind = r.Spec.Kind
 		}
 		if r.Number == a.Live || len(a.Releases) < shownReleases {
-			a.Releases = append(a.Releases, overview.Release{Number: r.Number, Time: r.Time, Note: r.Note})
+			a.Releases = append(a.Releases, availability.ReleaseOverview{Number: r.Number, Time: r.Time, Note: r.Note})
 		}
 	}
 }

@@ -17,13 +17,11 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/internal/daemon/failover"
 	"github.com/honeyant/honeyant/internal/daemon/registrar"
 	"github.com/honeyant/honeyant/internal/daemon/setup"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/hosting/availability"
-	"github.com/honeyant/honeyant/internal/records/overview"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/rights"
@@ -182,7 +180,7 @@ func (hs *hostingSource) addStored(ctx context.Context, p *picture) error {
 	if err != nil {
 		return err
 	}
-	p.apps = apps.Group(sites, services)
+	p.apps = hosting.GroupByApp(sites, services)
 	return eachStored(ctx, hs.store, c, registry.Machines, func(e registry.Entry, stored hosting.Report) {
 		i := slices.IndexFunc(c.Machines, func(m availability.Machine) bool { return registry.Machines+m.ID == e.Key })
 		if i < 0 {
@@ -253,7 +251,7 @@ const hiddenCause = "Root on a member of the colony sees the cause with: honeyan
 
 // hideHosted takes that out of a status.
 func hideHosted(s *admin.Status) {
-	s.Applications = overview.Apps{}
+	s.Applications = availability.Overview{}
 	for i := range s.Findings {
 		if f := &s.Findings[i]; availability.IsAlert(f.Key) {
 			f.Cause, f.Do, s.Summary[i] = hiddenCause, "", f.Title

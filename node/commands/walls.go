@@ -1,4 +1,4 @@
-// The leader says to whom the sites' and services' directories are open: see package walls.
+// The leader says to whom the sites' and services' directories are open: see changes.Wall.
 //
 // Invariant: that is no part of the colony's health.
 
@@ -11,8 +11,8 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/daemon/registrar"
-	"github.com/honeyant/honeyant/internal/daemon/walls"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/snapshot"
@@ -28,13 +28,13 @@ func newLeaderWalls(n *Node, f *families) *leaderWalls {
 	return &leaderWalls{registry: f.changes.keeper.Journal, store: f.registry, snapshots: leaderSnapshots{leading: n.Leading}}
 }
 
-func (lw *leaderWalls) list(ctx context.Context, q walls.Query) ([]walls.Wall, error) {
+func (lw *leaderWalls) list(ctx context.Context, q changes.WallQuery) ([]changes.Wall, error) {
 	sites, unread := registry.ListJSON[hosting.Site](ctx, lw.registry, registry.Sites)
 	services, err := registry.ListJSON[hosting.Service](ctx, lw.registry, registry.Services)
 	if err := errors.Join(unread, err); err != nil {
 		return nil, err
 	}
-	c := walls.Colony{State: lw.store.View(), Root: uint32(os.Geteuid()), Sites: sites, Services: services}
+	c := changes.WallSurvey{State: lw.store.View(), Root: uint32(os.Geteuid()), Sites: sites, Services: services}
 	c.OldFormat = lw.store.Level() < feature.OwnUsers
 	if len(sites)+len(services) > 0 {
 		all, err := lw.snapshots.listSnapshots(ctx, admin.None{})
@@ -52,6 +52,6 @@ func (lw *leaderWalls) list(ctx context.Context, q walls.Query) ([]walls.Wall, e
 
 func (lw *leaderWalls) setSnapshots(closed bool) admin.Method {
 	return admin.Typed(func(ctx context.Context, _ admin.None) (admin.None, error) {
-		return admin.None{}, walls.SetSnapshots(ctx, lw.store.Leader, closed)
+		return admin.None{}, changes.SetSnapshots(ctx, lw.store.Leader, closed)
 	})
 }

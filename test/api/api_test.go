@@ -45,6 +45,7 @@ func TestReleasedNames(t *testing.T) {
 		t.Fatal(list, " is empty")
 	}
 	names, moved := exported(t, "../..")
+	maps.Copy(moved, renamedInternal)
 	present := facts{}
 	for line := range names {
 		present[moved.resolve(line)] = true
@@ -58,6 +59,13 @@ func TestReleasedNames(t *testing.T) {
 
 // aliases maps exported aliases to their types. A type that leaves an alias behind has not changed.
 type aliases map[string]string
+
+// renamedInternal has the internal types that released fields mention by an older name. No other
+// program can write such a name, so it is free to change. A field of any other type still fails.
+var renamedInternal = aliases{
+	"jobs.Status":   "hosting.JobStatus",
+	"overview.Apps": "availability.Overview",
+}
 
 var qualified = regexp.MustCompile(`\w+\.\w+`)
 

@@ -10,11 +10,10 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/forward"
-	"github.com/honeyant/honeyant/internal/deploy/localdata"
-	"github.com/honeyant/honeyant/internal/host/manifest"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/forward"
+	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -58,22 +57,22 @@ func (d *deployedApp) put(key string, record any) {
 }
 
 func (d *deployedApp) release(project, edition, greeting string) hosting.Release {
-	source, stored := d.TempDir(), d.TempDir()
+	dir, stored := d.TempDir(), d.TempDir()
 	build := "FROM box\nCOPY . /context\nRUN " + edition + " >/edition && cat /proc/sys/kernel/random/uuid >/id\n"
-	d.colony.Must(os.WriteFile(source+"/compose.yaml", []byte(project), 0o644))
-	d.colony.Must(os.WriteFile(source+"/Dockerfile", []byte(build), 0o644))
-	files, _, err := manifest.Scan(d.Context(), source)
+	d.colony.Must(os.WriteFile(dir+"/compose.yaml", []byte(project), 0o644))
+	d.colony.Must(os.WriteFile(dir+"/Dockerfile", []byte(build), 0o644))
+	files, _, err := source.Scan(d.Context(), dir)
 	d.colony.Must(err)
 	list, sum := files.Encode()
 	d.colony.Must(os.WriteFile(filepath.Join(stored, sum), list, 0o600))
 	for _, e := range files.Entries {
-		d.colony.Must(os.Rename(filepath.Join(source, e.Path), filepath.Join(stored, e.Sum)))
+		d.colony.Must(os.Rename(filepath.Join(dir, e.Path), filepath.Join(stored, e.Sum)))
 	}
 	d.one.do("sh", "-ec", `mkdir -p "$1"; cp "$0"/* "$1"`, stored, d.one.Mount+hosting.StoreDir("shop"))
 	d.last++
-	r := apps.Release{App: "shop", Number: d.last, Files: sum, Spec: apps.Spec{Kind: apps.Compose, Sites: []string{"shop.test"}, Port: 8090},
+	r := hosting.ReleaseRecord{App: "shop", Number: d.last, Files: sum, Spec: hosting.AppSpec{Kind: hosting.ComposeApp, Sites: []string{"shop.test"}, Port: 8090},
 		Env: map[string]string{"GREETING": greeting, "NEEDED": "file", "OWN": "colony", "ODD": oddValue, "NUMBER": "1e3", "PATH": "/nowhere"}}
-	d.put(apps.ReleaseKey("shop", r.Number), r)
+	d.put(hosting.ReleaseKey("shop", r.Number), r)
 	return r.Named()
 }
 
@@ -105,7 +104,7 @@ func (s *site) deployed() {
 	}
 	s.one.do("mkdir", "-p", s.one.Mount+hosting.AppsDir)
 	d := &deployedApp{app: s.newApp(hosting.Service{Path: hosting.AppDir("shop")}, ""), store: registry.Client{Call: admin.NewClient(s.one.Dir).Call}}
-	d.put(apps.Key("shop"), apps.App{Name: "shop", Database: &apps.Database{Address: "127.0.0.7:18081"}})
+	d.put(hosting.AppKey("shop"), hosting.App{Name: "shop", Database: &hosting.AppDatabase{Address: "127.0.0.7:18081"}})
 	shows := func(edition, greeting string, starts int) {
 		s.Helper()
 		d.sees(fmt.Sprintf("%s %s file 1e3 answer Dockerfile compose.yaml %d", edition, greeting, starts))
@@ -130,7 +129,7 @@ func (s *site) deployed() {
 	shows("one", "hello", 2)
 	s.want("the image on another machine", d.file("out/id"), built)
 
-	prepare := func(r hosting.Release) error { return localdata.PrepareImages(s.Context(), d.store.Call, r) }
+	prepare := func(r hosting.Release) error { return standby.PrepareImages(s.Context(), d.store.Call, r) }
 	if err := prepare(d.release(deployedProject, "false", "hello")); err == nil || !strings.Contains(err.Error(), "built for web") {
 		s.Errorf("a build that fails: %v", err)
 	}

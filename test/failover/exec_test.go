@@ -13,9 +13,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/remote"
 	"github.com/honeyant/honeyant/internal/host/socket"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/remote"
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 

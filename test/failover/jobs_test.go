@@ -12,10 +12,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/release"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
-	"github.com/honeyant/honeyant/internal/records/jobs"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/release"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
@@ -29,7 +27,7 @@ type shop struct {
 	dir    string
 }
 
-var shopRelease = apps.Release{App: "shop", Number: 1, Note: "the first", Files: strings.Repeat("a", 64), Spec: apps.Spec{Kind: apps.Static},
+var shopRelease = hosting.ReleaseRecord{App: "shop", Number: 1, Note: "the first", Files: strings.Repeat("a", 64), Spec: hosting.AppSpec{Kind: hosting.StaticApp},
 	Env: map[string]string{"TOKEN": "it's $ecret"}}
 
 func startShop(t *testing.T, o testcolony.Options) *shop {
@@ -38,8 +36,8 @@ func startShop(t *testing.T, o testcolony.Options) *shop {
 	s := &shop{Colony: c, t: t, m: m, colony: registry.Client{Call: admin.NewClient(m.Dir).Call}, dir: m.Mount + hosting.AppDir("shop")}
 	c.Must(os.MkdirAll(s.dir, 0o700))
 	c.Must(os.MkdirAll(m.Mount+hosting.StoreDir("shop"), 0o700))
-	s.put(apps.Key("shop"), apps.App{Name: "shop", Last: 1})
-	s.put(apps.ReleaseKey("shop", 1), shopRelease)
+	s.put(hosting.AppKey("shop"), hosting.App{Name: "shop", Last: 1})
+	s.put(hosting.ReleaseKey("shop", 1), shopRelease)
 	site := hosting.Site{Name: "shop.example.org", Root: hosting.AppDir("shop"), Release: shopRelease.Named()}
 	s.put(site.Key(), site)
 	for _, m := range c.Machines {
@@ -60,16 +58,16 @@ func (s *shop) install() {
 }
 
 // addDue adds a job that has been due for a moment.
-func (s *shop) addDue(name, script string) jobs.ID {
-	id, now := jobs.ID{App: "shop", Name: name}, time.Now().UTC()
-	s.put(id.Key(), jobs.Job{ID: id, Schedule: now.Format("4 15 * * *"), Since: now.Add(-time.Hour), Command: []string{"sh", "-c", script}})
+func (s *shop) addDue(name, script string) hosting.JobID {
+	id, now := hosting.JobID{App: "shop", Name: name}, time.Now().UTC()
+	s.put(id.Key(), hosting.Job{ID: id, Schedule: now.Format("4 15 * * *"), Since: now.Add(-time.Hour), Command: []string{"sh", "-c", script}})
 	return id
 }
 
-func (s *shop) await(id jobs.ID, what string, reached func(jobs.State) bool) {
+func (s *shop) await(id hosting.JobID, what string, reached func(hosting.JobState) bool) {
 	s.Until(2*deadline, what, func() bool {
 		e, err := s.colony.Get(s.t.Context(), id.StateKey())
-		return err == nil && reached(jobs.DecodeState(e.Value))
+		return err == nil && reached(hosting.DecodeJobState(e.Value))
 	})
 }
 
@@ -96,9 +94,9 @@ func TestScheduledJobs(t *testing.T) {
 	}
 	s := startShop(t, testcolony.Options{})
 	due := s.addDue("due", `echo "$TOKEN" >>runs`)
-	s.await(due, "the wait for the release", func(state jobs.State) bool { return strings.Contains(state.Obstacle.Text, "not installed") })
+	s.await(due, "the wait for the release", func(state hosting.JobState) bool { return strings.Contains(state.Obstacle.Text, "not installed") })
 	s.install()
-	s.await(due, "the run that is due", func(state jobs.State) bool { return state.Last().Result == jobs.OK })
+	s.await(due, "the run that is due", func(state hosting.JobState) bool { return state.Last().Result == hosting.RunOK })
 
 	s.says(2, "the schedule", "app", "job", "add", "shop", "mail", "--schedule", "61 * * * *", "--", "true")
 	s.says(2, "sh -c", "app", "job", "add", "shop", "mail", "--schedule", "@daily", "--", "cd /x && true")
@@ -122,7 +120,7 @@ func TestScheduledJobs(t *testing.T) {
 	s.Must(err)
 	s.says(1, "runs already", "app", "job", "run", "shop", "long")
 	s.says(0, "removed", "app", "job", "rm", "shop", "long")
-	s.await(long, "the end of its claim", func(state jobs.State) bool { return state.Running == nil })
+	s.await(long, "the end of its claim", func(state hosting.JobState) bool { return state.Running == nil })
 	if syscall.Kill(pid, 0) == nil {
 		t.Error("a process has outlived its run")
 	}

@@ -15,22 +15,21 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/daemon/changes"
-	"github.com/honeyant/honeyant/internal/host/manifest"
-	"github.com/honeyant/honeyant/internal/records/apps"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
 // store makes a release as a deploy does.
 func (m member) store(app string, number int, files map[string]string) hosting.Release {
-	t, source, store := m.t, m.t.TempDir(), hosting.StoreDir(app)+"/"
+	t, dir, store := m.t, m.t.TempDir(), hosting.StoreDir(app)+"/"
 	for name, text := range files {
-		check(t, os.MkdirAll(filepath.Dir(source+"/"+name), 0o755))
-		check(t, os.WriteFile(source+"/"+name, []byte(text), 0o644))
+		check(t, os.MkdirAll(filepath.Dir(dir+"/"+name), 0o755))
+		check(t, os.WriteFile(dir+"/"+name, []byte(text), 0o644))
 	}
-	list, _, err := manifest.Scan(t.Context(), source)
+	list, _, err := source.Scan(t.Context(), dir)
 	check(t, err)
 	for _, e := range list.Entries {
 		if !e.IsDir() {
@@ -40,12 +39,12 @@ func (m member) store(app string, number int, files map[string]string) hosting.R
 	text, sum := list.Encode()
 	m.save(store+sum, string(text))
 	check(t, os.MkdirAll(m.Mount+hosting.AppDir(app), 0o755))
-	r := apps.Release{App: app, Number: number, Files: sum}
+	r := hosting.ReleaseRecord{App: app, Number: number, Files: sum}
 	record, _ := json.Marshal(r)
 	colony := registry.Client{Call: admin.NewClient(m.Dir).Call}
-	_, err = apps.Update(t.Context(), colony, app, func(a *apps.App) { a.Last = number })
+	_, err = hosting.UpdateApp(t.Context(), colony, app, func(a *hosting.App) { a.Last = number })
 	check(t, err)
-	check(t, colony.Put(t.Context(), apps.ReleaseKey(app, number), record))
+	check(t, colony.Put(t.Context(), hosting.ReleaseKey(app, number), record))
 	return r.Named()
 }
 
@@ -163,15 +162,15 @@ func TestReleasesOfAColony(t *testing.T) {
 		check(t, os.WriteFile(a.Mount+"/apps/www/.release.next/page", []byte("page 9"), 0o644))
 		b.gets("http://127.0.0.1:8081/.release.next/page", " 404")
 		torn := deploy(3, ".")
-		sum, _, _ := manifest.Digest(strings.NewReader("page 3"))
+		sum, _, _ := source.Digest(strings.NewReader("page 3"))
 		check(t, os.Remove(a.Mount+hosting.StoreDir("www")+"/"+sum))
 		a.try(torn, false, "the release lacks index.html")
 		onlyAnswers(t, seen("page 2 200"), "page 1 200", "page 2 200")
 		a.says(2, "belongs to the application www", "site", "add", ":8081", "--redirect", "http://a.test", "--replace")
 
 		// The commands print one verdict, and the database is a part of it.
-		record, _ := json.Marshal(apps.App{Name: "www", Database: &apps.Database{Server: "/gone"}})
-		check(t, registry.Client{Call: admin.NewClient(a.Dir).Call}.Put(t.Context(), apps.Key("www"), record))
+		record, _ := json.Marshal(hosting.App{Name: "www", Database: &hosting.AppDatabase{Server: "/gone"}})
+		check(t, registry.Client{Call: admin.NewClient(a.Dir).Call}.Put(t.Context(), hosting.AppKey("www"), record))
 		for _, command := range [][]string{{"status", "--json"}, {"app", "ls", "www", "--json"}} {
 			a.Colony.Until(time.Minute, "the verdict of "+command[0], func() bool {
 				said, _ := a.Call(time.Minute, command...) // it is asked again

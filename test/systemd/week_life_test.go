@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/admin"
-	records "github.com/honeyant/honeyant/internal/records/hosting"
+	records "github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 

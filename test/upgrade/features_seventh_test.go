@@ -14,8 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/host/ownuser"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
@@ -108,7 +107,7 @@ func checkShop(t *testing.T, m featured) {
 	})
 	info, err := os.Stat(m.at("apps/shop/index.php"))
 	m.Colony.Must(err)
-	if uid := info.Sys().(*syscall.Stat_t).Uid; !ownuser.Valid(uid) {
+	if uid := info.Sys().(*syscall.Stat_t).Uid; !hosting.IsOwnUser(uid) {
 		t.Errorf("a new file belongs to the user %d, not to the application's own", uid)
 	}
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // neighbours makes a volume with one of each use, and the site.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/libdns/libdns"
 
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 )

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 const probeDeadline = 4 * time.Second

@@ -12,7 +12,7 @@ import (
 
 	"github.com/libdns/libdns"
 
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // provider serves one pass over the names. Those have no dot at their end.

@@ -24,7 +24,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/internal/records/hosting"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/host/ownuser"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 const (
@@ -153,7 +153,7 @@ func makeApart(all int, name string, top *os.File, fpm string) error {
 	}
 	var site unix.Stat_t
 	err = uninterrupted(func() error { return unix.Fstat(int(top.Fd()), &site) })
-	if err != nil || own == 0 && ownuser.Valid(stat.Uid) && site.Uid == stat.Uid { // another FPM gets nothing of a closed site
+	if err != nil || own == 0 && hosting.IsOwnUser(stat.Uid) && site.Uid == stat.Uid { // another FPM gets nothing of a closed site
 		return err
 	}
 	user, err := userOf(top, fpm)

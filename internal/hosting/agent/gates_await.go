@@ -1,0 +1,67 @@
+// Before it changes the files or stops the service, a machine waits for the gates of all others.
+//
+// Invariant: a machine that is silent delays a release by othersLimit at most.
+
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+// The pause between two questions grows from quickPace to slowPace.
+const (
+	quickPace = 50 * time.Millisecond
+	slowPace  = 2 * time.Second
+)
+
+// await returns when done is true, or ctx has ended.
+func await(ctx context.Context, done func(context.Context) bool) {
+	for began := time.Now(); ctx.Err() == nil; {
+		limited, cancel := context.WithTimeout(ctx, askDeadline)
+		ended := done(limited)
+		cancel()
+		if ended {
+			return
+		}
+		_ = wait.For(ctx, min(quickPace+time.Since(began)/20, slowPace)) // the loop sees the end
+	}
+}
+
+func awaitMachines(ctx context.Context, colony registry.Client, done func([]hosting.Machine) bool) {
+	ctx, cancel := context.WithTimeout(ctx, othersLimit)
+	defer cancel()
+	await(ctx, func(ctx context.Context) bool {
+		var machines []hosting.Machine
+		return colony.Call(ctx, "hosting.machines", nil, &machines) == nil && done(machines)
+	})
+}
+
+// AwaitDrain returns when the service of a release may stop, because its definition is now next.
+// The Call of colony must also reach hosting.machines.
+func AwaitDrain(ctx context.Context, colony registry.Client, old hosting.Release, next registry.Entry) {
+	if old.App == "" || releaseOf(next) == old { // no gate closes
+		return
+	}
+	serves := func(m hosting.Machine) bool {
+		g := m.Report.Gate(old.App)
+		inUse := g.State == hosting.GateDraining || g.State == hosting.GateOpen && g.Release == old
+		return m.Up && m.Report.Allowed.Sites && (inUse || !m.Heard)
+	}
+	awaitMachines(ctx, colony, func(machines []hosting.Machine) bool { return !slices.ContainsFunc(machines, serves) })
+}
+
+// releaseOf returns that of a site or service. An absent or damaged one has none.
+func releaseOf(e registry.Entry) hosting.Release {
+	var def struct {
+		Release hosting.Release `json:"release"`
+	}
+	_ = json.Unmarshal(e.Value, &def) // see above
+	return def.Release
+}

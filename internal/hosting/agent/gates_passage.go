@@ -1,0 +1,197 @@
+// One machine's way to one release. The next definition ends it at any step.
+//
+// Invariant: each step may be repeated, and the gate is open only after the last.
+
+package agent
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+const (
+	// DrainLimit is how long running requests may delay a release.
+	DrainLimit = 20 * time.Second
+	// othersLimit is how long to wait for the other machines. They also stop their FPMs.
+	othersLimit = DrainLimit + 10*time.Second
+	// loadLimit is how long a gate waits for this machine's gateway to load the release's sites.
+	loadLimit = 10 * time.Second
+	// askDeadline bounds a question to the colony.
+	askDeadline = 10 * time.Second
+	// longestGateRetry is the most time between two tries of an install.
+	longestGateRetry = 30 * time.Second
+)
+
+type passage struct {
+	*Gates
+	wanted
+	gate  hosting.Gate
+	state hosting.GateState
+	stop  func() // returns once it has ended
+}
+
+func (k *Gates) begin(ctx context.Context, w wanted) *passage {
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	p := &passage{Gates: k, wanted: w, gate: hosting.GateOf(k.NodeDir, w.release.App)}
+	p.stop = func() {
+		cancel()
+		<-ended
+	}
+	go func() {
+		defer close(ended)
+		p.run(ctx)
+	}()
+	return p
+}
+
+func (p *passage) tell(state hosting.GateState) {
+	p.state = state
+	p.note(nil)
+}
+
+func (p *passage) note(problem *hosting.Problem) {
+	p.report(p.release.App, hosting.GateReport{Release: p.release, State: p.state, Problem: problem})
+}
+
+func (p *passage) run(ctx context.Context) {
+	var open hosting.Release
+	if !p.gate.Opened(&open).IsZero() && open == p.release {
+		p.tell(hosting.GateOpen)
+		p.startPool(ctx)
+		return
+	}
+	p.tell(hosting.GateDraining)
+	p.drain(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	p.tell(hosting.GateClosed)
+	switch {
+	case p.release.Paused:
+		return
+	case p.service:
+		await(ctx, p.serviceAnswers)
+	default:
+		awaitMachines(ctx, p.Colony, p.mayInstall)
+		p.insist(ctx, func() error { return p.Install(ctx, p.release, p.uid) })
+		p.startPool(ctx)
+	}
+	loading, cancel := context.WithTimeout(ctx, loadLimit)
+	defer cancel()
+	await(loading, p.gatewayHasLoaded)
+	p.insist(ctx, func() error { return p.gate.Open(p.release) })
+	if ctx.Err() == nil {
+		p.tell(hosting.GateOpen)
+	}
+}
+
+// drain also stops the FPM, since a script may go on after its answer.
+func (p *passage) drain(ctx context.Context) {
+	limited, cancel := context.WithTimeout(ctx, DrainLimit)
+	defer cancel()
+	p.insist(ctx, func() error {
+		err := p.gate.Close(limited)
+		if errors.Is(err, context.DeadlineExceeded) {
+			p.Log.Warn("requests still run while an application's release changes", "app", p.release.App, "waited", DrainLimit)
+			return nil
+		}
+		return err
+	})
+	if ctx.Err() == nil {
+		p.stopPool(ctx)
+	}
+}
+
+// insist repeats work until it succeeds. One failure may be an election; the second is reported.
+func (p *passage) insist(ctx context.Context, work func() error) {
+	for failures := 0; ctx.Err() == nil; failures++ {
+		err := work()
+		if err == nil || ctx.Err() != nil {
+			p.note(nil)
+			return
+		}
+		if failures > 0 {
+			p.Log.Warn("cannot put a release live", "app", p.release.App, "release", p.release.Number, "error", err)
+			p.note(&hosting.Problem{Text: err.Error()})
+		}
+		_ = wait.For(ctx, wait.Nth(failures, gateRetryPace, longestGateRetry)) // the loop sees the end
+	}
+}
+
+// mayInstall does not wait for the others if one is open on this release: it is installed then.
+func (p *passage) mayInstall(machines []hosting.Machine) bool {
+	open := func(m hosting.Machine) bool {
+		g := m.Report.Gate(p.release.App)
+		return g.Release == p.release && g.State == hosting.GateOpen
+	}
+	return len(hosting.Undrained(machines, p.release)) == 0 || slices.ContainsFunc(machines, open)
+}
+
+func (p *passage) stopPool(ctx context.Context) {
+	if p.Pools == nil || p.uid == 0 {
+		return
+	}
+	if err := p.Pools.StopApp(ctx, p.uid); err != nil {
+		p.Log.Warn("cannot stop an application's PHP", "app", p.release.App, "error", err)
+	}
+}
+
+// startPool leaves an FPM that does not start to the gateway's probes, which name the cause.
+func (p *passage) startPool(ctx context.Context) {
+	if p.Pools == nil || p.uid == 0 {
+		return
+	}
+	var env map[string]string
+	p.insist(ctx, func() (err error) {
+		env, err = hosting.ReleaseEnvironment(ctx, p.Colony, p.release)
+		return err
+	})
+	if ctx.Err() != nil {
+		return
+	}
+	if err := p.Pools.StartApp(ctx, p.uid, env); err != nil {
+		p.Log.Warn("cannot start an application's PHP", "app", p.release.App, "error", err)
+	}
+}
+
+// serviceAnswers needs two words. The board knows that a program is behind the port, and not only
+// Docker's proxy. The machine knows which definition that program runs.
+func (p *passage) serviceAnswers(ctx context.Context) bool {
+	dir := hosting.AppDir(p.release.App)
+	def, err := p.Colony.Get(ctx, hosting.ServiceKey(dir))
+	if err != nil || releaseOf(def) != p.release {
+		return false
+	}
+	var machines []hosting.Machine
+	var board []admin.ServiceStatus
+	if p.Colony.Call(ctx, "hosting.machines", nil, &machines) != nil || p.Colony.Call(ctx, "service.list", nil, &board) != nil {
+		return false
+	}
+	answers := func(r hosting.ServiceReport) bool { return r.Path == dir && r.Version == def.Version && r.Answers }
+	return slices.ContainsFunc(board, func(s admin.ServiceStatus) bool {
+		owner := func(m hosting.Machine) bool { return m.ID == s.Node && slices.ContainsFunc(m.Report.Services, answers) }
+		return s.Path == dir && s.State == failover.Running && slices.ContainsFunc(machines, owner)
+	})
+}
+
+// gatewayHasLoaded keeps requests from the port or directory of the release before.
+func (p *passage) gatewayHasLoaded(ctx context.Context) bool {
+	here := hosting.Machine{Report: p.Reporter.Report()}
+	if here.Report.Gateway == nil {
+		return true
+	}
+	entries, err := p.Colony.List(ctx, registry.Sites)
+	loaded := here.SiteReports()
+	return err == nil && !slices.ContainsFunc(entries, func(e registry.Entry) bool {
+		return releaseOf(e).App == p.release.App && (loaded[e.Key] == nil || loaded[e.Key].Version != e.Version)
+	})
+}

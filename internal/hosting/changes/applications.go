@@ -1,0 +1,129 @@
+// An application's sites and service must run one release, so only its own commands change them.
+//
+// Invariant: a definition never passes from one application to another, or to none, by a change.
+
+package changes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+// gatePatience is how long a dropped site waits for the gates to leave a release that has failed.
+const gatePatience = 10 * time.Second
+
+func (d definition) release() hosting.Release { return cmp.Or(d.site.Release, d.service.Release) }
+func (d definition) app() string              { return d.release().App }
+
+// deploys reports whether the plan stores a definition of that application.
+func (p *plan) deploys(app string) bool {
+	return app != "" && slices.ContainsFunc(p.Steps, func(s step) bool { return define(s.Key, s.After).app() == app })
+}
+
+func splitDropped(steps []step) (dropped, others []step) {
+	for _, s := range steps {
+		if s.dropsSite() {
+			dropped = append(dropped, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	return dropped, others
+}
+
+// awaitGates keeps a dropped site from coming back to a gate that is still open on the new release.
+func (k *Coordinator) awaitGates(ctx context.Context, t *trial) {
+	isOpen := func(m hosting.Machine) bool {
+		g := m.Report.Gate(t.App)
+		return m.Up && g.State == hosting.GateOpen && g.Release.Number == t.Release
+	}
+	ctx, cancel := context.WithTimeout(ctx, gatePatience)
+	defer cancel()
+	for ctx.Err() == nil {
+		var machines []hosting.Machine
+		err := k.Call(ctx, "hosting.machines", nil, &machines)
+		if err == nil && !slices.ContainsFunc(machines, isOpen) {
+			return
+		}
+		_ = wait.For(ctx, quickPace) // the loop sees the end
+	}
+}
+
+// noteWorked records the release from which an application goes on after its removal.
+func (h *hearing) noteWorked(ctx context.Context) error {
+	var r hosting.Release
+	for _, s := range h.steps {
+		r = cmp.Or(r, define(s.Key, s.After).release())
+	}
+	if r.App == "" {
+		return nil
+	}
+	app, err := hosting.LoadApp(ctx, h.colony, r.App)
+	switch {
+	case errors.Is(err, honeyant.NotExist), errors.Is(err, honeyant.Corrupt): // the trial needs none
+		return nil
+	case err != nil || app.Worked == r.Number:
+		return err
+	}
+	_, err = hosting.UpdateApp(ctx, h.colony, r.App, func(app *hosting.App) { app.Worked = r.Number })
+	return err
+}
+
+func (d *draft) checkApplications(r *Request) error {
+	for _, s := range d.Steps {
+		before, after := define(s.Key, s.Before).app(), define(s.Key, s.After).app()
+		kind, name := "site", strings.TrimPrefix(s.Key, registry.Sites)
+		if s.isService() {
+			kind, name = "service", r.Mount+s.path()
+		}
+		switch {
+		case len(s.Before) == 0, len(s.After) == 0, before == after:
+		case before != "":
+			return refusal("%s belongs to the application %s. Change it with honeyant deploy, or first run: honeyant app rm %[2]s", name, before)
+		default:
+			return refusal("%s is there already, and is no part of %s. To replace it, first run: honeyant %s rm %s", name, after, kind, hosting.ShellWord(name))
+		}
+	}
+	return nil
+}
+
+// oldNames returns the sites that a command has removed for new ones, as it does below level 8 once
+// its release works. If that is taken back later, the new ones go too.
+func (b *books) oldNames(t *trial, live []step) (gone []step) {
+	if !slices.ContainsFunc(live, func(s step) bool { return s.isDeployed() && len(s.Before) == 0 }) {
+		return nil
+	}
+	for _, s := range t.Steps {
+		if s.isDeployed() && len(s.Before) > 0 && len(b.entries[s.Key].Value) == 0 {
+			gone = append(gone, s)
+		}
+	}
+	return gone
+}
+
+// mayServe reports whether a machine has yet to hold the requests of a paused site.
+func (h *hearing) mayServe(s step) bool {
+	return len(hosting.Undrained(h.now.machines, decode[hosting.Site](s.After).Release)) > 0
+}
+
+func (d *draft) addHolds(b *books, r *Request) error {
+	for _, name := range r.Hold {
+		key := hosting.SiteKey(name)
+		site := decode[hosting.Site](b.entries[key].Value)
+		if site.Release.App == "" {
+			return refusal("%s is no site of an application; see: honeyant app ls", name)
+		}
+		site.Release.Paused = true
+		d.Steps = append(d.Steps, b.step(key, encode(site)))
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+package changes
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+var shopPause = Request{Pause: []string{"/apps/shop"}, Hold: []string{"shop.test"}}
+
+// runsRelease checks that the service and the site name a release, which is not paused.
+func (c *colony) runsRelease(number int) {
+	c.Helper()
+	service := decode[hosting.Service](c.entry("services/apps/shop").Value)
+	site := decode[hosting.Site](c.entry("sites/shop.test").Value)
+	if want := shop(number).Sites[0].Release; service.Release != want || site.Release != want {
+		c.Fatalf("want release %d: %+v, %+v", number, service.Release, site.Release)
+	}
+}
+
+func TestOnlyItsOwnCommandsChangeAnApplication(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(sites(hosting.Site{Name: "shop.test", Root: "/www"}))
+		c.refuses(shop(1), "first run: honeyant site rm shop.test")
+	})
+	play(t, func(c *colony) {
+		c.works(shopService(1, "good"))
+		c.refuses(sites(hosting.Site{Name: "shop.test", Root: "/www"}), "belongs to the application shop")
+		c.refuses(service("/apps/shop", 80, "other"), "belongs to the application shop")
+		c.runsRelease(1)
+	})
+}
+
+func TestAChangeEndsAPauseWhereverTheLeaderDies(t *testing.T) {
+	for diesAfter := range 14 {
+		play(t, func(c *colony) {
+			c.works(shopService(1, "good"))
+			time.Sleep(2 * Watch)
+			c.locked(func() { c.diesAt = c.writes + diesAfter })
+			pause := shopPause
+			pause.ID = "pause"
+			if err := c.client().Pause(c.Context(), pause); err != nil {
+				c.Fatal(err)
+			}
+			if site := decode[hosting.Site](c.entry("sites/shop.test").Value); !site.Release.Paused || c.entry("services/apps/shop").Version != 0 {
+				c.Errorf("it is not stopped: %+v", site)
+			}
+			earlier := shopService(2, "earlier")
+			c.refuses(earlier, "a restore has stopped")
+			earlier.Ends, earlier.Keep = pause.ID, true
+			c.works(earlier)
+			if err := c.client().EndPause(c.Context(), pause.ID); err != nil {
+				c.Fatal(err)
+			}
+			time.Sleep(time.Hour)
+			c.runsRelease(2)
+		})
+	}
+}
+
+func moved(number int) Request {
+	r := shop(number)
+	r.Sites[0].Name, r.Drop = "new.test", []string{"sites/shop.test"}
+	return r
+}
+
+func TestADroppedSiteGoesFirstAndComesBackLast(t *testing.T) {
+	for diesAfter := range 12 {
+		for _, fails := range []bool{false, true} {
+			play(t, func(c *colony) {
+				_, err := hosting.UpdateApp(c.Context(), c.store, "shop", func(*hosting.App) {})
+				if err != nil {
+					c.Fatal(err)
+				}
+				c.works(shop(1))
+				time.Sleep(2 * Watch)
+				c.set("2 errs", fails)
+				c.locked(func() {
+					c.diesAt = c.writes + diesAfter
+					c.afterWrite = func() {
+						if len(c.list("sites/")) > 1 {
+							c.Error("the old name and the new one are both stored")
+						}
+					}
+				})
+				c.abandon(moved(2))
+				want, worked := "new.test --root /apps/shop/2", 2
+				if fails {
+					want, worked = "shop.test --root /apps/shop/1", 1
+				}
+				c.settles(want)
+				if app, _ := hosting.LoadApp(c.Context(), c.store, "shop"); app.Worked != worked {
+					c.Errorf("release %d has worked, want %d", app.Worked, worked)
+				}
+			})
+		}
+	}
+}
+
+func TestADroppedSiteComesBackAfterTwoBadReleases(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(shop(1))
+		time.Sleep(2 * Watch)
+		c.set("2 errs", true)
+		c.set("3 errs", true)
+		c.abandon(moved(2))
+		third := moved(3)
+		third.Drop = nil
+		c.ends(third, hosting.TakenBack, "it answers 500")
+		c.settles("shop.test --root /apps/shop/1")
+		c.takes(Steady, 11*time.Second, func() { c.works(moved(4)) })
+		c.set("4 errs", true)
+		c.settles("shop.test --root /apps/shop/1")
+	})
+}
+
+// Below level 8, the command removes the old name while the leader still watches.
+func TestALateTakingBackLeavesARenamedApplicationItsSite(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(shop(1))
+		time.Sleep(2 * Watch)
+		renamed := shop(2)
+		renamed.Sites = append(renamed.Sites, renamed.Sites[0])
+		renamed.Sites[0].Name = "new.test"
+		c.works(renamed)
+		if err := c.store.Put(c.Context(), "sites/shop.test", nil); err != nil {
+			c.Fatal(err)
+		}
+		c.set("2 errs", true)
+		c.settles("shop.test --root /apps/shop/1")
+	})
+}
+
+func TestAnApplicationStartsAgainAfterAFailedRestore(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(shopService(1, "good"))
+		failure := errors.New("the colony is full")
+		if err := c.client().Paused(c.Context(), shopPause.Pause, func() error { return failure }); !errors.Is(err, failure) {
+			c.Fatal(err)
+		}
+		c.runsRelease(1)
+		c.abandon(shopPause)
+		time.Sleep(2 * pauseLease)
+		c.runsRelease(1)
+	})
+}

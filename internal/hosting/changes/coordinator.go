@@ -1,0 +1,300 @@
+// Two changes that are each right may be wrong together, so the leader makes one at a time.
+//
+// Invariant: all that a Coordinator must know is in the registry. It finishes what is half stored
+// or half taken back before it does anything else.
+
+package changes
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+// namedKeys is how many definitions the record of a change names.
+const namedKeys = 3
+
+var validID = regexp.MustCompile(`^\w{1,64}$`)
+
+// Options are what a Coordinator needs.
+type Options struct {
+	Call    Call
+	Journal registry.Client
+	Log     *slog.Logger
+	Steady  time.Duration // see the constant
+	// Restoring reports whether a restore is under way. No pause lapses meanwhile. It may be nil.
+	Restoring func() bool
+}
+
+// Coordinator makes the changes. Safe for concurrent use.
+type Coordinator struct {
+	Options
+	colony  registry.Client
+	journal journal
+	turn    turn.Turn
+	wake    chan struct{}
+	asked   sync.Map // the IDs of the pauses that somebody has asked for since the last round
+}
+
+// NewCoordinator returns one that stores and watches changes while Run runs.
+func NewCoordinator(o Options) *Coordinator {
+	return &Coordinator{Options: o, colony: registry.Client{Call: o.Call}, journal: journal{o.Journal}, turn: turn.New(1), wake: make(chan struct{}, 1)}
+}
+
+// Methods returns the commands that a Client calls.
+func (k *Coordinator) Methods() admin.Methods {
+	return admin.Methods{
+		"change.check":   admin.Typed(k.check),
+		"change.propose": admin.Typed(k.propose),
+		"change.get":     admin.Typed(k.get),
+		"change.resume":  admin.Typed(k.resume),
+	}
+}
+
+// with calls use for books in which no change is half done.
+func (k *Coordinator) with(ctx context.Context, use func(*books) error) error {
+	if err := k.turn.Take(ctx); err != nil {
+		return err
+	}
+	defer k.turn.Give()
+	b, err := k.read(ctx)
+	if err != nil {
+		return err
+	}
+	for _, t := range b.open() {
+		switch t.State {
+		case hosting.Storing:
+			err = k.store(ctx, b, t)
+		case hosting.Undoing:
+			err = k.undo(ctx, b, t)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return use(b)
+}
+
+func (k *Coordinator) read(ctx context.Context) (b *books, err error) {
+	b = &books{entries: map[string]registry.Entry{}}
+	for _, prefix := range []string{registry.Sites, registry.Services, hosting.DNSProviderKey} {
+		entries, err := k.colony.List(ctx, prefix)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			b.entries[e.Key] = e
+		}
+	}
+	b.trials, err = k.journal.load(ctx)
+	return b, err
+}
+
+// check says what propose would, and changes nothing.
+func (k *Coordinator) check(ctx context.Context, r Request) (reply Reply, err error) {
+	err = k.with(ctx, func(b *books) error {
+		d, err := b.draft(&r)
+		if err == nil {
+			reply = d.Reply
+		}
+		return err
+	})
+	return reply, err
+}
+
+// propose returns once the change is in the journal.
+func (k *Coordinator) propose(ctx context.Context, r Request) (reply Reply, _ error) {
+	if !validID.MatchString(r.ID) {
+		return reply, refusal("a change needs an ID of letters and digits")
+	}
+	before, err := k.look(ctx)
+	if err != nil {
+		return reply, err
+	}
+	// A write that its caller has given up could be committed after the next round has looked.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), roundDeadline)
+	defer cancel()
+	defer wait.Wake(k.wake)
+	err = k.with(ctx, func(b *books) error {
+		if b.find(r.ID) != nil {
+			return nil
+		}
+		d, err := b.draft(&r)
+		if err != nil {
+			return err
+		}
+		reply = d.Reply
+		if len(d.Unresolved) > 0 {
+			return nil
+		}
+		before.noteWell(b, &d.plan)
+		d.Patient = r.Trial > 0
+		if d.Trial == ServiceTrial && before.neverRan(b, d.Steps[0]) { // going back would mend nothing
+			d.Trial = FirstStart
+		}
+		return k.begin(ctx, b, &r, d)
+	})
+	return reply, err
+}
+
+func (k *Coordinator) begin(ctx context.Context, b *books, r *Request, d *draft) error {
+	for _, t := range d.ends {
+		if err := k.end(ctx, b, t, hosting.Kept); err != nil {
+			return err
+		}
+	}
+	t := &trial{plan: d.plan}
+	t.Change = hosting.Change{ID: r.ID, Began: time.Now().UTC(), Pause: r.isPause()}
+	for _, s := range t.Steps[:min(len(t.Steps), namedKeys)] {
+		t.Keys = append(t.Keys, s.Key)
+	}
+	t.More = len(t.Steps) - len(t.Keys)
+	t.App, t.Release = subjectOf(t.Steps)
+	if len(b.trials) > 0 {
+		t.Number = b.trials[0].Number + 1
+	}
+	return k.journal.begin(ctx, t)
+}
+
+// get also keeps a pause from lapsing.
+func (k *Coordinator) get(ctx context.Context, id string) (hosting.Change, error) {
+	e, err := k.journal.Get(ctx, hosting.ChangePrefix+id)
+	if err == nil && e.Version == 0 {
+		err = honeyant.E("", honeyant.NotExist, "", errors.New("the colony no longer knows this change; see: honeyant status"))
+	}
+	c := decode[hosting.Change](e.Value)
+	if c.Pause && c.State.Open() {
+		k.asked.Store(id, true)
+	}
+	return c, err
+}
+
+// resume ends a pause.
+func (k *Coordinator) resume(ctx context.Context, id string) (admin.None, error) {
+	return admin.None{}, k.with(ctx, func(b *books) error {
+		t := b.find(id)
+		if t == nil || !t.Pause || !t.State.Open() {
+			return nil
+		}
+		p, err := k.holder(ctx, id)
+		if err != nil {
+			return err
+		}
+		var why []hosting.Problem
+		if p != nil { // its command may be gone
+			why = []hosting.Problem{{Text: p.Failure, Do: "Nothing was restored. Mend that, and repeat the rollback."}}
+		}
+		return k.fail(ctx, b, t, why)
+	})
+}
+
+// write changes a definition, unless somebody has just done so without the Coordinator.
+func (k *Coordinator) write(ctx context.Context, b *books, key string, value []byte) error {
+	err := k.colony.Swap(ctx, key, b.entries[key].Version, value)
+	if err != nil && !errors.Is(err, honeyant.Conflict) {
+		return err
+	}
+	b.entries[key], err = k.colony.Get(ctx, key)
+	return err
+}
+
+func (k *Coordinator) store(ctx context.Context, b *books, t *trial) error {
+	dropped, others := splitDropped(t.Steps)
+	for _, s := range append(dropped, others...) {
+		if !s.Write || b.entries[s.Key].Version != s.From {
+			continue
+		}
+		err := k.write(ctx, b, s.Key, s.After)
+		if errors.Is(err, honeyant.Invalid) || errors.Is(err, honeyant.Unsupported) { // it is full, or too old
+			t.Why = []hosting.Problem{{Text: "It cannot be stored: " + honeyant.Plain(err) + "."}}
+			return k.takeBack(ctx, b, t)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if pause := b.find(t.Ends); pause != nil && pause.Pause && pause.State.Open() {
+		if err := k.journal.set(ctx, pause, hosting.Replaced); err != nil {
+			return err
+		}
+	}
+	return k.journal.set(ctx, t, hosting.Trying)
+}
+
+// fail takes a change back, if there is a way back.
+func (k *Coordinator) fail(ctx context.Context, b *books, t *trial, why []hosting.Problem) error {
+	t.Why = shorten(why)
+	if !t.reversible() {
+		return k.end(ctx, b, t, hosting.Failed)
+	}
+	return k.takeBack(ctx, b, t)
+}
+
+func (k *Coordinator) takeBack(ctx context.Context, b *books, t *trial) error {
+	if err := k.journal.set(ctx, t, hosting.Undoing); err != nil {
+		return err
+	}
+	return k.undo(ctx, b, t)
+}
+
+func (k *Coordinator) undo(ctx context.Context, b *books, t *trial) error {
+	steps, _ := b.live(t)
+	dropped, others := splitDropped(steps)
+	if err := k.putBack(ctx, b, append(b.oldNames(t, others), others...)); err != nil {
+		return err
+	}
+	if len(dropped) > 0 {
+		k.awaitGates(ctx, t)
+	}
+	if err := k.putBack(ctx, b, dropped); err != nil {
+		return err
+	}
+	if len(t.Why) > 0 {
+		k.Log.Warn("took a change back", "of", t.Subject(), "why", t.Why[0].Text)
+	}
+	return k.journal.set(ctx, t, hosting.TakenBack)
+}
+
+func (k *Coordinator) putBack(ctx context.Context, b *books, steps []step) error {
+	for _, s := range steps {
+		if !s.reversible() {
+			continue
+		}
+		if err := k.write(ctx, b, s.Key, s.Before); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// end leaves the definitions as they are. No earlier change takes back what a person has chosen to
+// keep, or what has passed a whole trial.
+func (k *Coordinator) end(ctx context.Context, b *books, t *trial, state hosting.ChangeState) error {
+	settles := t.Keep || state == hosting.Kept && t.reversible()
+	for _, earlier := range b.open() {
+		known := len(earlier.Lost)
+		for i, s := range earlier.Steps {
+			if settles && earlier.Number < t.Number && t.has(s.Key) && !slices.Contains(earlier.Lost, i) {
+				earlier.Lost = append(earlier.Lost, i)
+			}
+		}
+		if len(earlier.Lost) == known {
+			continue
+		}
+		if err := k.journal.set(ctx, earlier, earlier.State); err != nil {
+			return err
+		}
+	}
+	return k.journal.set(ctx, t, state)
+}

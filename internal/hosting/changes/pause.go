@@ -1,0 +1,139 @@
+// A directory can be restored only while its service is stopped. A pause is a change that removes
+// the service's definition, and is always taken back.
+//
+// Invariant: no service stays stopped because a command or a leader has died. The pause of a
+// procedure ends only with that.
+
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+const (
+	// pauseLease is how long a pause lasts after its command has last asked for it.
+	pauseLease = 30 * time.Second
+	// stopPatience comes on top of a service's own time to stop. It allows for its hook.
+	stopPatience = time.Minute
+)
+
+func (h *hearing) holdPause(ctx context.Context) error {
+	t, c := h.trial, h.clocks
+	c.unasked += c.tick
+	_, asked := h.asked.LoadAndDelete(t.ID)
+	if asked || t.Worked && h.Restoring != nil && h.Restoring() {
+		c.unasked = 0
+	}
+	p, err := h.holder(ctx, t.ID)
+	if err != nil {
+		return err
+	}
+	if p != nil {
+		c.unasked = 0
+		if err := h.tellOfStuck(ctx, p); err != nil {
+			return err
+		}
+	}
+	if c.unasked >= pauseLease {
+		why := hosting.Problem{Text: "The command that had stopped it has gone.", Do: "See whether it has the data that you want. If not, repeat that restore or rollback."}
+		return h.fail(ctx, h.books, t, []hosting.Problem{why})
+	}
+	if t.Worked {
+		return nil
+	}
+	for _, s := range h.steps {
+		if s.isSite() {
+			if h.mayServe(s) && c.age < stopPatience { // a machine that is silent for so long has no files
+				return nil
+			}
+			continue
+		}
+		var owner honeyant.NodeID
+		err := h.Call(ctx, "service.owner", s.path(), &owner)
+		gone := errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.NotDir)
+		switch {
+		case (err == nil || gone) && owner == 0 && len(h.now.service(s.path()).Standby) == 0:
+		case c.age < stopPatience+2*decode[hosting.Service](s.Before).StopTimeout:
+			return nil
+		default:
+			why := hosting.Problem{Text: fmt.Sprintf("The service in %s has not stopped.", s.path()), Do: "See: honeyant service ls"}
+			return h.fail(ctx, h.books, t, []hosting.Problem{why})
+		}
+	}
+	t.Worked = true
+	return h.journal.set(ctx, t, hosting.Working)
+}
+
+// holder returns the open procedure to which a pause belongs, or nil.
+func (k *Coordinator) holder(ctx context.Context, pause string) (*Procedure, error) {
+	entries, err := k.colony.List(ctx, procedurePrefix)
+	for _, e := range entries {
+		p := decode[Procedure](e.Value)
+		if p.isOpen() && p.PauseID() == pause {
+			return &p, nil
+		}
+	}
+	return nil, err
+}
+
+// tellOfStuck lets status say why a pause does not end.
+func (h *hearing) tellOfStuck(ctx context.Context, p *Procedure) error {
+	var why []hosting.Problem
+	if p.Stuck != "" {
+		why = shorten([]hosting.Problem{{Text: p.Stuck, Do: "Mend that. To give up: honeyant app rm " + h.trial.App}})
+	}
+	if slices.Equal(why, h.trial.Why) {
+		return nil
+	}
+	h.trial.Why = why
+	return h.journal.set(ctx, h.trial, h.trial.State)
+}
+
+// Paused calls work while services are stopped, and then lets them start again. If ctx ends first,
+// the leader does that once no restore is under way. Errors: Unsupported during an upgrade.
+func (c *Client) Paused(ctx context.Context, paths []string, work func() error) error {
+	id := newID()
+	if err := c.Pause(ctx, Request{ID: id, Pause: paths}); err != nil {
+		return err
+	}
+	held, release := context.WithCancel(ctx)
+	defer release()
+	go c.keepPaused(held, id)
+	err := work()
+	if ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(err, c.EndPause(ctx, id))
+}
+
+// Pause returns once all has stopped. A change may take the pause's place: see Request.Ends.
+func (c *Client) Pause(ctx context.Context, r Request) error {
+	r = c.complete(r)
+	if _, err := c.send(ctx, c.Call, "change.propose", r); err != nil {
+		return err
+	}
+	pause, err := c.follow(ctx, c.Call, r.ID)
+	if err == nil && pause.State != hosting.Working {
+		return errors.New(Explain(pause))
+	}
+	return err
+}
+
+// EndPause lets all start again.
+func (c *Client) EndPause(ctx context.Context, id string) error {
+	return patiently(ctx, c.Call, "change.resume", id, nil)
+}
+
+func (c *Client) keepPaused(ctx context.Context, id string) {
+	for wait.For(ctx, pauseLease/10) == nil {
+		_ = c.Call(ctx, "change.get", id, nil) // if it lapses, the owner refuses the work
+	}
+}

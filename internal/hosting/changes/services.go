@@ -1,0 +1,201 @@
+// A changed service works when the machine that has it reports an answer under the new definition.
+//
+// Invariant: slow is not dead. The clock stands while the old command stops, a machine prepares,
+// the new command works on its files, or the colony stalls. The old command's exits do not count.
+
+package changes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
+)
+
+const (
+	// manyExits end a trial at once.
+	manyExits = 3
+	// A machine that moves workBytes within workSpan may be recovering a database.
+	workBytes = 512 << 10
+	workSpan  = 10 * time.Second
+)
+
+// run tells a service's starts apart.
+type run struct{ epoch, version uint64 }
+
+// serviceClocks are what this leader has seen of one changed service.
+type serviceClocks struct {
+	run     run           // the last one that answered
+	broke   bool          // such a run has stopped answering by itself
+	lacking time.Duration // for which no machine could run it
+
+	counting bool // the old command has ended
+	oldExits int
+	excused  bool // oldExits has those during an outage of a database
+
+	bytes   uint64 // that its machine had moved at sampled
+	sampled time.Time
+	working bool
+}
+
+// crew is what the machines that allow services have made of one version of a definition.
+type crew struct {
+	owner     *hosting.Machine // nil unless it follows that version, and lacks nothing
+	answers   bool
+	idle      bool
+	able      int
+	pending   int // they have not reported on it
+	preparing bool
+	lacks     hosting.Notes
+}
+
+func (l *look) crew(path string, version uint64, owner string) (c crew) {
+	for i := range l.machines {
+		m := &l.machines[i]
+		if !m.Up || !m.Report.Allowed.Services {
+			continue
+		}
+		at := slices.IndexFunc(m.Report.Services, func(r hosting.ServiceReport) bool { return r.Path == path && r.Version == version })
+		if at < 0 {
+			c.pending++
+			continue
+		}
+		r := m.Report.Services[at]
+		c.preparing = c.preparing || r.Preparing && (owner == "" || owner == m.ID)
+		for _, lack := range r.Lacks {
+			c.lacks.Add("", m.Name, &lack)
+		}
+		if len(r.Lacks) > 0 {
+			continue
+		}
+		c.able++
+		if m.ID == owner {
+			c.owner, c.answers, c.idle = m, r.Answers, r.Idle
+		}
+	}
+	return c
+}
+
+func (h *hearing) service(s step) verdict {
+	if h.clocks.services[s.Key] == nil {
+		h.clocks.services[s.Key] = &serviceClocks{}
+	}
+	seen := h.clocks.services[s.Key]
+	board := h.now.service(s.path())
+	version := h.books.entries[s.Key].Version
+	c := h.now.crew(s.path(), version, board.Node)
+	outage := h.trial.Worked && h.lostDatabase()
+	switch {
+	case outage:
+		seen.counting, seen.excused = false, true
+	case s.Write && board.Version == version && !seen.excused: // it has dropped the old exits itself
+		seen.counting, seen.oldExits = true, 0
+	}
+	now := run{board.Epoch, version}
+	seen.broke = seen.broke || now == seen.run && board.State == failover.Starting
+	exits := seen.newExits(&board, &c)
+	lacking := seen.lacking
+	seen.lacking = 0
+	def := decode[hosting.Service](s.After)
+	switch {
+	case c.answers && board.State == failover.Running:
+		seen.noteAnswer(now, h.clocks)
+		return verdict{}
+	case c.owner != nil && c.owner.Report.Stalled:
+		return verdict{health: unknown}
+	case exits != nil && exits.Kind == failover.Exits: // the board's advice is for a definition that stays
+		return because(broken, exits.Text, "Read its log there: "+hosting.LogCommand(def.Release.App, def.Unit()))
+	case exits != nil:
+		return because(broken, exits.Text, exits.Do)
+	case c.owner == nil && hasRunner(&board):
+		return verdict{health: unknown}
+	case outage, board.State == failover.Stopping:
+		return silence(slow, &def, &board)
+	case c.preparing, c.owner != nil && seen.works(c.owner) && !c.idle, c.able == 0 && c.pending > 0:
+		return silence(slow, &def, &board)
+	case c.able > 0:
+		return silence(failing, &def, &board)
+	case h.trial.Worked || len(c.lacks) == 0: // the machines have changed, not the definition
+		return verdict{health: unknown}
+	}
+	seen.lacking = lacking + h.clocks.tick
+	if seen.lacking < h.Steady { // the old command may still have had the port
+		return verdict{health: unknown}
+	}
+	var v verdict
+	for _, n := range c.lacks {
+		v = v.and(because(broken, fmt.Sprintf("%s cannot run it: %s.", hosting.Listed(n.Machines), strings.TrimSuffix(n.Text, ".")), n.Do))
+	}
+	return v
+}
+
+// noteAnswer keeps the starts of a rehearsal or a fail-over from adding up to a failure.
+func (seen *serviceClocks) noteAnswer(now run, c *clocks) {
+	if now == seen.run {
+		return
+	}
+	seen.run, c.well = now, 0
+	if !seen.broke {
+		c.failed = 0
+	}
+}
+
+// lostDatabase reports whether a recipe's server has stopped since the change. Applications exit
+// then. Any other service may have stopped because it needs the changed one.
+func (h *hearing) lostDatabase() bool {
+	return slices.ContainsFunc(h.trial.Running, func(path string) bool {
+		def := decode[hosting.Service](h.books.entries[hosting.ServiceKey(path)].Value)
+		return def.Recipe != "" && h.now.service(path).State != failover.Running
+	})
+}
+
+// neverRan reports whether a step replaces a service whose start has failed, and which is down.
+func (l *look) neverRan(b *books, s step) bool {
+	last := slices.IndexFunc(b.trials, func(t *trial) bool { return t.State != hosting.TakenBack && slices.Contains(t.Keys, s.Key) })
+	return s.isService() && last >= 0 && b.trials[last].State == hosting.Failed && l.service(s.path()).State != failover.Running
+}
+
+// newExits returns the problem of a command that forks or keeps exiting under the new definition.
+func (seen *serviceClocks) newExits(board *admin.ServiceStatus, c *crew) *admin.ServiceProblem {
+	var p admin.ServiceProblem
+	for _, one := range board.Problems {
+		if one.Kind == failover.Exits || one.Kind == failover.Forked {
+			p = one
+		}
+	}
+	switch {
+	case !seen.counting:
+		seen.oldExits = p.Count
+		seen.counting = c.pending == 0 || c.owner != nil
+	case p.Count < seen.oldExits: // the board has begun a new row
+		seen.oldExits = 0
+	}
+	if count := p.Count - seen.oldExits; count >= manyExits || count > 0 && p.Kind == failover.Forked {
+		return &p
+	}
+	return nil
+}
+
+// works reports whether a machine has lately read or written much in the colony.
+func (seen *serviceClocks) works(m *hosting.Machine) bool {
+	if span := time.Since(seen.sampled); span >= workSpan {
+		seen.working = span < 2*workSpan && m.Report.Bytes >= seen.bytes+workBytes
+		seen.bytes, seen.sampled = m.Report.Bytes, time.Now()
+	}
+	return seen.working
+}
+
+func silence(h health, def *hosting.Service, board *admin.ServiceStatus) verdict {
+	log := "Read its log there: " + hosting.LogCommand(def.Release.App, def.Unit())
+	switch {
+	case board.Name == "":
+		return because(h, "It runs on no machine.", "Read its log on each: "+hosting.LogCommand(def.Release.App, def.Unit()))
+	case def.Port == 0:
+		return because(h, "It does not keep running on "+board.Name+".", log)
+	}
+	return because(h, fmt.Sprintf("It does not answer at %s on %s.", failover.Address(def.Port), board.Name), log)
+}

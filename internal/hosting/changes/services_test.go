@@ -1,0 +1,60 @@
+package changes
+
+import (
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+// A rehearsal, which the command advises, starts a service once for each machine.
+func TestEachStartGetsTheWholeTrial(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(app("good"))
+		r := app("idles")
+		r.Trial = 11 * time.Minute
+		c.works(r)
+		c.works(Request{Restart: []string{"/app"}})
+		c.settles("idles")
+	})
+}
+
+func TestASlowHandOverTakesNothingBack(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(app("good"))
+		c.works(app("new"))
+		c.set("new: stops", true)
+		time.Sleep(2 * ServiceTrial)
+		c.set("new: stops", false)
+		c.settles("new")
+	})
+}
+
+func TestACorrectionGetsTheTimeOfAFirstStart(t *testing.T) {
+	play(t, func(c *colony) {
+		c.ends(app("missing"), hosting.Failed, "cannot run it")
+		c.ends(app("exits"), hosting.TakenBack, "keeps exiting")
+		time.Sleep(Steady)
+		c.works(app("idles"))
+		c.settles("idles")
+		c.ends(app("exits"), hosting.TakenBack, "keeps exiting")
+		c.ends(app("silent"), hosting.TakenBack, "within 2")
+	})
+}
+
+func TestTheOutageOfADatabaseTakesNothingBack(t *testing.T) {
+	for want, recovery := range map[string]time.Duration{"new, ": 2 * time.Second, "good, ": time.Minute} {
+		play(t, func(c *colony) {
+			c.works(Request{Services: []hosting.Service{{Path: "/db", Port: 6379, Recipe: "redis"}}})
+			c.works(app("good"))
+			c.works(app("new"))
+			c.set("redis: silent", true)
+			c.set("new: exits", true)
+			time.Sleep(2 * ServiceTrial)
+			c.set("redis: silent", false)
+			time.Sleep(recovery)
+			c.set("new: exits", false)
+			c.settles(want)
+		})
+	}
+}

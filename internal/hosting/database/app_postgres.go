@@ -1,0 +1,234 @@
+// PostgreSQL renames databases in a transaction. So a restore loads NAME.new, calls it NAME.ATTEMPT
+// once it is whole, and swaps that for NAME in one commit.
+//
+// Invariant: the application's own user loads the dump, since that is the application's text.
+
+package database
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+// reloadDeadline is how long the server may take to read its rules again.
+const reloadDeadline = 30 * time.Second
+
+// In these texts, {name} is the database and its user.
+const (
+	// Everybody may connect to the databases of others, unless a rule says no.
+	postgresRules = "host {name},{name}.new {name} all scram-sha-256\nhost all {name} all reject\nlocal all {name} reject\n"
+
+	postgresRole = `select 'create role {name} login' where to_regrole('{name}') is null \gexec
+`
+	postgresAdmit = postgresRole + `select pg_reload_conf();
+alter role {name} password '{verifier}';
+`
+	postgresCreate = `select 'create database "{database}" owner {name} template template0'
+  where not exists (select from pg_database where datname = '{database}') \gexec
+revoke all on database "{database}" from public;
+`
+	postgresDiscard = `select pg_terminate_backend(pid) from pg_stat_activity where datname ^@ '{name}.';
+select format('drop database %I', datname) from pg_database where datname ^@ '{name}.' \gexec
+`
+	// Only an administrator can make some extensions. This prints the statements for those.
+	postgresExtensions = `select format('create extension if not exists %I schema %s;', extname, extnamespace::regnamespace)
+  from pg_extension where extowner <> '{name}'::regrole and extnamespace::regnamespace::text in ('public', 'pg_catalog') order by oid;
+`
+	// A dump lacks what ALTER DATABASE has set. This prints statements that copy it unevaluated.
+	postgresSettings = `select format($$insert into pg_db_role_setting select d.oid, r.oid, convert_from(decode(%L, 'hex'), 'UTF8')::text[]
+  from pg_database d, (select oid from pg_roles union select 0) r where d.datname = '{name}.new' and r.oid = %s;$$,
+  encode(convert_to(setconfig::text, 'UTF8'), 'hex'), setrole)
+  from pg_db_role_setting join pg_database d on d.oid = setdatabase where datname = '{name}';
+`
+	postgresSeal = `select pg_terminate_backend(pid) from pg_stat_activity where datname = '{name}.new';
+alter database "{name}.new" rename to "{name}.{attempt}";
+`
+	// Whoever has been let into the database keeps that right.
+	postgresSwitch = `select pg_terminate_backend(pid) from pg_stat_activity where datname = '{name}';
+begin;
+select format('grant %s on database "{name}.{attempt}" to %s', privilege_type, grantee::regrole)
+  from pg_database, aclexplode(datacl) where datname = '{name}' and grantee <> 0 \gexec
+select 'alter database {name} rename to "{name}.old"' from pg_database where datname = '{name}' \gexec
+alter database "{name}.{attempt}" rename to {name};
+commit;
+`
+)
+
+// scratchPort only names the scratch server's socket. A recipe's server cannot have it.
+const scratchPort = 1
+
+// extensionComment is an entry of a dump that only the extension's owner could load.
+var extensionComment = regexp.MustCompile(`(?m)^\d+; 0 0 COMMENT - EXTENSION .*$`)
+
+type postgresApp struct{ *job }
+
+func (p postgresApp) fill(text string) string {
+	return strings.NewReplacer("{name}", p.name, "{attempt}", p.Attempt).Replace(text)
+}
+
+func (p postgresApp) bin(name string) string { return filepath.Join(filepath.Dir(p.program), name) }
+
+// asAdmin returns a client of the administrator. Its options overrule those of a database's owner.
+func (p postgresApp) asAdmin(client string, port int, database string) tool {
+	return tool{[]string{p.bin(client), "-w", "-h", p.RunDir, "-p", strconv.Itoa(port), "-d", database},
+		[]string{"PGOPTIONS=-c search_path=pg_catalog -c statement_timeout=0 -c synchronous_commit=on"}}
+}
+
+// asOwner returns a client of the application's user. Its commits last from the next one on.
+func (p postgresApp) asOwner(client, database string) tool {
+	return tool{[]string{p.bin(client), "-w", "-h", "127.0.0.1", "-p", strconv.Itoa(p.Port), "-U", p.name, "-d", database},
+		[]string{"PGPASSWORD=" + p.Database.Password, "PGOPTIONS=-c synchronous_commit=off"}}
+}
+
+func (p postgresApp) psql(port int, database string) tool {
+	return p.asAdmin("psql", port, database).with("-XqAt", "-v", "ON_ERROR_STOP=1")
+}
+
+func (p postgresApp) live() tool { return p.psql(p.Port, "postgres") }
+
+func (p postgresApp) has(ctx context.Context, server tool, database string) (bool, error) {
+	out, err := server.ask(ctx, "select 1 from pg_database where datname = '"+database+"';")
+	return out != "", err
+}
+
+func (p postgresApp) ensure(ctx context.Context) error {
+	found, err := p.has(ctx, p.live(), p.name)
+	if err != nil {
+		return err
+	}
+	if found || !p.Made {
+		return p.provide(ctx, p.name)
+	}
+	if err := p.live().tell(ctx, p.fill(postgresRole)); err != nil { // a dump names it too
+		return err
+	}
+	return p.lost(p.fill("create database {name} owner {name};"))
+}
+
+// provide makes a database that only the application's user can enter, and waits until it can.
+func (p postgresApp) provide(ctx context.Context, database string) error {
+	if err := p.addRules(ctx); err != nil {
+		return err
+	}
+	verifier := p.recipe.Verifier(p.Database.Password, p.name)
+	sql := strings.NewReplacer("{verifier}", verifier, "{database}", database).Replace(postgresAdmit + postgresCreate)
+	if err := p.live().tell(ctx, p.fill(sql)); err != nil {
+		return err
+	}
+	for began := time.Now(); ; {
+		err := p.asOwner("psql", database).with("-X").tell(ctx, "")
+		if err == nil || time.Since(began) > reloadDeadline || wait.For(ctx, pace) != nil {
+			return err
+		}
+	}
+}
+
+// addRules puts them first, since the first that matches decides.
+func (p postgresApp) addRules(ctx context.Context) error {
+	release, err := p.lock(ctx, "rules")
+	if err != nil {
+		return err
+	}
+	defer release()
+	path, rules := filepath.Join(p.data, "pg_hba.conf"), p.fill(postgresRules)
+	before, err := os.ReadFile(path)
+	if err != nil || strings.Contains("\n"+string(before), "\n"+rules) {
+		return err
+	}
+	return config.WriteFile(path, append([]byte(rules), before...), 0o600)
+}
+
+func (p postgresApp) prepare(ctx context.Context) error {
+	extensions, settings, err := p.readSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if err := p.discard(ctx); err != nil {
+		return err
+	}
+	staging := p.name + ".new"
+	if err := p.provide(ctx, staging); err != nil {
+		return err
+	}
+	if err := p.psql(p.Port, staging).tell(ctx, extensions); err != nil {
+		return err
+	}
+	entries, err := tool{line: []string{p.bin("pg_restore"), "--list", p.dumpFile()}}.ask(ctx, "")
+	if err != nil {
+		return err
+	}
+	list := p.dumpFile() + ".list"
+	if err := os.WriteFile(list, []byte(extensionComment.ReplaceAllString(entries, "")), 0o600); err != nil {
+		return err
+	}
+	load := p.asOwner("pg_restore", staging).with("--exit-on-error", "--no-owner", "--use-list", list, p.dumpFile())
+	if err := load.tell(ctx, ""); err != nil {
+		return err
+	}
+	return p.live().tell(ctx, settings+"\n"+p.fill(postgresSeal))
+}
+
+// readSnapshot makes the dump, and returns the administrator's statements for before and after it.
+func (p postgresApp) readSnapshot(ctx context.Context) (extensions, settings string, _ error) {
+	program, data, err := p.scratchData(ctx)
+	if err != nil {
+		return "", "", err
+	}
+	if err := os.RemoveAll(filepath.Join(data, "postmaster.pid")); err != nil {
+		return "", "", err
+	}
+	// The settings in the copy may name the running server's files, and its archive.
+	server := tool{line: []string{program, "-D", data, "-h", "", "-k", p.RunDir, "-p", strconv.Itoa(scratchPort), "-F", "-B", "16MB",
+		"--data_directory=" + data, "--hba_file=" + data + "/pg_hba.conf", "--external_pid_file=" + data + "/scratch.pid",
+		"--archive_mode=off", "--logging_collector=off", "--log_destination=stderr", "--ssl=off",
+		"--autovacuum=off", "--max_worker_processes=0", "--huge_pages=off"}}
+	client := p.psql(scratchPort, "postgres")
+	err = p.withScratch(ctx, server, syscall.SIGQUIT, client, func() error {
+		found, err := p.has(ctx, client, p.name)
+		if err != nil {
+			return err
+		}
+		if !found {
+			return errNotInSnapshot
+		}
+		extensions, err = p.psql(scratchPort, p.name).ask(ctx, p.fill(postgresExtensions))
+		if err != nil {
+			return err
+		}
+		settings, err = client.ask(ctx, p.fill(postgresSettings))
+		if err != nil {
+			return err
+		}
+		// The owner could not read rows that a policy hides from it.
+		return p.dump(ctx, "", p.asAdmin("pg_dump", scratchPort, p.name).with("--format=custom", "--compress=0"))
+	})
+	return extensions, settings, err
+}
+
+func (p postgresApp) switchOver(ctx context.Context) error {
+	found, err := p.has(ctx, p.live(), p.name+"."+p.Attempt)
+	if err != nil {
+		return err
+	}
+	if !found {
+		return errNotPrepared
+	}
+	if err := p.live().tell(ctx, p.fill(postgresSwitch)); err != nil {
+		return fmt.Errorf("%w. The database is whole, in its old state or the new one", err)
+	}
+	return nil
+}
+
+func (p postgresApp) discard(ctx context.Context) error {
+	return p.live().tell(ctx, p.fill(postgresDiscard))
+}

@@ -1,0 +1,103 @@
+// A snapshot has the files of all databases, as a power cut would leave them. Only a server can
+// take one database out of those. Invariant: that scratch server has no port, and writes only to
+// its copy, and to a socket and a temporary directory of its own.
+
+package database
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+const (
+	// recoveryDeadline bounds the start of a scratch server.
+	recoveryDeadline = 30 * time.Minute
+	pace             = 100 * time.Millisecond
+)
+
+// scratchData returns the program for the copy, and where that has its data.
+func (j *job) scratchData(ctx context.Context) (program, data string, err error) {
+	program, data, err = j.recipe.Installed(ctx, j.scratch)
+	if err != nil {
+		return "", "", err
+	}
+	return program, data, filepath.WalkDir(data, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && (d.Type() == fs.ModeSymlink || filepath.Ext(path) == ".isl") {
+			return fmt.Errorf("%s leads out of the snapshot, perhaps to files of the running server", path)
+		}
+		return err
+	})
+}
+
+// withScratch calls use while a server runs, once its client gets an answer. The signal ends the
+// server at once. There is one at a time, since each takes memory.
+func (j *job) withScratch(ctx context.Context, server tool, end syscall.Signal, client tool, use func() error) error {
+	release, err := j.lock(ctx, "scratch")
+	if err != nil {
+		return err
+	}
+	defer release()
+	temp, err := os.MkdirTemp("/var/tmp", "honeyant-scratch-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(temp)
+	server.env = append(server.env, OwnTemp(temp))
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	var said lastWords
+	cmd := server.command(running, &said)
+	cmd.SysProcAttr.Pdeathsig = end
+	cmd.Cancel = func() error { return cmd.Process.Signal(end) }
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	ended := make(chan struct{})
+	go func() {
+		_ = cmd.Wait() // its words say more
+		close(ended)
+	}()
+	defer func() {
+		stop()
+		<-ended
+	}()
+	late := time.After(recoveryDeadline)
+	for {
+		err := client.tell(ctx, "select 1;")
+		if err == nil {
+			return use()
+		}
+		select {
+		case <-ended:
+			return fmt.Errorf("%s does not start on the snapshot: %s", j.recipe.Title, &said)
+		case <-late:
+			return fmt.Errorf("%s does not answer on the snapshot: %w", j.recipe.Title, err)
+		case <-time.After(pace):
+		}
+	}
+}
+
+// dumpFile is opened anew by each reader. A copy is renamed before it is removed, so a dump that
+// can be opened was made of a whole copy.
+func (j *job) dumpFile() string { return filepath.Join(j.scratch, j.name+".dump") }
+
+// dump writes a header and then a tool's output to dumpFile.
+func (j *job) dump(ctx context.Context, header string, t tool) error {
+	f, err := os.OpenFile(j.dumpFile(), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err := f.WriteString(header); err != nil {
+		return err
+	}
+	if err := t.run(ctx, nil, f); err != nil {
+		return err
+	}
+	return f.Sync()
+}

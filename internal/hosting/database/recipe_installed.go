@@ -1,0 +1,30 @@
+// Other packages work beside a recipe's server, with its programs and on copies of its data.
+// Invariant: nothing here changes the directory.
+
+package database
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+)
+
+// ScratchInfix follows a server's directory in the names of its copies. AppArmor allows those too.
+const ScratchInfix = ".restoring."
+
+// Installed returns the server that fits the database in dir, and the directory of its data.
+func (r *Recipe) Installed(ctx context.Context, dir string) (program, data string, err error) {
+	s := &Server{Recipe: r, Dir: dir}
+	s.contents, err = s.inspect(dir)
+	if err != nil {
+		return "", "", err
+	}
+	if s.contents.proof == "" {
+		return "", "", fmt.Errorf("%s holds no database", dir)
+	}
+	lack := s.checkPrograms(ctx)
+	if lack != nil {
+		return "", "", fmt.Errorf("%s. %s", lack.Text, lack.Do)
+	}
+	return s.installed[0], filepath.Dir(s.path(s.contents.proof)), nil
+}

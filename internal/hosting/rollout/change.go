@@ -1,0 +1,249 @@
+// Each deploy, rollback and change of the environment is a new release, so one list tells all.
+//
+// Invariant: a number is used once, also if its release never went live.
+
+package rollout
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
+	"github.com/honeyant/honeyant/internal/util/feature"
+)
+
+// maxEnv leaves the rest of a release's record to its flags.
+const maxEnv = registry.MaxValue - 12<<10
+
+// Outcome is how a release has fared.
+type Outcome struct {
+	Release  *hosting.ReleaseRecord
+	Change   hosting.Change
+	Repeated bool // the release was there before
+	// CutOff is an earlier try of a rollback. Only its snapshots may have the data from before.
+	CutOff int
+}
+
+func sameSpec(a, b hosting.AppSpec) bool {
+	a.KeepChanged, b.KeepChanged = false, false // it changes nothing that runs
+	return reflect.DeepEqual(a, b)
+}
+
+func checkEnv(r *hosting.ReleaseRecord) error {
+	text, _ := json.Marshal(r.Env) // strings cannot fail
+	switch {
+	case len(text) > maxEnv:
+		return refusal("the environment may have %d KiB; put large values into files", maxEnv>>10)
+	case len(r.Env) > 0 && r.Spec.Kind == hosting.StaticApp:
+		return refusal("static files have no environment; give the variables to their build")
+	}
+	return nil
+}
+
+// Try makes a release live, and returns once it works or has been taken back. One without a Note
+// is the current one again. how has the flags of the trial.
+func (a *Application) Try(ctx context.Context, next *hosting.ReleaseRecord, how changes.Request) (Outcome, error) {
+	if next.Note == "" {
+		named := a.Current.Named()
+		named.Restarts = a.Live.Release.Restarts
+		out, err := a.run(ctx, a.Current, named, how)
+		out.Repeated = true
+		return out, err
+	}
+	if err := a.checkContainers(ctx); err != nil {
+		return Outcome{}, err
+	}
+	if err := a.number(ctx, next); err != nil {
+		return Outcome{}, err
+	}
+	if err := a.store(ctx, next); err != nil {
+		return Outcome{}, err
+	}
+	if err := a.prepareImages(ctx, next); err != nil {
+		return Outcome{}, err
+	}
+	if err := a.snapshot(ctx, next); err != nil {
+		return Outcome{}, err
+	}
+	if err := a.prepareFiles(ctx, next); err != nil { // they would only swell the snapshot
+		return Outcome{}, fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
+	}
+	return a.run(ctx, next, next.Named(), how)
+}
+
+// checkContainers saves what they have written outside their volumes: Compose would replace them.
+func (a *Application) checkContainers(ctx context.Context) error {
+	r, err := hosting.LoadData(ctx, a.registry(), hosting.AppDir(a.App.Name))
+	if err != nil {
+		return err
+	}
+	items := slices.DeleteFunc(r.Local, func(i hosting.DataItem) bool { return i.Container == "" })
+	if len(items) == 0 {
+		return nil
+	}
+	return refusal("a new release would lose what its containers have written outside their volumes: %s.\n%s\nOr, if it may lose them: %s",
+		hosting.NameItems(items), hosting.MoveDataStep(a.Dir()), hosting.DataCommand(a.Dir(), "--ignore", items[0].Key()))
+}
+
+// prepareImages pulls and builds while the live release still serves.
+func (a *Application) prepareImages(ctx context.Context, next *hosting.ReleaseRecord) error {
+	if next.Spec.Kind != hosting.ComposeApp || a.Live.Service == nil {
+		return nil
+	}
+	a.Say("Preparing its images...")
+	return standby.PrepareImages(ctx, a.Call, next.Named())
+}
+
+// prepareFiles copies while the live release still serves. A container's root could alter the copy.
+func (a *Application) prepareFiles(ctx context.Context, next *hosting.ReleaseRecord) error {
+	if !a.IsLive() || next.Spec.Kind == hosting.ComposeApp {
+		return nil
+	}
+	tree, err := a.tree()
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	if needed, err := tree.NeedsPreparation(next.Files); !needed {
+		return err
+	}
+	a.Say("Preparing its files...")
+	if a.Live.Service != nil {
+		return standby.PrepareFiles(ctx, a.Call, next.Named())
+	}
+	return tree.Prepare(ctx, next.Files)
+}
+
+func (a *Application) number(ctx context.Context, next *hosting.ReleaseRecord) (err error) {
+	a.App, err = hosting.UpdateApp(ctx, a.registry(), a.App.Name, func(app *hosting.App) { app.Last++ })
+	next.App, next.Number, next.Time, next.Previous = a.App.Name, a.App.Last, time.Now().UTC(), 0
+	if a.Current != nil {
+		next.Previous = a.Current.Number
+	}
+	return err
+}
+
+func (a *Application) store(ctx context.Context, r *hosting.ReleaseRecord) error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return a.registry().Put(ctx, hosting.ReleaseKey(r.App, r.Number), text)
+}
+
+func (a *Application) run(ctx context.Context, r *hosting.ReleaseRecord, named hosting.Release, how changes.Request) (out Outcome, err error) {
+	spec := r.Spec
+	if r == a.Current {
+		spec = a.present()
+	}
+	request := a.definitions(named, &spec, a.App.UID)
+	request.Trial, request.Keep = how.Trial, how.Keep
+	out.Release = r
+	out.Change, err = a.Changes.Try(ctx, request)
+	if err != nil || !changes.Works(out.Change) {
+		return out, err
+	}
+	return out, a.conclude(ctx, r, dropped(a.Live, &spec))
+}
+
+// conclude follows a release that works. The next deploy catches up on what it has not pruned.
+func (a *Application) conclude(ctx context.Context, r *hosting.ReleaseRecord, gone []hosting.Site) error {
+	if a.Level < feature.Procedures {
+		if err := a.concludeForLeader(ctx, r, gone); err != nil {
+			return err
+		}
+	}
+	for _, s := range gone {
+		a.Say("Removed the site " + s.Name + ".")
+	}
+	if err := a.prune(ctx, r); err != nil {
+		a.Changes.Warn("Old releases stay until the next deploy: " + err.Error())
+	}
+	return nil
+}
+
+// concludeForLeader does what a leader of 0.7.0 leaves to the command.
+func (a *Application) concludeForLeader(ctx context.Context, r *hosting.ReleaseRecord, gone []hosting.Site) error {
+	for _, s := range gone {
+		if err := a.registry().Put(ctx, s.Key(), nil); err != nil {
+			return err
+		}
+	}
+	_, err := hosting.UpdateApp(ctx, a.registry(), r.App, func(app *hosting.App) { app.Worked = r.Number })
+	return err
+}
+
+// Restart starts the live release again.
+func (a *Application) Restart(ctx context.Context) (Outcome, error) {
+	if err := a.needLive(); err != nil {
+		return Outcome{}, err
+	}
+	named := a.Live.Release
+	named.Restarts++
+	return a.run(ctx, a.Current, named, changes.Request{})
+}
+
+// WithEnv returns the next release, with variables set and removed.
+func (a *Application) WithEnv(set map[string]string, unset []string) (*hosting.ReleaseRecord, error) {
+	if err := a.needLive(); err != nil {
+		return nil, err
+	}
+	next := &hosting.ReleaseRecord{Files: a.Current.Files, Spec: a.present(), Env: map[string]string{}}
+	maps.Copy(next.Env, a.Current.Env)
+	maps.Copy(next.Env, set)
+	for _, name := range unset {
+		if _, known := next.Env[name]; !known {
+			return nil, refusal("%s has no variable %q of yours; see: honeyant app env %[1]s", a.App.Name, name)
+		}
+		delete(next.Env, name)
+	}
+	if err := a.variables(&next.Spec, "").check(next.Env); err != nil {
+		return nil, err
+	}
+	dotenv.Complete(next.Env, a.App.Database.Variables())
+	if !maps.Equal(next.Env, a.Current.Env) {
+		next.Note = "environment"
+	}
+	return next, checkEnv(next)
+}
+
+// UseDatabase completes the variables that name the database's. It makes a new release of one that
+// would change nothing else, if the database is new.
+func (a *Application) UseDatabase(next *hosting.ReleaseRecord, db *hosting.AppDatabase) {
+	if next.Note == "" && (a.App.Database == nil || a.App.Database.Address != db.Address) {
+		next.Note = "database"
+	}
+	a.App.Database = db
+	dotenv.Complete(next.Env, db.Variables())
+}
+
+// AwaitEarlier returns when the definitions that a failed release has given way to work again.
+func (a *Application) AwaitEarlier(ctx context.Context) error {
+	all, err := hosting.ListLiveApps(ctx, a.registry())
+	if err != nil {
+		return err
+	}
+	live := all[a.App.Name]
+	r := changes.Request{Sites: live.Sites}
+	if live.Service != nil {
+		r.Await = []string{live.Service.Path}
+	}
+	ctx, cancel := context.WithTimeout(ctx, changes.ServiceTrial)
+	defer cancel()
+	colony := changes.Client{Call: a.Call, Mount: a.Mount}
+	change, err := colony.Try(ctx, r)
+	if err == nil && !changes.Works(change) {
+		return errors.New(changes.Explain(change))
+	}
+	return err
+}

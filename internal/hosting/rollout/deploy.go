@@ -1,0 +1,162 @@
+// A deploy checks what was asked for before it makes anything.
+//
+// Invariant: a directory that has files, and is no application's, is never taken.
+
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/feature"
+)
+
+// Begin returns the application that a request means, which may be new, and its next release
+// without files. For a dry run, it makes nothing.
+func (c *Colony) Begin(ctx context.Context, r *source.Request) (*Application, *hosting.ReleaseRecord, error) {
+	known, err := registry.ListJSON[hosting.App](ctx, c.registry(), registry.Apps)
+	if err != nil {
+		return nil, nil, err
+	}
+	live, err := hosting.ListLiveApps(ctx, c.registry())
+	if err != nil {
+		return nil, nil, err
+	}
+	name, err := chooseName(r, known, live)
+	if err != nil {
+		return nil, nil, err
+	}
+	a := &Application{Colony: c, App: hosting.App{Name: name}}
+	next, err := a.begin(ctx, r)
+	if err != nil {
+		a.Close()
+		return nil, nil, err
+	}
+	return a, next, nil
+}
+
+func (a *Application) begin(ctx context.Context, r *source.Request) (*hosting.ReleaseRecord, error) {
+	next, err := a.draft(ctx, r) // a refusal leaves no directory behind
+	if err != nil || r.DryRun {
+		return next, err
+	}
+	if err := a.lock(ctx); err != nil {
+		return nil, err
+	}
+	next, err = a.draft(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return next, a.settle(ctx, next.Spec.Kind, r)
+}
+
+func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.ReleaseRecord, error) {
+	if err := a.load(ctx); err != nil {
+		return nil, err
+	}
+	a.Notices, a.dotEnv = nil, nil
+	if err := a.choosePaths(r); err != nil {
+		return nil, err
+	}
+	offered := *r
+	offered.Manifest = &source.Manifest{Entries: a.offered}
+	spec, err := completeSpec(a.present(), &offered)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.choosePrivate(&spec, r); err != nil {
+		return nil, err
+	}
+	if err := a.chooseDotEnv(&spec, r); err != nil {
+		return nil, err
+	}
+	next := &hosting.ReleaseRecord{Spec: spec}
+	next.Env, err = a.variables(&spec, r.Database).choose(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.findPort(next, r); err != nil {
+		return nil, err
+	}
+	return next, cmp.Or(a.checkDirectory(), checkEnv(next), a.checkMachines(ctx, &spec), a.checkDefinitions(ctx, &next.Spec))
+}
+
+func (a *Application) checkDirectory() error {
+	d, err := os.Open(a.Dir())
+	if err != nil { // it is missing, or its making says why not
+		return nil
+	}
+	defer d.Close()
+	if a.App.Source == "" && !isEmpty(d) {
+		return refusal("%s has files, and is no application's; move it away, or choose another --name", a.Dir())
+	}
+	return nil
+}
+
+func (a *Application) checkMachines(ctx context.Context, spec *hosting.AppSpec) error {
+	var machines []hosting.Machine
+	if err := a.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+		return err
+	}
+	lacking := hosting.Consent{Sites: len(spec.Sites) > 0, Services: hasService(spec.Kind)}
+	for _, m := range machines {
+		lacking.Sites = lacking.Sites && !m.Report.Allowed.Sites
+		lacking.Services = lacking.Services && !m.Report.Allowed.Services
+	}
+	if words := lacking.Words(); len(words) > 0 {
+		return refusal("no machine allows %s yet. Run `honeyant up` again with --allow %s, or on each machine: honeyant node allow %s",
+			hosting.Listed(words), strings.Join(words, ","), strings.Join(words, " "))
+	}
+	return nil
+}
+
+func (a *Application) checkDefinitions(ctx context.Context, spec *hosting.AppSpec) error {
+	example := hosting.Release{App: a.App.Name, Number: a.App.Last + 1, Files: strings.Repeat("0", 64)}
+	return a.Changes.Check(ctx, a.definitions(example, spec, cmp.Or(a.App.UID, hosting.LastOwnUser)))
+}
+
+// settle gives the application its record, its user and its directory.
+func (a *Application) settle(ctx context.Context, kind hosting.AppKind, r *source.Request) (err error) {
+	uid := a.App.UID
+	if uid == 0 && needsUser(kind) {
+		uid, err = hosting.TakeID(ctx, a.registry(), 0)
+	}
+	if err != nil {
+		return err
+	}
+	a.App, err = hosting.UpdateApp(ctx, a.registry(), a.App.Name, func(app *hosting.App) {
+		app.UID, app.Source = uid, r.Source
+		if a.Level >= feature.AppData {
+			app.Origin = cmp.Or(checkout(r).Git.Origin, app.Origin)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := os.Lstat(a.Dir()); err == nil && a.Current != nil {
+		return nil
+	}
+	return makeClosed(a.Dir(), uid)
+}
+
+// note says what a release changes, and is "" if nothing does.
+func note(before, next *hosting.ReleaseRecord, files string) string {
+	var parts []string
+	if before == nil || before.Files != next.Files {
+		parts = append(parts, files)
+	}
+	if before != nil && !sameSpec(before.Spec, next.Spec) {
+		parts = append(parts, "flags")
+	}
+	if before != nil && !maps.Equal(before.Env, next.Env) {
+		parts = append(parts, "environment")
+	}
+	return hosting.Listed(slices.DeleteFunc(parts, func(part string) bool { return part == "" }))
+}

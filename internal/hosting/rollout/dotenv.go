@@ -1,0 +1,94 @@
+// Compose and some programs read a .env themselves. For all others it has a laptop's settings.
+//
+// Invariant: it is a file of the release, or the command says that it is left out.
+
+package rollout
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
+	"github.com/honeyant/honeyant/internal/util/feature"
+)
+
+// chooseDotEnv decides whether the .env is a file of the release.
+func (a *Application) chooseDotEnv(s *hosting.AppSpec, r *source.Request) error {
+	if s.Kind == hosting.ComposeApp && a.Current == nil && a.Level >= feature.AppData && r.Checkout != nil {
+		s.OwnVariables = true
+		s.DotEnv = r.Env == nil // as with Compose's own --env-file
+	}
+	if r.KeepDotEnv != nil {
+		if err := a.needLevel(feature.AppData, "--dotenv"); err != nil {
+			return err
+		}
+		s.DotEnv = *r.KeepDotEnv
+		s.OwnVariables = s.OwnVariables || s.DotEnv && s.Kind == hosting.ComposeApp
+	}
+	c := checkout(r)
+	switch {
+	case !s.DotEnv:
+	case s.Kind == hosting.StaticApp:
+		return refusal("static files have no environment; leave --dotenv out")
+	case s.Kind == hosting.PHPApp && s.Private == source.Publish && (s.Public == "" || s.Public == "."):
+		return refusal("with --private publish, the site's directory is no place for secrets; add --private hide, or --dotenv=false")
+	case r.KeepDotEnv != nil && a.excluded.Match(source.EnvFile, false):
+		return refusal("--dotenv asks for the .env, but --exclude or %s leaves it out; remove one of the two", source.IgnoreFile)
+	case a.excluded.Match(source.EnvFile, false):
+	case c.DotEnvError != "":
+		return refusal("%s", c.DotEnvError)
+	case c.HasDotEnv:
+		a.dotEnv = append([]byte{}, c.DotEnv...) // an empty one is there too
+	case r.DotEnv != nil:
+		a.notice("Your .env is not deployed, because your honeyant is older than the colony's. Install the newer one.")
+	}
+	return nil
+}
+
+// tellOfDotEnv names what the application will not see of the directory's .env.
+func (v *variables) tellOfDotEnv(r *source.Request, env map[string]string) {
+	c := checkout(r)
+	if !c.HasDotEnv || v.excludesDotEnv {
+		return
+	}
+	file, _ := c.DotEnvVariables() // the other way of reading it follows
+	var hidden, byFlags, missing []string
+	for name, value := range dotenv.Skim(c.DotEnv, nil) {
+		own, set := env[name]
+		switch {
+		case set && (own == value || file != nil && own == file[name]):
+		case set:
+			hidden = append(hidden, name)
+		case v.hasDatabase && slices.Contains(hosting.DatabaseVariables, name), name == portVariable && v.clashesWithPort(value):
+			byFlags = append(byFlags, name)
+		default:
+			missing = append(missing, name)
+		}
+	}
+	slices.Sort(hidden)
+	slices.Sort(byFlags)
+	switch {
+	case v.spec.DotEnv && len(hidden) > 0:
+		v.notice("The colony's own %s wins over that in .env. To use the file's: honeyant app env %s --unset %s",
+			hosting.Listed(hidden), v.app.Name, strings.Join(hidden, ","))
+	case v.spec.DotEnv || v.spec.Kind == hosting.StaticApp || len(hidden)+len(missing) == 0:
+	case r.Env != nil:
+		v.notice("Left out: .env. The variables come from --env-file.")
+	default:
+		v.notice("Left out: .env, so the application does not get its %s. To add its variables, use --env-file. To deploy the file itself, add --dotenv.",
+			someOf(slices.Concat(hidden, slices.Sorted(slices.Values(missing)))))
+	}
+	if v.spec.DotEnv && len(byFlags) > 0 {
+		v.notice("The %s of --db or --port wins over that in .env.", hosting.Listed(byFlags))
+	}
+}
+
+func someOf(names []string) string {
+	if more := len(names) - shownGroups; more > 1 {
+		names = append(names[:shownGroups:shownGroups], fmt.Sprint(more, " more"))
+	}
+	return hosting.Listed(names)
+}

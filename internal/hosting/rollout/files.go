@@ -1,0 +1,229 @@
+// The store has most files of a release from the ones before.
+//
+// Invariant: all files of a release are durable before its record is stored.
+
+package rollout
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/release"
+	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/internal/ui/human"
+)
+
+// namedConflicts is how many paths a message lists.
+const namedConflicts = 10
+
+// Asker returns the contents of some entries of a manifest. See source.Receiver.Ask.
+type Asker func(entries []int) (io.Reader, error)
+
+// Receive stores the files of a request, and completes the release with them.
+func (a *Application) Receive(ctx context.Context, next *hosting.ReleaseRecord, r *source.Request, ask Asker) error {
+	tree, err := a.tree()
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	releases, err := a.Releases(ctx)
+	if err != nil {
+		return err
+	}
+	before := a.currentManifest(tree)
+	m, conflicts, err := a.plan(tree, before, next, r)
+	if err != nil {
+		return err
+	}
+	stored := storedFiles(tree.Store, releases)
+	err = release.Durably(tree.Store.Root, func() error {
+		if err := a.saveReplaced(tree, m, conflicts, stored); err != nil {
+			return err
+		}
+		if err := a.fetch(tree.Store, m, r.Manifest, stored, ask); err != nil {
+			return err
+		}
+		text, sum := m.Encode()
+		if len(text) > source.MaxManifestBytes {
+			return refusal("the names of the release's files take more than %d MiB; leave some out", source.MaxManifestBytes>>20)
+		}
+		next.Files = sum
+		return putText(tree.Store, text, stored)
+	})
+	if err != nil {
+		return err
+	}
+	next.Note = note(a.Current, next, difference(before, m))
+	if _, lost := tree.Dir.Lstat(release.StateFile); next.Note == "" && a.IsLive() && errors.Is(lost, fs.ErrNotExist) {
+		next.Note = "all files again" // the machines install only for a new definition
+	}
+	if commit := checkout(r).Git.Commit; next.Note != "" && commit != "" {
+		next.Note += fmt.Sprintf(", on commit %.60s", commit)
+	}
+	return a.rememberPaths(ctx)
+}
+
+func textEntry(text []byte) source.Entry {
+	sum, size, _ := source.Digest(bytes.NewReader(text)) // memory cannot fail
+	return source.Entry{Sum: sum, Size: size}
+}
+
+func putText(store release.Store, text []byte, stored map[string]bool) error {
+	e := textEntry(text)
+	if stored[e.Sum] {
+		return nil
+	}
+	stored[e.Sum] = true
+	return store.Put(e, bytes.NewReader(text))
+}
+
+// currentManifest returns nil before the first release.
+func (a *Application) currentManifest(tree *release.Tree) *source.Manifest {
+	if a.Current == nil {
+		return nil
+	}
+	m, err := tree.Store.Manifest(a.Current.Files)
+	if err != nil { // a person may have deleted the store
+		return tree.Manifest()
+	}
+	return m
+}
+
+// neededFiles returns the names in the store that the releases need, as far as their manifests can
+// be read. One that is gone needs nothing.
+func neededFiles(store release.Store, releases []hosting.ReleaseRecord) (needed map[string]bool, unread error) {
+	needed = map[string]bool{}
+	for _, r := range releases {
+		if needed[r.Files] {
+			continue
+		}
+		m, err := store.Manifest(r.Files)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			unread = err
+		}
+		if err != nil {
+			continue
+		}
+		needed[r.Files] = true
+		for _, e := range slices.Concat(m.Entries, m.Replaces) {
+			needed[e.Sum] = true
+		}
+	}
+	return needed, unread
+}
+
+// storedFiles returns those that are known to be whole. A person may have deleted some.
+func storedFiles(store release.Store, releases []hosting.ReleaseRecord) map[string]bool {
+	needed, _ := neededFiles(store, releases) // the others are sent again
+	present, _ := fs.ReadDir(store.FS(), ".") // the same
+	stored := map[string]bool{}
+	for _, d := range present {
+		stored[d.Name()] = needed[d.Name()]
+	}
+	return stored
+}
+
+// saveReplaced stores the application's versions of some files, so that a rollback returns them.
+func (a *Application) saveReplaced(tree *release.Tree, m *source.Manifest, paths []string, stored map[string]bool) error {
+	if len(paths) == 0 {
+		return nil
+	}
+	m.Replaces, m.Base = nil, ""
+	if a.Current != nil {
+		m.Base = a.Current.Files
+	}
+	for _, name := range paths {
+		e, err := tree.Save(name, stored)
+		if err != nil {
+			return err
+		}
+		m.Replaces = append(m.Replaces, e)
+		stored[e.Sum] = true
+	}
+	return nil
+}
+
+func listPaths(paths []string) string {
+	var text strings.Builder
+	for _, name := range paths[:min(len(paths), namedConflicts)] {
+		text.WriteString("\n  " + name)
+	}
+	if more := len(paths) - namedConflicts; more > 0 {
+		fmt.Fprintf(&text, "\n  and %d more", more)
+	}
+	return text.String()
+}
+
+// fetch gets the contents that m needs from the offered ones.
+func (a *Application) fetch(store release.Store, m, offered *source.Manifest, stored map[string]bool, ask Asker) error {
+	if a.dotEnv != nil {
+		if err := putText(store, a.dotEnv, stored); err != nil {
+			return err
+		}
+	}
+	needed := map[source.Entry]bool{}
+	for _, e := range m.Entries {
+		needed[e] = true
+	}
+	var wanted []int
+	var size int64
+	for i, e := range offered.Entries {
+		if needed[e] && e.Sum != "" && !stored[e.Sum] && !store.HasLarge(e) {
+			wanted = append(wanted, i)
+			size += e.Size
+			stored[e.Sum] = true
+		}
+	}
+	if len(wanted) > 0 {
+		a.Say(fmt.Sprintf("Sending %s, %s...", countFiles(len(wanted)), human.Size(size)))
+	}
+	contents, err := ask(wanted)
+	if err != nil {
+		return err
+	}
+	for _, i := range wanted {
+		if err := store.Put(offered.Entries[i], contents); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// difference counts the files and links that are new, changed or gone.
+func difference(before, after *source.Manifest) string {
+	old := map[source.Entry]bool{}
+	touched := map[string]bool{}
+	if before != nil {
+		for _, e := range before.Entries {
+			old[e] = true
+			touched[e.Path] = !e.IsDir()
+		}
+	}
+	for _, e := range after.Entries {
+		touched[e.Path] = !e.IsDir() && !old[e]
+	}
+	for _, e := range after.Replaces {
+		touched[e.Path] = true
+	}
+	var count int
+	for _, changed := range touched {
+		if changed {
+			count++
+		}
+	}
+	return countFiles(count)
+}
+
+func countFiles(n int) string {
+	if n == 1 {
+		return "1 file"
+	}
+	return fmt.Sprint(n, " files")
+}

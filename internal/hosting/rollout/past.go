@@ -1,0 +1,193 @@
+// The way back needs earlier releases, and the data from before each. Both cost space.
+//
+// Invariant: nothing is deleted after a failure, and never the release before the live one.
+
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/snapshot"
+)
+
+const (
+	keptReleases = 10
+	// keptMoments is for how many releases the data from before them stay.
+	keptMoments = 3
+
+	askPace = 200 * time.Millisecond
+	// turnDeadline is how long a restore waits for others. The colony makes one at a time.
+	turnDeadline = 10 * time.Minute
+	// turnPace is far above askPace, so that the other one sees its result.
+	turnPace = 2 * time.Second
+	// maxLost is how many restores may begin whose result the leader no longer knows.
+	maxLost = 10
+)
+
+var errIncomplete = errors.New("cannot be restored whole; see: honeyant fsck")
+
+// snapshotRequest has the parameters of the daemon's commands for snapshots.
+type snapshotRequest struct {
+	Path string `json:"path,omitempty"`
+	Name string `json:"name,omitempty"`
+	ID   string `json:"id,omitempty"` // of a restore
+}
+
+// FilesSnapshot names that of an application's directory from before a release.
+func FilesSnapshot(app string, number int) string { return fmt.Sprintf("app.%s.%d", app, number) }
+
+// DatabaseSnapshot names that of its database's server.
+func DatabaseSnapshot(app string, number int) string { return FilesSnapshot(app, number) + ".db" }
+
+// snapshot saves the data from before a release. Static files and a first release have none.
+func (a *Application) snapshot(ctx context.Context, r *hosting.ReleaseRecord) error {
+	if r.Previous == 0 || r.Spec.Kind == hosting.StaticApp {
+		return nil
+	}
+	a.Say("Taking a snapshot of its data...")
+	return a.saveData(ctx, r.Number)
+}
+
+func (a *Application) saveData(ctx context.Context, number int) error {
+	// A file that no row names does less harm than a row without its file. So the rows come first.
+	if db := a.App.Database; db != nil {
+		if err := a.takeSnapshot(ctx, a.Mount+db.Server, DatabaseSnapshot(a.App.Name, number)); err != nil {
+			return err
+		}
+	}
+	return a.takeSnapshot(ctx, a.Dir(), FilesSnapshot(a.App.Name, number))
+}
+
+func (a *Application) takeSnapshot(ctx context.Context, dir, name string) error {
+	err := a.Call(ctx, "snapshot.create", snapshotRequest{Path: dir, Name: name}, nil)
+	if err != nil && !errors.Is(err, honeyant.Exist) { // a number is used once, so the step is repeated
+		return err
+	}
+	return await(ctx, func() (bool, error) {
+		s, err := a.findSnapshot(ctx, name)
+		switch {
+		case err != nil:
+			return false, err
+		case s == nil:
+			return false, fmt.Errorf("the snapshot %s was not made, so nothing was changed; try again", name)
+		case s.State == snapshot.Failed:
+			return false, fmt.Errorf("the snapshot %s has failed, so nothing was changed: %s", name, s.Error)
+		}
+		return s.State == snapshot.Ready, nil
+	})
+}
+
+// findSnapshot returns nil if there is none of that name.
+func (a *Application) findSnapshot(ctx context.Context, name string) (*snapshot.Snapshot, error) {
+	var all []snapshot.Snapshot
+	err := changes.Patient(a.Call)(ctx, "snapshot.ls", nil, &all)
+	i := slices.IndexFunc(all, func(s snapshot.Snapshot) bool { return s.Name == name })
+	if i < 0 {
+		return nil, err
+	}
+	return &all[i], nil
+}
+
+// await has no deadline while the leader answers, like the work that it follows.
+func await(ctx context.Context, ask func() (done bool, _ error)) error {
+	for {
+		done, err := ask()
+		if done || err != nil {
+			return err
+		}
+		if err := wait.For(ctx, askPace); err != nil {
+			return err
+		}
+	}
+}
+
+// RestoreSnapshot waits for other restores, and begins again after a change of leader. It fails if
+// a file is missing. The paths are this machine's.
+func RestoreSnapshot(ctx context.Context, call changes.Call, w snapshot.Wanted) error {
+	w.Path, w.To = typed.EscapePath(w.Path), typed.EscapePath(w.To)
+	lost := 0
+	for waited := time.Duration(0); ; waited += turnPace { // its own restores take any time
+		again, err := tryRestore(ctx, call, w)
+		if errors.Is(err, honeyant.NotExist) {
+			lost++
+		}
+		if !again || waited >= turnDeadline || lost == maxLost {
+			return err
+		}
+		if err := wait.For(ctx, turnPace); err != nil {
+			return err
+		}
+	}
+}
+
+func tryRestore(ctx context.Context, call changes.Call, w snapshot.Wanted) (again bool, _ error) {
+	var r snapshot.Restored
+	if err := call(ctx, "snapshot.restore", w, &r); err != nil {
+		return errors.Is(err, honeyant.Conflict), err
+	}
+	err := await(ctx, func() (bool, error) {
+		err := call(ctx, "snapshot.restored", snapshotRequest{ID: r.ID}, &r)
+		return r.Done || r.Error != "", err
+	})
+	switch {
+	case err != nil: // a leader knows only its own last restore
+		return errors.Is(err, honeyant.NotExist), err
+	case r.Error != "":
+		return false, honeyant.E("", r.Kind, "", errors.New(r.Error))
+	case r.Missing > 0:
+		return false, fmt.Errorf("%s %w", countFiles(int(r.Missing)), errIncomplete)
+	}
+	return false, nil
+}
+
+func (a *Application) prune(ctx context.Context, live *hosting.ReleaseRecord) error {
+	releases, err := a.Releases(ctx)
+	if err != nil {
+		return err
+	}
+	var kept []hosting.ReleaseRecord
+	for _, r := range releases {
+		if r.Number <= min(live.Number-keptMoments, live.Previous) && !r.Restored {
+			if err := a.removeSnapshots(ctx, &r); err != nil {
+				return err
+			}
+		}
+		if r.Number > live.Number-keptReleases || r.Number >= live.Previous {
+			kept = append(kept, r)
+		} else if err := a.registry().Put(ctx, hosting.ReleaseKey(r.App, r.Number), nil); err != nil {
+			return err
+		}
+	}
+	tree, err := a.tree()
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	needed, err := neededFiles(tree.Store, kept)
+	if err != nil {
+		return err
+	}
+	return tree.Store.Prune(needed)
+}
+
+func (a *Application) removeSnapshots(ctx context.Context, r *hosting.ReleaseRecord) error {
+	for _, name := range []string{FilesSnapshot(r.App, r.Number), DatabaseSnapshot(r.App, r.Number)} {
+		s, err := a.findSnapshot(ctx, name)
+		if s != nil {
+			err = a.Call(ctx, "snapshot.rm", snapshotRequest{Name: name}, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

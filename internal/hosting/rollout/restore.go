@@ -1,0 +1,250 @@
+// `app rollback --data` is a procedure: the colony finishes it if the command dies.
+//
+// Invariant: data are restored only while nothing of the application runs, and only after a
+// snapshot of the present ones. It starts again on all of the old data, or on all of the present.
+
+package rollout
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/snapshot"
+)
+
+const (
+	// RestoreKind names the procedure of RestoreScript.
+	RestoreKind = "restore"
+	// jobsDeadline outlasts the claim of a run whose machine has failed.
+	jobsDeadline = 3 * hosting.RunLostAfter
+)
+
+// Databases returns an application's database to a snapshot. See database.Client.
+type Databases interface {
+	// Prepare does the slow part, while the application may run. finish does the rest.
+	Prepare(ctx context.Context, db *hosting.AppDatabase, snapshot string) (finish func(context.Context) error, _ error)
+	Discard(ctx context.Context, db *hosting.AppDatabase) error
+}
+
+// restoreOrder is what a restore has in the journal.
+type restoreOrder struct {
+	App    string    `json:"app"`
+	Number int       `json:"number"` // of the release that comes with the data
+	Undone int       `json:"undone"` // the data are from before that one
+	From   time.Time `json:"from"`
+	// Directory is the inode of the present one. A restore exchanges it for another at once.
+	Directory uint64          `json:"directory"`
+	Pause     changes.Request `json:"pause"`
+	Start     changes.Request `json:"start"`
+}
+
+func (a *Application) restore(ctx context.Context, next *hosting.ReleaseRecord, undone int, databases Databases) (out Outcome, _ error) {
+	if err := a.checkContainers(ctx); err != nil {
+		return out, err
+	}
+	found, err := a.findSnapshot(ctx, FilesSnapshot(a.App.Name, undone))
+	if err != nil {
+		return out, err
+	}
+	if found == nil || found.State != snapshot.Ready {
+		return out, refusal("the data from before release %d are no longer kept. Leave --data out, or see: honeyant snapshot ls", undone)
+	}
+	if err := a.number(ctx, next); err != nil {
+		return out, err
+	}
+	if err := a.store(ctx, next); err != nil {
+		return out, err
+	}
+	order := restoreOrder{App: next.App, Number: next.Number, Undone: undone, From: found.Began, Directory: inodeOf(a.Dir())}
+	order.Start = a.definitions(next.Named(), &next.Spec, a.App.UID)
+	order.Pause.Hold = siteNames(a.Live)
+	if a.Live.Service != nil {
+		order.Pause.Pause = []string{a.Live.Service.Path}
+	}
+	p := changes.NewProcedure(RestoreKind, hosting.AppDir(next.App), order)
+	err = a.Changes.Perform(ctx, a.Level, p, RestoreScript(databases), a.Say)
+	out = Outcome{Release: next, Change: p.Change}
+	switch {
+	case errors.Is(err, changes.ErrStuck) && p.IsStored():
+		return out, fmt.Errorf("%w\n%s", err, stuckAdvice(next.App))
+	case errors.Is(err, changes.ErrStuck):
+		return out, fmt.Errorf("%w\nRelease %d starts again, perhaps with a part of the earlier data. Repeat this command, or get the data of just now back: honeyant app rollback %s --before %d --data",
+			err, next.Previous, next.App, next.Number)
+	case err != nil && p.Ended:
+		return out, fmt.Errorf("%w\nNothing was restored, and release %d stays live", err, next.Previous)
+	case err != nil || !changes.Works(out.Change):
+		return out, err
+	}
+	return out, a.conclude(ctx, next, nil)
+}
+
+func stuckAdvice(app string) string {
+	return fmt.Sprintf("%s stays stopped, and the colony keeps trying. To give up: honeyant app rm %[1]s", app)
+}
+
+// inodeOf returns 0 for a directory that is missing.
+func inodeOf(dir string) uint64 {
+	info, err := os.Lstat(dir)
+	if err != nil {
+		return 0
+	}
+	return info.Sys().(*syscall.Stat_t).Ino
+}
+
+// restoration takes the steps of one restore.
+type restoration struct {
+	*Application
+	order     restoreOrder
+	procedure *changes.Procedure
+	databases Databases
+	prepared  func(context.Context) error // by this process
+}
+
+// RestoreScript has the files before the database, since only files can be put back for certain.
+func RestoreScript(databases Databases) changes.Script {
+	return func(c *changes.Client, p *changes.Procedure) ([]changes.Step, error) {
+		r := &restoration{procedure: p, databases: databases}
+		if err := json.Unmarshal(p.Order, &r.order); err != nil {
+			return nil, err
+		}
+		if !hosting.IsAppName(r.order.App) {
+			return nil, fmt.Errorf("%q is no application's name", r.order.App)
+		}
+		colony := &Colony{Call: c.Call, Mount: c.Mount, Changes: c}
+		r.Application = &Application{Colony: colony, App: hosting.App{Name: r.order.App}}
+		pause := r.order.Pause
+		pause.ID = p.PauseID()
+		return []changes.Step{
+			{Say: "Preparing the restore...", Do: r.withDatabase(r.prepare), Undo: r.withDatabase(r.discard)},
+			{
+				Say:  "Stopping " + r.order.App + "...",
+				Do:   func(ctx context.Context) error { return c.Pause(ctx, pause) },
+				Undo: func(ctx context.Context) error { return c.EndPause(ctx, pause.ID) },
+			},
+			{Do: r.awaitJobs},
+			{Say: "Taking a snapshot of its data...", Do: r.save},
+			{Say: "Restoring its data of " + r.order.From.Local().Format("2006-01-02 15:04:05 MST") + "...", Do: r.restoreFiles, Undo: r.putFilesBack},
+			{Do: r.withDatabase(r.switchDatabase), Final: true},
+			{Say: "Starting it, and watching its answers...", Do: r.start},
+			{Do: r.withDatabase(r.discard)},
+		}, nil
+	}
+}
+
+// withDatabase returns a step that does nothing for an application without one.
+func (r *restoration) withDatabase(work func(context.Context, *hosting.AppDatabase) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		app, err := hosting.LoadApp(ctx, r.registry(), r.order.App)
+		if err != nil || app.Database == nil {
+			return err
+		}
+		return work(ctx, app.Database)
+	}
+}
+
+func (r *restoration) prepare(ctx context.Context, db *hosting.AppDatabase) (err error) {
+	r.prepared, err = r.databases.Prepare(ctx, db, DatabaseSnapshot(r.order.App, r.order.Undone))
+	return err
+}
+
+// switchDatabase prepares again after another process, or after a try whose outcome is unknown.
+func (r *restoration) switchDatabase(ctx context.Context, db *hosting.AppDatabase) error {
+	if r.prepared == nil {
+		if err := r.prepare(ctx, db); err != nil {
+			return err
+		}
+	}
+	finish := r.prepared
+	r.prepared = nil
+	return finish(ctx)
+}
+
+func (r *restoration) discard(ctx context.Context, db *hosting.AppDatabase) error {
+	if err := r.databases.Discard(ctx, db); err != nil {
+		r.procedure.Warn(fmt.Sprintf("A copy of the database stays until its next restore: %v", err))
+	}
+	return nil
+}
+
+// awaitJobs follows the pause, which a runner notices only at its next renewal.
+func (r *restoration) awaitJobs(ctx context.Context) error {
+	began := time.Now()
+	return await(ctx, func() (bool, error) {
+		all, err := hosting.ListJobs(ctx, r.registry(), r.order.App)
+		i := slices.IndexFunc(all, func(j hosting.ListedJob) bool { return j.Running != nil })
+		if i >= 0 && time.Since(began) > jobsDeadline {
+			return true, fmt.Errorf("the %s does not stop; see: honeyant app job ls %s", all[i].Words(), r.order.App)
+		}
+		return i < 0, err
+	})
+}
+
+func (r *restoration) save(ctx context.Context) (err error) {
+	r.App, err = hosting.LoadApp(ctx, r.registry(), r.order.App)
+	if err != nil {
+		return err
+	}
+	return r.saveData(ctx, r.order.Number)
+}
+
+func (r *restoration) restoreFiles(ctx context.Context) error {
+	return RestoreSnapshot(ctx, r.Call, snapshot.Wanted{Path: r.Dir(), Name: FilesSnapshot(r.order.App, r.order.Undone), Replace: true})
+}
+
+func (r *restoration) putFilesBack(ctx context.Context) error {
+	if inodeOf(r.Dir()) == r.order.Directory {
+		return nil
+	}
+	err := RestoreSnapshot(ctx, r.Call, snapshot.Wanted{Path: r.Dir(), Name: FilesSnapshot(r.order.App, r.order.Number), Replace: true})
+	if errors.Is(err, errIncomplete) { // those files were damaged before
+		return nil
+	}
+	return err
+}
+
+// start keeps the release even if it fails: the newer code would be wrong for these data.
+func (r *restoration) start(ctx context.Context) error {
+	request := r.order.Start
+	request.ID, request.Ends, request.Keep = r.procedure.ID, r.procedure.PauseID(), true
+	change, err := r.Changes.Try(ctx, request)
+	r.procedure.Change = change
+	return err
+}
+
+// checkNoRestore refuses other changes during one, also while the application still runs.
+func (a *Application) checkNoRestore(ctx context.Context) error {
+	p, err := changes.OpenProcedure(ctx, a.Call, hosting.AppDir(a.App.Name))
+	switch {
+	case p != nil && p.Stuck != "":
+		return refusal("a rollback of the data has not finished: %s\n%s", p.Stuck, stuckAdvice(a.App.Name))
+	case p != nil || a.Live.Release.Paused:
+		return refusal("%s is in a rollback of its data; wait a minute, and try again", a.App.Name)
+	}
+	return err
+}
+
+// AbandonRestore stops an application for good if its restore is stuck.
+func (c *Colony) AbandonRestore(ctx context.Context, name string) error {
+	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
+	if p == nil || p.Kind != RestoreKind || p.Stuck == "" {
+		return err
+	}
+	var order restoreOrder
+	if err := json.Unmarshal(p.Order, &order); err != nil {
+		return err
+	}
+	if err := c.Changes.Abandon(ctx, p, order.Pause.Keys()); err != nil {
+		return err
+	}
+	c.Changes.Warn(fmt.Sprintf("Its rollback is given up, so its files and its database may not match. The data from before it are in the snapshots %s and %s.",
+		FilesSnapshot(name, order.Number), DatabaseSnapshot(name, order.Number)))
+	return nil
+}

@@ -1,0 +1,129 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/snapshot"
+)
+
+// databases notes its restores among the events.
+type databases struct {
+	*rig
+	failure error
+}
+
+func (d *databases) Prepare(_ context.Context, _ *hosting.AppDatabase, name string) (func(context.Context) error, error) {
+	return func(context.Context) error {
+		d.events = append(d.events, "restore "+name)
+		return d.failure
+	}, nil
+}
+
+func (d *databases) Discard(context.Context, *hosting.AppDatabase) error { return nil }
+
+// sendRestore is a command that dies once the colony has its rollback.
+func (r *rig) sendRestore() {
+	r.Level = feature.Procedures
+	r.deploy("index.php=1", php)
+	_, err := hosting.UpdateApp(r.Context(), r.store, "shop", func(a *hosting.App) { a.Database = &hosting.AppDatabase{Server: "/db"} })
+	r.ok(err)
+	r.deploy("index.php=2", again)
+	a, err := r.Open(r.Context(), "shop")
+	r.ok(err)
+	ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+	defer cancel()
+	if _, err := a.Rollback(ctx, Way{Data: true}, changes.Request{}); err == nil || !strings.Contains(err.Error(), "The colony goes on") {
+		r.Fatal(err)
+	}
+	a.Close()
+	r.refuses("index.php=3", again, "in a rollback")
+	r.events = nil
+}
+
+func (r *rig) resume(ctx context.Context, call changes.Call) error {
+	member := changes.Client{Call: call, Mount: r.Mount}
+	return member.Resume(ctx, "/apps/shop", map[string]changes.Script{RestoreKind: RestoreScript(&databases{rig: r})})
+}
+
+func TestARestoreGoesOnWhereverItsMemberDies(t *testing.T) {
+	for life, ended := 1, false; !ended; life++ {
+		play(t, func(r *rig) {
+			r.sendRestore()
+			ctx, kill := context.WithCancel(r.Context())
+			defer kill()
+			calls := 0
+			err := r.resume(ctx, func(ctx context.Context, method string, params, result any) error {
+				if ctx.Err() != nil {
+					return ctx.Err()
+				}
+				if method != "registry.get" {
+					calls++
+				}
+				if calls == life {
+					defer kill()
+				}
+				return r.answer(ctx, method, params, result)
+			})
+			ended = err == nil
+			r.ok(r.resume(r.Context(), r.answer))
+			r.runs(3, "index.php=1")
+			const want = "pause, save app.shop.3.db, save app.shop.3, restore app.shop.2, restore app.shop.2.db, start"
+			if got := strings.Join(slices.Compact(r.events), ", "); got != want {
+				t.Fatalf("after %d calls: %s", life, got)
+			}
+		})
+		ended = ended || os.Geteuid() != 0
+	}
+}
+
+func TestFilesThatAreNotWholeGiveWayToThePresentOnes(t *testing.T) {
+	play(t, func(r *rig) {
+		r.sendRestore()
+		r.ok(r.resume(r.Context(), func(ctx context.Context, method string, params, result any) error {
+			switch method {
+			case "snapshot.restore":
+				dir := r.Mount + "/apps/shop"
+				r.ok(os.Rename(dir, dir+params.(snapshot.Wanted).Name))
+				r.ok(os.Mkdir(dir, 0o700))
+			case "snapshot.restored":
+				*result.(*snapshot.Restored) = snapshot.Restored{Done: true, Missing: 1}
+				return nil
+			case "change.resume":
+				r.events = append(r.events, "resume")
+			}
+			return r.answer(ctx, method, params, result)
+		}))
+		const want = "pause, save app.shop.3.db, save app.shop.3, restore app.shop.2, restore app.shop.3, resume"
+		if got := strings.Join(r.events, ", "); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+		r.runs(2, "")
+	})
+}
+
+func TestOnlyAStuckRestoreIsGivenUp(t *testing.T) {
+	play(t, func(r *rig) {
+		r.sendRestore()
+		r.ok(r.AbandonRestore(r.Context(), "shop"))
+		down := &databases{r, honeyant.NoSpace}
+		err := r.Changes.Resume(r.Context(), "/apps/shop", map[string]changes.Script{RestoreKind: RestoreScript(down)})
+		if !errors.Is(err, down.failure) || slices.Contains(r.events, "start") {
+			t.Fatalf("%v after %q", err, r.events)
+		}
+		r.refuses("index.php=3", again, "honeyant app rm shop")
+		r.Changes.Warn = r.Say
+		r.ok(r.AbandonRestore(r.Context(), "shop"))
+		r.says("app.shop.3.db")
+		r.runs(0, "")
+	})
+}

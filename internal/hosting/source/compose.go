@@ -1,0 +1,194 @@
+// `deploy` must know a little of a Compose project, on a machine that may have no Compose.
+//
+// Invariant: this file only reads. What else the project means is left to Compose.
+
+package source
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
+)
+
+// Both are in the order in which Compose 2 looks.
+const (
+	mains     = "compose.yaml compose.yml docker-compose.yml docker-compose.yaml"
+	overrides = "compose.override.yml compose.override.yaml docker-compose.override.yml docker-compose.override.yaml"
+)
+
+// ComposeName is that of an application's project. With the bare name, each machine would take the
+// containers of a project that a person runs there for its own, and kill them.
+func ComposeName(app string) string { return "honeyant-" + app }
+
+// FindCompose returns the name of a directory's Compose file, or "".
+func FindCompose(dir string) (file string) { return firstIn(dir, mains) }
+
+func firstIn(dir, names string) string {
+	for name := range strings.FieldsSeq(names) {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Mode().IsRegular() {
+			return name
+		}
+	}
+	return ""
+}
+
+// ComposeProject is what some files say.
+type ComposeProject struct {
+	Files []string // in its directory
+
+	env      map[string]string
+	services map[string][]service // one for each file that has it
+}
+
+type service struct {
+	Image       string
+	NetworkMode string `yaml:"network_mode"`
+	EnvFile     any    `yaml:"env_file"`
+	Environment any
+	Profiles    []string
+	Ports       []any
+	Expose      []any
+	Volumes     []any
+}
+
+// ReadCompose reads the files in a directory. env has the application's variables.
+func ReadCompose(dir string, env map[string]string) (*ComposeProject, error) {
+	p := &ComposeProject{env: env, services: map[string][]service{}}
+	p.Files = strings.Fields(FindCompose(dir) + " " + firstIn(dir, overrides))
+	if list := env["COMPOSE_FILE"]; list != "" {
+		p.Files = strings.Split(list, cmp.Or(env["COMPOSE_PATH_SEPARATOR"], ":"))
+	}
+	if len(p.Files) == 0 {
+		return nil, fmt.Errorf("%s has no compose.yaml", dir)
+	}
+	for _, name := range p.Files {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err == nil {
+			err = p.add(text)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("cannot read %s: %w", name, err)
+		}
+	}
+	return p, nil
+}
+
+// ParseCompose reads what `docker compose config` has printed.
+func ParseCompose(text []byte, env map[string]string) (*ComposeProject, error) {
+	p := &ComposeProject{env: env, services: map[string][]service{}}
+	return p, p.add(text)
+}
+
+func (p *ComposeProject) add(text []byte) error {
+	var file struct{ Services map[string]service }
+	if err := yaml.Unmarshal(text, &file); err != nil {
+		return err
+	}
+	for name, s := range file.Services {
+		p.services[name] = append(p.services[name], s)
+	}
+	return nil
+}
+
+// each visits the entries of the services that start, in the order of their names.
+func (p *ComposeProject) each(visit func(name string, s service)) {
+	profiles := strings.Split(p.env["COMPOSE_PROFILES"], ",")
+	active := func(profile string) bool { return slices.Contains(profiles, profile) }
+	rests := func(s service) bool { return len(s.Profiles) > 0 && !slices.ContainsFunc(s.Profiles, active) }
+	for _, name := range slices.Sorted(maps.Keys(p.services)) {
+		if slices.ContainsFunc(p.services[name], rests) {
+			continue
+		}
+		for _, s := range p.services[name] {
+			visit(name, s)
+		}
+	}
+}
+
+func (p *ComposeProject) expand(value any) string {
+	if value == nil {
+		return ""
+	}
+	return dotenv.Interpolate(fmt.Sprint(value), p.env)
+}
+
+// NamesEnvFile reports whether any service TakesEnvFile.
+func (p *ComposeProject) NamesEnvFile() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(p.services)), p.TakesEnvFile)
+}
+
+// TakesEnvFile reports whether a service has the project's .env as its env_file.
+func (p *ComposeProject) TakesEnvFile(name string) (found bool) {
+	for _, s := range p.services[name] {
+		files, isList := s.EnvFile.([]any)
+		if !isList {
+			files = []any{s.EnvFile}
+		}
+		for _, file := range files {
+			if long, ok := file.(map[string]any); ok {
+				file = long["path"]
+			}
+			found = found || path.Clean(p.expand(file)) == ".env"
+		}
+	}
+	return found
+}
+
+// environment returns what a service lists under that key. A bare name has a nil value.
+func (s service) environment() map[string]any {
+	if all, isMap := s.Environment.(map[string]any); isMap {
+		return all
+	}
+	all := map[string]any{}
+	list, _ := s.Environment.([]any) // or it has none
+	for _, line := range list {
+		name, value, assigned := strings.Cut(fmt.Sprint(line), "=")
+		all[name] = nil
+		if assigned {
+			all[name] = value
+		}
+	}
+	return all
+}
+
+// Sets reports whether a service's environment gives a variable its value.
+func (p *ComposeProject) Sets(name, variable string) bool {
+	return slices.ContainsFunc(p.services[name], func(s service) bool { return s.environment()[variable] != nil })
+}
+
+// Fixes returns those of some variables to which a service gives a value that names none of them.
+func (p *ComposeProject) Fixes(names []string) []string {
+	fixed := map[string]bool{}
+	isOne := func(match []string) bool { return slices.Contains(names, match[1]) }
+	p.each(func(_ string, s service) {
+		for name, value := range s.environment() {
+			if value != nil && slices.Contains(names, name) && !slices.ContainsFunc(variable.FindAllStringSubmatch(fmt.Sprint(value), -1), isOne) {
+				fixed[name] = true
+			}
+		}
+	})
+	return slices.Sorted(maps.Keys(fixed))
+}
+
+var variable = regexp.MustCompile(`\$\{?(\w+)`)
+
+// Settings returns the variables that choose an image, a port or a volume. They describe the
+// outside of a container: with "${PORT}:3000", its program must still listen at 3000.
+func (p *ComposeProject) Settings() (names []string) {
+	p.each(func(_ string, s service) {
+		for _, m := range variable.FindAllStringSubmatch(fmt.Sprintln(s.Image, s.Ports, s.Volumes), -1) {
+			names = append(names, m[1])
+		}
+	})
+	return names
+}

@@ -1,0 +1,216 @@
+// A site needs one port of a project, which may publish several, or none, or the gateway's own.
+//
+// Invariant: no port is guessed among several services. One of them may be a database's console.
+
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// An application whose file leaves it no port of the machine gets one of these. They are
+// forwarded from ports below those that the kernel hands out.
+const firstSpare, spares = 20000, 2700
+
+var (
+	webTargets = []int{80, 8080, 3000, 8000, 5000}
+	// otherTargets are those of ssh, mail, DNS, TLS, queues and databases.
+	otherTargets = []int{21, 22, 25, 53, 110, 143, 389, 443, 465, 587, 636, 993, 995, 1025, 1433, 1883, 2222, 3306, 5432, 5672, 6379, 8443, 11211, 27017}
+)
+
+// ComposePort is an entry of a service's ports or expose.
+type ComposePort struct {
+	Service   string
+	Host      string // the address on the machine; "" means all
+	Published int    // 0 unless the file names one
+	Target    int    // 0 for a range
+	UDP       bool
+
+	words string // what a warning calls it
+}
+
+// OfGateway reports whether it takes a port that the gateway needs.
+func (p ComposePort) OfGateway() bool { return p.Published == 80 || p.Published == 443 }
+
+func (p ComposePort) isOpen() bool { return slices.Contains([]string{"", "0.0.0.0", "::"}, p.Host) }
+
+func newPort(service, host, published, target, protocol string) ComposePort {
+	p := ComposePort{service, host, number(published), number(target), protocol == "udp", published}
+	var remark string
+	if published == "" || published == "0" {
+		p.words, remark = target, " of "+service+", under a number of its choice,"
+	}
+	if p.UDP {
+		p.words += "/udp"
+	}
+	p.words += remark
+	return p
+}
+
+func number(text string) int {
+	n, _ := strconv.ParseUint(text, 10, 16) // then it is a range, or absent
+	return int(n)
+}
+
+// Port reads an entry of a service's ports, in either form.
+func (p *ComposeProject) Port(service string, entry any) ComposePort {
+	if long, ok := entry.(map[string]any); ok {
+		return newPort(service, p.expand(long["host_ip"]), p.expand(long["published"]), p.expand(long["target"]), p.expand(long["protocol"]))
+	}
+	ends, protocol, _ := strings.Cut(p.expand(entry), "/")
+	parts := append([]string{"", ""}, strings.Split(ends, ":")...)
+	last := len(parts) - 1
+	host := strings.Join(parts[min(2, last-1):last-1], ":")
+	return newPort(service, strings.Trim(host, "[]"), parts[last-1], parts[last], protocol)
+}
+
+// ports returns the single TCP ports.
+func (p *ComposeProject) ports() (published, exposed []ComposePort, hostNetwork bool) {
+	add := func(list *[]ComposePort, name string, entries []any) {
+		for _, entry := range entries {
+			port := p.Port(name, entry)
+			same := func(other ComposePort) bool { return other.Service == name && other.Target == port.Target }
+			if port.Target != 0 && !port.UDP && !slices.ContainsFunc(*list, same) {
+				*list = append(*list, port)
+			}
+		}
+	}
+	p.each(func(name string, s service) {
+		add(&published, name, s.Ports)
+		add(&exposed, name, s.Expose)
+		hostNetwork = hostNetwork || p.expand(s.NetworkMode) == "host"
+	})
+	return published, exposed, hostNetwork
+}
+
+func only(ports []ComposePort, keep func(ComposePort) bool) []ComposePort {
+	return slices.DeleteFunc(slices.Clone(ports), func(p ComposePort) bool { return !keep(p) })
+}
+
+func spare(app string) int { return firstSpare + int(crc32.ChecksumIEEE([]byte(app))%spares) }
+
+// Web returns the port that a site leads to: the one with the number, outside its container or else
+// inside, or else the obvious one. It returns the zero ComposePort if a program on the machine's
+// own network may have the number.
+func (p *ComposeProject) Web(app string, number int) (ComposePort, error) {
+	if number == spare(app) {
+		number = 80
+	}
+	published, exposed, hostNetwork := p.ports()
+	outside := only(published, func(p ComposePort) bool { return p.Published == number })
+	inside := func(p ComposePort) bool { return p.Target == number }
+	mayBeWeb := func(p ComposePort) bool { return !slices.Contains(otherTargets, p.Target) }
+	switch {
+	case number != 0 && len(outside) > 0:
+		return outside[0], nil
+	case number != 0 && hostNetwork:
+		return ComposePort{}, nil
+	}
+	for _, ports := range [][]ComposePort{only(published, inside), only(exposed, inside), only(published, mayBeWeb), only(exposed, mayBeWeb)} {
+		if len(ports) > 0 {
+			return obvious(ports)
+		}
+	}
+	if hostNetwork {
+		return ComposePort{}, errors.New("the Compose file uses the machine's network; say at which port it serves the site, with --port")
+	}
+	return ComposePort{}, errors.New(`the Compose file names no port for the site; give the service that serves it a line such as: expose: ["3000"]`)
+}
+
+func obvious(ports []ComposePort) (ComposePort, error) {
+	usual := only(ports, func(p ComposePort) bool { return slices.Contains(webTargets, p.Target) })
+	others := only(ports, func(p ComposePort) bool { return p.Service != ports[0].Service })
+	switch {
+	case len(ports) == 1:
+		return ports[0], nil
+	case len(usual) == 1 && len(others) == 0:
+		return usual[0], nil
+	}
+	var names []string
+	for _, p := range ports {
+		names = append(names, fmt.Sprintf("%d of %s", cmp.Or(p.Published, p.Target), p.Service))
+	}
+	return ComposePort{}, fmt.Errorf("the Compose file has several ports: %s. Choose the site's with --port", strings.Join(names, ", "))
+}
+
+// PublishedPort returns the port of an application's service, for its sites. asked is that of
+// --port, or 0. It also returns the other ports that Docker will open to the world.
+func PublishedPort(dir, app string, env map[string]string, asked int) (port int, open []string, _ error) {
+	p, err := ReadCompose(dir, env)
+	if err != nil {
+		return 0, nil, err
+	}
+	web, err := p.Web(app, asked)
+	published, exposed, _ := p.ports()
+	if err != nil && (asked == 0 || len(published)+len(exposed) > 0) { // else they may be in an included file
+		return 0, nil, err
+	}
+	open = p.open(func(other ComposePort) bool {
+		isWeb := other.Service == web.Service && other.Target == web.Target && !other.UDP
+		return !isWeb && !other.OfGateway()
+	})
+	port = cmp.Or(asked, web.Published, web.Target)
+	if asked == web.Target {
+		port = cmp.Or(web.Published, asked)
+	}
+	if web != (ComposePort{}) && (ComposePort{Published: port}).OfGateway() {
+		port = spare(app)
+	}
+	return port, open, nil
+}
+
+// OpenPorts returns those that Docker will open to the world, for a project without a site.
+func OpenPorts(dir string, env map[string]string) []string {
+	p, err := ReadCompose(dir, env)
+	if err != nil { // its start tells of that
+		return nil
+	}
+	return p.open(func(ComposePort) bool { return true })
+}
+
+// open names the ports that are open to the world, among those that stay as the file has them.
+func (p *ComposeProject) open(stays func(ComposePort) bool) (names []string) {
+	for _, port := range only(p.entries(), stays) {
+		if port.isOpen() && !slices.Contains(names, port.words) {
+			names = append(names, port.words)
+		}
+	}
+	return names
+}
+
+// entries returns all that is published, also ranges and UDP.
+func (p *ComposeProject) entries() (all []ComposePort) {
+	p.each(func(name string, s service) {
+		for _, entry := range s.Ports {
+			all = append(all, p.Port(name, entry))
+		}
+	})
+	return all
+}
+
+// PortWithoutSite is PublishedPort for a project whose ports all stay as the file has them.
+func PortWithoutSite(dir string, env map[string]string, asked int) (int, error) {
+	p, err := ReadCompose(dir, env)
+	if err != nil {
+		return 0, err
+	}
+	_, exposed, hostNetwork := p.ports()
+	all := p.entries()
+	outside := only(all, func(p ComposePort) bool { return !p.UDP && (p.Published == asked || p.Target == 0) }) // a range may have it
+	inside := only(all, func(p ComposePort) bool { return !p.UDP && p.Target == asked && p.Published != 0 })
+	switch {
+	case len(outside) > 0, hostNetwork, len(all)+len(exposed) == 0: // then it may be in an included file
+		return asked, nil
+	case len(inside) > 0:
+		port, err := obvious(inside)
+		return port.Published, err
+	}
+	return 0, fmt.Errorf(`--port %d: the Compose file does not publish it, and without a site its ports stay as they are. `+
+		`Name one that it publishes, or add a line such as: ports: ["127.0.0.1:%[1]d:3000"]`, asked)
+}

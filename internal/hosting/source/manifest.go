@@ -1,0 +1,117 @@
+// A Manifest lists the files of a release. It is made on a person's machine, and read as root
+// in the colony.
+//
+// Invariant: a Manifest that passes Check is one tree, and names nothing outside it.
+
+package source
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	// MaxEntries bounds the files, directories and links of a release.
+	MaxEntries = 200_000
+	// MaxManifestBytes bounds its encoding.
+	MaxManifestBytes = 64 << 20
+)
+
+// Reserved are the names at an application's top that the colony uses.
+var Reserved = []string{".release", ".release.new", ".release.next", ".service", ".snapshots", ".honeyant"}
+
+var validSum = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// Entry is a file with a Sum, a symbolic link with a Target, or else a directory.
+type Entry struct {
+	Path   string      `json:"path"`
+	Mode   fs.FileMode `json:"mode,omitempty"` // only permissions
+	Size   int64       `json:"size,omitempty"`
+	Sum    string      `json:"sum,omitempty"` // SHA-256
+	Target string      `json:"target,omitempty"`
+}
+
+// IsDir reports whether it is a directory.
+func (e Entry) IsDir() bool { return e.Sum == "" && e.Target == "" }
+
+// SameContent ignores the permissions.
+func (e Entry) SameContent(other Entry) bool { return e.Sum == other.Sum && e.Target == other.Target }
+
+// Manifest is a tree. Each directory comes before its entries.
+type Manifest struct {
+	Entries []Entry `json:"entries"`
+
+	// Replaces has files that the application had changed, and that a person wants replaced. They
+	// return with the files of the release before, whose sum is Base.
+	Replaces []Entry `json:"replaces,omitempty"`
+	Base     string  `json:"base,omitempty"`
+
+	// Ignored has the topmost paths that git ignored when they came.
+	Ignored []string `json:"ignored,omitempty"`
+	// Inherited has the topmost paths from an earlier release that the directory lacked.
+	Inherited []string `json:"inherited,omitempty"`
+}
+
+// Check refuses a manifest that Scan cannot have made.
+func (m *Manifest) Check() error {
+	if len(m.Entries) > MaxEntries {
+		return errTooMany
+	}
+	isDir := map[string]bool{".": true}
+	for _, e := range m.Entries {
+		_, twice := isDir[e.Path]
+		if twice || !isDir[path.Dir(e.Path)] || !e.valid() {
+			return fmt.Errorf("%q cannot be a part of a release", e.Path)
+		}
+		isDir[e.Path] = e.IsDir()
+	}
+	for _, e := range m.Replaces {
+		if !e.valid() {
+			return fmt.Errorf("%q cannot be replaced by a release", e.Path)
+		}
+	}
+	return nil
+}
+
+func (e Entry) valid() bool {
+	top, _, _ := strings.Cut(e.Path, "/")
+	content := e.Sum == "" || validSum.MatchString(e.Sum) && e.Target == ""
+	return fs.ValidPath(e.Path) && e.Path != "." && !slices.Contains(Reserved, top) && content && e.Size >= 0 && e.Mode == e.Mode.Perm()
+}
+
+// Find returns the entry of a path.
+func (m *Manifest) Find(name string) (e Entry, found bool) {
+	i := slices.IndexFunc(m.Entries, func(e Entry) bool { return e.Path == name })
+	if i < 0 {
+		return e, false
+	}
+	return m.Entries[i], true
+}
+
+// SortEntries gives the entries the order that Scan does.
+func SortEntries(entries []Entry) {
+	slices.SortFunc(entries, func(a, b Entry) int {
+		return strings.Compare(strings.ReplaceAll(a.Path, "/", "\x00"), strings.ReplaceAll(b.Path, "/", "\x00"))
+	})
+}
+
+// Encode returns the manifest as a file, and that file's sum.
+func (m *Manifest) Encode() (text []byte, sum string) {
+	text, _ = json.Marshal(m) // strings and numbers cannot fail
+	return text, fmt.Sprintf("%x", sha256.Sum256(text))
+}
+
+// Digest returns the sum and the size of a file's content.
+func Digest(content io.Reader) (sum string, size int64, err error) {
+	h := sha256.New()
+	size, err = io.Copy(h, content)
+	return hex.EncodeToString(h.Sum(nil)), size, err
+}

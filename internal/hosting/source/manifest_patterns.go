@@ -1,0 +1,107 @@
+// People know how to name files in a .gitignore, and git need not be installed to read one.
+//
+// Invariant: for a path whose parents are not matched, Patterns agree with `git check-ignore`.
+
+package source
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+// Patterns are globs for whole paths, of which the last that matches decides. One that begins with
+// "!" takes a match back, and one that ends with "/" matches only a directory.
+type Patterns []string
+
+var (
+	literal = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "{", `\{`, "}", `\}`, "!", `\!`)
+	// noChoices keeps braces from meaning more than they do to git.
+	noChoices = strings.NewReplacer(`\\`, `\\`, `\{`, `\{`, `\}`, `\}`, "{", `\{`, "}", `\}`)
+)
+
+// ParsePatterns reads the lines of a .gitignore that lies in dir. It skips one that can match
+// nothing, as git does, and names it in the error.
+func ParsePatterns(dir string, lines ...string) (all Patterns, err error) {
+	for _, line := range lines {
+		line = trimLine(line)
+		if strings.Trim(line, "!/") == "" || line[0] == '#' {
+			continue
+		}
+		p := pattern(dir, line)
+		if !doublestar.ValidatePattern(p) {
+			err = fmt.Errorf("%q is no pattern; write it as in a .gitignore, such as tests/ or *.log", line)
+			continue
+		}
+		all = append(all, p)
+	}
+	return all, err
+}
+
+func trimLine(line string) string {
+	line = strings.TrimPrefix(line, "\ufeff")
+	line = strings.TrimRight(line, "\r\n")
+	trimmed := strings.TrimRight(line, " ")
+	if trimmed != line && strings.HasSuffix(trimmed, `\`) {
+		return trimmed + " "
+	}
+	return trimmed
+}
+
+func pattern(dir, line string) string {
+	line, negated := strings.CutPrefix(line, "!")
+	line, onlyDirs := strings.CutSuffix(line, "/")
+	glob := noChoices.Replace(line)
+	if !strings.Contains(glob, "/") {
+		glob = "**/" + glob
+	} else if strings.HasSuffix(glob, "/**") { // not the directory itself
+		glob += "/*"
+	}
+	glob = strings.TrimPrefix(glob, "/")
+	if dir != "." {
+		glob = literal.Replace(dir) + "/" + glob
+	} else if strings.HasPrefix(glob, "!") {
+		glob = `\` + glob
+	}
+	if onlyDirs {
+		glob += "/"
+	}
+	if negated {
+		glob = "!" + glob
+	}
+	return glob
+}
+
+// Match judges a path by itself. The caller has judged its parents.
+func (all Patterns) Match(name string, isDir bool) bool {
+	for _, p := range slices.Backward(all) {
+		glob, negated := strings.CutPrefix(p, "!")
+		glob, onlyDirs := strings.CutSuffix(glob, "/")
+		if (isDir || !onlyDirs) && matches(glob, name) {
+			return !negated
+		}
+	}
+	return false
+}
+
+func matches(glob, name string) bool {
+	if base, anywhere := strings.CutPrefix(glob, "**/"); anywhere && !strings.Contains(base, "/") {
+		return doublestar.MatchUnvalidated(base, path.Base(name)) // most are such, and this is quicker
+	}
+	return doublestar.MatchUnvalidated(glob, name)
+}
+
+// Roots returns the topmost entries that match.
+func (all Patterns) Roots(entries []Entry) hosting.Paths {
+	roots := hosting.Paths{}
+	for _, e := range entries {
+		if !roots.Covers(e.Path) && all.Match(e.Path, e.IsDir()) {
+			roots[e.Path] = true
+		}
+	}
+	return roots
+}

@@ -1,0 +1,78 @@
+// A parcel carries a deploy from a person's directory to a member of the colony, through the
+// input and output of one command.
+//
+// The receiver greets. The sender sends the Request, the receiver names the files that it lacks,
+// and the sender sends those. What the receiver prints afterwards is for the person.
+//
+// Invariant: secrets travel in that stream, and never in a command line.
+
+package source
+
+import (
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+// These begin the receiver's own lines. A login script may print others.
+const (
+	greeting   = "honeyant-parcel 1"
+	wantPrefix = "honeyant-parcel wants "
+	// takesCheckout follows the greeting of a receiver that knows Request.Checkout.
+	takesCheckout = " checkout"
+)
+
+// The values of Request.Changed.
+const (
+	Keep    = "keep"
+	Replace = "replace"
+)
+
+// The values of Request.Private.
+const (
+	Hide    = "hide"
+	Publish = "publish"
+)
+
+// Request is what a person has asked for. A zero field leaves what the application has.
+type Request struct {
+	Name   string `json:"name,omitempty"`
+	Source string `json:"source"` // the directory's absolute path
+
+	// Sites come with all that adjusts them.
+	Sites    []string            `json:"sites,omitempty"`
+	Internal bool                `json:"internal,omitempty"`
+	Options  hosting.SiteOptions `json:"options,omitzero"`
+
+	PHP      bool     `json:"php,omitempty"`
+	Public   string   `json:"public,omitempty"`
+	Private  string   `json:"private,omitempty"`
+	Port     int      `json:"port,omitempty"`
+	Command  []string `json:"command,omitempty"`
+	Database string   `json:"database,omitempty"`
+
+	// Compose has the files of such a project by their names, which are needed before all others.
+	Compose map[string][]byte `json:"compose,omitempty"`
+
+	Env    map[string]string `json:"env,omitempty"`
+	DotEnv map[string]string `json:"dot_env,omitempty"` // of a Compose project, between programs that lack Checkout
+	// EnvFile is where Env comes from. Pack makes that a path of the manifest, or "".
+	EnvFile string `json:"env_file,omitempty"`
+
+	// KeepDotEnv says whether the .env is to be a file of the release.
+	KeepDotEnv *bool `json:"keep_dot_env,omitempty"`
+
+	Data    []string `json:"data,omitempty"` // see hosting.PathRoles
+	Code    []string `json:"code,omitempty"`
+	Exclude []string `json:"exclude,omitempty"` // lines as in a .gitignore
+
+	DryRun  bool           `json:"dry_run,omitempty"`
+	Changed string         `json:"changed,omitempty"`
+	Trial   *time.Duration `json:"trial_nanoseconds,omitempty"`
+
+	Manifest *Manifest `json:"manifest"`
+	Checkout *Checkout `json:"checkout,omitempty"` // nil from 0.7.0
+
+	// Warn gets what the sender itself has to say. It may be nil.
+	Warn func(string) `json:"-"`
+}

@@ -1,0 +1,104 @@
+// The colony remembers the flags, so the sender cannot know what an application wants of a
+// directory. It tells all that could matter, unasked.
+//
+// Invariant: a receiver of 0.7.0 gets none of that, and no flag is dropped for it.
+
+package source
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
+	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
+)
+
+// ErrOldReceiver means that the member's program does not know what the deploy asks for.
+var ErrOldReceiver = errors.New("the colony's honeyant is too old for this deploy; run: honeyant upgrade")
+
+// Checkout is what the sender has seen in the directory, beside the manifest.
+type Checkout struct {
+	Git        Git        `json:"git,omitzero"`
+	Excluded   Patterns   `json:"excluded,omitempty"` // by its IgnoreFile
+	Unreadable Unreadable `json:"unreadable,omitempty"`
+
+	// DotEnv is the .env at its top, if HasDotEnv.
+	DotEnv    []byte `json:"dot_env,omitempty"`
+	HasDotEnv bool   `json:"has_dot_env,omitempty"`
+	// DotEnvError says why that file cannot be read.
+	DotEnvError string `json:"dot_env_error,omitempty"`
+}
+
+func (c *Checkout) readIgnoreFile(dir string) error {
+	text, err := os.ReadFile(filepath.Join(dir, IgnoreFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		text, err = sheet.Text(text)
+	}
+	if err == nil {
+		lines := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' })
+		c.Excluded, err = ParsePatterns(".", lines...)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", IgnoreFile, err)
+	}
+	return nil
+}
+
+func (c *Checkout) readDotEnv(dir string) {
+	name := filepath.Join(dir, EnvFile)
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() { // such as a virtualenv
+		return
+	}
+	c.HasDotEnv = true
+	f, err := os.Open(name)
+	if err == nil {
+		defer f.Close()
+		c.DotEnv, err = io.ReadAll(io.LimitReader(f, dotenv.MaxBytes+1))
+	}
+	if len(c.DotEnv) > dotenv.MaxBytes {
+		err = fmt.Errorf("%s is larger than %d KiB; put large values into files", name, dotenv.MaxBytes>>10)
+	}
+	if err != nil {
+		c.DotEnv, c.DotEnvError = nil, err.Error()
+	}
+}
+
+// DotEnvVariables reads the .env as --env-file does.
+func (c *Checkout) DotEnvVariables() (map[string]string, error) {
+	if c.DotEnvError != "" {
+		return nil, errors.New(c.DotEnvError)
+	}
+	env, err := dotenv.Read(bytes.NewReader(c.DotEnv))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", EnvFile, err)
+	}
+	return env, nil
+}
+
+// forOldReceiver returns the request as 0.7.0 would have sent it.
+func (r Request) forOldReceiver() (_ *Request, err error) {
+	asksMore := r.DryRun || r.KeepDotEnv != nil || r.Private != "" || len(r.Data)+len(r.Code)+len(r.Exclude) > 0
+	c := r.Checkout
+	switch {
+	case asksMore || len(dotenv.Awaited(r.Env)) > 0:
+		return nil, ErrOldReceiver
+	case c == nil:
+	case len(c.Excluded) > 0: // it would delete what is left out
+		return nil, ErrOldReceiver
+	case c.Unreadable != nil:
+		return nil, c.Unreadable
+	case c.HasDotEnv && r.Compose != nil && r.Env == nil:
+		r.DotEnv, err = c.DotEnvVariables()
+	}
+	r.Checkout = nil
+	return &r, err
+}

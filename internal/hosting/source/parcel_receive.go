@@ -1,0 +1,51 @@
+// What arrives may be cut off, or come from another version.
+//
+// Invariant: a Request that Receive returns has a manifest that has passed its check.
+
+package source
+
+import (
+	"bufio"
+	"compress/flate"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// maxRequest leaves room for the flags, the environment and the checkout.
+const maxRequest = MaxManifestBytes + 16<<20
+
+// Receiver is the colony's side.
+type Receiver struct {
+	Request Request
+
+	from *bufio.Reader
+	to   io.Writer
+}
+
+// Receive reads the Request.
+func Receive(from io.Reader, to io.Writer) (*Receiver, error) {
+	if _, err := fmt.Fprintln(to, greeting+takesCheckout); err != nil {
+		return nil, err
+	}
+	unpacked := flate.NewReader(from)
+	r := &Receiver{from: bufio.NewReader(unpacked), to: to}
+	d := json.NewDecoder(io.LimitReader(r.from, maxRequest))
+	d.DisallowUnknownFields() // a later version's flag must not be dropped
+	if err := d.Decode(&r.Request); err != nil {
+		return nil, fmt.Errorf("the deploy cannot be read; if your honeyant is newer than the colony's, run honeyant upgrade: %w", err)
+	}
+	r.from = bufio.NewReader(io.MultiReader(d.Buffered(), r.from))
+	if end, _ := r.from.ReadByte(); end != '\n' || r.Request.Manifest == nil {
+		return nil, errors.New("the deploy has not arrived whole; try again")
+	}
+	return r, r.Request.Manifest.Check()
+}
+
+// Ask returns the contents of some of the manifest's entries, one after another. Call it once.
+func (r *Receiver) Ask(entries []int) (io.Reader, error) {
+	list, _ := json.Marshal(entries) // numbers cannot fail
+	_, err := fmt.Fprintf(r.to, "%s%s\n", wantPrefix, list)
+	return r.from, err
+}

@@ -1,0 +1,126 @@
+// The receiver decides which files it needs.
+//
+// Invariant: the sender reads only files that its own manifest names, whatever the receiver says.
+
+package source
+
+import (
+	"bufio"
+	"compress/flate"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// piece is how much is sent between calls of Progress.
+const piece = 1 << 20
+
+// ErrNoGreeting means that the other side has ended before it began to receive.
+var ErrNoGreeting = errors.New("the colony has not begun to receive")
+
+// Sender sends one Request.
+type Sender struct {
+	Request *Request
+	To      io.WriteCloser
+	From    io.Reader
+	Output  io.Writer // gets what the receiver prints
+
+	// Progress is called while files are sent, at last with sent equal to total.
+	Progress func(sent, total int64)
+
+	sent, total int64
+}
+
+// Run returns when the receiver's output ends. A receiver that stops reading says why itself, so
+// that is no error here.
+func (s *Sender) Run() error {
+	lines := bufio.NewReader(s.From)
+	err := s.send(lines)
+	_ = s.To.Close() // the receiver notices what it lacks
+	_, unprinted := io.Copy(s.Output, lines)
+	return errors.Join(err, unprinted)
+}
+
+func (s *Sender) send(lines *bufio.Reader) error {
+	request, err := s.greet(lines)
+	if err != nil {
+		return err
+	}
+	packed, _ := flate.NewWriter(s.To, flate.BestSpeed) // the level is valid
+	if errors.Join(json.NewEncoder(packed).Encode(request), packed.Flush()) != nil {
+		return nil
+	}
+	list, found := s.await(lines, wantPrefix)
+	if !found {
+		return nil
+	}
+	var wanted []int
+	if err := json.Unmarshal([]byte(list), &wanted); err != nil {
+		return err
+	}
+	entries := s.Request.Manifest.Entries
+	for _, i := range wanted {
+		if i < 0 || i >= len(entries) || entries[i].Sum == "" {
+			return errors.New("the colony asks for a file that is no part of the release")
+		}
+		s.total += entries[i].Size
+	}
+	for _, i := range wanted {
+		if sent, err := s.sendFile(packed, entries[i]); !sent {
+			return err
+		}
+	}
+	_ = packed.Close() // as above
+	return nil
+}
+
+// greet returns the request in the form that the receiver knows.
+func (s *Sender) greet(lines *bufio.Reader) (*Request, error) {
+	knows, found := s.await(lines, greeting)
+	switch {
+	case !found:
+		return nil, ErrNoGreeting
+	case strings.Contains(knows, takesCheckout):
+		return s.Request, nil
+	}
+	request, err := s.Request.forOldReceiver()
+	if err == nil && s.Request.Warn != nil {
+		s.Request.Warn("The colony's honeyant is older than this one, and its deploys can delete a database or uploads. Run: honeyant upgrade")
+	}
+	return request, err
+}
+
+// await passes other lines on, and returns the rest of the one with a prefix.
+func (s *Sender) await(lines *bufio.Reader, prefix string) (rest string, found bool) {
+	for {
+		line, err := lines.ReadString('\n')
+		if _, rest, found := strings.Cut(line, prefix); found {
+			return rest, true
+		}
+		fmt.Fprint(s.Output, line)
+		if err != nil {
+			return "", false
+		}
+	}
+}
+
+func (s *Sender) sendFile(to io.Writer, e Entry) (sent bool, _ error) {
+	f, err := os.Open(filepath.Join(s.Request.Source, e.Path))
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	for left := e.Size; left > 0 && err == nil; left -= piece {
+		_, err = io.CopyN(to, f, min(left, piece))
+		s.sent += min(left, piece)
+		s.Progress(s.sent, s.total)
+	}
+	if unread, ok := errors.AsType[*os.PathError](err); ok && unread.Path == f.Name() {
+		return false, err
+	}
+	return err == nil, nil // the receiver names a file that has shrunk
+}

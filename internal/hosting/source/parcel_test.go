@@ -1,0 +1,146 @@
+package source
+
+import (
+	"bytes"
+	"compress/flate"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func packed(t *testing.T, files map[string]string) *Request {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := &Request{}
+	if _, err := r.Pack(t.Context(), dir); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// exchange returns what the person sees.
+func exchange(t *testing.T, r *Request, receiver func(from io.Reader, to io.Writer)) (string, error) {
+	t.Helper()
+	theirInput, to, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	from, theirOutput := io.Pipe()
+	go func() {
+		defer theirOutput.Close()
+		defer theirInput.Close()
+		receiver(theirInput, theirOutput)
+	}()
+	var output bytes.Buffer
+	s := Sender{Request: r, To: to, From: from, Output: &output, Progress: func(int64, int64) {}}
+	err = s.Run()
+	return output.String(), err
+}
+
+func TestOnlyWantedFilesAreSent(t *testing.T) {
+	large := strings.Repeat("large", piece)
+	r := packed(t, map[string]string{"a": "first", "b": "unwanted", "c": "", "d": large})
+	said, err := exchange(t, r, func(from io.Reader, to io.Writer) {
+		fmt.Fprintln(to, "a login script")
+		in, err := Receive(from, to)
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		contents, _ := in.Ask([]int{0, 2, 3})
+		all, err := io.ReadAll(contents)
+		fmt.Fprintln(to, string(all) == "first"+large, err, in.Request.Source == r.Source)
+	})
+	if err != nil || said != "a login script\ntrue <nil> true\n" {
+		t.Errorf("%q, %v", said, err)
+	}
+}
+
+func TestAReceiverThatEndsEarly(t *testing.T) {
+	r := packed(t, map[string]string{"a": strings.Repeat("large", piece)})
+	if _, err := exchange(t, r, func(io.Reader, io.Writer) {}); !errors.Is(err, ErrNoGreeting) {
+		t.Errorf("an older version: %v", err)
+	}
+	for _, wanted := range [][]int{{0}, {1}} {
+		said, err := exchange(t, r, func(from io.Reader, to io.Writer) {
+			in, _ := Receive(from, to)
+			_, _ = in.Ask(wanted)
+			_ = from.(*os.File).Close()
+			fmt.Fprint(to, "the colony is full")
+		})
+		if said != "the colony is full" || (err != nil) != (wanted[0] == 1) {
+			t.Errorf("%v: %q, %v", wanted, said, err)
+		}
+	}
+}
+
+func TestOnlyAComposeProjectBringsItsEnvFile(t *testing.T) {
+	files := map[string]string{".env": "KEY=secret", "index.html": ""}
+	old := func() *Request {
+		r, err := packed(t, files).forOldReceiver()
+		if err != nil || r.Checkout != nil {
+			t.Fatalf("%+v, %v", r, err)
+		}
+		return r
+	}
+	if r := old(); r.DotEnv != nil || len(r.Manifest.Entries) != 1 {
+		t.Errorf("%+v", r)
+	}
+	files["compose.yaml"] = "services: {web: {image: web}}"
+	if r := old(); r.DotEnv["KEY"] != "secret" || len(r.Compose) != 1 || len(r.Manifest.Entries) != 2 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestAScriptFromWindowsIsRefused(t *testing.T) {
+	r := packed(t, map[string]string{"run": "#!/bin/sh\r\nexec app\r\n"})
+	r.Command = []string{"./run"}
+	if _, err := r.Pack(t.Context(), r.Source); err == nil || !strings.Contains(err.Error(), "line ends") {
+		t.Error(err)
+	}
+}
+
+func TestAnOldReceiverGetsOnlyWhatItKnows(t *testing.T) {
+	old := func(from io.Reader, to io.Writer) {
+		fmt.Fprintln(to, greeting)
+		var keys map[string]any
+		if json.NewDecoder(flate.NewReader(from)).Decode(&keys) == nil {
+			fmt.Fprint(to, slices.Sorted(maps.Keys(keys)))
+		}
+	}
+	r := packed(t, map[string]string{"a": "", ".env": "KEY=secret", ".gitignore": "a"})
+	var warned string
+	r.Warn = func(text string) { warned = text }
+	if said, err := exchange(t, r, old); said != "[manifest source]" || err != nil || !strings.Contains(warned, "honeyant upgrade") {
+		t.Errorf("it gets %s, with the warning %q: %v", said, warned, err)
+	}
+	r.DryRun = true
+	if said, err := exchange(t, r, old); said != "" || !errors.Is(err, ErrOldReceiver) {
+		t.Errorf("a dry run would be a deploy: %s, %v", said, err)
+	}
+	r = packed(t, map[string]string{"a": "", IgnoreFile: "uploads/"})
+	if said, err := exchange(t, r, old); said != "" || !errors.Is(err, ErrOldReceiver) {
+		t.Errorf("it would delete what is left out: %s, %v", said, err)
+	}
+}
+
+func TestAnIgnoreFileAsEditorsSaveIt(t *testing.T) {
+	for _, text := range []string{"b\n!.DS_Store", "\ufeffb\r\n!.DS_Store\r\n", "# why\rb  \r!.DS_Store"} {
+		r := packed(t, map[string]string{"a": "", "b": "", ".DS_Store": "", "a~": "", IgnoreFile: text})
+		if all := r.Manifest.Entries; len(all) != 2 || all[0].Path != ".DS_Store" || all[1].Path != "a" {
+			t.Errorf("%q: %v", text, all)
+		}
+	}
+}

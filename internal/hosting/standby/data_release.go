@@ -1,0 +1,77 @@
+// Only the owner can change an application's directory, and only while its command is stopped.
+//
+// Invariant: the command starts with the whole release that its definition names, or not at all.
+
+package standby
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/host/private"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/release"
+	"github.com/honeyant/honeyant/internal/records/registry"
+)
+
+// prepareRelease installs the files, and adds the environment. A plain service has neither.
+func (l *launch) prepareRelease(ctx context.Context) error {
+	if l.Release == (hosting.Release{}) {
+		return nil
+	}
+	env, err := hosting.ReleaseEnvironment(ctx, registry.Client{Call: l.call}, l.Release)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		l.UserEnv = append(l.UserEnv, name+"="+env[name])
+	}
+	if err := l.install(ctx); err != nil {
+		return fmt.Errorf("cannot install release %d: %w", l.Release.Number, err)
+	}
+	l.Say(fmt.Sprintf("starting release %d", l.Release.Number))
+	return nil
+}
+
+func (l *launch) install(ctx context.Context) error {
+	if err := l.Release.Check(); err != nil {
+		return err
+	}
+	tree, err := openTree(ctx, &l.Service, l.uid())
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	if err := private.MakeDir(tree.Dir); err != nil {
+		l.Say("it has no directory for private files: " + err.Error())
+	}
+	kept, err := tree.Install(ctx, l.Release.Files)
+	for _, name := range kept {
+		l.Say(fmt.Sprintf("%s stays as the application has written it", name))
+	}
+	return err
+}
+
+func (l *launch) uid() uint32 {
+	if l.User == nil {
+		return 0
+	}
+	return l.User.Uid
+}
+
+// openTree opens the application's directory. New files go to uid.
+func openTree(ctx context.Context, s *Service, uid uint32) (*release.Tree, error) {
+	app, err := hosting.LoadApp(ctx, registry.Client{Call: s.call}, s.Release.App)
+	if err != nil {
+		return nil, err
+	}
+	tree, err := release.Open(strings.TrimSuffix(s.Dir, s.Path), s.Release.App, uid)
+	if err != nil {
+		return nil, err
+	}
+	tree.Roles = app.Roles
+	return tree, nil
+}
