@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // The model of bulk data is the operational law that holds for any queueing network (Denning
@@ -367,7 +366,7 @@ func (c *Colony) median(of func(w int) Throughput) Throughput {
 	for w := range c.Machines {
 		rates[w] = of(w)
 	}
-	sorting.SortStable(rates, func(a, b Throughput) int {
+	slices.SortStableFunc(rates, func(a, b Throughput) int {
 		switch {
 		case a.MBps < b.MBps:
 			return -1

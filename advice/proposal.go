@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Change is what a proposal wants done.
@@ -170,6 +168,6 @@ func orderable(t *Table, fleet []Machine, gb, memoryGB float64) (fits []Offer) {
 			fits = append(fits, o)
 		}
 	}
-	sorting.SortStable(fits, func(a, b Offer) int { return cmp.Or(cmp.Compare(price(a), price(b)), cmp.Compare(b.DiskGB, a.DiskGB)) })
+	slices.SortStableFunc(fits, func(a, b Offer) int { return cmp.Or(cmp.Compare(price(a), price(b)), cmp.Compare(b.DiskGB, a.DiskGB)) })
 	return fits
 }

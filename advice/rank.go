@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Use is what a machine is wanted for, and which measurements count for it by how much.
@@ -147,7 +146,7 @@ func rank(use Use, table *Table, machines []Machine, runs []*bench.Run) (Ranking
 	for i := range r.Ranked {
 		r.Ranked[i].Pareto = onFront(r.Ranked[i], r.Ranked)
 	}
-	sorting.SortStable(r.Ranked, func(a, b Ranked) int {
+	slices.SortStableFunc(r.Ranked, func(a, b Ranked) int {
 		if r.Priced {
 			return cmp.Compare(b.PerMoney, a.PerMoney)
 		}

@@ -5,8 +5,6 @@ import (
 	"math"
 	"slices"
 	"sort"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 const (
@@ -48,7 +46,7 @@ func grow(t *Table, fleet []Machine, gb float64, copies, most int) (added []Mach
 // shrink drops the stores that gb do not need, the dearest first. It keeps automatic failover.
 func shrink(rates Rates, fleet []Machine, gb float64, copies int) (kept []Machine, dropped []string) {
 	kept = slices.Clone(fleet)
-	sorting.SortStable(kept, func(a, b Machine) int { return cmp.Compare(rates.dollars(a.Monthly), rates.dollars(b.Monthly)) })
+	slices.SortStableFunc(kept, func(a, b Machine) int { return cmp.Compare(rates.dollars(a.Monthly), rates.dollars(b.Monthly)) })
 	for i := len(kept) - 1; i >= 0 && len(kept) > fewest; i-- {
 		if rest := slices.Concat(kept[:i], kept[i+1:]); kept[i].DiskGB.Value > 0 && room(rest, copies) > gb {
 			dropped, kept = append(dropped, kept[i].Name), rest

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Wish is what a plan is asked for.
@@ -44,7 +43,7 @@ func waysOf(machines []Machine, wish Wish) []layout {
 	for i := range fat {
 		fat[i] = i
 	}
-	sorting.SortStable(fat, func(a, b int) int { return cmp.Compare(machines[b].DiskGB.Value, machines[a].DiskGB.Value) })
+	slices.SortStableFunc(fat, func(a, b int) int { return cmp.Compare(machines[b].DiskGB.Value, machines[a].DiskGB.Value) })
 	ways := []layout{
 		{"equal workers", with(func(c *Colony) { c.Way = WaySpread })},
 		{"equal workers, first copy at home", with(func(c *Colony) { c.Way = WayLocal })},

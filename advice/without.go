@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Without says what a colony would be without one of its machines.
@@ -36,7 +34,7 @@ func WithoutEach(fleet []Machine, best *Outcome, wish Wish, s Setting) ([]Withou
 		order[i] = i
 	}
 	if len(fleet) > mostWithout {
-		sorting.SortStable(order, func(a, b int) int { return cmp.Compare(fleet[b].pricePerGB(s.Rates), fleet[a].pricePerGB(s.Rates)) })
+		slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(fleet[b].pricePerGB(s.Rates), fleet[a].pricePerGB(s.Rates)) })
 		order = order[:singly(len(fleet))]
 		slices.Sort(order)
 	}

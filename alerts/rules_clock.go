@@ -6,12 +6,12 @@ package alerts
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // clocksApart is far more than an answer takes, and far less than the 15 minutes that S3 accepts.
@@ -38,7 +38,7 @@ func (v *view) clockOffsets() (all []clockOffset) {
 			all = append(all, clockOffset{"the server of bucket " + b.Name, b.Clock.Sub(v.Now)})
 		}
 	}
-	sorting.SortStable(all, func(a, b clockOffset) int { return cmp.Compare(a.ahead, b.ahead) })
+	slices.SortStableFunc(all, func(a, b clockOffset) int { return cmp.Compare(a.ahead, b.ahead) })
 	return all
 }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Settings are what a person wants to be told of, and when. The zero value is the default.
@@ -255,7 +254,7 @@ func (s *Settings) Remind(at time.Time, text string, now time.Time) (Reminder, e
 	s.LastID++
 	r := Reminder{ID: s.LastID, At: at, Text: text, Made: now}
 	s.Reminders = append(s.Reminders, r)
-	sorting.SortStable(s.Reminders, func(a, b Reminder) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(s.Reminders, func(a, b Reminder) int { return a.At.Compare(b.At) })
 	return r, nil
 }
 

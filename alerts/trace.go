@@ -1,10 +1,10 @@
 package alerts
 
 import (
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // trace is what has been seen of a machine over time.
@@ -136,7 +136,7 @@ func (st *State) observe(s *Snapshot, set *Settings) {
 			s.Former = append(s.Former, Former{Name: t.Name, Plan: t.Plan, From: t.Since, Until: t.Gone})
 		}
 	}
-	sorting.Sort(s.Former, func(a, b Former) int { return a.Until.Compare(b.Until) })
+	slices.SortFunc(s.Former, func(a, b Former) int { return a.Until.Compare(b.Until) })
 }
 
 // follow books what a machine's counters say now.

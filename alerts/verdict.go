@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/hosting/availability"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Effect is what a finding means now for people who work with the files.
@@ -70,7 +69,7 @@ func Sum(found []Finding, spare Spare) Verdict {
 			v.Findings = append(v.Findings, f)
 		}
 	}
-	sorting.SortStable(v.Findings, func(a, b Finding) int {
+	slices.SortStableFunc(v.Findings, func(a, b Finding) int {
 		return cmp.Or(slices.Index(effects, b.Effect)-slices.Index(effects, a.Effect), b.Level.rank()-a.Level.rank())
 	})
 	worst := None

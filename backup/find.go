@@ -11,7 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/chunk"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -80,7 +79,7 @@ func find(stores []Store, most int) []*Found {
 			}
 		}
 	}
-	names := sorting.Sorted(maps.Keys(all), func(a, b name) int {
+	names := slices.SortedFunc(maps.Keys(all), func(a, b name) int {
 		return cmp.Or(cmp.Compare(b.incarnation, a.incarnation), cmp.Compare(b.number, a.number))
 	})
 	var found []*Found

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
@@ -59,7 +58,7 @@ func (l *List) All() []Kept {
 	for _, p := range l.Points {
 		all = append(all, p.Kept)
 	}
-	sorting.SortStable(all, func(a, b Kept) int { return int(int64(b.Number) - int64(a.Number)) })
+	slices.SortStableFunc(all, func(a, b Kept) int { return int(int64(b.Number) - int64(a.Number)) })
 	return all
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/kv"
 )
 
@@ -169,7 +168,7 @@ func (w *Watch) unite() {
 	if w.sorted == len(w.spans) {
 		return
 	}
-	sorting.Sort(w.spans, func(a, b Span) int { return strings.Compare(a.Lower, b.Lower) })
+	slices.SortFunc(w.spans, func(a, b Span) int { return strings.Compare(a.Lower, b.Lower) })
 	w.join(func(a, b Span) bool { return a.Upper >= b.Lower })
 	if len(w.spans) <= maxSpans*3/4 {
 		return

@@ -10,11 +10,11 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Version is one version of an object. Its time is the server's.
@@ -98,7 +98,7 @@ func (h History) sorted() History {
 			break
 		}
 	}
-	sorting.SortStable(h, func(a, b Version) int { return b.Modified.Compare(a.Modified) })
+	slices.SortStableFunc(h, func(a, b Version) int { return b.Modified.Compare(a.Modified) })
 	return h
 }
 
@@ -165,7 +165,7 @@ func (p *versionPage) versions(root, prefix string) (versions []Version, err err
 		versions = append(versions, Version{Object: o, ID: cmp.Or(e.ID, "null"), Deleted: deleted, latest: e.IsLatest})
 	}
 	// A server may list all delete markers apart.
-	sorting.SortStable(versions, func(a, b Version) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortStableFunc(versions, func(a, b Version) int { return strings.Compare(a.Key, b.Key) })
 	return versions, nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // catalog knows where each record lies: runs on disk, and in memory what has changed since the last
@@ -95,7 +94,7 @@ func (c *catalog) withKey(key uint64, out []entry) ([]entry, error) {
 	}
 	out = c.updated(out)
 	if len(out) > 1 {
-		sorting.Sort(out, func(a, b entry) int { return compareEntries(b, a) })
+		slices.SortFunc(out, func(a, b entry) int { return compareEntries(b, a) })
 	}
 	return out, nil
 }
@@ -159,7 +158,7 @@ func (c *catalog) inRuns(low, high uint64) (out []entry, err error) {
 			return nil, c.damaged(r, err)
 		}
 	}
-	sorting.SortStable(out, compareEntries)
+	slices.SortStableFunc(out, compareEntries)
 	out = slices.CompactFunc(out, func(a, b entry) bool { return a.slot == b.slot })
 	return slices.DeleteFunc(out, func(e entry) bool { return e.at == 0 }), nil
 }

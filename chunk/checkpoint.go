@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 const (
@@ -194,7 +192,7 @@ func (k *keeper) nextRun() *run {
 }
 
 func (k *keeper) writeChanges(changes []entry) (*run, error) {
-	sorting.Sort(changes, compareEntries)
+	slices.SortFunc(changes, compareEntries)
 	r := k.nextRun()
 	err := r.write(k.s.fs, func(add func(entry) error) error {
 		for _, e := range changes {

@@ -2,8 +2,7 @@ package chunk
 
 import (
 	"cmp"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
+	"slices"
 )
 
 // Buckets tells, for each bucket, the XOR over its chunks of InventoryHash [38]. After a crash it
@@ -21,7 +20,7 @@ func (s *Store) Bucket(n int) []Info {
 		return nil
 	}
 	entries, _ := s.index.bucket(n) // the store is failing, and Stat says so
-	sorting.Sort(entries, func(a, b entry) int { return cmp.Compare(a.at, b.at) })
+	slices.SortFunc(entries, func(a, b entry) int { return cmp.Compare(a.at, b.at) })
 	out := make([]Info, 0, len(entries))
 	for _, e := range entries {
 		seg, rec, err := s.record(e)
@@ -38,6 +37,6 @@ func (s *Store) Bucket(n int) []Info {
 			s.forget(e.slot)
 		}
 	}
-	sorting.Sort(out, func(a, b Info) int { return cmp.Compare(a.Generation, b.Generation) })
+	slices.SortFunc(out, func(a, b Info) int { return cmp.Compare(a.Generation, b.Generation) })
 	return out
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/disk"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // loader brings a store up from its directory. Nobody else uses the store meanwhile.
@@ -352,7 +351,7 @@ type double struct {
 
 // settleDouble leaves one record of a chunk that has several: the newest that is whole.
 func (l *loader) settleDouble(key uint64, all []double) error {
-	sorting.Sort(all, func(a, b double) int { return cmp.Compare(b.gen, a.gen) })
+	slices.SortFunc(all, func(a, b double) int { return cmp.Compare(b.gen, a.gen) })
 	best := slices.IndexFunc(all, func(d double) bool { return d.whole })
 	for i, d := range all {
 		switch e := (slot{key, uint64(d.gen)}); {

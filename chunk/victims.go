@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -105,7 +104,7 @@ func (k *keeper) choose(thorough bool, step int64) (victims []*row) {
 		}
 	}
 	cost := func(r *row) float64 { return float64(r.payload) / float64(r.waste()) }
-	sorting.SortStable(wasteful, func(a, b *row) int { return cmp.Compare(cost(a), cost(b)) })
+	slices.SortStableFunc(wasteful, func(a, b *row) int { return cmp.Compare(cost(a), cost(b)) })
 	bytes, records := int64(0), int32(0)
 	fits := func(r *row) bool {
 		bytes += r.payload
@@ -125,7 +124,7 @@ func (k *keeper) choose(thorough bool, step int64) (victims []*row) {
 	if len(victims) > 0 || len(tiny) <= tinyMost {
 		return victims
 	}
-	sorting.SortStable(tiny, func(a, b *row) int { return cmp.Compare(a.payload, b.payload) })
+	slices.SortStableFunc(tiny, func(a, b *row) int { return cmp.Compare(a.payload, b.payload) })
 	for _, r := range tiny {
 		if fits(r) {
 			victims = append(victims, r)

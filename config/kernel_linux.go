@@ -7,12 +7,12 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // readView asks the kernel. What it does not answer is missing.
@@ -46,7 +46,7 @@ func readView() view {
 		if failed(err) {
 			continue
 		}
-		sorting.SortStable(routes, func(a, b netlink.Route) int { return cmp.Compare(a.Priority, b.Priority) })
+		slices.SortStableFunc(routes, func(a, b netlink.Route) int { return cmp.Compare(a.Priority, b.Priority) })
 		for _, r := range routes {
 			if ones := 0; r.Dst != nil {
 				if ones, _ = r.Dst.Mask.Size(); ones != 0 {

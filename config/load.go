@@ -14,7 +14,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // maxFile is far more than thousands of mounts need.
@@ -82,7 +81,7 @@ func Parse(dir, source string) (*Config, error) {
 			list[i].File = FileName
 			list[i].Line = lines[list[i].Key]
 		}
-		sorting.SortStable(list, func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })
+		slices.SortStableFunc(list, func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })
 	}
 	if err := faults.err("config.Load", dir); err != nil {
 		return nil, err

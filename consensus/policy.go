@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // View is the input from which the leader chooses the next change of membership.
@@ -220,7 +219,7 @@ func (p *plan) promote() Step {
 			ready = append(ready, m)
 		}
 	}
-	sorting.Sort(ready, func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
+	slices.SortFunc(ready, func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
 	switch {
 	case len(ready) == 0:
 		p.idle = "waiting for a learner to catch up"

@@ -12,7 +12,6 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/rpc"
 )
@@ -475,7 +474,7 @@ func (p *progress) ask(voters []honeyant.NodeID, count int, term uint64) (rest [
 	// A member that reported recently will answer soon. Otherwise keep the order, so that the same
 	// connection stays warm.
 	slow := time.Now().Add(-2 * p.n.o.Timings.Progress)
-	sorting.SortStable(able, func(a, b *peer) int {
+	slices.SortStableFunc(able, func(a, b *peer) int {
 		switch late := a.at.Before(slow); {
 		case late == b.at.Before(slow):
 			return 0

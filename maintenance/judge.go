@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
 )
@@ -152,7 +151,7 @@ func (v *verdict) weigh(c *meta.ChunkInfo, r meta.ReplicaInfo, store honeyant.St
 // one in each zone first, and then those on the emptier stores.
 func (v *verdict) elect() {
 	if len(v.fit) > v.wanted {
-		sorting.SortStable(v.fit, func(a, b placed) int { return cmp.Compare(v.fullness(a.Store), v.fullness(b.Store)) })
+		slices.SortStableFunc(v.fit, func(a, b placed) int { return cmp.Compare(v.fullness(a.Store), v.fullness(b.Store)) })
 	}
 	var nodes []honeyant.Node
 	elected := make([]bool, len(v.fit))

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -180,7 +179,7 @@ func (ks *kinds) toTier() (ids []honeyant.ChunkID, all bool) {
 			n += k.count
 		}
 	}
-	return sorting.Sorted(maps.Keys(ks.tiering), compareIDs), n == int64(len(ks.tiering))
+	return slices.SortedFunc(maps.Keys(ks.tiering), compareIDs), n == int64(len(ks.tiering))
 }
 
 // counted is a kind at one moment.

@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/replica"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -185,7 +184,7 @@ func (l *lanes) dispatch() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.due = false
-	sorting.SortStable(l.waiting, func(a, b *seat) int { return cmp.Compare(a.rank, b.rank) })
+	slices.SortStableFunc(l.waiting, func(a, b *seat) int { return cmp.Compare(a.rank, b.rank) })
 	thin := map[route]bool{}
 	for i, first := range l.waiting {
 		if first.gone() {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/backup"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/replica/objects"
 )
@@ -113,6 +112,6 @@ func (a *pastPass) otherCopies(ctx context.Context, n *pastNeed) ([]honeyant.Rep
 		return 1
 	}
 	all = slices.DeleteFunc(all, func(r honeyant.Replica) bool { return r == n.Replica || storeGone(a.m, r.Store) })
-	sorting.SortStable(all, func(x, y honeyant.Replica) int { return rank(x) - rank(y) })
+	slices.SortStableFunc(all, func(x, y honeyant.Replica) int { return rank(x) - rank(y) })
 	return all, nil
 }

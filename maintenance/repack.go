@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -210,7 +209,7 @@ func (r *repacker) rewriteAll(ctx context.Context, p *worker.Pace, due []sparseC
 	}
 	due = slices.DeleteFunc(due, func(c sparseChunk) bool { return unsettled(c.ID) })
 	if m := r.s.o.Map(); m != nil && r.s.o.shortOfSpace(m) { // otherwise what was written together stays together
-		sorting.SortStable(due, func(a, b sparseChunk) int {
+		slices.SortStableFunc(due, func(a, b sparseChunk) int {
 			return cmp.Compare(b.use.Waste*uint64(a.Sum.Length), a.use.Waste*uint64(b.Sum.Length))
 		})
 	}

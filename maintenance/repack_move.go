@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
@@ -118,7 +117,7 @@ type part struct{ from, to uint32 }
 // usedParts sorts extents of one chunk by where they lie in it, and joins them to the ranges that
 // they use.
 func usedParts(extents []meta.PlacedExtent) (parts []part) {
-	sorting.Sort(extents, func(a, b meta.PlacedExtent) int { return cmp.Compare(a.ChunkOffset, b.ChunkOffset) })
+	slices.SortFunc(extents, func(a, b meta.PlacedExtent) int { return cmp.Compare(a.ChunkOffset, b.ChunkOffset) })
 	for _, e := range extents {
 		from, to := e.ChunkOffset, e.ChunkOffset+e.Length
 		if n := len(parts); n > 0 && from <= parts[n-1].to {

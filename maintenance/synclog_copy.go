@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/placement"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -107,7 +106,7 @@ func mergeRecords(records []meta.LogRecord, ino honeyant.Ino, id honeyant.ChunkI
 	// If the session returns, its own commit then gives the file the mtime that it expects.
 	op.At = honeyant.TimeOf(time.Unix(op.At.Sec, int64(op.At.Nsec)-1))
 	size := uint32(0)
-	for _, w := range sorting.Sorted(slices.Values(writes), func(a, b meta.LoggedWrite) int { return cmp.Compare(a.Offset, b.Offset) }) {
+	for _, w := range slices.SortedFunc(slices.Values(writes), func(a, b meta.LoggedWrite) int { return cmp.Compare(a.Offset, b.Offset) }) {
 		if n := len(op.Extents); n == 0 || op.Extents[n-1].End() < w.Offset {
 			op.Extents = append(op.Extents, honeyant.Extent{Offset: w.Offset, Chunk: id, ChunkOffset: size})
 		}

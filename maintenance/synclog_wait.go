@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // WaitingFile is a file that nobody can use until its sync log is replayed.
@@ -70,7 +70,7 @@ func (s *Service) WaitingFiles() (files []WaitingFile) {
 			files = append(files, run.WaitingFile)
 		}
 	}
-	sorting.Sort(files, func(a, b WaitingFile) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Ino, b.Ino)) })
+	slices.SortFunc(files, func(a, b WaitingFile) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Ino, b.Ino)) })
 	return files
 }
 

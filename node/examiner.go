@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/util/fitness"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/rpc"
@@ -196,7 +195,7 @@ func (e *examiner) linksTo(id honeyant.NodeID) (links []fitness.Link) {
 			links = append(links, fitness.Link{From: from, Misses: m.Misses})
 		}
 	}
-	sorting.Sort(links, func(a, b fitness.Link) int { return cmp.Compare(a.From, b.From) })
+	slices.SortFunc(links, func(a, b fitness.Link) int { return cmp.Compare(a.From, b.From) })
 	return links
 }
 

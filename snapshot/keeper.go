@@ -16,7 +16,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/worker"
 	"github.com/honeyant/honeyant/kv"
@@ -391,7 +390,7 @@ func (k *Keeper) all(ctx context.Context) (home honeyant.Ino, list []found, err 
 		list = nil
 		err = k.entries(ctx, home, read)
 	}
-	sorting.Sort(list, func(a, b found) int {
+	slices.SortFunc(list, func(a, b found) int {
 		return cmp.Or(a.Began.Compare(b.Began), strings.Compare(a.Name, b.Name))
 	})
 	if err != nil {

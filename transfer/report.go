@@ -7,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Report is what a copy did.
@@ -140,8 +138,8 @@ func (t *tally) report(r *Report) {
 	for _, n := range t.notes {
 		r.Notes = append(r.Notes, *n)
 	}
-	sorting.Sort(r.Notes, func(a, b Note) int { return cmp.Compare(a.Text, b.Text) })
-	sorting.Sort(r.Errors, func(a, b Fault) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortFunc(r.Notes, func(a, b Note) int { return cmp.Compare(a.Text, b.Text) })
+	slices.SortFunc(r.Errors, func(a, b Fault) int { return cmp.Compare(a.Path, b.Path) })
 }
 
 // compression says in words in which form most bytes travelled, and what it saved.

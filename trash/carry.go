@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/pagetrash"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
@@ -65,7 +64,7 @@ func (b Bin) Carry(ctx context.Context, dir string) (more bool, err error) {
 		return false, err
 	}
 	// The newest first: the directories above a file were deleted after it, and tell its gates.
-	sorting.Sort(slots, func(a, b meta.DirEntry) int { return cmp.Compare(b.Name, a.Name) })
+	slices.SortFunc(slots, func(a, b meta.DirEntry) int { return cmp.Compare(b.Name, a.Name) })
 	for _, slot := range slots {
 		at, ok := pagetrash.Time(slot.Name)
 		if age := time.Since(at); !ok || age < 0 || age > pagetrash.Life || !c.trusts(slot.Attr) {

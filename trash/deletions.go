@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Deletion is a deleted file, or a deleted directory with all that went with it. The drive's page
@@ -108,11 +107,11 @@ func (f *finder) gather(ctx context.Context, dir, top string) (all []item, parti
 				all, partial, from = all[:0], true, "/"
 				break
 			}
-			sorting.Sort(all, newestFirst)
+			slices.SortFunc(all, newestFirst)
 			all = all[:maxGathered/2]
 		}
 	}
-	sorting.Sort(all, newestFirst)
+	slices.SortFunc(all, newestFirst)
 	return all, partial
 }
 

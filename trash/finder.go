@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/util/job"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
@@ -45,7 +44,7 @@ func (b Bin) find(ctx context.Context, top string, wanted func(path string) bool
 			}
 			return true
 		}))
-		sorting.SortStable(f.all, func(a, b item) int { return cmp.Compare(a.path, b.path) })
+		slices.SortStableFunc(f.all, func(a, b item) int { return cmp.Compare(a.path, b.path) })
 	}
 	return f, f.err
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/records/trashed"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -50,7 +49,7 @@ func (b Bin) History(ctx context.Context, q trashed.Query) (trashed.Page, error)
 	if err != nil {
 		return trashed.Page{}, err
 	}
-	sorting.Sort(ids, func(a, b uint64) int { return cmp.Compare(b, a) })
+	slices.SortFunc(ids, func(a, b uint64) int { return cmp.Compare(b, a) })
 	ids = slices.DeleteFunc(ids, func(id uint64) bool { return q.Before != 0 && id >= q.Before })
 	return h.page(ctx, ids)
 }

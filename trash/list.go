@@ -6,11 +6,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/job"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -53,7 +53,7 @@ func (l *Listing) add(it *item, limit int) {
 
 // cut keeps the newest entries. Of equally old ones, a directory counts as deleted last.
 func (l *Listing) cut(limit int) {
-	sorting.SortStable(l.Entries, func(a, b Entry) int {
+	slices.SortStableFunc(l.Entries, func(a, b Entry) int {
 		if order := a.Deleted.Compare(b.Deleted); order != 0 {
 			return order
 		}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/pagetrash"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -66,7 +65,7 @@ func (p *places) findMoves(top string, indexed bool) {
 	for _, moves := range p.from {
 		p.moves = append(p.moves, moves...)
 	}
-	sorting.Sort(p.moves, func(a, b move) int { return cmp.Compare(a.to, b.to) })
+	slices.SortFunc(p.moves, func(a, b move) int { return cmp.Compare(a.to, b.to) })
 	*p.failed = cmp.Or(*p.failed, err)
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/job"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
@@ -145,7 +144,7 @@ func (b Bin) restore(ctx context.Context, r *restoring) (_ Restored, err error) 
 	}
 	slices.Sort(r.report.Restored)
 	for _, list := range [][]LeftOut{r.report.LeftOut, r.report.Missing} {
-		sorting.Sort(list, func(a, b LeftOut) int { return cmp.Compare(a.Path, b.Path) })
+		slices.SortFunc(list, func(a, b LeftOut) int { return cmp.Compare(a.Path, b.Path) })
 	}
 	if r.result.Report = &r.report; r.result.Files == 0 && w.After == nil && r.result.Next == nil {
 		err = cmp.Or(err, r.refusal)
@@ -338,7 +337,7 @@ func (r *restoring) tasks(ctx context.Context, links bool) (list []task) {
 			r.report.Earlier++
 		}
 	}
-	sorting.SortStable(list, func(a, b task) int { return cmp.Compare(a.path, b.path) })
+	slices.SortStableFunc(list, func(a, b task) int { return cmp.Compare(a.path, b.path) })
 	return list
 }
 

@@ -3,10 +3,10 @@ package trash
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/util/job"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // A survey is what a restore learns from one pass over the chosen entries.
@@ -105,7 +105,7 @@ func (s *spans) add(one span) {
 
 // sorted returns the spans, the newest first.
 func (s *spans) sorted() []span {
-	sorting.Sort(s.list, func(a, b span) int { return cmp.Compare(b.last, a.last) })
+	slices.SortFunc(s.list, func(a, b span) int { return cmp.Compare(b.last, a.last) })
 	s.list = join(s.list, workGap)
 	return s.list
 }

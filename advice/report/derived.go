@@ -7,7 +7,6 @@ import (
 
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // derived are the tables of what follows from the figures; empty ones are left out.
@@ -111,7 +110,7 @@ func waysTable(runs []*bench.Run, byHost map[string][]*bench.Run) Table {
 			newest[w][r.Name] = r.Median
 		}
 	}
-	sorting.Sort(order, func(a, b way) int {
+	slices.SortFunc(order, func(a, b way) int {
 		if c := strings.Compare(a.from, b.from); c != 0 {
 			return c
 		}

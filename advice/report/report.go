@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Report is everything on the page.
@@ -417,7 +416,7 @@ func valueChart(k advice.Ranking, table Table, money string) Chart {
 	var x, y, px, py []float64
 	sorted := slices.Clone(k.Ranked)
 	price := func(m advice.Ranked) float64 { return m.Score / m.PerMoney }
-	sorting.Sort(sorted, func(a, b advice.Ranked) int { return cmp.Compare(price(a), price(b)) })
+	slices.SortFunc(sorted, func(a, b advice.Ranked) int { return cmp.Compare(price(a), price(b)) })
 	low, high := math.Inf(1), 0.0
 	chart := xyChart{xName: money + " a month", yName: "score", yTicks: append(linearTicks(0, 100, 5), chartdraw.Tick{Value: 112})}
 	for _, m := range sorted {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Side is one of the things compared: the runs of one machine under one label.
@@ -140,7 +139,7 @@ func keysOf(groups []map[string][]*bench.Result) []string {
 		}
 	}
 	keys := slices.Collect(maps.Keys(seen))
-	sorting.Sort(keys, func(a, b string) int {
+	slices.SortFunc(keys, func(a, b string) int {
 		if seen[a] != seen[b] {
 			return seen[a] - seen[b]
 		}

@@ -4,9 +4,9 @@ import (
 	"bufio"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // lines splits a stream at newlines without holding more than one line, and no more of it than
@@ -38,5 +38,5 @@ func (l *lines) next() (line []byte, whole bool, err error) {
 
 // SortByTime puts the oldest run first.
 func SortByTime(runs []*bench.Run) {
-	sorting.SortStable(runs, func(a, b *bench.Run) int { return a.Began.Compare(b.Began) })
+	slices.SortStableFunc(runs, func(a, b *bench.Run) int { return a.Began.Compare(b.Began) })
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // priceOptions choose the price table and how money is printed; price, plan and report share them.
@@ -228,7 +227,7 @@ func sortPrices(rows []priceRow, by string) error {
 	if !ok {
 		return command.Usagef("--sort must be price, gb, memory, score or name, not %q", by)
 	}
-	sorting.SortStable(rows, func(a, b priceRow) int {
+	slices.SortStableFunc(rows, func(a, b priceRow) int {
 		switch x, y := key(a), key(b); {
 		case by == "price" && a.ByTheGB() && !b.ByTheGB(): // the price of a GB is no monthly bill
 			return 1

@@ -18,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // stateStopped is that of a defined service that the board does not know.
@@ -130,7 +129,7 @@ func (v *serviceSurvey) all() []listedService {
 			all = append(all, listedService{ServiceStatus: s})
 		}
 	}
-	sorting.SortStable(all, func(a, b listedService) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortStableFunc(all, func(a, b listedService) int { return cmp.Compare(a.Path, b.Path) })
 	return all
 }
 

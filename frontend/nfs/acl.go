@@ -8,7 +8,6 @@ import (
 	"github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 )
@@ -218,7 +217,7 @@ func fromACEs(aces []ace) (list acl.List) {
 		// others.
 		list = append(list, acl.Entry{Tag: acl.Mask, ID: acl.NoID, Perm: cmp.Or(mask, rightsOf(aces, everyone))})
 	}
-	sorting.Sort(list, func(a, b acl.Entry) int { return cmp.Or(cmp.Compare(a.Tag, b.Tag), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(list, func(a, b acl.Entry) int { return cmp.Or(cmp.Compare(a.Tag, b.Tag), cmp.Compare(a.ID, b.ID)) })
 	return list
 }
 

@@ -3,10 +3,10 @@ package nfs
 import (
 	"cmp"
 	"path"
+	"slices"
 
 	"github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
 
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -88,6 +88,6 @@ func (c *compound) entries(cookie uint64, limit int) (list []meta.DirEntry, eof 
 			list = append(list, meta.DirEntry{Name: name, Cookie: at, Attr: a})
 		}
 	}
-	sorting.Sort(list, func(a, b meta.DirEntry) int { return cmp.Compare(a.Cookie, b.Cookie) })
+	slices.SortFunc(list, func(a, b meta.DirEntry) int { return cmp.Compare(a.Cookie, b.Cookie) })
 	return list, true, nil
 }

@@ -8,9 +8,8 @@
 package code
 
 import (
+	"slices"
 	"strings"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // ID is a stable code such as GW2104.
@@ -31,7 +30,7 @@ func All() []Entry {
 	for _, part := range [][]Entry{clientCodes(), originCodes(), contentCodes(), configCodes(), colonyCodes(), lifeCodes(), controlCodes()} {
 		all = append(all, part...)
 	}
-	sorting.Sort(all, func(a, b Entry) int { return strings.Compare(string(a.ID), string(b.ID)) })
+	slices.SortFunc(all, func(a, b Entry) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	return all
 }
 

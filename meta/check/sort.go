@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
 
@@ -69,7 +68,7 @@ func (s *sorter) add(to id, fields func(*wire.Codec)) {
 }
 
 func (s *sorter) sort() {
-	sorting.Sort(s.held, func(a, b heldRef) int {
+	slices.SortFunc(s.held, func(a, b heldRef) int {
 		if a.id != b.id {
 			return a.compare(b.id)
 		}

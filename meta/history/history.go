@@ -14,7 +14,6 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -189,7 +188,7 @@ func (p Past) page(lower, upper []byte, direction, size int) (rows []row, last [
 		return true
 	})
 	rows = append(rows, slices.DeleteFunc(live, func(r row) bool { return beyond(r.key) })...)
-	sorting.SortStable(rows, func(a, b row) int { return direction * bytes.Compare(a.key, b.key) })
+	slices.SortStableFunc(rows, func(a, b row) int { return direction * bytes.Compare(a.key, b.key) })
 	return firstOfEach(rows), last, err
 }
 

@@ -7,10 +7,10 @@ package shadow
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -134,7 +134,7 @@ func (s *State) ByUse() []honeyant.Ino {
 	for ino, h := range s.held {
 		uses = append(uses, use{ino, h.used})
 	}
-	sorting.Sort(uses, func(a, b use) int { return cmp.Compare(a.used, b.used) })
+	slices.SortFunc(uses, func(a, b use) int { return cmp.Compare(a.used, b.used) })
 	inos := make([]honeyant.Ino, len(uses))
 	for i, u := range uses {
 		inos[i] = u.ino

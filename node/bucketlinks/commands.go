@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/internal/records/dirpath"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -178,7 +178,7 @@ func (t *Table) List(ctx context.Context, _ admin.None) ([]admin.LinkStatus, err
 		})
 	}
 	tries.Wait()
-	sorting.Sort(list, func(a, b admin.LinkStatus) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortFunc(list, func(a, b admin.LinkStatus) int { return cmp.Compare(a.Path, b.Path) })
 	return list, nil
 }
 

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/internal/records/setting"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -29,6 +29,6 @@ func Known(ctx context.Context, d meta.Doer) ([]admin.LinkStatus, error) {
 		}
 		list = append(list, r.status(at.Path))
 	}
-	sorting.Sort(list, func(a, b admin.LinkStatus) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortFunc(list, func(a, b admin.LinkStatus) int { return cmp.Compare(a.Path, b.Path) })
 	return list, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/chunk"
 	"github.com/honeyant/honeyant/internal/util/job"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/replica/objects"
 )
 
@@ -91,7 +91,7 @@ func (r *Recovery) checkBackups(ctx context.Context, b *backupStore, withData bo
 // sortByTime puts the newest first. Numbers do not tell that: a copy that has owned the bucket
 // leaves backups of a higher incarnation behind.
 func sortByTime(found []*backup.Found) {
-	sorting.SortStable(found, func(a, b *backup.Found) int { return b.Made.Compare(a.Made) })
+	slices.SortStableFunc(found, func(a, b *backup.Found) int { return b.Made.Compare(a.Made) })
 }
 
 // seesThePast reports whether the client sees the bucket as it was at an earlier time.

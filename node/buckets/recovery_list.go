@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/job"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Versions outlast their points by weeks, so the list has the newest points, then the last of each
@@ -84,7 +83,7 @@ func (r *Recovery) survey(ctx context.Context, s Source, locked bool) error {
 		r.Selectors[f] = u.selector(f.Holds.Incarnation, f.Number, basesOf(f, found[i+1:]), f.Made)
 		r.Backups = append(r.Backups, f)
 	}
-	sorting.SortStable(r.Backups, func(a, b *backup.Found) int { return r.Selectors[b].At.Compare(r.Selectors[a].At) })
+	slices.SortStableFunc(r.Backups, func(a, b *backup.Found) int { return r.Selectors[b].At.Compare(r.Selectors[a].At) })
 	return nil
 }
 
@@ -131,7 +130,7 @@ func (u *uploadLog) toList(locked bool) (listed []*upload) {
 		}
 		seen[one.id.Incarnation()] = true
 	}
-	sorting.SortStable(points, func(a, b *upload) int { return b.ended().Compare(a.ended()) })
+	slices.SortStableFunc(points, func(a, b *upload) int { return b.ended().Compare(a.ended()) })
 	for i, one := range points {
 		period := day
 		if points[0].ended().Sub(one.ended()) < listedHourly {

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/records/dirpath"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/bucketlinks"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -72,7 +72,7 @@ func fullestQuotas(ctx context.Context, d meta.Doer) (list []QuotaStatus, more i
 		}
 		all, counting = append(all, r.Quotas...), r.Counting
 	}
-	sorting.SortStable(all, func(a, b meta.QuotaState) int { return cmp.Compare(fullness(b), fullness(a)) })
+	slices.SortStableFunc(all, func(a, b meta.QuotaState) int { return cmp.Compare(fullness(b), fullness(a)) })
 	list = []QuotaStatus{}
 	for i, q := range all {
 		if len(list) == shownQuotas {

@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -68,7 +68,7 @@ func (in *inspector) holderNames() func(meta.Holder) admin.LeaseHolder {
 func (in *inspector) leaseWaits(ctx context.Context) (list []admin.LeaseWait) {
 	name := in.holderNames()
 	wanted := in.leases.Wanted()
-	sorting.Sort(wanted, func(a, b meta.Wanted) int { return cmp.Compare(b.Waited, a.Waited) })
+	slices.SortFunc(wanted, func(a, b meta.Wanted) int { return cmp.Compare(b.Waited, a.Waited) })
 	for _, w := range wanted {
 		if w.Waited < longWait || len(list) == maxWaits {
 			break

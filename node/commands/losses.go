@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/internal/records/lossbook"
 	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -102,7 +101,7 @@ func (lo *losses) list(ctx context.Context, last admin.LossMark) (admin.LossList
 		}
 		list.ConflictBytes = size
 	}
-	sorting.Sort(list.Losses, func(a, b admin.Loss) int { return cmp.Or(a.Last.Compare(b.Last), cmp.Compare(a.Path, b.Path)) })
+	slices.SortFunc(list.Losses, func(a, b admin.Loss) int { return cmp.Or(a.Last.Compare(b.Last), cmp.Compare(a.Path, b.Path)) })
 	return list, nil
 }
 
@@ -161,7 +160,7 @@ func (lo *losses) lostWrites(ctx context.Context, s *admin.Status) (list []admin
 		page, _ := lo.recorded(ctx, nil) // writes come first; the finding says enough without them
 		all = append(all, page.Losses...)
 	}
-	sorting.SortStable(all, func(a, b meta.Loss) int { return b.At.Std().Compare(a.At.Std()) })
+	slices.SortStableFunc(all, func(a, b meta.Loss) int { return b.At.Std().Compare(a.At.Std()) })
 	for _, l := range all {
 		if len(list) < shownLosses && l.Kind == meta.LossWrite && l.Node == lo.self && time.Since(l.At.Std()) <= lossAge {
 			list = append(list, admin.LostWrite{Path: orInode(lo.locate(ctx, &l), l.Ino), At: l.At.Std(), Bytes: int64(l.Bytes), Changes: int(l.Changes), Reason: l.Detail})

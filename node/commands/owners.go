@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -144,7 +144,7 @@ func (oc *ownerCommands) list(ctx context.Context, _ admin.None) ([]admin.Owners
 	for _, o := range r.Owners {
 		list = append(list, oc.show(root, &o))
 	}
-	sorting.Sort(list, func(a, b admin.Ownership) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortFunc(list, func(a, b admin.Ownership) int { return cmp.Compare(a.Path, b.Path) })
 	return list, nil
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/job"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/maintenance"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -58,8 +57,8 @@ func (bc *backupCommands) past(ctx context.Context, req retention.ListRequest) (
 		}
 	}
 	newestFirst := func(a, b retention.PointStatus) int { return b.Made.Compare(a.Made) }
-	sorting.Sort(s.Points, newestFirst)
-	sorting.Sort(s.Partial, newestFirst)
+	slices.SortFunc(s.Points, newestFirst)
+	slices.SortFunc(s.Partial, newestFirst)
 	return s, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant"
@@ -13,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/dirpath"
 	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
 )
@@ -107,7 +107,7 @@ func (qc *quotaCommands) listQuotas(ctx context.Context, req PathRequest) ([]Quo
 		}
 		more = op.Quota == 0 && len(r.Quotas) > 0
 	}
-	sorting.Sort(list, func(a, b QuotaStatus) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortFunc(list, func(a, b QuotaStatus) int { return cmp.Compare(a.Path, b.Path) })
 	return list, nil
 }
 

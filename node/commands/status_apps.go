@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 const (
@@ -76,7 +75,7 @@ func (hs *hostingSource) overview(ctx context.Context, p *picture) (all availabi
 		all.Verdicts[app.Name] = p.served.OfApp(app, p.files())
 		all.Shown = append(all.Shown, describeApp(p, app, all.Verdicts[app.Name]))
 	}
-	sorting.SortStable(all.Shown, func(a, b availability.AppOverview) int {
+	slices.SortStableFunc(all.Shown, func(a, b availability.AppOverview) int {
 		return cmp.Or(urgency(&b)-urgency(&a), strings.Compare(a.Name, b.Name))
 	})
 	all.More = max(0, len(all.Shown)-shownApps)

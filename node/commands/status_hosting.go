@@ -25,7 +25,6 @@ import (
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/rights"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -240,7 +239,7 @@ func showHosted(ctx context.Context, s *admin.Status, p *picture) {
 			one.Verdict = judged.Verdict(p.files())
 		}
 	}
-	sorting.SortStable(s.Services, func(a, b admin.ServiceStatus) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortStableFunc(s.Services, func(a, b admin.ServiceStatus) int { return cmp.Compare(a.Path, b.Path) })
 	if rights.IsClient(p.m, callerOf(ctx)) {
 		hideHosted(s)
 	}

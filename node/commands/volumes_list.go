@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/records/volumes"
 	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -62,7 +61,7 @@ func (vc *volumeCommands) list(ctx context.Context, _ admin.None) ([]volumes.Vol
 			break
 		}
 	}
-	sorting.Sort(all, func(a, b volumes.Volume) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b volumes.Volume) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
 }
 

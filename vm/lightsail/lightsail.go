@@ -26,7 +26,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/internal/ui/typed/saved"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/vm"
 )
 
@@ -175,7 +174,7 @@ func (p *Provider) List(ctx context.Context) ([]vm.VM, error) {
 		})
 	}
 	_ = g.Wait() // faults has them
-	sorting.Sort(all, func(a, b vm.VM) int { return strings.Compare(a.Region+" "+a.Name, b.Region+" "+b.Name) })
+	slices.SortFunc(all, func(a, b vm.VM) int { return strings.Compare(a.Region+" "+a.Name, b.Region+" "+b.Name) })
 	return all, errors.Join(faults...)
 }
 
@@ -381,7 +380,7 @@ func (p *Provider) Busy(ctx context.Context, m vm.VM, since time.Time) ([]vm.Sam
 	for _, d := range answer.MetricData {
 		list = append(list, vm.Sample{At: aws.ToTime(d.Timestamp).Add(time.Hour), Percent: aws.ToFloat64(d.Average)}) // stamped with the begin
 	}
-	sorting.Sort(list, func(a, b vm.Sample) int { return a.At.Compare(b.At) })
+	slices.SortFunc(list, func(a, b vm.Sample) int { return a.At.Compare(b.At) })
 	return list, nil
 }
 

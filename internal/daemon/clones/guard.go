@@ -19,13 +19,13 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/instant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/rpc"
 )
 
@@ -271,6 +271,6 @@ func (g *Guard) Sightings() (list []Sighting) {
 			}
 		}
 	}
-	sorting.Sort(list, func(a, b Sighting) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Clone, b.Clone)) })
+	slices.SortFunc(list, func(a, b Sighting) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Clone, b.Clone)) })
 	return list
 }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/transfer"
 	"github.com/honeyant/honeyant/volume/extents"
@@ -65,7 +65,7 @@ func (t *Tree) ReadAt(ctx context.Context, file *transfer.Entry, p []byte, off i
 
 // readPieces reads neighbours together, or each page of a database would cost a request.
 func (t *Tree) readPieces(ctx context.Context, ref honeyant.ChunkRef, all []piece) error {
-	sorting.Sort(all, func(a, b piece) int { return cmp.Compare(a.off, b.off) })
+	slices.SortFunc(all, func(a, b piece) int { return cmp.Compare(a.off, b.off) })
 	for len(all) > 0 {
 		from, end := all[0].off, all[0].end()
 		n := 1

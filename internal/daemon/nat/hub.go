@@ -20,7 +20,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/rpc"
 )
 
@@ -154,7 +153,7 @@ func (h *Hub) ways(node honeyant.NodeID) (ways []honeyant.NodeID) {
 		}
 		return 2
 	}
-	sorting.SortStable(relays, func(a, b honeyant.Node) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(relays, func(a, b honeyant.Node) int { return rank(a) - rank(b) })
 	for _, n := range relays {
 		ways = append(ways, n.ID)
 	}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/vm"
 )
 
@@ -21,7 +21,7 @@ func (d Desk) Plans(ctx context.Context, provider, region string, unit advice.Un
 	if err != nil {
 		return err
 	}
-	sorting.SortStable(plans, func(a, b vm.Plan) int { return int(100 * (a.Monthly.Amount - b.Monthly.Amount)) })
+	slices.SortStableFunc(plans, func(a, b vm.Plan) int { return int(100 * (a.Monthly.Amount - b.Monthly.Amount)) })
 	if d.JSON {
 		return command.PrintJSON(os.Stdout, plans)
 	}

@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Run is what the leader knows of a service.
@@ -73,7 +72,7 @@ func (c *Colony) services() (all []Service) {
 		c.addRunners(&s)
 		all = append(all, s)
 	}
-	sorting.SortStable(all, func(a, b Service) int {
+	slices.SortStableFunc(all, func(a, b Service) int {
 		return cmp.Or(rank(a.State, a.CanLose)-rank(b.State, b.CanLose), cmp.Compare(a.Name, b.Name))
 	})
 	return all

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // The further states of a Gateway.
@@ -100,7 +99,7 @@ func (c *Colony) sites() []Site {
 	for _, e := range c.expectations() {
 		all = append(all, e.assess(heard))
 	}
-	sorting.SortStable(all, func(a, b Site) int {
+	slices.SortStableFunc(all, func(a, b Site) int {
 		return cmp.Or(rank(a.State, a.CanLose)-rank(b.State, b.CanLose), cmp.Compare(a.Name, b.Name))
 	})
 	return all

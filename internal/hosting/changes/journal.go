@@ -17,7 +17,6 @@ import (
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 const (
@@ -123,8 +122,8 @@ func (j journal) load(ctx context.Context) (all []*trial, _ error) {
 			ended = append(ended, t)
 		}
 	}
-	sorting.Sort(all, func(a, b *trial) int { return cmp.Compare(b.Number, a.Number) })
-	sorting.Sort(ended, func(a, b *trial) int { return cmp.Or(b.Ended.Compare(a.Ended), cmp.Compare(b.Number, a.Number)) })
+	slices.SortFunc(all, func(a, b *trial) int { return cmp.Compare(b.Number, a.Number) })
+	slices.SortFunc(ended, func(a, b *trial) int { return cmp.Or(b.Ended.Compare(a.Ended), cmp.Compare(b.Number, a.Number)) })
 	for _, t := range ended[min(len(ended), keptRecords):] {
 		waste = append(waste, hosting.ChangePrefix+t.ID)
 	}

@@ -18,10 +18,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 const postgresVersionFile = "PG_VERSION"
@@ -78,7 +77,7 @@ func (postgresEngine) programs(version string) []string {
 		major, _ := strconv.Atoi(number.FindString(dir))
 		return major
 	}
-	sorting.Sort(dirs, func(a, b string) int { return cmp.Compare(rank(b), rank(a)) })
+	slices.SortFunc(dirs, func(a, b string) int { return cmp.Compare(rank(b), rank(a)) })
 	for _, dir := range append(dirs, "") {
 		if found := find(filepath.Join(dir, "postgres"), filepath.Join(dir, "initdb")); found != nil {
 			return found

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Holder is the label of the ownerships that runners take.
@@ -340,7 +339,7 @@ func (b *Board) List() (all []Service) {
 		s.describeStandby(&one)
 		all = append(all, one)
 	}
-	sorting.Sort(all, func(a, b Service) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Dir, b.Dir)) })
+	slices.SortFunc(all, func(a, b Service) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Dir, b.Dir)) })
 	return all
 }
 

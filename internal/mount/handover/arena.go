@@ -7,12 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync/atomic"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Arena is memory for write buffers that outlives the process. A process that has its file can
@@ -213,7 +212,7 @@ func LoadBytes(f *os.File) (*Bytes, error) {
 			})
 		}
 	}
-	sorting.Sort(l.Runs, func(a, b Run) int { return cmp.Compare(a.order, b.order) })
+	slices.SortFunc(l.Runs, func(a, b Run) int { return cmp.Compare(a.order, b.order) })
 	return l, nil
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/mount/handover/ledger"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/remote"
 	"github.com/honeyant/honeyant/rpc/wire"
@@ -149,7 +148,7 @@ func LoadJournal(l *ledger.Ledger) Journal {
 			}
 		}
 	}
-	sorting.Sort(j.Changes, func(a, b Change) int { return cmp.Compare(a.Seq, b.Seq) })
+	slices.SortFunc(j.Changes, func(a, b Change) int { return cmp.Compare(a.Seq, b.Seq) })
 	if len(j.Changes) > 0 && j.Changes[0].Seq == flush.First {
 		j.Flush = flush
 	}

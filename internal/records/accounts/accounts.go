@@ -18,7 +18,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Prefix begins the keys of all entries.
@@ -143,7 +142,7 @@ func (s Store) List(ctx context.Context) (All, error) {
 		all.Accounts = append(all.Accounts, a)
 		all.Limited = all.Limited || len(a.Folders) > 0
 	}
-	sorting.Sort(all.Accounts, func(a, b Account) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all.Accounts, func(a, b Account) int { return strings.Compare(a.Name, b.Name) })
 	return all, nil
 }
 

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/records/setting"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -94,7 +93,7 @@ func (r *Record) merge(now time.Time, more []Event) {
 			all = slices.Insert(all, 0, e)
 		}
 	}
-	sorting.SortStable(all, func(a, b Event) int { return b.At.Compare(a.At) })
+	slices.SortStableFunc(all, func(a, b Event) int { return b.At.Compare(a.At) })
 	r.Events = slices.DeleteFunc(all, func(e Event) bool { return now.Sub(e.At) > Kept })
 	if now.Sub(r.Dropped) > Kept {
 		r.Dropped = time.Time{}

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/records/accounts"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Store reads and changes the links of one colony.
@@ -83,7 +82,7 @@ func (s Store) Confirm(ctx context.Context, id string) (Link, error) {
 func (s Store) List(ctx context.Context) ([]Link, error) {
 	all, err := s.all(ctx)
 	all = slices.DeleteFunc(all, Link.Expired)
-	sorting.Sort(all, func(a, b Link) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.Token, b.Token)) })
+	slices.SortFunc(all, func(a, b Link) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.Token, b.Token)) })
 	return all, cmp.Or(err, s.follow(ctx, all))
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/limit"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/turn"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -129,7 +128,7 @@ func (b *Book) Held() (all []meta.Loss, number uint64) {
 	b.mu.Lock()
 	all, number = slices.Collect(maps.Values(b.held)), b.number
 	b.mu.Unlock()
-	sorting.Sort(all, func(x, y meta.Loss) int { return cmp.Or(cmp.Compare(x.Ino, y.Ino), cmp.Compare(x.Number, y.Number)) })
+	slices.SortFunc(all, func(x, y meta.Loss) int { return cmp.Or(cmp.Compare(x.Ino, y.Ino), cmp.Compare(x.Number, y.Number)) })
 	return all, number
 }
 

@@ -10,9 +10,9 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -33,7 +33,7 @@ func (c *Catalog) NeedsOf(points Points) iter.Seq2[Need, error] {
 	return func(yield func(Need, error) bool) {
 		p, err := c.next("")
 		for ; p != nil; p, err = c.next(pageName(p.first)) {
-			sorting.SortStable(p.entries, func(a, b entry) int { return cmp.Compare(a.last, b.last) })
+			slices.SortStableFunc(p.entries, func(a, b entry) int { return cmp.Compare(a.last, b.last) })
 			for _, e := range p.entries {
 				if e.neededBy(points) && !yield(Need{p.chunkOf(e), e.replica, e.damaged, e}, nil) {
 					return

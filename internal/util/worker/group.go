@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
@@ -78,7 +77,7 @@ func (g *Group) List() []Status {
 		j.mu.Unlock()
 		list = append(list, s)
 	}
-	sorting.Sort(list, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/sorting"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
@@ -124,7 +123,7 @@ func (t *Table) enter(f lease.OpenFile, lock filelock.Lock, since time.Time) *wa
 		w.since = since
 	}
 	w.calls++
-	sorting.SortStable(t.files[f], func(a, b *waiter) int { return a.since.Compare(b.since) })
+	slices.SortStableFunc(t.files[f], func(a, b *waiter) int { return a.since.Compare(b.since) })
 	t.update(f)
 	return w
 }

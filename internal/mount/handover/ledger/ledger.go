@@ -18,8 +18,6 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/honeyant/honeyant/internal/util/sorting"
 )
 
 // Key names a note.
@@ -281,7 +279,7 @@ func (l *Ledger) tidy() {
 	for key, p := range l.at {
 		order = append(order, note{key, p})
 	}
-	sorting.Sort(order, func(a, b note) int { return a.off - b.off })
+	slices.SortFunc(order, func(a, b note) int { return a.off - b.off })
 	off := start(now)
 	for _, p := range order {
 		copy(l.mem[off:], l.mem[p.off:p.off+p.n])
@@ -350,7 +348,7 @@ func (l *Ledger) All(kind uint16, of uint32) iter.Seq2[uint64, []byte] {
 			}
 		}
 		l.mu.Unlock()
-		sorting.Sort(all, func(a, b found) int { return a.off - b.off })
+		slices.SortFunc(all, func(a, b found) int { return a.off - b.off })
 		for _, f := range all {
 			if !yield(f.id, f.value) {
 				return
