@@ -120,7 +120,7 @@ func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late 
 	}
 	for _, m := range gateways {
 		if !everySite(m, gone, hasLoaded) {
-			late = append(late, machineName(m))
+			late = append(late, m.Label())
 		}
 	}
 	return names, late, nil

@@ -141,17 +141,3 @@ func (b siteBook) await(ctx context.Context, patience time.Duration, sites []sit
 		}
 	}
 }
-
-// siteReportOf returns what a machine says of one of the colony's sites.
-func siteReportOf(m hosting.Machine, key string) *hosting.SiteReport {
-	if g := m.Report.Gateway; g != nil {
-		for i, r := range g.Sites {
-			if !r.Local && hosting.SiteKey(r.Name) == key {
-				return &g.Sites[i]
-			}
-		}
-	}
-	return nil
-}
-
-func machineName(m hosting.Machine) string { return cmp.Or(m.Name, m.ID) }

@@ -168,9 +168,9 @@ func showSiteNotes(states []siteState, gateways []hosting.Machine) {
 	var notes hosting.Notes
 	for _, m := range gateways {
 		if !m.Heard {
-			notes.Add("The colony knows of no working gateway", machineName(m), availability.GatewayProblem(m))
+			notes.Add("The colony knows of no working gateway", m.Label(), availability.GatewayProblem(m))
 		} else if m.Report.Gateway == nil || m.Report.GatewayProblem != nil {
-			notes.Add("There is no working gateway", machineName(m), availability.GatewayProblem(m))
+			notes.Add("There is no working gateway", m.Label(), availability.GatewayProblem(m))
 		}
 	}
 	for _, s := range states {
@@ -240,7 +240,7 @@ func showOwnSites(machines []hosting.Machine) {
 		}
 		if len(names) > 0 {
 			fmt.Println()
-			command.PrintText(os.Stdout, "", fmt.Sprintf("%s also serves %s, for itself alone. To move what `gateway add` has added into the colony, run there: honeyant site import", machineName(m), listed(names)))
+			command.PrintText(os.Stdout, "", fmt.Sprintf("%s also serves %s, for itself alone. To move what `gateway add` has added into the colony, run there: honeyant site import", m.Label(), listed(names)))
 		}
 	}
 }

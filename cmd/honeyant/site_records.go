@@ -106,7 +106,7 @@ func showProviderProblems(gateways []hosting.Machine) {
 	var notes hosting.Notes
 	for _, m := range gateways {
 		if g := m.Report.Gateway; g != nil && g.DNS != nil && g.DNS.Problem != nil {
-			notes.Add("The DNS provider fails", machineName(m), g.DNS.Problem)
+			notes.Add("The DNS provider fails", m.Label(), g.DNS.Problem)
 		}
 	}
 	for _, n := range notes {
