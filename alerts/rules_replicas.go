@@ -65,7 +65,7 @@ func oddReplica(v *view, m *Machine) {
 
 // disputedReplicas is about metadata that no majority has confirmed.
 func disputedReplicas(v *view) {
-	const held = "Meanwhile no unknown data and no older backup is deleted, and far copies are not updated."
+	const held = "Meanwhile no unknown data and no backup from before is deleted, and far copies are not updated."
 	f := Finding{Key: replicasKey, Repeat: day, Over: "The metadata is confirmed again."}
 	switch {
 	case v.Replicas.Dispute != "":
@@ -75,7 +75,7 @@ func disputedReplicas(v *view) {
 		f.Do = "Start the machines that are down, which may settle it. Otherwise choose the version to keep: " + replicasHelp
 	case v.Replicas.Unconfirmed >= time.Hour:
 		f.Level = Warning
-		f.Title = "The machines have not compared their metadata under this leader."
+		f.Title = "No comparison has confirmed the metadata for an hour or more."
 		f.Cause = held
 		f.Do = "To compare it now, or to see why that fails: honeyant fsck"
 	default:

@@ -56,8 +56,8 @@ type Options struct {
 	Tight func() bool
 	// Spared reports whether a replica of a replaced backup must stay. Default: never.
 	Spared func(honeyant.ChunkID, honeyant.Replica) bool
-	// Unconfirmed reports whether the state may be wrong. No older backup ends meanwhile. Default:
-	// never.
+	// Unconfirmed reports whether the state may be wrong. The backups from before that doubt stay
+	// meanwhile. Default: never.
 	Unconfirmed func() bool
 	// Before is called before each backup, to store in the metadata what the backup should include.
 	// Default: nothing.
@@ -340,10 +340,10 @@ func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 	if alarm != "" && list.Alarm == "" {
 		m.o.Log.Warn("most files are gone since the last backup", "detail", alarm)
 	}
-	stay, gone := expire(all, append(keep, m.hourly(all)...), buckets...)
 	if !confirmed {
-		stay, gone = all, nil
+		keep = append(keep, oldest(all)...)
 	}
+	stay, gone := expire(all, append(keep, m.hourly(all)...), buckets...)
 	list.Kept = stay
 	list.Alarm = alarm
 	problem := ""
@@ -375,6 +375,18 @@ func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 	}
 	m.o.Log.Log(w.ctx, level, "the metadata were backed up", "number", w.kept.Number, "inodes", w.kept.Holds.Inodes, "bytes", w.kept.Length, "copies", w.kept.Copies())
 	return append(unnamed, gone...), nil
+}
+
+// keptInDoubt is how many of the oldest backups stay while the state is unconfirmed. It is well
+// above what expire leaves, so it covers all from before the doubt, whenever that began.
+const keptInDoubt = 32
+
+// oldest returns the numbers of the backups that stay while the state is unconfirmed.
+func oldest(all []Kept) (numbers []uint32) {
+	for _, k := range all[max(0, len(all)-keptInDoubt):] {
+		numbers = append(numbers, k.Number)
+	}
+	return numbers
 }
 
 // discardDeadline bounds the deletion of one chunk that is not wanted any more.

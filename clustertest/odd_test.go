@@ -118,10 +118,12 @@ func startAll(c *clustertest.Cluster) {
 	}
 }
 
-func oddCopies(c *clustertest.Cluster, h *clustertest.Host) int {
+func oddCopies(c *clustertest.Cluster, h *clustertest.Host) int { return keptAside(c, h, "meta.odd-") }
+
+func keptAside(c *clustertest.Cluster, h *clustertest.Host, prefix string) int {
 	names, err := h.Disk.Files().List(h.Dir())
 	mustAll(c, err)
-	return len(slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, "meta.odd-") }))
+	return len(slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) }))
 }
 
 func awaitFinding(c *clustertest.Cluster, key, words string) (s admin.Status) {

@@ -15,6 +15,16 @@ func (p Position) Lacks(other Position) bool {
 	return p.Epoch < other.Epoch || p.Epoch == other.Epoch && p.Seq < other.Seq
 }
 
+// Misses reports whether a log entry is a batch that follows one that was not applied at p. A late
+// batch of an earlier epoch is not such an entry.
+func (p Position) Misses(cmd []byte) bool {
+	m, err := decodeCommand(cmd)
+	if err != nil || m.Kind != commandBatch || m.Seq == 0 {
+		return false
+	}
+	return p.Lacks(Position{Epoch: m.Epoch, Seq: m.Seq - 1})
+}
+
 // Position returns how far this replica has applied the log.
 func (s *State) Position() Position {
 	s.mu.Lock()

@@ -188,8 +188,9 @@ func (c *checkpoint) Drop() {
 
 // Restore implements consensus.StateMachine.
 func (d *database) Restore(dir string) error {
-	if d.replica != nil {
-		d.replica.Replacing()
+	err := d.beforeRestore()
+	if err != nil {
+		return err
 	}
 	return d.watcher.Replace(func() error { return d.State.Restore(dir) })
 }

@@ -129,15 +129,18 @@ func (d *database) Apply(index, term uint64, cmd []byte) (any, error) {
 		err = d.State.Flush()
 	}
 	if err == nil && d.replica != nil {
-		err = d.tellReplica(index, result)
+		err = d.tellReplica(cmd, result)
 	}
 	return result, err
 }
 
-// tellReplica passes marks and skipped batches on to the comparisons.
-func (d *database) tellReplica(index uint64, result any) error {
-	if result == any(honeyant.Superseded) {
-		d.replica.Skipped(index)
+// tellReplica passes marks, epochs and missed batches on to the comparisons.
+func (d *database) tellReplica(cmd []byte, result any) error {
+	if result == any(honeyant.Superseded) && d.Position().Misses(cmd) {
+		d.replica.Missed(d.Position())
+	}
+	if _, opened := result.(meta.EpochOpened); opened {
+		d.replica.Opened()
 	}
 	at, marked := result.(meta.Position)
 	if !marked {

@@ -365,7 +365,7 @@ func (n builder) openCopy(last *honeyant.Map) (err error) {
 		return err
 	}
 	n.database.room = n.disk.room
-	n.replica = compare.NewReplica(n.identity.Self(), replicaHost{n.Node}, n.log)
+	n.replica = compare.NewReplica(n.identity.Self(), replicaHost{n.Node}, n.parts.FS, n.dir.Meta(), n.log)
 	n.database.replica = n.replica
 	n.leader = meta.NewLeader(n.database.State, lateProposer{&n.metadata}, meta.LeaderOptions{
 		StoreUp: n.storeUp, Full: n.disk.isFull, RenewPatience: renewPatience, Log: n.log,

@@ -14,13 +14,15 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/alerts"
+	"github.com/honeyant/honeyant/internal/util/dirsync"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/internal/compare"
 	"github.com/honeyant/honeyant/rpc"
 )
 
 const (
-	oddSuffix = ".odd-"
+	oddSuffix      = ".odd-"
+	disputedSuffix = ".disputed-"
 	// A replica that is odd again after so many refills in a day stays as it is. More copies
 	// would only fill its disk.
 	mostRefills = 3
@@ -76,6 +78,26 @@ func (rp *repairer) moveOddAside(led bool) error {
 		return err
 	}
 	return rp.home.moveAside(oddSuffix, rp.dir.Raft(), rp.dir.Meta())
+}
+
+// beforeRestore prepares for a snapshot that replaces the state. A state that differs from the
+// sender's may be the only sound one, so a checkpoint of it stays.
+func (d *database) beforeRestore() error {
+	if d.replica == nil {
+		return nil
+	}
+	if d.replica.Contested() {
+		path := d.dir + asideSuffix(disputedSuffix)
+		err := d.State.Checkpoint(path)
+		if err == nil {
+			err = dirsync.Sync(d.o.FS.OpenDir(filepath.Dir(path)))
+		}
+		if err != nil {
+			return err
+		}
+		d.o.Log.Warn("the leader's metadata replaces a version that differs from it; that version is kept", "path", path)
+	}
+	return d.replica.Replacing()
 }
 
 // oddCopies lists the odd states that were moved aside and are still there, the oldest first.

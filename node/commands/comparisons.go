@@ -6,6 +6,7 @@ package commands
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
@@ -29,7 +30,7 @@ func (c *comparisons) known() alerts.Replicas {
 	s := referee.Status()
 	known := alerts.Replicas{Agreed: s.Agreed, Odd: s.Odd, Dispute: c.disputeText(s.Disputed)}
 	if s.Unconfirmed {
-		known.Unconfirmed = s.Led
+		known.Unconfirmed = time.Since(s.Doubted)
 	}
 	return known
 }

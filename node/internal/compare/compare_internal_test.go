@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
 	"github.com/honeyant/honeyant/internal/util/feature"
@@ -21,7 +23,8 @@ import (
 )
 
 // ballotOf reads a word for each member, the leader first. A word is the digest, or "-" for no
-// answer. Signs follow it: l for a learner, < for a missed batch, c for a copy, o for odd before.
+// answer. Signs follow it: l for a learner, < for a missed batch, c for a copy, o for odd before,
+// g for a gap, d for a dispute before.
 func ballotOf(text string) *ballot {
 	b := &ballot{leader: 1, answers: map[honeyant.NodeID]answer{}}
 	for i, word := range strings.Fields(text) {
@@ -30,7 +33,11 @@ func ballotOf(text string) *ballot {
 			m.Role = honeyant.RoleLearner
 		}
 		b.members = append(b.members, m)
-		a := answer{Digest: word[:1], At: meta.Position{Epoch: 5, Seq: 9}, Copied: strings.Contains(word, "c"), Odd: strings.Contains(word, "o")}
+		a := answer{Digest: word[:1], At: meta.Position{Epoch: 5, Seq: 9}}
+		a.standing = standing{Copied: strings.Contains(word, "c"), Odd: strings.Contains(word, "o"), Disputed: strings.Contains(word, "d")}
+		if strings.Contains(word, "g") {
+			a.Gaps = []gap{{Epoch: 2, Seq: 3}}
+		}
 		if strings.Contains(word, "<") {
 			a.At.Seq--
 		}
@@ -69,6 +76,20 @@ func TestJudge(t *testing.T) {
 		{"B Al Al", "A", false, 0}, // nobody else can lead yet
 		{"B B A A A", "A", false, 1},
 		{"A A B B -", "", false, 0},
+		{"B< B< A", "", false, 0}, // the majority is behind
+		{"Bg Bg A", "", false, 0}, // and a new epoch hides that
+		{"A Bg Bg", "", false, 0},
+		{"Bg Bg -", "B", false, 0},
+		{"Ag Ag Ag", "A", true, 0}, // a failed proposal
+		{"Ag Ag Bg", "A", true, 3},
+		{"A A Bg", "A", true, 3},
+		{"Ag Ag B<", "A", true, 3},
+		{"Ad Acl", "", false, 0}, // the other version was overwritten
+		{"Ad -l", "", false, 0},
+		{"Bgd Bgd -", "", false, 0},
+		{"Bgd Bgd Bc", "", false, 0},
+		{"Ad Ac A", "A", true, 0},
+		{"Agd Bgd Ag", "A", true, 2},
 	} {
 		j := ballotOf(c.ballot).judge()
 		if j.right != c.right || j.agreed != c.agreed || j.refill != c.refill {
@@ -120,7 +141,7 @@ type host struct {
 func newColony(t *testing.T, count int) *colony {
 	c := &colony{}
 	for id := range honeyant.NodeID(3) {
-		r := NewReplica(id+1, host{c, id + 1}, slog.New(slog.DiscardHandler))
+		r := NewReplica(id+1, host{c, id + 1}, vfs.NewMem(), "", slog.New(slog.DiscardHandler))
 		t.Cleanup(r.Drop)
 		c.replicas = append(c.replicas, r)
 		c.states = append(c.states, records{count: count, read: &c.read})
@@ -247,11 +268,64 @@ func TestStaleVerdictsAreRefused(t *testing.T) {
 			return err
 		}
 		refusals := []error{send(2, c.index), send(1, c.index-1)}
-		c.replicas[2].Replacing()
+		err := c.replicas[2].Replacing()
+		if err != nil {
+			t.Fatal(err)
+		}
 		for i, err := range append(refusals, send(1, c.index)) {
 			if !errors.Is(err, honeyant.Stale) || c.refilled.Load() != 0 {
 				t.Errorf("verdict %d: %v", i, err)
 			}
 		}
 	})
+}
+
+func TestWhoGivesWay(t *testing.T) {
+	for text, want := range map[string]honeyant.NodeID{
+		"Bg Bg A": 3, "B< B< A": 3, "Ao Bo A": 3,
+		"A Bg Bg": 0, "Ag Ag Ag": 0, "Ag B< -": 0, "Bg Ac -": 0, "Bg Al": 0,
+	} {
+		if got := ballotOf(text).betterLeader(); got != want {
+			t.Errorf("%s: the leader gives way to %d", text, got)
+		}
+	}
+}
+
+// What speaks against a replica outlasts a power cut, and ends when all members agree.
+func TestStandingOutlastsACrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColony(t, 1)
+		synctest.Wait()
+		fs := vfs.NewCrashableMem()
+		r := c.replicas[2]
+		r.file.fs = fs
+		afterCrash := func() standing {
+			return NewReplica(3, r.host, fs.CrashClone(vfs.CrashCloneCfg{}), "", r.log).standing
+		}
+		r.Missed(meta.Position{Epoch: 2, Seq: 3})
+		err := r.Replacing()
+		if s := afterCrash(); err != nil || !s.equal(standing{Copied: true, Gaps: []gap{{2, 3}}}) {
+			t.Errorf("a copy with a gap: %+v, %v", s, err)
+		}
+		c.states[2].last = 1
+		_, err = c.referee.Now(t.Context())
+		if s := afterCrash(); err != nil || !s.Odd || !s.Copied || len(s.Gaps) != 1 {
+			t.Errorf("an odd copy: %+v, %v", s, err)
+		}
+		c.states[2].last = 0
+		_, err = c.referee.Now(t.Context())
+		if s := afterCrash(); err != nil || !s.equal(standing{}) {
+			t.Errorf("after an agreement: %+v, %v", s, err)
+		}
+	})
+}
+
+// The loss of an epoch's last batch shows only in the position, which the next epoch hides.
+func TestDisputeRemembersWhoWasBehind(t *testing.T) {
+	v := &verdict{Furthest: meta.Position{Epoch: 5, Seq: 9}}
+	behind := standing{}.after(v, &pass{at: meta.Position{Epoch: 5, Seq: 8}})
+	ahead := standing{}.after(v, &pass{at: v.Furthest})
+	if !behind.missedMore(ahead) || !ahead.equal(standing{Disputed: true}) {
+		t.Errorf("behind: %+v, ahead: %+v", behind, ahead)
+	}
 }

@@ -53,10 +53,7 @@ func (r *Replica) Vet(ctx context.Context, q Quorum) {
 			return
 		}
 		if err == nil {
-			r.log.Warn("this machine's metadata cannot be trusted, so another machine is to lead", "node", better)
-			hand, cancel := context.WithTimeout(ctx, handOverDeadline)
-			_ = q.HandOver(hand, better) // success ends ctx
-			cancel()
+			r.giveWay(ctx, q, better) // success ends ctx
 		}
 		if wait.For(ctx, vetRetry) != nil {
 			return
@@ -64,8 +61,17 @@ func (r *Replica) Vet(ctx context.Context, q Quorum) {
 	}
 }
 
+// giveWay tries once to hand the leadership to a better replica.
+func (r *Replica) giveWay(ctx context.Context, q Quorum, better honeyant.NodeID) {
+	r.log.Warn("this machine's metadata cannot be trusted, so another machine is to lead", "node", better)
+	ctx, cancel := context.WithTimeout(ctx, handOverDeadline)
+	defer cancel()
+	_ = q.HandOver(ctx, better)
+}
+
 // betterLeader returns a voter that should lead instead, or 0. It waits only for a majority, since
-// the last leader has probably died.
+// the last leader has probably died. A replica with a gap waits for all, because the first to
+// answer may have its entries from the same log.
 func (r *Replica) betterLeader(ctx context.Context, q Quorum) (honeyant.NodeID, error) {
 	members, err := q.Members()
 	var others []honeyant.NodeID
@@ -90,6 +96,9 @@ func (r *Replica) betterLeader(ctx context.Context, q Quorum) (honeyant.NodeID, 
 	req := request{Mark: at.Index, Peek: true}
 	replies := askAll(others, func(id honeyant.NodeID) (answer, error) { return call(ctx, r.host, id, req) })
 	needed := (len(others) + 1) / 2
+	if len(own.Gaps) > 0 {
+		needed = len(others)
+	}
 	for range others {
 		other := <-replies
 		if errors.Is(other.err, honeyant.Unsupported) {
@@ -98,7 +107,7 @@ func (r *Replica) betterLeader(ctx context.Context, q Quorum) (honeyant.NodeID, 
 		if other.err != nil || other.Odd {
 			continue
 		}
-		if own.Odd || own.At.Lacks(other.At) {
+		if other.betterThan(own) {
 			return other.from, nil
 		}
 		needed--
@@ -107,6 +116,20 @@ func (r *Replica) betterLeader(ctx context.Context, q Quorum) (honeyant.NodeID, 
 		}
 	}
 	return 0, nil
+}
+
+// betterThan reports whether a replica should lead in the place of another. It never holds in both
+// directions, so two replicas do not pass the leadership back and forth.
+func (a answer) betterThan(leader answer) bool {
+	switch {
+	case a.Odd:
+		return false
+	case leader.Odd, leader.At.Lacks(a.At):
+		return true
+	case a.Copied, a.At.Index < leader.At.Index, a.At.Lacks(leader.At):
+		return false
+	}
+	return leader.missedMore(a.standing) && !a.missedMore(leader.standing)
 }
 
 // reply is the outcome of asking one member.

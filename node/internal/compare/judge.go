@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/consensus"
+	"github.com/honeyant/honeyant/meta"
 )
 
 // ballot holds the digests at one mark.
@@ -16,6 +17,8 @@ type ballot struct {
 	leader  honeyant.NodeID
 	members []consensus.Member
 	answers map[honeyant.NodeID]answer // the complete ones, which include the leader's
+
+	disputed bool // an earlier round has left a dispute
 }
 
 // judgement is what follows from a ballot.
@@ -39,8 +42,10 @@ func (b *ballot) judge() judgement {
 			j.odd = append(j.odd, id)
 		}
 	}
-	j.proven = len(j.sound) == len(b.members) || b.witnesses(j.right) > 1
-	j.agreed = slices.Contains(j.sound, b.leader) && len(j.sound) > len(b.members)/2
+	// A member that is away may have the batch that the leader and its followers have missed.
+	open := len(b.answers[b.leader].Gaps) > 0 && len(b.answers) < len(b.members)
+	j.proven = len(j.sound) == len(b.members) || !open && b.witnesses(j.right) > 1
+	j.agreed = !open && slices.Contains(j.sound, b.leader) && len(j.sound) > len(b.members)/2
 	for _, id := range j.odd {
 		if b.quorumWithout(id) && (j.refill == 0 || id == b.leader) {
 			j.refill = id
@@ -53,9 +58,10 @@ func (b *ballot) judge() judgement {
 // it, however many they are: the leader may have acknowledged the batch that they lack.
 func (b *ballot) rightDigest() string {
 	own := b.answers[b.leader]
-	contradicted := own.Odd
+	furthest := b.furthest()
+	contradicted := own.Odd || own.At.Lacks(furthest) || b.unsettled()
 	for _, a := range b.answers {
-		if b.witnesses(a.Digest) > len(b.members)/2 {
+		if b.witnesses(a.Digest) > len(b.members)/2 && !a.At.Lacks(furthest) {
 			return a.Digest
 		}
 		contradicted = contradicted || a.Digest != own.Digest && !b.discredited(a)
@@ -66,14 +72,57 @@ func (b *ballot) rightDigest() string {
 	return own.Digest
 }
 
+// furthest returns the position of the replica that has applied the most.
+func (b *ballot) furthest() (at meta.Position) {
+	for _, a := range b.answers {
+		if at.Lacks(a.At) {
+			at = a.At
+		}
+	}
+	return at
+}
+
+// unsettled reports whether there is a dispute in which a version may be missing, because its
+// replica is away or was overwritten.
+func (b *ballot) unsettled() bool {
+	disputed, missing := b.disputed, len(b.answers) < len(b.members)
+	for _, a := range b.answers {
+		disputed = disputed || a.Disputed
+		missing = missing || a.Copied
+	}
+	return disputed && missing
+}
+
 // witnesses counts the replicas with a digest that have a say.
 func (b *ballot) witnesses(digest string) (count int) {
 	for _, a := range b.answers {
-		if a.Digest == digest && !a.Copied && !b.discredited(a) {
+		if a.Digest == digest && !a.Copied && !b.discredited(a) && !b.suspect(a) {
 			count++
 		}
 	}
 	return count
+}
+
+// suspect reports whether a replica has missed a batch that one with another digest may have.
+// Replicas that got their entries from one damaged log are equal, and still wrong.
+func (b *ballot) suspect(a answer) bool {
+	for _, other := range b.answers {
+		if other.Digest != a.Digest && !b.discredited(other) && a.missedMore(other.standing) {
+			return true
+		}
+	}
+	return len(a.Gaps) > 0 && b.unsettled()
+}
+
+// betterLeader returns a voter that the leader should give way to, or 0.
+func (b *ballot) betterLeader() honeyant.NodeID {
+	for _, m := range b.members {
+		a, answered := b.answers[m.Node]
+		if answered && m.Role == honeyant.RoleVoter && a.betterThan(b.answers[b.leader]) {
+			return m.Node
+		}
+	}
+	return 0
 }
 
 // discredited reports whether a replica is known to be wrong, whatever the digests are.

@@ -35,16 +35,18 @@ type answer struct {
 	At      meta.Position `json:"at"`
 	Digest  string        `json:"digest,omitempty"` // empty until all records are read
 	Records uint64        `json:"records,omitempty"`
-	Copied  bool          `json:"copied,omitempty"` // from another replica, and not confirmed since
-	Odd     bool          `json:"odd,omitempty"`    // by the last verdict
+	standing
 }
 
 // verdict is what the leader has concluded from the digests at a mark.
 type verdict struct {
 	Mark   uint64          `json:"mark"`
-	Right  string          `json:"right"`            // the digest
+	Right  string          `json:"right"`            // the digest; "" in a dispute
 	Proven bool            `json:"proven,omitempty"` // it does not rest on one replica and its copies
 	Refill honeyant.NodeID `json:"refill,omitempty"` // the odd replica that stops now
+
+	Unanimous bool          `json:"unanimous,omitempty"` // every member has the right digest
+	Furthest  meta.Position `json:"furthest,omitzero"`   // of all replicas at the mark
 }
 
 func call(ctx context.Context, over rpc.Caller, id honeyant.NodeID, req request) (a answer, err error) {

@@ -34,6 +34,7 @@ type Snapshot interface {
 // pass computes the digest at one mark.
 type pass struct {
 	at      meta.Position
+	gaps    []gap // of the replica at the mark; for the Replica
 	cancel  context.CancelFunc
 	unasked *time.Timer
 	asked   chan struct{} // holds one token once the leader has asked

@@ -6,7 +6,6 @@ package compare
 import (
 	"context"
 	"encoding/json"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -34,6 +33,8 @@ const (
 // Record is what outlasts a leader, in the setting settingName.
 type Record struct {
 	Agreed time.Time `json:"agreed,omitzero"` // when a majority was last equal to the leader
+	// Doubted is since when no leader has been confirmed. It is zero while this one is.
+	Doubted time.Time `json:"doubted,omitzero"`
 	// Disputed lists the replicas if they differ and no digest has a majority.
 	Disputed []Copy `json:"disputed,omitempty"`
 }
@@ -43,6 +44,7 @@ type Copy struct {
 	Node    honeyant.NodeID `json:"node"`
 	Digest  string          `json:"digest"`
 	Records uint64          `json:"records"`
+	Copied  bool            `json:"copied,omitempty"`
 }
 
 // Status is what a leader knows about the replicas.
@@ -50,7 +52,6 @@ type Status struct {
 	Record
 	Sound, Odd  []honeyant.NodeID // in this leader's last round
 	Unconfirmed bool
-	Led         time.Duration // since the epoch began
 }
 
 // Referee runs the comparisons during one epoch. It is safe for concurrent use.
@@ -68,6 +69,7 @@ type Referee struct {
 	last  *round    // nil before the first
 	ended time.Time // of the last round
 	retry time.Duration
+	saved Record
 
 	mu         sync.Mutex // guards the rest
 	status     Status
@@ -78,8 +80,11 @@ type Referee struct {
 func NewReferee(ctx context.Context, r *Replica, q Quorum, direct meta.Doer, level func() wire.Level) *Referee {
 	f := &Referee{replica: r, quorum: q, direct: direct, level: level, began: time.Now(), turn: turn.New(1)}
 	f.status.Record, _ = setting.LoadJSON[Record](ctx, direct, settingName) // the first round renews it
+	f.saved = f.status.Record
 	members, err := q.Members()
-	if err == nil && len(members) == 1 {
+	if err == nil && len(members) == 1 { // as after a promotion, which settles a dispute
+		f.status.Disputed = nil
+		r.standAlone()
 		f.confirm()
 	}
 	return f
@@ -103,10 +108,15 @@ func (f *Referee) want() error {
 func (f *Referee) Status() Status {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	s := f.status
-	s.Led = time.Since(f.began)
+	s := &f.status
 	s.Unconfirmed = f.trustAfter.IsZero() || time.Now().Before(f.trustAfter)
-	return s
+	switch {
+	case !s.Unconfirmed:
+		s.Doubted = time.Time{}
+	case s.Doubted.IsZero():
+		s.Doubted = time.Now().UTC().Truncate(time.Second)
+	}
+	return *s
 }
 
 // Unconfirmed reports whether this leader's state may still turn out to be wrong.
@@ -157,6 +167,7 @@ func (f *Referee) compareIf(ctx context.Context, wanted func([]consensus.Member)
 		return err
 	}
 	defer f.turn.Give()
+	f.save(ctx) // the next election may come before the round ends
 	members, err := f.quorum.Members()
 	if err != nil || !wanted(members) {
 		return err
@@ -171,14 +182,17 @@ func (f *Referee) compareIf(ctx context.Context, wanted func([]consensus.Member)
 	if len(r.absent)+len(r.odd) == 0 {
 		f.retry = 0
 	}
-	record := f.conclude(r)
+	f.conclude(r)
 	err = f.announce(ctx, r)
 	if err != nil {
 		f.replica.log.Warn("a machine with differing metadata cannot be refilled now", "node", r.refill, "error", err)
 	}
 	switch {
 	case !slices.Contains(r.odd, r.leader):
-		f.save(ctx, record)
+		f.save(ctx)
+		if better := r.betterLeader(); better != 0 && r.right == "" {
+			f.replica.giveWay(ctx, f.quorum, better)
+		}
 		return nil
 	case r.refill == r.leader && err == nil:
 		return nil // this node is stopping
@@ -190,6 +204,7 @@ func (f *Referee) compareIf(ctx context.Context, wanted func([]consensus.Member)
 func (f *Referee) run(ctx context.Context, members []consensus.Member) (*round, error) {
 	if len(members) == 1 {
 		f.wanted.Store(false)
+		f.replica.standAlone()
 		return &round{ballot: ballot{members: members}}, nil
 	}
 	at, err := f.nextMark()
@@ -210,55 +225,69 @@ func (f *Referee) nextMark() (meta.Position, error) {
 	return mark(f.quorum)
 }
 
-// conclude updates the status after a round, and returns the record.
-func (f *Referee) conclude(r *round) Record {
+// conclude updates the status after a round.
+func (f *Referee) conclude(r *round) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := &f.status
 	s.Sound, s.Odd = r.sound, r.odd
+	if r.right != "" {
+		s.Disputed = nil
+	}
 	if len(r.odd) > 0 {
 		f.replica.log.Error("the metadata differs between machines", "odd", r.odd, "sound", r.sound)
 	}
-	isAbsent := func(c Copy) bool { return slices.Contains(r.absent, c.Node) }
 	switch {
 	case len(r.members) == 1:
 		s.Record = Record{}
 		f.trustAfter = f.began
 	case r.right == "":
-		s.Disputed = r.copies()
+		s.Disputed = r.copies(s.Disputed)
 		f.trustAfter = time.Time{}
 		f.replica.log.Error("the metadata differs between machines, and no version has a majority", "odd", s.Disputed)
 	case r.agreed:
 		s.Record = Record{Agreed: time.Now().UTC().Truncate(time.Second)}
 		f.trustAfter = f.began
-	case slices.Contains(r.odd, r.leader), slices.ContainsFunc(s.Disputed, isAbsent):
+	case slices.Contains(r.odd, r.leader):
 		f.trustAfter = time.Time{}
 	case len(r.absent) == 0: // the others run older programs, or are about to be refilled
-		s.Disputed = nil
 		f.trustAfter = f.began
 	case f.trustAfter.IsZero():
-		s.Disputed = nil
 		f.trustAfter = f.began.Add(awayPatience)
 	}
-	return s.Record
 }
 
-func (r *round) copies() []Copy {
+// copies describes the versions in a dispute. A member that is away or was overwritten keeps its
+// earlier description.
+func (r *round) copies(earlier []Copy) []Copy {
 	var all []Copy
-	for _, id := range slices.Sorted(maps.Keys(r.answers)) {
-		all = append(all, Copy{Node: id, Digest: r.answers[id].Digest, Records: r.answers[id].Records})
+	for _, id := range slices.Sorted(slices.Values(idsOf(r.members))) {
+		a, answered := r.answers[id]
+		i := slices.IndexFunc(earlier, func(c Copy) bool { return c.Node == id })
+		switch {
+		case i >= 0 && (!answered || a.Copied && !earlier[i].Copied):
+			all = append(all, earlier[i])
+		case answered:
+			all = append(all, Copy{Node: id, Digest: a.Digest, Records: a.Records, Copied: a.Copied})
+		}
 	}
 	return all
 }
 
+func (r Record) equal(other Record) bool {
+	return r.Agreed.Equal(other.Agreed) && r.Doubted.Equal(other.Doubted) && slices.Equal(r.Disputed, other.Disputed)
+}
+
 // save stores the record for later leaders, if it has changed. The round counts without that, as
 // on a full disk.
-func (f *Referee) save(ctx context.Context, record Record) {
-	if f.level() < feature.Comparisons {
+func (f *Referee) save(ctx context.Context) {
+	record := f.Status().Record
+	if f.level() < feature.Comparisons || record.equal(f.saved) {
 		return
 	}
+	f.saved = record
 	err := setting.Update(ctx, f.direct, settingName, func([]byte) ([]byte, error) {
-		if record.Agreed.IsZero() && record.Disputed == nil {
+		if record.equal(Record{}) {
 			return nil, nil
 		}
 		return json.Marshal(record)

@@ -8,8 +8,11 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/util/wait"
@@ -44,22 +47,53 @@ type Replica struct {
 	self   honeyant.NodeID
 	host   Host
 	log    *slog.Logger
+	file   standingFile
 	wanted chan struct{} // holds one token while the leader is to be asked for a comparison
 
 	mu        sync.Mutex    // guards the rest
 	pass      *pass         // of the last mark; may be nil
 	marked    chan struct{} // closed and replaced at each mark
 	restUntil time.Time
-	copied    bool
-	odd       bool
-	skipping  bool // since the last mark
+	standing  standing
+	stored    standing // in the file
+	skipping  bool     // since the last mark or epoch
 }
 
-// NewReplica returns a Replica that wants a comparison, because its machine has just started.
-func NewReplica(self honeyant.NodeID, host Host, log *slog.Logger) *Replica {
-	r := &Replica{self: self, host: host, log: log, wanted: make(chan struct{}, 1), marked: make(chan struct{})}
+// NewReplica returns the Replica of the state in dir. It wants a comparison, because its machine
+// has just started.
+func NewReplica(self honeyant.NodeID, host Host, fs vfs.FS, dir string, log *slog.Logger) *Replica {
+	r := &Replica{self: self, host: host, log: log, file: standingFile{fs, dir}, wanted: make(chan struct{}, 1), marked: make(chan struct{})}
+	known, err := r.file.load()
+	if err != nil {
+		log.Warn("cannot read what is known about this machine's metadata, so it has no say in the next comparison", "error", err)
+		known = standing{Copied: true}
+	}
+	r.standing, r.stored = known, known
 	wait.Wake(r.wanted)
 	return r
+}
+
+// setLocked changes the standing. After an error the change holds until the next start, and the
+// next call tries again to store it.
+func (r *Replica) setLocked(s standing) error {
+	r.standing = s
+	if s.equal(r.stored) {
+		return nil
+	}
+	err := r.file.save(s)
+	if err != nil {
+		r.log.Warn("cannot store what is known about this machine's metadata", "error", err)
+		return err
+	}
+	r.stored = s
+	return nil
+}
+
+// standAlone is for the only member, whose state is right by definition.
+func (r *Replica) standAlone() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_ = r.setLocked(standing{}) // it is logged
 }
 
 // Marked takes over the snapshot at a mark. It does not block.
@@ -68,6 +102,7 @@ func (r *Replica) Marked(at meta.Position, s Snapshot) {
 	defer r.mu.Unlock()
 	r.dropLocked()
 	r.pass = startPass(at, s, r.rest)
+	r.pass.gaps = r.standing.Gaps
 	r.skipping = false
 	close(r.marked)
 	r.marked = make(chan struct{})
@@ -85,26 +120,46 @@ func (r *Replica) resting() bool {
 	return time.Now().Before(r.restUntil)
 }
 
-// Skipped notes a batch that did not follow the last one (A1).
-func (r *Replica) Skipped(index uint64) {
+// Missed notes that the log has no batch after a position, although it has later ones (A1).
+func (r *Replica) Missed(at meta.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.skipping || r.odd {
+	if r.skipping {
 		return
 	}
 	r.skipping = true
-	r.log.Warn("skipped a change of the metadata that does not follow the last one; asking for a comparison", "entry", index)
+	_ = r.setLocked(r.standing.withGap(at)) // a full disk must not halt every replica
+	if r.standing.Odd {
+		return
+	}
+	r.log.Warn("skipped a change of the metadata that does not follow the last one; asking for a comparison", "entry", at.Index)
 	wait.Wake(r.wanted)
 }
 
-// Replacing must precede the installation of another replica's snapshot.
-func (r *Replica) Replacing() {
+// Opened notes that a new epoch has begun, in which batches take effect again.
+func (r *Replica) Opened() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.skipping = false
+}
+
+// Contested reports whether the state is known to differ from another one. Such a state must be
+// kept aside before a snapshot replaces it.
+func (r *Replica) Contested() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.standing.Odd || r.standing.Disputed
+}
+
+// Replacing must precede the installation of a snapshot. The gaps stay, because the snapshot may be
+// this replica's own.
+func (r *Replica) Replacing() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.dropLocked()
-	r.copied = true
-	r.odd = false
+	r.skipping = false
 	wait.Wake(r.wanted)
+	return r.setLocked(standing{Copied: true, Gaps: r.standing.Gaps})
 }
 
 // Drop releases the last mark's snapshot soon, so that the database can close.
@@ -173,7 +228,7 @@ func (r *Replica) present() (answer, *pass) {
 	at := r.host.Position()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return answer{At: at, Copied: r.copied, Odd: r.odd}, r.pass
+	return answer{At: at, standing: r.standing}, r.pass
 }
 
 // digest describes the replica at a mark, as far as it gets within answerWithin.
@@ -194,7 +249,7 @@ func (r *Replica) digest(ctx context.Context, req request) (answer, error) {
 		a.Digest = p.digest
 	case <-ctx.Done():
 	}
-	a.At, a.Records = p.at, p.records.Load()
+	a.At, a.Gaps, a.Records = p.at, p.gaps, p.records.Load()
 	return a, nil
 }
 
@@ -235,10 +290,26 @@ func (r *Replica) note(from honeyant.NodeID, v *verdict) (odd, current bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.pass
-	if from != leader || v.Right == "" || p == nil || p.at.Index != v.Mark || !wait.Over(p.done) || p.err != nil {
+	if from != leader || p == nil || p.at.Index != v.Mark || !wait.Over(p.done) || p.err != nil {
 		return false, false
 	}
-	r.odd = p.digest != v.Right
-	r.copied = r.copied && (r.odd || !v.Proven)
-	return r.odd, true
+	_ = r.setLocked(r.standing.after(v, p)) // a full disk must not prevent a refill
+	return r.standing.Odd, true
+}
+
+// after returns the standing that follows from a verdict on a pass.
+func (s standing) after(v *verdict, p *pass) standing {
+	if p.at.Lacks(v.Furthest) {
+		s = s.withGap(p.at) // no later batch shows the loss of an epoch's last one
+	}
+	s.Disputed = v.Right == ""
+	if s.Disputed {
+		return s
+	}
+	s.Odd = p.digest != v.Right
+	s.Copied = s.Copied && (s.Odd || !v.Proven)
+	if v.Unanimous {
+		s.Gaps = slices.DeleteFunc(slices.Clone(s.Gaps), func(g gap) bool { return slices.Contains(p.gaps, g) })
+	}
+	return s
 }

@@ -6,6 +6,7 @@ package compare
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -40,6 +41,7 @@ func (f *Referee) collect(ctx context.Context, members []consensus.Member, mark 
 		return nil, honeyant.E("compare.Round", honeyant.NotLeader, "", nil)
 	}
 	r := &round{mark: mark, ballot: ballot{leader: self, members: members, answers: map[honeyant.NodeID]answer{}}}
+	r.disputed = len(f.Status().Disputed) > 0
 	replies := askAll(idsOf(members), func(id honeyant.NodeID) (answer, error) { return f.await(ctx, id, mark) })
 	for range members {
 		one := <-replies
@@ -89,9 +91,11 @@ func (f *Referee) await(ctx context.Context, id honeyant.NodeID, mark uint64) (a
 // announce sends the verdict to all that have answered, and last to the replica that is to stop.
 // It returns the error of that last call.
 func (f *Referee) announce(ctx context.Context, r *round) error {
-	req := request{Verdict: &verdict{Mark: r.mark, Right: r.right, Proven: r.proven, Refill: r.refill}}
+	v := verdict{Mark: r.mark, Right: r.right, Proven: r.proven, Refill: r.refill, Furthest: r.furthest()}
+	v.Unanimous = len(r.sound) == len(r.members)
+	req := request{Verdict: &v}
 	send := func(id honeyant.NodeID) (answer, error) { return call(ctx, f.replica.host, id, req) }
-	staying := slices.DeleteFunc(slices.Concat(r.sound, r.odd), func(id honeyant.NodeID) bool { return id == r.refill })
+	staying := slices.DeleteFunc(slices.Collect(maps.Keys(r.answers)), func(id honeyant.NodeID) bool { return id == r.refill })
 	replies := askAll(staying, send)
 	for range staying {
 		one := <-replies
