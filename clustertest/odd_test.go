@@ -252,9 +252,9 @@ func promoteAndRejoin(c *clustertest.Cluster, chosen *clustertest.Host) {
 		if h != chosen {
 			c.Start(h.ID)
 			stops(c, h, time.Minute)
-			c.Start(h.ID)
 		}
 	}
+	startAll(c) // an empty node that met a superseded one would have to restart once more
 	c.Settle()
 }
 
