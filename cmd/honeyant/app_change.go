@@ -70,9 +70,13 @@ func appRollback(o *options) *cobra.Command {
 			if given("trial") {
 				how = onTrial(trial)
 			}
+			report := ctx
+			if way.Data { // it may finish in spite of Ctrl-C, and must then name the data that it has kept
+				report = context.WithoutCancel(ctx)
+			}
 			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
 				way.Databases = databaseLink{o, a.Mount}
-				return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Rollback(ctx, way, how) })
+				return tryRelease(report, o, a, func() (rollout.Outcome, error) { return a.Rollback(ctx, way, how) })
 			})
 		},
 	}
@@ -94,7 +98,7 @@ func appRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := colony.AbandonRestore(ctx, args[0]); err != nil {
+			if err := colony.AbandonRestore(ctx, args[0], databaseLink{o, colony.Mount}); err != nil {
 				return err
 			}
 			return withApp(ctx, o, args[0], func(a *rollout.Application) error {

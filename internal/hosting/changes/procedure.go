@@ -29,6 +29,8 @@ const (
 	stepTries = 4
 	// stepPace is the time between those tries.
 	stepPace = 5 * time.Second
+	// lockPace is slow, since each try for a procedure's lock is a call to the leader.
+	lockPace = time.Second
 )
 
 var errOvertaken = errors.New("another process has taken the change over")
@@ -65,6 +67,7 @@ type Step struct {
 }
 
 // Script returns the steps of a procedure. It changes nothing, and always gives the same list.
+// Each call through c fails once another process has taken the procedure over.
 type Script func(c *Client, p *Procedure) ([]Step, error)
 
 // NewProcedure returns one that has not begun.
@@ -170,7 +173,7 @@ func (c *Client) Resume(ctx context.Context, dir string, scripts map[string]Scri
 	if p == nil {
 		return err
 	}
-	unlock, err := awaitLock(ctx, p.File(c.Mount))
+	unlock, err := awaitLock(ctx, p.File(c.Mount), lockPace)
 	if err != nil {
 		return err
 	}
@@ -185,8 +188,7 @@ func (c *Client) Resume(ctx context.Context, dir string, scripts map[string]Scri
 	return c.carryOut(ctx, now, scripts[now.Kind])
 }
 
-// awaitLock asks once a second, since each try is a call to the leader.
-func awaitLock(ctx context.Context, file string) (unlock func(), _ error) {
+func awaitLock(ctx context.Context, file string, pace time.Duration) (unlock func(), _ error) {
 	once, cancel := context.WithCancel(ctx)
 	cancel()
 	for {
@@ -194,7 +196,7 @@ func awaitLock(ctx context.Context, file string) (unlock func(), _ error) {
 		if !errors.Is(err, context.Canceled) {
 			return unlock, err
 		}
-		if err := wait.For(ctx, time.Second); err != nil {
+		if err := wait.For(ctx, pace); err != nil {
 			return nil, err
 		}
 	}

@@ -20,12 +20,20 @@ import (
 const (
 	// takerPatience is how long a command waits for a member to begin. None may have a mount.
 	takerPatience = 15 * time.Second
+	// abandonPatience outlasts a try that waits in vain for a database's server.
+	abandonPatience = 10 * time.Minute
 	// maxOrder leaves the rest of a procedure's record to its results.
 	maxOrder = registry.MaxValue - 12<<10
 )
 
 // ErrStuck is a part of the error for a procedure that can neither go on nor be undone for now.
 var ErrStuck = errors.New("the change is neither finished nor undone")
+
+// CanBeStored reports whether Perform would give the procedure to a colony of that level. If not,
+// the command takes the steps, and nobody goes on with one that has failed.
+func (p *Procedure) CanBeStored(level uint32) bool {
+	return level >= feature.Procedures && len(encode(p)) <= maxOrder
+}
 
 // Perform returns when a procedure has ended or is stuck, and leaves its last state in p. level is
 // that of the colony's formats.
@@ -42,7 +50,7 @@ func (c *Client) Perform(ctx context.Context, level uint32, p *Procedure, script
 			}
 		}
 	}
-	if level < feature.Procedures || len(encode(p)) > maxOrder {
+	if !p.CanBeStored(level) {
 		c.performHere(ctx, p, steps, tell, say)
 	} else {
 		err = c.followProcedure(ctx, p, script, tell)
@@ -128,10 +136,34 @@ func (p *Procedure) forget(ctx context.Context, call Call) error {
 }
 
 // Abandon gives up a procedure that is stuck, and removes the definitions that it has paused. So
-// nothing starts on data that are half restored.
-func (c *Client) Abandon(ctx context.Context, p *Procedure, keys []string) error {
-	if _, err := c.Try(ctx, Request{Drop: keys, Ends: p.PauseID(), Keep: true}); err != nil {
-		return err
+// nothing starts on data that are half restored. It waits for the present try, and reports false if
+// that has got further. disarm withdraws what a process that has lost its lock could still use.
+func (c *Client) Abandon(ctx context.Context, p *Procedure, keys []string, disarm func(context.Context) error) (bool, error) {
+	patience, cancel := context.WithTimeout(ctx, abandonPatience)
+	defer cancel()
+	unlock, err := awaitLock(patience, p.File(c.Mount), lockPace/10) // to get ahead of the members
+	if errors.Is(err, context.DeadlineExceeded) {
+		return false, refusal("a machine is still working on the change of %s, so nothing was removed; try again later", p.Dir)
 	}
-	return registry.Client{Call: c.Call}.Put(ctx, procedureKey(p.Dir), nil)
+	if err != nil {
+		return false, err
+	}
+	defer unlock()
+	call := Patient(c.Call)
+	now, err := OpenProcedure(ctx, call, p.Dir)
+	if now == nil || now.ID != p.ID || now.Stuck == "" {
+		return false, err
+	}
+	now.Takers++
+	if err := now.save(ctx, call); err != nil {
+		return false, err
+	}
+	if err := disarm(ctx); err != nil {
+		return false, err
+	}
+	if _, err := c.Try(ctx, Request{Drop: keys, Ends: p.PauseID(), Keep: true}); err != nil {
+		return false, err
+	}
+	err = now.forget(ctx, c.Call)
+	return err == nil, err
 }

@@ -170,8 +170,9 @@ func TestAStuckProcedureStartsNothing(t *testing.T) {
 				e.runsRelease(2)
 				return
 			}
-			if err := e.client().Abandon(e.Context(), p, shopPause.Keys()); err != nil {
-				e.Fatal(err)
+			abandoned, err := e.client().Abandon(e.Context(), p, shopPause.Keys(), func(context.Context) error { return nil })
+			if !abandoned || err != nil {
+				e.Fatal(abandoned, err)
 			}
 			e.settles("")
 		})

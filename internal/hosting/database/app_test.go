@@ -95,6 +95,9 @@ func (r *rig) story(rich, proof, want string) (shop *hosting.AppDatabase) {
 	refused(t, err, "is unchanged")
 	r.isClean()
 
+	discarded := r.prepare(shop, "before")
+	check(t, r.Discard(ctx, shop))
+	refused(t, discarded.Switch(ctx), "another restore")
 	abandoned := r.prepare(shop, "before")
 	r.own(shop, "select n from t;", "2")
 	restore := r.prepare(shop, "before")

@@ -2,6 +2,7 @@
 //
 // Invariant: data are restored only while nothing of the application runs, and only after a
 // snapshot of the present ones. It starts again on all of the old data, or on all of the present.
+// The second half needs the procedure's record: without one, the pause lapses after a failure.
 
 package rollout
 
@@ -29,7 +30,8 @@ const (
 
 // Databases returns an application's database to a snapshot. See database.Client.
 type Databases interface {
-	// Prepare does the slow part, while the application may run. finish does the rest.
+	// Prepare does the slow part, while the application may run. finish does the rest, and
+	// changes nothing after a later Prepare or Discard by any process.
 	Prepare(ctx context.Context, db *hosting.AppDatabase, snapshot string) (finish func(context.Context) error, _ error)
 	Discard(ctx context.Context, db *hosting.AppDatabase) error
 }
@@ -70,12 +72,17 @@ func (a *Application) restore(ctx context.Context, next *hosting.ReleaseRecord, 
 		order.Pause.Pause = []string{a.Live.Service.Path}
 	}
 	p := changes.NewProcedure(RestoreKind, hosting.AppDir(next.App), order)
-	err = a.Changes.Perform(ctx, a.Level, p, RestoreScript(databases), a.Say)
+	databaseFirst := a.App.Database != nil && !p.CanBeStored(a.Level)
+	err = a.Changes.Perform(ctx, a.Level, p, restoreScript(databases, databaseFirst), a.Say)
+	if !p.IsStored() { // the steps have outlasted Ctrl-C, and so must what belongs to them
+		ctx = context.WithoutCancel(ctx)
+	}
 	out = Outcome{Release: next, Change: p.Change}
 	switch {
 	case errors.Is(err, changes.ErrStuck) && p.IsStored():
 		return out, fmt.Errorf("%w\n%s", err, stuckAdvice(next.App))
 	case errors.Is(err, changes.ErrStuck):
+		discardCopies(ctx, databases, a.App.Database, a.Changes.Warn)
 		return out, fmt.Errorf("%w\nRelease %d starts again, perhaps with a part of the earlier data. Repeat this command, or get the data of just now back: honeyant app rollback %s --before %d --data",
 			err, next.Previous, next.App, next.Number)
 	case err != nil && p.Ended:
@@ -109,7 +116,11 @@ type restoration struct {
 }
 
 // RestoreScript has the files before the database, since only files can be put back for certain.
-func RestoreScript(databases Databases) changes.Script {
+func RestoreScript(databases Databases) changes.Script { return restoreScript(databases, false) }
+
+// restoreScript has the database first for a restore without a record. The application then starts
+// again after any failure, so a database that cannot be replaced must leave the files untouched.
+func restoreScript(databases Databases, databaseFirst bool) changes.Script {
 	return func(c *changes.Client, p *changes.Procedure) ([]changes.Step, error) {
 		r := &restoration{procedure: p, databases: databases}
 		if err := json.Unmarshal(p.Order, &r.order); err != nil {
@@ -122,6 +133,12 @@ func RestoreScript(databases Databases) changes.Script {
 		r.Application = &Application{Colony: colony, App: hosting.App{Name: r.order.App}}
 		pause := r.order.Pause
 		pause.ID = p.PauseID()
+		first := changes.Step{Do: r.restoreFiles, Undo: r.putFilesBack}
+		second := changes.Step{Do: r.withDatabase(r.switchDatabase), Final: true}
+		if databaseFirst {
+			first, second = second, first
+		}
+		first.Say = "Restoring its data of " + r.order.From.Local().Format("2006-01-02 15:04:05 MST") + "..."
 		return []changes.Step{
 			{Say: "Preparing the restore...", Do: r.withDatabase(r.prepare), Undo: r.withDatabase(r.discard)},
 			{
@@ -131,8 +148,8 @@ func RestoreScript(databases Databases) changes.Script {
 			},
 			{Do: r.awaitJobs},
 			{Say: "Taking a snapshot of its data...", Do: r.save},
-			{Say: "Restoring its data of " + r.order.From.Local().Format("2006-01-02 15:04:05 MST") + "...", Do: r.restoreFiles, Undo: r.putFilesBack},
-			{Do: r.withDatabase(r.switchDatabase), Final: true},
+			first,
+			second,
 			{Say: "Starting it, and watching its answers...", Do: r.start},
 			{Do: r.withDatabase(r.discard)},
 		}, nil
@@ -162,16 +179,29 @@ func (r *restoration) switchDatabase(ctx context.Context, db *hosting.AppDatabas
 			return err
 		}
 	}
+	// This call fails if another process has taken over. One that takes over after the call must
+	// prepare or discard before the application can start, and finish then changes nothing.
+	if _, err := hosting.LoadApp(ctx, r.registry(), r.order.App); err != nil {
+		return err
+	}
 	finish := r.prepared
 	r.prepared = nil
 	return finish(ctx)
 }
 
 func (r *restoration) discard(ctx context.Context, db *hosting.AppDatabase) error {
-	if err := r.databases.Discard(ctx, db); err != nil {
-		r.procedure.Warn(fmt.Sprintf("A copy of the database stays until its next restore: %v", err))
-	}
+	discardCopies(ctx, r.databases, db, r.procedure.Warn)
 	return nil
+}
+
+// discardCopies only warns, since the server may be the reason why a restore has failed.
+func discardCopies(ctx context.Context, databases Databases, db *hosting.AppDatabase, warn func(string)) {
+	if db == nil {
+		return
+	}
+	if err := databases.Discard(ctx, db); err != nil {
+		warn(fmt.Sprintf("A copy of the database stays until its next restore: %v", err))
+	}
 }
 
 // awaitJobs follows the pause, which a runner notices only at its next renewal.
@@ -232,7 +262,7 @@ func (a *Application) checkNoRestore(ctx context.Context) error {
 }
 
 // AbandonRestore stops an application for good if its restore is stuck.
-func (c *Colony) AbandonRestore(ctx context.Context, name string) error {
+func (c *Colony) AbandonRestore(ctx context.Context, name string, databases Databases) error {
 	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
 	if p == nil || p.Kind != RestoreKind || p.Stuck == "" {
 		return err
@@ -241,7 +271,16 @@ func (c *Colony) AbandonRestore(ctx context.Context, name string) error {
 	if err := json.Unmarshal(p.Order, &order); err != nil {
 		return err
 	}
-	if err := c.Changes.Abandon(ctx, p, order.Pause.Keys()); err != nil {
+	c.Say("Giving up its rollback, once the colony's present try has ended. That can take some minutes...")
+	abandoned, err := c.Changes.Abandon(ctx, p, order.Pause.Keys(), func(ctx context.Context) error {
+		app, err := hosting.LoadApp(ctx, c.registry(), name)
+		if err != nil {
+			return err
+		}
+		discardCopies(ctx, databases, app.Database, c.Changes.Warn)
+		return nil
+	})
+	if !abandoned {
 		return err
 	}
 	c.Changes.Warn(fmt.Sprintf("Its rollback is given up, so its files and its database may not match. The data from before it are in the snapshots %s and %s.",

@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/snapshot"
 )
@@ -31,13 +33,19 @@ func (d *databases) Prepare(_ context.Context, _ *hosting.AppDatabase, name stri
 
 func (d *databases) Discard(context.Context, *hosting.AppDatabase) error { return nil }
 
-// sendRestore is a command that dies once the colony has its rollback.
-func (r *rig) sendRestore() {
-	r.Level = feature.Procedures
-	r.deploy("index.php=1", php)
+// deployTwice leaves a release with a database to undo.
+func (r *rig) deployTwice(first source.Request) {
+	r.deploy("index.php=1", first)
 	_, err := hosting.UpdateApp(r.Context(), r.store, "shop", func(a *hosting.App) { a.Database = &hosting.AppDatabase{Server: "/db"} })
 	r.ok(err)
 	r.deploy("index.php=2", again)
+	r.events = nil
+}
+
+// sendRestore is a command that dies once the colony has its rollback.
+func (r *rig) sendRestore() {
+	r.Level = feature.Procedures
+	r.deployTwice(php)
 	a, err := r.Open(r.Context(), "shop")
 	r.ok(err)
 	ctx, cancel := context.WithTimeout(r.Context(), time.Second)
@@ -114,7 +122,7 @@ func TestFilesThatAreNotWholeGiveWayToThePresentOnes(t *testing.T) {
 func TestOnlyAStuckRestoreIsGivenUp(t *testing.T) {
 	play(t, func(r *rig) {
 		r.sendRestore()
-		r.ok(r.AbandonRestore(r.Context(), "shop"))
+		r.ok(r.AbandonRestore(r.Context(), "shop", &databases{rig: r}))
 		down := &databases{r, honeyant.NoSpace}
 		err := r.Changes.Resume(r.Context(), "/apps/shop", map[string]changes.Script{RestoreKind: RestoreScript(down)})
 		if !errors.Is(err, down.failure) || slices.Contains(r.events, "start") {
@@ -122,8 +130,59 @@ func TestOnlyAStuckRestoreIsGivenUp(t *testing.T) {
 		}
 		r.refuses("index.php=3", again, "honeyant app rm shop")
 		r.Changes.Warn = r.Say
-		r.ok(r.AbandonRestore(r.Context(), "shop"))
+		r.ok(r.AbandonRestore(r.Context(), "shop", down))
 		r.says("app.shop.3.db")
 		r.runs(0, "")
+	})
+}
+
+func TestWithoutARecordAFailedSwitchLeavesTheFiles(t *testing.T) {
+	large := source.Request{PHP: true}
+	for i := range 100 {
+		large.Sites = append(large.Sites, fmt.Sprintf("shop%d.example.com", i))
+	}
+	for level, first := range map[uint32]source.Request{feature.Apps: php, feature.Procedures: large} {
+		play(t, func(r *rig) {
+			r.Level = level
+			r.deployTwice(first)
+			db := &server{rig: r, failure: honeyant.NoSpace}
+			_, err := r.rollback(Way{Data: true, Databases: db})
+			const want = "pause, save app.shop.3.db, save app.shop.3"
+			if got := strings.Join(r.events, ", "); got != want || !strings.Contains(fmt.Sprint(err), "Release 2 starts again") {
+				t.Errorf("level %d: %v after %s", level, err, got)
+			}
+			if db.copy != 0 {
+				t.Errorf("level %d: the copy of the database stays", level)
+			}
+			db.failure, r.Level = nil, feature.Procedures
+			out, err := r.rollback(Way{Data: true, Databases: db})
+			if err != nil || out.CutOff != 3 {
+				t.Errorf("level %d: it names %d as the try that has failed: %v", level, out.CutOff, err)
+			}
+		})
+	}
+}
+
+func TestARestoreThatOutlastsCtrlCIsConcluded(t *testing.T) {
+	play(t, func(r *rig) {
+		r.Level, r.Say = feature.Apps, func(string) {} // the notice of Ctrl-C has its own goroutine
+		r.deployTwice(php)
+		r.Call = func(ctx context.Context, method string, params, result any) error {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			return r.answer(ctx, method, params, result)
+		}
+		a, err := r.Open(r.Context(), "shop")
+		r.ok(err)
+		defer a.Close()
+		ctx, interrupt := context.WithCancel(r.Context())
+		defer interrupt()
+		_, err = a.Rollback(ctx, Way{Data: true, Databases: &server{rig: r, beforeSwitch: interrupt}}, changes.Request{})
+		r.ok(err)
+		app, err := hosting.LoadApp(r.Context(), r.store, "shop")
+		if err != nil || app.Worked != 3 {
+			t.Errorf("release %d has worked last: %v", app.Worked, err)
+		}
 	})
 }

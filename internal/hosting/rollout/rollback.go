@@ -12,7 +12,6 @@ import (
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/snapshot"
 )
 
@@ -100,9 +99,6 @@ func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) 
 
 // findCutOff returns the first rollback that has saved the live release's data and not ended, or 0.
 func (a *Application) findCutOff(ctx context.Context, releases []hosting.ReleaseRecord) (int, error) {
-	if a.Level >= feature.Procedures { // the colony ends each
-		return 0, nil
-	}
 	for _, r := range releases {
 		if !r.Restored || r.Previous != a.Current.Number {
 			continue

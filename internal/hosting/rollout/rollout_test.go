@@ -227,7 +227,7 @@ func TestDataGoBackOnlyAfterThePresentOnesAreSaved(t *testing.T) {
 		if out.CutOff != 4 {
 			t.Errorf("it names %d as the try that has failed", out.CutOff)
 		}
-		const want = "pause, save app.shop.5.db, save app.shop.5, restore app.shop.2, restore app.shop.2.db, start"
+		const want = "pause, save app.shop.5.db, save app.shop.5, restore app.shop.2.db, restore app.shop.2, start"
 		if got := strings.Join(r.events, ", "); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
