@@ -22,12 +22,14 @@ import (
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
-// packageFile matches the paths of packages, of their lists, and of compiled code.
+// packageFile matches the paths of packages, of their lists, of compiled code, and of scripts that
+// name programs. Such a script need not be executable: the command may be `sh start.sh`.
 var packageFile = regexp.MustCompile(strings.Join([]string{
 	`(^|/)(node_modules|vendor|site-packages|\.?venv|requirements)/`,
 	`(^|/)(requirements[^/]*\.(txt|in)|Pipfile|pyproject\.toml|setup\.(py|cfg))$`,
 	`(^|/)(package\.json|composer\.json|deno\.jsonc?|Gemfile|go\.(mod|sum)|Cargo\.toml|mix\.exs)$`,
 	`(^|/)\.(tool-versions|nvmrc|[a-z]+-version)$`,
+	`\.(ba)?sh$|(^|/)Procfile(\.[^/]*)?$`,
 	`[.-]lock(b|\.json|\.yaml)?$`,
 	`\.(so(\.\d+)*|node|jar|war|class|dll|beam|wasm|whl|pyz|phar)$`,
 }, "|"))

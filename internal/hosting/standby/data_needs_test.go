@@ -22,6 +22,7 @@ func TestWhatEndsARehearsal(t *testing.T) {
 		"app.py": true, "static/clock.json": true, "lib/block": true, "views/vendor.html": true,
 		"requirements.txt": false, "requirements/prod.txt": false, "web/package-lock.json": false, "Gemfile.lock": false,
 		"node_modules/a/index.js": false, "lib/libvips.so.42": false, "app.jar": false, ".ruby-version": false,
+		"start.sh": false, "bin/web.bash": false, "Procfile": false, "Procfile.prod": false, "static/mesh": true,
 	} {
 		if same(next, source.Entry{Path: path, Mode: 0o644, Sum: "2"}, "SECRET", "x") != want {
 			t.Errorf("%s: the rehearsal stays: %t", path, !want)
