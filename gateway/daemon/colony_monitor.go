@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -176,6 +177,9 @@ func (m *monitor) look(ctx context.Context, before map[string]*health, heard boo
 			}()
 		}
 		r.Probed, r.Release = h.probed, h.opening.release
+		if t.add.Gate != "" { // the daemon keeps that gate closed while a dropped name leads to it
+			r.Release.App = filepath.Base(t.add.Gate)
+		}
 		if h.probed && h.fault == nil && open {
 			r.PrivateFiles = m.private.servedBy(ctx, t, m)
 		}

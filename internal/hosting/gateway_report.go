@@ -28,7 +28,8 @@ type SiteReport struct {
 	Shadowed bool   `json:"shadowed,omitempty"` // because `gateway add` has given the machine that name
 	Probed   bool   `json:"probed,omitempty"`   // the gateway has looked at it since the load
 
-	// Release is that of an application, on which its gate was open during the last probe.
+	// Release is that of an application, on which its gate was open during the last probe. Without
+	// such a probe, it has only the application's name.
 	Release Release `json:"release,omitzero"`
 
 	// Problem says why the gateway does not serve it, or that it answers with errors.

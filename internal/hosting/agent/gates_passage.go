@@ -7,7 +7,9 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
@@ -24,6 +26,8 @@ const (
 	othersLimit = DrainLimit + 10*time.Second
 	// loadLimit is how long a gate waits for this machine's gateway to load the release's sites.
 	loadLimit = 10 * time.Second
+	// unloadPatience is how long a gateway may serve a dropped name before that is a problem.
+	unloadPatience = 30 * time.Second
 	// askDeadline bounds a question to the colony.
 	askDeadline = 10 * time.Second
 	// longestGateRetry is the most time between two tries of an install.
@@ -88,6 +92,7 @@ func (p *passage) run(ctx context.Context) {
 	loading, cancel := context.WithTimeout(ctx, loadLimit)
 	defer cancel()
 	await(loading, p.gatewayHasLoaded)
+	p.awaitUnloading(ctx)
 	p.insist(ctx, func() error { return p.gate.Open(p.release) })
 	if ctx.Err() == nil {
 		p.tell(hosting.GateOpen)
@@ -194,4 +199,40 @@ func (p *passage) gatewayHasLoaded(ctx context.Context) bool {
 	return err == nil && !slices.ContainsFunc(entries, func(e registry.Entry) bool {
 		return releaseOf(e).App == p.release.App && (loaded[e.Key] == nil || loaded[e.Key].Version != e.Version)
 	})
+}
+
+// awaitUnloading has no limit, since a dropped name would serve the release without its login.
+// The problem that it reports lets the leader take the change back.
+func (p *passage) awaitUnloading(ctx context.Context) {
+	began := time.Now()
+	await(ctx, func(ctx context.Context) bool {
+		names, err := p.droppedNames(ctx)
+		if len(names) > 0 && time.Since(began) >= unloadPatience {
+			p.note(&hosting.Problem{
+				Text: fmt.Sprintf("the gateway still serves %s, which the application no longer has", strings.Join(names, ", ")),
+				Do:   "Read the gateway's log there to see why it has not loaded the change.",
+			})
+		}
+		return err == nil && len(names) == 0
+	})
+}
+
+// droppedNames returns the names that lead to the gate in this machine's gateway, but no longer in
+// the registry. A gateway that does not report has none.
+func (p *passage) droppedNames(ctx context.Context) (names []string, _ error) {
+	here := hosting.Machine{Report: p.Reporter.Report()}
+	for key, r := range here.SiteReports() {
+		if !r.Served || r.Release.App != p.release.App {
+			continue
+		}
+		e, err := p.Colony.Get(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		if releaseOf(e).App != p.release.App {
+			names = append(names, r.Name)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
 }

@@ -268,3 +268,35 @@ func TestAServiceStopsAfterTheDrainAndOpensTheGatesByAnswering(t *testing.T) {
 		c.after(2*slowPace, "files 0, 2/, 2/")
 	})
 }
+
+func TestAGateStaysClosedWhileItsGatewayServesADroppedName(t *testing.T) {
+	play(t, func(c *colony) {
+		serves := func(d time.Duration, sites ...hosting.SiteReport) {
+			for range d / time.Second {
+				c.b.Reporter.SetGateway(hosting.GatewayReport{Sites: sites})
+				time.Sleep(time.Second)
+			}
+		}
+		dropped := hosting.SiteReport{Name: "old.test", Served: true, Release: hosting.Release{App: "shop"}}
+		foreign := hosting.SiteReport{Name: "blog.test", Served: true, Release: hosting.Release{App: "blog"}}
+		kept := hosting.SiteReport{Name: "shop.test", Served: true, Release: numbered(1)}
+		c.deploy(numbered(1))
+		c.after(time.Second, "files 1, 1/1, 1/1")
+		serves(time.Second, dropped, foreign, kept)
+		c.deploy(numbered(2))
+		serves(unloadPatience, dropped, foreign, kept)
+		if g := c.machines()[1].Report.Gate("shop"); g.Problem != nil {
+			c.Errorf("a slow gateway counts as failed: %v", g.Problem)
+		}
+		serves(5*time.Minute, dropped, foreign, kept)
+		c.after(0, "files 2, 2/2, 0/2")
+		if g := c.machines()[1].Report.Gate("shop"); g.Problem == nil || !strings.Contains(g.Problem.Text, "serves old.test, which") {
+			c.Errorf("the gate does not say why it is closed: %v", g.Problem)
+		}
+		serves(2*slowPace, foreign, kept)
+		c.after(0, "files 2, 2/2, 2/2")
+		if g := c.machines()[1].Report.Gate("shop"); g.Problem != nil {
+			c.Errorf("the problem stays: %v", g.Problem)
+		}
+	})
+}

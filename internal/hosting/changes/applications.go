@@ -19,7 +19,8 @@ import (
 )
 
 // gatePatience is how long a dropped site waits for the gates to leave a release that has failed.
-const gatePatience = 10 * time.Second
+// No other change is made meanwhile, so the wait must end.
+const gatePatience = 30 * time.Second
 
 func (d definition) release() hosting.Release { return cmp.Or(d.site.Release, d.service.Release) }
 func (d definition) app() string              { return d.release().App }
@@ -40,7 +41,8 @@ func splitDropped(steps []step) (dropped, others []step) {
 	return dropped, others
 }
 
-// awaitGates keeps a dropped site from coming back to a gate that is still open on the new release.
+// awaitGates delays a dropped site's return while a gate is still open on the failed release. After
+// gatePatience the site returns all the same: one machine must not keep it from all the others.
 func (k *Coordinator) awaitGates(ctx context.Context, t *trial) {
 	isOpen := func(m hosting.Machine) bool {
 		g := m.Report.Gate(t.App)

@@ -99,6 +99,32 @@ func TestADroppedSiteGoesFirstAndComesBackLast(t *testing.T) {
 	}
 }
 
+func TestADroppedSiteWaitsForASlowGateButNotForever(t *testing.T) {
+	for _, closes := range []bool{true, false} {
+		play(t, func(c *colony) {
+			c.works(shop(1))
+			time.Sleep(2 * Watch)
+			c.set("2 errs", true)
+			c.set("b stays open on 2", true)
+			c.abandon(moved(2))
+			for range 60 {
+				if len(c.list("sites/")) > 0 {
+					time.Sleep(time.Second)
+				}
+			}
+			time.Sleep(20 * time.Second)
+			c.has("")
+			rest := gatePatience
+			if closes {
+				c.set("b stays open on 2", false)
+				rest = time.Second
+			}
+			time.Sleep(rest)
+			c.has("shop.test --root /apps/shop/1")
+		})
+	}
+}
+
 func TestADroppedSiteComesBackAfterTwoBadReleases(t *testing.T) {
 	play(t, func(c *colony) {
 		c.works(shop(1))

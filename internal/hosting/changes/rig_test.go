@@ -131,6 +131,9 @@ func (c *colony) reports() (board []admin.ServiceStatus, _ []hosting.Machine) {
 		r.Gateway.Sites = append(r.Gateway.Sites, s)
 	}
 	b := hosting.Machine{ID: "n2", Name: "b", Up: true, Heard: true, Report: r}
+	if c.facts["b stays open on 2"] {
+		b.Report.Gates = []hosting.GateReport{{Release: shop(2).Sites[0].Release, State: hosting.GateOpen}}
+	}
 	if c.facts["b is down"] {
 		b = hosting.Machine{ID: "n2", Name: "b", Report: hosting.Report{Allowed: r.Allowed}}
 	}

@@ -59,6 +59,7 @@ func noted(h health, notes hosting.Notes) (v verdict) {
 }
 
 // loading waits for the gateways to try the changed sites. One that comes later refuses for itself.
+// A dropped site needs no wait: each gate stays closed until its gateway has unloaded the site.
 func (h *hearing) loading() verdict {
 	var refusals hosting.Notes
 	var pending bool
