@@ -1,10 +1,13 @@
 package clustertest_test
 
 import (
+	"context"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/records/registry"
@@ -62,6 +65,33 @@ func TestServiceMovesIfNoRunnerFollowsARestart(t *testing.T) {
 			next()
 			clustertest.Sleep(15 * time.Second)
 			s.stays(moved)
+		})
+	}
+}
+
+// The next runner never comes if the service is removed meanwhile, or if no machine can run it.
+func TestServiceIsReleasedIfNoRunnerIsLeftAfterARestart(t *testing.T) {
+	for _, removed := range []bool{false, true} {
+		withStored(t, clustertest.Options{}, 2, func(s *oneService, _ *fakeCommand) {
+			s.define(forwardedService)
+			for _, id := range []honeyant.NodeID{1, 3, 2} {
+				s.runners[id].replaced.Store(true)
+				s.runners[id].stop()
+			}
+			if got := s.status(1); got.Node == "" {
+				t.Fatalf("the owner has not stayed: %+v", got)
+			}
+			if removed {
+				s.define(nil)
+			}
+			s.c.Eventually("the board names no owner", 20*time.Second, func() bool {
+				var all []admin.ServiceStatus
+				return s.c.Host(1).Command("service.ls", nil, &all) == nil && len(all) == 0
+			})
+			for id := range honeyant.NodeID(3) { // the former owner is not kept out
+				files := clustertest.Files{Host: s.c.Host(id + 1)}
+				mustAll(s.c, files.Put(context.Background(), fmt.Sprint("app/", id), []byte("it has no owner")))
+			}
 		})
 	}
 }

@@ -86,7 +86,7 @@ var quietMethods = slices.Concat(
 	// They destroy nothing, or no more than a program on a mount can.
 	strings.Fields(`alerts.test backup.verify backup.verify.start cache.clear file.put mount node.meet owner.release
 		program scrub service.attend service.ended service.handover service.host service.note service.report
-		setup.save setup.seal silence.note snapshot.begin snapshot.create stock trash.carry trash.door.carry
+		service.stay setup.save setup.seal silence.note snapshot.begin snapshot.create stock trash.carry trash.door.carry
 		trash.door.restore trash.restore trash.restore.start trash.undelete trash.undo umount upgrade.state
 		volumes.adopt volumes.create volumes.enter volumes.fill volumes.filled volumes.leave volumes.mark worker.resume
 		node.resign volumes.claim`),

@@ -179,6 +179,7 @@ func (f *families) localMethods() admin.Methods {
 
 		"service.find":   admin.Typed(f.services.find),
 		"service.report": admin.Typed(f.services.report),
+		"service.stay":   admin.Typed(f.services.stay),
 		"service.ended":  admin.Typed(f.services.ended),
 		"service.ls":     admin.Typed(f.services.list),
 		"service.host":   admin.Typed(f.services.host),

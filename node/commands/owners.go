@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/meta"
@@ -27,6 +28,7 @@ type ownerCommands struct {
 	resumed func(context.Context) (*volume.Volume, error)
 	level   func() wire.Level
 	paths   *paths
+	stays   failover.Stays
 }
 
 // foundTree is a path, and the tree that it lies in.
@@ -88,6 +90,10 @@ func (oc *ownerCommands) take(ctx context.Context, req admin.OwnerRequest) (admi
 		return admin.Ownership{}, honeyant.E("", honeyant.Invalid, "", fmt.Errorf("a holder is a label of one line, up to %d bytes long", record.MaxHolder))
 	}
 	f, err := oc.findTop(ctx, req)
+	if err != nil {
+		return admin.Ownership{}, err
+	}
+	err = oc.stays.End(ctx, f.Ino)
 	if err != nil {
 		return admin.Ownership{}, err
 	}

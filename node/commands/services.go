@@ -219,6 +219,21 @@ func (sc *serviceCommands) find(ctx context.Context, req admin.OwnerRequest) (fa
 	return p, nil
 }
 
+// stay keeps a directory for this machine's next runner. If its release fails, a stand-by takes it
+// by force, and so does the leader once the service is removed.
+func (sc *serviceCommands) stay(ctx context.Context, s failover.Stay) (none admin.None, _ error) {
+	if s.Epoch == 0 { // that would stand for any
+		return none, honeyant.E("", honeyant.Invalid, "", errors.New("a stay needs the epoch of its runner"))
+	}
+	sc.owners.stays.Begin(ctx, s, func(ctx context.Context) {
+		_, err := sc.owners.release(ctx, admin.OwnerRequest{Path: s.Report.Path, InVolume: true, Epoch: s.Epoch})
+		if err == nil {
+			_, _ = sc.relayReport(ctx, s.Report) // else the board names this owner for a minute
+		}
+	})
+	return none, nil
+}
+
 // checkMount silences a runner whose mount is missing, so that the service runs elsewhere. A
 // command that runs already may wait for a daemon that takes its mounts over.
 func (sc *serviceCommands) checkMount(r failover.Report) error {

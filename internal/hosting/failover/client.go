@@ -48,9 +48,7 @@ type Candidate interface {
 	Check(number int64)
 }
 
-// Report implements Colony.
-func (c Client) Report(ctx context.Context, running bool) (o Order, err error) {
-	ctx = socket.Regular(ctx)
+func (c Client) report(running bool) Report {
 	r := Report{Place: c.Place, Running: running, Timeout: c.Timeout}
 	if c.Health != nil {
 		r.Listener = Listener{Port: c.Health.Port, Answers: c.Health.serves(), Forward: c.Forward}
@@ -58,6 +56,13 @@ func (c Client) Report(ctx context.Context, running bool) (o Order, err error) {
 	if c.Candidate != nil {
 		r.Standing = c.Candidate.Standing(running)
 	}
+	return r
+}
+
+// Report implements Colony.
+func (c Client) Report(ctx context.Context, running bool) (o Order, err error) {
+	ctx = socket.Regular(ctx)
+	r := c.report(running)
 	err = c.Call(ctx, "service.report", r, &o)
 	if c.Candidate != nil && errors.Is(err, honeyant.Invalid) { // the daemon is older than its program
 		r.Standing = Standing{}
@@ -90,6 +95,11 @@ func (c Client) Release(ctx context.Context, epoch uint64) error {
 			return err
 		}
 	}
+}
+
+// Stay implements Colony.
+func (c Client) Stay(ctx context.Context, epoch uint64, d time.Duration) error {
+	return c.Call(ctx, "service.stay", Stay{Report: c.report(false), Epoch: epoch, For: d}, nil)
 }
 
 // HandOver implements Colony.

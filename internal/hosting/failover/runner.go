@@ -47,6 +47,8 @@ type Colony interface {
 	// Take returns 0 without an error if another machine owns the directory.
 	Take(ctx context.Context, force bool) (epoch uint64, err error)
 	Release(ctx context.Context, epoch uint64) error
+	// Stay has the daemon release the directory after d, unless the machine takes it again.
+	Stay(ctx context.Context, epoch uint64, d time.Duration) error
 	// Ended returns how often the command has now exited in a row, on all machines.
 	Ended(ctx context.Context, e End) (exits int, err error)
 	// HandOver fails if no other machine stands by.
@@ -149,10 +151,18 @@ func (o Order) Permits(r Report) time.Duration {
 	return max(o.Timeout, r.Timeout) - margin
 }
 
-// stays reports whether the directory is left to the machine's next runner. If none comes, the
-// owner is silent, and another machine takes over after the timeout.
-func (r *Runner) stays(last answer) bool {
-	return last.err == nil && last.Stay && r.Replaced != nil && r.Replaced()
+// leave ends the runner's claim. If a next runner is to follow on its machine, the daemon delays
+// the release until the stand-bys have had their turn to take over from a silent owner.
+func (r *Runner) leave(ctx context.Context, epoch uint64, last answer) {
+	if last.err == nil && last.Stay && r.Replaced != nil && r.Replaced() {
+		limited, cancel := context.WithTimeout(ctx, r.Timeout/2)
+		defer cancel()
+		err := r.Colony.Stay(limited, epoch, last.Timeout+presentFor)
+		if err == nil {
+			return
+		}
+	}
+	r.release(ctx, epoch)
 }
 
 // standBy returns when it is this machine's turn, or nil after a signal that stops.
@@ -182,8 +192,8 @@ func (r *Runner) standBy(ctx context.Context) (t *tenure, err error) {
 			if epoch == 0 && last.err == nil && last.owns(last.Epoch) { // the answer to a take was lost
 				epoch = last.Epoch
 			}
-			if epoch != 0 && !r.stays(last) {
-				r.release(ctx, epoch)
+			if epoch != 0 {
+				r.leave(ctx, epoch, last)
 			}
 			return nil, nil
 		}
@@ -306,7 +316,8 @@ func (t *tenure) serve(ctx context.Context) (out Outcome, err error) {
 		t.say("the command has ended: another machine takes over")
 	case t.hung != "" && !t.leaving && !t.stopping && out.Error == "":
 	case t.placed && t.exited(out): // the next order says where it starts
-	case t.stopping && t.stays(last):
+	case t.stopping && !expired:
+		t.leave(ctx, t.epoch, last)
 	case !expired:
 		t.release(ctx, t.epoch)
 	}
