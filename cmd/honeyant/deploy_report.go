@@ -201,7 +201,7 @@ func showKeptData(w io.Writer, was *hosting.ReleaseRecord, out rollout.Outcome) 
 			rollout.FilesSnapshot(r.App, r.Number), r.App, r.Number)
 	}
 	if out.CutOff != 0 {
-		command.Printf(w, "An earlier try had not ended. For the data from before that: honeyant app rollback %s --before %d --data\n",
+		command.Printf(w, "An earlier try had not succeeded. For the data from before that: honeyant app rollback %s --before %d --data\n",
 			r.App, out.CutOff)
 	}
 }
