@@ -102,7 +102,7 @@ func appRemove(o *options) *cobra.Command {
 				return err
 			}
 			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
-				if err := removeApp(ctx, a); err != nil {
+				if err := removeApp(context.WithoutCancel(ctx), a); err != nil {
 					return err
 				}
 				return o.done(command.Clean(fmt.Sprintf("%s has stopped. Its data stay in %s. To start it again: honeyant deploy %s --name %[1]s",
@@ -112,6 +112,7 @@ func appRemove(o *options) *cobra.Command {
 	}
 }
 
+// removeApp must not stop between the sites and the service, so its caller passes no Ctrl-C on.
 func removeApp(ctx context.Context, a *rollout.Application) error {
 	if a.IsLive() { // the command that has deployed it may not have seen it work
 		_, err := hosting.UpdateApp(ctx, registry.Client{Call: a.Call}, a.App.Name, func(app *hosting.App) { app.Worked = a.Live.Release.Number })
