@@ -153,7 +153,7 @@ func showColony(w io.Writer, s *admin.Status) {
 		}
 	}
 	if !s.MetadataAgreed.IsZero() {
-		line(w, "agreed", "the machines had the same metadata %s ago", human.Duration(max(0, time.Since(s.MetadataAgreed))))
+		line(w, "agreed", "the machines that answered had the same metadata %s ago", human.Duration(max(0, time.Since(s.MetadataAgreed))))
 	}
 	if b := s.Backup; b != nil {
 		line(w, "backup", "metadata saved %s ago on %d stores, %s", human.Duration(seconds(b.AgeSeconds)), b.Copies, human.Size(b.Bytes))
