@@ -68,7 +68,7 @@ func newWeek(t *testing.T) *week {
 		w.rent(docker, registry)
 	}
 	t.Cleanup(w.explainFailure)
-	w.does("honeyant up --capacity 2GiB --allow sites,services " + strings.Join(w.hosts, " "))
+	w.shell(w.programs + "/honeyant up --capacity 2GiB --allow sites,services " + strings.Join(w.hosts, " "))
 	return w
 }
 
