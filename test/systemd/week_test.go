@@ -210,12 +210,13 @@ services:
     stop_signal: SIGKILL
     ports: ["${PORT}:80"]
     environment: {SIGNUPS: "${SIGNUPS}"}
-    command: [sh, -c, "mkdir -p /tmp/www; printf %%s $$SIGNUPS$$KEY >/tmp/www/index.html; exec httpd -f -h /tmp/www"]
+    command: [sh, -c, "mkdir -p /tmp/www; printf %%s $$SIGNUPS$$KEY$$TOKEN >/tmp/www/index.html; exec httpd -f -h /tmp/www"]
 `, w.image))
-	for _, signups := range []string{"open", "closed"} {
-		w.save("stack/.env", "PORT=8082\nKEY=for-another-container\nSIGNUPS="+signups+"\n")
-		w.does("honeyant deploy stack --site stack.test --internal")
-		w.shows("stack.test/", signups)
+	w.save("more.env", "TOKEN=for-another-container\n")
+	for _, step := range [][2]string{{"open", ""}, {"closed", " --env-file more.env"}} {
+		w.save("stack/.env", "PORT=8082\nKEY=for-another-container\nSIGNUPS="+step[0]+"\n")
+		w.does("honeyant deploy stack --site stack.test --internal" + step[1])
+		w.shows("stack.test/", step[0])
 	}
 	w.does("honeyant app rm stack")
 }
