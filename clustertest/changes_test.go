@@ -44,6 +44,7 @@ func TestTheNextLeaderTakesAChangeBack(t *testing.T) {
 		if client.Command("change.propose", r, nil) == nil {
 			t.Error("a client has changed a site")
 		}
+		r.ID = "" // a proposal with the same ID is the same change
 		colony := changes.Client{Call: h.Node().Command, Waiting: report}
 		made, err := colony.Try(ctx, r)
 		if err != nil || made.State != hosting.Working {
