@@ -78,7 +78,8 @@ func playExchange(t *testing.T, test func(*exchange)) {
 // addMember returns a machine's way to die.
 func (e *exchange) addMember() (kill func()) {
 	ctx, kill := context.WithCancel(e.Context())
-	m := &Member{Colony: e.store, Log: e.leader.Log}
+	m := &Member{Colony: e.store}
+	e.locked(func() { m.Log = e.leader.Log }) // an election may replace the leader
 	m.Consent = func() (hosting.Consent, <-chan struct{}) { return hosting.Consent{Sites: true}, nil }
 	m.Resume = func(ctx context.Context, dir string) error {
 		return e.client().Resume(ctx, dir, map[string]Script{"exchange": e.script})
