@@ -85,6 +85,7 @@ func (v *hostingView) judge(standing []string) {
 	v.privateFiles()
 	v.dnsProvider()
 	v.runners()
+	v.faults()
 	v.spares()
 	v.forwarding()
 	v.scheduledJobs()
@@ -110,7 +111,7 @@ func (v *hostingView) unfound(key string) {
 		drop = v.isJobGone(name)
 	case kind == availability.DNSAlert:
 		keep, drop = v.dnsUnfound()
-	case kind == availability.RunnerAlert, kind == availability.StandbyAlert, kind == availability.SpareAlert:
+	case kind == availability.RunnerAlert, kind == availability.StandbyAlert, kind == availability.SpareAlert, kind == availability.FaultAlert:
 		keep, drop = v.serviceUnfound(kind, name)
 	case kind == availability.GatewayAlert, kind == availability.ForwardingAlert:
 		keep, drop = v.machineUnfound(kind, name)

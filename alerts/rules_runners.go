@@ -36,6 +36,23 @@ func (v *hostingView) runners() {
 	v.addSome(availability.StandbyAlert, "service", alone)
 }
 
+// faults is about services that run while one of their parts does not.
+func (v *hostingView) faults() {
+	var all []Finding
+	for i := range v.served.Services {
+		s := &v.served.Services[i]
+		if len(s.Faults) == 0 {
+			continue
+		}
+		path := typed.Clean(s.Name)
+		f := Finding{Key: availability.FaultAlert + "/" + path, Level: Warning, Effect: Failing, Hold: hostingHold, Repeat: day,
+			Title: "A part of the service in " + path + " fails.", Over: "All parts of the service in " + path + " work again."}
+		f.Cause, f.Do = quote(s.Faults)
+		all = append(all, f)
+	}
+	v.addSome(availability.FaultAlert, "service", all)
+}
+
 func (v *hostingView) noRunner(s *availability.Service) Finding {
 	path := typed.Clean(s.Name)
 	f := Finding{Key: availability.RunnerAlert + "/" + path, Level: Critical, Hold: hostingHold, Repeat: day,
@@ -135,7 +152,7 @@ func (v *hostingView) serviceUnfound(kind, path string) (keep, drop bool) {
 		return !v.colony.Settled, true
 	}
 	s := &v.served.Services[i]
-	if kind == availability.RunnerAlert {
+	if kind == availability.RunnerAlert || kind == availability.FaultAlert {
 		return s.State == availability.Starting, s.State != availability.Served
 	}
 	if kind == availability.SpareAlert {

@@ -264,6 +264,9 @@ func TestSitesAndServicesAreJudged(t *testing.T) {
 		"it has local data": {change: func(h hosts) {
 			h.report(0).Services = []hosting.ServiceReport{{Path: "/db", LocalData: []hosting.Problem{{Text: "it writes to /home/app", Do: "move it"}}}}
 		}, keys: "spare//db warning", headline: dbAlone, says: "/home/app"},
+		"a container crashes": {change: func(h hosts) {
+			h.report(0).Services = []hosting.ServiceReport{{Path: "/db", Faults: []hosting.Problem{{Text: "The container worker keeps crashing.", Do: "read it"}}}}
+		}, keys: "fault//db warning failing", headline: "A part of the service in /db fails.", says: "container worker"},
 		"it fits nowhere else": {change: func(h hosts) { h.db().Memory, h.db().Free = 300<<20, map[string]int64{"n2": 200 << 20, "n3": 0} },
 			keys: "spare//db warning", headline: dbAlone, says: "MiB on n2 (bob)"},
 		"a definition is damaged": {change: func(h hosts) { h.Hosting.Damage = "sites/x is damaged" }, headline: "cannot be read."},

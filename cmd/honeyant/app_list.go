@@ -37,6 +37,7 @@ type listedApp struct {
 	Jobs      []hosting.ListedJob `json:"jobs,omitempty"`
 
 	Verdict *availability.Verdict `json:"verdict,omitempty"` // of one that is live
+	Faults  []unableMachine       `json:"faults,omitempty"`
 }
 
 type listedRelease struct {
@@ -68,6 +69,7 @@ func appList(o *options) *cobra.Command {
 				showApps(all, plain)
 				for _, l := range all {
 					showDenial(os.Stdout, l.Name, l.Verdict)
+					showFaults(os.Stdout, l.Name, l.Faults)
 				}
 				for _, s := range plain {
 					showDenial(os.Stdout, s.Path, s.Verdict)
@@ -140,11 +142,15 @@ func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []stored
 	}
 	if s := v.service(dir); s.def != nil && s.def.Release.App == a.Name {
 		l.Release, l.State, l.Machines = s.def.Release.Number, s.State, strings.Fields(s.Name)
+		l.Faults = s.Faults
 	}
 	l.Verdict = v.status.Applications.Verdicts[a.Name]
 	down := l.Verdict != nil && l.Verdict.State == availability.Down
 	if l.State == failover.Running && (down || !served) {
 		l.State = "not served"
+	}
+	if l.State == failover.Running && len(l.Faults) > 0 {
+		l.State = "failing"
 	}
 	stayed := map[int]bool{cmp.Or(l.Release, a.Worked): true}
 	for _, r := range slices.Backward(releases) {
@@ -182,6 +188,7 @@ func showApp(l *listedApp) {
 	}
 	if l.Release != 0 {
 		showVerdict(os.Stdout, l.Verdict)
+		showFaults(os.Stdout, l.Name, l.Faults)
 	}
 	var rows [][]string
 	for _, r := range l.Releases {

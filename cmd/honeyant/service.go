@@ -98,6 +98,7 @@ func showServiceTable(w io.Writer, all []listedService) {
 		showDenial(w, s.Path, s.Verdict)
 		showProblems(w, &s.ServiceStatus)
 		showFailures(w, &s.ServiceStatus)
+		showFaults(w, s.Path, s.Faults)
 		showLocalData(w, &s)
 		showUnable(w, s.Path, slices.DeleteFunc(slices.Clone(s.Unable), func(u unableMachine) bool { return u.unwilling && len(s.Standby) > 0 }))
 	}
@@ -147,6 +148,14 @@ func showFailures(w io.Writer, s *admin.ServiceStatus) {
 		}
 	}
 	showUnable(w, s.Path, all)
+}
+
+func showFaults(w io.Writer, name string, all []unableMachine) {
+	for _, f := range all {
+		fmt.Fprintln(w)
+		command.PrintText(w, command.Paint(w, command.Warn, "! "), fmt.Sprintf("%s, on %s: %s", name, f.Machine, f.Text))
+		command.PrintText(w, "  ", "What to do: "+f.Do)
+	}
 }
 
 func showLocalData(w io.Writer, s *listedService) {

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -42,6 +43,7 @@ type listedService struct {
 	Unable  []unableMachine `json:"unable,omitempty"`
 
 	LocalData []unableMachine `json:"local_data,omitempty"`
+	Faults    []unableMachine `json:"faults,omitempty"`
 
 	def *hosting.Service // nil for one of `honeyant run`
 }
@@ -152,6 +154,11 @@ func (v *serviceSurvey) service(path string) listedService {
 		r := reportOf(m, path)
 		for _, p := range r.LocalData {
 			s.LocalData = append(s.LocalData, unableMachine{Machine: m.Name, Problem: p})
+		}
+		for _, p := range r.Faults {
+			if m.Name == s.Name && s.State != failover.Stopping {
+				s.Faults = append(s.Faults, unableMachine{Machine: m.Name, Problem: p})
+			}
 		}
 		lacks := r.Lacks
 		if slices.Contains(s.Standby, m.Name) {

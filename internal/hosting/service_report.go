@@ -30,4 +30,11 @@ type ServiceReport struct {
 	LocalData []Problem `json:"local_data,omitempty"`
 	// Watches is false for a runner of 0.6.0, which knows nothing of such data.
 	Watches bool `json:"watches,omitempty"`
+
+	// A daemon of 0.7.0 refuses the keys below, and its leader ignores them.
+
+	// Faults names the parts that fail while the command runs, such as a container.
+	Faults []Problem `json:"faults,omitempty"`
+	// Warming means that a part has not yet shown whether it works. A trial waits for that.
+	Warming bool `json:"warming,omitempty"`
 }

@@ -22,13 +22,14 @@ const (
 	DNSAlert         = "dns"
 	RunnerAlert      = "runner"
 	StandbyAlert     = "standby"
+	FaultAlert       = "fault"
 	SpareAlert       = "spare"
 	SettingsAlert    = "settings"
 	JobAlert         = "job" // with its application, a slash and its name
 )
 
 var kinds = []string{GatewayAlert, ForwardingAlert, SitesAlert, SiteAlert, CertificateAlert, NameAlert, DNSAlert, RunnerAlert, StandbyAlert,
-	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert}
+	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert, FaultAlert}
 
 // IsAlert reports whether a finding's key is of one of those kinds.
 func IsAlert(key string) bool {

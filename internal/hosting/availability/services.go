@@ -41,6 +41,7 @@ type Service struct {
 
 	Doubted   []Lack // stand-bys whose trial has failed
 	LocalData []Lack
+	Faults    []Lack   // the parts that fail on its owner
 	Spares    []string // the stand-bys that are fit, and have shown that they can run it
 	Cramped   bool     // they may lack the memory
 	Unreached []Lack   // the machines that cannot connect to its owner
@@ -93,6 +94,9 @@ func (c *Colony) addReports(s *Service) {
 			}
 			if len(r.Doubts) > 0 && slices.Contains(s.Standby, m.ID) {
 				s.Doubted = append(s.Doubted, Lack{m, r.Doubts})
+			}
+			if len(r.Faults) > 0 && m.ID == s.Owner && s.Running { // a stop ends its parts
+				s.Faults = append(s.Faults, Lack{m, r.Faults})
 			}
 			if len(r.LocalData) > 0 {
 				s.LocalData = append(s.LocalData, Lack{m, r.LocalData})

@@ -81,7 +81,7 @@ func (c *Colony) countSpares(s *Service) {
 	if !ownerFit {
 		most--
 	}
-	if s.Flawed || len(s.LocalData) > 0 {
+	if s.Flawed || len(s.LocalData)+len(s.Faults) > 0 {
 		return
 	}
 	for s.CanLose < most && c.fits(s, s.CanLose) {

@@ -154,6 +154,8 @@ func (s *Service) part(name string) part {
 		p.why = name + " is starting"
 	case s.State == Unknown:
 		p.why = name + " has not been seen to work"
+	case len(s.Faults) > 0:
+		p.why = "a part of " + name + " fails"
 	case len(s.LocalData) > 0:
 		p.why = name + " may have data outside the colony"
 	case s.Flawed:

@@ -190,6 +190,10 @@ func playService(e registry.Entry, machine *hosting.Report) admin.ServiceStatus 
 	case does == "silent", does == "idles" && early:
 	default:
 		s.State, r.Answers = failover.Running, true
+		r.Warming = does == "warms" && early
+		if does == "limps" || does == "limps-at-first" && age < time.Minute {
+			r.Faults = []hosting.Problem{{Text: "Its worker crashes."}}
+		}
 	}
 	machine.Services = append(machine.Services, r)
 	return s

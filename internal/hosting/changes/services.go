@@ -47,6 +47,8 @@ type crew struct {
 	owner     *hosting.Machine // nil unless it follows that version, and lacks nothing
 	answers   bool
 	idle      bool
+	faults    []hosting.Problem // of the owner
+	warming   bool
 	able      int
 	pending   int // they have not reported on it
 	preparing bool
@@ -75,6 +77,7 @@ func (l *look) crew(path string, version uint64, owner string) (c crew) {
 		c.able++
 		if m.ID == owner {
 			c.owner, c.answers, c.idle = m, r.Answers, r.Idle
+			c.faults, c.warming = r.Faults, r.Warming
 		}
 	}
 	return c
@@ -104,7 +107,7 @@ func (h *hearing) service(s step) verdict {
 	switch {
 	case c.answers && board.State == failover.Running:
 		seen.noteAnswer(now, h.clocks)
-		return verdict{}
+		return h.parts(&c, outage)
 	case c.owner != nil && c.owner.Report.Stalled:
 		return verdict{health: unknown}
 	case exits != nil && exits.Kind == failover.Exits: // the board's advice is for a definition that stays
@@ -129,6 +132,21 @@ func (h *hearing) service(s step) verdict {
 	var v verdict
 	for _, n := range c.lacks {
 		v = v.and(because(broken, fmt.Sprintf("%s cannot run it: %s.", hosting.Listed(n.Machines), strings.TrimSuffix(n.Text, ".")), n.Do))
+	}
+	return v
+}
+
+// parts judges a service that answers. A part may fail for a while because it waits for another.
+func (h *hearing) parts(c *crew, outage bool) (v verdict) {
+	for _, p := range c.faults {
+		health := failing
+		if outage {
+			health = slow
+		}
+		v = v.and(because(health, p.Text, p.Do))
+	}
+	if len(c.faults) == 0 && c.warming && !h.trial.Worked {
+		return because(slow, "A part of it is still starting.", "See: honeyant app ls")
 	}
 	return v
 }

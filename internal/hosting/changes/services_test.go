@@ -58,3 +58,16 @@ func TestTheOutageOfADatabaseTakesNothingBack(t *testing.T) {
 		})
 	}
 }
+
+func TestEachPartOfAServiceCounts(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(app("limps-at-first"))
+		c.settles("limps-at-first")
+		c.ends(app("limps"), hosting.TakenBack, "worker crashes")
+		began := time.Now()
+		c.works(app("warms"))
+		if took := time.Since(began); took < 10*time.Minute {
+			t.Errorf("it works after %s, while a part still starts", took)
+		}
+	})
+}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
 )
 
@@ -37,11 +38,12 @@ var engineClients = []string{"docker", "docker-compose", "podman", "nerdctl"}
 // run is one run of the command.
 type run struct {
 	*failover.Guard
-	keeper *DataWatch
-	uid    uint32 // of the command
-	ended  chan failover.Outcome
-	over   atomic.Bool
-	moving atomic.Bool // restartForMove runs
+	keeper  *DataWatch
+	uid     uint32 // of the command
+	started time.Time
+	ended   chan failover.Outcome
+	over    atomic.Bool
+	moving  atomic.Bool // restartForMove runs
 
 	// Only watch uses these.
 	socket   int
@@ -67,6 +69,8 @@ type facts struct {
 	client  string // one of engineClients that a plain command has run
 	unseen  error  // why the layers of its containers are not known
 	unsaved error  // why an image is not in the colony
+
+	condition compose.Condition // of an application's containers
 }
 
 func (r *run) learn(edit func(*facts)) {
@@ -100,6 +104,7 @@ func (k *DataWatch) Start(version uint64, spec failover.GuardSpec, lock *failove
 	spec.Containers = k.Mind(spec.Containers)
 	spec.Pass(theirs)
 	r := &run{keeper: k, uid: l.uid(), ended: make(chan failover.Outcome, 1), socket: pair[0], written: map[string]witness{}, lastRead: time.Now()}
+	r.started = r.lastRead
 	k.run.Store(r)
 	r.Guard, err = failover.StartGuard(spec, lock, d)
 	if err != nil {
@@ -180,6 +185,9 @@ func (r *run) receive(ctx context.Context) (got bool) {
 	}
 	if answer.Failure == "" && r.keeper.isApp() {
 		go r.keeper.servePreparations(ctx, r.uid)
+	}
+	if answer.Failure == "" && r.keeper.isApp() && r.keeper.line() != nil {
+		go r.watchHealth(ctx)
 	}
 	return true
 }
@@ -266,6 +274,7 @@ func (r *run) describe(report *hosting.ServiceReport, record *hosting.DataRecord
 	}
 	k, f := r.keeper, r.known()
 	report.Preparing = !f.began || r.moving.Load()
+	describeHealth(report, k.Release.App, f.condition)
 	add := func(text, do string) {
 		report.LocalData = append(report.LocalData, hosting.Problem{Text: text, Do: do})
 	}
