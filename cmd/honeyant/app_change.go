@@ -1,6 +1,6 @@
 //go:build linux && !desk
 
-// `app restart`, `rollback` and `rm` change what runs. Invariant: none of them deletes a file.
+// `app restart`, `rollback` and `rm` change what runs. Invariant: only --purge deletes a file.
 
 package main
 
@@ -52,12 +52,16 @@ func appRestart(o *options) *cobra.Command {
 func appRollback(o *options) *cobra.Command {
 	var way rollout.Way
 	var trial time.Duration
+	var moment momentFlags
 	c := &cobra.Command{
 		Use: "rollback NAME", Short: "Return to an earlier release, and perhaps to its data", Args: cobra.ExactArgs(1),
 		Long: "Undoes the live release: its files, command and environment. The result is a new release, so a second rollback undoes the first.\n\n" +
 			"With --data, the application's files and database also return to the moment before that deploy. " +
-			"Visitors then lose what they have written since. It is kept in snapshots.",
-		Example: "  honeyant app rollback shop\n  honeyant app rollback shop --to 4\n  honeyant app rollback shop --before 5 --data",
+			"Visitors then lose what they have written since. It is kept in snapshots.\n\n" +
+			"With --data --at, code, files and database return to any moment that a snapshot or the far copy has. " +
+			"The command says how far apart files and database are, and then asks. Other applications keep their data.",
+		Example: "  honeyant app rollback shop\n  honeyant app rollback shop --to 4\n  honeyant app rollback shop --before 5 --data\n" +
+			"  honeyant app rollback shop --data --at yesterday\n  honeyant app rollback shop --data --at 5d --far",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, given := cmd.Context(), cmd.Flags().Changed
 			switch {
@@ -65,6 +69,9 @@ func appRollback(o *options) *cobra.Command {
 				return command.Usagef("give either --to or --before")
 			case given("to") && way.To < 1, given("before") && way.Before < 1:
 				return command.Usagef("releases count from 1; see: honeyant app ls %s", args[0])
+			}
+			if err := moment.apply(o, given, &way); err != nil {
+				return err
 			}
 			var how changes.Request
 			if given("trial") {
@@ -83,20 +90,26 @@ func appRollback(o *options) *cobra.Command {
 	c.Flags().IntVar(&way.To, "to", 0, "return to the release with this number")
 	c.Flags().IntVar(&way.Before, "before", 0, "undo the release with this number, also one that was taken back")
 	c.Flags().BoolVar(&way.Data, "data", false, "also return the files and the database")
+	moment.add(c)
 	trialFlag(c.Flags(), &trial, changes.ServiceTrial)
 	return c
 }
 
 func appRemove(o *options) *cobra.Command {
-	return &cobra.Command{
-		Use: "rm NAME", Short: "Stop an application, and keep its data", Args: cobra.ExactArgs(1),
-		Long:    "Removes its sites and its service. Its files, database, environment, releases and jobs stay, and the next deploy starts it again.",
-		Example: "  honeyant app rm shop",
+	var purge, yes bool
+	c := &cobra.Command{
+		Use: "rm NAME", Short: "Stop an application and keep its data, or remove it for good", Args: cobra.ExactArgs(1),
+		Long: "Removes its sites and its service. Its files, database, environment, releases and jobs stay, and the next deploy starts it again.\n\n" +
+			"With --purge, all of those go too, with its snapshots, and the name is free. The command first names them, and asks. If it is cut off, run it again.",
+		Example: "  honeyant app rm shop\n  honeyant app rm shop --purge",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			colony, err := openColony(ctx, o)
 			if err != nil {
 				return err
+			}
+			if purge {
+				return purgeApp(ctx, o, colony, args[0], yes)
 			}
 			if err := colony.AbandonRestore(ctx, args[0], databaseLink{o, colony.Mount}); err != nil {
 				return err
@@ -110,6 +123,9 @@ func appRemove(o *options) *cobra.Command {
 			})
 		},
 	}
+	c.Flags().BoolVar(&purge, "purge", false, "also delete its files, database, releases, jobs, variables and snapshots")
+	c.Flags().BoolVar(&yes, "yes", false, "with --purge: do not ask")
+	return c
 }
 
 // removeApp must not stop between the sites and the service, so its caller passes no Ctrl-C on.

@@ -65,11 +65,13 @@ func appList(o *options) *cobra.Command {
 				return command.PrintJSON(os.Stdout, map[string]any{"applications": all, "services": plain})
 			case name != "":
 				showApp(&all[0])
+				showReplaced(os.Stdout, &all[0])
 			default:
 				showApps(all, plain)
 				for _, l := range all {
 					showDenial(os.Stdout, l.Name, l.Verdict)
 					showFaults(os.Stdout, l.Name, l.Faults)
+					showReplaced(os.Stdout, &l)
 				}
 				for _, s := range plain {
 					showDenial(os.Stdout, s.Path, s.Verdict)
@@ -109,12 +111,15 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 	}
 	v.askVerdicts(ctx, call)
 	all = []listedApp{}
+	look, cancel := context.WithTimeout(ctx, lookDeadline)
+	defer cancel()
 	for _, a := range known {
 		releases, err := registry.ListJSON[hosting.ReleaseRecord](ctx, colony, hosting.ReleasePrefix(a.Name))
 		if err != nil {
 			return nil, nil, err
 		}
 		l := describeApp(a, releases, sites, v)
+		l.noteReplaced(look, v.mount, a, releases)
 		l.Jobs, err = hosting.ListJobs(ctx, colony, a.Name)
 		if err != nil {
 			return nil, nil, err

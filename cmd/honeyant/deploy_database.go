@@ -27,7 +27,6 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/snapshot"
 )
 
 const (
@@ -91,8 +90,9 @@ func (l databaseLink) await(ctx context.Context, server hosting.Service) error {
 }
 
 // copy fails if a file is missing.
-func (l databaseLink) copy(ctx context.Context, name, from, to string) error {
-	w := snapshot.Wanted{Name: name, Path: l.mount + from, To: l.mount + to, Exact: true}
+func (l databaseLink) copy(ctx context.Context, source, from, to string) error {
+	w := rollout.FromSource(l.mount, source, from)
+	w.To, w.Exact = l.mount+to, true
 	return rollout.RestoreSnapshot(ctx, changes.Patient(l.o.client().Call), w)
 }
 

@@ -39,7 +39,8 @@ func newRestore(o *options) *cobra.Command {
 			"  2026-12-17T15:00  that time\n" +
 			"  2h, 3d            that long ago\n\n" +
 			"If PATH exists, the old version is written to PATH@SNAPSHOT or to --to. With --yes it " +
-			"replaces PATH atomically, and the replaced version is kept in a snapshot. A service of the colony that runs there is stopped meanwhile.\n\n" +
+			"replaces PATH atomically, and the replaced version is kept in a snapshot. A service of the colony that runs there is stopped meanwhile. " +
+			"For an application, use `honeyant app rollback --data --at WHEN`, which keeps its code, files and database together.\n\n" +
 			"Exits with 1 if the restore is incomplete, and lists what is missing.",
 		Example: "  honeyant restore /srv/colony/photos\n  honeyant restore /srv/colony/photos@yesterday\n  honeyant restore report.odt@2h --yes\n  honeyant restore photos/2026@daily-2026-12-18 --to /srv/colony/rescued",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -59,6 +60,9 @@ func newRestore(o *options) *cobra.Command {
 				if w.To, err = filepath.Abs(to); err != nil {
 					return err
 				}
+			}
+			if yes || to == "" { // without --yes, the result suggests it
+				warnOfApps(cmd.Context(), o.client().Call, cmp.Or(w.To, w.Path), w.Name)
 			}
 			restore := func() error { return restoreSnapshot(cmd.Context(), o, w) }
 			err = restore()

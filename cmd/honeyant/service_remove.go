@@ -61,6 +61,7 @@ func removeService(ctx context.Context, call daemonCall, typed, app string) (str
 	if def.Release.App != app { // its sites would hold their requests for ever
 		return "", command.Usagef("%s belongs to an application; stop that with: honeyant app rm %s", at.local(), def.Release.App)
 	}
+	warnOfLostServer(ctx, call, at)
 	if err := colony.Put(ctx, e.Key, nil); err != nil {
 		return "", err
 	}
@@ -81,12 +82,17 @@ func removeService(ctx context.Context, call daemonCall, typed, app string) (str
 	for _, item := range local {
 		text += fmt.Sprintf(" Only the disk of %s has %s.", item.On.Name, item)
 	}
+	forgetOwner(ctx, call, at)
+	return command.Clean(text) + "\n" + again, nil
+}
+
+// forgetOwner makes a directory that its service has released an ordinary one again.
+func forgetOwner(ctx context.Context, call daemonCall, at servicePlace) {
 	var owner admin.Ownership
 	dir := admin.OwnerRequest{Path: at.path, InVolume: true}
 	if call(ctx, "owner.get", dir, &owner) == nil && owner.Node == "" && len(owner.KeptOut) == 0 {
 		_ = call(ctx, "owner.rm", dir, nil) // a released directory does no harm
 	}
-	return command.Clean(text) + "\n" + again, nil
 }
 
 // awaitStop takes a silent owner for stopped once its command must have been killed.

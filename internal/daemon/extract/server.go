@@ -166,7 +166,7 @@ func (s *Server) place(ctx context.Context, m *honeyant.Map, name string) (none 
 	}
 	names := slices.Sorted(maps.Keys(all))
 	if len(names) == 0 {
-		return none, honeyant.E("", honeyant.Invalid, "", errors.New("the colony has no bucket and no far zone; for another colony's bucket, add --from s3://BUCKET/PREFIX"))
+		return none, honeyant.E("", honeyant.Invalid, "", errors.New("the colony has no bucket and no far zone; to read another colony's bucket, use `backup extract` with --from s3://BUCKET/PREFIX"))
 	}
 	if name == "" && len(names) == 1 {
 		name = names[0]

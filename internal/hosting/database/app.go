@@ -51,6 +51,7 @@ type appEngine interface {
 	prepare(ctx context.Context) error
 	switchOver(ctx context.Context) error
 	discard(ctx context.Context) error
+	drop(ctx context.Context) error
 }
 
 var (
@@ -133,6 +134,8 @@ func Serve(ctx context.Context, dir string, r Request) (err error) {
 		return e.switchOver(ctx)
 	case Discard:
 		return e.discard(ctx)
+	case Drop:
+		return e.drop(ctx)
 	}
 	return fmt.Errorf("this machine does not know the step %q; upgrade it", r.Step)
 }

@@ -61,13 +61,24 @@ func (a *Application) Receive(ctx context.Context, next *hosting.ReleaseRecord, 
 		return err
 	}
 	next.Note = note(a.Current, next, difference(before, m))
-	if _, lost := tree.Dir.Lstat(release.StateFile); next.Note == "" && a.IsLive() && errors.Is(lost, fs.ErrNotExist) {
+	if next.Note == "" && a.IsLive() && a.lacksRelease(tree) {
 		next.Note = "all files again" // the machines install only for a new definition
 	}
 	if commit := checkout(r).Git.Commit; next.Note != "" && commit != "" {
 		next.Note += fmt.Sprintf(", on commit %.60s", commit)
 	}
 	return a.rememberPaths(ctx)
+}
+
+// lacksRelease reports whether a person has emptied the directory, or has restored an earlier one.
+func (a *Application) lacksRelease(tree *release.Tree) bool {
+	_, err := tree.Dir.Lstat(release.StateFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return true
+	}
+	installed, err := release.Installed(tree.Dir)
+	hasWorked := a.App.Worked == a.Live.Release.Number // else the machines may still be installing it
+	return err == nil && hasWorked && installed != a.Live.Release.Files
 }
 
 func textEntry(text []byte) source.Entry {

@@ -37,18 +37,19 @@ func chooseName(r *source.Request, known []hosting.App, live map[string]hosting.
 		if servesOneOf(live[a.Name], r.Sites) {
 			owner = a.Name
 		}
-		if origin != "" && a.Origin == origin {
+		isRemoved := a.Worked != 0 && live[a.Name].Release.Number == 0
+		if origin != "" && a.Origin == origin && (!isRemoved || a.Name == name) {
 			clones++
 		}
 		if a.Source != r.Source {
 			continue
 		}
 		fromHere = append(fromHere, a.Name)
-		if a.Worked == 0 || live[a.Name].Release.Number != 0 {
+		if !isRemoved {
 			notRemoved = append(notRemoved, a.Name)
 		}
 	}
-	if len(notRemoved) == 1 {
+	if len(notRemoved) > 0 {
 		fromHere = notRemoved
 	}
 	switch taken := slices.IndexFunc(known, func(a hosting.App) bool { return a.Name == name }); {

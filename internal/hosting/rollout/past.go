@@ -24,6 +24,8 @@ const (
 	// keptMoments is for how many releases the data from before them stay.
 	keptMoments = 3
 
+	databaseSuffix = ".db"
+
 	askPace = 200 * time.Millisecond
 	// turnDeadline is how long a restore waits for others. The colony makes one at a time.
 	turnDeadline = 10 * time.Minute
@@ -46,7 +48,9 @@ type snapshotRequest struct {
 func FilesSnapshot(app string, number int) string { return fmt.Sprintf("app.%s.%d", app, number) }
 
 // DatabaseSnapshot names that of its database's server.
-func DatabaseSnapshot(app string, number int) string { return FilesSnapshot(app, number) + ".db" }
+func DatabaseSnapshot(app string, number int) string {
+	return FilesSnapshot(app, number) + databaseSuffix
+}
 
 // snapshot saves the data from before a release. Static files and a first release have none.
 func (a *Application) snapshot(ctx context.Context, r *hosting.ReleaseRecord) error {
@@ -67,13 +71,13 @@ func (a *Application) saveData(ctx context.Context, number int) error {
 	return a.takeSnapshot(ctx, a.Dir(), FilesSnapshot(a.App.Name, number))
 }
 
-func (a *Application) takeSnapshot(ctx context.Context, dir, name string) error {
-	err := a.Call(ctx, "snapshot.create", snapshotRequest{Path: dir, Name: name}, nil)
+func (c *Colony) takeSnapshot(ctx context.Context, dir, name string) error {
+	err := c.Call(ctx, "snapshot.create", snapshotRequest{Path: dir, Name: name}, nil)
 	if err != nil && !errors.Is(err, honeyant.Exist) { // a number is used once, so the step is repeated
 		return err
 	}
 	return await(ctx, func() (bool, error) {
-		s, err := a.findSnapshot(ctx, name)
+		s, err := c.findSnapshot(ctx, name)
 		switch {
 		case err != nil:
 			return false, err
@@ -87,9 +91,9 @@ func (a *Application) takeSnapshot(ctx context.Context, dir, name string) error 
 }
 
 // findSnapshot returns nil if there is none of that name.
-func (a *Application) findSnapshot(ctx context.Context, name string) (*snapshot.Snapshot, error) {
+func (c *Colony) findSnapshot(ctx context.Context, name string) (*snapshot.Snapshot, error) {
 	var all []snapshot.Snapshot
-	err := changes.Patient(a.Call)(ctx, "snapshot.ls", nil, &all)
+	err := changes.Patient(c.Call)(ctx, "snapshot.ls", nil, &all)
 	i := slices.IndexFunc(all, func(s snapshot.Snapshot) bool { return s.Name == name })
 	if i < 0 {
 		return nil, err
@@ -181,13 +185,17 @@ func (a *Application) prune(ctx context.Context, live *hosting.ReleaseRecord) er
 
 func (a *Application) removeSnapshots(ctx context.Context, r *hosting.ReleaseRecord) error {
 	for _, name := range []string{FilesSnapshot(r.App, r.Number), DatabaseSnapshot(r.App, r.Number)} {
-		s, err := a.findSnapshot(ctx, name)
-		if s != nil {
-			err = a.Call(ctx, "snapshot.rm", snapshotRequest{Name: name}, nil)
-		}
-		if err != nil {
+		if err := a.removeSnapshot(ctx, name); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (c *Colony) removeSnapshot(ctx context.Context, name string) error {
+	s, err := c.findSnapshot(ctx, name)
+	if s == nil {
+		return err
+	}
+	return c.Call(ctx, "snapshot.rm", snapshotRequest{Name: name}, nil)
 }

@@ -7,6 +7,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -42,6 +43,9 @@ type restoreOrder struct {
 	Number int       `json:"number"` // of the release that comes with the data
 	Undone int       `json:"undone"` // the data are from before that one
 	From   time.Time `json:"from"`
+	// Files and Database are sources, in the place of Undone. See FromSource.
+	Files    string `json:"files,omitempty"`
+	Database string `json:"database,omitempty"`
 	// Directory is the inode of the present one. A restore exchanges it for another at once.
 	Directory uint64          `json:"directory"`
 	Pause     changes.Request `json:"pause"`
@@ -49,15 +53,20 @@ type restoreOrder struct {
 }
 
 func (a *Application) restore(ctx context.Context, next *hosting.ReleaseRecord, undone int, databases Databases) (out Outcome, _ error) {
-	if err := a.checkContainers(ctx); err != nil {
-		return out, err
-	}
 	found, err := a.findSnapshot(ctx, FilesSnapshot(a.App.Name, undone))
 	if err != nil {
 		return out, err
 	}
 	if found == nil || found.State != snapshot.Ready {
-		return out, refusal("the data from before release %d are no longer kept. Leave --data out, or see: honeyant snapshot ls", undone)
+		return out, refusal("the data from before release %d are no longer kept. Leave --data out, or choose another moment with --at; see: honeyant snapshot ls %s", undone, a.Dir())
+	}
+	return a.restoreBy(ctx, next, restoreOrder{Undone: undone, From: found.Began}, databases)
+}
+
+// restoreBy takes an order that only says where the data come from.
+func (a *Application) restoreBy(ctx context.Context, next *hosting.ReleaseRecord, order restoreOrder, databases Databases) (out Outcome, _ error) {
+	if err := a.checkContainers(ctx); err != nil {
+		return out, err
 	}
 	if err := a.number(ctx, next); err != nil {
 		return out, err
@@ -65,7 +74,7 @@ func (a *Application) restore(ctx context.Context, next *hosting.ReleaseRecord, 
 	if err := a.store(ctx, next); err != nil {
 		return out, err
 	}
-	order := restoreOrder{App: next.App, Number: next.Number, Undone: undone, From: found.Began, Directory: inodeOf(a.Dir())}
+	order.App, order.Number, order.Directory = next.App, next.Number, inodeOf(a.Dir())
 	order.Start = a.definitions(next.Named(), &next.Spec, a.App.UID)
 	order.Pause.Hold = siteNames(a.Live)
 	if a.Live.Service != nil {
@@ -73,7 +82,7 @@ func (a *Application) restore(ctx context.Context, next *hosting.ReleaseRecord, 
 	}
 	p := changes.NewProcedure(RestoreKind, hosting.AppDir(next.App), order)
 	databaseFirst := a.App.Database != nil && !p.CanBeStored(a.Level)
-	err = a.Changes.Perform(ctx, a.Level, p, restoreScript(databases, databaseFirst), a.Say)
+	err := a.Changes.Perform(ctx, a.Level, p, restoreScript(databases, databaseFirst), a.Say)
 	if !p.IsStored() { // the steps have outlasted Ctrl-C, and so must what belongs to them
 		ctx = context.WithoutCancel(ctx)
 	}
@@ -138,7 +147,7 @@ func restoreScript(databases Databases, databaseFirst bool) changes.Script {
 		if databaseFirst {
 			first, second = second, first
 		}
-		first.Say = "Restoring its data of " + r.order.From.Local().Format("2006-01-02 15:04:05 MST") + "..."
+		first.Say = "Restoring its data of " + clock(r.order.From) + "..."
 		return []changes.Step{
 			{Say: "Preparing the restore...", Do: r.withDatabase(r.prepare), Undo: r.withDatabase(r.discard)},
 			{
@@ -168,7 +177,7 @@ func (r *restoration) withDatabase(work func(context.Context, *hosting.AppDataba
 }
 
 func (r *restoration) prepare(ctx context.Context, db *hosting.AppDatabase) (err error) {
-	r.prepared, err = r.databases.Prepare(ctx, db, DatabaseSnapshot(r.order.App, r.order.Undone))
+	r.prepared, err = r.databases.Prepare(ctx, db, cmp.Or(r.order.Database, DatabaseSnapshot(r.order.App, r.order.Undone)))
 	return err
 }
 
@@ -226,7 +235,12 @@ func (r *restoration) save(ctx context.Context) (err error) {
 }
 
 func (r *restoration) restoreFiles(ctx context.Context) error {
-	return RestoreSnapshot(ctx, r.Call, snapshot.Wanted{Path: r.Dir(), Name: FilesSnapshot(r.order.App, r.order.Undone), Replace: true})
+	w := FromSource(r.Mount, cmp.Or(r.order.Files, FilesSnapshot(r.order.App, r.order.Undone)), hosting.AppDir(r.order.App))
+	w.Replace = true
+	if w.Path != r.Dir() {
+		w.To = r.Dir()
+	}
+	return RestoreSnapshot(ctx, r.Call, w)
 }
 
 func (r *restoration) putFilesBack(ctx context.Context) error {

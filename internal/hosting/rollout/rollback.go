@@ -15,11 +15,15 @@ import (
 	"github.com/honeyant/honeyant/snapshot"
 )
 
-// Way is where a rollback leads. Without To or Before, it undoes the live release.
+// Way is where a rollback leads. Without To, Before or At, it undoes the live release.
 type Way struct {
 	To     int // a release
 	Before int // the one that this release has replaced
 	Data   bool
+
+	At      *When                     // needs Data and Confirm
+	Far     Extractor                 // if At means a recovery point
+	Confirm func(plan []string) error // asks a person
 
 	Databases Databases // for Data
 }
@@ -55,6 +59,9 @@ func (w *Way) find(releases []hosting.ReleaseRecord, live *hosting.ReleaseRecord
 	return target, undone, nil
 }
 
+// wayBack is an application during a rollback.
+type wayBack struct{ *Application }
+
 // Rollback leaves the sites as they are: their names and logins are no part of the code.
 func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) (Outcome, error) {
 	if err := a.needLive(); err != nil {
@@ -64,29 +71,26 @@ func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) 
 	if err != nil {
 		return Outcome{}, err
 	}
+	back := wayBack{a}
+	if w.At != nil {
+		return back.rollBackTo(ctx, w, releases)
+	}
 	target, undone, err := w.find(releases, a.Current)
 	if err != nil {
 		return Outcome{}, err
 	}
-	next := &hosting.ReleaseRecord{Note: fmt.Sprint("back to ", target.Number), Files: target.Files, Spec: a.present(), Env: target.Env}
-	next.Spec.Public, next.Spec.Command = target.Spec.Public, target.Spec.Command
-	if next.Spec.Kind == hosting.ComposeApp { // its variables belong to the way in which they are passed on
-		next.Spec.DotEnv, next.Spec.OwnVariables = target.Spec.DotEnv, target.Spec.OwnVariables
-	}
-	a.keepHidden(&next.Spec, target)
-	if target.Spec.Port != 0 {
-		next.Spec.Port, next.Spec.AskedPort = target.Spec.Port, target.Spec.AskedPort
-	}
-	if err := a.checkDefinitions(ctx, &next.Spec); err != nil {
+	next, err := back.returnTo(ctx, target)
+	if err != nil {
 		return Outcome{}, err
 	}
-	if !w.Data || next.Spec.Kind == hosting.StaticApp {
-		a.warnOfKept(next.Files)
+	wasRestore := slices.ContainsFunc(releases, func(r hosting.ReleaseRecord) bool { return r.Number == undone && r.Restored })
+	if !w.Data || next.Spec.Kind == hosting.StaticApp && !wasRestore { // only a restore saves static files
+		back.warnOfKept(next.Files)
 		return a.Try(ctx, next, how)
 	}
 	next.Note += fmt.Sprint(", with the data from before ", undone)
 	next.Restored = true
-	cutOff, err := a.findCutOff(ctx, releases)
+	cutOff, err := back.findCutOff(ctx, releases)
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -97,8 +101,22 @@ func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) 
 	return out, err
 }
 
+// returnTo returns the next release, which is like an earlier one.
+func (a wayBack) returnTo(ctx context.Context, target *hosting.ReleaseRecord) (*hosting.ReleaseRecord, error) {
+	next := &hosting.ReleaseRecord{Note: fmt.Sprint("back to ", target.Number), Files: target.Files, Spec: a.present(), Env: target.Env}
+	next.Spec.Public, next.Spec.Command = target.Spec.Public, target.Spec.Command
+	if next.Spec.Kind == hosting.ComposeApp { // its variables belong to the way in which they are passed on
+		next.Spec.DotEnv, next.Spec.OwnVariables = target.Spec.DotEnv, target.Spec.OwnVariables
+	}
+	a.keepHidden(&next.Spec, target)
+	if target.Spec.Port != 0 {
+		next.Spec.Port, next.Spec.AskedPort = target.Spec.Port, target.Spec.AskedPort
+	}
+	return next, a.checkDefinitions(ctx, &next.Spec)
+}
+
 // findCutOff returns the first rollback that has saved the live release's data and not ended, or 0.
-func (a *Application) findCutOff(ctx context.Context, releases []hosting.ReleaseRecord) (int, error) {
+func (a wayBack) findCutOff(ctx context.Context, releases []hosting.ReleaseRecord) (int, error) {
 	for _, r := range releases {
 		if !r.Restored || r.Previous != a.Current.Number {
 			continue
@@ -114,7 +132,7 @@ func (a *Application) findCutOff(ctx context.Context, releases []hosting.Release
 	return 0, nil
 }
 
-func (a *Application) warnOfKept(sum string) {
+func (a wayBack) warnOfKept(sum string) {
 	tree, err := a.tree()
 	if err != nil { // the trial tells of that
 		return

@@ -1,0 +1,95 @@
+//go:build linux && !desk
+
+// `app rollback --data --at` takes a time or a snapshot, and may read the far copy.
+// Invariant: without --at, the command asks no question, as in 0.7.0.
+
+package main
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/daemon/extract"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/transfer"
+)
+
+type momentFlags struct {
+	at, place string
+	far, yes  bool
+}
+
+func (f *momentFlags) add(c *cobra.Command) {
+	c.Flags().StringVar(&f.at, "at", "", "with --data: return to a snapshot, or to the last one up to a time: "+timeForms)
+	c.Flags().BoolVar(&f.far, "far", false, "with --at TIME: take a recovery point of the far copy")
+	c.Flags().StringVar(&f.place, "place", "", "with --far: the colony's bucket or far zone, if it has several")
+	c.Flags().BoolVar(&f.yes, "yes", false, "with --at: do not ask")
+}
+
+// apply completes the way of a rollback.
+func (f *momentFlags) apply(o *options, given func(flag string) bool, way *rollout.Way) error {
+	switch {
+	case given("place") && !f.far:
+		return command.Usagef("--place names a far copy; add --far")
+	case !given("at") && !f.far:
+		return nil
+	case f.at == "":
+		return command.Usagef("give --at a snapshot, or a time such as %s", timeForms)
+	case given("to") || given("before"):
+		return command.Usagef("--at takes the release that was live then; leave --to and --before out")
+	case !way.Data:
+		return command.Usagef("--at also returns the files and the database; add --data")
+	}
+	before, err := parseTime(f.at, time.Now(), dayEnds)
+	if err != nil {
+		return err
+	}
+	if f.far && before.IsZero() {
+		return command.Usagef("--far needs a time such as %s; see: honeyant backup keep", timeForms)
+	}
+	way.At = &rollout.When{Name: f.at, Before: before}
+	way.Confirm = func(plan []string) error { return confirmLines(plan, f.yes) }
+	if f.far {
+		way.Far = func(ctx context.Context, dir string, at time.Time, to string) (time.Time, error) {
+			e := &extraction{o: o, place: f.place, to: to, waiting: outageNotice()}
+			e.from.at.time = at
+			return e.fetch(ctx, dir)
+		}
+	}
+	return nil
+}
+
+// confirmLines takes lines that have people's names for things.
+func confirmLines(plan []string, yes bool) error {
+	var clean []string
+	for _, line := range plan {
+		clean = append(clean, command.Clean(line))
+	}
+	return confirm(strings.Join(clean, "\n"), yes)
+}
+
+// fetch is run for another command: it leaves standard output alone.
+func (e *extraction) fetch(ctx context.Context, dir string) (made time.Time, _ error) {
+	c, err := transfer.New(transfer.Options{Sources: []string{dir}, Target: e.to, Jobs: extractJobs})
+	if err != nil {
+		return made, err
+	}
+	var copied error
+	err = extract.Outlast(ctx, e.waiting, func() error {
+		return e.withTree(ctx, dir, func(tree *extract.Tree, point time.Time) {
+			defer showCopying(c, os.Stderr)()
+			made = point
+			_, copied = c.Unpack(ctx, tree, showLeftOut)
+		})
+	})
+	if errors.Is(copied, transfer.ErrLeftOut) {
+		return made, errors.New("the far copy lacks those files, so nothing was changed. Choose another time")
+	}
+	return made, errors.Join(copied, err)
+}

@@ -1,0 +1,132 @@
+// A person must hear what goes, before an application is removed for good.
+//
+// Invariant: nothing counts as the application's that another site, service or application needs.
+
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/snapshot"
+)
+
+// Belongings is what Purge removes.
+type Belongings struct {
+	App       hosting.App
+	Live      hosting.LiveApp
+	Releases  []hosting.ReleaseRecord
+	Jobs      []hosting.Job
+	Data      *hosting.DataRecord
+	Snapshots []string
+	Schedules []string // their directories
+}
+
+// Belongings needs no lock, and changes nothing. Errors: NotExist.
+func (c *Colony) Belongings(ctx context.Context, name string) (_ *Belongings, err error) {
+	b, colony := &Belongings{}, c.registry()
+	b.App, err = hosting.LoadApp(ctx, colony, name)
+	if err != nil {
+		return nil, err
+	}
+	var unread [5]error
+	b.Releases, unread[0] = registry.ListJSON[hosting.ReleaseRecord](ctx, colony, hosting.ReleasePrefix(name))
+	b.Jobs, unread[1] = registry.ListJSON[hosting.Job](ctx, colony, registry.Jobs+name+"/")
+	b.Data, unread[2] = hosting.LoadData(ctx, colony, hosting.AppDir(name))
+	unread[3] = b.findPast(ctx, changes.Patient(c.Call))
+	unread[4] = b.findDefinitions(ctx, c)
+	return b, errors.Join(unread[:]...)
+}
+
+func (b *Belongings) has(path string) bool {
+	return changes.Within(path, hosting.AppDir(b.App.Name)) || changes.Within(path, hosting.StoreDir(b.App.Name))
+}
+
+func (b *Belongings) findPast(ctx context.Context, call changes.Call) error {
+	var snapshots []snapshot.Snapshot
+	var schedules []snapshot.Schedule
+	if err := errors.Join(call(ctx, "snapshot.ls", nil, &snapshots), call(ctx, "snapshot.schedules", nil, &schedules)); err != nil {
+		return err
+	}
+	ours := regexp.MustCompile(`^app\.` + regexp.QuoteMeta(b.App.Name) + `\.(\d+(\.db)?|far)$`)
+	for _, s := range snapshots {
+		if b.has(s.Path) || ours.MatchString(s.Name) {
+			b.Snapshots = append(b.Snapshots, s.Name)
+		}
+	}
+	for _, s := range schedules {
+		if b.has(s.Path) {
+			hosting.IncludeWord(&b.Schedules, s.Path)
+		}
+	}
+	return nil
+}
+
+// findDefinitions refuses a directory in which a person has added a site or service by hand.
+func (b *Belongings) findDefinitions(ctx context.Context, c *Colony) error {
+	sites, unread := registry.ListJSON[hosting.Site](ctx, c.registry(), registry.Sites)
+	services, err := registry.ListJSON[hosting.Service](ctx, c.registry(), registry.Services)
+	if err := errors.Join(unread, err); err != nil {
+		return err
+	}
+	name := b.App.Name
+	b.Live = hosting.GroupByApp(sites, services)[name]
+	for _, s := range sites {
+		if s.Release.App != name && slices.ContainsFunc(s.Claims(), func(claim hosting.Claim) bool { return b.has(claim.Dir) }) {
+			return refusal("the site %s serves files of %s. First remove it: honeyant site rm %s", s.Name, name, hosting.ShellWord(s.Name))
+		}
+	}
+	for _, s := range services {
+		if s.Release.App != name && b.has(s.Path) {
+			return refusal("another service has its data among the files of %s. First remove it: honeyant service rm %s", name, hosting.ShellWord(c.Mount+s.Path))
+		}
+	}
+	return nil
+}
+
+// Lines names what goes, and what stays.
+func (b *Belongings) Lines(mount string) []string {
+	lines := []string{"This removes " + b.App.Name + " for good:"}
+	add := func(what string, names ...string) {
+		if len(names) > 0 {
+			lines = append(lines, fmt.Sprintf("  %-10s %s", what, strings.Join(names, ", ")))
+		}
+	}
+	var numbers, jobs []string
+	variables := map[string]string{}
+	for _, r := range b.Releases {
+		numbers = append(numbers, fmt.Sprint(r.Number))
+		maps.Copy(variables, r.Env)
+	}
+	for _, j := range b.Jobs {
+		jobs = append(jobs, j.Name)
+	}
+	add("sites", siteNames(b.Live)...)
+	add("files", mount+hosting.AppDir(b.App.Name))
+	add("releases", numbers...)
+	add("images", slices.Sorted(maps.Keys(b.Data.Images))...)
+	if db := b.App.Database; db != nil {
+		add("database", db.Name+" and its user, in "+mount+db.Server)
+	}
+	add("jobs", jobs...)
+	add("variables", slices.Sorted(maps.Keys(variables))...)
+	add("snapshots", b.Snapshots...)
+	for _, dir := range b.Schedules {
+		add("schedule", "for snapshots of "+mount+dir)
+	}
+	if len(b.Data.Images) > 0 {
+		lines = append(lines, "Docker keeps its own copies of the images on each machine, also as honeyant.invalid/"+b.App.Name+"/*. Remove those with docker rmi.")
+	}
+	for _, item := range b.Data.Local {
+		lines = append(lines, fmt.Sprintf("The disk of %s keeps %s.", item.On.Name, item))
+	}
+	return append(lines, "The trash, far copies and snapshots of larger directories keep their copies until those expire.")
+}

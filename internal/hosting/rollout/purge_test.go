@@ -1,0 +1,98 @@
+package rollout
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/snapshot"
+)
+
+func (d *databases) Drop(context.Context, *hosting.AppDatabase) error {
+	d.events = append(d.events, "drop")
+	return nil
+}
+
+// purge is a command that dies after so many calls.
+func (r *rig) purge(life int) error {
+	colony := r.Colony
+	colony.Call = func(ctx context.Context, method string, params, result any) error {
+		life--
+		switch {
+		case life < 0:
+			return errors.New("killed")
+		case method == "snapshot.schedules":
+			return nil
+		}
+		return r.answer(ctx, method, params, result)
+	}
+	a, err := colony.Open(r.Context(), "shop")
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+	return a.Purge(r.Context(), &databases{rig: r})
+}
+
+func TestAPurgeCanBeRepeatedWhereverItIsCutOff(t *testing.T) {
+	const whole = 1000
+	for life, ended := 1, false; !ended; life++ {
+		play(t, func(r *rig) {
+			r.deployTwice(php)
+			r.ok(hosting.AddJob(r.Context(), r.registry(), hosting.Job{ID: hosting.JobID{App: "shop", Name: "tick"}, Schedule: "@daily", Command: []string{"true"}}))
+			r.snapshots = append(r.snapshots, snapshot.Snapshot{Name: "mine", Path: "/apps/shop/uploads"},
+				snapshot.Snapshot{Name: "night", Path: "/"}, snapshot.Snapshot{Name: "app.shop-2.2", Path: "/apps/shop-2"})
+			r.ok(r.store.Put(r.Context(), r.live().Sites[0].Key(), nil))
+			ended = r.purge(life) == nil
+			if !ended {
+				r.ok(r.purge(whole))
+			}
+			for _, prefix := range []string{"apps/", "releases/", "jobs/", "locks/", "data/"} {
+				if left, err := r.store.List(r.Context(), prefix); len(left) > 0 || err != nil {
+					t.Errorf("after %d calls, %s has %d keys: %v", life, prefix, len(left), err)
+				}
+			}
+			files, _ := filepath.Glob(r.Mount + "/apps/*shop*")
+			stored, _ := filepath.Glob(r.Mount + "/apps/.releases/*")
+			if len(files)+len(stored) > 0 || len(r.snapshots) != 2 || r.snapshots[0].Name != "night" || len(r.events) == 0 {
+				t.Errorf("after %d calls: %q, %q, %v, %q", life, files, stored, r.snapshots, r.events)
+			}
+			r.deploy("index.php=new", php)
+			r.runs(1, "index.php=new")
+		})
+		ended = ended || os.Geteuid() != 0
+	}
+}
+
+func TestAPurgeSparesWhatAnotherSiteServes(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deploy("index.php=1", php)
+		r.ok(r.store.Put(r.Context(), r.live().Sites[0].Key(), nil))
+		site := hosting.Site{Name: "pictures.example.org", Root: "/apps/shop/uploads"}
+		text, _ := json.Marshal(site)
+		r.ok(r.store.Put(r.Context(), site.Key(), text))
+		if err := r.purge(1000); !strings.Contains(fmt.Sprint(err), "site rm pictures.example.org") {
+			t.Error(err)
+		}
+		r.runs(0, "index.php=1")
+	})
+}
+
+func TestARemovedCopyDemandsNoName(t *testing.T) {
+	const origin = "git@example.org:shop"
+	known := []hosting.App{{Name: "shop", Source: "/ci/shop", Origin: origin, Worked: 4}, {Name: "trial", Source: "/ci/shop", Origin: origin, Worked: 1}}
+	live := map[string]hosting.LiveApp{"shop": {Release: hosting.Release{Number: 4}}}
+	for _, dir := range []string{"/ci/shop", "/home/anna/shop"} {
+		r := &source.Request{Source: dir, Checkout: &source.Checkout{Git: source.Git{Origin: origin}}}
+		if name, err := chooseName(r, known, live); name != "shop" {
+			t.Errorf("%s: %q, %v", dir, name, err)
+		}
+	}
+}
