@@ -29,8 +29,9 @@ const (
 
 type deployFlags struct {
 	source.Request
-	trial  time.Duration
-	dotEnv bool
+	trial    time.Duration
+	dotEnv   bool
+	openPort bool
 }
 
 func newDeploy(o *options) *cobra.Command {
@@ -42,7 +43,7 @@ func newDeploy(o *options) *cobra.Command {
 			"Requests wait while a release goes live. One that exits or answers with errors is taken back, also if this command has ended. " +
 			"What the application has written stays, and so do its databases and the paths of --data. See: honeyant help deploy",
 		Example: "  honeyant deploy ./shop --site shop.example.org\n" +
-			"  honeyant deploy ./api --site api.example.org --port 8080 --db postgres -- ./api\n" +
+			"  honeyant deploy ./api --site api.example.org --db postgres -- ./api\n" +
 			"  honeyant deploy ./blog --site example.org --php --db mariadb\n" +
 			"  honeyant deploy ./dist --site www.example.org --spa\n  honeyant deploy ./blog --data uploads --exclude tests/ --dry-run\n  honeyant deploy ./shop",
 		DisableFlagsInUseLine: true,
@@ -62,7 +63,8 @@ func newDeploy(o *options) *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&d.Name, "name", "", "the application's name (default: that of DIR)")
 	f.StringSliceVar(&d.Sites, "site", nil, "host name at which visitors reach it; may be repeated")
-	f.IntVar(&d.Port, "port", 0, "port on which it listens (default: the one in compose.yaml)")
+	f.IntVar(&d.Port, "port", 0, "port on which it listens, if it ignores PORT (default: a free one, or the one in compose.yaml)")
+	f.BoolVar(&d.openPort, "open-port", false, "let other machines connect to that port, past the site's login and HTTPS")
 	f.BoolVar(&d.PHP, "php", false, "run it with each machine's PHP-FPM")
 	f.StringVar(&d.Public, "public", "", "the part of DIR that is served, for static files and --php")
 	f.StringVar(&d.Database, "db", "", "give it its own database: postgres or mariadb")
@@ -107,6 +109,9 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	d.Command = args[1:]
 	if given("public") {
 		d.Public = path.Clean(d.Public)
+	}
+	if given("open-port") {
+		d.OpenPort = &d.openPort
 	}
 	if given("dotenv") {
 		d.KeepDotEnv = &d.dotEnv

@@ -78,10 +78,13 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 		Clear:  func(ctx context.Context, s *hosting.Service) { o.clearRemains(ctx, data, s) }}
 	defer host.Close()
 	var work standby.Work
+	var wall standby.PortWall
+	defer wall.Close()
 	var latest atomic.Pointer[hosting.ServiceReport] // a report precedes the runner
 	s := standby.Standby{Registry: registry.Client{Call: daemon.Call}, Path: at.path, Machine: host, Describe: host.Describe, Say: say,
 		Report: func(ctx context.Context, r hosting.ServiceReport) error {
 			work.Describe(&r, data.Runs())
+			wall.Describe(&r)
 			latest.Store(&r)
 			err := daemon.Call(ctx, "hosting.service", r, nil)
 			if errors.Is(err, honeyant.Invalid) { // the daemon is still that of 0.6.0
@@ -97,6 +100,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 			}
 		})
 		defer cancel()
+		wall.Raise(def, say)
 		go work.Watch(able, at.local(), def)
 		return o.runStored(able, data, def, func() hosting.ServiceReport { return *latest.Load() })
 	})

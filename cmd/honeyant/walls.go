@@ -75,6 +75,9 @@ func (o *options) showWalls(mount string, all []changes.Wall) error {
 		if len(w.Services) > 0 {
 			names = append(names, "a service")
 		}
+		if port := w.OpenedPort(); port != 0 {
+			state = fmt.Sprint("closed, but for the port ", port)
+		}
 		if len(w.Gaps) > 0 {
 			state = "open"
 		}

@@ -22,13 +22,14 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/hosting/standby"
 )
 
 func wallsClose(o *options) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
-		Use: "close [DIR...]", Short: "Close their directories, and give each PHP site its own user", Args: cobra.ArbitraryArgs,
+		Use: "close [DIR...]", Short: "Close their directories and ports, and give each PHP site its own user", Args: cobra.ArbitraryArgs,
 		Long: "Closes what honeyant walls ls names, or only the given directories. It shows its steps, and asks first. " +
 			"A PHP site may fail for some seconds; if it does not come back, its change is undone. A service may be restarted.\n\n" +
 			"Exits with 1 if something stays open.",
@@ -54,7 +55,7 @@ func (o *options) closeWalls(ctx context.Context, dirs []string, yes bool) error
 		}
 	}
 	for _, w := range chosen {
-		err := b.closeWall(ctx, &w, all)
+		err := o.closeWall(ctx, b, &w, all)
 		if err != nil {
 			printWarning(fmt.Sprintf("%s stays open: %v", b.mount()+w.Path, err))
 		}
@@ -104,6 +105,8 @@ func (b siteBook) closingPlan(chosen []changes.Wall) string {
 				lines = append(lines, dir+" gets mode 0700, for the service's user alone. The service may be restarted.")
 			case gap.Step == changes.CloseTop:
 				lines = append(lines, dir+" gets mode 0700, for root alone. Local users, services, SMB and NFS lose it.")
+			case gap.Step == changes.ClosePort:
+				lines = append(lines, fmt.Sprintf("The application %s restarts with a closed port. Other machines then reach it only by its site or its service address.", path.Base(w.Path)))
 			case gap.Step == changes.HideSnapshots:
 				last = []string{"Only root and the drive will reach .snapshots, until: honeyant walls open-snapshots"}
 			}
@@ -112,7 +115,7 @@ func (b siteBook) closingPlan(chosen []changes.Wall) string {
 	return strings.Join(append(lines, last...), "\n")
 }
 
-func (b siteBook) closeWall(ctx context.Context, w *changes.Wall, all []changes.Wall) (err error) {
+func (o *options) closeWall(ctx context.Context, b siteBook, w *changes.Wall, all []changes.Wall) (err error) {
 	for _, gap := range w.Gaps {
 		switch gap.Step {
 		case changes.GiveUser:
@@ -122,6 +125,8 @@ func (b siteBook) closeWall(ctx context.Context, w *changes.Wall, all []changes.
 			if errors.Is(err, syscall.EROFS) && len(w.Services) > 0 { // another machine owns it
 				err = b.closeStopped(ctx, w)
 			}
+		case changes.ClosePort:
+			err = withApp(ctx, o, path.Base(w.Path), func(a *rollout.Application) error { return a.ClosePort(ctx) })
 		case changes.HideSnapshots:
 			err = b.call(ctx, "snapshot.close", nil, nil)
 		}

@@ -38,6 +38,8 @@ type AppSpec struct {
 	Internal bool     `json:"internal,omitempty"`
 	// AskedPort is --port of a Compose project. Port follows from it and the project's files.
 	AskedPort int `json:"asked_port,omitempty"`
+	// PortAccess is that of its service.
+	PortAccess PortAccess `json:"port_access,omitempty"`
 	// Private is "hide" or "publish". An application from before level 8 has neither.
 	Private string `json:"private,omitempty"`
 	// DotEnv makes the .env a file of each release.

@@ -34,6 +34,8 @@ type Service struct {
 	Port    int      `json:"port,omitempty"` // on which it listens at 127.0.0.1; 0: none
 	Command []string `json:"command"`        // empty for a recipe
 
+	PortAccess PortAccess `json:"port_access,omitempty"` // only of an application
+
 	Recipe   string `json:"recipe,omitempty"`
 	Verifier string `json:"verifier,omitempty"` // the hash of the recipe's password
 
@@ -53,6 +55,16 @@ type Service struct {
 
 	Release Release `json:"release,omitzero"`
 }
+
+// PortAccess says who may use an application's port. One from before level 8 has none: its port is
+// open, and nobody has chosen that.
+type PortAccess string
+
+// The choices.
+const (
+	PortClosed PortAccess = "closed" // to other machines, and to another server in its place
+	PortOpened PortAccess = "open"
+)
 
 // ServiceKey is where the registry has the definition for a directory.
 func ServiceKey(path string) string { return registry.Services + strings.TrimPrefix(path, "/") }

@@ -28,6 +28,8 @@ type ServiceReport struct {
 	Doubts []Problem `json:"doubts,omitempty"`
 	// LocalData names what it keeps on this machine's own disk, and would lose in a move.
 	LocalData []Problem `json:"local_data,omitempty"`
+	// Unwalled says why the machine cannot close the port, although the definition asks for that.
+	Unwalled string `json:"unwalled,omitempty"`
 	// Watches is false for a runner of 0.6.0, which knows nothing of such data.
 	Watches bool `json:"watches,omitempty"`
 

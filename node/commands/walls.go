@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/daemon/registrar"
@@ -21,11 +22,12 @@ import (
 type leaderWalls struct {
 	registry  registry.Client
 	store     *registrar.Store
+	reports   *hostingReport
 	snapshots leaderSnapshots
 }
 
 func newLeaderWalls(n *Node, f *families) *leaderWalls {
-	return &leaderWalls{registry: f.changes.keeper.Journal, store: f.registry, snapshots: leaderSnapshots{leading: n.Leading}}
+	return &leaderWalls{registry: f.changes.keeper.Journal, store: f.registry, reports: f.hosting, snapshots: leaderSnapshots{leading: n.Leading}}
 }
 
 func (lw *leaderWalls) list(ctx context.Context, q changes.WallQuery) ([]changes.Wall, error) {
@@ -36,6 +38,13 @@ func (lw *leaderWalls) list(ctx context.Context, q changes.WallQuery) ([]changes
 	}
 	c := changes.WallSurvey{State: lw.store.View(), Root: uint32(os.Geteuid()), Sites: sites, Services: services}
 	c.OldFormat = lw.store.Level() < feature.OwnUsers
+	c.OpenPorts = lw.store.Level() < feature.ClosedPorts
+	if slices.ContainsFunc(services, func(s hosting.Service) bool { return s.PortAccess == hosting.PortClosed }) {
+		c.Machines, err = lw.reports.machines(ctx, admin.None{})
+	}
+	if err != nil {
+		return nil, err
+	}
 	if len(sites)+len(services) > 0 {
 		all, err := lw.snapshots.listSnapshots(ctx, admin.None{})
 		if err != nil {

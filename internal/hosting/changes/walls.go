@@ -46,8 +46,11 @@ type WalledService struct {
 	Path string `json:"path"`
 	UID  uint32 `json:"uid"`
 	Own  bool   `json:"own_user,omitempty"`
+	// OpenedPort is one that a person has opened.
+	OpenedPort int `json:"opened_port,omitempty"`
 
 	recipe, containers bool
+	def                hosting.Service
 }
 
 // Gap is one way in which a wall is open.
@@ -65,6 +68,7 @@ const (
 	GiveUser      GapStep = "own-user"
 	CloseTop      GapStep = "mode"
 	HideSnapshots GapStep = "snapshots"
+	ClosePort     GapStep = "port"
 	ByHand        GapStep = "by-hand"
 )
 

@@ -31,8 +31,10 @@ type WallSurvey struct {
 	Root      uint32 // the daemon's user
 	Sites     []hosting.Site
 	Services  []hosting.Service
-	Snapshots []string // the oldest first
-	OldFormat bool     // has no own users yet
+	Machines  []hosting.Machine // only needed if a service has a closed port
+	Snapshots []string          // the oldest first
+	OldFormat bool              // has no own users yet
+	OpenPorts bool              // the format cannot close any yet
 }
 
 type survey struct {
@@ -104,7 +106,7 @@ func (s *survey) gather() {
 	}
 	for _, def := range s.Services {
 		containers := len(def.Command) > 0 && compose.Of(def.Path, def.Command).Docker
-		in(def.Path).Services = []WalledService{{Path: def.Path, UID: def.UID, Own: def.HasOwnUser(), recipe: def.Recipe != "", containers: containers}}
+		in(def.Path).Services = []WalledService{{Path: def.Path, UID: def.UID, Own: def.HasOwnUser(), recipe: def.Recipe != "", containers: containers, def: def}}
 	}
 	delete(byDir, "")
 	for _, dir := range slices.Sorted(maps.Keys(byDir)) {
@@ -156,6 +158,9 @@ func (s *survey) judge(w *Wall) {
 	s.judgeUsers(w)
 	if whom == "" || w.Gaps[0].Step != ByHand {
 		s.judgeSnapshots(w, owner)
+	}
+	for i := range w.Services {
+		s.judgePort(w, &w.Services[i])
 	}
 }
 

@@ -75,6 +75,7 @@ func site(named hosting.Release, spec *hosting.AppSpec, uid uint32) hosting.Site
 func service(named hosting.Release, spec *hosting.AppSpec, uid uint32) hosting.Service {
 	s := hosting.Service{
 		Path: hosting.AppDir(named.App), Port: spec.Port, Command: spec.Command, Release: named,
+		PortAccess: spec.PortAccess,
 		StopSignal: "TERM", StopTimeout: failover.DefaultStopTimeout, Timeout: failover.DefaultTimeout,
 	}
 	if spec.Kind == hosting.ComposeApp {

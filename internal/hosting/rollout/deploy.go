@@ -74,6 +74,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := a.choosePrivate(&spec, r); err != nil {
 		return nil, err
 	}
+	if err := a.choosePort(ctx, &spec, r); err != nil {
+		return nil, err
+	}
 	if err := a.chooseDotEnv(&spec, r); err != nil {
 		return nil, err
 	}

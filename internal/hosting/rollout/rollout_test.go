@@ -98,7 +98,7 @@ func TestARefusalLeavesNothingBehind(t *testing.T) {
 		r.refuses("index.php=1 index.html=1", site, "add --php")
 		r.refuses("index.html=1", again, "name the site")
 		r.refuses("index.html=1", source.Request{Sites: php.Sites, Public: "../other"}, "no such directory")
-		r.refuses("api=1", source.Request{Sites: php.Sites, Command: []string{"./api"}}, "--port")
+		r.refuses("api=1", source.Request{Sites: php.Sites, Command: []string{"./api"}}, "chmod +x")
 		r.refuses("api=1", source.Request{Command: []string{"./api"}}, "chmod +x")
 		r.refuses("api=1", source.Request{Command: []string{"./other"}}, "has no ./other")
 		r.refuses("api=1", source.Request{Command: []string{"node api"}}, "no program")

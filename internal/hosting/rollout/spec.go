@@ -95,8 +95,6 @@ func checkSpec(s *hosting.AppSpec, r *source.Request) error {
 		return refusal("--public is for static files and --php")
 	case s.Kind == hosting.ComposeApp && len(r.Compose) == 0:
 		return refusal("%s has no compose.yaml", r.Source)
-	case s.Kind == hosting.CommandApp && s.Port == 0 && len(s.Sites) > 0:
-		return refusal("name the port on which the command listens, such as --port 8080. It gets that in PORT")
 	case s.Kind == hosting.CommandApp:
 		return checkProgram(s.Command[0], r)
 	}

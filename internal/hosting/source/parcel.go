@@ -51,6 +51,9 @@ type Request struct {
 	Command  []string `json:"command,omitempty"`
 	Database string   `json:"database,omitempty"`
 
+	// OpenPort says whether other machines may reach the port.
+	OpenPort *bool `json:"open_port,omitempty"`
+
 	// Compose has the files of such a project by their names, which are needed before all others.
 	Compose map[string][]byte `json:"compose,omitempty"`
 

@@ -133,5 +133,7 @@ const (
 
 	AppData = 8 // a release tells its data from its code, and may bring its .env file
 
+	ClosedPorts = 8 // an application's port may be closed to strangers and neighbours
+
 	Procedures = 8 // a change may drop sites, and the colony finishes restores and changes of user
 )
