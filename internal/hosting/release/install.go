@@ -39,6 +39,9 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 	if err := t.Dir.RemoveAll(stagingDir); err != nil {
 		return nil, err
 	}
+	if known.isCutOff {
+		t.clearDetours(ctx, p)
+	}
 	defer t.Dir.RemoveAll(stagingDir) // else the next Install does
 	if !t.takePrepared(p.puts) {
 		if err := t.stage(ctx, stagingDir, p.puts); err != nil {
@@ -64,11 +67,11 @@ func (t *Tree) plan(sum string) (*plan, state, error) {
 	if err != nil {
 		return nil, state{}, err
 	}
-	known, err := readState(t.Dir)
+	known, err := t.readState()
 	if err != nil {
 		return nil, known, err
 	}
-	p, err := newPlan(t.Dir, t.Roles, known, sum, target)
+	p, err := t.newPlan(known, sum, target)
 	return p, known, err
 }
 

@@ -47,7 +47,7 @@ func (p *Past) Manifest() (*source.Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	known, err := readState(p.Dir)
+	known, err := (&Tree{Dir: p.Dir}).readState()
 	return known.releases[sum], err
 }
 

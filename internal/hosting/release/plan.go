@@ -35,6 +35,7 @@ type plan struct {
 	// returned are the application's versions that a later release has replaced.
 	returned []entry
 
+	names   []string // all that it has looked at
 	removes []string // parents first
 	puts    []entry  // the same
 	kept    []string // the application's, in the place of something that is wanted
@@ -55,9 +56,9 @@ const (
 	blocked      // the application has something else there
 )
 
-func newPlan(dir *os.Root, roles hosting.PathRoles, known state, sum string, target *source.Manifest) (*plan, error) {
-	p := &plan{dir: dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]fate{}}
-	p.data, p.added = newData(dir, roles, known.Bringing), hosting.Paths{}
+func (t *Tree) newPlan(known state, sum string, target *source.Manifest) (*plan, error) {
+	p := &plan{dir: t.Dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]fate{}}
+	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), hosting.Paths{}
 	for _, name := range known.Own {
 		p.own[name] = true
 	}
@@ -68,15 +69,21 @@ func newPlan(dir *os.Root, roles hosting.PathRoles, known state, sum string, tar
 		p.brought[e.Path] = append(p.brought[e.Path], e)
 		delete(p.own, e.Path)
 	}
-	for _, m := range known.releases {
-		p.learn(m, sum)
+	for name, m := range known.releases {
+		p.learn(m)
+		if m.Base != sum {
+			continue
+		}
+		if err := p.bringBack(t.Store, name); err != nil {
+			return nil, err
+		}
 	}
 	for _, e := range slices.Concat(target.Replaces, p.returned) {
 		p.data.replaced[e.Path] = true
 	}
-	names := p.changed(known)
-	p.lookAhead(names)
-	for _, name := range names {
+	p.names = p.changed(known)
+	p.lookAhead(p.names)
+	for _, name := range p.names {
 		if err := p.decide(name); err != nil {
 			return nil, err
 		}
@@ -84,16 +91,29 @@ func newPlan(dir *os.Root, roles hosting.PathRoles, known state, sum string, tar
 	return p, nil
 }
 
-func (p *plan) learn(m *source.Manifest, target string) {
+// learn may believe the directory's copy of a manifest: a false one only lets the Install replace
+// or remove what the application could itself.
+func (p *plan) learn(m *source.Manifest) {
 	for _, e := range m.Entries {
 		p.brought[e.Path] = append(p.brought[e.Path], e)
 	}
-	for _, e := range m.Replaces {
-		if m.Base == target {
-			p.want[e.Path] = e
-			p.returned = append(p.returned, e)
-		}
+}
+
+// bringBack wants what a release has replaced. Root makes those files, so only the store may name
+// them.
+func (p *plan) bringBack(store Store, sum string) error {
+	m, err := store.Manifest(sum)
+	if errors.Is(err, fs.ErrNotExist) { // it is forged, or has gone with the files that it had saved
+		return nil
 	}
+	if err != nil {
+		return err
+	}
+	for _, e := range m.Replaces {
+		p.want[e.Path] = e
+		p.returned = append(p.returned, e)
+	}
+	return nil
 }
 
 // outcome tells what is the application's once the plan is carried out.

@@ -38,12 +38,12 @@ func FirstPreview(target *source.Manifest) *Preview {
 
 // Preview looks at the directory while the application runs. An Install looks again.
 func (t *Tree) Preview(target *source.Manifest) (*Preview, error) {
-	known, err := readState(t.Dir)
+	known, err := t.readState()
 	if err != nil {
 		return nil, err
 	}
 	_, sum := target.Encode()
-	p, err := newPlan(t.Dir, t.Roles, known, sum, target)
+	p, err := t.newPlan(known, sum, target)
 	if err != nil {
 		return nil, err
 	}
@@ -85,9 +85,9 @@ func (t *Tree) Conflicts(target *source.Manifest) ([]string, error) {
 	return v.Conflicts, nil
 }
 
-// Manifest returns that of the installed release as the directory itself has it, or nil.
-func (t *Tree) Manifest() *source.Manifest {
-	sum, _ := Installed(t.Dir)   // then it is empty
-	known, _ := readState(t.Dir) // the same
+// Manifest returns the directory's own copy of the manifest with a sum, or nil. The sum must come
+// from a release's record, since the application can write any manifest there.
+func (t *Tree) Manifest(sum string) *source.Manifest {
+	known, _ := t.readState() // then it has none
 	return known.releases[sum]
 }

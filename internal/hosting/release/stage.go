@@ -41,24 +41,55 @@ func layOut(dir string, puts []entry) (places []string, moves []move) {
 
 // stage makes dir, and returns once the entries are durable in it.
 func (t *Tree) stage(ctx context.Context, dir string, puts []entry) error {
-	if err := t.Dir.Mkdir(dir, 0o755); err != nil {
+	closed, err := t.makeClosed(dir)
+	if err != nil {
 		return err
 	}
-	places, _ := layOut(dir, puts)
+	defer closed.Close()
+	inside := &Tree{Dir: closed, Store: t.Store, UID: t.UID}
+	places, _ := layOut(".", puts)
 	return Durably(t.Dir, func() error {
 		copies, ctx := errgroup.WithContext(ctx)
 		copies.SetLimit(workers)
 		for i, e := range puts {
 			if !e.IsDir() {
-				copies.Go(func() error { return t.copy(ctx, e, places[i]) })
+				copies.Go(func() error { return inside.copy(ctx, e, places[i]) })
 				continue
 			}
-			if err := t.mkdir(places[i], e.Mode); err != nil {
+			if err := inside.mkdir(places[i], e.Mode); err != nil {
 				return errors.Join(err, copies.Wait())
 			}
 		}
 		return copies.Wait()
 	})
+}
+
+// makeClosed returns a new directory that the application cannot enter, whatever it does to the
+// name. So the application gets hold of nothing in there while that is still root's.
+func (t *Tree) makeClosed(name string) (*os.Root, error) {
+	if err := t.Dir.Mkdir(name, 0o700); err != nil {
+		return nil, err
+	}
+	dir, err := t.Dir.OpenRoot(name)
+	if err != nil {
+		return nil, err
+	}
+	info, err := dir.Stat(".")
+	if err == nil && (int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() || info.Mode()&0o077 != 0) {
+		err = fmt.Errorf("the application has replaced %s; deploy again", name)
+	}
+	if err != nil {
+		return nil, errors.Join(err, dir.Close())
+	}
+	return dir, nil
+}
+
+// link gives the symlink to the application, since the gateway trusts those of root.
+func (t *Tree) link(target, name string) error {
+	if err := t.Dir.Symlink(target, name); err != nil || t.UID == 0 {
+		return err
+	}
+	return t.Dir.Lchown(name, int(t.UID), int(t.UID))
 }
 
 func (t *Tree) mkdir(name string, mode fs.FileMode) error {
@@ -95,7 +126,7 @@ func (t *Tree) copy(ctx context.Context, e entry, to string) error {
 		return err
 	}
 	if e.Target != "" {
-		return t.Dir.Symlink(e.Target, to)
+		return t.link(e.Target, to)
 	}
 	from, err := t.Store.Open(e.Sum)
 	if err != nil {

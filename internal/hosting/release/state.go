@@ -1,7 +1,8 @@
 // To tell a release's files from the application's own, an Install must know what earlier ones have
 // brought. That lies in the directory itself, so each snapshot and copy has the state that fits it.
 //
-// Invariant: the state names every release of which the directory may have a file.
+// Invariant: the state names every release of which the directory may have a file. The application
+// can rewrite the state, so an Install makes nothing by its word alone.
 
 package release
 
@@ -65,6 +66,7 @@ func openRegular(dir *os.Root, name string) (*os.File, error) {
 // state tells the files of releases from the application's.
 type state struct {
 	releases map[string]*source.Manifest // by their sums
+	isCutOff bool                        // an Install has begun to change the directory, and has not ended
 	paths
 }
 
@@ -80,9 +82,9 @@ type paths struct {
 
 // readState skips what is damaged. Files that no manifest explains count as the application's, so
 // that loses nothing.
-func readState(dir *os.Root) (state, error) {
+func (t *Tree) readState() (state, error) {
 	known := state{releases: map[string]*source.Manifest{}}
-	f, err := openRegular(dir, StateFile)
+	f, err := openRegular(t.Dir, StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		known.First = true
 		return known, nil
@@ -93,9 +95,8 @@ func readState(dir *os.Root) (state, error) {
 	defer f.Close()
 	lines := bufio.NewScanner(io.LimitReader(f, maxState))
 	lines.Buffer(nil, maxState+1)
-	isCutOff := false
 	for lines.Scan() {
-		isCutOff = isCutOff || len(lines.Bytes()) == 0
+		known.isCutOff = known.isCutOff || len(lines.Bytes()) == 0
 		m := &source.Manifest{}
 		if json.Unmarshal(lines.Bytes(), m) == nil && len(m.Entries) > 0 && m.Check() == nil {
 			_, sum := m.Encode()
@@ -104,7 +105,7 @@ func readState(dir *os.Root) (state, error) {
 		}
 		_ = json.Unmarshal(lines.Bytes(), &known.paths) // the first line is no JSON
 	}
-	alone := isCutOff && len(known.releases) == 1 // 0.7.0 does not note that
+	alone := known.isCutOff && len(known.releases) == 1 // 0.7.0 does not note that
 	known.First = known.First || alone || len(known.releases) == 0
 	return known, lines.Err()
 }

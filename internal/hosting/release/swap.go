@@ -43,10 +43,15 @@ func (t *Tree) swap(ctx context.Context, p *plan) error {
 			return err
 		}
 	}
-	var mu sync.Mutex
+	var mu, detours sync.Mutex
 	_, moves := layOut(stagingDir, p.puts)
 	err := forEach(ctx, moves, func(m move) error {
 		moved, err := t.move(p, m)
+		if errors.Is(err, syscall.EXDEV) {
+			detours.Lock()
+			defer detours.Unlock()
+			moved, err = t.detour(ctx, p, m.to)
+		}
 		if err == nil && !moved {
 			mu.Lock()
 			defer mu.Unlock()

@@ -102,7 +102,7 @@ func (a *Application) currentManifest(tree *release.Tree) *source.Manifest {
 	}
 	m, err := tree.Store.Manifest(a.Current.Files)
 	if err != nil { // a person may have deleted the store
-		return tree.Manifest()
+		return tree.Manifest(a.Current.Files)
 	}
 	return m
 }

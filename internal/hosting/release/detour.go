@@ -1,0 +1,55 @@
+// No directory can be renamed across the border of a quota, and a person may set one anywhere in an
+// application. So such a directory is staged once more, beside its place.
+//
+// Invariant: a new directory still appears whole, by one rename. Half of one could pass for the
+// application's data, and would never be completed.
+
+package release
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// detour is move for a name behind a border. Only one may run at a time.
+func (t *Tree) detour(ctx context.Context, p *plan, name string) (moved bool, _ error) {
+	var puts []entry
+	for _, e := range p.puts {
+		if e.Path == name || strings.HasPrefix(e.Path, name+"/") {
+			puts = append(puts, e)
+		}
+	}
+	beside := path.Join(path.Dir(name), stagingDir)
+	if beside == stagingDir {
+		return false, fmt.Errorf("%s cannot be put in place: %w", name, syscall.EXDEV)
+	}
+	if err := t.Dir.RemoveAll(beside); err != nil {
+		return false, err
+	}
+	_, moves := layOut(beside, puts)
+	err := t.stage(ctx, beside, puts)
+	if err == nil {
+		moved, err = t.move(p, moves[0])
+	}
+	return moved, errors.Join(err, t.Dir.RemoveAll(beside))
+}
+
+// clearDetours deletes what an Install that was cut off may have staged within the application.
+func (t *Tree) clearDetours(ctx context.Context, p *plan) {
+	parents := map[string]bool{}
+	for _, name := range p.names {
+		if dir := path.Dir(name); dir != "." && p.fates[dir] == stays {
+			parents[dir] = true
+		}
+	}
+	_ = forEach(ctx, slices.Collect(maps.Keys(parents)), func(dir string) error {
+		_ = t.Dir.RemoveAll(path.Join(dir, stagingDir)) // it only takes room
+		return nil
+	})
+}
