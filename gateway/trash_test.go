@@ -62,6 +62,7 @@ func TestTheDoorsOnAMount(t *testing.T) {
 	for name, test := range map[string]func(office){
 		"one trash": office.shareOneTrash, "old trash": office.carryTheOldTrash, "others' trash": office.hideOthersTrash, "quota": office.workInAQuota,
 		"a part": office.restoreAPart, "links": office.keepLinksAcrossSaves, "unfinished uploads": office.tellOfUnfinishedUploads,
+		"albums": office.moveAnAlbumAcrossAQuota,
 	} {
 		t.Run(name, func(t *testing.T) { test(office{t, h, m}) })
 	}
@@ -214,6 +215,7 @@ func (o office) workInAQuota() {
 
 	o.want(full, anna, "POST", upload("g", 0), "")
 	o.want(full, anna, "COPY", home+"/folder/f", "", "Destination", home+"/g")
+	o.want("201", anna, "MKCOL", "/team/folder", "")
 	o.want("border of the quota of /home/anna", anna, "MOVE", home+"/folder", "", "Destination", "/team/folder")
 	sftp := o.dialSFTP(o.T, anna)
 	f, err := sftp.Create(home + "/g")

@@ -12,6 +12,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"golang.org/x/net/webdav"
 
@@ -287,7 +288,12 @@ func (t *tree) Rename(_ context.Context, from, to string) error {
 		return err
 	}
 	from, to = served.Local(from), served.Local(to)
-	if err := t.root.Rename(from, to); err != nil {
+	err := t.root.Rename(from, to)
+	// Nothing is overwritten that way: it could be the first half of a move that was cut off.
+	if errors.Is(err, syscall.EXDEV) && t.aside == "" {
+		err = t.root.MoveAcross(from, to, t.Step)
+	}
+	if err != nil {
 		return err
 	}
 	t.moved = true
