@@ -50,7 +50,7 @@ func (o *options) closeWalls(ctx context.Context, dirs []string, yes bool) error
 		return err
 	}
 	if plan := b.closingPlan(chosen); plan != "" {
-		if err := confirm(plan, yes); err != nil {
+		if err := confirm(plan+b.leftovers(ctx, chosen, all), yes); err != nil {
 			return err
 		}
 	}
@@ -113,6 +113,27 @@ func (b siteBook) closingPlan(chosen []changes.Wall) string {
 		}
 	}
 	return strings.Join(append(lines, last...), "\n")
+}
+
+// leftovers names what a site may lose with its present user.
+func (b siteBook) leftovers(ctx context.Context, chosen, all []changes.Wall) (text string) {
+	changesUser := func(w changes.Wall) bool {
+		return w.SharesUser() && slices.ContainsFunc(w.Gaps, func(g changes.Gap) bool { return g.Step == changes.GiveUser })
+	}
+	if !slices.ContainsFunc(chosen, changesUser) {
+		return ""
+	}
+	found, whole := changes.Leftovers(ctx, b.mount(), all)
+	for _, name := range found {
+		text += "\n" + command.Clean(b.mount()+name) + " also belongs to the web server's user. A site with its own user may lose access to it."
+	}
+	if !whole {
+		text += "\nThe web server's user may own more; the search has not covered the whole colony."
+	}
+	if text != "" {
+		text += "\nIf a site needs such a path, run afterwards: chown -R --reference=SITE_DIRECTORY PATH; chmod go= PATH"
+	}
+	return text
 }
 
 func (o *options) closeWall(ctx context.Context, b siteBook, w *changes.Wall, all []changes.Wall) (err error) {
