@@ -27,6 +27,12 @@ const (
 	// A failure is not stored: it may end with a new codec, or not happen on a larger machine.
 	forgetFailures = time.Hour
 	maxFailures    = 10_000
+
+	// firstLitFrame skips the black frames of a video that fades in. If two seconds have no other,
+	// the very first one follows. An ordinary video still costs only one frame.
+	firstLitFrame = "split[early][any];" +
+		"[early]trim=duration=2,blackframe=amount=0:threshold=64,metadata=select:key=lavfi.blackframe.pblack:value=99:function=less[lit];" +
+		"[any]trim=end_frame=1[first];[lit][first]concat"
 )
 
 var (
@@ -47,7 +53,7 @@ func helperFor(s *source) (line []string) {
 	}
 	video := func(format string) []string {
 		return strings.Fields(fmt.Sprintf("ffmpeg -nostdin -v error -filter_threads 1 -threads 1 -f %s -i /dev/stdin -map 0:v:0 -frames:v 1 "+
-			"-vf scale='min(%[2]d,iw)':'min(%[2]d,ih)':force_original_aspect_ratio=decrease:out_color_matrix=bt601 "+
+			"-vf scale='min(%[2]d,iw)':'min(%[2]d,ih)':force_original_aspect_ratio=decrease:out_color_matrix=bt601,"+firstLitFrame+" "+
 			"-threads 1 -pix_fmt yuvj420p -q:v 2 -f mjpeg pipe:1", format, longest))
 	}
 	switch text := string(head); {

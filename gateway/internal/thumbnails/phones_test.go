@@ -174,6 +174,20 @@ func TestHelpersReadWhatPhonesMake(t *testing.T) {
 	}
 }
 
+func TestAVideoThatFadesInIsNoBlackTile(t *testing.T) {
+	if !sandbox.Has("ffmpeg") {
+		t.Skip("needs Landlock, and: apt-get install ffmpeg")
+	}
+	a := newAlbum(t)
+	for name, isLit := range map[string]bool{"fading.mp4": true, "black.mp4": false} {
+		a.put(name, testdata(name))
+		m := must(jpeg.Decode(bytes.NewReader(must(a.get(name, &reads{})))))
+		if red, _, _, _ := m.At(4, 4).RGBA(); red>>8 > 50 != isLit {
+			t.Errorf("%s has the brightness %d", name, red>>8)
+		}
+	}
+}
+
 func TestAMissingHelperLeavesNoMark(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	a := newAlbum(t)

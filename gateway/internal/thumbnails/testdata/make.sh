@@ -35,3 +35,5 @@ vips copy "$work/in.ppm" "photo.heic[Q=60]"
 vips copy "$work/in.ppm" "photo.avif[Q=60]"
 ffmpeg -v error -i "$work/in.ppm" -vf crop=100:82,scale=out_color_matrix=bt709 -colorspace bt709 -pix_fmt yuv420p "$work/video.mp4"
 ffmpeg -v error -y -i "$work/video.mp4" -c copy -metadata:s:v rotate=90 video.mp4
+ffmpeg -v error -y -f lavfi -i color=c=orange:s=64x36:r=10:d=1 -vf fade=in:0:5 -pix_fmt yuv420p fading.mp4
+ffmpeg -v error -y -f lavfi -i color=c=black:s=64x36:r=10:d=0.5 -pix_fmt yuv420p black.mp4
