@@ -55,7 +55,7 @@ func (o *options) closeWalls(ctx context.Context, dirs []string, yes bool) error
 		}
 	}
 	for _, w := range chosen {
-		err := o.closeWall(ctx, b, &w, all)
+		err := b.closeWall(ctx, o, &w, all)
 		if err != nil {
 			printWarning(fmt.Sprintf("%s stays open: %v", b.mount()+w.Path, err))
 		}
@@ -136,7 +136,7 @@ func (b siteBook) leftovers(ctx context.Context, chosen, all []changes.Wall) (te
 	return text
 }
 
-func (o *options) closeWall(ctx context.Context, b siteBook, w *changes.Wall, all []changes.Wall) (err error) {
+func (b siteBook) closeWall(ctx context.Context, o *options, w *changes.Wall, all []changes.Wall) (err error) {
 	for _, gap := range w.Gaps {
 		switch gap.Step {
 		case changes.GiveUser:
@@ -147,7 +147,7 @@ func (o *options) closeWall(ctx context.Context, b siteBook, w *changes.Wall, al
 				err = b.closeStopped(ctx, w)
 			}
 		case changes.ClosePort:
-			err = withApp(ctx, o, path.Base(w.Path), func(a *rollout.Application) error { return a.ClosePort(ctx) })
+			err = withApp(ctx, o, path.Base(w.Path), func(a *rollout.Application) error { return rollout.ClosePort(ctx, a) })
 		case changes.HideSnapshots:
 			err = b.call(ctx, "snapshot.close", nil, nil)
 		}

@@ -74,7 +74,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := a.choosePrivate(&spec, r); err != nil {
 		return nil, err
 	}
-	if err := a.choosePort(ctx, &spec, r); err != nil {
+	if err := (ports{a}).choose(ctx, &spec, r); err != nil {
 		return nil, err
 	}
 	if err := a.chooseDotEnv(&spec, r); err != nil {

@@ -23,9 +23,13 @@ import (
 // from those of outgoing connections.
 const firstFreePort, freePorts = 10300, 700
 
-func (a *Application) choosePort(ctx context.Context, s *hosting.AppSpec, r *source.Request) (err error) {
+// ports decides on the port of an application's next release.
+type ports struct{ app *Application }
+
+func (p ports) choose(ctx context.Context, s *hosting.AppSpec, r *source.Request) (err error) {
+	a := p.app
 	if s.Kind == hosting.CommandApp && s.Port == 0 && len(s.Sites) > 0 {
-		s.Port, err = a.freePort(ctx)
+		s.Port, err = p.free(ctx)
 		if err != nil {
 			return err
 		}
@@ -46,25 +50,25 @@ func (a *Application) choosePort(ctx context.Context, s *hosting.AppSpec, r *sou
 		return a.needLevel(feature.ClosedPorts, "--open-port")
 	case isNew && a.Level >= feature.ClosedPorts:
 		s.PortAccess = hosting.PortClosed
-		a.tellOfClosedPort(s)
+		p.tellOfClosed(s)
 	}
 	return nil
 }
 
-func (a *Application) tellOfClosedPort(s *hosting.AppSpec) {
+func (p ports) tellOfClosed(s *hosting.AppSpec) {
 	if len(s.Sites) == 0 {
 		address := hosting.Service{Port: s.Port}.LocalAddress()
-		a.notice("The colony's machines reach the port %d at %s. To let others connect to it, add --open-port.", s.Port, address)
+		p.app.notice("The colony's machines reach the port %d at %s. To let others connect to it, add --open-port.", s.Port, address)
 	}
 }
 
-// freePort begins at a place that the name decides, so two deploys at once rarely choose the same.
-func (a *Application) freePort(ctx context.Context) (int, error) {
-	services, err := registry.ListJSON[hosting.Service](ctx, a.registry(), registry.Services)
+// free begins at a place that the name decides, so two deploys at once rarely choose the same.
+func (p ports) free(ctx context.Context) (int, error) {
+	services, err := registry.ListJSON[hosting.Service](ctx, p.app.registry(), registry.Services)
 	if err != nil {
 		return 0, err
 	}
-	begin := int(crc32.ChecksumIEEE([]byte(a.App.Name)) % freePorts)
+	begin := int(crc32.ChecksumIEEE([]byte(p.app.App.Name)) % freePorts)
 	for i := range freePorts {
 		tried := hosting.Service{Port: firstFreePort + (begin+i)%freePorts}
 		if !slices.ContainsFunc(services, tried.SharesPort) && failover.CheckFree(tried.Port) == nil {
@@ -75,7 +79,7 @@ func (a *Application) freePort(ctx context.Context) (int, error) {
 }
 
 // ClosePort makes a release live that differs from the present one only in its closed port.
-func (a *Application) ClosePort(ctx context.Context) error {
+func ClosePort(ctx context.Context, a *Application) error {
 	if err := cmp.Or(a.needLive(), a.needLevel(feature.ClosedPorts, "a closed port")); err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func TestAReleasedPortStaysOpenUntilAPersonClosesIt(t *testing.T) {
 		a, err := r.Open(r.Context(), "shop")
 		r.ok(err)
 		defer a.Close()
-		r.ok(a.ClosePort(r.Context()))
+		r.ok(ClosePort(r.Context(), a))
 		r.hasAccess(hosting.PortClosed)
 		r.runs(3, "api=2")
 	})
@@ -57,7 +57,7 @@ func TestTheColonyChoosesAFreePortOnce(t *testing.T) {
 			t.Errorf("the ports are %d and %d", first, second)
 		}
 		twin := &Application{Colony: &r.Colony, App: hosting.App{Name: "shop"}}
-		if port, err := twin.freePort(r.Context()); err != nil || port == first {
+		if port, err := (ports{twin}).free(r.Context()); err != nil || port == first {
 			t.Errorf("%d is chosen again: %v", port, err)
 		}
 	})
