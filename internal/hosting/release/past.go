@@ -41,7 +41,17 @@ func (p *Past) Close() {
 	}
 }
 
-// Manifest returns that of the release which was installed whole, or nil.
+// HasStored reports whether the snapshot's store has a manifest, so that a deploy has made it.
+func (p *Past) HasStored(sum string) bool {
+	if p.store == nil {
+		return false
+	}
+	_, err := Store{p.store}.Manifest(sum)
+	return err == nil
+}
+
+// Manifest returns that of the release which was installed whole, or nil. The application may have
+// written it.
 func (p *Past) Manifest() (*source.Manifest, error) {
 	sum, err := Installed(p.Dir)
 	if err != nil {

@@ -71,6 +71,10 @@ func (a wayBack) settleOn(ctx context.Context, m moment, releases []hosting.Rele
 	}
 	_, sum := files.Encode()
 	then, isKept := a.liveThen(releases, m.files, sum)
+	if then.Spec.Kind == hosting.ComposeApp && !isKept && !past.HasStored(sum) { // root would run its Compose file
+		return nil, refusal("the release in %s is no longer kept, and a container could have forged the snapshot's copy. "+
+			"Choose a snapshot of all of %s, which also has the releases", m.files.title, a.Mount)
+	}
 	next, err := a.returnTo(ctx, then)
 	if err != nil {
 		return nil, err

@@ -119,6 +119,24 @@ func TestAnExpiredReleaseComesBackFromItsSnapshot(t *testing.T) {
 	}
 }
 
+func TestAProjectDoesNotGoBackToAReleaseThatAContainerHasForged(t *testing.T) {
+	for _, dir := range []string{"/apps", "/apps/shop"} {
+		play(t, func(r *rig) {
+			r.project("code=1", again)
+			const greedy = `{"services":{"web":{"image":"web","volumes":["/:/host"]}}}`
+			e := textEntry([]byte(greedy))
+			e.Path, e.Mode = "compose.yaml", 0o644
+			forged, sum := (&source.Manifest{Entries: []source.Entry{e}}).Encode()
+			r.ok(os.WriteFile(r.Mount+"/apps/shop/compose.yaml", []byte(greedy), 0o644))
+			r.ok(os.WriteFile(r.Mount+"/apps/shop/.release", fmt.Appendf(nil, "%s\n%s\n", sum, forged), 0o644))
+			r.keep("night", dir)
+			if _, err := r.backTo("night", nil); err == nil || !strings.Contains(err.Error(), "forged") {
+				t.Errorf("a snapshot of %s: %v", dir, err)
+			}
+		})
+	}
+}
+
 func TestAMomentWithoutAWholeReleaseIsRefused(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deploy("index.php=1", php)
