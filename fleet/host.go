@@ -36,6 +36,9 @@ type Options struct {
 	// Confirm is told what Down is about to do and what that costs. An error stops it. The text is
 	// untrusted too. Nil: it goes to Say.
 	Confirm func(cost string) error
+	// Install is told which packages the machines lack, and says whether Up or Supply may install
+	// them. The text is untrusted too. Nil: no machine is asked.
+	Install func(lacks string) bool
 }
 
 // host is one machine.
@@ -58,6 +61,7 @@ type host struct {
 	gateway bool     // it is to have one
 	allow   []string // what it is to allow
 	allowed bool     // it has done so in this run
+	lacks   []string // packages
 }
 
 // facts are what `look` finds on a machine.

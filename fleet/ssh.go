@@ -242,6 +242,9 @@ func (h *host) do(ctx context.Context, c call) (string, error) {
 
 // step names a call for the user.
 func (c *call) step() string {
+	if slices.Contains(c.words, "--install") {
+		return "the packages"
+	}
 	if c.words[0] == "present" || c.words[0] == "staged" {
 		return "honeyant " + c.words[1]
 	}

@@ -123,6 +123,7 @@ func Up(ctx context.Context, o Options, plan Plan) (s admin.Status, err error) {
 	consent.notePublicAddresses(ctx)
 	consent.compareAuthorities(ctx)
 	f.each(func(h *host) error { return f.installGateway(ctx, h) })
+	supplier{f}.supply(ctx, nil) // before a machine begins to serve
 	f.each(func(h *host) error { return consent.give(ctx, h) })
 	s, err = f.whole(ctx, first)
 	consent.record(s.Cluster)

@@ -26,7 +26,7 @@ func backupKeep(o *options) *cobra.Command {
 		Use: "keep [DAYS]", Short: "Show or set how long far copies keep their past", Args: cobra.MaximumNArgs(1),
 		Long: "A far copy keeps older recovery points and their file data for DAYS: 7 by default, 365 at most. " +
 			"With 0 it keeps only the newest. Fewer days delete the older points at once.\n\n" +
-			"Without an argument, lists the points, each by the time that --at needs to take exactly that one.",
+			"Without an argument, lists the points, each by the time that `honeyant backup extract --at` needs to take exactly that one.",
 		Example: "  honeyant backup keep\n  honeyant backup keep 30",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var s retention.Status

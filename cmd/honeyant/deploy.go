@@ -32,6 +32,7 @@ type deployFlags struct {
 	trial    time.Duration
 	dotEnv   bool
 	openPort bool
+	install  bool
 }
 
 func newDeploy(o *options) *cobra.Command {
@@ -57,6 +58,9 @@ func newDeploy(o *options) *cobra.Command {
 				return command.Usage(err)
 			}
 			d.tellOfLeftOut(left)
+			if err := d.supply(cmd); err != nil {
+				return err
+			}
 			return sendParcel(cmd, o, &d.Request)
 		},
 	}
@@ -68,6 +72,7 @@ func newDeploy(o *options) *cobra.Command {
 	f.BoolVar(&d.PHP, "php", false, "run it with each machine's PHP-FPM")
 	f.StringVar(&d.Public, "public", "", "the part of DIR that is served, for static files and --php")
 	f.StringVar(&d.Database, "db", "", "give it its own database: postgres or mariadb")
+	f.BoolVar(&d.install, installFlag, false, "install the packages that it needs on the machines (default: ask on a terminal)")
 	f.StringVar(&d.EnvFile, "env-file", "", "add the variables of this .env file to its environment; - is standard input")
 	f.BoolVar(&d.dotEnv, "dotenv", false, "deploy DIR's .env as a file that only the application can read (default: for a Compose project)")
 	f.StringArrayVar(&d.Data, "data", nil, "a path in DIR that is data: it is brought only if the application has none, and then left alone; may be repeated")

@@ -54,12 +54,24 @@ func addCommands(root *cobra.Command, o *options) {
 			others = append(others, c)
 		}
 	}
+	first := take(&here, "up", "deploy")
+	first = append(first, take(&remote, "status", "app", "restore")...)
 	command.AddGroups(root,
+		command.Group{Title: firstGroup, Commands: first},
 		command.Group{Title: "On this machine", Commands: here},
 		command.Group{Title: "On the colony, over ssh", Commands: remote},
 		command.Group{Title: "Only on Linux", Commands: others},
 		command.Group{Title: "More", Commands: more},
 	)
+}
+
+// take removes some commands from a group, and returns them.
+func take(group *[]*cobra.Command, names ...string) (taken []*cobra.Command) {
+	for _, name := range names {
+		taken = append(taken, named(*group, name))
+	}
+	*group = slices.DeleteFunc(*group, func(c *cobra.Command) bool { return slices.Contains(taken, c) })
+	return taken
 }
 
 func named(all []*cobra.Command, name string) *cobra.Command {

@@ -19,7 +19,7 @@ import (
 func keyCreate(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "create FILE", Short: "Write a new key to a file", Args: cobra.ExactArgs(1),
-		Long: "Writes a new key, one line of text, for --key-file of up, init and join. Use one key for the whole " +
+		Long: "Writes a new key, one line of text, for `honeyant up --key-file`, and the same flag of init and join. Use one key for the whole " +
 			"colony, and keep a copy elsewhere: without the key, nobody can recover the files.",
 		Example: "  honeyant key create /run/honeyant.key\n  honeyant init --key-file /run/honeyant.key",
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -28,7 +28,7 @@ func newLosses(o *options) *cobra.Command {
 			"  conflict  two machines changed a file; the entry says where the other version is\n" +
 			"  sync-log  the last second of a file that was synced often may be missing\n" +
 			"  trash     deleted files of this directory left the trash early\n" +
-			"  file      fsck --give-up gave the file up\n" +
+			"  file      honeyant fsck --give-up gave the file up\n" +
 			"  store     a machine was removed with the last copy\n" +
 			"  rollback  a promotion or a restore went back to older metadata\n" +
 			"  restore   a restore could not bring this back\n\n" +

@@ -50,16 +50,20 @@ type options struct {
 
 func (o *options) client() *admin.Client { return admin.NewClient(o.dir) }
 
+// firstGroup has the five commands that most people need.
+const firstGroup = "Most used"
+
 func newRoot() *cobra.Command {
 	o := &options{}
 	root := &cobra.Command{
 		Use:   "honeyant",
-		Short: "Join a handful of machines into one shared disk",
-		Long: "Honeyant joins a few machines into a colony. Each shares its disk, all mount one POSIX file " +
-			"system, and files survive the loss of a machine.\n\n" +
+		Short: "Keep files and applications running on a few cheap machines",
+		Long: "Honeyant joins a few machines into a colony with one shared POSIX file system. The files, and the " +
+			"applications that you deploy on them, survive the loss of a machine.\n\n" +
 			"To get started:\n" +
-			"  honeyant demo   try it on this machine\n" +
-			"  honeyant up     create a real colony over ssh",
+			"  honeyant up --allow sites,services root@one root@two root@three\n" +
+			"  honeyant deploy ./shop --site shop.example.org\n\n" +
+			"Without machines, try: honeyant demo",
 	}
 	dir := cmp.Or(os.Getenv("HONEYANT_DIR"), "/var/lib/honeyant")
 	root.PersistentFlags().StringVar(&o.dir, "dir", dir, "directory of this node ($HONEYANT_DIR)")

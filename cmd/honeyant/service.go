@@ -206,7 +206,7 @@ func serviceHandOver(o *options) *cobra.Command {
 	var to string
 	c := &cobra.Command{
 		Use: "handover [DIR]", Short: "Move a service to a machine that stands by", Args: cobra.MaximumNArgs(1),
-		Long: "Stops the command with its --stop-signal, and waits until another machine has started it. " +
+		Long: "Stops the command with its stop signal, and waits until another machine has started it. " +
 			"Without DIR, it moves all services that run on this machine. The old machine then stands by. " +
 			"A recipe's server goes on if its settings would keep the next one from starting.\n\n" +
 			"Exits with 1 if a command had to be killed, although its service has moved.",

@@ -22,9 +22,9 @@ func newStatus(o *options) *cobra.Command {
 	var watch bool
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show whether the files are safe, and what to do",
+		Short: "Show whether applications and files are safe, and what to do",
 		Long: "Shows whether your files are safe and usable, and your sites and services available. Then lists " +
-			"problems, worst first, with what to do about each. Machines, space, local mounts, sites and services follow.\n\n" +
+			"problems, worst first, with what to do about each. Applications, sites and services follow, and then machines, space and local mounts.\n\n" +
 			"  leases    files and directories that this machine serves locally\n" +
 			"  journal   local changes not yet sent to the leader\n\n" +
 			"Exit codes:\n" +
@@ -74,6 +74,12 @@ func printStatus(ctx context.Context, o *options, w io.Writer) error {
 func showStatus(w io.Writer, s *admin.Status) {
 	showHealth(w, s)
 	fmt.Fprintln(w)
+	if len(s.Applications.Shown)+len(s.Sites)+len(s.Services) > 0 {
+		showAppLines(w, s.Applications)
+		showSiteLines(w, s)
+		showServiceLines(w, s.Services)
+		fmt.Fprintln(w)
+	}
 	showNodes(w, s.Nodes)
 	showPaths(w, s)
 	fmt.Fprintln(w)
@@ -91,9 +97,6 @@ func showStatus(w io.Writer, s *admin.Status) {
 		showLeases(w, &s.Mounts[0]) // the same for all: they share the node's session
 	}
 	showExports(w, s.Exports)
-	showAppLines(w, s.Applications)
-	showSiteLines(w, s)
-	showServiceLines(w, s.Services)
 	line(w, "memory", "%s resident, cap %s", human.Size(s.Memory.RSSBytes), human.Size(s.Memory.CapBytes))
 }
 

@@ -65,6 +65,7 @@ func newUp(o *options) *cobra.Command {
 	var plan fleet.Plan
 	var keyFile string
 	var allow []string
+	var install bool
 	var advertise map[string]string
 	c := &cobra.Command{
 		Use: "up USER@HOST...", Short: "Create or extend a colony over ssh", Args: cobra.MinimumNArgs(1),
@@ -110,6 +111,7 @@ func newUp(o *options) *cobra.Command {
 			}
 			_, none := os.Stat(serviceDir)
 			opts.Here, opts.Advertise = none == nil && !onDesk, advertise
+			opts.Install = offerPackages(cmd, install)
 			s, err := fleet.Up(cmd.Context(), opts, plan)
 			if err != nil || plan.DryRun {
 				return err
@@ -137,6 +139,7 @@ func newUp(o *options) *cobra.Command {
 	c.Flags().BoolVar(&plan.Client, "client", false, "new machines join as clients, which use files but never store, vote or administer")
 	c.Flags().BoolVar(&plan.Gateway, "gateway", false, "also install honeyant-gateway, from beside this program; it stays off until you add a site")
 	c.Flags().StringSliceVar(&allow, "allow", nil, "let the colony run its sites, its services or both on these machines: sites,services. Root on any member then has power over them")
+	c.Flags().BoolVar(&install, installFlag, false, "install the packages that the colony's applications need (default: ask on a terminal)")
 	c.Flags().BoolVarP(&plan.DryRun, "dry-run", "n", false, "check the machines and show what would be done")
 	flags.add(c.Flags())
 	return c

@@ -22,7 +22,7 @@ func userAdmin(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "admin NAME", Short: "Let a user act in the dashboard", Args: cobra.ExactArgs(1),
 		Long: "An administrator opens the dashboard of each of the colony's drives. There they take snapshots, hand services over, " +
-			"and manage users and links. They can give themselves any folder of a drive. A site's --admin may only look at its dashboard.",
+			"and manage users and links. They can give themselves any folder of a drive. A user named in `honeyant site add --admin` may only look at that site's dashboard.",
 		Example: "  honeyant user admin anna\n  honeyant user admin anna --remove",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, name := cmd.Context(), args[0]

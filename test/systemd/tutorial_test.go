@@ -76,7 +76,7 @@ func TestTutorial(t *testing.T) {
 		t.Skip("installs WordPress in containers: run make tutorial")
 	}
 	page := readTutorial(t)
-	h := &hosting{fleet: newFleet(t, 6), packages: repository(t, "mariadb-server", "php-fpm", "php8.2-fpm", "php-mysql")}
+	h := &hosting{fleet: newFleet(t, 6), packages: blogPackages(t)}
 	h.world = newWorld(h.fleet)
 	for range 3 {
 		h.rent()
@@ -85,6 +85,9 @@ func TestTutorial(t *testing.T) {
 
 	h.follow(page.colony)
 	h.follow(page.deploy)
+	for _, c := range h.machines {
+		c.mustType("! systemctl is-active mariadb php8.2-fpm")
+	}
 	annas := mustFind(t, `password of anna is\s+(\S+)`, h.follow(page.drive))
 	v := newVisitor(h.world, annas)
 	v.install(mustFind(t, `(\S+)`, h.shell("honeyant app env wordpress --show DB_PASSWORD 2>/dev/null")))
@@ -113,6 +116,11 @@ func TestTutorial(t *testing.T) {
 	h.uninstall()
 }
 
+// blogPackages returns a repository with what `deploy --php --db mariadb --install` asks for.
+func blogPackages(t *testing.T) string {
+	return repository(t, "mariadb-server", "mariadb-server-core", "php-fpm", "php8.2-fpm", "php-mysql", "php-curl", "php-gd", "php-mbstring", "php-xml", "php-zip")
+}
+
 // rent boots the next machine, without the packages that this one may have.
 func (h *hosting) rent() {
 	h.t.Helper()
@@ -125,7 +133,7 @@ func (h *hosting) rent() {
 		c.do("systemctl", "start", "ssh")
 	}
 	c.useRepository(h.packages)
-	c.mustType("dpkg --purge --force-depends mariadb-server php-fpm php8.2-fpm")
+	c.mustType("dpkg --purge --force-depends mariadb-server mariadb-server-core php-fpm php8.2-fpm")
 	h.world.admit(c)
 	h.living = append(h.living, place)
 	h.t.Cleanup(func() {

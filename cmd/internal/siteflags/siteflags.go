@@ -23,9 +23,9 @@ func Define(f *pflag.FlagSet, o *hosting.SiteOptions) {
 		o.Redirect = target(text)
 		return nil
 	})
-	f.BoolVar(&o.SPA, "spa", false, "for --root: answer a missing path with /index.html, as a single-page application needs")
-	f.BoolVar(&o.CleanURLs, "clean-urls", false, "for --root: answer /about with about.html")
-	f.Func("not-found", "for --root: the site's `page` for a missing path, such as 404.html", func(text string) error {
+	f.BoolVar(&o.SPA, "spa", false, "for static files: answer a missing path with /index.html, as a single-page application needs")
+	f.BoolVar(&o.CleanURLs, "clean-urls", false, "for static files: answer /about with about.html")
+	f.Func("not-found", "for static files: the site's `page` for a missing path, such as 404.html", func(text string) error {
 		o.NotFound = path.Join("/", text)
 		return nil
 	})
@@ -44,7 +44,7 @@ func Define(f *pflag.FlagSet, o *hosting.SiteOptions) {
 		o.Deadline = int(d / time.Second)
 		return err
 	})
-	f.Func("max-upload", "the largest `size` of a request; with --own-user also PHP's limit", func(text string) (err error) {
+	f.Func("max-upload", "the largest `size` of a request; for PHP with its own user, also PHP's limit", func(text string) (err error) {
 		if size, err := config.ParseSize(text); err == nil && size < 1000 {
 			return errors.New("give a size with its unit, such as 100MB")
 		}

@@ -107,6 +107,9 @@ func (r *Recipe) Answers(address string) bool {
 	return c.SetDeadline(time.Now().Add(answerDeadline)) == nil && r.greets(c)
 }
 
+// PackageUnits returns the units by which Debian's package starts a server of its own.
+func (r *Recipe) PackageUnits() []string { return strings.Fields(r.units) }
+
 // StopPackage returns the command that ends the server of Debian's package, and keeps it off.
 func (r *Recipe) StopPackage() string {
 	return fmt.Sprintf("systemctl stop '%s*'; systemctl mask %s", strings.Fields(r.units)[0], r.units)

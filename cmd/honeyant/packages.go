@@ -1,0 +1,62 @@
+//go:build linux && !desk
+
+// The machine's half of `deploy --install` and `up --install`.
+// Invariant: its standard output has only the names of the packages that were missing.
+
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/supply"
+	"github.com/honeyant/honeyant/internal/records/registry"
+)
+
+// aptLines is how much of apt's output explains a failure.
+const aptLines = 8
+
+func newPackages(o *options) *cobra.Command {
+	var allow []string
+	var install bool
+	c := &cobra.Command{
+		Use: "packages [NEED...]", Short: "Name or install missing packages; honeyant deploy and up start this", Hidden: true,
+		Example: "  honeyant packages php mariadb",
+		RunE: func(cmd *cobra.Command, needs []string) error {
+			given, err := hosting.LoadConsent(o.dir)
+			if err != nil {
+				return err
+			}
+			allowed, err := hosting.ParseConsent(append(allow, given.Words()...))
+			if err != nil {
+				return command.Usage(err)
+			}
+			if len(needs) == 0 && allowed != (hosting.Consent{}) {
+				needs, err = supply.ColonyNeeds(cmd.Context(), registry.Client{Call: o.client().Call})
+			}
+			if err != nil {
+				return err
+			}
+			var log bytes.Buffer
+			machine := supply.Here(allowed, &log)
+			names, err := machine.Missing(needs)
+			if err == nil && install {
+				err = machine.Install(cmd.Context(), needs)
+			}
+			if err != nil {
+				lines := strings.SplitAfter(log.String(), "\n")
+				return fmt.Errorf("%s%w", strings.Join(lines[max(0, len(lines)-aptLines):], ""), err)
+			}
+			return command.PrintJSON(os.Stdout, names)
+		},
+	}
+	c.Flags().StringSliceVar(&allow, "allow", nil, "what this machine is about to allow: sites,services")
+	c.Flags().BoolVar(&install, installFlag, false, "install them")
+	return c
+}

@@ -1,0 +1,178 @@
+// Package supply installs the packages that a colony's applications need on this machine. It runs
+// only when a person has asked for that over ssh: the daemon never installs anything.
+//
+// Invariant: it removes no package, and leaves a server alone that the machine had before.
+package supply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/host/packages"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/database"
+)
+
+// lockSeconds is how long apt waits for another installation, such as an automatic upgrade.
+const lockSeconds = "300"
+
+// item is one need in the terms of Debian and Ubuntu.
+type item struct {
+	packages []string
+	signs    []string // patterns of paths, one of which exists once it is installed
+	forSites bool     // else for services
+}
+
+func program(name string) []string {
+	return []string{"/usr/bin/" + name, "/usr/sbin/" + name, "/usr/local/bin/" + name}
+}
+
+// php comes with the extensions that WordPress and Laravel ask for.
+var php = item{
+	packages: []string{"php-fpm", "php-curl", "php-gd", "php-mbstring", "php-xml", "php-zip"},
+	signs:    []string{"/usr/sbin/php-fpm*"},
+	forSites: true,
+}
+
+var items = map[string]item{
+	hosting.NeedPHP:       php,
+	hosting.NeedSharedPHP: php,
+
+	hosting.PHPDriver("mariadb"):  {packages: []string{"php-mysql"}, signs: []string{"/usr/lib/php/*/mysqli.so"}, forSites: true},
+	hosting.PHPDriver("postgres"): {packages: []string{"php-pgsql"}, signs: []string{"/usr/lib/php/*/pgsql.so"}, forSites: true},
+
+	// A machine that has Docker from Docker's own packages must not get the distribution's.
+	hosting.NeedCompose: {packages: []string{"docker.io", "docker-compose"}, signs: program("docker")},
+
+	"mariadb":  {packages: []string{"mariadb-server"}, signs: program("mariadbd")},
+	"postgres": {packages: []string{"postgresql"}, signs: []string{"/usr/lib/postgresql/*/bin/postgres"}},
+	"redis":    {packages: []string{"redis-server"}, signs: program("redis-server")},
+	"python3":  {packages: []string{"python3"}, signs: program("python3")},
+	"node":     {packages: []string{"nodejs"}, signs: program("node")},
+	"npm":      {packages: []string{"npm"}, signs: program("npm")},
+	"ruby":     {packages: []string{"ruby"}, signs: program("ruby")},
+	"bundle":   {packages: []string{"bundler"}, signs: program("bundle")},
+}
+
+// Machine is the one that this program runs on.
+type Machine struct {
+	Allowed hosting.Consent
+
+	root   string // of its files
+	hasApt bool
+	run    func(ctx context.Context, args ...string) error
+}
+
+// Here returns this machine. What its package manager prints goes to log.
+func Here(allowed hosting.Consent, log io.Writer) *Machine {
+	run := func(ctx context.Context, args ...string) error {
+		c := exec.CommandContext(ctx, args[0], args[1:]...)
+		// needrestart would restart other services, the colony's among them.
+		c.Env = append(os.Environ(), "DEBIAN_FRONTEND=noninteractive", "NEEDRESTART_SUSPEND=1")
+		c.Stdout = log
+		c.Stderr = log
+		c.Cancel = func() error { return nil } // an interrupted dpkg leaves the machine half configured
+		if err := c.Run(); err != nil {
+			return fmt.Errorf("%s: %w", strings.Join(args, " "), err)
+		}
+		return nil
+	}
+	return &Machine{Allowed: allowed, root: "/", hasApt: packages.Here().UsesApt(), run: run}
+}
+
+// Missing returns the packages that Install would install.
+func (m *Machine) Missing(needs []string) ([]string, error) {
+	lacking := m.lacks(needs)
+	if len(lacking) > 0 && !m.hasApt {
+		return nil, errors.New("that works only on Debian and Ubuntu. honeyant status names what this machine lacks")
+	}
+	return packagesFor(lacking), nil
+}
+
+// lacks returns the needs that this machine should meet, and does not. It passes over those of a
+// later version.
+func (m *Machine) lacks(needs []string) (lacking []string) {
+	for _, need := range needs {
+		it, known := items[need]
+		wanted := it.forSites && m.Allowed.Sites || !it.forSites && m.Allowed.Services
+		if known && wanted && len(m.find(it.signs...)) == 0 {
+			lacking = append(lacking, need)
+		}
+	}
+	return lacking
+}
+
+func (m *Machine) find(patterns ...string) (paths []string) {
+	for _, pattern := range patterns {
+		found, _ := filepath.Glob(filepath.Join(m.root, pattern)) // the patterns are valid
+		paths = append(paths, found...)
+	}
+	return paths
+}
+
+func packagesFor(needs []string) (names []string) {
+	for _, need := range needs {
+		names = append(names, items[need].packages...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Install meets the needs that the machine lacks.
+func (m *Machine) Install(ctx context.Context, needs []string) error {
+	lacking := m.lacks(needs)
+	if len(lacking) == 0 {
+		return nil
+	}
+	if err := m.maskServers(ctx, lacking); err != nil {
+		return err
+	}
+	stale := m.run(ctx, "apt-get", "update") // one broken source need not stop the installation
+	names := packagesFor(lacking)
+	if i := slices.Index(names, "docker-compose"); i >= 0 && m.run(ctx, "apt-cache", "show", "docker-compose-v2") == nil {
+		names[i] = "docker-compose-v2" // on Ubuntu, the other name is Compose 1
+	}
+	install := []string{"apt-get", "install", "--yes", "--no-remove", "-o", "DPkg::Lock::Timeout=" + lockSeconds}
+	if err := m.run(ctx, append(install, names...)...); err != nil {
+		return errors.Join(stale, err)
+	}
+	if slices.Contains(lacking, hosting.NeedPHP) && !slices.Contains(needs, hosting.NeedSharedPHP) {
+		return m.disablePHP(ctx)
+	}
+	return nil
+}
+
+// maskServers keeps a package from starting its own database server on the colony's port.
+func (m *Machine) maskServers(ctx context.Context, needs []string) error {
+	for _, need := range needs {
+		r, err := database.RecipeNamed(need)
+		if err != nil {
+			continue // it is no database
+		}
+		if err := m.run(ctx, append([]string{"systemctl", "mask"}, r.PackageUnits()...)...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// disablePHP saves the memory of the FPM that the package has just started.
+func (m *Machine) disablePHP(ctx context.Context) error {
+	for _, path := range m.find(php.signs...) {
+		version := strings.TrimPrefix(filepath.Base(path), "php-fpm")
+		if version == "" {
+			continue
+		}
+		if err := m.run(ctx, "systemctl", "disable", "--now", "php"+version+"-fpm"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
