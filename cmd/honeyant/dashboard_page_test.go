@@ -73,7 +73,8 @@ func troubledColony(tail string) map[string]any {
 		{Path: "/db" + tail, State: "waiting", Standby: []string{"web"}, Problems: []admin.ServiceProblem{{Kind: "exits", Count: 12, Machines: []string{"web", "db" + tail}, At: now}}},
 		{Path: "/queue", State: "ended", Standby: []string{}, Problems: []admin.ServiceProblem{{Kind: "forked", Count: 1, Machines: []string{"db"}, At: now}}},
 	}
-	s.Services = append(s.Services, admin.ServiceStatus{Path: "/wiki", State: "ended", Standby: []string{}})
+	s.Services = append(s.Services, admin.ServiceStatus{Path: "/wiki", State: "ended", Standby: []string{}},
+		admin.ServiceStatus{Path: "/apps/shop", State: "running", Name: "web", Standby: []string{"mail"}})
 	s.Sites, s.Availability.Sites.Total = sampleSites(tail), 7
 	s.Applications = sampleApps(tail)
 	s.Losses, s.Lost = 41, []admin.LostWrite{{Path: "/photos/2026/beach.jpg" + tail, At: now, Bytes: 3 << 20, Reason: "no store had room"}}
@@ -178,15 +179,16 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 	set(troubledColony(""))
 	tab.Go(server.URL + "/?token=SECRET")
 	shows("Services /db keeps exiting on no machine · standing by: web 12 exits on web, db ·", "/cache running on mail · none stands by killed on web ·",
-		"Sites shop.example.org down fails on web no certificate on mail machine down: db", "drive.example.org served, no spare served by web not in DNS: mail no gateway on db",
-		"old.example.org unknown served by web its name points elsewhere", "example.org served served by web, mail certificate until", "and 3 others: honeyant site ls",
+		"shop.example.org fails on web no certificate on mail machine down: db", "drive.example.org served, no spare served by web not in DNS: mail no gateway on db",
+		"Sites old.example.org unknown served by web its name points elsewhere certificate until", "and 1 other: honeyant site ls",
 		"/wiki does not run on no machine", "/queue forks", "/app running on web · standing by: mail, db (untried) It survives", "The service in /db keeps exiting.",
 		"Volumes shop_pgdata on db 3.0 GiB of 10 GiB · Docker", "990 MiB of 1.0 GiB · Kubernetes", "notes on mail no size limit · anna",
 		"empty no owner 0 B of 1.0 GiB", "old partly removed", "uploads shared", "and 2 others",
 		"nothing waits to be stored /photos/2026/beach.jpg 3.0 MiB lost", "The last attempt failed: no room on db The restore drill failed on", " UTC. Bucket archive", "new backup: honeyant backup nowCopy")
-	shows("Applications wiki down wiki.example.org, 127.0.0.7:13000 Compose · on no machine It is down, because its database does not work. Releases 1", "shop runs shop.example.org, 127.0.0.7:18080 command · on web",
+	shows("Applications wiki down wiki.example.org, 127.0.0.7:13000 Compose · on no machine It is down, because its database does not work. Releases 1", "shop runs shop.example.org, 127.0.0.7:18080 command · on web · standing by: mail",
 		"14 files changed 11", "set MAIL_HOST live 9", "Jobs report missed CRON_TZ=Europe/Berlin 30 6 * * mon last", "cron running @hourly since", "and 2 others: honeyant app ls")
 	tab.Await(`getComputedStyle(document.querySelector(".finding.critical p")).color === getComputedStyle(document.body).color`)
+	tab.Await(`!/shop/.test($("sites").innerText + $("services").innerText)`) // its card has both
 	const green = `[...document.querySelectorAll("#applications .state.ok, #services .state.ok")].map((e) => e.previousSibling.innerText).join()`
 	if got := tab.Eval(green); got != "blog,/app" {
 		t.Errorf("these are shown as safe: %v", got)

@@ -25,7 +25,7 @@ func sampleApps(tail string) availability.Overview {
 	return availability.Overview{More: 2, Verdicts: verdicts, Shown: []availability.AppOverview{
 		{Name: "wiki", Kind: hosting.ComposeApp, State: availability.Down, Live: 1, Sites: []string{"wiki.example.org"}, Address: "127.0.0.7:13000", Machines: []string{},
 			Releases: []availability.ReleaseOverview{{Number: 1, Time: now, Note: "3 files"}}},
-		{Name: "shop", Kind: hosting.CommandApp, State: availability.Served, Live: 11, Sites: []string{"shop.example.org"}, Address: "127.0.0.7:18080", Machines: []string{"web" + tail},
+		{Name: "shop", Kind: hosting.CommandApp, State: availability.Served, Live: 11, Sites: []string{"shop.example.org"}, Service: "/apps/shop", Address: "127.0.0.7:18080", Machines: []string{"web" + tail},
 			Releases: []availability.ReleaseOverview{{Number: 12, Time: now, Note: "14 files changed" + tail}, {Number: 11, Time: now, Note: "set MAIL_HOST"}, {Number: 9, Time: now, Note: "1 file changed"}},
 			Jobs: []hosting.JobStatus{job("report", "CRON_TZ=Europe/Berlin 30 6 * * mon", hosting.JobRun{Result: hosting.RunMissed, Due: now}),
 				job("mail", "*/5 * * * *", hosting.JobRun{Result: hosting.RunOK, Began: now, Machine: "web"})}},

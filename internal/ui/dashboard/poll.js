@@ -63,9 +63,9 @@ const draw = (s) => {
   for (const id of leaderSections) $(id).classList.toggle("old", !s.leader);
   if (s.leader) { // who knows these things
     remember({ used: s.bytes.used, short: s.chunks.under_replicated, ...Object.fromEntries((s.far_copies ?? []).map((f) => [farKey(f), f.lag_seconds])) });
-    applications(s.applications);
+    applications(s);
     sites(s);
-    services(s.services);
+    services(s);
     paths(s);
     space(s);
     offsite(s.off_site);
