@@ -11,7 +11,7 @@ import (
 // pages has the index and the pages for users. The daemon locks its program in memory, so the
 // patterns leave out commands.md and gateway-commands.md, which repeat --help.
 //
-//go:embed README.md guides access tools
+//go:embed README.md moved.txt guides access tools
 //go:embed reference/[^cg]*.md reference/con*.md reference/g[^a]*.md
 var pages embed.FS
 

@@ -103,7 +103,7 @@ func (h Help) list(root *cobra.Command, all manual.Manual) error {
 
 // show prints the page of that name, or else searches for the words.
 func (h Help) show(all manual.Manual, words string) error {
-	p, ok := all.Find(words)
+	p, ok := all.Follow(words)
 	if !ok {
 		return h.search(all, words)
 	}

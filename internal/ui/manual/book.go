@@ -27,6 +27,7 @@ type part struct {
 	lines   []string // after the heading, with all subsections
 	own     int      // how many of the lines come before the first subsection
 	name    string   // "" for a section that is no topic
+	former  []string // the files whose text has moved here
 	words   string
 	summary string // in Japanese
 	ownText string // without markup, once a search has needed it
@@ -67,6 +68,10 @@ func ReadBook(program string, files fs.FS, topics string, taken func(name string
 		return nil, err
 	}
 	err = b.addTopics(topics)
+	if err != nil {
+		return nil, err
+	}
+	err = b.addFormerPages(files)
 	if err != nil {
 		return nil, err
 	}
