@@ -591,8 +591,8 @@ tutorial: build ## 12 min | the tutorial, with a visitor, while each machine is 
 
 guides.needs = $(systemd.needs)
 guides.packages = $(systemd.packages) bind9 pebble rclone restic
-guides: build ## minutes | the pages on sites, the drive and far copies, from bare machines
-	HONEYANT_SYSTEMD=guides $(TEST) -count=1 -v -timeout 40m -run TestGuide ./test/systemd
+guides: build ## minutes | the manual's commands and their output, on new colonies
+	HONEYANT_SYSTEMD=guides $(TEST) -count=1 -v -timeout 90m -run 'TestGuide$(PAGES:%=Runs/%)' ./test/systemd
 
 # STEPS selects among upgrade, reboot-one, reboot-all, add, replace, quorum, restore and uninstall.
 lifetime.needs = $(mounting) git-history

@@ -1,0 +1,217 @@
+// Output that a page shows goes stale unless a test produces it. A page's runs are its console
+// blocks whose lines begin with "$ ", for a person's own machine, or with "web1# " to "web3# ".
+// testdata/runs/PAGE.sh prepares what the page takes for granted.
+//
+// Invariant: each line that a page shows is really printed, and in that order. Only figures may
+// differ, and "..." stands for any text.
+
+package systemd_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const (
+	runsDir = "testdata/runs/"
+	// agreed ends a line in which the person answers a question.
+	agreed = "[y/N] y"
+)
+
+var (
+	consoleBlock = regexp.MustCompile("(?ms)^```console\n(.*?)^```")
+	prompt       = regexp.MustCompile(`^(?:\$|web([1-3])#) (.*)`)
+	figures      = regexp.MustCompile(`(\d+([.,]\d+)*( ?([KMGT]i?B|B|ms|s|m|h|d|seconds?|minutes?)\b)?)+|\b(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)(uary|ruary|ch|il|e|y|ust|tember|ober|ember)?\b`)
+	terminalCode = regexp.MustCompile(`\x1b\[[0-9;]*[A-Za-z]`)
+
+	fromPage = strings.NewReplacer("10.0.0.", subnet+".", "example.org", domain, "web1", "box1", "web2", "box2", "web3", "box3",
+		"honeyant up", "honeyant up --capacity 2GiB") // their disks are memory
+	toPage = strings.NewReplacer(subnet+".", "10.0.0.", domain, "example.org", "box1", "web1", "box2", "web2", "box3", "web3", "\r", "")
+)
+
+// shownRun is one command of a page, with its output.
+type shownRun struct {
+	machine int // 0 is the person's
+	command string
+	output  []string
+}
+
+func shownRuns(page string) (all []shownRun) {
+	for _, block := range consoleBlock.FindAllStringSubmatch(page, -1) {
+		if !prompt.MatchString(block[1]) {
+			continue
+		}
+		for line := range strings.Lines(block[1]) {
+			line = strings.TrimRight(line, "\n")
+			found := prompt.FindStringSubmatch(line)
+			switch {
+			case found == nil:
+				last := &all[len(all)-1]
+				last.output = append(last.output, line)
+			case found[1] == "":
+				all = append(all, shownRun{command: found[2]})
+			default:
+				all = append(all, shownRun{machine: int(found[1][0] - '0'), command: found[2]})
+			}
+		}
+	}
+	return all
+}
+
+func withoutFigures(text string) string {
+	return strings.Join(strings.Fields(figures.ReplaceAllString(text, "N")), " ")
+}
+
+// missing returns the first text of the page that the command has not printed, or "".
+func (r shownRun) missing(printed string) string {
+	rest := withoutFigures(printed)
+	for _, line := range r.output {
+		for piece := range strings.SplitSeq(strings.Replace(line, agreed, "[y/N]", 1), "...") {
+			_, after, found := strings.Cut(rest, withoutFigures(piece))
+			if !found {
+				return piece
+			}
+			rest = after
+		}
+	}
+	return ""
+}
+
+func TestARunMustPrintWhatItsPageShows(t *testing.T) {
+	runs := shownRuns("```console\n$ a\nSent 2 files, 3 KiB to ...\n...\nDone? [y/N] y\nweb2# b\n```\n")
+	if len(runs) != 2 || runs[1].machine != 2 {
+		t.Fatalf("%+v", runs)
+	}
+	for printed, want := range map[string]bool{
+		"Sent 12 files,\n 1.5 MiB to x\nmore\nDone? [y/N] ": true,
+		"Sent 2 links, 3 KiB to x\nDone? [y/N] ":            false,
+		"Done? [y/N] \nSent 2 files, 3 KiB to x":            false,
+	} {
+		if got := runs[0].missing(printed) == ""; got != want {
+			t.Errorf("%q fits: %t", printed, got)
+		}
+	}
+}
+
+// pagesWithRuns maps the name of each such page to its text.
+func pagesWithRuns(t *testing.T) map[string]string {
+	pages := map[string]string{}
+	paths, _ := filepath.Glob("../../doc/*/*.md") // the pattern is valid
+	for _, path := range paths {
+		if text := document(t, strings.TrimPrefix(path, "../../")); len(shownRuns(text)) > 0 {
+			pages[strings.TrimSuffix(filepath.Base(path), ".md")] = text
+		}
+	}
+	return pages
+}
+
+// It needs no container, so a page cannot show output that nothing checks.
+func TestEachPageWithRunsIsPrepared(t *testing.T) {
+	pages := pagesWithRuns(t)
+	delete(pages, "tutorial") // TestTutorial runs that one
+	scripts, _ := filepath.Glob(runsDir + "*.sh")
+	for _, script := range scripts {
+		name := strings.TrimSuffix(filepath.Base(script), ".sh")
+		if pages[name] == "" {
+			t.Errorf("%s has no page with runs", script)
+		}
+		delete(pages, name)
+	}
+	for name := range pages {
+		t.Errorf("%s.md shows runs: write %s%[1]s.sh", name, runsDir)
+	}
+}
+
+// typeRuns types a page's commands in a directory, and compares their output.
+func (f *fleet) typeRuns(t *testing.T, dir, page string) {
+	for _, r := range shownRuns(page) {
+		printed := f.typeRun(dir, r)
+		if piece := r.missing(printed); piece != "" {
+			t.Errorf("%s does not print %q, but:\n%s", r.command, piece, printed)
+		} else {
+			t.Logf("%s\n%s", r.command, printed)
+		}
+	}
+}
+
+// typeRun returns what a command prints, in the page's terms. A page may show a failure, but then
+// it must show some output.
+func (f *fleet) typeRun(dir string, r shownRun) string {
+	quoted := func(line string) string { return "'" + strings.ReplaceAll(line, "'", `'\''`) + "'" }
+	line := fromPage.Replace(r.command)
+	if r.machine > 0 {
+		line = fmt.Sprintf("ssh root@%s %s", host(r.machine-1), quoted(line))
+	}
+	if strings.Contains(strings.Join(r.output, "\n"), agreed) {
+		line = "echo y | NO_COLOR=1 script -qec " + quoted(line) + " /dev/null"
+	}
+	line = "(" + line + ") </dev/null 2>&1"
+	if len(r.output) > 0 {
+		line += " || true"
+	}
+	printed := f.shell("cd " + dir + "\n" + line)
+	return toPage.Replace(terminalCode.ReplaceAllString(printed, ""))
+}
+
+// TestGuideRuns gives all pages one colony, so each must use names of its own.
+func TestGuideRuns(t *testing.T) {
+	if os.Getenv("HONEYANT_SYSTEMD") != "guides" {
+		t.Skip("boots systemd in containers: run make guides")
+	}
+	f := newFleet(t, 3)
+	w := newWorld(f)
+	for range 3 {
+		c := f.addSystem("/", "--boot", "--capability=CAP_NET_ADMIN,CAP_IPC_LOCK")
+		w.admit(c)
+		c.mustType("systemctl mask --now mariadb postgresql postgresql@15-main redis-server; systemctl start ssh")
+	}
+	f.shell("honeyant up --capacity 4GiB --allow sites,services root@" + strings.Join(f.hosts, " root@"))
+	f.shell("honeyant site dns rfc2136 --server " + w.nameServer() + " <" + w.key)
+	f.machines[0].awaitSpareMachine()
+	for name, page := range pagesWithRuns(t) {
+		script, err := os.ReadFile(runsDir + name + ".sh")
+		if err != nil {
+			continue
+		}
+		t.Run(name, func(own *testing.T) {
+			f.t = own
+			defer func() { f.t = t }()
+			dir := own.TempDir()
+			f.shell("cd " + dir + "\n" + fromPage.Replace(string(script)))
+			f.typeRuns(own, dir, page)
+		})
+	}
+}
+
+// TestGuideInTheReadme types the README's first block on machines that lack all packages.
+func TestGuideInTheReadme(t *testing.T) {
+	if os.Getenv("HONEYANT_SYSTEMD") != "guides" {
+		t.Skip("boots systemd in containers: run make guides")
+	}
+	h := &hosting{fleet: newFleet(t, 3), packages: blogPackages(t)}
+	h.world = newWorld(h.fleet)
+	for range 3 {
+		h.rent()
+	}
+	dir := t.TempDir()
+	check(t, os.Mkdir(dir+"/blog", 0o755))
+	const page = `<?php $db = new mysqli(getenv('DB_HOST'), getenv('DB_USER'), getenv('DB_PASSWORD'), getenv('DB_NAME'), getenv('DB_PORT'));
+		echo $db->query('SELECT 6 * 7')->fetch_row()[0];`
+	check(t, os.WriteFile(dir+"/blog/index.php", []byte(page), 0o644))
+	h.typeRuns(t, dir, consoleBlock.FindString(document(t, "README.md")))
+
+	h.shell("honeyant site dns rfc2136 --server " + h.world.nameServer() + " <" + h.world.key)
+	for _, address := range h.hosts {
+		h.world.await("the blog at "+address, func() error {
+			got, err := h.person.Command(t.Context(), "curl", "-fsk", "-m", "10", "--connect-to", "::"+address+":", "https://"+domain).Output()
+			if string(got) != "42" {
+				return fmt.Errorf("it shows %q: %w", got, err)
+			}
+			return nil
+		})
+	}
+}
