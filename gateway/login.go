@@ -40,6 +40,9 @@ func (m *loginModule) Provision(ctx caddy.Context) error {
 
 // ServeHTTP lets the named users pass.
 func (m *loginModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
+	if access.IsInsideProbe(r.Context()) {
+		return next.ServeHTTP(w, r)
+	}
 	// A probe must see whether the application works. That learns its mark, so it gets no page.
 	if access.IsProbe(r.Context()) && r.RequestURI == "/" && isSafe(r.Method) {
 		return next.ServeHTTP(&onlyStatus{to: w, header: http.Header{}}, r)

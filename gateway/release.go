@@ -17,6 +17,7 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
+	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/internal/hosting"
 )
 
@@ -35,7 +36,11 @@ func (m *releaseModule) CaddyModule() caddy.ModuleInfo {
 // ServeHTTP waits at the gate. No other deadline of the request runs meanwhile.
 func (m *releaseModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
 	limited, cancel := context.WithTimeoutCause(r.Context(), hosting.GateHoldLimit, errHeld)
-	pass, waited, err := m.Gate.Enter(limited)
+	enter := m.Gate.Enter
+	if access.IsProbe(r.Context()) {
+		enter = m.Gate.EnterAsProbe
+	}
+	pass, waited, err := enter(limited)
 	cancel()
 	if err != nil {
 		w.Header().Set("Retry-After", "5")

@@ -41,7 +41,7 @@ func newDeploy(o *options) *cobra.Command {
 		Use: "deploy DIR [flags] [-- COMMAND [ARGUMENT...]]", Short: "Put an application live, or its next version",
 		Long: "DIR has a compose.yaml, a program that COMMAND starts, a PHP application or static files. Only what has changed is sent. " +
 			"The colony remembers the flags, so the next time DIR is enough.\n\n" +
-			"Requests wait while a release goes live. One that exits or answers with errors is taken back, also if this command has ended. " +
+			"Requests wait until a release has shown that it works. One that exits or answers with errors is taken back, also if this command has ended. " +
 			"What the application has written stays, and so do its databases and the paths of --data. See: honeyant help deploy",
 		Example: "  honeyant deploy ./shop --site shop.example.org\n" +
 			"  honeyant deploy ./api --site api.example.org --db postgres -- ./api\n" +
@@ -82,6 +82,7 @@ func newDeploy(o *options) *cobra.Command {
 	f.StringVar(&d.Changed, "changed", "", "if it has changed files that the release changes too: keep or replace (default: refuse)")
 	f.StringVar(&d.Private, "private", "", "keys, dumps, databases and names with a dot, for static files and --php: hide or publish (default: hide)")
 	f.BoolVar(&d.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
+	f.StringArrayVar(&d.Checks, "check", nil, "a path that must work besides the front page, such as /login; may be repeated, and '' removes them")
 	command.DurationVar(f, &d.trial, "trial", usualTrial, "time for which the release may fail before it is taken back; 0 keeps it in any case")
 	siteflags.Define(f, &d.Options)
 	f.Lookup("redirect").Hidden = true

@@ -61,13 +61,19 @@ type health struct {
 
 	opening  opening   // of an application's gate, during the last probe
 	closed   time.Time // since when that is closed, or zero
-	changing bool      // it is closed or fresh
+	trying   bool      // only probes pass it
+	admitted time.Time // when that has ended
+	changing bool      // it is about to close, closed, trying or fresh
+
+	refusesFront bool // see hosting.SiteReport
 }
 
 // finding is the end of a probe.
 type finding struct {
 	fault      error
 	began, end opening
+
+	refusesFront bool
 }
 
 func newMonitor(nodeDir string, daemon door.Node) *monitor {
@@ -101,10 +107,6 @@ func (m *monitor) run(ctx context.Context) {
 			p.report(&report)
 		}
 		m.steer(report, seen)
-		pace := monitorPace
-		if slices.ContainsFunc(seen, func(o observed) bool { return o.changing }) {
-			pace = gatePace
-		}
 		if due || !reflect.DeepEqual(report, last) {
 			limited, cancel := context.WithTimeout(ctx, reportDeadline)
 			if m.daemon.Call(limited, "hosting.gateway", report, nil) == nil { // else at the next look
@@ -112,11 +114,7 @@ func (m *monitor) run(ctx context.Context) {
 			}
 			cancel()
 		}
-		select {
-		case <-ctx.Done():
-		case <-m.wake:
-		case <-time.After(pace):
-		}
+		m.rest(ctx, seen)
 	}
 }
 
@@ -169,16 +167,12 @@ func (m *monitor) look(ctx context.Context, before map[string]*health, heard boo
 		if due && open && t.probed && h.began.IsZero() && running < maxProbes {
 			h.began = time.Now()
 			running++
-			go func() {
-				began := t.opening()
-				fault := t.probe(ctx, m.agent, ready)
-				h.done <- finding{fault, began, t.opening()}
-				wait.Wake(m.wake)
-			}()
+			go m.probe(ctx, t, ready, h.done)
 		}
 		r.Probed, r.Release = h.probed, h.opening.release
 		if t.add.Gate != "" { // the daemon keeps that gate closed while a dropped name leads to it
 			r.Release.App = filepath.Base(t.add.Gate)
+			r.RefusesFront, r.Unanswered = h.refusesFront, h.trying && h.fault == errNoAnswer
 		}
 		if h.probed && h.fault == nil && open {
 			r.PrivateFiles = m.private.servedBy(ctx, t, m)
@@ -191,6 +185,16 @@ func (m *monitor) look(ctx context.Context, before map[string]*health, heard boo
 	return reports, seen, known
 }
 
+func (m *monitor) probe(ctx context.Context, t target, ready bool, done chan<- finding) {
+	gate := t.viewGate()
+	t.note = gate.note
+	found := finding{began: gate.opening}
+	found.refusesFront, found.fault = t.probe(ctx, m.agent, ready)
+	found.end = t.viewGate().opening
+	done <- found
+	wait.Wake(m.wake)
+}
+
 func (h *health) collect() {
 	select {
 	case found := <-h.done:
@@ -200,7 +204,7 @@ func (h *health) collect() {
 		}
 		h.note(found.fault)
 		h.due, h.opening = time.Now().Add(probePace), found.began
-		h.ended = time.Now()
+		h.ended, h.refusesFront = time.Now(), found.refusesFront
 		if found.fault != nil {
 			h.due = time.Now().Add(failingProbePace)
 		} else {

@@ -1,5 +1,5 @@
 // What the monitor asks of each site. Invariant: a probe goes only to the gateway's own sockets,
-// changes nothing, and takes no refusal of a visitor (401, 404) for a fault.
+// and changes nothing.
 
 package daemon
 
@@ -35,6 +35,8 @@ type target struct {
 	address string // of the gateway's socket; "" if it cannot be asked
 	add     Addition
 	probed  bool
+	release hosting.Release  // that its definition names
+	note    hosting.GateNote // of an application's gate, when a probe begins
 }
 
 // targetsOf returns the colony's sites, and then the machine's own. Those of its Caddyfile get no
@@ -45,6 +47,7 @@ func targetsOf(running *prepared, wanted []colonySite, refused map[string]refusa
 		t := target{id: s.entry.Key, report: hosting.SiteReport{Name: s.site.Name}}
 		if now, ok := served[s.entry.Key]; ok {
 			t = newTarget(now.site.Name, now.add, sockets)
+			t.release = now.site.Release
 		}
 		t.report.Version = s.entry.Version
 		if r, ok := refused[s.entry.Key]; ok {
@@ -136,7 +139,16 @@ func newTarget(name string, a Addition, sockets map[string][]socket) target {
 }
 
 // probe says what a visitor would find wrong. Without ready, the site lacks its certificate.
-func (t target) probe(ctx context.Context, agent string, ready bool) error {
+func (t target) probe(ctx context.Context, agent string, ready bool) (refusesFront bool, _ error) {
+	err := t.checkMachine(ctx)
+	if err != nil || !ready && t.add.Gate == "" || t.address == "" {
+		return false, err
+	}
+	return t.visitPages(ctx, agent, ready)
+}
+
+// checkMachine finds the faults that a request would not explain.
+func (t target) checkMachine(ctx context.Context) error {
 	for _, dir := range []string{t.add.Root, t.add.PHP, t.add.Dav, t.add.S3, t.add.SFTP} {
 		if dir == "" {
 			continue
@@ -158,27 +170,7 @@ func (t target) probe(ctx context.Context, agent string, ready bool) error {
 			return err
 		}
 	}
-	if !ready && t.add.Gate == "" || t.address == "" {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, probeDeadline)
-	defer cancel()
-	req, err := t.request(ctx, http.MethodGet, "/", agent)
-	if err != nil {
-		return err
-	}
-	status, err := visit(req, t.sender(ready))
-	switch {
-	case errors.Is(err, context.DeadlineExceeded):
-		return errNoAnswer
-	case errors.Is(err, errBrokenOff):
-		return &fault{err.Error(), t.advice(http.StatusInternalServerError)}
-	case err != nil:
-		return err
-	case status < http.StatusInternalServerError:
-		return nil
-	}
-	return &fault{fmt.Sprintf("it answers %d %s", status, http.StatusText(status)), t.advice(status)}
+	return nil
 }
 
 // advice points to what stands behind the gateway.
@@ -200,7 +192,7 @@ func (t target) advice(status int) string {
 
 // statusOf asks inside the gateway whether a path is served. It returns 0 without an answer.
 func (t target) statusOf(ctx context.Context, path, agent string) int {
-	req, err := t.request(ctx, http.MethodHead, path, agent)
+	req, err := t.request(ctx, http.MethodHead, (&url.URL{Path: path}).EscapedPath(), agent)
 	if err != nil {
 		return 0
 	}
@@ -214,16 +206,16 @@ func (t target) statusOf(ctx context.Context, path, agent string) int {
 
 func (t target) serverName() string { return strings.Replace(t.host, "*", "honeyant-probe", 1) }
 
-// request has the address that a visitor would type.
+// request has the address that a visitor would type. The path is escaped, and may have a query.
 func (t target) request(ctx context.Context, method, path, agent string) (*http.Request, error) {
-	site := url.URL{Scheme: "http", Host: t.address, Path: path}
+	site := url.URL{Scheme: "http", Host: t.address}
 	if t.report.NeedsCertificate {
 		site.Scheme = "https"
 	}
 	if _, port, _ := net.SplitHostPort(t.address); t.host != "" {
 		site.Host = strings.TrimSuffix(strings.TrimSuffix(net.JoinHostPort(t.serverName(), port), ":443"), ":80")
 	}
-	req, err := http.NewRequestWithContext(ctx, method, site.String(), nil)
+	req, err := http.NewRequestWithContext(ctx, method, site.String()+path, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,7 @@
 // The leader keeps or takes back a release by what the gateways' probes find.
 //
-// Invariant: a probe speaks for a release only if the gate was open on it from its start to its
-// end. While the gate is closed, a site keeps the health that it had, so DNS stays as it is.
+// Invariant: a probe speaks for a release only if the gate has led probes to it from its start
+// to its end. While the gate is closed, a site keeps the health that it had, so DNS stays as it is.
 
 package daemon
 
@@ -30,21 +30,66 @@ const (
 	freshProbePace = time.Second
 	// gatePace replaces monitorPace while a gate is closed or fresh.
 	gatePace = 250 * time.Millisecond
+	// closedPace is how soon the monitor sees that a closed gate lets probes pass. Visitors wait.
+	closedPace = 10 * time.Millisecond
 )
 
 var errClosed = &fault{"its requests wait for a release that does not start", "See: honeyant app ls"}
 
-// opening is one time for which a gate was open. It is zero for a closed gate or a plain site.
+// opening is one time for which probes could pass a gate. It is zero for a closed gate or a plain site.
 type opening struct {
 	release hosting.Release
 	since   time.Time
 }
 
-func (t target) opening() (o opening) {
-	if t.add.Gate != "" {
-		o.since = hosting.Gate(t.add.Gate).Opened(&o.release)
+// gateView is a gate at one moment.
+type gateView struct {
+	opening
+	note   hosting.GateNote
+	trying bool // only probes pass
+}
+
+func (t target) viewGate() (v gateView) {
+	if t.add.Gate == "" {
+		return v
 	}
-	return o
+	gate := hosting.Gate(t.add.Gate)
+	v.since = gate.ForProbes().Opened(&v.note) // first, since that file becomes the other
+	v.trying = !v.since.IsZero()
+	if !v.trying {
+		v.since = gate.Opened(&v.note)
+	}
+	v.release = v.note.Release
+	return v
+}
+
+// rest waits for the monitor's next look. A closed gate that lets probes pass brings that forward.
+func (m *monitor) rest(ctx context.Context, seen []observed) {
+	pace := monitorPace
+	if slices.ContainsFunc(seen, func(o observed) bool { return o.changing }) {
+		pace = gatePace
+	}
+	closed := slices.DeleteFunc(slices.Clone(seen), func(o observed) bool { return !o.holdsVisitors() })
+	next := time.After(pace)
+	for !slices.ContainsFunc(closed, func(o observed) bool { return !o.viewGate().since.IsZero() }) {
+		var again <-chan time.Time
+		if len(closed) > 0 {
+			again = time.After(closedPace)
+		}
+		select {
+		case <-again:
+			continue
+		case <-ctx.Done():
+		case <-m.wake:
+		case <-next:
+		}
+		return
+	}
+}
+
+// holdsVisitors reports whether the gate has closed so lately that no visitor has given up.
+func (h *health) holdsVisitors() bool {
+	return !h.closed.IsZero() && time.Since(h.closed) < hosting.GateHoldLimit
 }
 
 // mindGate reports whether the site may be probed now, and brings a probe forward if it is fresh.
@@ -52,14 +97,23 @@ func (h *health) mindGate(t target) (open bool) {
 	if t.add.Gate == "" {
 		return true
 	}
-	now := t.opening()
-	h.changing = now.since.IsZero() || time.Since(now.since).Abs() < freshFor
+	now := t.viewGate()
+	if h.trying && !now.trying {
+		h.admitted = time.Now()
+	}
+	h.trying = now.trying
+	fresh := time.Since(now.since).Abs() < freshFor || time.Since(h.admitted) < freshFor
+	h.changing = now.since.IsZero() || now.trying || fresh || now.release != t.release
 	if now.since.IsZero() {
 		h.noteClosed()
 		return false
 	}
 	h.closed = time.Time{}
-	if now != h.opening || h.changing && time.Since(h.ended) >= freshProbePace {
+	pace := freshProbePace
+	if now.trying && fresh && h.fault != nil { // the release may be about to work
+		pace = gatePace
+	}
+	if now.opening != h.opening || (now.trying || fresh) && time.Since(h.ended) >= pace {
 		h.due = time.Time{}
 	}
 	return true
@@ -138,7 +192,9 @@ func (b pipedBody) Close() error {
 func received(ctx context.Context, sent *http.Request) *http.Request {
 	r := sent.Clone(ctx)
 	r.RemoteAddr, r.RequestURI, r.Body = r.URL.Host, r.URL.RequestURI(), http.NoBody
-	r.TLS = &tls.ConnectionState{Version: tls.VersionTLS13, HandshakeComplete: true, ServerName: hosting.Site{Name: r.Host}.Host()}
+	if sent.URL.Scheme == "https" {
+		r.TLS = &tls.ConnectionState{Version: tls.VersionTLS13, HandshakeComplete: true, ServerName: hosting.Site{Name: r.Host}.Host()}
+	}
 	r.URL.Scheme, r.URL.Host = "", ""
 	return r
 }

@@ -86,7 +86,8 @@ func TestAddressesForVisitors(t *testing.T) {
 
 func TestASiteWithoutItsDirectoryNamesRestore(t *testing.T) {
 	dir := t.TempDir() + "/www"
-	p := problemOf(target{add: Addition{Root: dir}}.probe(t.Context(), "", true))
+	_, err := target{add: Addition{Root: dir}}.probe(t.Context(), "", true)
+	p := problemOf(err)
 	if p == nil || !strings.HasSuffix(p.Do, "honeyant restore "+dir) {
 		t.Errorf("%+v", p)
 	}

@@ -64,7 +64,8 @@ func TestAProbeAsksAsAVisitorDoes(t *testing.T) {
 			t.Parallel()
 			server := httptest.NewServer(c.site)
 			defer server.Close()
-			judge(t, target{host: "shop.test", address: server.Listener.Addr().String()}.probe(t.Context(), "", true))
+			_, err := target{host: "shop.test", address: server.Listener.Addr().String()}.probe(t.Context(), "", true)
+			judge(t, err)
 		})
 		t.Run(name+", inside the gateway", func(t *testing.T) {
 			t.Parallel()

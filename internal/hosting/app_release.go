@@ -49,6 +49,9 @@ type AppSpec struct {
 	// KeepChanged leaves the files that the application has changed, without a question.
 	KeepChanged bool `json:"keep_changed,omitempty"`
 
+	// Checks are the paths that must work on each of its sites. They need level 8.
+	Checks []string `json:"checks,omitempty"`
+
 	Options SiteOptions `json:"options,omitzero"`
 }
 
@@ -61,6 +64,9 @@ type ReleaseRecord struct {
 	Note     string    `json:"note"` // what it changes, for people
 	// Restored says that it came with earlier data. The snapshots from before it never expire.
 	Restored bool `json:"restored,omitempty"`
+
+	// Fronts are the sites whose front page must work, as it did before. They need level 8.
+	Fronts []string `json:"fronts,omitempty"`
 
 	Files string            `json:"files"` // the sum of its manifest
 	Spec  AppSpec           `json:"spec"`

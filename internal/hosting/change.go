@@ -52,6 +52,9 @@ type Change struct {
 	App     string `json:"app,omitempty"`     // if it deploys, restarts or pauses only that application
 	Release int    `json:"release,omitempty"` // that it makes live
 
+	// Unvisited needs level 8. It is true until the gates may let visitors reach that release.
+	Unvisited bool `json:"unvisited,omitempty"`
+
 	Worked bool      `json:"worked,omitempty"` // at first, so its command has reported success
 	Why    []Problem `json:"why,omitempty"`    // it has failed, in sentences
 }

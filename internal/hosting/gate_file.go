@@ -27,6 +27,7 @@ const (
 
 	closedSuffix = ".closed"
 	nextSuffix   = ".next"
+	probesSuffix = ".probes"
 )
 
 // Gate is the path of a file that exists while requests may pass.
@@ -37,6 +38,12 @@ func GatesDir(nodeDir string) string { return filepath.Join(nodeDir, "gates") }
 
 // GateOf returns the gate of an application.
 func GateOf(nodeDir, app string) Gate { return Gate(filepath.Join(GatesDir(nodeDir), app)) }
+
+// ForProbes returns the gate that only the gateway's probes use, before Admit.
+func (g Gate) ForProbes() Gate { return g + probesSuffix }
+
+// Admit opens a gate that was open for probes. Those that run keep their locks.
+func (g Gate) Admit() error { return os.Rename(string(g.ForProbes()), string(g)) }
 
 // Open lets requests pass, and notes for what. The gate must have been closed.
 func (g Gate) Open(note any) error {
@@ -69,6 +76,10 @@ func (g Gate) Opened(note any) time.Time {
 // Close makes new requests wait, and returns when the others have left. If ctx ends first, the next
 // call goes on waiting for them.
 func (g Gate) Close(ctx context.Context) error {
+	return errors.Join(g.close(ctx), g.ForProbes().close(ctx))
+}
+
+func (g Gate) close(ctx context.Context) error {
 	aside := string(g) + closedSuffix
 	err := os.Rename(string(g), aside)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -92,10 +103,21 @@ func (g Gate) Close(ctx context.Context) error {
 
 // Enter waits until the gate is open. The request has left when the file is closed.
 func (g Gate) Enter(ctx context.Context) (pass *os.File, waited bool, _ error) {
+	return enter(ctx, g)
+}
+
+// EnterAsProbe is Enter for a request that also passes before Admit.
+func (g Gate) EnterAsProbe(ctx context.Context) (pass *os.File, waited bool, _ error) {
+	return enter(ctx, g.ForProbes(), g)
+}
+
+func enter(ctx context.Context, gates ...Gate) (pass *os.File, waited bool, _ error) {
 	for {
-		f, err := g.try()
-		if f != nil || err != nil {
-			return f, waited, err
+		for _, g := range gates {
+			f, err := g.try()
+			if f != nil || err != nil {
+				return f, waited, err
+			}
 		}
 		waited = true
 		if err := wait.For(ctx, pace); err != nil {

@@ -14,8 +14,12 @@ type GateState string
 const (
 	GateDraining GateState = "draining" // new requests wait, and earlier ones still run
 	GateClosed   GateState = "closed"   // none runs, nor does the application's PHP
+	GateTrying   GateState = "trying"   // only probes pass; from level 8 on
 	GateOpen     GateState = "open"
 )
+
+// Runs reports whether the release is in place, and gets requests.
+func (s GateState) Runs() bool { return s == GateTrying || s == GateOpen }
 
 // GateReport is the gate of one application on one machine.
 type GateReport struct {

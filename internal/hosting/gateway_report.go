@@ -36,6 +36,11 @@ type SiteReport struct {
 	Problem *Problem  `json:"problem,omitempty"`
 	Since   time.Time `json:"since,omitzero"` // of the Problem, or else since it is served
 
+	// These are only for an application. RefusesFront means that its front page gives a status such
+	// as 404, as it may. Unanswered means that a probe behind the closed gate has got no answer.
+	RefusesFront bool `json:"refuses_front,omitempty"`
+	Unanswered   bool `json:"unanswered,omitempty"`
+
 	// PrivateFiles are some that it serves, if nobody has chosen to hide or publish them.
 	PrivateFiles []string `json:"private_files,omitempty"`
 

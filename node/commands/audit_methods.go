@@ -77,7 +77,7 @@ var quietMethods = slices.Concat(
 		trash.door.history trash.door.retention trash.history trash.retention
 		node.survey volumes.get volumes.ls volumes.stamp why worker.ls`),
 	// They check a change, or follow one that was logged.
-	strings.Fields(`change.check change.get change.resume`),
+	strings.Fields(`change.admit change.check change.get change.resume`),
 	// It writes its own line.
 	[]string{"audit.act"},
 	// Gateways and daemons call them all the time.

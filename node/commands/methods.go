@@ -76,6 +76,7 @@ func (f *families) leaderMethods() admin.Methods {
 
 		"change.check":   f.changes.method("change.check"),
 		"change.propose": f.changes.method("change.propose"),
+		"change.admit":   f.changes.method("change.admit"),
 		"change.get":     f.changes.method("change.get"),
 		"change.resume":  f.changes.method("change.resume"),
 

@@ -9,3 +9,13 @@ func AsProbe(ctx context.Context) context.Context { return context.WithValue(ctx
 
 // IsProbe reports whether AsProbe has marked a request.
 func IsProbe(ctx context.Context) bool { return ctx.Value(probeKey{}) != nil }
+
+type insideKey struct{}
+
+// AsInsideProbe marks a probe that crosses no socket, so that nobody can imitate it.
+func AsInsideProbe(ctx context.Context) context.Context {
+	return context.WithValue(ctx, insideKey{}, true)
+}
+
+// IsInsideProbe reports whether AsInsideProbe has marked a request.
+func IsInsideProbe(ctx context.Context) bool { return ctx.Value(insideKey{}) != nil }

@@ -40,7 +40,7 @@ type AppPools interface {
 type Gates struct {
 	NodeDir  string
 	Reporter *hosting.Reporter
-	// Colony's Call must also reach hosting.machines and service.list.
+	// Colony's Call must also reach hosting.machines, service.list and change.admit.
 	Colony registry.Client
 	Pools  AppPools // nil if the machine can run none
 	// Install gives the directory of an application its release, unless its sites name another one.

@@ -51,7 +51,7 @@ func AwaitDrain(ctx context.Context, colony registry.Client, old hosting.Release
 	}
 	serves := func(m hosting.Machine) bool {
 		g := m.Report.Gate(old.App)
-		inUse := g.State == hosting.GateDraining || g.State == hosting.GateOpen && g.Release == old
+		inUse := g.State == hosting.GateDraining || g.State.Runs() && g.Release == old
 		return m.Up && m.Report.Allowed.Sites && (inUse || !m.Heard)
 	}
 	awaitMachines(ctx, colony, func(machines []hosting.Machine) bool { return !slices.ContainsFunc(machines, serves) })

@@ -93,7 +93,7 @@ func (p *passage) run(ctx context.Context) {
 	defer cancel()
 	await(loading, p.gatewayHasLoaded)
 	p.awaitUnloading(ctx)
-	p.insist(ctx, func() error { return p.gate.Open(p.release) })
+	p.open(ctx)
 	if ctx.Err() == nil {
 		p.tell(hosting.GateOpen)
 	}
@@ -136,7 +136,7 @@ func (p *passage) insist(ctx context.Context, work func() error) {
 func (p *passage) mayInstall(machines []hosting.Machine) bool {
 	open := func(m hosting.Machine) bool {
 		g := m.Report.Gate(p.release.App)
-		return g.Release == p.release && g.State == hosting.GateOpen
+		return g.Release == p.release && g.State.Runs()
 	}
 	return len(hosting.Undrained(machines, p.release)) == 0 || slices.ContainsFunc(machines, open)
 }

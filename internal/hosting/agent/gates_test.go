@@ -121,6 +121,8 @@ func (c *colony) call(ctx context.Context, method string, params, result any) er
 		*result.(*[]hosting.Machine) = c.machines()
 	case method == "service.list":
 		*result.(*[]admin.ServiceStatus) = []admin.ServiceStatus{{Path: "/apps/shop", Node: "0", State: state}}
+	case method == "change.admit":
+		*result.(*bool) = c.admit(params.(hosting.Release))
 	default:
 		return c.store.Call(ctx, method, params, result)
 	}

@@ -68,6 +68,9 @@ type Request struct {
 	Keep    bool          `json:"keep,omitempty"`    // even if it fails
 	Trial   time.Duration `json:"trial_nanoseconds,omitempty"`
 
+	// Unvisited says that the release is new. Its visitors then wait until it works. It needs level 8.
+	Unvisited bool `json:"unvisited,omitempty"`
+
 	// Mount is where the caller has the volume, for messages.
 	Mount string `json:"mount,omitempty"`
 	// Actual says where directories lead through symlinks. The leader may have no mount.

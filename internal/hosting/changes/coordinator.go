@@ -57,6 +57,7 @@ func (k *Coordinator) Methods() admin.Methods {
 	return admin.Methods{
 		"change.check":   admin.Typed(k.check),
 		"change.propose": admin.Typed(k.propose),
+		"change.admit":   admin.Typed(k.admit),
 		"change.get":     admin.Typed(k.get),
 		"change.resume":  admin.Typed(k.resume),
 	}
@@ -161,6 +162,7 @@ func (k *Coordinator) begin(ctx context.Context, b *books, r *Request, d *draft)
 	}
 	t.More = len(t.Steps) - len(t.Keys)
 	t.App, t.Release = subjectOf(t.Steps)
+	t.Unvisited = r.Unvisited && t.Release != 0 && t.reversible()
 	if len(b.trials) > 0 {
 		t.Number = b.trials[0].Number + 1
 	}

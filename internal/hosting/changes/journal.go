@@ -158,12 +158,17 @@ func (j journal) begin(ctx context.Context, t *trial) error {
 	return j.set(ctx, t, hosting.Storing)
 }
 
-// set stores the record with a state. It fails if another leader has changed it.
+// set stores the record with a state.
 func (j journal) set(ctx context.Context, t *trial, state hosting.ChangeState) error {
 	t.State = state
 	if !state.Open() {
 		t.Ended = time.Now().UTC()
 	}
+	return j.write(ctx, t)
+}
+
+// write stores the record. It fails if another leader has changed it.
+func (j journal) write(ctx context.Context, t *trial) error {
 	text, err := json.Marshal(t.journalEntry)
 	if err != nil {
 		return err

@@ -1,5 +1,5 @@
 // A site of an application has worked before with other files, or is new. So its past says nothing,
-// and a release is judged by the probes that the gateways make once their gates are open on it.
+// and a release is judged by the probes that the gateways make once their gates lead to it.
 //
 // Invariant: no probe of an earlier release counts, nor does a certificate or a name.
 
@@ -39,6 +39,7 @@ func (h *hearing) deploys(key string) bool {
 // poll is what the gateways say of one site of a release.
 type poll struct {
 	good, closed, pending int
+	unanswered            int // of those with errors
 	errors, uninstalled   hosting.Notes
 }
 
@@ -51,13 +52,16 @@ func (h *hearing) poll(s step) (p poll) {
 			p.pending++
 		case gate.Problem != nil:
 			p.uninstalled.Add(fmt.Sprintf("Release %d cannot be installed", site.Release.Number), g.Name, gate.Problem)
-		case gate.State != hosting.GateOpen:
+		case !gate.State.Runs():
 			p.closed++
 		case g.Report.Gateway == nil && g.Report.GatewayProblem != nil, r != nil && r.Refused:
 		case r == nil, r.Release != site.Release, r.Problem != nil && g.Report.Stalled:
 			p.pending++
 		case r.Problem != nil:
 			p.errors.Add(site.Name+" fails", g.Name, r.Problem)
+			if r.Unanswered {
+				p.unanswered++
+			}
 		default:
 			p.good++
 		}
@@ -65,8 +69,8 @@ func (h *hearing) poll(s step) (p poll) {
 	return p
 }
 
-// releases judges the sites of applications, given the health of their service. A gate opens only
-// after an answer. So errors behind it count also if the service fails again, as a container does
+// releases judges the sites of applications, given the health of their service. Probes pass a gate
+// only after an answer. So their errors count also if the service fails again, as a container does
 // that its engine keeps restarting.
 func (h *hearing) releases(service health) (v verdict) {
 	for _, s := range h.steps {

@@ -33,6 +33,9 @@ func (c *colony) playGate(e registry.Entry, s *hosting.SiteReport, machine *host
 			s.Problem = &hosting.Problem{Text: "it answers 500"}
 		}
 	}
+	if does("hangs") && s.Release == r {
+		s.Problem, s.Unanswered = &hosting.Problem{Text: "it gives no answer"}, true
+	}
 	machine.Gates = append(machine.Gates, gate)
 }
 

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"hash/crc32"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -120,15 +121,24 @@ func (h *hearing) mayCause(e registry.Entry, faults []siteFault) bool {
 	case application && len(site.To) > 0 && len(faults) < len(before.On): // its origin's machine may be gone
 		return false
 	case !application:
-		return slices.ContainsFunc(h.steps, step.isSite)
+		return slices.ContainsFunc(h.steps, step.reshapesSite)
 	}
 	return slices.ContainsFunc(h.steps, func(s step) bool { return s.isService() && mayNeed(site, s) })
 }
 
+// reshapesSite is false for a site that only gets another release, which no gateway has to load.
+func (s step) reshapesSite() bool {
+	before, after := decode[hosting.Site](s.Before), decode[hosting.Site](s.After)
+	before.Release = after.Release
+	return s.isSite() && (!s.isDeployed() || !reflect.DeepEqual(before, after))
+}
+
 // mayNeed leaves out a new password or port. Applications fail until a person has told them.
+// A release answers only for the sites that lead to it.
 func mayNeed(site hosting.Site, s step) bool {
 	before, after := decode[hosting.Service](s.Before), decode[hosting.Service](s.After)
-	return site.Follow == followed(before) || before.Port != 0 && before.Port == after.Port && before.Verifier == after.Verifier
+	sameAccess := before.Port != 0 && before.Port == after.Port && before.Verifier == after.Verifier
+	return site.Follow == followed(before) || sameAccess && after.Release.App == ""
 }
 
 // isFollowed reports whether a site that was served passes its requests to a service. One that

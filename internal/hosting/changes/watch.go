@@ -79,6 +79,7 @@ type clocks struct {
 
 	age, well, slow, failed time.Duration
 	unasked                 time.Duration // of a pause
+	warming, faulty         time.Duration // for which visitors have waited for a part of a service
 	services                map[string]*serviceClocks
 	releases                map[string]*releaseClocks // by the key of a site
 }
@@ -198,6 +199,10 @@ func (h *hearing) hold(ctx context.Context) error {
 	v := h.judge()
 	if v.health == unknown && overdue > abandonAfter {
 		v = because(untried, "No machine has reported on it.", "See: honeyant status")
+	}
+	v, err := h.mindVisitors(ctx, v)
+	if err != nil {
+		return err
 	}
 	h.clocks.count(v.health)
 	return h.decide(ctx, v)

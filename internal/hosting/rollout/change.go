@@ -53,6 +53,16 @@ func checkEnv(r *hosting.ReleaseRecord) error {
 // Try makes a release live, and returns once it works or has been taken back. One without a Note
 // is the current one again. how has the flags of the trial.
 func (a *Application) Try(ctx context.Context, next *hosting.ReleaseRecord, how changes.Request) (Outcome, error) {
+	if next.Note != "" && !how.Keep {
+		if err := a.expectFronts(ctx, next); err != nil {
+			return Outcome{}, err
+		}
+	}
+	return a.try(ctx, next, how)
+}
+
+// try does not compare a release with the live one.
+func (a *Application) try(ctx context.Context, next *hosting.ReleaseRecord, how changes.Request) (Outcome, error) {
 	if next.Note == "" {
 		named := a.Current.Named()
 		named.Restarts = a.Live.Release.Restarts
@@ -148,6 +158,7 @@ func (a *Application) run(ctx context.Context, r *hosting.ReleaseRecord, named h
 	}
 	request := a.definitions(named, &spec, a.App.UID)
 	request.Trial, request.Keep = how.Trial, how.Keep
+	request.Unvisited = r != a.Current && a.Level >= feature.Admission
 	out.Release = r
 	out.Change, err = a.Changes.Try(ctx, request)
 	if err != nil || !changes.Works(out.Change) {

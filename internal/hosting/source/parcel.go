@@ -54,6 +54,8 @@ type Request struct {
 	// OpenPort says whether other machines may reach the port.
 	OpenPort *bool `json:"open_port,omitempty"`
 
+	Checks []string `json:"checks,omitempty"` // an empty path stands for none
+
 	// Compose has the files of such a project by their names, which are needed before all others.
 	Compose map[string][]byte `json:"compose,omitempty"`
 

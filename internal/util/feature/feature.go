@@ -136,4 +136,6 @@ const (
 	ClosedPorts = 8 // an application's port may be closed to strangers and neighbours
 
 	Procedures = 8 // a change may drop sites, and the colony finishes restores and changes of user
+
+	Admission = 8 // visitors reach a new release only after it has shown that it works
 )

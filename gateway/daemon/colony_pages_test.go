@@ -1,0 +1,45 @@
+package daemon
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+func TestARefusalFailsOnlyAPageThatMustWork(t *testing.T) {
+	worked := hosting.GateNote{Fronts: []string{"shop.test"}}
+	named := hosting.GateNote{Checks: []string{"/a%20b?c=d"}}
+	for _, c := range []struct {
+		note         hosting.GateNote
+		front, other int
+		refuses      bool
+		fault        string
+	}{
+		{hosting.GateNote{}, 404, 500, true, ""},
+		{hosting.GateNote{Fronts: []string{"other.test"}}, 400, 0, true, ""},
+		{worked, 200, 0, false, ""},
+		{worked, 400, 0, false, "it answers 400 Bad Request, where the release before gave a page"},
+		{worked, 404, 0, false, "it answers 404"},
+		{worked, 401, 0, false, ""},
+		{worked, 429, 0, true, ""},
+		{named, 404, 200, true, ""},
+		{named, 200, 404, false, "its page /a%20b?c=d answers 404"},
+		{named, 200, 500, false, "its page /a%20b?c=d answers 500"},
+		{hosting.GateNote{Checks: []string{"/"}}, 403, 0, false, "it answers 403"},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.WriteHeader(map[string]int{"/": c.front, "/a%20b?c=d": c.other}[r.RequestURI])
+		}))
+		site := target{host: "shop.test", address: server.Listener.Addr().String(), note: c.note}
+		site.report.Name = "shop.test"
+		refuses, err := site.probe(t.Context(), "", true)
+		server.Close()
+		if refuses != c.refuses || (err == nil) != (c.fault == "") || !strings.Contains(fmt.Sprint(err), c.fault) {
+			t.Errorf("%+v: %v, %v", c, refuses, err)
+		}
+	}
+}

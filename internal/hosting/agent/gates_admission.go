@@ -1,0 +1,80 @@
+// A new release is first shown to the gateway's probes alone. Its visitors wait meanwhile, and go
+// on to the release before if this one is taken back.
+//
+// Invariant: a gate opens on an unvisited release only after the leader has admitted the visitors.
+
+package agent
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+// admissionPace is how often a machine asks the leader while its own gateway finds a fault. The
+// release may work on another machine, or its trial may have ended.
+const admissionPace = time.Second
+
+// open lets the visitors in, at once unless the release is new.
+func (p *passage) open(ctx context.Context) {
+	var note hosting.GateNote
+	var unvisited bool
+	await(ctx, func(ctx context.Context) bool {
+		var unread, unknown error
+		note, unread = p.gateNote(ctx)
+		unvisited, unknown = hosting.IsUnvisited(ctx, p.Colony, p.release)
+		return unread == nil && unknown == nil
+	})
+	if !unvisited {
+		p.insist(ctx, func() error { return p.gate.Open(note) })
+		return
+	}
+	p.insist(ctx, func() error { return p.gate.ForProbes().Open(note) })
+	if ctx.Err() != nil {
+		return
+	}
+	p.tell(hosting.GateTrying)
+	p.awaitAdmission(ctx)
+	p.insist(ctx, p.gate.Admit)
+}
+
+// gateNote names no pages if the release's record is lost: that must not keep a site closed.
+func (p *passage) gateNote(ctx context.Context) (hosting.GateNote, error) {
+	r, err := hosting.LoadRelease(ctx, p.Colony, p.release.App, p.release.Number)
+	if errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Corrupt) {
+		return hosting.GateNote{Release: p.release}, nil
+	}
+	return hosting.GateNote{Release: p.release, Checks: r.Spec.Checks, Fronts: r.Fronts}, err
+}
+
+func (p *passage) awaitAdmission(ctx context.Context) {
+	asked := time.Now()
+	await(ctx, func(ctx context.Context) bool {
+		if !p.worksHere() && time.Since(asked) < admissionPace {
+			unvisited, err := hosting.IsUnvisited(ctx, p.Colony, p.release)
+			return err == nil && !unvisited
+		}
+		asked = time.Now()
+		var admitted bool
+		err := p.Colony.Call(ctx, "change.admit", p.release, &admitted)
+		return err == nil && admitted
+	})
+}
+
+// worksHere reports whether this machine's gateway has tried all sites of the release with success.
+func (p *passage) worksHere() (works bool) {
+	here := hosting.Machine{Report: p.Reporter.Report()}
+	for _, r := range here.SiteReports() {
+		if r.Release.App != p.release.App {
+			continue
+		}
+		if r.Release != p.release || r.Problem != nil {
+			return false
+		}
+		works = true
+	}
+	return works
+}

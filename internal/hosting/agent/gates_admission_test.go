@@ -1,0 +1,62 @@
+package agent
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+func (c *colony) mark(number int, unvisited bool) {
+	c.put(hosting.ChangePrefix+"x", hosting.Change{App: "shop", Release: number, Unvisited: unvisited})
+}
+
+// admit plays a leader that believes the gateway of a.
+func (c *colony) admit(r hosting.Release) bool {
+	site := c.machines()[0].SiteReport("sites/shop.test")
+	works := site != nil && site.Release == r && site.Problem == nil
+	if works {
+		c.mark(r.Number, false)
+	}
+	return works
+}
+
+func TestOnlyProbesReachAReleaseUntilTheLeaderAdmitsVisitors(t *testing.T) {
+	play(t, func(c *colony) {
+		finds := func(number int, problem *hosting.Problem) {
+			site := hosting.SiteReport{Name: "shop.test", Release: numbered(number), Problem: problem}
+			c.a.Reporter.SetGateway(hosting.GatewayReport{Sites: []hosting.SiteReport{site}})
+		}
+		c.deploy(numbered(1))
+		c.after(time.Second, "files 1, 1/1, 1/1")
+		c.mark(2, true)
+		c.deploy(numbered(2))
+		c.after(time.Second, "files 2, 0/2, 0/2")
+		finds(2, &hosting.Problem{Text: "it answers 500"})
+		c.b.stop()
+		c.b.start(c.b.NodeDir)
+		c.after(time.Minute, "files 2, 0/2, 0/2")
+
+		probe, _, err := c.b.gate().EnterAsProbe(c.Context())
+		if err != nil {
+			c.Fatal(err)
+		}
+		c.deploy(numbered(1))
+		c.after(time.Second, "files 2, 0/, 0/2") // a probe may write too
+		probe.Close()
+		c.after(time.Second, "files 1, 1/1, 1/1")
+
+		c.mark(3, true)
+		c.deploy(numbered(3))
+		c.put(hosting.ReleaseKey("shop", 3), hosting.ReleaseRecord{Env: map[string]string{"N": "3"}, Fronts: []string{"shop.test"}})
+		c.after(time.Second, "files 3, 0/3, 0/3")
+		finds(3, nil)
+		c.after(5*quickPace, "files 3, 3/3, 3/3")
+		var note hosting.GateNote
+		c.b.gate().Opened(&note)
+		if !slices.Equal(note.Fronts, []string{"shop.test"}) {
+			c.Errorf("the gate does not name the pages: %+v", note)
+		}
+	})
+}
