@@ -94,6 +94,7 @@ func (m *filesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 		r.Header = maps.Clone(r.Header)
 		r.Header.Set("Accept-Encoding", m.fresh(stat, r.URL.Path, accepted))
 	}
+	revalidate(w, r)
 	err := serveFiles(w, r, m.systems, steady, next)
 	if steady.failed.Load() {
 		panic(http.ErrAbortHandler) // a compressed response has no length and would look complete

@@ -12,6 +12,8 @@ import (
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
+
+	"github.com/honeyant/honeyant/gateway/internal/assets"
 )
 
 // pagesModule stands before a file server.
@@ -35,7 +37,7 @@ func (m *pagesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 	if missing() && m.CleanURLs && !strings.HasSuffix(r.URL.Path, "/") {
 		err = next.ServeHTTP(w, withPath(r, r.URL.Path+".html"))
 	}
-	if missing() && m.Fallback != "" {
+	if missing() && m.Fallback != "" && takesPage(w, r) {
 		err = next.ServeHTTP(w, withPath(r, m.Fallback))
 	}
 	if missing() && m.NotFound != "" {
@@ -44,6 +46,15 @@ func (m *pagesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 		err = next.ServeHTTP(&notFoundWriter{caddyhttp.ResponseWriterWrapper{ResponseWriter: w}}, whole)
 	}
 	return err
+}
+
+// takesPage is false where a page asks for a script or a picture. A route may have such a name too.
+func takesPage(w http.ResponseWriter, r *http.Request) bool {
+	if !assets.Is(r.URL.Path) {
+		return true
+	}
+	w.Header().Add("Vary", "Accept")
+	return strings.Contains(r.Header.Get("Accept"), "text/html")
 }
 
 func withPath(r *http.Request, path string) *http.Request {

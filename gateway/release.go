@@ -54,7 +54,8 @@ func (m *releaseModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next c
 		}
 	}
 	held := &heldWriter{ResponseWriterWrapper: caddyhttp.ResponseWriterWrapper{ResponseWriter: w}, pass: pass, early: r.Method == http.MethodConnect}
-	return next.ServeHTTP(held, r.WithContext(context.WithValue(r.Context(), heldKey{}, held)))
+	ctx := access.WithEarlier(context.WithValue(r.Context(), heldKey{}, held), held.findEarlier)
+	return next.ServeHTTP(held, r.WithContext(ctx))
 }
 
 var noRoute = caddyhttp.HandlerFunc(func(http.ResponseWriter, *http.Request) error {

@@ -29,6 +29,8 @@ type GateNote struct {
 	Release
 	Checks []string `json:"checks,omitempty"` // see AppSpec
 	Fronts []string `json:"fronts,omitempty"` // see ReleaseRecord
+	// Earlier is the sum of the files before, whose hashed assets are still served, or "".
+	Earlier string `json:"earlier,omitempty"`
 }
 
 // KeepsOut reports whether this change keeps visitors from a release.

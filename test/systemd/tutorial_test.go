@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -8,10 +9,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 var tutorialMemory = flag.Int("memory", 1024, "MiB for each machine of the tutorial; 0: no limit")
@@ -95,6 +98,7 @@ func TestTutorial(t *testing.T) {
 	h.shell("honeyant walls close") // without --yes, it fails if anything is open
 	h.awaitWell()
 
+	h.breakTheme(v, page)
 	v.begin()
 	h.updateAndGoBack(v, page)
 	for range 3 {
@@ -168,6 +172,29 @@ func (h *hosting) updateAndGoBack(v *visitor, page tutorial) {
 	step(page.update, true)
 	step(page.rollback, false)
 	h.awaitWell()
+}
+
+// breakTheme deploys a typing error, which WordPress shows only to GET. No visitor may see it.
+func (h *hosting) breakTheme(v *visitor, page tutorial) {
+	h.t.Helper()
+	h.shell(`cp -a wordpress/wp-content/themes themes.good
+		for theme in wordpress/wp-content/themes/*/; do echo '<?php add_action("template_redirect", fn () => mistyped());' >$theme/functions.php; done`)
+	ctx, end := context.WithCancel(h.t.Context())
+	var visits sync.WaitGroup
+	defer visits.Wait()
+	defer end()
+	visits.Go(func() {
+		for wait.For(ctx, time.Second) == nil {
+			if _, err := v.browser().ask("GET", siteURL+"/", "", "</html>"); err != nil {
+				h.t.Errorf("a visitor has met the broken theme: %.400v", err)
+			}
+		}
+	})
+	said := h.follow("if " + page.update + "; then echo a broken theme counts as a success; exit 1; fi")
+	if !strings.Contains(said, "it answers 500") || !strings.Contains(said, "taken back") {
+		h.t.Errorf("the deploy of a broken theme says:\n%s", said)
+	}
+	h.shell("rm -r wordpress/wp-content/themes && mv themes.good wordpress/wp-content/themes")
 }
 
 // replacing returns the page's block for the machines of this round.

@@ -83,6 +83,13 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 	if name == "." && errors.Is(err, unix.ENOTDIR) {
 		f, err = os.Open(proc.Self.FD(s.view.home))
 	}
+	if errors.Is(err, fs.ErrNotExist) {
+		stored := s.view.Earlier(s.Context, name)
+		if stored != "" {
+			f, err = os.Open(stored)
+			return unlessHidden(f, false, err)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -43,11 +43,32 @@ func (p *passage) open(ctx context.Context) {
 
 // gateNote names no pages if the release's record is lost: that must not keep a site closed.
 func (p *passage) gateNote(ctx context.Context) (hosting.GateNote, error) {
+	note := hosting.GateNote{Release: p.release}
 	r, err := hosting.LoadRelease(ctx, p.Colony, p.release.App, p.release.Number)
-	if errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Corrupt) {
-		return hosting.GateNote{Release: p.release}, nil
+	if err == nil {
+		note.Checks, note.Fronts = r.Spec.Checks, r.Fronts
+		note.Earlier, err = p.earlierFiles(ctx, r)
 	}
-	return hosting.GateNote{Release: p.release, Checks: r.Spec.Checks, Fronts: r.Fronts}, err
+	if errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Corrupt) {
+		return note, nil
+	}
+	return note, err
+}
+
+// earlierFiles skips the releases with the same files. It leaves out those whose site had a login or
+// another guard that the live one lacks.
+func (p *passage) earlierFiles(ctx context.Context, live hosting.ReleaseRecord) (sum string, err error) {
+	r := live
+	for !p.service && r.Files == live.Files && r.Previous != 0 && r.Previous < r.Number {
+		r, err = hosting.LoadRelease(ctx, p.Colony, live.App, r.Previous)
+		if err != nil {
+			return "", err
+		}
+	}
+	if r.Files == live.Files || len(r.Spec.Options.Lost(live.Spec.Options)) > 0 {
+		return "", nil
+	}
+	return r.Files, nil
 }
 
 func (p *passage) awaitAdmission(ctx context.Context) {

@@ -60,3 +60,22 @@ func TestOnlyProbesReachAReleaseUntilTheLeaderAdmitsVisitors(t *testing.T) {
 		}
 	})
 }
+
+func TestAGateNamesTheLastOtherFilesUnlessTheyWereGuarded(t *testing.T) {
+	play(t, func(c *colony) {
+		guarded := hosting.AppSpec{Options: hosting.SiteOptions{Login: []string{"anna"}}}
+		for i, step := range []struct {
+			files   string
+			spec    hosting.AppSpec
+			earlier string
+		}{{files: "a"}, {files: "b", earlier: "a"}, {files: "b", earlier: "a"}, {"c", guarded, "b"}, {files: "d"}} {
+			r := hosting.ReleaseRecord{App: "shop", Number: i + 1, Previous: i, Files: step.files, Spec: step.spec}
+			c.put(hosting.ReleaseKey("shop", r.Number), r)
+			p := &passage{Gates: c.a.Gates, wanted: wanted{release: r.Named()}}
+			note, err := p.gateNote(c.Context())
+			if err != nil || note.Earlier != step.earlier {
+				c.Errorf("release %d: %+v, %v", r.Number, note, err)
+			}
+		}
+	})
+}

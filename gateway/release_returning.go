@@ -1,0 +1,45 @@
+// A release ends for the server, but its pages stay in browsers. They must not outlive a deploy
+// there unasked, and one that is open must still find its scripts.
+//
+// Invariant: only an application's files are affected, and a site's own Cache-Control stays.
+
+package gateway
+
+import (
+	"encoding/json"
+	"io"
+	"math"
+	"net/http"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/gateway/internal/assets"
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+// findEarlier goes by the note of the gate that the request has passed.
+func (w *heldWriter) findEarlier(appDir, name string) string {
+	var note hosting.GateNote
+	err := json.NewDecoder(io.NewSectionReader(w.pass, 0, math.MaxInt64)).Decode(&note)
+	mount, isApp := strings.CutSuffix(appDir, hosting.AppDir(note.App))
+	if err != nil || !isApp || note.Earlier == "" {
+		return ""
+	}
+	return assets.Step{Store: filepath.Join(mount, hosting.StoreDir(note.App)), Before: note.Earlier, Live: note.Files}.Find(name)
+}
+
+// revalidate makes a browser ask before it reuses a page, or a script whose address has no version.
+// Otherwise it keeps a file for a tenth of its age.
+func revalidate(w http.ResponseWriter, r *http.Request) {
+	if r.Context().Value(heldKey{}) == nil || w.Header().Get("Cache-Control") != "" {
+		return
+	}
+	name := r.URL.Path
+	isPage := slices.Contains([]string{"", ".html", ".htm"}, strings.ToLower(path.Ext(name)))
+	hasVersion := r.URL.RawQuery != "" || assets.IsHashed(name)
+	if isPage || assets.IsCode(name) && !hasVersion {
+		w.Header().Set("Cache-Control", "no-cache")
+	}
+}
