@@ -36,7 +36,8 @@ const (
 
 var errClosed = &fault{"its requests wait for a release that does not start", "See: honeyant app ls"}
 
-// opening is one time for which probes could pass a gate. It is zero for a closed gate or a plain site.
+// opening is one time for which probes could pass a gate. It is zero for a closed gate or a
+// plain site.
 type opening struct {
 	release hosting.Release
 	since   time.Time

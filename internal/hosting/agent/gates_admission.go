@@ -55,8 +55,8 @@ func (p *passage) gateNote(ctx context.Context) (hosting.GateNote, error) {
 	return note, err
 }
 
-// earlierFiles skips the releases with the same files. It leaves out those whose site had a login or
-// another guard that the live one lacks.
+// earlierFiles skips the releases with the same files. It leaves out those whose site had a login
+// or another guard that the live one lacks.
 func (p *passage) earlierFiles(ctx context.Context, live hosting.ReleaseRecord) (sum string, err error) {
 	r := live
 	for !p.service && r.Files == live.Files && r.Previous != 0 && r.Previous < r.Number {

@@ -19,7 +19,7 @@ const (
 	// warmingHold is how long visitors wait for a part that is still starting. That shows a part
 	// which crashes at once, but Docker's first health check often comes after 30 s.
 	warmingHold = 5 * time.Second
-	// faultHold is how long they wait for a part that fails. The way back must fit into their minute.
+	// faultHold is how long they wait for a part that fails. The way back needs time too.
 	faultHold = 30 * time.Second
 )
 
@@ -129,7 +129,7 @@ func (h *hearing) mindVisitors(ctx context.Context, v verdict) (verdict, error) 
 	return v, nil
 }
 
-// noteVisited also clears the mark of a change that has ended, since its release may be tried again.
+// noteVisited also clears the mark of a change that has ended, whose release may be tried again.
 func (k *Coordinator) noteVisited(ctx context.Context, b *books, r hosting.Release) error {
 	for _, t := range b.trials {
 		if !t.KeepsOut(r) {

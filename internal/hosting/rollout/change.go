@@ -53,16 +53,6 @@ func checkEnv(r *hosting.ReleaseRecord) error {
 // Try makes a release live, and returns once it works or has been taken back. One without a Note
 // is the current one again. how has the flags of the trial.
 func (a *Application) Try(ctx context.Context, next *hosting.ReleaseRecord, how changes.Request) (Outcome, error) {
-	if next.Note != "" && !how.Keep {
-		if err := a.expectFronts(ctx, next); err != nil {
-			return Outcome{}, err
-		}
-	}
-	return a.try(ctx, next, how)
-}
-
-// try does not compare a release with the live one.
-func (a *Application) try(ctx context.Context, next *hosting.ReleaseRecord, how changes.Request) (Outcome, error) {
 	if next.Note == "" {
 		named := a.Current.Named()
 		named.Restarts = a.Live.Release.Restarts
@@ -71,6 +61,9 @@ func (a *Application) try(ctx context.Context, next *hosting.ReleaseRecord, how 
 		return out, err
 	}
 	if err := a.checkContainers(ctx); err != nil {
+		return Outcome{}, err
+	}
+	if err := expectFronts(ctx, a, next, how); err != nil {
 		return Outcome{}, err
 	}
 	if err := a.number(ctx, next); err != nil {

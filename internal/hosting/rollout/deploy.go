@@ -77,7 +77,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := (ports{a}).choose(ctx, &spec, r); err != nil {
 		return nil, err
 	}
-	if err := a.chooseChecks(&spec, r); err != nil {
+	if err := chooseChecks(a, &spec, r); err != nil {
 		return nil, err
 	}
 	if err := a.chooseDotEnv(&spec, r); err != nil {

@@ -11,12 +11,13 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // chooseChecks replaces the paths of --check, if a request names any. An empty one removes them.
-func (a *Application) chooseChecks(s *hosting.AppSpec, r *source.Request) error {
+func chooseChecks(a *Application, s *hosting.AppSpec, r *source.Request) error {
 	if len(r.Checks) == 0 {
 		return nil
 	}
@@ -35,9 +36,10 @@ func (a *Application) chooseChecks(s *hosting.AppSpec, r *source.Request) error 
 	return a.needLevel(feature.Admission, "--check")
 }
 
-// expectFronts notes in a release which front pages must go on working.
-func (a *Application) expectFronts(ctx context.Context, next *hosting.ReleaseRecord) error {
-	if a.Level < feature.Admission || len(a.Live.Sites) == 0 {
+// expectFronts notes in a release which front pages must go on working. A rollback may lead to
+// a release that never had one.
+func expectFronts(ctx context.Context, a *Application, next *hosting.ReleaseRecord, how changes.Request) error {
+	if a.Level < feature.Admission || len(a.Live.Sites) == 0 || how.Keep || a.goesBack {
 		return nil
 	}
 	var machines []hosting.Machine
@@ -45,7 +47,7 @@ func (a *Application) expectFronts(ctx context.Context, next *hosting.ReleaseRec
 		return err
 	}
 	live := siteNames(a.Live)
-	refuses := func(name string) bool { return !a.hasFront(machines, name) }
+	refuses := func(name string) bool { return !hasFront(a, machines, name) }
 	allWork := !slices.ContainsFunc(live, refuses)
 	next.Fronts = nil
 	for _, name := range next.Spec.Sites {
@@ -59,7 +61,7 @@ func (a *Application) expectFronts(ctx context.Context, next *hosting.ReleaseRec
 
 // hasFront reports whether the live release gives a front page under a name. While the site fails,
 // what was expected of that release counts.
-func (a *Application) hasFront(machines []hosting.Machine, name string) bool {
+func hasFront(a *Application, machines []hosting.Machine, name string) bool {
 	for _, m := range machines {
 		r := m.SiteReport(hosting.SiteKey(name))
 		if r != nil && r.Answers() && r.Release.Number == a.Live.Release.Number {

@@ -34,6 +34,7 @@ type rig struct {
 	answering sync.Mutex // a pause is renewed beside the other calls
 	change    hosting.Change
 	proposed  changes.Request
+	gateway   *hosting.GatewayReport
 	snapshots []snapshot.Snapshot
 	events    []string
 	sent      []string // by the last deploy
@@ -63,7 +64,7 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 	var reply any
 	switch method {
 	case "hosting.machines":
-		reply = []hosting.Machine{{Report: hosting.Report{Allowed: hosting.Consent{Sites: true, Services: true}}}}
+		reply = []hosting.Machine{{Report: hosting.Report{Allowed: hosting.Consent{Sites: true, Services: true}, Gateway: r.gateway}}}
 	case "change.check", "change.resume":
 	case "change.propose":
 		r.propose(params.(changes.Request))

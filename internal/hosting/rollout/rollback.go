@@ -86,6 +86,7 @@ func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) 
 	wasRestore := slices.ContainsFunc(releases, func(r hosting.ReleaseRecord) bool { return r.Number == undone && r.Restored })
 	if !w.Data || next.Spec.Kind == hosting.StaticApp && !wasRestore { // only a restore saves static files
 		back.warnOfKept(next.Files)
+		a.goesBack = true
 		return a.Try(ctx, next, how)
 	}
 	next.Note += fmt.Sprint(", with the data from before ", undone)

@@ -60,6 +60,8 @@ type Application struct {
 
 	choices
 	unlock func()
+
+	goesBack bool // the next release is a rollback
 }
 
 // Open returns an application that exists. Errors: NotExist.

@@ -86,7 +86,7 @@ func (c *Checkout) DotEnvVariables() (map[string]string, error) {
 
 // forOldReceiver returns the request as 0.7.0 would have sent it.
 func (r Request) forOldReceiver() (_ *Request, err error) {
-	asksMore := r.DryRun || r.KeepDotEnv != nil || r.Private != "" || len(r.Data)+len(r.Code)+len(r.Exclude) > 0
+	asksMore := r.DryRun || r.KeepDotEnv != nil || r.Private != "" || len(r.Data)+len(r.Code)+len(r.Exclude)+len(r.Checks) > 0
 	c := r.Checkout
 	switch {
 	case asksMore || len(dotenv.Awaited(r.Env)) > 0:
