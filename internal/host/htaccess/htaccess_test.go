@@ -184,3 +184,20 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestARuleThatLeadsIntoAPublicDirectoryHidesTheRest(t *testing.T) {
+	top := site(t, map[string]string{
+		Name:        `RewriteEngine on; RewriteRule ^(\.well-known/.*)$ $1 [L]; RewriteRule ^$ webroot/ [L]; RewriteRule (.*) webroot/$1 [L]`,
+		"index.php": "", "logs/error.log": "", "config/app.php": "", "webroot/a.css": "", ".well-known/a.txt": "",
+	})
+	for request, want := range map[string]int{
+		"/logs/error.log": routed, "/config/app.php": routed, "/": 200, "/index.php": 200, "/posts/1": 200, "/webroot/a.css": 200, "/.well-known/a.txt": 200,
+	} {
+		if got := status(top, request); got != want {
+			t.Errorf("%s gives %d, want %d", request, got, want)
+		}
+	}
+	if said := strings.Join(Warnings(t.Context(), top, true), "\n"); !strings.Contains(said, "--public webroot") {
+		t.Errorf("the warnings are %q", said)
+	}
+}

@@ -1,5 +1,5 @@
 // Applications also deny names by RewriteRule and RedirectMatch, or hide files by leading them to
-// index.php. Only those uses are followed.
+// index.php or into a public directory. Only those uses are followed.
 //
 // Invariant: a rule counts only if all its conditions are known to hold.
 
@@ -49,10 +49,31 @@ func (d *directive) refusal() int {
 // toIndex matches a target that is the index.php beside the rules.
 var toIndex = regexp.MustCompile(`^(\./|/|%\{env:base\}/?)?index\.php($|[/?])`)
 
+// allPaths matches a pattern that takes each path, and toDirectory a target that puts it into one.
+var allPaths, toDirectory = regexp.MustCompile(`^\^?\(\.[*+]\)\$?$`), regexp.MustCompile(`^/?([\w-]+)/\$1$`)
+
+// publicDir returns the directory into which a rule leads all paths, as CakePHP's does, or "".
+func (r rule) publicDir() string {
+	if len(r.args) < 2 || !allPaths.MatchString(r.args[0]) || r.hasFlag("r", "redirect") {
+		return ""
+	}
+	found := toDirectory.FindStringSubmatch(r.args[1])
+	if found == nil {
+		return ""
+	}
+	return found[1]
+}
+
+// leadsAway reports whether a rule keeps a file outside its public directory from visitors.
+func (r rule) leadsAway(file string) bool {
+	dir := r.publicDir()
+	return dir != "" && !strings.HasPrefix(file, dir+"/")
+}
+
 // hides reports whether a rule can lead an existing file to the application.
 func (r rule) hides() bool {
 	onlyMissing := slices.ContainsFunc(r.conditions, func(c *directive) bool { return c.arg(1) == "!-f" || c.arg(1) == "!-s" })
-	return r.leadsToIndex() && !onlyMissing
+	return (r.leadsToIndex() || r.publicDir() != "") && !onlyMissing
 }
 
 func (r rule) leadsToIndex() bool {
@@ -117,7 +138,7 @@ func (j *judge) byRewrite() *Denial {
 		if status := r.refusal(); status != 0 {
 			return r.denial(status)
 		}
-		if mayHide && r.leadsToIndex() {
+		if mayHide && (r.leadsToIndex() || r.leadsAway(nearest.rest)) {
 			d := r.denial(http.StatusNotFound)
 			d.Application = nearest.dir
 			return d

@@ -23,6 +23,7 @@ type found struct {
 	denies  bool     // something
 	ignored []string // each kind of rule that is not followed, with its first line
 	closed  []string // the conditions that no visitor can meet here
+	public  string   // the directory into which it leads all paths, or ""
 	err     error    // why all requests below it fail
 }
 
@@ -118,6 +119,8 @@ func (f *found) noteRule(r rule) {
 		f.ignore(r.directive, "an exception by RewriteRule")
 	case r.hasFlag("r", "redirect"):
 		f.ignore(r.directive, r.written)
+	case r.publicDir() != "" && r.isKnown() && r.hides():
+		f.public = r.publicDir()
 	case target == "-", r.leadsToIndex() && r.isKnown(), onlyMissing && path.Base(target) == "index.php":
 	default:
 		f.ignore(r.directive, r.written)
@@ -148,6 +151,10 @@ func Warnings(ctx context.Context, top string, runsPHP bool) (lines []string) {
 			lines = append(lines, fmt.Sprintf("Requests below %s fail: %v.", path.Dir(file), f.err))
 		case len(f.closed) > 0:
 			lines = append(lines, fmt.Sprintf("%s has %s, which no visitor can meet here. For a password, remove it and give --login.", file, some(f.closed)))
+		}
+		if runsPHP && f.public != "" {
+			lines = append(lines, fmt.Sprintf("%s leads all paths into %s/, but here it only hides the files outside. Serve that directory instead, as `deploy --public %s` does.",
+				file, f.public, path.Join(path.Dir(f.path), f.public)))
 		}
 		if runsPHP && len(f.ignored) > 0 {
 			lines = append(lines, fmt.Sprintf("These rules of %s have no effect: %s.", file, some(f.ignored)))
