@@ -30,6 +30,8 @@ const (
 	freshProbePace = time.Second
 	// gatePace replaces monitorPace while a gate is closed or fresh.
 	gatePace = 250 * time.Millisecond
+	// For eagerFor, a release that fails behind its gate is probed at gatePace. It may still start.
+	eagerFor = 3 * time.Second
 	// closedPace is how soon the monitor sees that a closed gate lets probes pass. Visitors wait.
 	closedPace = 10 * time.Millisecond
 )
@@ -111,7 +113,7 @@ func (h *health) mindGate(t target) (open bool) {
 	}
 	h.closed = time.Time{}
 	pace := freshProbePace
-	if now.trying && fresh && h.fault != nil { // the release may be about to work
+	if now.trying && h.fault != nil && time.Since(now.since).Abs() < eagerFor {
 		pace = gatePace
 	}
 	if now.opening != h.opening || (now.trying || fresh) && time.Since(h.ended) >= pace {
