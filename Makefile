@@ -577,10 +577,10 @@ walls: build ## minutes | each cell of the table in SECURITY.md, PHP's pools, an
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_SYSTEMD=walls HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 1h -run TestWalls ./test/systemd
 
-# ROUNDS='space|trash' selects rounds. The limit on memory needs cgroup v1.
+# ROUNDS='space|trash|app-job' selects rounds. The limit on memory needs cgroup v1.
 greed.needs = $(mounting)
-greed.packages = mariadb-server openssh-server php-fpm redis-server systemd-container
-greed: build ## 10 min | each party takes all that it can, beside a site and its database
+greed.packages = mariadb-server openssh-server php-fpm procps redis-server systemd-container
+greed: build ## 20 min | each party takes all that it can, beside a site and its database
 	HONEYANT_SYSTEMD=greed $(TEST) -count=1 -v -timeout 1h -run TestGreed ./test/systemd -rounds='$(ROUNDS)'
 
 # MEMORY is that of each machine, in MiB. The limit needs cgroup v1; 0 sets none.

@@ -34,7 +34,7 @@ var layers = []struct {
 
 // hostingOrder lists the packages of internal/hosting. Each may import only those before it.
 var hostingOrder = []string{
-	"", "availability", "source", "compose", "database", "forward", "failover", "remote", "release",
+	"", "availability", "source", "envelope", "compose", "database", "forward", "failover", "remote", "release",
 	"changes", "agent", "standby", "rollout", "supply",
 }
 

@@ -62,3 +62,17 @@ func TestTheProblemsOfAnApplicationPointToItsLog(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortageOfMemoryNamesItsCause(t *testing.T) {
+	h := newHosts()
+	key := "shortage/" + h.Machines[0].ID.String()
+	report := h.Machines[0].Facts.Hosting
+	report.Shortage = &hosting.Shortage{App: "shop", Bytes: 700 << 20, Processes: 45, Total: 1 << 30}
+	if f, _ := findingOf(h.Snapshot, key); !strings.Contains(f.Cause, "The application shop held most") {
+		t.Errorf("%+v", f)
+	}
+	report.Shortage = nil
+	if f, _ := findingOf(h.Snapshot, key, key); !f.Drop {
+		t.Errorf("an hour later: %+v", f)
+	}
+}

@@ -84,6 +84,7 @@ func (v *hostingView) judge(standing []string) {
 	v.names()
 	v.privateFiles()
 	v.dnsProvider()
+	v.shortages()
 	v.runners()
 	v.faults()
 	v.spares()
@@ -105,7 +106,7 @@ func (v *hostingView) unfound(key string) {
 	case kind == availability.SettingsAlert: // the board's problems have a rule of their own
 	case v.colony.Damage != "":
 		keep = true
-	case name == restName, kind == availability.ChangeAlert:
+	case name == restName, kind == availability.ChangeAlert, kind == availability.ShortageAlert:
 		drop = true
 	case kind == availability.JobAlert:
 		drop = v.isJobGone(name)

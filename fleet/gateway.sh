@@ -85,7 +85,7 @@ withdraw() {
   "$1" node deny sites services >/dev/null || exit 1
   [ "$2" = systemd ] || return 0
   systemctl stop 'honeyant-service-*.service' 'honeyant-php@*.service' || exit 1
-  rm -rf /run/systemd/system/honeyant-service-*.service /run/honeyant-service-* /run/systemd/system/honeyant-php@.service /run/honeyant-php
+  rm -rf /run/systemd/system/honeyant-service-*.service /run/honeyant-service-* /run/systemd/system/honeyant-php@.service /run/honeyant-php /run/systemd/system/colony-.slice.d
   systemctl daemon-reload
   systemctl reset-failed 'honeyant-service-*.service'
   ip route del local 198.51.100.77 dev lo 2>/dev/null # of forwarded connections

@@ -17,7 +17,7 @@ func (n builder) scheduleJobs() {
 	}
 	self := n.identity.Self()
 	dir, _ := filepath.Abs(n.path) // the daemon has opened it
-	launcher := &agent.JobLauncher{NodeDir: dir, Self: self,
+	launcher := &agent.JobLauncher{Colony: n.commands.Registry(), NodeDir: dir, Self: self,
 		Mount: agent.Mounts{Preferred: n.mounts.Preferred, Mounted: func() []string { return n.mounts.List().Mounted }}.Follow(),
 		Machine: func() string {
 			one, _ := n.Map().Node(self) // then it has no name

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/hosting/agent"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -18,6 +19,11 @@ func (n builder) keepServices() {
 	var systemd *agent.Systemd
 	if n.options.Daemon {
 		systemd = agent.OwnSystemd()
+	}
+	if systemd != nil {
+		if err := envelope.WriteLimits(systemd.Dir); err != nil {
+			n.log.Warn("applications will have no limits on this machine", "error", err)
+		}
 	}
 	n.serveRemote(systemd != nil)
 	n.units = agent.NewUnits(n.hosting, systemd, mounts.Follow(), n.log)
@@ -34,6 +40,7 @@ func (n builder) keepServices() {
 		children := agent.Children{NodeDir: n.path, Mount: func() string { return mounts.Follow()() }, Scope: systemd != nil, Log: n.log}
 		colony := registry.Client{Call: n.units.Daemon}
 		n.start((&agent.Gates{NodeDir: n.path, Reporter: n.hosting, Colony: colony, Pools: pools, Install: children.Install, Log: n.log}).Run)
+		n.start((&agent.MemoryWatch{Reporter: n.hosting, Colony: n.commands.Registry(), Mount: mounts.Follow(), Log: n.log}).Run)
 		resume := func(ctx context.Context, dir string) error {
 			_, err := children.Run(ctx, changes.Argument, "takes the steps of a change", dir)
 			return err

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -25,6 +26,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/agent"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/logqueue"
@@ -245,6 +247,21 @@ func newRunJob(o *options) *cobra.Command {
 			defer stderr.Flush()
 			m := agent.JobMachine{Colony: registry.Client{Call: o.client().Call}, NodeDir: o.dir, Self: self, Name: args[1], Mount: args[2]}
 			return m.Run(cmd.Context(), id, func(text string) { fmt.Fprintln(stderr, command.Clean("honeyant: "+id.Words()+": "+text)) })
+		},
+	}
+}
+
+// newInEnvelope returns the first step of a job or a shell.
+func newInEnvelope() *cobra.Command {
+	return &cobra.Command{
+		Use: envelope.Argument + " ID COMMAND...", Short: "Run a command as an application's user, with its /tmp; the daemon starts this", Args: cobra.MinimumNArgs(2), Hidden: true,
+		Example: "  honeyant " + envelope.Argument + " 70001 id",
+		RunE: func(_ *cobra.Command, args []string) error {
+			id, err := strconv.ParseUint(args[0], 10, 32)
+			if err != nil || !hosting.IsOwnUser(uint32(id)) {
+				return command.Usagef("only the daemon starts this")
+			}
+			return envelope.Exec(uint32(id), args[1:])
 		},
 	}
 }

@@ -20,6 +20,7 @@
 //     survives the loss of a machine. Commands, alerts and the dashboard print that verdict.
 //
 // Later, agent runs the application's jobs, and remote brings its logs and a shell to any member.
+// envelope says how all those processes run.
 // A restore of data or a change of user also touches files. It is a changes.Procedure, whose steps
 // a member takes to their end or undoes.
 //
@@ -28,6 +29,7 @@
 // Each package imports only those before it:
 //
 //	hosting, availability, source,
+//	envelope,
 //	compose, database, forward, failover, remote, release, changes, agent, standby, rollout,
 //	supply
 //

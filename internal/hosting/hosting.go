@@ -28,6 +28,8 @@ type Report struct {
 	// Unreached has the services to whose machine this one cannot connect.
 	Unreached []Unreached `json:"unreached,omitempty"`
 
+	Shortage *Shortage `json:"shortage,omitempty"` // the last one, for an hour
+
 	Stalled bool   `json:"stalled,omitempty"` // its writes wait for the colony
 	Bytes   uint64 `json:"bytes,omitempty"`   // read and written on its mounts
 }
@@ -37,6 +39,15 @@ type Unreached struct {
 	Path  string `json:"path"`
 	Owner string `json:"owner"` // the ID of the machine that was tried
 	Cause string `json:"cause"`
+}
+
+// Shortage is a kill for lack of memory, with the application that held most just before.
+type Shortage struct {
+	At        time.Time `json:"at"`
+	App       string    `json:"app"`
+	Bytes     int64     `json:"bytes"`
+	Processes int       `json:"processes"`
+	Total     int64     `json:"total_bytes"` // of the machine
 }
 
 // Problem is something that a person has to mend.

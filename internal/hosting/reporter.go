@@ -98,3 +98,10 @@ func (r *Reporter) SetUnreached(all []Unreached) {
 	defer r.mu.Unlock()
 	r.report.Unreached = all
 }
+
+// SetShortage replaces the last kill for lack of memory. nil ends that.
+func (r *Reporter) SetShortage(s *Shortage) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Shortage = s
+}

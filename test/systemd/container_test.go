@@ -34,6 +34,8 @@ type container struct {
 	init   int    // systemd's number here
 	halt   func() // shuts it down in order
 
+	controllers []string // of cgroup v1, in which it has a group of its own
+
 	stopsFirst time.Duration // the time for the units that stop before the daemon
 }
 
@@ -135,7 +137,7 @@ func (c *container) launch() {
 	check(c.t, err)
 	defer log.Close()
 	number := strconv.Itoa(int(booted.Add(1)))
-	cmd := commandInGroup(c.t, c.group+"-"+number, append([]string{"systemd-nspawn", "--directory=" + c.root, "--register=no", "--keep-unit", "--settings=no",
+	cmd := commandInGroups(c.t, c.group+"-"+number, c.controllers, append([]string{"systemd-nspawn", "--directory=" + c.root, "--register=no", "--keep-unit", "--settings=no",
 		"--machine=honeyant-" + strconv.Itoa(os.Getpid()) + "-" + number, "--console=pipe", "--bind=/dev/fuse", "--property=DeviceAllow=/dev/fuse rw",
 		"--system-call-filter=fanotify_init fanotify_mark"}, c.what...)...)
 	cmd.Stdout, cmd.Stderr = log, log

@@ -8,6 +8,7 @@ package systemd_test
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -60,7 +61,7 @@ func TestGreed(t *testing.T) {
 			round.take(g)
 		}()
 	}
-	if g == nil {
+	if g == nil && !strings.Contains(*survivalRounds, "app-") { // see TestGreedOfApplications
 		t.Fatalf("no round matches %s", wanted)
 	}
 }

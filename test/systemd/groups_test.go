@@ -17,9 +17,18 @@ import (
 // stop would wait for the other's processes.
 func commandInGroup(t *testing.T, name string, args ...string) *exec.Cmd {
 	t.Helper()
+	return commandInGroups(t, name, nil, args...)
+}
+
+// commandInGroups also makes a group for some controllers of cgroup v1.
+func commandInGroups(t *testing.T, name string, controllers []string, args ...string) *exec.Cmd {
+	t.Helper()
 	own, err := os.ReadFile("/proc/self/cgroup")
 	check(t, err)
 	mounts := map[string][]string{"name=systemd": {"/sys/fs/cgroup/systemd"}, "": {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"}}
+	for _, controller := range controllers {
+		mounts[controller] = []string{"/sys/fs/cgroup/" + controller}
+	}
 	var lists []string
 	for line := range strings.Lines(string(own)) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3) // number, controllers, path

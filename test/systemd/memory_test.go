@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // memoryGroup returns a control group of cgroup v1 for the machine's memory, below this process's.
@@ -44,4 +46,31 @@ func (c *container) logMemory() {
 	if !strings.Contains(string(kills), "oom_kill 0\n") {
 		c.t.Errorf("a program was killed for memory: %s", kills)
 	}
+}
+
+// delegateLimits restarts the machine with so much memory and so many tasks. Its systemd may divide
+// them, so the limits of its units are in force.
+func (c *container) delegateLimits(bytes, tasks int) {
+	c.t.Helper()
+	c.controllers = []string{"memory", "pids"}
+	c.reboot()
+	check(c.t, os.WriteFile(c.delegated("memory")+"/memory.limit_in_bytes", []byte(strconv.Itoa(bytes)), 0o644))
+	check(c.t, os.WriteFile(c.delegated("pids")+"/pids.max", []byte(strconv.Itoa(tasks)), 0o644))
+	for _, controller := range c.controllers { // its namespace shows only its own group there
+		c.do("mount", "-o", "remount,bind,rw", "/sys/fs/cgroup/"+controller)
+	}
+	c.do("systemctl", "daemon-reexec")
+	c.do("systemctl", "start", "ssh")
+}
+
+// delegated returns the machine's group for one of its controllers.
+func (c *container) delegated(controller string) string {
+	c.t.Helper()
+	for _, g := range proc.Of(c.nspawn).Cgroups() {
+		if g.Controllers == controller && strings.Contains(g.Path, c.group) {
+			return filepath.Join("/sys/fs/cgroup", controller, g.Path)
+		}
+	}
+	c.t.Fatalf("needs the controller %s of cgroup v1", controller)
+	return ""
 }

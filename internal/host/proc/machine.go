@@ -109,3 +109,8 @@ func parseNetBytes(text string, chosen func(name string) bool) (sent, received i
 	}
 	return sent, received
 }
+
+// MemoryKills returns how many processes the kernel has ended for lack of memory since boot.
+func MemoryKills() uint64 {
+	return Fields(strings.ReplaceAll(read("/proc/vmstat"), " ", ":")).Number("oom_kill", 10)
+}

@@ -16,7 +16,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 	"github.com/honeyant/honeyant/internal/hosting/remote"
+	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 // JobArgument is the command of this program that is a runner. NODE, MACHINE, MOUNT, APP and JOB
@@ -25,6 +27,7 @@ const JobArgument = "run-job"
 
 // JobLauncher starts runners.
 type JobLauncher struct {
+	Colony  registry.Client
 	NodeDir string
 	Self    honeyant.NodeID
 	Machine func() string // its name
@@ -43,7 +46,7 @@ func (l *JobLauncher) Launch(ctx context.Context, id hosting.JobID) *hosting.Pro
 	if l.Program == "" {
 		err = startChild(args)
 	} else {
-		err = startUnit(ctx, id, append([]string{l.Program}, args...))
+		err = l.startUnit(ctx, id, append([]string{l.Program}, args...))
 	}
 	if err != nil {
 		return new(LackOn(machine, hosting.Problem{Text: "its runner cannot be started: " + err.Error()}))
@@ -64,13 +67,18 @@ func startChild(args []string) error {
 
 // startUnit makes a transient unit. That requires nothing, since its start would then cancel a
 // stop of the daemon.
-func startUnit(ctx context.Context, id hosting.JobID, line []string) error {
+func (l *JobLauncher) startUnit(ctx context.Context, id hosting.JobID, line []string) error {
 	unit := remote.JobIdentifier(id.App) + ":" + id.Name + ".service"
 	if command(ctx, "systemctl", "is-active", "--quiet", unit).Run() == nil { // the last runner
 		return nil
 	}
+	app, err := hosting.LoadApp(ctx, l.Colony, id.App)
+	if err != nil {
+		return err
+	}
+	settings := []string{"SyslogIdentifier=" + remote.JobIdentifier(id.App), "After=honeyant.service", "KillMode=mixed", "OOMPolicy=continue", "LimitNOFILE=65536"}
 	args := []string{"--quiet", "--collect", "--no-block", "--unit=" + unit, "--description=Honeyant: the " + id.Words()}
-	for _, setting := range []string{"SyslogIdentifier=" + remote.JobIdentifier(id.App), "After=honeyant.service", "KillMode=mixed", "OOMPolicy=continue", "LimitNOFILE=65536"} {
+	for _, setting := range append(settings, envelope.Envelope{UID: app.UID}.Settings()...) {
 		args = append(args, "--property="+setting)
 	}
 	args = append(args, "--", line[0])

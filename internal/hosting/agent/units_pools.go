@@ -22,6 +22,7 @@ import (
 
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -35,7 +36,8 @@ After=honeyant.service
 StartLimitIntervalSec=0
 
 [Service]
-ExecStart=%s --nodaemonize -d error_log=syslog --fpm-config %s/%%i.conf
+# With its own log in syslog, FPM would drop what scripts write to standard error.
+ExecStart=%s --nodaemonize --force-stderr -d error_log=syslog --fpm-config %s/%%i.conf
 EnvironmentFile=-%[2]s/%%i.env
 ExecStopPost=rm -f %[2]s/%%i.sock
 Restart=always
@@ -45,16 +47,17 @@ KillSignal=SIGQUIT
 KillMode=mixed
 TimeoutStopSec=10
 PrivateTmp=yes
+Slice=%[3]s
 # A site that takes too much loses its own workers.
 MemoryMax=50%%
 TasksMax=128
-OOMScoreAdjust=300
+OOMScoreAdjust=%[4]d
 OOMPolicy=continue
 `
 
 const poolText = `; PHP: %[4]s
 [global]
-error_log = syslog
+error_log = /dev/null
 process_control_timeout = 5s
 
 [%[1]s]
@@ -67,6 +70,7 @@ listen.mode = 0600
 pm = ondemand
 pm.max_children = 5
 pm.process_idle_timeout = 5s
+catch_workers_output = yes
 %[3]s
 `
 
@@ -208,7 +212,7 @@ func (p *Pools) prepare(ctx context.Context) (installed string, _ error) {
 	if err != nil {
 		return "", err
 	}
-	if text := fmt.Sprintf(poolUnitText, quote(program), p.dir); text != p.unit {
+	if text := fmt.Sprintf(poolUnitText, quote(program), p.dir, envelope.Slice("%i"), envelope.Score); text != p.unit {
 		err := os.WriteFile(filepath.Join(p.systemd.Dir, phpfpm.PoolUnit+".service"), []byte(text), 0o644)
 		if err == nil {
 			_, err = p.systemd.Systemctl(ctx, "daemon-reload")

@@ -18,6 +18,7 @@ import (
 
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 )
 
 // systemctlDeadline bounds a call of systemctl. None waits for a unit.
@@ -161,7 +162,14 @@ func (d *Systemd) write(unit, text string) error {
 
 func (d *Systemd) text(mount string, s *hosting.Service) string {
 	dir := path.Join(mount, s.Path)
-	return fmt.Sprintf(unitText, s.Unit(), quote(dir), escapePath(mount), quote(d.Program), s.Signal())
+	text := fmt.Sprintf(unitText, s.Unit(), quote(dir), escapePath(mount), quote(d.Program), s.Signal())
+	switch {
+	case s.Recipe != "":
+		text += fmt.Sprintf("OOMScoreAdjust=%d\n", envelope.DatabaseScore)
+	case s.Release.App != "" && s.HasOwnUser():
+		text += strings.Join(envelope.Envelope{UID: s.UID}.Settings(), "\n") + "\n"
+	}
+	return text
 }
 
 // quote makes one word of ExecStart=.

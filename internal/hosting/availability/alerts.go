@@ -25,11 +25,12 @@ const (
 	FaultAlert       = "fault"
 	SpareAlert       = "spare"
 	SettingsAlert    = "settings"
+	ShortageAlert    = "shortage"
 	JobAlert         = "job" // with its application, a slash and its name
 )
 
 var kinds = []string{GatewayAlert, ForwardingAlert, SitesAlert, SiteAlert, CertificateAlert, NameAlert, DNSAlert, RunnerAlert, StandbyAlert,
-	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert, FaultAlert}
+	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert, FaultAlert, ShortageAlert}
 
 // IsAlert reports whether a finding's key is of one of those kinds.
 func IsAlert(key string) bool {

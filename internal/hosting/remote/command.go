@@ -29,6 +29,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/compose"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -42,7 +43,9 @@ const (
 
 var (
 	variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-	anyShell     = []string{"/bin/sh", "-c", "command -v bash >/dev/null && exec bash; exec sh"}
+	// A shell cannot set such a name, and some drop it from their environment.
+	dottedName = regexp.MustCompile(`^\w[\w.-]*$`)
+	anyShell   = []string{"/bin/sh", "-c", "command -v bash >/dev/null && exec bash; exec sh"}
 )
 
 // Host is this machine, as far as commands and logs need it.
@@ -96,11 +99,20 @@ func (h *Host) entrance(ctx context.Context, c Command) (*entrance, error) {
 	case d.Recipe != "":
 		err = e.logIn(ctx, h.Colony, &d.Service)
 	case d.Release.App != "":
-		var own map[string]string
-		own, err = hosting.ReleaseEnvironment(ctx, h.Colony, d.Release)
-		maps.Copy(e.env, own)
+		err = e.enterApp(ctx, h.Colony, d.Release)
 	}
 	return e, err
+}
+
+func (e *entrance) enterApp(ctx context.Context, colony registry.Client, named hosting.Release) error {
+	app, err := hosting.LoadApp(ctx, colony, named.App)
+	if err != nil {
+		return err
+	}
+	e.envelope = envelope.Of(&app, e.mount)
+	own, err := hosting.ReleaseEnvironment(ctx, colony, named)
+	maps.Copy(e.env, own)
+	return err
 }
 
 func (h *Host) checkOwner(ctx context.Context, d *definition) error {
@@ -118,6 +130,7 @@ func (h *Host) checkOwner(ctx context.Context, d *definition) error {
 type entrance struct {
 	mount, path string
 	user        *syscall.Credential // nil: the daemon's
+	envelope    envelope.Envelope
 	env         map[string]string
 	steps       []string // for the shell
 	args        []string
@@ -168,9 +181,13 @@ func quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\'
 func (e *entrance) script() string {
 	const enter = `cd -P %s && set -- "$PWD"%[2]s && cd -P .%[2]s || exit 126
 [ "$PWD" = "$1" ] || { printf '%%s is a symbolic link, or lies behind one; remove that\n' "$1" >&2; exit 126; }`
+	score := 0 // the daemon's protects it
+	if e.envelope.UID != 0 {
+		score = envelope.Score
+	}
 	lines := []string{
 		"unset " + scriptVariable,
-		"{ echo 0 >" + proc.Self.KillScore() + "; } 2>/dev/null", // the daemon's protects it
+		fmt.Sprintf("{ echo %d >%s; } 2>/dev/null", score, proc.Self.KillScore()),
 		fmt.Sprintf(enter, quote(e.mount), quote(e.path)),
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.env)) {
@@ -178,24 +195,47 @@ func (e *entrance) script() string {
 			lines = append(lines, "export "+name+"="+quote(e.env[name]))
 		}
 	}
-	last := "exec"
+	return strings.Join(slices.Concat(lines, e.steps, e.lastSteps()), "\n")
+}
+
+// lastSteps become the command. env sets the variables that the shell cannot, if it knows -S. That
+// takes their values from other variables, so they are in no command line.
+func (e *entrance) lastSteps() (lines []string) {
+	var words string
 	for _, arg := range e.args {
-		last += " " + quote(arg)
+		words += " " + quote(arg)
 	}
-	return strings.Join(slices.Concat(lines, e.steps, []string{last}), "\n")
+	if len(e.args) == 0 {
+		words = ` "$(command -v bash || echo sh)"`
+	}
+	var unset, set string
+	for i, name := range slices.Sorted(maps.Keys(e.env)) {
+		if dottedName.MatchString(name) && !variableName.MatchString(name) {
+			carrier := fmt.Sprint("HONEYANT_VALUE_", i)
+			lines = append(lines, "export "+carrier+"="+quote(e.env[name]))
+			unset += "-u " + carrier + " "
+			set += name + "=${" + carrier + "} "
+		}
+	}
+	takenForVariable := len(e.args) > 0 && strings.Contains(e.args[0], "=")
+	if set != "" && !takenForVariable {
+		lines = append(lines, "/usr/bin/env -S /bin/true 2>/dev/null && exec /usr/bin/env -S "+quote(unset+set)+words)
+	}
+	return append(lines, "exec"+words)
 }
 
 func (e *entrance) command(ctx context.Context, systemd bool) *exec.Cmd {
-	if len(e.args) == 0 {
-		e.args = anyShell
-	}
 	line := []string{"/bin/sh", "-c", `eval "$` + scriptVariable + `"`, "honeyant"}
 	user, unit := e.user, "honeyant-exec-"+rand.Text()+".scope"
+	enters := user != nil && e.envelope.OwnTmp && (systemd || e.envelope.Holds())
+	if enters {
+		line = append(e.envelope.Line(), line...)
+	}
 	if systemd {
-		line = append(e.scope(unit), line...)
-		if user != nil { // systemd-run needs root, and changes only the user and the first group
-			user = &syscall.Credential{Groups: user.Groups}
-		}
+		line = append(e.scope(unit, !enters), line...)
+	}
+	if user != nil && (systemd || enters) { // both need root, and change only the user and the first group
+		user = &syscall.Credential{Groups: user.Groups}
 	}
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Dir = "/"
@@ -213,12 +253,15 @@ func (e *entrance) command(ctx context.Context, systemd bool) *exec.Cmd {
 
 // scope takes the command out of the daemon's cgroup. Without a description, the journal would get
 // the command line.
-func (e *entrance) scope(unit string) []string {
+func (e *entrance) scope(unit string, asUser bool) []string {
 	line := []string{"systemd-run", "--scope", "--quiet", "--collect", "--unit=" + unit,
 		"--description=Honeyant: a command in " + e.path,
 		"--property=BindsTo=honeyant.service", "--property=After=honeyant.service",
 		"--property=SendSIGHUP=yes", fmt.Sprint("--property=TimeoutStopSec=", killDeadline)}
-	if e.user != nil {
+	for _, setting := range e.envelope.Settings() {
+		line = append(line, "--property="+setting)
+	}
+	if e.user != nil && asUser {
 		line = append(line, fmt.Sprint("--uid=", e.user.Uid), fmt.Sprint("--gid=", e.user.Gid))
 	}
 	return append(line, "--")

@@ -82,13 +82,17 @@ func TestExitCodesAreThoseOfAShell(t *testing.T) {
 func TestAnApplicationsEnvironmentStaysTextAndSecret(t *testing.T) {
 	r := newRig(t, services, services)
 	const secret = "it's $(a) `b` \\ \"c\"\nsecond line"
-	release := r.deploy(0, map[string]string{"SECRET": secret, "odd;name": "x"})
+	release := r.deploy(0, map[string]string{"SECRET": secret, "odd;name": "x", "my.secret": secret})
 	r.put(hosting.ServiceKey("/apps/shop"), hosting.Service{Path: "/apps/shop", Command: []string{"server"}, Release: release})
 	t.Setenv("OF_THE_DAEMON", "x")
 	c := shell(shop, `printf %s "$SECRET$OF_THE_DAEMON$`+scriptVariable+`$0"`)
 	c.Args = append(c.Args, secret)
 	if said, code, err := r.run(c); said != secret+secret {
 		t.Errorf("%q, code %d, %v", said, code, err)
+	}
+	said, _, err := r.run(Command{Target: shop, Args: []string{"env"}})
+	if !strings.Contains(said, "my.secret="+secret+"\n") || strings.Contains(said, "HONEYANT_") {
+		t.Errorf("a name with a dot: %q, %v", said, err)
 	}
 	r.servers[1].Systemd = true
 	cmd, err := r.servers[1].Command(t.Context(), c)

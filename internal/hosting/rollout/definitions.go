@@ -79,7 +79,7 @@ func service(named hosting.Release, spec *hosting.AppSpec, uid uint32) hosting.S
 		StopSignal: "TERM", StopTimeout: failover.DefaultStopTimeout, Timeout: failover.DefaultTimeout,
 	}
 	if spec.Kind == hosting.ComposeApp {
-		s.Command = []string{"docker", "compose", "-p", source.ComposeName(named.App), "up"}
+		s.Command = source.ComposeCommand(named.App)
 		return s
 	}
 	s.SetOwnUser(uid)

@@ -138,6 +138,9 @@ func (a *Application) settle(ctx context.Context, kind hosting.AppKind, r *sourc
 		return err
 	}
 	a.App, err = hosting.UpdateApp(ctx, a.registry(), a.App.Name, func(app *hosting.App) {
+		if app.Source == "" && a.Level >= feature.Envelopes {
+			app.OwnTmp = uid != 0
+		}
 		app.UID, app.Source = uid, r.Source
 		if a.Level >= feature.AppData {
 			app.Origin = cmp.Or(checkout(r).Git.Origin, app.Origin)

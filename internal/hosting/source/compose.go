@@ -192,3 +192,8 @@ func (p *ComposeProject) Settings() (names []string) {
 	})
 	return names
 }
+
+// ComposeCommand returns the command of an application's service.
+func ComposeCommand(app string) []string {
+	return []string{"docker", "compose", "-p", ComposeName(app), "up"}
+}

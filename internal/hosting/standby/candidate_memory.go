@@ -7,14 +7,11 @@ package standby
 import (
 	"context"
 	"maps"
-	"math"
 	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 )
 
 // Processes returns those of the service: the descendants of this one, and those in its containers.
@@ -64,44 +61,6 @@ func ticksOf(processes []int) map[int]uint64 {
 
 // freeMemory returns 0 only if it is unknown.
 func freeMemory() int64 {
-	total, free := proc.Memory()
-	if total == 0 {
-		return 0
-	}
-	return max(1, min(free, freeInGroups("/sys/fs/cgroup", proc.Self.Cgroups())))
-}
-
-// freeInGroups is for a machine that is a container. It leaves the process's own group out, whose
-// limit binds only one service.
-func freeInGroups(root string, groups []proc.Cgroup) int64 {
-	free := int64(math.MaxInt64)
-	for _, g := range groups {
-		top, limitFile, kinds := root, "memory.max", []string{"anon", "shmem"}
-		if slices.Contains(strings.Split(g.Controllers, ","), "memory") {
-			top, limitFile, kinds = root+"/memory", "memory.limit_in_bytes", []string{"total_rss", "total_shmem"}
-		} else if g.Controllers != "" {
-			continue
-		}
-		for path := filepath.Dir(filepath.Clean("/" + g.Path)); ; path = filepath.Dir(path) {
-			free = min(free, freeInGroup(filepath.Join(top, path), limitFile, kinds))
-			if path == "/" {
-				break
-			}
-		}
-	}
-	return free
-}
-
-func freeInGroup(dir, limitFile string, kinds []string) int64 {
-	limit, _ := os.ReadFile(filepath.Join(dir, limitFile)) // then it has none
-	free, err := strconv.ParseInt(strings.TrimSpace(string(limit)), 10, 64)
-	if err != nil {
-		return math.MaxInt64
-	}
-	stat, _ := os.ReadFile(filepath.Join(dir, "memory.stat")) // each group with a limit has it
-	used := proc.Fields(strings.ReplaceAll(string(stat), " ", ":"))
-	for _, kind := range kinds {
-		free -= int64(used.Number(kind, 10))
-	}
+	_, free := envelope.Memory()
 	return free
 }

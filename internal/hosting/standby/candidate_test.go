@@ -52,21 +52,6 @@ func TestSettingsAreCheckedAfterAnEditAndOnRequest(t *testing.T) {
 	})
 }
 
-func TestAContainersLimitBoundsTheFreeMemory(t *testing.T) {
-	root := t.TempDir()
-	for path, text := range map[string]string{
-		"memory.max": "1000\n", "memory.stat": "anon 300\nfile 600\nshmem 50\n", "a/memory.max": "max\n", "a/unit/memory.max": "10\n",
-		"memory/a/memory.limit_in_bytes": "900\n", "memory/a/memory.stat": "rss 1\ntotal_rss 400\n",
-	} {
-		write(t, filepath.Join(root, path), text)
-	}
-	for controllers, want := range map[string]int64{"": 650, "memory": 500} {
-		if got := freeInGroups(root, []proc.Cgroup{{Controllers: controllers, Path: "/a/unit"}}); got != want {
-			t.Errorf("%q: %d, want %d", controllers, got, want)
-		}
-	}
-}
-
 func TestMemoryIsMeasuredOnlyAfterWork(t *testing.T) {
 	var walks int64
 	g := gauge{footprint: func(proc.Process) int64 {

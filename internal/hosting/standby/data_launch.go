@@ -172,6 +172,9 @@ func (l *launch) prepareCommand(ctx context.Context, root *os.Root) error {
 			r.Local[i].Fixed = true
 		}
 	}
+	if err := l.enterEnvelope(ctx); err != nil {
+		return err
+	}
 	r, err = l.moveIn(ctx, root, r)
 	if err != nil {
 		return err

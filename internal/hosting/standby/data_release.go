@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 	"github.com/honeyant/honeyant/internal/hosting/release"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
@@ -53,6 +54,17 @@ func (l *launch) install(ctx context.Context) error {
 		l.Say(fmt.Sprintf("%s stays as the application has written it", name))
 	}
 	return err
+}
+
+func (l *launch) enterEnvelope(ctx context.Context) error {
+	if !l.isApp() {
+		return nil
+	}
+	app, err := hosting.LoadApp(ctx, registry.Client{Call: l.call}, l.Release.App)
+	if err != nil {
+		return err
+	}
+	return envelope.Of(&app, strings.TrimSuffix(l.Dir, l.Path)).Enter()
 }
 
 func (l *launch) uid() uint32 {

@@ -138,4 +138,5 @@ const (
 	Procedures = 8 // a change may drop sites, and the colony finishes restores and changes of user
 
 	Admission = 8 // visitors reach a new release only after it has shown that it works
+	Envelopes = 8 // a new application has its own /tmp
 )
