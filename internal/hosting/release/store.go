@@ -13,7 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 
 	"github.com/honeyant/honeyant/internal/door"
@@ -84,12 +83,23 @@ func verify(e source.Entry, content io.Reader) error {
 	return err
 }
 
+// Names lists the store. ReadDir would also ask the mount for each entry's attributes, as it does
+// in any os.Root.
+func (s Store) Names() ([]string, error) {
+	dir, err := s.Open(".")
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	return dir.Readdirnames(0)
+}
+
 // Prune deletes all contents but those that are named.
 func (s Store) Prune(keep map[string]bool) error {
-	all, err := fs.ReadDir(s.FS(), ".")
-	for _, d := range all {
-		if isContent := len(d.Name()) == 2*sha256.Size; isContent && !keep[d.Name()] {
-			err = errors.Join(err, s.Remove(d.Name()))
+	names, err := s.Names()
+	for _, name := range names {
+		if isContent := len(name) == 2*sha256.Size; isContent && !keep[name] {
+			err = errors.Join(err, s.Remove(name))
 		}
 	}
 	return err

@@ -42,7 +42,7 @@ func (a *Application) Receive(ctx context.Context, next *hosting.ReleaseRecord, 
 	if err != nil {
 		return err
 	}
-	stored := storedFiles(tree.Store, releases)
+	stored := storedFiles(tree.Store, releases, a.usedBy(m, conflicts))
 	err = release.Durably(tree.Store.Root, func() error {
 		if err := a.saveReplaced(tree, m, conflicts, stored); err != nil {
 			return err
@@ -130,15 +130,37 @@ func neededFiles(store release.Store, releases []hosting.ReleaseRecord) (needed 
 	return needed, unread
 }
 
-// storedFiles returns those that are known to be whole. A person may have deleted some.
-func storedFiles(store release.Store, releases []hosting.ReleaseRecord) map[string]bool {
-	needed, _ := neededFiles(store, releases) // the others are sent again
-	present, _ := fs.ReadDir(store.FS(), ".") // the same
+// storedFiles returns those that are known to be whole. A person may have deleted some. It reads
+// the releases from the newest on, and only until it knows that of each file that is asked for.
+func storedFiles(store release.Store, releases []hosting.ReleaseRecord, asked func(sum string) bool) map[string]bool {
+	present, _ := store.Names() // the others are sent again
 	stored := map[string]bool{}
-	for _, d := range present {
-		stored[d.Name()] = needed[d.Name()]
+	doubtful := func(name string) bool { return !stored[name] && asked(name) }
+	for _, r := range slices.Backward(releases) {
+		if !slices.ContainsFunc(present, doubtful) {
+			break
+		}
+		needed, _ := neededFiles(store, []hosting.ReleaseRecord{r}) // the same
+		for _, name := range present {
+			stored[name] = stored[name] || needed[name]
+		}
 	}
 	return stored
+}
+
+func anyFile(string) bool { return true }
+
+// usedBy returns a test for the names in the store that a release may write.
+func (a *Application) usedBy(m *source.Manifest, replaced []string) func(sum string) bool {
+	if len(replaced) > 0 { // their sums are not known yet
+		return anyFile
+	}
+	_, own := m.Encode()
+	sums := map[string]bool{own: true, textEntry(a.dotEnv).Sum: true}
+	for _, e := range m.Entries {
+		sums[e.Sum] = true
+	}
+	return func(sum string) bool { return sums[sum] }
 }
 
 // saveReplaced stores the application's versions of some files, so that a rollback returns them.

@@ -145,7 +145,7 @@ func (a wayBack) revive(ctx context.Context, past *release.Past, files *source.M
 		return err
 	}
 	defer tree.Close()
-	stored := storedFiles(tree.Store, releases)
+	stored := storedFiles(tree.Store, releases, anyFile)
 	var missing []string
 	err = release.Durably(tree.Store.Root, func() (err error) {
 		missing, err = past.Revive(ctx, files, tree.Store, stored)

@@ -26,7 +26,9 @@ const (
 
 	databaseSuffix = ".db"
 
-	askPace = 200 * time.Millisecond
+	// The pause between two questions grows from firstAsk to askPace.
+	firstAsk = 10 * time.Millisecond
+	askPace  = 200 * time.Millisecond
 	// turnDeadline is how long a restore waits for others. The colony makes one at a time.
 	turnDeadline = 10 * time.Minute
 	// turnPace is far above askPace, so that the other one sees its result.
@@ -103,12 +105,12 @@ func (c *Colony) findSnapshot(ctx context.Context, name string) (*snapshot.Snaps
 
 // await has no deadline while the leader answers, like the work that it follows.
 func await(ctx context.Context, ask func() (done bool, _ error)) error {
-	for {
+	for began := time.Now(); ; {
 		done, err := ask()
 		if done || err != nil {
 			return err
 		}
-		if err := wait.For(ctx, askPace); err != nil {
+		if err := wait.For(ctx, min(firstAsk+time.Since(began)/20, askPace)); err != nil {
 			return err
 		}
 	}

@@ -52,6 +52,21 @@ func TestTheNextDeployNeedsNoFlagsAndSendsOnlyChanges(t *testing.T) {
 	})
 }
 
+func TestAFileOfAnyKeptReleaseIsNotSentAgain(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deploy("public/index.php=1 lib=a", php)
+		r.deploy("public/index.php=2 lib=b", again)
+		r.deploy("public/index.php=3 lib=c", again)
+		halfWritten := r.Mount + hosting.StoreDir("shop") + "/" + textEntry([]byte("four")).Sum
+		r.ok(os.WriteFile(halfWritten, []byte("fo"), 0o600))
+		r.deploy("public/index.php=four lib=a", again)
+		r.runs(4, "public/index.php=four lib=a")
+		if !slices.Equal(r.sent, []string{"public/index.php"}) {
+			t.Errorf("sent %q", r.sent)
+		}
+	})
+}
+
 func TestManyFilesAreCopiedBeforeRequestsWait(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deploy("index.php=1", php)

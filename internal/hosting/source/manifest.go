@@ -13,9 +13,9 @@ import (
 	"io"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 const (
@@ -27,8 +27,6 @@ const (
 
 // Reserved are the names at an application's top that the colony uses.
 var Reserved = []string{".release", ".release.new", ".release.next", ".service", ".snapshots", ".honeyant"}
-
-var validSum = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // Entry is a file with a Sum, a symbolic link with a Target, or else a directory.
 type Entry struct {
@@ -83,8 +81,18 @@ func (m *Manifest) Check() error {
 
 func (e Entry) valid() bool {
 	top, _, _ := strings.Cut(e.Path, "/")
-	content := e.Sum == "" || validSum.MatchString(e.Sum) && e.Target == ""
+	content := e.Sum == "" || isSum(e.Sum) && e.Target == ""
 	return fs.ValidPath(e.Path) && e.Path != "." && !slices.Contains(Reserved, top) && content && e.Size >= 0 && e.Mode == e.Mode.Perm()
+}
+
+// isSum is no regexp, which would take most of a Check.
+func isSum(text string) bool {
+	for _, c := range []byte(text) {
+		if (c < '0' || c > '9') && (c < 'a' || c > 'f') {
+			return false
+		}
+	}
+	return len(text) == 2*sha256.Size
 }
 
 // Find returns the entry of a path.
@@ -109,9 +117,16 @@ func (m *Manifest) Encode() (text []byte, sum string) {
 	return text, fmt.Sprintf("%x", sha256.Sum256(text))
 }
 
+const bufferSize = 32 << 10
+
+// buffers are Digest's. Most files take less time to read than a new buffer takes to collect.
+var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
+
 // Digest returns the sum and the size of a file's content.
 func Digest(content io.Reader) (sum string, size int64, err error) {
 	h := sha256.New()
-	size, err = io.Copy(h, content)
+	buffer := buffers.Get().(*[bufferSize]byte)
+	defer buffers.Put(buffer)
+	size, err = io.CopyBuffer(h, struct{ io.Reader }{content}, buffer[:]) // a file's WriteTo would make its own
 	return hex.EncodeToString(h.Sum(nil)), size, err
 }
