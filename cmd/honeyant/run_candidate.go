@@ -25,6 +25,9 @@ func (f *runFlags) standFor(ctx context.Context, colony *failover.Client, c *sta
 		colony.Health.Greets = func() bool { return r.Answers(failover.Address(f.port)) }
 		c.Settings = func(ctx context.Context) *hosting.Problem { return database.CheckSettings(ctx, c.Dir, f.def) }
 	}
+	if colony.Health != nil {
+		colony.Health.Answered = f.data.Answered
+	}
 	c.Note = f.data.StartNote(*f.def)
 	c.SharedNote = func(ctx context.Context) string { return f.data.SharedNote(ctx, *f.def) }
 	c.Start(ctx)

@@ -24,6 +24,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
 	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/database"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
@@ -71,8 +72,9 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 	}
 	standing, restart := context.WithCancel(ctx)
 	defer restart()
+	wake := make(chan struct{}, 1)
 	data := &standby.DataWatch{Service: standby.Service{Call: daemon.Call, Say: say, Path: at.path, Dir: at.local(), NodeDir: nodeDir},
-		Credential: credential, Restart: restart}
+		Credential: credential, Restart: restart, Wake: wake}
 	host := &standby.Host{NodeDir: o.dir, CheckSource: forward.CheckSource, Dir: at.local(), Data: data, Starter: []string{proc.Self.Program(), recipeCommand},
 		Mounts: func(ctx context.Context) ([]string, error) { return mountPoints(ctx, daemon.Call) },
 		Clear:  func(ctx context.Context, s *hosting.Service) { o.clearRemains(ctx, data, s) }}
@@ -81,7 +83,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 	var wall standby.PortWall
 	defer wall.Close()
 	var latest atomic.Pointer[hosting.ServiceReport] // a report precedes the runner
-	s := standby.Standby{Registry: registry.Client{Call: daemon.Call}, Path: at.path, Machine: host, Describe: host.Describe, Say: say,
+	s := standby.Standby{Registry: registry.Client{Call: daemon.Call}, Path: at.path, Machine: host, Describe: host.Describe, Say: say, Wake: wake,
 		Report: func(ctx context.Context, r hosting.ServiceReport) error {
 			work.Describe(&r, data.Runs())
 			wall.Describe(&r)
@@ -92,7 +94,9 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 			}
 			return err
 		}}
-	return s.Run(standing, func(able context.Context, def *hosting.Service) error {
+	var served *hosting.Service
+	err = s.Run(standing, func(able context.Context, def *hosting.Service) error {
+		served = def
 		// The runner ends by a signal, and it has got those that have ended ctx.
 		cancel := context.AfterFunc(able, func() {
 			if ctx.Err() == nil {
@@ -104,6 +108,10 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 		go work.Watch(able, at.local(), def)
 		return o.runStored(able, data, def, func() hosting.ServiceReport { return *latest.Load() })
 	})
+	if next := s.Next(); served != nil && next != nil {
+		agent.RestartOwnUnit(context.WithoutCancel(ctx), served, next)
+	}
+	return err
 }
 
 // clearRemains does what the runner does at its start. If that fails, the port stays a lack.

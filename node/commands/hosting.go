@@ -27,8 +27,8 @@ const MethodRegistryChanged = cluster.MethodFree + 25
 
 const (
 	noticeDeadline = 2 * time.Second
-	// noticePace lets a burst of changes share their notices.
-	noticePace = 100 * time.Millisecond
+	// noticePace lets a burst of changes share their notices. A deploy's visitors wait for it.
+	noticePace = 20 * time.Millisecond
 )
 
 // registryNotices tells the machines of the leader's changes.

@@ -26,6 +26,9 @@ const (
 
 	// startPatience is how long a request waits for a pool that starts or restarts.
 	startPatience = 15 * time.Second
+	// The pause between two looks for its socket grows from firstLook to lookPace.
+	firstLook = 5 * time.Millisecond
+	lookPace  = 100 * time.Millisecond
 )
 
 // PoolSocket returns the socket of a site's own user, or "" for the ID 0.
@@ -65,7 +68,7 @@ func Reach(ctx context.Context, address string) (string, error) {
 		return address, nil
 	}
 	stem := strings.TrimSuffix(address, ".sock")
-	for began := time.Now(); time.Since(began) < startPatience && ctx.Err() == nil; _ = wait.For(ctx, 100*time.Millisecond) {
+	for began := time.Now(); time.Since(began) < startPatience && ctx.Err() == nil; _ = wait.For(ctx, min(firstLook+time.Since(began)/20, lookPace)) {
 		if _, err := os.Stat(address); err == nil {
 			return address, nil
 		}

@@ -24,6 +24,8 @@ import (
 const (
 	// checkEvery is the time between two checks. A check outlasts it, up to hangLimit.
 	checkEvery = 5 * time.Second
+	// firstKnock is the pause after a check's first try. Visitors may wait for the command's start.
+	firstKnock = 10 * time.Millisecond
 	// hangLimit is how long a command that has answered may stay silent, and startLimit how long
 	// one may take for its first answer.
 	hangLimit  = 30 * time.Second
@@ -50,7 +52,10 @@ type Health struct {
 	// Greets, if set, reports whether the server has finished its recovery. It is asked only until
 	// it has, and stops nothing: a server that refuses logins may be merely full.
 	Greets func() bool
+	// Answered, if set, is called when the command begins to answer. It must not wait.
+	Answered func()
 
+	news     chan struct{} // wakes the runner's next report
 	greeted  atomic.Bool
 	answers  atomic.Bool
 	restarts int // since it has healed, as are the next two
@@ -152,7 +157,8 @@ func (h *Health) check(ctx context.Context, answered chan struct{}) {
 	ctx, cancel := context.WithTimeout(ctx, hangLimit)
 	defer cancel()
 	for began := time.Now(); h.Check(ctx, h.Port) != nil; {
-		if wait.For(ctx, pace) != nil || time.Since(began) >= checkEvery {
+		pause := min(firstKnock+time.Since(began)/20, pace)
+		if wait.For(ctx, pause) != nil || time.Since(began) >= checkEvery {
 			return
 		}
 	}
@@ -166,7 +172,7 @@ func (h *Health) round(ctx context.Context, answered chan struct{}) (heard bool)
 		select {
 		case <-answered:
 			heard = true
-			h.answers.Store(true)
+			h.noteAnswer()
 		case <-due:
 			h.answers.Store(heard)
 			return heard
@@ -174,6 +180,27 @@ func (h *Health) round(ctx context.Context, answered chan struct{}) (heard bool)
 			return heard
 		}
 	}
+}
+
+func (h *Health) noteAnswer() {
+	known := h.answers.Swap(true)
+	if known {
+		return
+	}
+	wait.Wake(h.news)
+	if h.Answered != nil {
+		h.Answered()
+	}
+}
+
+// reportIsDue waits for the pause or for news, and is false if ctx has ended.
+func reportIsDue(ctx context.Context, pause time.Duration, news <-chan struct{}) bool {
+	select {
+	case <-time.After(pause):
+	case <-news:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
 }
 
 // awaitHang returns how the command hangs, or "" when ctx ends. It counts rounds and not time, so

@@ -107,6 +107,24 @@ func TestSlowIsNotDead(t *testing.T) {
 	}
 }
 
+func TestAFirstAnswerIsToldAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const start = 300 * time.Millisecond
+		began := time.Now()
+		var told []time.Duration
+		h := &Health{news: make(chan struct{}, 1), Answered: func() { told = append(told, time.Since(began)) }}
+		hangsAfter(t, h, func(age time.Duration) (time.Duration, error) {
+			if age < start {
+				return 0, syscall.ECONNREFUSED
+			}
+			return 0, nil
+		}, idle)
+		if len(told) != 1 || told[0] > start+start/10 || len(h.news) != 1 {
+			t.Errorf("an answer after %s is told after %s, and wakes %d reports", start, told, len(h.news))
+		}
+	})
+}
+
 func TestEachRestartDoublesItsLimitUntilTheCommandHasHealed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := new(Health)

@@ -346,8 +346,12 @@ func (t *tenure) follow(ctx context.Context, p Process) Outcome {
 	checking, endChecks := context.WithCancel(ctx)
 	defer endChecks()
 	answers, hangs := make(chan answer), make(chan hang, 2)
+	news := make(chan struct{}, 1)
+	if t.Health != nil {
+		t.Health.news = news
+	}
 	go func() {
-		for pause := pace; wait.For(ctx, pause) == nil; {
+		for pause := pace; reportIsDue(ctx, pause, news); {
 			a := t.report(ctx, t.running.Load())
 			select {
 			case answers <- a:

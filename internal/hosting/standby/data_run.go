@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -44,6 +45,8 @@ type run struct {
 	ended   chan failover.Outcome
 	over    atomic.Bool
 	moving  atomic.Bool // restartForMove runs
+
+	answered chan struct{} // see DataWatch.Answered
 
 	// Only watch uses these.
 	socket   int
@@ -105,6 +108,7 @@ func (k *DataWatch) Start(version uint64, spec failover.GuardSpec, lock *failove
 	spec.Pass(theirs)
 	r := &run{keeper: k, uid: l.uid(), ended: make(chan failover.Outcome, 1), socket: pair[0], written: map[string]witness{}, lastRead: time.Now()}
 	r.started = r.lastRead
+	r.answered = make(chan struct{}, 1)
 	k.run.Store(r)
 	r.Guard, err = failover.StartGuard(spec, lock, d)
 	if err != nil {
@@ -138,6 +142,9 @@ func (r *run) watch() {
 				r.moving.Store(true)
 				go r.restartForMove(ctx)
 			}
+		case <-r.answered:
+			r.read(ctx) // until then, it counts as preparing
+			wait.Wake(r.keeper.Wake)
 		case <-checks:
 			r.read(ctx) // a file may only have been renamed
 			r.forgetDeleted(ctx)

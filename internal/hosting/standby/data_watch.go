@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // checkPace is the time between checks while the record stays the same.
@@ -35,6 +36,8 @@ type DataWatch struct {
 	Credential func(user string) (*syscall.Credential, []string, error)
 	// Restart ends the runner, whose supervisor then starts the next.
 	Restart func()
+	// Wake is the Standby's. It may be nil.
+	Wake chan<- struct{}
 
 	record atomic.Pointer[hosting.DataRecord]
 	run    atomic.Pointer[run] // the latest
@@ -233,6 +236,13 @@ func (s *Service) stepFor(items []hosting.DataItem) string {
 func (k *DataWatch) Runs() bool {
 	r := k.run.Load()
 	return r != nil && !r.over.Load()
+}
+
+// Answered is for failover.Health. Visitors wait until the machine's report tells of that answer.
+func (k *DataWatch) Answered() {
+	if r := k.run.Load(); r != nil {
+		wait.Wake(r.answered)
+	}
 }
 
 // Describe completes a report.

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -51,9 +52,12 @@ type Standby struct {
 	Say      func(string)
 	// Describe completes each report. A machine that is Preparing does not begin to stand by.
 	Describe func(context.Context, *hosting.Service, *hosting.ServiceReport) // may be nil
+	// Wake brings the next look forward. It may be nil.
+	Wake <-chan struct{}
 
 	told   hosting.ServiceReport
 	toldAt time.Time
+	next   atomic.Pointer[hosting.Service]
 }
 
 // The reasons for an end that are no failure.
@@ -99,6 +103,17 @@ func (s *Standby) Run(ctx context.Context, serve func(context.Context, *hosting.
 	return err
 }
 
+// Next returns the newer definition for which Run has ended, or nil.
+func (s *Standby) Next() *hosting.Service { return s.next.Load() }
+
+func (s *Standby) noteNext(e registry.Entry) {
+	var next hosting.Service
+	unread := json.Unmarshal(e.Value, &next)
+	if unread == nil {
+		s.next.Store(&next)
+	}
+}
+
 // load waits for the colony.
 func (s *Standby) load(ctx context.Context) (*hosting.Service, uint64, error) {
 	for first := true; ; first = false {
@@ -127,6 +142,7 @@ func (s *Standby) watchDefinition(ctx context.Context, release hosting.Release, 
 		e, err := s.Registry.Get(ctx, key)
 		if err == nil && e.Version != version {
 			agent.AwaitDrain(ctx, s.Registry, release, e)
+			s.noteNext(e)
 			stop(ErrChanged)
 		}
 		return err
@@ -146,7 +162,7 @@ func (s *Standby) watchConsent(ctx context.Context, stop func(error)) {
 // is being upgraded goes on.
 func (s *Standby) look(ctx context.Context, def *hosting.Service, version uint64, able chan<- struct{}, stop func(error)) {
 	r := hosting.ServiceReport{Path: s.Path, Version: version}
-	for ; ctx.Err() == nil; _ = wait.For(ctx, worker.Align(lookPace)) {
+	for ; ctx.Err() == nil; due(ctx, worker.Align(lookPace), s.Wake) {
 		var lacks []hosting.Problem
 		runs := s.Machine.Runs()
 		if !runs {

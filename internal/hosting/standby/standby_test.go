@@ -108,6 +108,32 @@ func TestAMachineStandsByOnlyWhileItCan(t *testing.T) {
 	}
 }
 
+func TestANewReleaseWaitsForNoPulse(t *testing.T) {
+	for definition, outdated := range map[string]bool{`{"port": 1}`: true, "": false} {
+		synctest.Test(t, func(t *testing.T) {
+			r, wake := &rig{colony: registrytest.New()}, make(chan struct{})
+			check(t, r.colony.Put(t.Context(), hosting.ServiceKey("/db"), []byte("{}")))
+			s := Standby{Registry: r.colony, Path: "/db", Machine: r, Say: func(string) {}, Wake: wake,
+				Report: func(_ context.Context, report hosting.ServiceReport) error { r.report.Store(&report); return nil }}
+			check(t, s.Run(t.Context(), func(ctx context.Context, _ *hosting.Service) error {
+				synctest.Wait()
+				r.runs.Store(true)
+				wake <- struct{}{}
+				synctest.Wait()
+				if !r.report.Load().Answers {
+					t.Error("the answer is not reported")
+				}
+				check(t, r.colony.Put(ctx, hosting.ServiceKey("/db"), []byte(definition)))
+				<-ctx.Done()
+				return nil
+			}))
+			if (s.Next() != nil) != outdated {
+				t.Errorf("after the definition %q, outdated is %t", definition, !outdated)
+			}
+		})
+	}
+}
+
 func TestNothingRunsWithoutConsentOrADefinition(t *testing.T) {
 	r := &rig{colony: registrytest.New()}
 	if err := r.run(t.Context()); !errors.Is(err, honeyant.NotExist) {
