@@ -773,10 +773,10 @@ bench-bystander: $(PROGRAM) ## 1 min | PostgreSQL alone, and beside a slow copy 
 	HONEYANT_BIN=$(abspath $(PROGRAM)) unshare --mount $(TEST) -run '^$$' -bench BesideASlowCopy -benchtime 1x ./test/order $(TESTFLAGS)
 
 bench-deploy.needs = $(mounting)
-bench-deploy.packages = $(survival.packages) rsync
+bench-deploy.packages = $(survival.packages) php-fpm rsync
 bench-deploy: build ## minutes | a deploy of one changed file and of 10,000, beside rsync and a restart
 	test/docker/unpack.sh $(DOCKER)
-	HONEYANT_SYSTEMD=bench-deploy HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 30m -run TestSpeedOfDeploys ./test/systemd
+	HONEYANT_SYSTEMD=bench-deploy HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 30m -run TestSpeedOfDeploys ./test/systemd $(TESTFLAGS)
 
 bench-sharing.needs = $(mounting)
 bench-sharing: build ## minutes | what two and three machines do in one tree
