@@ -54,6 +54,7 @@ type host struct {
 	advertise string       // the address that the user or findNAT has chosen for it, or ""
 	node      string       // which it is in the colony
 	batch     bool         // ssh must not ask for a password
+	brief     bool         // look leaves out the program's sum and package
 	woken     bool         // its daemon was started in this run
 	view      admin.Status // what it said at the beginning
 	err       error        // why nothing more is done there
@@ -197,7 +198,11 @@ func (f *fleet) failed() (names []string) {
 }
 
 func (h *host) look(ctx context.Context) error {
-	text, err := h.do(ctx, call{words: []string{"look"}, limit: loginTime, asks: true, batch: h.batch})
+	words := []string{"look"}
+	if h.brief {
+		words = append(words, "brief")
+	}
+	text, err := h.do(ctx, call{words: words, limit: loginTime, asks: true, batch: h.batch})
 	if user := askedUser(err); user != "" && h.login == h.name {
 		h.say("refuses this user: logging in as " + user)
 		h.login = user + "@" + withoutUser(h.name)

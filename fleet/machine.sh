@@ -54,6 +54,7 @@ sum() { sha256sum <"$1" | cut -d ' ' -f 1; }
 # colony prints what is the same on all members of a colony, and on no other machine.
 colony() { [ ! -e $dir/identity/ca.crt ] || sum $dir/identity/ca.crt; }
 
+# look [brief]: with the second word, it does not read the whole program for its sum.
 look() {
   file=$(program)
   echo "system $(uname -s)"
@@ -65,7 +66,7 @@ look() {
   echo "manager $(manager)"
   echo "unit $(unit)"
   echo "program $file"
-  if [ -x "$file" ]; then
+  if [ -x "$file" ] && [ $# = 0 ]; then
     echo "sum $(sum "$file")"
     echo "package $(owner "$file")"
   fi

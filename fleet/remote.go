@@ -123,7 +123,7 @@ func (c *contest) pick(ctx context.Context, logins []string) (stopped *host) {
 	}
 	results := make(chan result, 2*len(logins))
 	try := func(login string, batch bool) {
-		h := &host{name: login, login: login, ssh: c.ssh, batch: batch, say: func(string) {}}
+		h := &host{name: login, login: login, ssh: c.ssh, batch: batch, brief: true, say: func(string) {}}
 		c.tried = append(c.tried, h)
 		c.all.Go(func() {
 			pid := ""
