@@ -17,7 +17,11 @@ var (
 	requests = flag.Int("requests", 1000, "how many random requests to send")
 )
 
-const page = "../../doc/access/minio.md"
+const (
+	page = "../../doc/access/s3.md"
+	// details has the differences that rarely matter.
+	details = "../../doc/internals/protocols.md"
+)
 
 // difference is one that stays. row is the beginning of its row on the page.
 type difference struct {
@@ -37,7 +41,7 @@ func lines(name string) (all []string) {
 }
 
 func knownDifferences(t *testing.T) (all []*difference) {
-	text, row := string(must(os.ReadFile(page))), ""
+	text, row := string(must(os.ReadFile(page)))+string(must(os.ReadFile(details))), ""
 	for _, line := range lines("testdata/differences.txt") {
 		if !strings.HasPrefix(line, "| ") {
 			all = append(all, &difference{row: row, pattern: regexp.MustCompile(line)})
@@ -45,7 +49,7 @@ func knownDifferences(t *testing.T) (all []*difference) {
 		}
 		row = line
 		if !strings.Contains(text, "\n"+row) {
-			t.Errorf("%s has no row %q", page, row)
+			t.Errorf("neither %s nor %s has the row %q", page, details, row)
 		}
 	}
 	return all

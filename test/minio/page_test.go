@@ -35,7 +35,9 @@ func TestThePageMovesABucket(t *testing.T) {
 		}
 		return last
 	}
-	blocks := regexp.MustCompile("(?s)```\n(.*?)```").FindAllStringSubmatch(string(must(os.ReadFile(page))), -1)
+	_, section, _ := strings.Cut(string(must(os.ReadFile(page))), "\n## Coming from MinIO\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	blocks := regexp.MustCompile("(?s)```\n(.*?)```").FindAllStringSubmatch(section, -1)
 	if len(blocks) != 4 {
 		t.Fatalf("%s has %d blocks of commands", page, len(blocks))
 	}

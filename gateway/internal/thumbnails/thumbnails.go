@@ -41,8 +41,8 @@ const (
 
 // Why there is no thumbnail. Only ErrBusy may pass while the file stays as it is.
 var (
-	ErrTooLarge = errors.New("this picture is too large for a thumbnail; see: honeyant help browser#limits")
-	ErrFormat   = errors.New("this file is damaged, or of a kind that this gateway cannot read; see: honeyant help browser#pictures")
+	ErrTooLarge = errors.New("this picture is too large for a thumbnail; see: honeyant help drive#limits")
+	ErrFormat   = errors.New("this file is damaged, or of a kind that this gateway cannot read; see: honeyant help drive#pictures")
 	ErrBusy     = errors.New("the gateway is busy with other thumbnails; try again later")
 )
 

@@ -1,0 +1,1 @@
+honeyant site add team.example.org --dav /srv/colony/team --user tina
