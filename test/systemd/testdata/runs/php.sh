@@ -1,0 +1,2 @@
+mkdir forum
+echo '<?php echo "forum";' >forum/index.php
