@@ -178,7 +178,7 @@ func (h *hosting) updateAndGoBack(v *visitor, page tutorial) {
 func (h *hosting) breakTheme(v *visitor, page tutorial) {
 	h.t.Helper()
 	h.shell(`cp -a wordpress/wp-content/themes themes.good
-		for theme in wordpress/wp-content/themes/*/; do echo '<?php add_action("template_redirect", fn () => mistyped());' >$theme/functions.php; done`)
+		for theme in wordpress/wp-content/themes/*/; do echo '<?php add_filter("template_include", fn () => mistyped());' >$theme/functions.php; done`)
 	ctx, end := context.WithCancel(h.t.Context())
 	var visits sync.WaitGroup
 	defer visits.Wait()
