@@ -81,7 +81,7 @@ func (m *phpModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 	}
 	defer view.Close()
 	s, err := findScript(view, r.URL.Path)
-	if s.file != "" && view.Earlier(ctx, served.Local(r.URL.Path)) != "" {
+	if s.file != "" && access.Earlier(ctx, view, served.Local(r.URL.Path)) != "" {
 		s = script{} // the file server has it
 	}
 	if err == nil {

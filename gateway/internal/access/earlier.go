@@ -23,8 +23,8 @@ func WithEarlier(ctx context.Context, find FindEarlier) context.Context {
 	return context.WithValue(ctx, earlierKey{}, find)
 }
 
-// Earlier returns the stored file that stands in for a name, or "".
-func (v *View) Earlier(ctx context.Context, name string) string {
+// Earlier returns the stored file that stands in for a name of a view, or "".
+func Earlier(ctx context.Context, v *View, name string) string {
 	find, _ := ctx.Value(earlierKey{}).(FindEarlier)
 	if find == nil || v.app == "" || !assets.IsHashed(name) {
 		return ""

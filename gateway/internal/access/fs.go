@@ -84,7 +84,7 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 		f, err = os.Open(proc.Self.FD(s.view.home))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		stored := s.view.Earlier(s.Context, name)
+		stored := Earlier(s.Context, s.view, name)
 		if stored != "" {
 			f, err = os.Open(stored)
 			return unlessHidden(f, false, err)
