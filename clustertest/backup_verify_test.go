@@ -285,7 +285,7 @@ func TestVerifyOfABusyColony(t *testing.T) {
 	})
 }
 
-// The numbers are those of doc/guides/backups.md#drills.
+// The numbers are those of doc/internals/safekeeping.md#drills.
 func TestVerifyCostsFewRequests(t *testing.T) {
 	withBucket(t, 1, func(b *bucketColony) {
 		const files = 150
