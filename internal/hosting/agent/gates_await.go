@@ -17,7 +17,7 @@ import (
 
 // The pause between two questions grows from quickPace to slowPace.
 const (
-	quickPace = 50 * time.Millisecond
+	quickPace = 20 * time.Millisecond
 	slowPace  = 2 * time.Second
 )
 
@@ -30,7 +30,7 @@ func await(ctx context.Context, done func(context.Context) bool) {
 		if ended {
 			return
 		}
-		_ = wait.For(ctx, min(quickPace+time.Since(began)/20, slowPace)) // the loop sees the end
+		_ = wait.For(ctx, min(quickPace+time.Since(began)/40, slowPace)) // the loop sees the end
 	}
 }
 

@@ -176,15 +176,17 @@ func (p *passage) serviceAnswers(ctx context.Context) bool {
 	if err != nil || releaseOf(def) != p.release {
 		return false
 	}
-	var machines []hosting.Machine
 	var board []admin.ServiceStatus
-	if p.Colony.Call(ctx, "hosting.machines", nil, &machines) != nil || p.Colony.Call(ctx, "service.list", nil, &board) != nil {
+	err = p.Colony.Call(ctx, "service.list", nil, &board)
+	i := slices.IndexFunc(board, func(s admin.ServiceStatus) bool { return s.Path == dir && s.State == failover.Running })
+	if err != nil || i < 0 { // the next question would go to all machines
 		return false
 	}
+	var machines []hosting.Machine
+	err = p.Colony.Call(ctx, "hosting.machines", nil, &machines)
 	answers := func(r hosting.ServiceReport) bool { return r.Path == dir && r.Version == def.Version && r.Answers }
-	return slices.ContainsFunc(board, func(s admin.ServiceStatus) bool {
-		owner := func(m hosting.Machine) bool { return m.ID == s.Node && slices.ContainsFunc(m.Report.Services, answers) }
-		return s.Path == dir && s.State == failover.Running && slices.ContainsFunc(machines, owner)
+	return err == nil && slices.ContainsFunc(machines, func(m hosting.Machine) bool {
+		return m.ID == board[i].Node && slices.ContainsFunc(m.Report.Services, answers)
 	})
 }
 

@@ -6,11 +6,13 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
+	"sync"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/source"
@@ -63,12 +65,13 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 }
 
 func (t *Tree) plan(sum string) (*plan, state, error) {
-	target, err := t.Store.Manifest(sum)
-	if err != nil {
-		return nil, state{}, err
-	}
-	known, err := t.readState()
-	if err != nil {
+	var target *source.Manifest
+	var missing error
+	var reading sync.WaitGroup // visitors wait, and these two lists take most of a small Install
+	reading.Go(func() { target, missing = t.Store.Manifest(sum) })
+	known, unread := t.readState()
+	reading.Wait()
+	if err := cmp.Or(missing, unread); err != nil {
 		return nil, known, err
 	}
 	p, err := t.newPlan(known, sum, target)
