@@ -166,6 +166,11 @@ func (c *contest) pick(ctx context.Context, logins []string) (stopped *host) {
 	return stopped
 }
 
+// isConnected reports whether the connection that commands share still stands.
+func (h *host) isConnected(ctx context.Context) bool {
+	return h.ssh.sockets != "" && h.ssh.on(ctx, h.login, "true", "-O", "check").Run() == nil
+}
+
 // attach runs the machine's honeyant. It is not repeated elsewhere after a broken connection, since
 // it may have changed something.
 func (h *host) attach(ctx context.Context, with streams, args []string) (int, error) {
@@ -185,6 +190,8 @@ func (h *host) attach(ctx context.Context, with streams, args []string) (int, er
 		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, h.name, fmt.Errorf("the login has ended without running the command: %q", lastLine(string(out.login))))
 	case exit != nil && exit.ExitCode() > 0 && exit.ExitCode() != noLogin:
 		return exit.ExitCode(), nil
+	case exit != nil && exit.ExitCode() == noLogin && out.begun && unwritten == nil && h.isConnected(ctx):
+		return noLogin, nil // the command's own code, as after a fatal error of PHP
 	case err != nil || unwritten != nil:
 		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, h.name, fmt.Errorf("the connection ended before the command: %w", cmp.Or(err, unwritten)))
 	}

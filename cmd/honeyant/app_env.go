@@ -55,6 +55,9 @@ func appEnv(o *options) *cobra.Command {
 					return err
 				}
 				showNotices(a)
+				if !a.IsLive() {
+					return keepForNextDeploy(ctx, o, a, next)
+				}
 				return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Try(ctx, next, changes.Request{}) })
 			})
 		},
@@ -64,6 +67,20 @@ func appEnv(o *options) *cobra.Command {
 	c.Flags().StringSliceVar(&e.unset, "unset", nil, "remove the variable of this name; may be repeated")
 	c.Flags().StringVar(&e.show, "show", "", "print the value of the variable of this name")
 	return c
+}
+
+// keepForNextDeploy is for an application whose first deploy has failed.
+func keepForNextDeploy(ctx context.Context, o *options, a *rollout.Application, next *hosting.ReleaseRecord) error {
+	if next.Note == "" {
+		next = a.Current
+	} else if err := rollout.Store(ctx, a, next); err != nil {
+		return err
+	}
+	if o.json {
+		return command.PrintJSON(os.Stdout, releaseReport{App: next.App, Release: next.Number, Sites: []siteState{}})
+	}
+	command.Printf(os.Stdout, "%s does not run. The variables are kept for its next deploy, and for `honeyant app exec`.\n", next.App)
+	return nil
 }
 
 func (e *envFlags) read() (map[string]string, error) {

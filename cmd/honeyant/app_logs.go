@@ -19,6 +19,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/remote"
 	"github.com/honeyant/honeyant/internal/records/registry"
@@ -27,26 +28,37 @@ import (
 func appLogs(o *options) *cobra.Command {
 	var follow bool
 	var lines int
+	var since string
 	c := &cobra.Command{
 		Use: "logs NAME|DIR", Short: "Show the log of an application or a service, from all machines", Args: cobra.ExactArgs(1),
 		Long:    "Reads the journal of each machine, and sorts the lines by time. DIR is the directory of a service. See: honeyant help logs",
-		Example: "  honeyant app logs shop --follow\n  honeyant app logs /srv/colony/db --lines 20",
+		Example: "  honeyant app logs shop --follow\n  honeyant app logs shop --since 2h\n  honeyant app logs /srv/colony/db --lines 20",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if lines < 0 || lines > remote.MostLines {
 				return command.Usagef("--lines takes 0 to %d", remote.MostLines)
+			}
+			from, err := logStart(since)
+			if err != nil {
+				return command.Usage(err)
+			}
+			if since != "" && !cmd.Flags().Changed("lines") {
+				lines = remote.MostLines
 			}
 			ctx, colony := cmd.Context(), remote.NewClient(o.dir)
 			target, err := findTarget(ctx, colony.Colony, args[0])
 			if err != nil {
 				return err
 			}
-			log, err := colony.Tail(ctx, target, lines, time.Time{})
+			log, err := colony.Tail(ctx, target, lines, from)
 			if err != nil {
 				return err
 			}
 			show := func(line remote.Line) { printLogLine(line, o.json) }
 			for _, line := range log.Lines {
 				show(line)
+			}
+			if since != "" && len(log.Lines) == remote.MostLines {
+				command.Printf(os.Stderr, "These are only the last %d lines. Each machine's journalctl has the others.\n", remote.MostLines)
 			}
 			for _, why := range log.Missing {
 				sayLinesMissing(why)
@@ -65,6 +77,7 @@ func appLogs(o *options) *cobra.Command {
 	}
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "go on with new lines, wherever it moves")
 	c.Flags().IntVarP(&lines, "lines", "n", 100, "begin with the last `N` lines")
+	c.Flags().StringVar(&since, "since", "", "begin at this `TIME`, such as 2h or '2027-01-05 14:30'")
 	return c
 }
 
@@ -103,4 +116,25 @@ func findTarget(ctx context.Context, colony registry.Client, typed string) (remo
 		}
 	}
 	return remote.Target{Path: at.path}, err
+}
+
+// logStart takes an age, or a time as the log prints it.
+func logStart(text string) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if age, err := config.ParseDuration(text); err == nil && age > 0 {
+		warnOfMonths(text)
+		return time.Now().Add(-age), nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+		at, err := time.ParseInLocation(layout, text, time.Local)
+		if err == nil && at.After(time.Now()) {
+			return at, fmt.Errorf("--since %q lies ahead: it is now %s", text, time.Now().Format(time.DateTime+" MST"))
+		}
+		if err == nil {
+			return at, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("--since %q: write an age such as 30m or 2d, or a time such as '2027-01-05 14:30'", text)
 }

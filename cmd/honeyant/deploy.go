@@ -33,6 +33,7 @@ type deployFlags struct {
 	dotEnv   bool
 	openPort bool
 	install  bool
+	migrate  string
 }
 
 func newDeploy(o *options) *cobra.Command {
@@ -73,6 +74,8 @@ func newDeploy(o *options) *cobra.Command {
 	f.StringVar(&d.Public, "public", "", "the part of DIR that is served, for static files and --php")
 	f.StringVar(&d.Database, "db", "", "give it its own database: postgres or mariadb")
 	f.BoolVar(&d.install, installFlag, false, "install the packages that it needs on the machines (default: ask on a terminal)")
+	f.StringVar(&d.migrate, "migrate", "", "shell `LINE` that each deploy runs once, before the release starts; '' removes it")
+	f.StringVar(&d.MigrateIn, "migrate-in", "", "the Compose `SERVICE` in whose container it runs (default: the one with the port)")
 	f.StringVar(&d.EnvFile, "env-file", "", "add the variables of this .env file to its environment; - is standard input")
 	f.BoolVar(&d.dotEnv, "dotenv", false, "deploy DIR's .env as a file that only the application can read (default: for a Compose project)")
 	f.StringArrayVar(&d.Data, "data", nil, "a path in DIR that is data: it is brought only if the application has none, and then left alone; may be repeated")
@@ -118,6 +121,9 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	}
 	if given("open-port") {
 		d.OpenPort = &d.openPort
+	}
+	if given("migrate") {
+		d.Migrate = &d.migrate
 	}
 	if given("dotenv") {
 		d.KeepDotEnv = &d.dotEnv

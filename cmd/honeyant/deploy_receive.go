@@ -93,7 +93,10 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 	if r.Trial != nil {
 		how = onTrial(*r.Trial)
 	}
-	return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Try(ctx, next, how) })
+	return tryRelease(ctx, o, a, func() (rollout.Outcome, error) {
+		defer showMigration(ctx, o, a, next)()
+		return rollout.Deploy(ctx, a, next, how, databaseLink{o, a.Mount})
+	})
 }
 
 func previewRelease(o *options, a *rollout.Application, next *hosting.ReleaseRecord, r *source.Request) error {

@@ -7,6 +7,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -213,25 +214,47 @@ func showFailedRelease(ctx context.Context, o *options, a *rollout.Application, 
 		return
 	}
 	command.Printf(os.Stderr, "\nRelease %d of %s does not work.\n", r.Number, name)
+	started := out.Migrated == nil || out.Migrated.Failure == ""
+	if started { // else the migration's output stands above
+		showLastLines(ctx, o, r, cmp.Or(out.Change.Began, since), out.Change.Ended)
+	}
 	for _, p := range out.Change.Why {
 		command.PrintText(os.Stderr, command.Paint(os.Stderr, command.Warn, "! "), p.Text)
 		if p.Do != "" {
 			command.Printf(os.Stderr, "  %s\n", p.Do)
 		}
 	}
-	showLastLines(ctx, o, a, since)
 	switch {
 	case out.Change.State != hosting.TakenBack:
 		command.Printf(os.Stderr, "\nIt stays as it is. Mend it and deploy again, or stop it: honeyant app rm %s\n", name)
+	case !a.IsLive() && !started:
+		command.Printf(os.Stderr, "\nIt was not started. Mend it and deploy again.\n")
 	case !a.IsLive() || out.Repeated:
 		command.Printf(os.Stderr, "\nIts sites were taken back. Mend it and deploy again, or stop it: honeyant app rm %s\n", name)
 	default:
-		showWayBack(ctx, a, r)
+		showWayBack(ctx, a)
+	}
+	tookBack := out.Change.State == hosting.TakenBack && a.IsLive() && !out.Repeated
+	if !showMigratedData(a, out) && tookBack && r.Spec.Kind != hosting.StaticApp && r.Number != a.Live.Release.Number {
+		command.Printf(os.Stderr, "All data stay. If it has spoilt them: honeyant app rollback %s --before %d --data\n", r.App, r.Number)
+	}
+	showHelpfulSteps(a, out)
+}
+
+// showHelpfulSteps is for the usual causes that a release's lines do not tell.
+func showHelpfulSteps(a *rollout.Application, out rollout.Outcome) {
+	r := out.Release
+	if a.App.UID != 0 && a.App.Worked == 0 && !a.IsLive() {
+		command.Printf(os.Stderr, "To look at its files, such as a log of its own: honeyant app exec %s\n", r.App)
+	}
+	changesCode := a.Current == nil || a.Current.Files != r.Files || a.App.Worked == 0
+	if a.App.Database != nil && r.Spec.Migration.Line == "" && changesCode {
+		command.Printf(os.Stderr, "If it needs new tables, add --migrate 'COMMAND'; see: honeyant help migrations\n")
 	}
 }
 
 // showWayBack says that the earlier release runs only once it does.
-func showWayBack(ctx context.Context, a *rollout.Application, failed *hosting.ReleaseRecord) {
+func showWayBack(ctx context.Context, a *rollout.Application) {
 	earlier := a.Live.Release.Number
 	if err := a.AwaitEarlier(ctx); err != nil {
 		command.Printf(os.Stderr, "\nIt was taken back, but release %d does not work yet:\n", earlier)
@@ -239,19 +262,29 @@ func showWayBack(ctx context.Context, a *rollout.Application, failed *hosting.Re
 	} else {
 		command.Printf(os.Stderr, "\nIt was taken back, and release %d is live again.\n", earlier)
 	}
-	if failed.Spec.Kind != hosting.StaticApp && failed.Number != earlier {
-		command.Printf(os.Stderr, "All data stay. If it has spoilt them: honeyant app rollback %s --before %d --data\n", failed.App, failed.Number)
-	}
 }
 
-func showLastLines(ctx context.Context, o *options, a *rollout.Application, since time.Time) {
-	const searched, shown = 500, 40
-	log, err := remote.NewClient(o.dir).Tail(ctx, remote.Target{App: a.App.Name}, searched, since)
-	if err != nil || len(log.Lines) == 0 {
-		return // the reasons above stand by themselves
+// showLastLines prints what a release has written during its change. until may be zero.
+func showLastLines(ctx context.Context, o *options, r *hosting.ReleaseRecord, since, until time.Time) {
+	const searched, shown = 2000, 40
+	const skew = time.Second           // between the leader's clock and this one
+	if r.Spec.Kind != hosting.PHPApp { // then the log says where the release begins
+		since = r.Time.Add(-skew)
 	}
-	command.Printf(os.Stderr, "\nIts last lines:\n")
-	for _, line := range log.LastWords(shown) {
+	log, err := remote.NewClient(o.dir).Tail(ctx, remote.Target{App: r.App}, searched, since)
+	if err != nil {
+		return // the reasons below stand by themselves
+	}
+	if !until.IsZero() {
+		log.Lines = slices.DeleteFunc(log.Lines, func(l remote.Line) bool { return l.Time.After(until.Add(skew)) })
+	}
+	words := log.WordsOf(r, shown)
+	if len(words) == 0 {
+		return
+	}
+	command.Printf(os.Stderr, "Its last lines:\n")
+	for _, line := range words {
 		command.Printf(os.Stderr, "  %s  %s\n", line.Machine, line.Text)
 	}
+	command.Printf(os.Stderr, "\n")
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/agent"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
@@ -22,8 +23,9 @@ func newResumeChange(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return agent.ServeChild(os.Stdin, func(mount, dir string) error {
 				scripts := map[string]changes.Script{
-					rollout.RestoreKind: rollout.RestoreScript(databaseLink{o, mount}),
-					changes.EncloseKind: encloseScript,
+					rollout.RestoreKind:   rollout.RestoreScript(databaseLink{o, mount}),
+					hosting.MigrationKind: rollout.MigrateScript(databaseLink{o, mount}),
+					changes.EncloseKind:   encloseScript,
 				}
 				return changeClient(o.client().Call, mount).Resume(cmd.Context(), dir, scripts)
 			})

@@ -52,6 +52,8 @@ type AppSpec struct {
 	// Checks are the paths that must work on each of its sites. They need level 8.
 	Checks []string `json:"checks,omitempty"`
 
+	Migration Migration `json:"migration,omitzero"`
+
 	Options SiteOptions `json:"options,omitzero"`
 }
 

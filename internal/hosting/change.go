@@ -48,6 +48,8 @@ type Change struct {
 	Keys  []string `json:"keys"`            // of its first definitions
 	More  int      `json:"more,omitempty"`  // the number of the others
 	Pause bool     `json:"pause,omitempty"` // it stops services, and is always taken back
+	// Migration needs level 8. It marks the pause of a deploy, where others are of a restore.
+	Migration bool `json:"migration,omitempty"`
 
 	App     string `json:"app,omitempty"`     // if it deploys, restarts or pauses only that application
 	Release int    `json:"release,omitempty"` // that it makes live
@@ -81,4 +83,12 @@ func (c *Change) Subject() string {
 		names = append(names, fmt.Sprintf("%d more", c.More))
 	}
 	return Listed(names)
+}
+
+// Purpose names what a pause is for.
+func (c *Change) Purpose() string {
+	if c.Migration {
+		return "migration"
+	}
+	return "restore"
 }

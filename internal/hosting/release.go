@@ -26,7 +26,7 @@ type Release struct {
 	Files  string `json:"files"` // the sum of its manifest
 
 	Restarts int  `json:"restarts,omitempty"` // a new count starts its programs again
-	Paused   bool `json:"paused,omitempty"`   // for a restore; nothing may use its directory
+	Paused   bool `json:"paused,omitempty"`   // nothing may use its directory, but a migration
 }
 
 // IsAppName reports whether a name can be that of a directory, a Compose project and a database.

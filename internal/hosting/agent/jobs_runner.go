@@ -134,8 +134,14 @@ func (r *JobRunner) prepare(ctx context.Context) (j hosting.Job, start StartJob,
 	if !here {
 		return j, nil, err
 	}
+	migrating, err := hosting.IsMigrating(ctx, r.Colony, j.App)
+	if err != nil {
+		return j, nil, err
+	}
 	lack := &hosting.Problem{Text: "a restore of the application was under way"}
-	if !isPaused(live) {
+	if migrating {
+		lack.Text = "a migration of the application was under way"
+	} else if !isPaused(live) {
 		start, lack = r.Prepare(ctx, live, &j)
 	}
 	if lack != nil {
@@ -266,7 +272,7 @@ func (r *JobRunner) reasonToStop(ctx context.Context, removed bool) ending {
 		return ending{result: hosting.RunFailed, why: "It was stopped, since " + r.Machine + " no longer allows services."}
 	case err != nil:
 	case !isLive || isPaused(live):
-		return ending{result: hosting.RunStopped, why: "Its application was removed or restored."}
+		return ending{result: hosting.RunStopped, why: "Its application was removed or restored, or is being migrated."}
 	case owner != 0 && owner != r.Self:
 		return ending{result: hosting.RunFailed, why: "It was stopped, since its application has moved away from " + r.Machine + "."}
 	}

@@ -60,8 +60,12 @@ type Request struct {
 	Pause   []string `json:"pause,omitempty"`
 	// Hold is the part of a pause that names an application's sites. Their requests wait.
 	Hold []string `json:"hold,omitempty"`
+	// Migration says that a pause is for one.
+	Migration bool `json:"migration,omitempty"`
 	// Ends is the ID of a pause. This change takes the place of what that would bring back.
 	Ends string `json:"ends,omitempty"`
+	// Repause brings the pause of a procedure back if the change fails before it has worked.
+	Repause bool `json:"repause,omitempty"`
 
 	Replace bool          `json:"replace,omitempty"` // sites of the same names
 	Import  bool          `json:"import,omitempty"`  // a machine gives these sites up once they work

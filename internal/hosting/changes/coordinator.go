@@ -156,7 +156,7 @@ func (k *Coordinator) begin(ctx context.Context, b *books, r *Request, d *draft)
 		}
 	}
 	t := &trial{plan: d.plan}
-	t.Change = hosting.Change{ID: r.ID, Began: time.Now().UTC(), Pause: r.isPause()}
+	t.Change = hosting.Change{ID: r.ID, Began: time.Now().UTC(), Pause: r.isPause(), Migration: r.Migration}
 	for _, s := range t.Steps[:min(len(t.Steps), namedKeys)] {
 		t.Keys = append(t.Keys, s.Key)
 	}
@@ -194,7 +194,7 @@ func (k *Coordinator) resume(ctx context.Context, id string) (admin.None, error)
 			return err
 		}
 		var why []hosting.Problem
-		if p != nil { // its command may be gone
+		if p != nil && !t.Migration { // its command may be gone
 			why = []hosting.Problem{{Text: p.Failure, Do: "Nothing was restored. Mend that, and repeat the rollback."}}
 		}
 		return k.fail(ctx, b, t, why)
@@ -251,6 +251,13 @@ func (k *Coordinator) takeBack(ctx context.Context, b *books, t *trial) error {
 }
 
 func (k *Coordinator) undo(ctx context.Context, b *books, t *trial) error {
+	paused, err := k.pauseAgain(ctx, b, t)
+	if err != nil {
+		return err
+	}
+	if paused {
+		return k.journal.set(ctx, t, hosting.TakenBack)
+	}
 	steps, _ := b.live(t)
 	dropped, others := splitDropped(steps)
 	if err := k.putBack(ctx, b, append(b.oldNames(t, others), others...)); err != nil {

@@ -63,7 +63,7 @@ func (b *books) draft(r *Request) (*draft, error) {
 	if err := cmp.Or(r.check(), b.checkPauses(r)); err != nil {
 		return nil, err
 	}
-	d := &draft{plan: plan{Import: r.Import, Keep: r.Keep, Ends: r.Ends, Served: map[string]witness{}}}
+	d := &draft{plan: plan{Import: r.Import, Keep: r.Keep, Ends: r.Ends, Repause: r.Repause, Served: map[string]witness{}}}
 	if err := d.checkSpellings(b, r); err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (b *books) draft(r *Request) (*draft, error) {
 func (b *books) checkPauses(r *Request) error {
 	for _, t := range b.open() {
 		if t.Pause && t.ID != r.Ends && slices.ContainsFunc(r.Keys(), t.has) {
-			return refusal("a restore has stopped %s; wait for its end, and try again", t.Subject())
+			return refusal("a %s has stopped %s; wait for its end, and try again", t.Purpose(), t.Subject())
 		}
 	}
 	return nil

@@ -52,6 +52,8 @@ type plan struct {
 	Import bool          `json:"import,omitempty"`
 	Keep   bool          `json:"keep,omitempty"`
 	Ends   string        `json:"ends,omitempty"`
+	// Repause is that of the Request.
+	Repause bool `json:"repause,omitempty"`
 	// Patient is true if a person has chosen the time of trial.
 	Patient bool `json:"patient,omitempty"`
 
@@ -210,7 +212,7 @@ func (b *books) live(t *trial) (steps []step, waits bool) {
 		case slices.Contains(t.Lost, i):
 		case slices.ContainsFunc(later, func(other *trial) bool { return other.has(s.Key) }):
 			waits = true
-		case bytes.Equal(b.entries[s.Key].Value, s.After):
+		case bytes.Equal(b.entries[s.Key].Value, s.After), b.isMigration(t, s):
 			steps = append(steps, s)
 		}
 	}

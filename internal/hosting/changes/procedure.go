@@ -8,7 +8,6 @@ package changes
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,7 +23,7 @@ import (
 )
 
 const (
-	procedurePrefix = "procedures/"
+	procedurePrefix = hosting.ProcedurePrefix
 	// stepTries is how often a step may fail because a machine is gone, before that counts.
 	stepTries = 4
 	// stepPace is the time between those tries.
@@ -54,6 +53,8 @@ type Procedure struct {
 	// The steps leave these for the command.
 	Change  hosting.Change `json:"change,omitzero"`
 	Warning string         `json:"warning,omitempty"`
+	// Notes are what the steps of a Script tell each other, and the command.
+	Notes json.RawMessage `json:"notes,omitempty"`
 
 	version uint64
 }
@@ -75,9 +76,7 @@ func NewProcedure(kind, dir string, order any) *Procedure {
 	return &Procedure{ID: newID(), Kind: kind, Dir: dir, Order: encode(order)}
 }
 
-func procedureKey(dir string) string {
-	return fmt.Sprintf("%s%x", procedurePrefix, sha256.Sum256([]byte(dir)))
-}
+func procedureKey(dir string) string { return hosting.ProcedureKey(dir) }
 
 // OpenProcedure returns the one that is under way in a directory, or nil.
 func OpenProcedure(ctx context.Context, call Call, dir string) (*Procedure, error) {

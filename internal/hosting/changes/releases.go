@@ -106,7 +106,11 @@ func (h *hearing) release(s step) verdict {
 	case len(p.errors) > 0:
 		seen.erring = erring + h.clocks.tick
 		if seen.erring >= errorPatience && !h.trial.Patient {
-			return noted(broken, p.errors[:min(len(p.errors), 3)]).and(because(broken, "It has answered only with errors.", "If it needs longer to start, add --trial 10m."))
+			var advice string
+			if decode[hosting.Site](s.After).Follow != "" { // PHP and static files have no start
+				advice = "If it needs longer to start, add --trial 10m."
+			}
+			return noted(broken, p.errors[:min(len(p.errors), 3)]).and(because(broken, "It has answered only with errors.", advice))
 		}
 		return noted(failing, p.errors)
 	case h.trial.Worked: // the machines have changed, not the release

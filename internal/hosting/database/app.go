@@ -132,6 +132,8 @@ func Serve(ctx context.Context, dir string, r Request) (err error) {
 		return e.prepare(ctx)
 	case Switch:
 		return e.switchOver(ctx)
+	case Alone:
+		return j.checkAlone(ctx)
 	case Discard:
 		return e.discard(ctx)
 	case Drop:

@@ -43,6 +43,9 @@ func (e *entrance) logInAs(ctx context.Context, colony registry.Client, s *hosti
 	if err != nil {
 		return err
 	}
+	if err := checkNoMigration(ctx, colony, app); err != nil {
+		return err
+	}
 	if db.Server != s.Path || db.Recipe != s.Recipe {
 		return failure(honeyant.Invalid, "%s is not the server of %s", s.Path, app)
 	}

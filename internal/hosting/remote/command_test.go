@@ -240,3 +240,35 @@ func TestTheChoiceOfAContainer(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedFirstReleaseTakesCommandsButNotDuringAMigration(t *testing.T) {
+	r := newRig(t, services)
+	r.deploy(0, nil)
+	r.put(hosting.AppKey(shop.App), hosting.App{Name: shop.App, UID: 70001, Last: 1})
+	d, err := shop.define(t.Context(), r.Colony)
+	if err != nil || d.UID != 70001 || d.Release.Number != 1 {
+		t.Errorf("after a failed first deploy: %+v, %v", d, err)
+	}
+	r.put(hosting.ProcedureKey("/apps/shop"), map[string]string{"kind": hosting.MigrationKind})
+	if _, _, err := r.run(shell(shop, "pwd")); !errors.Is(err, honeyant.NotPermitted) {
+		t.Errorf("during a migration: %v", err)
+	}
+}
+
+func TestOpenCommandsAreCounted(t *testing.T) {
+	r := newRig(t, services)
+	r.put(hosting.SiteKey("example.org"), hosting.Site{Name: "example.org", Release: r.deploy(0, nil)})
+	count := func(app string) int {
+		machines, err := r.Sessions(t.Context(), app)
+		r.must(err)
+		return len(machines)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	r.start(ctx, shell(shop, "echo open; exec sleep 100"), Streams{})
+	if count("shop") != 1 || count("blog") != 0 {
+		t.Errorf("shop has %d, and blog %d", count("shop"), count("blog"))
+	}
+	cancel()
+	r.until("the command's end", func() bool { return count("shop") == 0 })
+}

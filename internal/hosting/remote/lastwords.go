@@ -1,13 +1,18 @@
 // A program that keeps crashing is usually starting again when its log is read. So the end of the
 // log shows a start, and not the cause.
 //
-// Invariant: the lines keep their order, and none between them is left out.
+// Invariant: the lines keep their order, and between them only repeats and the colony's own
+// lines are left out.
 
 package remote
 
 import (
+	"context"
 	"regexp"
 	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 var (
@@ -15,6 +20,10 @@ var (
 	exitLine = regexp.MustCompile(`exited with code (\d+)`)
 	// Those of a success, and of the signals with which a service is stopped.
 	harmlessCodes = []string{"0", "130", "137", "143"}
+	// See hosting.StartLine.
+	startLine = regexp.MustCompile(`: (starting|migrating to) release \d+$`)
+	// FPM says these at each start and stop of a pool.
+	poolLine = regexp.MustCompile(`^\[NOTICE\] (fpm is running|ready to handle|systemd monitor|Terminating|Finishing|exiting, bye)`)
 )
 
 // LastWords returns the lines that end with the last crash, or else the last ones.
@@ -27,4 +36,66 @@ func (l *Log) LastWords(most int) []Line {
 		}
 	}
 	return l.Lines[max(0, end-most):end]
+}
+
+// isColonys reports whether the runner or FPM has written a line, and not the application.
+func (l Line) isColonys(app string) bool {
+	said, found := strings.CutPrefix(l.Text, "honeyant: ")
+	dir, _, _ := strings.Cut(said, ": ")
+	return found && strings.HasSuffix(dir, hosting.AppDir(app)) || poolLine.MatchString(l.Text)
+}
+
+func (l Line) says(app, text string) bool {
+	return l.isColonys(app) && strings.HasSuffix(l.Text, ": "+text)
+}
+
+// WordsOf returns the LastWords of one release's programs, without the colony's own lines.
+func (l *Log) WordsOf(r *hosting.ReleaseRecord, most int) []Line {
+	var own Log
+	runs := map[string]bool{} // by machine
+	for _, line := range l.Lines {
+		if line.isColonys(r.App) && startLine.MatchString(line.Text) {
+			runs[line.Machine] = line.says(r.App, hosting.StartLine(r.Named()))
+		}
+		if runs[line.Machine] {
+			own.Lines = append(own.Lines, line)
+		}
+	}
+	if r.Spec.Kind == hosting.PHPApp { // its pools name no release, so the caller chooses the time
+		own.Lines = slices.Clone(l.Lines)
+	}
+	words := slices.DeleteFunc(own.LastWords(len(own.Lines)), func(line Line) bool { return line.isColonys(r.App) })
+	words = withoutRepeats(words, most)
+	return words[max(0, len(words)-most):]
+}
+
+// withoutRepeats ends with one copy of the lines that each start or each probe has written anew.
+func withoutRepeats(lines []Line, longest int) []Line {
+	same := func(a, b Line) bool { return a.Text == b.Text }
+	for size := 1; size <= longest && 2*size <= len(lines); size++ {
+		rest := len(lines) - size
+		if slices.EqualFunc(lines[rest-size:rest], lines[rest:], same) {
+			lines, size = lines[:rest], 0
+		}
+	}
+	return lines
+}
+
+// FollowMigration passes on what a migration prints, until that or ctx has ended.
+func (c *Client) FollowMigration(ctx context.Context, r hosting.Release, each func(Line)) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var machine string
+	take := func(line Line) {
+		switch {
+		case line.says(r.App, hosting.StartLine(r)):
+			machine = line.Machine
+		case line.says(r.App, hosting.MigrationEndLine(r)):
+			machine = ""
+			cancel()
+		case line.Machine == machine && !line.isColonys(r.App):
+			each(line)
+		}
+	}
+	c.Follow(ctx, Target{App: r.App}, &Log{}, Follower{Line: take, Lost: func(error) {}, Back: func(string) {}})
 }

@@ -3,6 +3,8 @@ package remote
 import (
 	"strings"
 	"testing"
+
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 func TestLastWordsEndWithTheLastCrash(t *testing.T) {
@@ -22,5 +24,33 @@ func TestLastWordsEndWithTheLastCrash(t *testing.T) {
 		if strings.Join(got, "|") != want {
 			t.Errorf("of %q: %q", all, got)
 		}
+	}
+}
+
+func TestWordsAreOnlyThoseOfTheRelease(t *testing.T) {
+	const colony = "honeyant: /srv/colony/apps/shop: "
+	var log Log
+	for _, text := range []string{
+		"a|" + colony + "starting release 1", "a|no gems", "a|" + colony + "the command exited with code 23",
+		"b|" + colony + "starting release 2", "b|Listening on 9292", "a|no gems", "b|" + colony + "stopped",
+		"b|" + colony + "starting release 21", "b|another", "b|web exited with code 1",
+	} {
+		machine, text, _ := strings.Cut(text, "|")
+		log.Lines = append(log.Lines, Line{Machine: machine, Text: text})
+	}
+	got := log.WordsOf(&hosting.ReleaseRecord{App: "shop", Number: 2}, 40)
+	if len(got) != 1 || got[0].Text != "Listening on 9292" {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestAnErrorOfEachProbeIsShownOnce(t *testing.T) {
+	var log Log
+	for text := range strings.SplitSeq("warning|"+strings.Repeat("fatal|trace|", 50)+"[NOTICE] Finishing ...", "|") {
+		log.Lines = append(log.Lines, Line{Text: text})
+	}
+	got := log.WordsOf(&hosting.ReleaseRecord{App: "blog", Spec: hosting.AppSpec{Kind: hosting.PHPApp}}, 40)
+	if len(got) != 3 || got[0].Text != "warning" || got[2].Text != "trace" {
+		t.Errorf("%+v", got)
 	}
 }

@@ -47,10 +47,12 @@ type Window struct {
 // JobIdentifier is the name under which the jobs of an application write to the journal.
 func JobIdentifier(app string) string { return "honeyant-job-" + app }
 
-// request is the first frame of a link. It has one of both.
+// request is the first frame of a link. It has one of these.
 type request struct {
 	Run  *Command  `json:"run,omitempty"`
 	Logs *logQuery `json:"logs,omitempty"`
+	// Sessions is an application. The outcome's Code counts its open commands.
+	Sessions string `json:"sessions,omitempty"`
 }
 
 // logQuery asks one machine for its last lines, or for those after a cursor.
@@ -83,7 +85,11 @@ func (t Target) define(ctx context.Context, colony registry.Client) (d definitio
 	if t.App == "" {
 		return defineService(ctx, colony, t.Path)
 	}
-	if _, err := hosting.LoadApp(ctx, colony, t.App); err != nil {
+	app, err := hosting.LoadApp(ctx, colony, t.App)
+	if err != nil {
+		return d, err
+	}
+	if err := checkNoMigration(ctx, colony, t.App); err != nil {
 		return d, err
 	}
 	all, err := hosting.ListLiveApps(ctx, colony)
@@ -91,6 +97,8 @@ func (t Target) define(ctx context.Context, colony registry.Client) (d definitio
 	switch {
 	case !found && err != nil:
 		return d, err
+	case !found && app.Worked == 0 && app.Last != 0:
+		return defineFailed(ctx, colony, app)
 	case !found, live.Release.Paused:
 		return d, failure(honeyant.NotExist, "%s has no live release now; see: honeyant app ls %[1]s", t.App)
 	case live.Service != nil:
@@ -102,6 +110,29 @@ func (t Target) define(ctx context.Context, colony registry.Client) (d definitio
 		d.SetOwnUser(id)
 	}
 	return d, live.Release.Check()
+}
+
+// checkNoMigration keeps out what a failed deploy would undo with its data.
+func checkNoMigration(ctx context.Context, colony registry.Client, app string) error {
+	migrating, err := hosting.IsMigrating(ctx, colony, app)
+	if migrating {
+		return failure(honeyant.NotPermitted, "a deploy is migrating %s; wait for its end, and try again. To watch: honeyant app logs %[1]s --follow", app)
+	}
+	return err
+}
+
+// defineFailed returns the last release of an application that has never worked.
+func defineFailed(ctx context.Context, colony registry.Client, app hosting.App) (d definition, _ error) {
+	r, err := hosting.LoadRelease(ctx, colony, app.Name, app.Last)
+	if err != nil {
+		return d, err
+	}
+	if app.UID == 0 { // a command would run as root, outside any container
+		return d, failure(honeyant.NotExist, "%s has no live release now; see: honeyant app ls %[1]s", app.Name)
+	}
+	d.Path, d.Release = hosting.AppDir(app.Name), r.Named()
+	d.SetOwnUser(app.UID)
+	return d, d.Release.Check()
 }
 
 func defineService(ctx context.Context, colony registry.Client, path string) (d definition, _ error) {

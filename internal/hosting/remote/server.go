@@ -9,6 +9,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,6 +46,8 @@ type Server struct {
 	ctx     context.Context // of Run; nil before and after it
 	running int
 	work    sync.WaitGroup
+
+	sessions sessions
 }
 
 // Run answers other members until ctx ends, and then ends all commands. At rest it does nothing.
@@ -131,7 +134,12 @@ func (s *Server) answer(l *link, caller honeyant.NodeID) (int, error) {
 	switch {
 	case r.Logs != nil:
 		return 0, s.logs(ctx, l, *r.Logs)
+	case r.Sessions != "":
+		return s.sessions.add(r.Sessions, 0), l.send(frameAccepted, nil)
 	case r.Run != nil: // its arguments may have a secret
+		app := cmp.Or(r.Run.App, r.Run.Login)
+		s.sessions.add(app, 1)
+		defer s.sessions.add(app, -1)
 		s.Log.Info("audit: "+caller.String()+" asked for a command in "+typed.Clean(r.Run.Target.String()), "caller", caller, "command", "app.exec")
 		return s.run(ctx, l, *r.Run)
 	}

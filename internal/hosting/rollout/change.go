@@ -32,6 +32,8 @@ type Outcome struct {
 	Repeated bool // the release was there before
 	// CutOff is an earlier try of a rollback. Only its snapshots may have the data from before.
 	CutOff int
+	// Migrated is nil for a release that has come without a migration.
+	Migrated *Migrated
 }
 
 func sameSpec(a, b hosting.AppSpec) bool {
@@ -60,19 +62,7 @@ func (a *Application) Try(ctx context.Context, next *hosting.ReleaseRecord, how 
 		out.Repeated = true
 		return out, err
 	}
-	if err := a.checkContainers(ctx); err != nil {
-		return Outcome{}, err
-	}
-	if err := expectFronts(ctx, a, next, how); err != nil {
-		return Outcome{}, err
-	}
-	if err := a.number(ctx, next); err != nil {
-		return Outcome{}, err
-	}
-	if err := a.store(ctx, next); err != nil {
-		return Outcome{}, err
-	}
-	if err := a.prepareImages(ctx, next); err != nil {
+	if err := stage(ctx, a, next, how); err != nil {
 		return Outcome{}, err
 	}
 	if err := a.snapshot(ctx, next); err != nil {
@@ -82,6 +72,31 @@ func (a *Application) Try(ctx context.Context, next *hosting.ReleaseRecord, how 
 		return Outcome{}, fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
 	}
 	return a.run(ctx, next, next.Named(), how)
+}
+
+// stage stores a release, and gets its images.
+func stage(ctx context.Context, a *Application, next *hosting.ReleaseRecord, how changes.Request) error {
+	if err := a.checkContainers(ctx); err != nil {
+		return err
+	}
+	if err := checkStoredProgram(a, next); err != nil {
+		return err
+	}
+	if err := expectFronts(ctx, a, next, how); err != nil {
+		return err
+	}
+	if err := Store(ctx, a, next); err != nil {
+		return err
+	}
+	return a.prepareImages(ctx, next)
+}
+
+// Store gives a release its number and its record, and starts nothing.
+func Store(ctx context.Context, a *Application, next *hosting.ReleaseRecord) error {
+	if err := a.number(ctx, next); err != nil {
+		return err
+	}
+	return a.store(ctx, next)
 }
 
 // checkContainers saves what they have written outside their volumes: Compose would replace them.
@@ -199,7 +214,8 @@ func (a *Application) Restart(ctx context.Context) (Outcome, error) {
 
 // WithEnv returns the next release, with variables set and removed.
 func (a *Application) WithEnv(set map[string]string, unset []string) (*hosting.ReleaseRecord, error) {
-	if err := a.needLive(); err != nil {
+	firstHasFailed := a.Current != nil && a.App.Worked == 0 // the next deploy goes on from its last release
+	if err := a.needLive(); err != nil && !firstHasFailed {
 		return nil, err
 	}
 	next := &hosting.ReleaseRecord{Files: a.Current.Files, Spec: a.present(), Env: map[string]string{}}

@@ -18,6 +18,9 @@ import (
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
+// maxMigration keeps a release's record small.
+const maxMigration = 2000
+
 // Begin returns the application that a request means, which may be new, and its next release
 // without files. For a dry run, it makes nothing.
 func (c *Colony) Begin(ctx context.Context, r *source.Request) (*Application, *hosting.ReleaseRecord, error) {
@@ -83,6 +86,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := a.chooseDotEnv(&spec, r); err != nil {
 		return nil, err
 	}
+	if err := chooseMigration(a, &spec, r); err != nil {
+		return nil, err
+	}
 	next := &hosting.ReleaseRecord{Spec: spec}
 	next.Env, err = a.variables(&spec, r.Database).choose(r)
 	if err != nil {
@@ -92,6 +98,27 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 		return nil, err
 	}
 	return next, cmp.Or(a.checkDirectory(), checkEnv(next), a.checkMachines(ctx, &spec), a.checkDefinitions(ctx, &next.Spec))
+}
+
+func chooseMigration(a *Application, s *hosting.AppSpec, r *source.Request) error {
+	if r.Migrate != nil {
+		s.Migration.Line = strings.TrimSpace(*r.Migrate)
+	}
+	s.Migration.Container = cmp.Or(r.MigrateIn, s.Migration.Container)
+	switch {
+	case s.Migration.Line == "" && r.MigrateIn != "":
+		return refusal("--migrate-in names the container of a migration; add --migrate 'COMMAND'")
+	case s.Migration.Line == "":
+		s.Migration = hosting.Migration{}
+		return nil
+	case s.Kind == hosting.StaticApp:
+		return refusal("static files have no data to migrate; leave --migrate out")
+	case s.Kind != hosting.ComposeApp && r.MigrateIn != "":
+		return refusal("the application has no containers; leave --migrate-in out")
+	case len(s.Migration.Line) > maxMigration:
+		return refusal("--migrate takes %d bytes at most; put the commands into a script", maxMigration)
+	}
+	return a.needLevel(feature.Migrations, "a migration")
 }
 
 func (a *Application) checkDirectory() error {
@@ -111,7 +138,7 @@ func (a *Application) checkMachines(ctx context.Context, spec *hosting.AppSpec) 
 	if err := a.Call(ctx, "hosting.machines", nil, &machines); err != nil {
 		return err
 	}
-	lacking := hosting.Consent{Sites: len(spec.Sites) > 0, Services: hasService(spec.Kind)}
+	lacking := hosting.Consent{Sites: len(spec.Sites) > 0, Services: spec.Migration.Line != "" || hasService(spec.Kind)}
 	for _, m := range machines {
 		lacking.Sites = lacking.Sites && !m.Report.Allowed.Sites
 		lacking.Services = lacking.Services && !m.Report.Allowed.Services

@@ -144,5 +144,8 @@ func (a purge) removeRecords(ctx context.Context, b *Belongings) error {
 	if err := a.registry().Put(ctx, hosting.DataKey(hosting.AppDir(a.App.Name)), left); err != nil {
 		return err
 	}
+	if err := a.registry().Put(ctx, hosting.MigrationKey(a.App.Name), nil); err != nil {
+		return err
+	}
 	return a.registry().Put(ctx, hosting.AppKey(a.App.Name), nil)
 }

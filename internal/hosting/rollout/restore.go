@@ -267,6 +267,10 @@ func (r *restoration) start(ctx context.Context) error {
 func (a *Application) checkNoRestore(ctx context.Context) error {
 	p, err := changes.OpenProcedure(ctx, a.Call, hosting.AppDir(a.App.Name))
 	switch {
+	case p != nil && p.Kind == hosting.MigrationKind && p.Stuck != "":
+		return refusal("a deploy with a migration has not finished: %s\n%s", p.Stuck, stuckAdvice(a.App.Name))
+	case p != nil && p.Kind == hosting.MigrationKind:
+		return refusal("a deploy is migrating %s; wait for its end, and try again. To watch: honeyant app logs %[1]s --follow", a.App.Name)
 	case p != nil && p.Stuck != "":
 		return refusal("a rollback of the data has not finished: %s\n%s", p.Stuck, stuckAdvice(a.App.Name))
 	case p != nil || a.Live.Release.Paused:
@@ -278,7 +282,7 @@ func (a *Application) checkNoRestore(ctx context.Context) error {
 // AbandonRestore stops an application for good if its restore is stuck.
 func (c *Colony) AbandonRestore(ctx context.Context, name string, databases Databases) error {
 	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
-	if p == nil || p.Kind != RestoreKind || p.Stuck == "" {
+	if p == nil || p.Kind != RestoreKind && p.Kind != hosting.MigrationKind || p.Stuck == "" {
 		return err
 	}
 	var order restoreOrder
@@ -286,7 +290,7 @@ func (c *Colony) AbandonRestore(ctx context.Context, name string, databases Data
 		return err
 	}
 	c.Say("Giving up its rollback, once the colony's present try has ended. That can take some minutes...")
-	abandoned, err := c.Changes.Abandon(ctx, p, order.Pause.Keys(), func(ctx context.Context) error {
+	abandoned, err := c.Changes.Abandon(ctx, p, stoppedKeys(p, &order), func(ctx context.Context) error {
 		app, err := hosting.LoadApp(ctx, c.registry(), name)
 		if err != nil {
 			return err

@@ -39,6 +39,8 @@ type rig struct {
 	events    []string
 	sent      []string // by the last deploy
 	said      string   // the same
+
+	deployer func(*Application, *hosting.ReleaseRecord) (Outcome, error) // instead of Try
 }
 
 func newRig(t *testing.T) *rig {
@@ -195,6 +197,9 @@ func (r *rig) try(files string, request source.Request) (Outcome, error) {
 		_, err = hosting.UpdateApp(r.Context(), r.store, a.App.Name, func(app *hosting.App) { app.Database = db })
 		r.ok(err)
 		a.UseDatabase(next, db)
+	}
+	if r.deployer != nil {
+		return r.deployer(a, next)
 	}
 	return a.Try(r.Context(), next, changes.Request{})
 }

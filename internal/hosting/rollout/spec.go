@@ -6,6 +6,7 @@ package rollout
 
 import (
 	"cmp"
+	"io"
 	"path"
 	"slices"
 	"strings"
@@ -135,6 +136,37 @@ func checkProgram(word string, r *source.Request) error {
 		return refusal("%s has no %s; build or install it there first", r.Source, word)
 	case found && e.Target == "" && (e.IsDir() || e.Mode&0o100 == 0):
 		return refusal("%s cannot be started; run: chmod +x %s", word, hosting.ShellWord(path.Join(r.Source, word)))
+	}
+	return nil
+}
+
+// checkStoredProgram is for a command that the colony remembers, and so the sender does not know.
+// Any other fault is left to the trial.
+func checkStoredProgram(a *Application, next *hosting.ReleaseRecord) error {
+	if next.Spec.Kind != hosting.CommandApp || !isOwnProgram(next.Spec.Command[0]) {
+		return nil
+	}
+	tree, err := a.tree()
+	if err != nil {
+		return nil
+	}
+	defer tree.Close()
+	m, err := tree.Store.Manifest(next.Files)
+	if err != nil {
+		return nil
+	}
+	e, found := m.Find(path.Clean(next.Spec.Command[0]))
+	if !found || e.Sum == "" {
+		return nil
+	}
+	f, err := tree.Store.Open(e.Sum)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	head, _ := io.ReadAll(io.LimitReader(f, 4)) // a shorter one is no Mac's
+	if err := source.CheckProgramHead(next.Spec.Command[0], head); err != nil {
+		return refusal("%w", err)
 	}
 	return nil
 }

@@ -56,6 +56,10 @@ type Request struct {
 
 	Checks []string `json:"checks,omitempty"` // an empty path stands for none
 
+	// Migrate is the line of a migration, or "" to have none. MigrateIn is its container.
+	Migrate   *string `json:"migrate,omitempty"`
+	MigrateIn string  `json:"migrate_in,omitempty"`
+
 	// Compose has the files of such a project by their names, which are needed before all others.
 	Compose map[string][]byte `json:"compose,omitempty"`
 

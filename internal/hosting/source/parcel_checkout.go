@@ -89,7 +89,7 @@ func (r Request) forOldReceiver() (_ *Request, err error) {
 	asksMore := r.DryRun || r.KeepDotEnv != nil || r.Private != "" || len(r.Data)+len(r.Code)+len(r.Exclude)+len(r.Checks) > 0
 	c := r.Checkout
 	switch {
-	case asksMore || len(dotenv.Awaited(r.Env)) > 0:
+	case asksMore || r.Migrate != nil || r.MigrateIn != "" || len(dotenv.Awaited(r.Env)) > 0:
 		return nil, ErrOldReceiver
 	case c == nil:
 	case len(c.Excluded) > 0: // it would delete what is left out

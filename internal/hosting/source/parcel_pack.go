@@ -95,12 +95,24 @@ func (r *Request) checkScript() error {
 	}
 	defer f.Close()
 	line, _ := bufio.NewReader(f).ReadSlice('\n') // a program need not have one
+	if err := CheckProgramHead(r.Command[0], line); err != nil {
+		return err
+	}
 	if bytes.HasPrefix(line, []byte("#!")) && bytes.HasSuffix(line, []byte("\r\n")) {
 		return fmt.Errorf("%s has the line ends of Windows, so Linux cannot start it; save it with LF", r.Command[0])
 	}
 	if bytes.HasPrefix(line, []byte("#!"+r.Source+"/")) && r.Warn != nil {
 		r.Warn(fmt.Sprintf("The first line of %s names an interpreter in %s, which the colony's machines may lack. "+
 			"In a virtualenv, start the module instead, such as: -- .venv/bin/python -m %s", r.Command[0], r.Source, filepath.Base(r.Command[0])))
+	}
+	return nil
+}
+
+// CheckProgramHead refuses a program by its first bytes if it was built for a Mac.
+func CheckProgramHead(name string, head []byte) error {
+	const machO, universal = "\xcf\xfa\xed\xfe", "\xca\xfe\xba\xbe"
+	if bytes.HasPrefix(head, []byte(machO)) || bytes.HasPrefix(head, []byte(universal)) {
+		return fmt.Errorf("%s was built for a Mac, so Linux cannot start it. Build it for Linux, such as with: GOOS=linux GOARCH=amd64 go build", name)
 	}
 	return nil
 }

@@ -81,6 +81,9 @@ func (l *launch) run(ctx context.Context) error {
 		return err
 	}
 	defer root.Close()
+	if l.Release.Paused {
+		return l.migrate(ctx, root)
+	}
 	if err := l.prepareRelease(ctx); err != nil {
 		return err
 	}

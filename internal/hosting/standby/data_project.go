@@ -78,6 +78,9 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if err := l.project().Reuse(ctx, config); err != nil {
 		l.Say("a container may lack its restart policy: " + err.Error())
 	}
+	if l.Release.Paused { // the container of a migration is removed, so its layer must not be watched
+		return nil
+	}
 	return launched{Tags: images.tags}.send(nil)
 }
 

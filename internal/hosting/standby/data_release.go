@@ -33,7 +33,7 @@ func (l *launch) prepareRelease(ctx context.Context) error {
 	if err := l.install(ctx); err != nil {
 		return fmt.Errorf("cannot install release %d: %w", l.Release.Number, err)
 	}
-	l.Say(fmt.Sprintf("starting release %d", l.Release.Number))
+	l.Say(hosting.StartLine(l.Release))
 	return nil
 }
 

@@ -37,6 +37,7 @@ var kinds = []Kind{
 	{Prefix: Sites},
 	{Prefix: Machines},
 	{Prefix: Starts},
+	{Prefix: Migrations},
 	{Prefix: Locks},
 	{Prefix: "changes/"},
 	{Prefix: "data/"},

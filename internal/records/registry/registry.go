@@ -40,6 +40,8 @@ const (
 	Releases = "releases/"
 	Jobs     = "jobs/"
 
+	Migrations = "migrations/"
+
 	// Locks is for what programs change often, such as leases. Its changes are not logged.
 	Locks = "locks/"
 )

@@ -139,4 +139,6 @@ const (
 
 	Admission = 8 // visitors reach a new release only after it has shown that it works
 	Envelopes = 8 // a new application has its own /tmp
+
+	Migrations = 8 // a deploy may run a command before its release starts
 )

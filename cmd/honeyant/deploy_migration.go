@@ -1,0 +1,70 @@
+//go:build linux && !desk
+
+// A migration runs on any machine, and goes on without its command. The command reads its log.
+// Invariant: nothing here has a part in the outcome.
+
+package main
+
+import (
+	"context"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/remote"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
+)
+
+// CheckAlone is for rollout.Migrator.
+func (l databaseLink) CheckAlone(ctx context.Context, db *hosting.AppDatabase) error {
+	return l.client().CheckAlone(ctx, db)
+}
+
+// Sessions is for rollout.Migrator.
+func (l databaseLink) Sessions(ctx context.Context, app string) ([]string, error) {
+	return remote.NewClient(l.o.dir).Sessions(ctx, app)
+}
+
+// showMigration prints the output of the next release's migration, until stop.
+func showMigration(ctx context.Context, o *options, a *rollout.Application, next *hosting.ReleaseRecord) (stop func()) {
+	if next.Spec.Migration.Line == "" {
+		return func() {}
+	}
+	named := hosting.Release{App: a.App.Name, Number: a.App.Last + 1, Paused: true}
+	ctx, cancel := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	following.Go(func() {
+		remote.NewClient(o.dir).FollowMigration(ctx, named, func(line remote.Line) { command.Printf(os.Stderr, "  %s\n", line.Text) })
+	})
+	return func() {
+		const lastLines = time.Second // it ends by itself with the migration's last line
+		defer time.AfterFunc(lastLines, cancel).Stop()
+		following.Wait()
+	}
+}
+
+// showMigratedData says what a failed deploy has done with the data. It reports whether that is all
+// there is to say of them.
+func showMigratedData(a *rollout.Application, out rollout.Outcome) bool {
+	r, m := out.Release, out.Migrated
+	switch {
+	case m == nil:
+	case m.Undone:
+		name := rollout.FailedSnapshot(r.App, r.Number)
+		data, kept := "Its files are", "snapshot "+name
+		if a.App.Database != nil {
+			data, kept = "Its files and its database are", "snapshots "+name+" and "+name+".db"
+		}
+		command.Printf(os.Stderr, "%s as they were before the migration. What the migration had made of them is kept in the %s.\n", data, kept)
+		return true
+	case m.Doubt != "":
+		command.Printf(os.Stderr, "The data stay as the migration has left them, because %s.\n", m.Doubt)
+		if a.IsLive() {
+			command.Printf(os.Stderr, "To return to those from before it, and lose what was written since: honeyant app rollback %s --before %d --data\n", r.App, r.Number)
+		}
+		return true
+	}
+	return false
+}
