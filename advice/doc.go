@@ -3,7 +3,7 @@
 //
 // It measures nothing and changes nothing: prices come from an editable table in which every row
 // has its date and source, figures of machines from the runs of package bench, or, where nothing
-// was measured, from assumptions that are marked as such. doc/tools/planning.md explains the
+// was measured, from assumptions that are marked as such. doc/tools/measuring.md explains the
 // models.
 //
 // Invariants:

@@ -22,7 +22,7 @@ type Weight struct {
 	Part        float64
 }
 
-// Uses are the rankings there are. Parts are what doc/tools/planning.md says; they need not sum to
+// Uses are the rankings there are. Parts are what doc/tools/measuring.md says; they need not sum to
 // 1.
 func Uses() []Use {
 	return []Use{

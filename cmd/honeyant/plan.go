@@ -65,7 +65,7 @@ func newPlan(o *options) *cobra.Command {
 	f.IntVar(&p.nodes, "nodes", 0, "how many machines")
 	f.StringVar(&p.plan, "plan", "", "plan of the machines for --nodes, such as lightsail/nano")
 	f.StringVar(&p.fleet, "fleet", "", "machines by plan, such as 3×lightsail/nano,lightsail/large")
-	f.StringVar(&p.given, "machines", "", "CSV file of your machines (honeyant help planning#layouts lists the columns)")
+	f.StringVar(&p.given, "machines", "", "CSV file of your machines (honeyant help measuring#layouts lists the columns)")
 	f.StringVar(&p.provider, "provider", "", "consider only this provider's plans")
 	f.IntVar(&p.copies, "copies", 0, "full copies of each file (default 2)")
 	f.StringVar(&p.ec, "ec", "", "also estimate an erasure code, such as 4+2 (Honeyant has none)")
