@@ -22,13 +22,14 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/standby"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 func serviceData(o *options) *cobra.Command {
-	var moveIn, confirm bool
+	var moveIn, confirm, disposable bool
 	var ignore, abandon string
 	c := &cobra.Command{
-		Use: "data DIR [--move-in [PATH...] | --ignore PATH | --abandon MACHINE | --confirm]", Short: "Show a service's data on local disks, or move them into the colony",
+		Use: "data DIR [--move-in [PATH...] | --ignore PATH | --abandon MACHINE | --confirm | --disposable]", Short: "Show a service's data on local disks, or move them into the colony",
 		Long: "A service that keeps data on a machine's own disk runs only on that machine. --move-in stops it, copies those data and each PATH into DIR, " +
 			"and starts it again. It then finds them at their old paths, on every machine. The originals stay, and are no longer used.",
 		Example:               "  honeyant service data /srv/colony/app --move-in\n  honeyant service data /srv/colony/app --ignore /opt/app/logs",
@@ -36,9 +37,9 @@ func serviceData(o *options) *cobra.Command {
 		DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, given, paths := cmd.Context(), cmd.Flags().Changed, args[1:]
-			actions := slices.DeleteFunc([]string{"move-in", "ignore", "abandon", "confirm"}, func(flag string) bool { return !given(flag) })
+			actions := slices.DeleteFunc([]string{"move-in", "ignore", "abandon", "confirm", "disposable"}, func(flag string) bool { return !given(flag) })
 			if len(paths) > 0 && !moveIn || len(actions) > 1 {
-				return command.Usagef("name one directory, and at most one of --move-in [PATH...], --ignore, --abandon and --confirm")
+				return command.Usagef("name one directory, and at most one of --move-in [PATH...], --ignore, --abandon, --confirm and --disposable")
 			}
 			if !utf8.ValidString(strings.Join(paths, " ") + ignore) {
 				return command.Usagef("a path must be text in UTF-8; name its directory")
@@ -53,6 +54,11 @@ func serviceData(o *options) *cobra.Command {
 				err = s.MoveIn(ctx, paths)
 			case confirm:
 				err = s.Confirm(ctx)
+			case given("disposable"):
+				err = needLevel(ctx, s.Call, feature.Containers, "--disposable")
+				if err == nil {
+					err = s.SetDisposable(ctx, disposable)
+				}
 			case given("ignore"):
 				err = s.Ignore(ctx, filepath.Clean(ignore))
 			case given("abandon"):
@@ -68,6 +74,7 @@ func serviceData(o *options) *cobra.Command {
 	c.Flags().StringVar(&ignore, "ignore", "", "path or volume whose files the service may lose; --move-in with that path ends this")
 	c.Flags().StringVar(&abandon, "abandon", "", "let the service start without the data of this machine, or without this path, volume or image")
 	c.Flags().BoolVar(&confirm, "confirm", false, "say that it has no more local data from before the upgrade")
+	c.Flags().BoolVar(&disposable, "disposable", false, "its containers may lose all that they write outside their volumes; =false ends this")
 	return c
 }
 
@@ -146,6 +153,9 @@ func (o *options) showServiceData(ctx context.Context, s *standby.Service, withP
 	for _, p := range problems {
 		command.PrintText(os.Stdout, command.Paint(os.Stdout, command.Warn, "! "), s.Dir+": "+p.Text)
 		command.PrintText(os.Stdout, "  ", "What to do: "+p.Do)
+	}
+	if r.Disposable() {
+		fmt.Println("Its containers are disposable: only their volumes and binds are kept.")
 	}
 	if len(r.Local)+len(problems) == 0 {
 		fmt.Println("No data on a local disk are known.")

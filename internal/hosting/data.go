@@ -22,6 +22,10 @@ import (
 // mostItems keeps a record within the registry's limit. Further paths count as their directory.
 const mostItems = 50
 
+// AllLayers is the key of all that containers have outside their volumes. A project that ignores it
+// is disposable. It is no field, since a runner of 0.7.0 would drop one.
+const AllLayers = "*:/"
+
 // DataMachine is told by its ID: a replacement has the same name, and an empty disk.
 type DataMachine struct {
 	ID   string `json:"id"`
@@ -47,6 +51,9 @@ func (i DataItem) Key() string {
 	}
 	return cmp.Or(i.Volume, i.Path)
 }
+
+// InLayer reports whether a container has it outside its volumes.
+func (i DataItem) InLayer() bool { return i.Container != "" }
 
 func (i DataItem) String() string {
 	if i.Container != "" {
@@ -159,7 +166,7 @@ func (r *DataRecord) Find(m DataMachine, key string) *DataItem {
 func (r *DataRecord) Add(item DataItem) {
 	known := r.Find(item.On, item.Key())
 	switch {
-	case KeyWithin(item.Key(), r.Ignored...):
+	case KeyWithin(item.Key(), r.Ignored...), item.InLayer() && r.Disposable():
 	case known == nil:
 		if len(r.Local) >= mostItems && item.Volume == "" {
 			item.Path, item.Fixed = path.Dir(item.Path), true
@@ -179,6 +186,23 @@ func (r *DataRecord) Drop(m DataMachine, key string) {
 // On returns a machine's items.
 func (r *DataRecord) On(m DataMachine) []DataItem {
 	return slices.DeleteFunc(slices.Clone(r.Local), func(i DataItem) bool { return i.On.ID != m.ID })
+}
+
+// Disposable reports whether the containers may lose what they write outside their volumes.
+func (r *DataRecord) Disposable() bool { return slices.Contains(r.Ignored, AllLayers) }
+
+// SetDisposable also forgets the data in containers, if they may be lost.
+func (r *DataRecord) SetDisposable(disposable bool) {
+	r.Ignored = slices.DeleteFunc(r.Ignored, func(key string) bool { return key == AllLayers })
+	if disposable {
+		r.Ignored = append(r.Ignored, AllLayers)
+		r.Local = slices.DeleteFunc(r.Local, DataItem.InLayer)
+	}
+}
+
+// InLayers returns the items that containers have outside their volumes.
+func (r *DataRecord) InLayers() []DataItem {
+	return slices.DeleteFunc(slices.Clone(r.Local), func(i DataItem) bool { return !i.InLayer() || r.Disposable() })
 }
 
 // Other returns another machine than m that has items.

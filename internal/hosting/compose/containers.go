@@ -27,10 +27,13 @@ type Container struct {
 	Created int64 // in Unix time
 	Labels  map[string]string
 	Ports   []struct{ PublicPort int }
-	Mounts  []struct {
-		Type, Name, Driver, Source, Destination string
-		RW                                      bool
-	}
+	Mounts  []ContainerMount
+}
+
+// ContainerMount is a Mount as the engine has made it.
+type ContainerMount struct {
+	Type, Name, Driver, Source, Destination string
+	RW                                      bool
 }
 
 // Service returns its name in the project's file.

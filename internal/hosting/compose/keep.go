@@ -78,7 +78,9 @@ func (p Project) Sweep() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), sweepDeadline)
 	defer cancel()
-	if layers, err := p.Layers(ctx); err == nil && len(layers) == 0 {
+	layers, unseen := p.Layers(ctx)
+	databases, err := p.Databases(ctx)
+	if errors.Join(unseen, err) == nil && len(layers)+len(databases) == 0 {
 		return p.Remove()
 	}
 	return p.Halt() // the engine may still have been starting one

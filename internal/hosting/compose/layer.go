@@ -16,6 +16,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -27,14 +28,22 @@ import (
 // settingDirs are where the entry points of images write settings at each start.
 var settingDirs = []string{"/etc", "/usr/local/etc"}
 
+// traces are what a person's shell and its tools leave in a home.
+var traces = regexp.MustCompile(`/\.(\w+_history|lesshst|viminfo|wget-hsts)$`)
+
 // Layer has the topmost directories in which a container has written outside its volumes.
 type Layer struct {
 	Container Container
 	Dirs      []string
 }
 
-// Layers returns those that have data.
+func (p Project) disposable() bool { return slices.Contains(p.Ignored, hosting.AllLayers) }
+
+// Layers returns those that have data. A disposable project has none.
 func (p Project) Layers(ctx context.Context) (all []Layer, _ error) {
+	if p.disposable() {
+		return nil, nil
+	}
 	containers, err := p.Containers(ctx)
 	for _, c := range containers {
 		dirs, err := p.view(ctx, c).written(ctx)
@@ -98,7 +107,7 @@ func (c *Container) upperDir(ctx context.Context) string {
 
 func (v *layerView) skips(file string) bool {
 	within := func(dir string) bool { return dir == "/" || strings.HasPrefix(file+"/", dir+"/") }
-	return hosting.IsScratchPlace(file) || slices.ContainsFunc(v.skipped, within)
+	return hosting.IsScratchPlace(file) || traces.MatchString(file) || slices.ContainsFunc(v.skipped, within)
 }
 
 // glance counts the files of the upper directory that may have data.
@@ -106,47 +115,76 @@ func (v *layerView) glance() (count int, newest int64) {
 	if v.upper == "" {
 		return 1, 0
 	}
-	_ = filepath.Walk(v.upper, func(name string, info fs.FileInfo, err error) error { // it returns no error
-		skipped := v.skips(strings.TrimPrefix(name, v.upper))
-		switch {
-		case err != nil:
-			count++
-		case skipped && info.IsDir():
-			return fs.SkipDir
-		case !skipped && !hosting.IsScratchFile(name, info.Mode(), info.Size()):
-			count++
+	v.walk(func(_ string, info fs.FileInfo) {
+		count++
+		if info != nil {
 			newest = max(newest, info.ModTime().UnixNano())
 		}
-		return nil
 	})
 	return count, newest
 }
 
-func (v *layerView) written(ctx context.Context) (dirs []string, _ error) {
+// walk visits those files, by their paths in the container. info is nil after an error.
+func (v *layerView) walk(visit func(file string, info fs.FileInfo)) {
+	_ = filepath.Walk(v.upper, func(name string, info fs.FileInfo, err error) error { // it returns no error
+		file := strings.TrimPrefix(name, v.upper)
+		skipped := v.skips(file)
+		switch {
+		case err != nil:
+			visit(file, nil)
+		case skipped && info.IsDir():
+			return fs.SkipDir
+		case !skipped && !hosting.IsScratchFile(name, info.Mode(), info.Size()):
+			visit(file, info)
+		}
+		return nil
+	})
+}
+
+// difference is how a layer differs from its image.
+type difference struct {
+	files []string        // that may have data
+	fresh map[string]bool // the paths that the image lacks
+}
+
+func (v *layerView) compare(ctx context.Context) (difference, error) {
 	const added, deleted = 1, 2
-	if count, _ := v.glance(); count == 0 {
-		return nil, nil
-	}
 	var changes []struct {
 		Path string
 		Kind int
 	}
+	d, parents := difference{fresh: map[string]bool{}}, map[string]bool{}
 	if err := ask(ctx, http.MethodGet, v.target("changes"), &changes); err != nil {
-		return nil, err
+		return d, err
 	}
-	parents, fresh := map[string]bool{}, map[string]bool{}
 	for _, change := range changes {
 		parents[path.Dir(change.Path)] = true
-		fresh[change.Path] = change.Kind == added
+		d.fresh[change.Path] = change.Kind == added
 	}
 	for _, change := range changes {
 		file := change.Path
+		if change.Kind != deleted && !parents[file] && !v.skips(file) {
+			d.files = append(d.files, file)
+		}
+	}
+	return d, ctx.Err()
+}
+
+func (v *layerView) written(ctx context.Context) (dirs []string, _ error) {
+	if count, _ := v.glance(); count == 0 {
+		return nil, nil
+	}
+	d, err := v.compare(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range d.files {
 		known := slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(file, dir+"/") })
-		if known || change.Kind == deleted || parents[file] || v.skips(file) || !v.hasData(ctx, file, fresh[file]) {
+		if known || !v.hasData(ctx, file, d.fresh[file]) {
 			continue
 		}
 		dir := path.Dir(file)
-		for dir != "/" && fresh[path.Dir(dir)] {
+		for dir != "/" && d.fresh[path.Dir(dir)] {
 			dir = path.Dir(dir)
 		}
 		if dir == "/" {
@@ -157,6 +195,36 @@ func (v *layerView) written(ctx context.Context) (dirs []string, _ error) {
 	}
 	slices.Sort(dirs)
 	return dirs, ctx.Err()
+}
+
+// Hidden returns a file of the image that a volume made of a directory would hide, or "". The
+// directory has been exported to a copy.
+func (p Project) Hidden(ctx context.Context, c Container, dir, exported string) (file string, _ error) {
+	v := p.view(ctx, c)
+	d, err := v.compare(ctx)
+	if err != nil || d.fresh[dir] {
+		return "", err
+	}
+	err = filepath.Walk(exported, func(name string, info fs.FileInfo, err error) error {
+		if err != nil {
+			return err
+		}
+		inner := dir + strings.TrimPrefix(name, exported)
+		fresh, changed := d.fresh[inner]
+		isOwn := fresh || changed && info.ModTime().Unix() >= v.Created
+		isMounted := slices.ContainsFunc(c.Mounts, func(m ContainerMount) bool { return hosting.KeyWithin(inner, m.Destination) })
+		if isOwn || isMounted || isPlaceholder(name, info) {
+			return nil
+		}
+		file = inner
+		return fs.SkipAll
+	})
+	return file, err
+}
+
+// isPlaceholder is also true of the files that only keep a directory in git.
+func isPlaceholder(name string, info fs.FileInfo) bool {
+	return hosting.IsScratchFile(name, info.Mode(), info.Size()) || slices.Contains([]string{".gitignore", ".gitkeep", ".keep"}, info.Name())
 }
 
 // hasData is false for a file of the image that has only got another owner or mode.

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 func must(t *testing.T, err error) {
@@ -54,7 +56,7 @@ func TestAnOverlayShowsDataWithoutAComparison(t *testing.T) {
 	}
 	p := Project{Dir: "/srv/app", Ignored: []string{"/logs"}}
 	clean := p.Stamp(t.Context())
-	write("/tmp/x", "/etc/app.conf", "/logs/x", "/srv/app.pid")
+	write("/tmp/x", "/etc/app.conf", "/logs/x", "/srv/app.pid", "/root/.bash_history")
 	layers, err := p.Layers(t.Context())
 	if err != nil || len(layers) != 0 || compared.Load() != 0 || p.Stamp(t.Context()) != clean {
 		t.Errorf("without data: %v, %v, %d comparisons", layers, err, compared.Load())
@@ -63,5 +65,33 @@ func TestAnOverlayShowsDataWithoutAComparison(t *testing.T) {
 	layers, err = p.Layers(t.Context())
 	if len(layers) != 1 || fmt.Sprint(layers[0].Dirs) != "[/state]" || p.Stamp(t.Context()) == clean {
 		t.Errorf("with data: %v, %v", layers, err)
+	}
+}
+
+func TestOnlyADatabaseCountsInADisposableContainer(t *testing.T) {
+	upper := t.TempDir()
+	compared := overlayEngine(t, upper)
+	p := Project{Dir: "/srv/app", Ignored: []string{hosting.AllLayers}}
+	must(t, os.Mkdir(upper+"/state", 0o700))
+	for _, step := range [][2]string{{"a cache", "[] 0"}, {"SQLite format 3\x00", "[{ /state/db }] 1"}} {
+		must(t, os.WriteFile(upper+"/state/db", []byte(step[0]), 0o600))
+		layers, err := p.Layers(t.Context())
+		must(t, err)
+		databases, err := p.Databases(t.Context())
+		if got := fmt.Sprint(databases, compared.Load()); got != step[1] || len(layers) > 0 || err != nil {
+			t.Errorf("%q: %s, %v, %v", step[0], got, layers, err)
+		}
+	}
+}
+
+func TestAVolumeMustHideNoFileOfTheImage(t *testing.T) {
+	overlayEngine(t, t.TempDir())
+	for _, c := range [][3]string{{"/state", "db", ""}, {"/state", ".gitignore", ""}, {"/state", "server.js", "/state/server.js"}, {"/code", "main", "/code/main"}} {
+		exported := t.TempDir()
+		must(t, os.WriteFile(exported+"/"+c[1], []byte("1"), 0o600))
+		must(t, os.Chtimes(exported+"/"+c[1], time.Time{}, time.Unix(1000, 0)))
+		if hidden, err := (Project{}).Hidden(t.Context(), Container{ID: "a", Created: 2000}, c[0], exported); hidden != c[2] || err != nil {
+			t.Errorf("%q: %q, %v", c, hidden, err)
+		}
 	}
 }

@@ -5,38 +5,15 @@
 package release
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"io/fs"
 	"os"
 	"path"
-	"regexp"
 	"syscall"
-	"unicode/utf8"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 )
-
-// signatures are in the first bytes of a database or of its log. An encrypted SQLite has only those
-// of its logs.
-var signatures = []struct {
-	at   int
-	text string
-}{
-	{0, "SQLite format 3\x00"},
-	{0, "\x37\x7f\x06\x82"}, {0, "\x37\x7f\x06\x83"}, // its write-ahead log
-	{0, "\xd9\xd5\x05\xf9\x20\xa1\x63\xd7"}, // its rollback journal
-	{8, "DUCK"},
-	{16, "\xed\xda\x0c\xed"}, // Bolt
-	{0, "REDIS00"},
-}
-
-const signatureBytes = 20
-
-// markers are files by which a server knows its directory: those of PostgreSQL, MySQL and MariaDB,
-// MongoDB, LMDB, Redis, and LevelDB with its heirs.
-var markers = regexp.MustCompile(`^(PG_VERSION|ibdata1|WiredTiger\.turtle|lock\.mdb|appendonly\.aof\.manifest|MANIFEST-\d{6})$`)
 
 // listing is what the names in a directory tell.
 type listing struct {
@@ -62,7 +39,7 @@ func list(root *os.Root, dir string) (listing, error) {
 		names, err = d.Readdirnames(piece)
 		for _, name := range names {
 			l.isEmpty = false
-			l.isDatabase = l.isDatabase || markers.MatchString(name)
+			l.isDatabase = l.isDatabase || hosting.IsDatabaseMarker(name)
 			if main := hosting.MainFileOf(name); main != name {
 				main = path.Join(dir, main)
 				l.sides[main] = append(l.sides[main], path.Join(dir, name))
@@ -77,14 +54,8 @@ func list(root *os.Root, dir string) (listing, error) {
 
 // hasSignature follows no link: one to a database is a part of the code.
 func hasSignature(root *os.Root, name string) (bool, error) {
-	first, err := head(root, name, signatureBytes)
-	isText := !bytes.ContainsFunc(first, func(r rune) bool { return r == 0 || r == utf8.RuneError })
-	for _, s := range signatures {
-		if !isText && len(first) > s.at && bytes.HasPrefix(first[s.at:], []byte(s.text)) {
-			return true, nil
-		}
-	}
-	return false, err
+	first, err := head(root, name, hosting.SignatureBytes)
+	return hosting.HasDatabaseSignature(first), err
 }
 
 // head returns the first bytes of a regular file, and none of anything else.

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/hosting"
@@ -76,7 +75,7 @@ func (a *Application) Try(ctx context.Context, next *hosting.ReleaseRecord, how 
 
 // stage stores a release, and gets its images.
 func stage(ctx context.Context, a *Application, next *hosting.ReleaseRecord, how changes.Request) error {
-	if err := a.checkContainers(ctx); err != nil {
+	if err := a.checkContainers(ctx, next); err != nil {
 		return err
 	}
 	if err := checkStoredProgram(a, next); err != nil {
@@ -97,20 +96,6 @@ func Store(ctx context.Context, a *Application, next *hosting.ReleaseRecord) err
 		return err
 	}
 	return a.store(ctx, next)
-}
-
-// checkContainers saves what they have written outside their volumes: Compose would replace them.
-func (a *Application) checkContainers(ctx context.Context) error {
-	r, err := hosting.LoadData(ctx, a.registry(), hosting.AppDir(a.App.Name))
-	if err != nil {
-		return err
-	}
-	items := slices.DeleteFunc(r.Local, func(i hosting.DataItem) bool { return i.Container == "" })
-	if len(items) == 0 {
-		return nil
-	}
-	return refusal("a new release would lose what its containers have written outside their volumes: %s.\n%s\nOr, if it may lose them: %s",
-		hosting.NameItems(items), hosting.MoveDataStep(a.Dir()), hosting.DataCommand(a.Dir(), "--ignore", items[0].Key()))
 }
 
 // prepareImages pulls and builds while the live release still serves.

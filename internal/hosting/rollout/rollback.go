@@ -67,6 +67,7 @@ func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) 
 	if err := a.needLive(); err != nil {
 		return Outcome{}, err
 	}
+	a.goesBack = true
 	releases, err := a.Releases(ctx)
 	if err != nil {
 		return Outcome{}, err
@@ -86,7 +87,6 @@ func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) 
 	wasRestore := slices.ContainsFunc(releases, func(r hosting.ReleaseRecord) bool { return r.Number == undone && r.Restored })
 	if !w.Data || next.Spec.Kind == hosting.StaticApp && !wasRestore { // only a restore saves static files
 		back.warnOfKept(next.Files)
-		a.goesBack = true
 		return a.Try(ctx, next, how)
 	}
 	next.Note += fmt.Sprint(", with the data from before ", undone)

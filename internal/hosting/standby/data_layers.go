@@ -1,11 +1,12 @@
 // What a container writes outside its volumes is local data too. The container is kept for it,
-// until a person has those directories made into volumes.
+// until a person has those directories made into volumes. A disposable project has no such data.
 //
 // Invariant: a container whose layer was copied never runs again, so the copy has its last write.
 
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,13 +29,11 @@ const (
 	rescueDeadline = time.Hour
 )
 
-func inLayer(i hosting.DataItem) bool { return i.Container != "" }
-
 // Mind returns a project that keeps its containers while they have data.
 func (k *DataWatch) Mind(p compose.Project) compose.Project { return k.mind(p, k.record.Load()) }
 
 func (s *Service) mind(p compose.Project, r *hosting.DataRecord) compose.Project {
-	p.Keeps = s.line() != nil || slices.ContainsFunc(r.On(s.Self), inLayer) // a change may be taken back
+	p.Keeps = s.line() != nil || slices.ContainsFunc(r.On(s.Self), hosting.DataItem.InLayer) // a change may be taken back
 	p.Ignored = r.Ignored
 	return p
 }
@@ -52,7 +51,7 @@ func (s *Service) layerItems(ctx context.Context, r *hosting.DataRecord) (items 
 // replaceLayers puts items in the place of those in this machine's containers.
 func (s *Service) replaceLayers(r *hosting.DataRecord, items []hosting.DataItem) {
 	r.Local = slices.DeleteFunc(r.Local, func(i hosting.DataItem) bool {
-		return inLayer(i) && i.On.ID == s.Self.ID && !slices.Contains(items, i)
+		return i.InLayer() && i.On.ID == s.Self.ID && !slices.Contains(items, i)
 	})
 	for _, item := range items {
 		r.Add(item)
@@ -69,18 +68,26 @@ type layerWatch struct {
 func (r *run) watchLayers(ctx context.Context, w *layerWatch) {
 	k := r.keeper
 	record, stamp := k.record.Load(), w.stamp
-	if !slices.ContainsFunc(record.On(k.Self), inLayer) { // else it is bound to this machine already
+	isBound := slices.ContainsFunc(record.On(k.Self), hosting.DataItem.InLayer)
+	if !isBound && !record.Disposable() { // else it would change all the time, and tell nothing
 		stamp = k.Mind(k.project()).Stamp(ctx)
 	}
 	began := time.Now()
 	if began.Before(w.due) && stamp == w.stamp && slices.Equal(w.ignored, record.Ignored) {
 		return
 	}
-	err := k.noteLayers(ctx)
-	r.learn(func(f *facts) { f.unseen = err })
-	pause := shortestLayerPause
+	databases, err := k.Mind(k.project()).Databases(ctx)
 	if err == nil {
-		pause = max(pause, min(layerThrift*time.Since(began), longestLayerPause))
+		r.learn(func(f *facts) { f.databases = databases })
+		err = k.noteLayers(ctx)
+	}
+	r.learn(func(f *facts) { f.unseen = err })
+	pause := min(layerThrift*time.Since(began), longestLayerPause)
+	switch {
+	case err != nil:
+		pause = shortestLayerPause
+	case !record.Disposable():
+		pause = max(pause, shortestLayerPause)
 	}
 	*w = layerWatch{time.Now().Add(pause), stamp, record.Ignored}
 }
@@ -91,7 +98,7 @@ func (k *DataWatch) noteLayers(ctx context.Context) error {
 	}
 	record := k.record.Load()
 	items, err := k.layerItems(ctx, record)
-	if err != nil || len(items) == 0 && !slices.ContainsFunc(record.On(k.Self), inLayer) {
+	if err != nil || len(items) == 0 && !slices.ContainsFunc(record.On(k.Self), hosting.DataItem.InLayer) {
 		return err
 	}
 	return k.edit(ctx, func(r *hosting.DataRecord) { k.replaceLayers(r, items) })
@@ -138,7 +145,7 @@ func (s *Service) copyLayers(ctx context.Context, p compose.Project) (items []ho
 	}
 	for _, l := range layers {
 		for _, dir := range l.Dirs {
-			item, err := s.copyOut(ctx, l.Container, dir, into)
+			item, err := s.copyOut(ctx, p, l.Container, dir, into)
 			if err != nil {
 				return nil, errors.Join(err, os.RemoveAll(into))
 			}
@@ -151,7 +158,7 @@ func (s *Service) copyLayers(ctx context.Context, p compose.Project) (items []ho
 	return items, nil
 }
 
-func (s *Service) copyOut(ctx context.Context, c compose.Container, dir, into string) (hosting.DataItem, error) {
+func (s *Service) copyOut(ctx context.Context, p compose.Project, c compose.Container, dir, into string) (hosting.DataItem, error) {
 	unfit := fmt.Errorf("%s of the container %s cannot become a volume. Let it write to one. Or, if these are no data: %s", dir, c.Service(), s.step("--ignore", dir))
 	key := compose.Anonymous(c.Service(), dir)
 	parent := filepath.Join(into, key)
@@ -168,5 +175,66 @@ func (s *Service) copyOut(ctx context.Context, c compose.Container, dir, into st
 	if info, err := os.Lstat(item.Path); err != nil || !info.IsDir() {
 		return item, unfit
 	}
-	return item, nil
+	hidden, err := p.Hidden(ctx, c, dir, item.Path)
+	if hidden != "" {
+		err = fmt.Errorf("a volume at %s of the container %s would hide files of each later image, such as %s. "+
+			"Let the container write to a directory of its own. Or, if it may lose what it has written: %s", dir, c.Service(), hidden, s.step("--disposable"))
+	}
+	return item, err
+}
+
+// setAside copies the layers' data to the local disk if another release is about to replace their
+// containers. A deploy is refused then, but a rollback or a taking back is not.
+func (s *Service) setAside(ctx context.Context, r *hosting.DataRecord) error {
+	if !s.isApp() || r.Started.Number == s.Release.Number {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, rescueDeadline)
+	defer cancel()
+	layers, err := s.mind(s.project(), r).Layers(ctx)
+	if err != nil || len(layers) == 0 {
+		return err
+	}
+	into, err := os.MkdirTemp(s.NodeDir, "replaced-"+s.Release.App+"-")
+	if err != nil {
+		return err
+	}
+	if err := exportLayers(ctx, layers, into); err != nil {
+		return errors.Join(err, os.RemoveAll(into))
+	}
+	s.Say(fmt.Sprintf("what its containers had written outside their volumes is now in %s on %s", into, s.Self.Name))
+	return syncFile(s.NodeDir)
+}
+
+func exportLayers(ctx context.Context, layers []compose.Layer, into string) error {
+	for _, l := range layers {
+		for _, dir := range l.Dirs {
+			parent, err := os.MkdirTemp(into, l.Container.Service()+"-") // replicas have the same paths
+			if err != nil {
+				return err
+			}
+			if err := l.Container.Export(ctx, dir, parent); err != nil {
+				return err
+			}
+		}
+	}
+	return syncTree(into)
+}
+
+// SetDisposable says whether the containers may lose what they write outside their volumes.
+func (s *Service) SetDisposable(ctx context.Context, disposable bool) error {
+	if s.line() == nil {
+		return refuse("--disposable is for containers, and the command of this service is not `docker compose up`")
+	}
+	_, err := s.change(ctx, func(r *hosting.DataRecord) { r.SetDisposable(disposable) })
+	return err
+}
+
+func (s *Service) strayDatabase(d compose.Database) hosting.Problem {
+	do := fmt.Sprintf(`Copy the database out, and give %s a volume that keeps it: volumes: ["data:%s"]`, d.Service, cmp.Or(d.Dir, "/data"))
+	if d.Dir == "" {
+		do += ", and let the program use that directory"
+	}
+	return hosting.Problem{Text: fmt.Sprintf("the container %s has the database %s outside its volumes, so a deploy or a fail-over loses it", d.Service, d.Path),
+		Do: do + ". Or, if it may be lost: " + s.step("--ignore", d.Service+":"+d.Path)}
 }

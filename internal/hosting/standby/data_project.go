@@ -38,6 +38,9 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if err != nil {
 		return err
 	}
+	if err := l.setAside(ctx, r); err != nil {
+		return fmt.Errorf("cannot save what its containers have written outside their volumes: %w. If they may lose it: %s", err, l.step("--disposable"))
+	}
 	if err := l.implyVolumes(config, r); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -45,9 +46,10 @@ func (s *Service) Ignore(ctx context.Context, key string) error {
 	_, err := s.update(ctx, func(r *hosting.DataRecord) error {
 		listed := len(r.Local)
 		r.Local = slices.DeleteFunc(r.Local, func(i hosting.DataItem) bool {
-			return hosting.KeyWithin(i.Key(), key) || inLayer(i) && hosting.KeyWithin(i.Path, key)
+			return hosting.KeyWithin(i.Key(), key) || i.InLayer() && hosting.KeyWithin(i.Path, key)
 		})
-		if len(r.Local) == listed && !filepath.IsAbs(key) && !slices.Contains(r.Ignored, key) {
+		isPath := filepath.IsAbs(key) || s.line() != nil && strings.Contains(key, ":/") // in a container
+		if len(r.Local) == listed && !isPath && !slices.Contains(r.Ignored, key) {
 			return refuse("%q is neither an absolute path nor a volume on a local disk; see: %s", key, s.step())
 		}
 		hosting.IncludeWord(&r.Ignored, key)

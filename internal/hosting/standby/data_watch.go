@@ -226,6 +226,9 @@ func (k *DataWatch) awaiting(ctx context.Context, other hosting.DataMachine, tex
 }
 
 func (s *Service) stepFor(items []hosting.DataItem) string {
+	if slices.ContainsFunc(items, hosting.DataItem.InLayer) {
+		return hosting.MoveDataStep(s.Dir) + ". Or, if containers may lose what is outside their volumes: " + s.step("--disposable")
+	}
 	if len(items) == 0 || slices.ContainsFunc(items, func(i hosting.DataItem) bool { return !i.Fixed }) {
 		return hosting.MoveDataStep(s.Dir)
 	}

@@ -131,6 +131,8 @@ const (
 
 	PrivateFiles = 8 // a site may hide its private files
 
+	Containers = 8 // a project's containers may be disposable, and its images are stored by layer
+
 	AppData = 8 // a release tells its data from its code, and may bring its .env file
 
 	ClosedPorts = 8 // an application's port may be closed to strangers and neighbours
