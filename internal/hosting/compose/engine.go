@@ -77,6 +77,23 @@ func inspect[T any](ctx context.Context, target string) (found *T, _ error) {
 // Ping fails unless the engine answers.
 func Ping(ctx context.Context) error { return ask(ctx, http.MethodGet, "/_ping", nil) }
 
+// Engine is what it says of itself.
+type Engine struct {
+	LoggingDriver string // its default
+	DriverStatus  [][]string
+}
+
+// AskEngine returns that.
+func AskEngine(ctx context.Context) (e Engine, _ error) {
+	err := ask(ctx, http.MethodGet, "/info", &e)
+	return e, err
+}
+
+// UsesContainerd reports whether containerd stores its images.
+func (e Engine) UsesContainerd() bool {
+	return strings.Contains(fmt.Sprint(e.DriverStatus), "io.containerd.snapshotter")
+}
+
 // Image is an image that the engine has.
 type Image struct {
 	ID          string
@@ -85,10 +102,23 @@ type Image struct {
 	Size        int64
 	RootFS      struct{ Layers []string }
 	Config      struct {
-		Volumes              map[string]struct{}
-		Entrypoint, Cmd, Env []string
-		User, WorkingDir     string
+		basics
+		Healthcheck struct {
+			Test                                    []string
+			Interval, Timeout, StartPeriod, Retries int64
+		}
+		ExposedPorts   map[string]struct{}
+		Labels         map[string]string
+		OnBuild, Shell []string
+		StopSignal     string
 	}
+}
+
+// basics is the part of an image's configuration that 0.7.0 knows. Its sums depend on this order.
+type basics struct {
+	Volumes              map[string]struct{}
+	Entrypoint, Cmd, Env []string
+	User, WorkingDir     string
 }
 
 // FindImage returns nil if the engine has none of that name.
@@ -102,13 +132,25 @@ func (i *Image) Built() time.Time {
 	return at.UTC()
 }
 
-// Sum names the content, and is "" for nil. The ID would differ between Docker's two image stores.
+// Sum names the layers and the configuration, and is "" for nil. The ID would differ between
+// Docker's two image stores.
 func (i *Image) Sum() string {
 	if i == nil {
 		return ""
 	}
-	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, i.RootFS.Layers, i.Config)))
+	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%q %+v", i.RootFS.Layers, i.Config)))
 }
+
+// OlderSum is the Sum of 0.7.0, which leaves a part of the configuration out.
+func (i *Image) OlderSum() string {
+	if i == nil {
+		return ""
+	}
+	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, i.RootFS.Layers, i.Config.basics)))
+}
+
+// Has reports whether either kind of sum is the image's.
+func (i *Image) Has(sum string) bool { return sum == i.Sum() || sum == i.OlderSum() }
 
 // Tag gives the image one more name, which has no tag of its own.
 func (i *Image) Tag(ctx context.Context, name string) error {

@@ -150,8 +150,7 @@ func (s *Service) isLost(ctx context.Context, key, tag string, pin hosting.Pinne
 	if image != nil || err != nil {
 		return false
 	}
-	_, err = os.Lstat(filepath.Join(s.Dir, s.archiveOf(key, pin)))
-	return pin.Archive == "" || os.IsNotExist(err)
+	return !s.isStored(key, pin)
 }
 
 // make pulls only an image that the machine lacks, as `up` would.
@@ -163,9 +162,9 @@ func (w *workshop) make(ctx context.Context, name string, service *compose.Servi
 	if err != nil {
 		return "", pin, err
 	}
-	key, pin = imageKey(name, service), pinOf(image)
+	key, pin = imageKey(name, service), w.pinOf(image)
 	if service.Build != nil {
-		key = fmt.Sprintf("%s (%.12s)", key, pin.Sum)
+		key = fmt.Sprintf("%s (%.12s)", key, image.Sum())
 		pin.Digest = "" // no registry has it
 	}
 	return key, pin, image.Tag(ctx, w.pinnedName(key))

@@ -57,7 +57,7 @@ func (r *run) followTags(ctx context.Context) {
 	for key, tag := range r.known().Tags {
 		image, _ := compose.FindImage(ctx, tag) // it is asked again
 		pin := k.record.Load().Images[key]
-		if image == nil || image.Sum() == pin.Tagged {
+		if image == nil || image.Has(pin.Tagged) {
 			continue
 		}
 		if err := image.Tag(ctx, k.pinnedName(key)); err != nil {
@@ -65,7 +65,7 @@ func (r *run) followTags(ctx context.Context) {
 		}
 		_ = k.edit(ctx, func(record *hosting.DataRecord) { // as above
 			if record.Last.ID == k.Self.ID {
-				record.Images[key] = pinOf(image)
+				record.Images[key] = k.pinOf(image)
 			}
 		})
 	}

@@ -141,7 +141,7 @@ func (k *DataWatch) enrol(ctx context.Context) error {
 			return err
 		}
 		if image != nil {
-			pins[imageKey(name, service)] = pinOf(image)
+			pins[imageKey(name, service)] = k.pinOf(image)
 		}
 	}
 	return k.edit(ctx, func(r *hosting.DataRecord) { k.offer(r, items, pins) })

@@ -10,10 +10,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -24,6 +22,7 @@ import (
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/compose"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // imageDeadline bounds the transfer of an image.
@@ -51,8 +50,16 @@ func (s *Service) archiveOf(key string, pin hosting.PinnedImage) string {
 	return fmt.Sprintf("%s/%s-%s.tar", imagesDir, filepath.Base(s.pinnedName(key)), pin.Sum)
 }
 
-func pinOf(image *compose.Image) hosting.PinnedImage {
-	pin := hosting.PinnedImage{Sum: image.Sum(), Tagged: image.Sum(), Arch: runtime.GOARCH, Built: image.Built()}
+// sumOf returns one that all machines of the colony understand.
+func (s *Service) sumOf(image *compose.Image) string {
+	if s.Level < feature.Containers {
+		return image.OlderSum()
+	}
+	return image.Sum()
+}
+
+func (s *Service) pinOf(image *compose.Image) hosting.PinnedImage {
+	pin := hosting.PinnedImage{Sum: s.sumOf(image), Tagged: s.sumOf(image), Arch: runtime.GOARCH, Built: image.Built()}
 	for _, digest := range image.RepoDigests {
 		if pin.Digest == "" && !strings.HasPrefix(digest, "honeyant.invalid/") {
 			pin.Digest = digest
@@ -72,7 +79,7 @@ func (s *Service) findPinned(ctx context.Context, key, tag string, pin hosting.P
 		switch {
 		case err != nil:
 			return nil, err
-		case image == nil || image.Sum() != pin.Sum && !slices.Contains(image.RepoDigests, pin.Digest):
+		case image == nil || !image.Has(pin.Sum) && !slices.Contains(image.RepoDigests, pin.Digest):
 		case name == own:
 			return image, nil
 		default:
@@ -86,12 +93,8 @@ func (s *Service) findPinned(ctx context.Context, key, tag string, pin hosting.P
 func (s *Service) fetch(ctx context.Context, key string, pin hosting.PinnedImage) error {
 	ctx, cancel := context.WithTimeout(ctx, imageDeadline)
 	defer cancel()
-	archive, err := os.OpenInRoot(s.Dir, s.archiveOf(key, pin))
-	if err == nil {
-		defer archive.Close()
-	}
-	if err == nil && pin.Arch == runtime.GOARCH && pin.Archive != "" {
-		return s.loadImage(ctx, archive, pin)
+	if pin.Arch == runtime.GOARCH && s.isStored(key, pin) {
+		return s.loadImage(ctx, key, pin)
 	}
 	failure := errNotSaved
 	if pin.Digest != "" {
@@ -115,71 +118,6 @@ func (s *Service) amend(ctx context.Context, key string, pin hosting.PinnedImage
 		}
 	})
 	return err
-}
-
-// loadImage checks the archive first: one that a client has planted could replace any image.
-func (s *Service) loadImage(ctx context.Context, archive *os.File, pin hosting.PinnedImage) error {
-	hash := sha256.New()
-	size, err := io.Copy(hash, archive)
-	if err != nil {
-		return err
-	}
-	if hex.EncodeToString(hash.Sum(nil)) != pin.Archive {
-		return fmt.Errorf("somebody has changed %s; remove it", archive.Name())
-	}
-	load := s.line().Command(ctx, "docker", "load", "--quiet")
-	load.Stdin = io.NewSectionReader(archive, 0, size)
-	return compose.Run(load)
-}
-
-// saveImages stores the wanted images in the directory, and removes those that are pinned no more.
-func (s *Service) saveImages(ctx context.Context, r *hosting.DataRecord) error {
-	root, err := os.OpenRoot(s.Dir)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	names, err := s.names(imagesDir)
-	stale := map[string]bool{}
-	for _, name := range names {
-		stale[filepath.Join(imagesDir, name)] = true
-	}
-	for key, pin := range r.Images {
-		delete(stale, s.archiveOf(key, pin))
-		if pin.Wanted && pin.Archive == "" {
-			err = errors.Join(err, s.saveImage(ctx, root, key, pin))
-		}
-	}
-	for file := range stale {
-		err = errors.Join(err, root.Remove(file))
-	}
-	return err
-}
-
-func (s *Service) saveImage(ctx context.Context, root *os.Root, key string, pin hosting.PinnedImage) error {
-	ctx, cancel := context.WithTimeout(ctx, imageDeadline)
-	defer cancel()
-	image, err := s.findPinned(ctx, key, "", pin)
-	if err != nil || image.Sum() != pin.Sum {
-		return err
-	}
-	if err := s.checkRoom(2 * image.Size); err != nil { // nobody has asked to fill the colony
-		return err
-	}
-	if err := makePrivate(root, imagesDir); err != nil {
-		return err
-	}
-	archive, err := root.Create(s.archiveOf(key, pin))
-	if err != nil {
-		return err
-	}
-	hash := sha256.New()
-	save := s.line().Command(ctx, "docker", "save", s.pinnedName(key)+":latest")
-	save.Stdout = io.MultiWriter(archive, hash)
-	if err := errors.Join(compose.Run(save), archive.Sync(), archive.Close()); err != nil {
-		return errors.Join(err, root.Remove(s.archiveOf(key, pin)))
-	}
-	return s.amend(ctx, key, pin, func(now *hosting.PinnedImage) { now.Archive = hex.EncodeToString(hash.Sum(nil)) })
 }
 
 // chosenImages are those of a start.
@@ -219,7 +157,7 @@ func (s *Service) chooseImages(ctx context.Context, config *compose.Config, r *h
 				return c, fmt.Errorf("cannot get the image %s: %w", key, err)
 			}
 			c.pins[key], c.tags[key] = pin, service.Tag
-			if image.Sum() != pin.Tagged && !renews(config, service.Tag) {
+			if !image.Has(pin.Tagged) && !renews(config, service.Tag) {
 				c.others[name] = s.pinnedName(key)
 			}
 			service.Implied = slices.Collect(maps.Keys(image.Config.Volumes))
@@ -248,10 +186,10 @@ func (s *Service) chooseImage(ctx context.Context, config *compose.Config, name 
 		return nil, pin, err
 	}
 	here := r.Last.ID == s.Self.ID
-	replaced := tagged != nil && tagged.Sum() != pin.Sum &&
-		(here && tagged.Sum() != pin.Tagged || r.Version != s.Version && !r.Move && tagged.Built().After(pin.Built))
+	replaced := tagged != nil && !tagged.Has(pin.Sum) &&
+		(here && !tagged.Has(pin.Tagged) || r.Version != s.Version && !r.Move && tagged.Built().After(pin.Built))
 	if pinned && !replaced {
-		pin.Tagged = tagged.Sum()
+		pin.Tagged = s.sumOf(tagged)
 		image, err := s.findPinned(ctx, key, service.Tag, pin)
 		if err == nil && image == nil {
 			err = errors.New("this machine lacks the one with which the service has run")
@@ -264,7 +202,7 @@ func (s *Service) chooseImage(ctx context.Context, config *compose.Config, name 
 	if err != nil {
 		return nil, pin, err
 	}
-	return tagged, pinOf(tagged), tagged.Tag(ctx, s.pinnedName(key))
+	return tagged, s.pinOf(tagged), tagged.Tag(ctx, s.pinnedName(key))
 }
 
 // obtain pulls or builds a missing image, as `up` would.

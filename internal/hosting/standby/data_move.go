@@ -33,6 +33,7 @@ const (
 	volumesDir  = topDir + "/volumes"
 	pathsDir    = topDir + "/paths"
 	imagesDir   = topDir + "/images"
+	layersDir   = topDir + "/layers"
 	stagingDir  = topDir + "/new"
 	replacedDir = topDir + "/replaced"
 )

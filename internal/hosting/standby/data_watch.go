@@ -88,6 +88,9 @@ func (k *DataWatch) open(ctx context.Context, def *hosting.Service) (err error) 
 			k.Self.Name = n.Name
 		}
 	}
+	var formats struct{ Level uint32 }
+	_ = k.Call(ctx, "upgrade.state", struct{}{}, &formats) // then it writes the older ones
+	k.Level = formats.Level
 	if err := k.introduce(ctx); err != nil {
 		return err
 	}
