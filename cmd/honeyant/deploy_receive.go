@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/util/feature"
@@ -50,7 +51,7 @@ func openColony(ctx context.Context, o *options) (*rollout.Colony, error) {
 		return nil, command.Usagef("applications are root's to change; run this with sudo")
 	}
 	say := func(text string) { sayOnStderr(0)("", text) }
-	c := &rollout.Colony{Call: call, Mount: mounts[0], Changes: changeClient(call, mounts[0]), Say: say}
+	c := &rollout.Colony{Call: call, Mount: mounts[0], Changes: changeClient(call, mounts[0]), Say: say, Print: compose.App.Print}
 	c.Level, err = formatLevel(ctx, call)
 	if err != nil {
 		return nil, err

@@ -121,7 +121,7 @@ func (s *site) deployed() {
 	built := d.file("out/id")
 	owner, other := d.runsOn()
 	s.want("the ports", owner.docker("ps --filter publish=8090 --format {{.Ports}}"), "127.0.0.1:8090->80/tcp")
-	s.want("files with a secret that all can read", owner.do("sh", "-c", `find /run/honeyant* "$0"/.env -type f -perm -4 | xargs grep -l hello; :`, d.dir(owner)), "")
+	s.want("files with a secret that all can read", owner.do("sh", "-c", `find /run/honeyant* "$0" -maxdepth 1 -type f -perm -4 | xargs grep -l hello; :`, d.dir(owner)), "")
 	s.neighbourIsRefused(owner)
 	s.execEnters(owner)
 	d.says(other, "lacks []; local []; tried true")

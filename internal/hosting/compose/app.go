@@ -6,6 +6,7 @@
 package compose
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -23,8 +24,6 @@ import (
 	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
 )
 
-const envFileHead = source.EnvFileHead
-
 var (
 	// machineVariable would lead Compose to other programs or another engine.
 	machineVariable = regexp.MustCompile(`^(PATH|HOME|PWD|TMPDIR|LD_.*|PYTHON(PATH|HOME)|DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS.*|API_VERSION))$`)
@@ -40,6 +39,8 @@ type App struct {
 	Port int // of its sites; 0 if it has none
 	// Own is nil for a project of 0.7.0, whose containers get all of Env.
 	Own *OwnVariables
+	// Logs is nil unless the containers are about to start.
+	Logs *Logs
 }
 
 // OwnVariables leaves it to a project's files which container gets what.
@@ -51,12 +52,14 @@ type OwnVariables struct {
 // AppLine is `docker compose up` for the files of an App.
 type AppLine struct {
 	Line
-	app   App
-	files *source.ComposeProject
-	seen  map[string]string // the variables that Compose sees
+	app      App
+	settings []string // see source.ComposeProject.Settings; only for a project of 0.7.0
+	envFile  []byte
+	seen     map[string]string // the variables that Compose sees
 }
 
-// Line reads the files in dir, and finds the Compose that this machine has.
+// Line finds the Compose that this machine has. dir is an outline or a copy of the release, whose
+// .env it replaces.
 func (a App) Line(ctx context.Context, dir string) (*AppLine, error) {
 	program, err := findProgram(ctx)
 	if err != nil {
@@ -68,18 +71,23 @@ func (a App) Line(ctx context.Context, dir string) (*AppLine, error) {
 func (a App) line(dir string, program []string) (*AppLine, error) {
 	a.Env = maps.Clone(a.Env)
 	maps.DeleteFunc(a.Env, func(name, _ string) bool { return machineVariable.MatchString(name) || !plainName.MatchString(name) })
-	seen := a.Env
-	if a.Own != nil {
-		text, _ := os.ReadFile(filepath.Join(dir, source.EnvFile)) // it is optional
-		seen = dotenv.Skim(text, a.Env)
+	l := &AppLine{Line: Line{Dir: dir, program: program, flags: []string{"-p", source.ComposeName(a.Name)}}, app: a}
+	if err := l.provideEnvFile(); err != nil {
+		return nil, err
 	}
-	files, err := source.ReadCompose(dir, seen)
+	files, err := source.ComposeFiles(dir, l.seen)
 	if err != nil {
 		return nil, err
 	}
-	l := &AppLine{Line{Dir: dir, program: program, flags: []string{"-p", source.ComposeName(a.Name)}}, a, files, seen}
-	for _, file := range files.Files { // the two kinds of Compose would choose differently
+	for _, file := range files { // the two kinds of Compose would choose differently
 		l.flags = append(l.flags, "-f", l.absolute(file))
+	}
+	if a.Own == nil {
+		project, err := source.SkimCompose(dir, l.seen)
+		if err != nil {
+			return nil, err
+		}
+		l.settings = project.Settings()
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.Env)) {
 		l.Env = append(l.Env, name+"="+a.Env[name])
@@ -107,50 +115,45 @@ func findProgram(ctx context.Context) ([]string, error) {
 	return []string{program}, nil
 }
 
-// ProvideEnvFile writes a .env if the project needs one, unless the application has its own. It has
-// only names, whose values Compose takes from its environment.
-func (l *AppLine) ProvideEnvFile() error {
-	const name = ".env"
-	root, err := os.OpenRoot(l.Dir)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	var old []byte
-	info, err := root.Lstat(name)
-	if err == nil && info.Mode().IsRegular() {
-		old, err = root.ReadFile(name)
-	}
+// provideEnvFile ends the .env with the bare names of the application's variables. Compose takes
+// their values from its environment, so they reach each service that has the file as its env_file.
+func (l *AppLine) provideEnvFile() error {
+	file := filepath.Join(l.Dir, source.EnvFile)
+	own, err := os.ReadFile(file)
 	if err != nil && !os.IsNotExist(err) {
 		return err
 	}
-	ours := strings.HasPrefix(string(old), envFileHead)
-	text := envFileHead + strings.Join(slices.Sorted(maps.Keys(l.app.Env)), "\n") + "\n"
-	switch {
-	case ours && !l.files.NamesEnvFile():
-		return root.Remove(name)
-	case info != nil && !ours, !l.files.NamesEnvFile(), string(old) == text:
-		return nil
+	l.seen = dotenv.Skim(own, l.app.Env)
+	l.envFile = fmt.Appendf(own, "\n%s\n", strings.Join(slices.Sorted(maps.Keys(l.app.Env)), "\n"))
+	return writeSecret(file, l.envFile)
+}
+
+// writeSecret follows no link, and leaves a file that only its owner can read.
+func writeSecret(file string, text []byte) error {
+	if err := os.Remove(file); err != nil && !os.IsNotExist(err) {
+		return err
 	}
-	const next = name + ".honeyant" // an empty file would look like the application's
-	_ = root.Remove(next)           // it is there only after a crash
-	f, err := root.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	return os.WriteFile(file, text, 0o600)
+}
+
+// Print returns the project in dir as this machine's Compose prints it.
+func (a App) Print(ctx context.Context, dir string) ([]byte, error) {
+	l, err := a.Line(ctx, dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	_, err = f.WriteString(text)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return root.Rename(next, name)
+	l.bare = true // the service will not have those of a person's shell
+	return l.print(ctx)
 }
 
 // Read asks Compose. It also returns the one file from which the project runs, which has secrets.
-func (l *AppLine) Read(ctx context.Context) (*Config, []byte, error) {
+// If the line's directory is an outline below a root, the project's paths lose that root.
+func (l *AppLine) Read(ctx context.Context, root string) (*Config, []byte, error) {
 	text, err := l.print(ctx)
-	if err == nil {
-		text, err = l.adapt(text)
+	if err != nil {
+		return nil, nil, errors.New(strings.ReplaceAll(err.Error(), root, ""))
 	}
+	text, err = l.adapt(bytes.ReplaceAll(text, []byte(root), nil))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -158,15 +161,15 @@ func (l *AppLine) Read(ctx context.Context) (*Config, []byte, error) {
 	return config, text, err
 }
 
-// From stores the result of Read in a file that only its owner can read, and returns its line.
-func (l *AppLine) From(file string, text []byte) (*Line, error) {
-	if err := os.Remove(file); err != nil && !os.IsNotExist(err) {
-		return nil, err
-	}
+// From stores the result of Read in files whose names begin with stem. It returns a line that runs
+// the project in dir, and reads no file there.
+func (l *AppLine) From(dir, stem string, text []byte) (*Line, error) {
+	file, envFile := stem+".yaml", stem+".env"
 	whole := l.Line
-	whole.flags = []string{"-p", source.ComposeName(l.app.Name), "--project-directory", filepath.Clean(l.Dir), "-f", file}
+	whole.Dir = dir
+	whole.flags = []string{"-p", source.ComposeName(l.app.Name), "--project-directory", filepath.Clean(dir), "--env-file", envFile, "-f", file}
 	whole.up = []string{"--remove-orphans"} // a release may have dropped a service
-	return &whole, os.WriteFile(file, text, 0o600)
+	return &whole, errors.Join(writeSecret(envFile, l.envFile), writeSecret(file, text))
 }
 
 // adapt works on nodes, since Compose 1 prints the string 1e3 so that it would become a number.
@@ -190,10 +193,12 @@ func (l *AppLine) adapt(text []byte) ([]byte, error) {
 	for entry := range slices.Chunk(field(file.Content[0], "services").Content, 2) {
 		name, service := entry[0].Value, entry[1]
 		set(service, "pull_policy", nil) // the images are pinned
+		set(service, "env_file", nil)    // its values are in the environment by now
+		l.app.Logs.limit(name, service)
 		if l.app.Own == nil {
 			l.addVariables(service)
 		} else {
-			l.addSharedVariables(name, service)
+			l.addSharedVariables(service)
 		}
 		if l.app.Port != 0 {
 			l.publish(printed, name, service, web)
@@ -207,30 +212,27 @@ func (l *AppLine) addVariables(service *yaml.Node) {
 	if serverImage.MatchString(field(service, "image").Value) {
 		return
 	}
-	env := &yaml.Node{Kind: yaml.MappingNode, Content: slices.Clone(field(service, "environment").Content)}
-	settings := l.files.Settings()
+	env := copyOf(field(service, "environment"))
 	for _, name := range slices.Sorted(maps.Keys(l.app.Env)) {
-		if field(env, name).Kind == 0 && !strings.HasPrefix(name, "COMPOSE_") && !slices.Contains(settings, name) {
+		if field(env, name).Kind == 0 && !strings.HasPrefix(name, "COMPOSE_") && !slices.Contains(l.settings, name) {
 			set(env, name, quoted(strings.ReplaceAll(l.app.Env[name], "$", "$$")))
 		}
 	}
 	set(service, "environment", env)
 }
 
-// addSharedVariables also treats the colony's variables as lines of the .env, where that is a
-// service's env_file. They win over that file's own, as they do in ${NAME}.
-func (l *AppLine) addSharedVariables(name string, service *yaml.Node) {
-	env := &yaml.Node{Kind: yaml.MappingNode, Content: slices.Clone(field(service, "environment").Content)}
+// addSharedVariables leaves those that the file sets.
+func (l *AppLine) addSharedVariables(service *yaml.Node) {
+	env := copyOf(field(service, "environment"))
 	for entry := range slices.Chunk(env.Content, 2) {
 		if text := l.app.Own.Translate(entry[1].Value); text != entry[1].Value {
 			entry[1] = quoted(text)
 		}
 	}
-	takesAll := l.files.TakesEnvFile(name)
 	isServer := serverImage.MatchString(field(service, "image").Value)
 	for _, variable := range slices.Sorted(maps.Keys(l.app.Env)) {
 		isShared := slices.Contains(l.app.Own.Shared, variable) && !isServer && field(env, variable).Kind == 0
-		if isShared || takesAll && !l.files.Sets(name, variable) {
+		if isShared {
 			set(env, variable, quoted(strings.ReplaceAll(l.app.Env[variable], "$", "$$")))
 		}
 	}

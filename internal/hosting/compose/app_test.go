@@ -67,7 +67,7 @@ func TestAnAppGetsItsVariablesAndItsPort(t *testing.T) {
 
 func TestAnAppLeavesAProjectOfItsNameAlone(t *testing.T) {
 	l := appLine(t, t.TempDir(), "services: {web: {}}", App{Name: "shop"})
-	whole, err := l.From(t.TempDir()+"/whole.yaml", nil)
+	whole, err := l.From(l.Dir, t.TempDir()+"/whole", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,26 +79,32 @@ func TestAnAppLeavesAProjectOfItsNameAlone(t *testing.T) {
 	}
 }
 
-func TestAnEnvFileHasNoValuesAndReplacesNone(t *testing.T) {
-	dir := t.TempDir()
-	provided := func(project, name string) string {
-		if err := appLine(t, dir, project, App{Env: map[string]string{name: "secret"}}).ProvideEnvFile(); err != nil {
-			t.Fatal(err)
-		}
-		text, _ := os.ReadFile(dir + "/.env")
-		return string(text)
-	}
-	const needs, needsNone = "services: {a: {env_file: .env}}", "services: {a: {}}"
-	for _, step := range [][3]string{{needsNone, "A", ""}, {needs, "A", envFileHead + "A\n"}, {needs, "B", envFileHead + "B\n"}, {needsNone, "B", ""}} {
-		if got := provided(step[0], step[1]); got != step[2] {
-			t.Errorf("%q: %q", step, got)
+func TestAnEnvFileGetsNoValuesAndLeavesTheStoreAlone(t *testing.T) {
+	dir, stored := t.TempDir(), t.TempDir()+"/sum"
+	must(t, os.WriteFile(stored, []byte("OWN=1"), 0o600))
+	must(t, os.Symlink(stored, dir+"/.env"))
+	appLine(t, dir, "services: {a: {env_file: .env}}", App{Env: map[string]string{"A": "secret"}, Own: &OwnVariables{}})
+	for file, want := range map[string]string{dir + "/.env": "OWN=1\nA\n", stored: "OWN=1"} {
+		if text, _ := os.ReadFile(file); string(text) != want {
+			t.Errorf("%s has %q", file, text)
 		}
 	}
-	if err := os.WriteFile(dir+"/.env", []byte("OWN=1"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got := provided(needs, "A") + provided(needsNone, "A"); got != "OWN=1OWN=1" {
-		t.Errorf("the application's own file: %q", got)
+}
+
+func TestALogGetsALimitUnlessItsContainerIsKept(t *testing.T) {
+	const printed = `services:
+  plain: {}
+  kept: {}
+  own: {logging: {options: {max-size: 1g}}}
+  remote: {logging: {driver: syslog}}
+`
+	for driver, want := range map[string]int{"json-file": 1, "journald": 0} {
+		l := appLine(t, t.TempDir(), printed, App{Logs: &Logs{driver: driver, older: []string{"kept"}}})
+		text, err := l.adapt([]byte(printed))
+		plain, others, _ := strings.Cut(string(text), "kept:")
+		if err != nil || strings.Count(plain, `"max-size": "10m"`) != want || strings.Contains(others, "10m") {
+			t.Errorf("with %s: %v:\n%s", driver, err, text)
+		}
 	}
 }
 
@@ -116,7 +122,7 @@ func TestContainersGetWhatTheirFileGivesThem(t *testing.T) {
   db: {image: postgres}
 `
 	const printed = `services:
-  web: {environment: {MODE: web, KEY: file, CACHE: here, DB_HOST: laptop}}
+  web: {environment: {MODE: web, KEY: a$$b, CACHE: here, DB_HOST: colony}}
   sandbox: {}
   db: {image: postgres}
 `

@@ -35,12 +35,15 @@ type Config struct {
 		External any
 	}
 
+	Secrets, Configs map[string]struct{ File string }
+
 	First bool `yaml:"-"` // Compose 1 has read it
 }
 
 // Service is an entry of a project's file.
 type Service struct {
 	Image       string
+	User        string
 	Build       any
 	PullPolicy  string `yaml:"pull_policy"`
 	Volumes     []Mount
@@ -63,6 +66,7 @@ type Service struct {
 	}
 
 	Tag    string `yaml:"-"` // the name of its image on this machine
+	Chosen *Image `yaml:"-"` // the one that is to run. The caller sets it.
 	Renews bool   `yaml:"-"` // each start pulls or builds the image
 	// Implied has the paths that need a volume although the file names none. The caller sets it.
 	Implied []string `yaml:"-"`

@@ -25,6 +25,7 @@ type Line struct {
 	User *syscall.Credential // nil: the caller's
 	Env  []string            // added to the caller's
 
+	bare    bool     // it gets only the caller's variables that describe the machine
 	program []string // up to Compose's own flags
 	flags   []string
 	up      []string // what follows "up"
@@ -63,7 +64,11 @@ func Parse(dir string, args []string) *Line {
 func (l *Line) Command(ctx context.Context, args ...string) *exec.Cmd {
 	const pipeDeadline = 5 * time.Second // a plugin may outlive its killed parent
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env = append(os.Environ(), l.Env...)
+	isLeftOut := func(setting string) bool {
+		name, _, _ := strings.Cut(setting, "=")
+		return l.bare && !machineVariable.MatchString(name)
+	}
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), isLeftOut), l.Env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: l.User}
 	cmd.WaitDelay = pipeDeadline
 	return cmd

@@ -1,9 +1,14 @@
 package rollout
 
 import (
+	"context"
+	"fmt"
+	"os"
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
@@ -46,5 +51,28 @@ func TestAnOlderProjectKeepsItsPromiseAndCanGoBack(t *testing.T) {
 		r.editData(func(data *hosting.DataRecord) { data.SetDisposable(true) })
 		r.project("version=4", again)
 		r.runs(4, "version=4")
+	})
+}
+
+func TestComposeTellsThePortsOfAnIncludedFile(t *testing.T) {
+	playNew(t, func(r *rig) {
+		const files = `compose.yaml={"include":["db/db.yaml"],"services":{"web":{"ports":["81:80"]}}} db/db.yaml=included`
+		request := source.Request{Name: "shop", Sites: php.Sites, DryRun: true}
+		r.deploy(files, request)
+		r.says("Ports under include or extends are not known")
+
+		r.Print = func(_ compose.App, _ context.Context, dir string) ([]byte, error) {
+			if text, err := os.ReadFile(dir + "/db/db.yaml"); string(text) != "included" {
+				t.Errorf("Compose finds %q: %v", text, err)
+			}
+			return []byte(`services: {web: {ports: ["81:80"]}, db: {ports: [{published: "5432", target: 5432}]}}`), nil
+		}
+		_, err := request.Pack(r.Context(), r.source)
+		r.ok(err)
+		a, next, err := r.Begin(r.Context(), &request)
+		r.ok(err)
+		if got := fmt.Sprint(next.Spec.Port, a.Exposed, a.Notices); got != "81 [5432] []" {
+			t.Error(got)
+		}
 	})
 }

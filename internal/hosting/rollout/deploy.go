@@ -94,7 +94,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err != nil {
 		return nil, err
 	}
-	if err := a.findPort(next, r); err != nil {
+	if err := a.findPort(ctx, next, r); err != nil {
 		return nil, err
 	}
 	return next, cmp.Or(a.checkDirectory(), checkEnv(next), a.checkMachines(ctx, &spec), a.checkDefinitions(ctx, &next.Spec))

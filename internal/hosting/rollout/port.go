@@ -5,42 +5,34 @@
 package rollout
 
 import (
-	"errors"
-	"os"
-	"path"
+	"context"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/source"
-	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
 )
 
-func (a *Application) findPort(next *hosting.ReleaseRecord, r *source.Request) error {
+func (a *Application) findPort(ctx context.Context, next *hosting.ReleaseRecord, r *source.Request) error {
 	s := &next.Spec
 	if s.Kind != hosting.ComposeApp {
 		return nil
 	}
-	dir, err := os.MkdirTemp("", "honeyant-project-")
+	project, err := a.readProject(ctx, next, r)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
-	if err := unpack(dir, r.Compose); err != nil {
-		return err
-	}
-	env := dotenv.Skim(a.projectDotEnv(s), next.Env)
 	switch {
 	case len(s.Sites) > 0:
-		s.Port, a.Exposed, err = source.PublishedPort(dir, a.App.Name, env, s.AskedPort)
+		s.Port, a.Exposed, err = project.PublishedPort(a.App.Name, s.AskedPort)
 	case s.AskedPort != 0:
-		s.Port, err = source.PortWithoutSite(dir, env, s.AskedPort)
+		s.Port, err = project.PortWithoutSite(s.AskedPort)
 	}
 	if len(s.Sites) == 0 { // then all ports stay as the file has them
-		a.Exposed = source.OpenPorts(dir, env)
+		a.Exposed = project.OpenPorts()
 	}
 	if err != nil {
 		return refusal("%w", err)
 	}
-	a.variables(s, r.Database).tellOfFixed(dir, env)
+	a.variables(s, r.Database).tellOfFixed(project)
 	return nil
 }
 
@@ -63,24 +55,11 @@ func (a *Application) projectDotEnv(s *hosting.AppSpec) []byte {
 	return text
 }
 
-func (v *variables) tellOfFixed(dir string, env map[string]string) {
-	project, err := source.ReadCompose(dir, env)
-	if err != nil || !v.hasDatabase {
+func (v *variables) tellOfFixed(project *source.ComposeProject) {
+	if !v.hasDatabase {
 		return
 	}
 	if fixed := project.Fixes(hosting.DatabaseVariables); len(fixed) > 0 {
 		v.notice("The Compose file sets %s itself, and wins over --db. To use the colony's database, remove that setting.", hosting.Listed(fixed))
 	}
-}
-
-func unpack(dir string, files map[string][]byte) error {
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	for name, text := range files {
-		err = errors.Join(err, root.MkdirAll(path.Dir(name), 0o700), root.WriteFile(name, text, 0o600))
-	}
-	return err
 }

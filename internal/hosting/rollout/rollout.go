@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/lockfile"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/release"
 	"github.com/honeyant/honeyant/internal/hosting/standby"
 	"github.com/honeyant/honeyant/internal/records/registry"
@@ -32,6 +33,8 @@ type Colony struct {
 	Level   uint32 // of the formats
 	Changes *changes.Client
 	Say     func(string) // progress
+	// Print is compose.App.Print. It may be nil.
+	Print func(app compose.App, ctx context.Context, dir string) ([]byte, error)
 }
 
 func (c *Colony) registry() registry.Client { return registry.Client{Call: c.Call} }
@@ -62,6 +65,7 @@ type Application struct {
 	unlock func()
 
 	goesBack bool // the next release is a rollback
+	printed  printedProject
 }
 
 // Open returns an application that exists. Errors: NotExist.

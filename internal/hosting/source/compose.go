@@ -1,6 +1,7 @@
-// `deploy` must know a little of a Compose project, on a machine that may have no Compose.
+// A site needs a project's port, and a person its warnings. Both come from what Compose prints.
 //
-// Invariant: this file only reads. What else the project means is left to Compose.
+// Invariant: this file only reads. It looks into a project's own files only where no Compose is at
+// hand, and for the variables of a project of 0.7.0.
 
 package source
 
@@ -9,7 +10,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -42,9 +42,21 @@ func firstIn(dir, names string) string {
 	return ""
 }
 
-// ComposeProject is what some files say.
+// ComposeFiles returns those that Compose is to read in a directory. env has its variables.
+func ComposeFiles(dir string, env map[string]string) ([]string, error) {
+	if list := env["COMPOSE_FILE"]; list != "" {
+		return strings.Split(list, cmp.Or(env["COMPOSE_PATH_SEPARATOR"], ":")), nil
+	}
+	if FindCompose(dir) == "" {
+		return nil, fmt.Errorf("%s has no compose.yaml", dir)
+	}
+	return strings.Fields(FindCompose(dir) + " " + firstIn(dir, overrides)), nil
+}
+
+// ComposeProject is what Compose has printed, or what some files say.
 type ComposeProject struct {
-	Files []string // in its directory
+	// Partial means that the files name others, which were not read.
+	Partial bool
 
 	env      map[string]string
 	services map[string][]service // one for each file that has it
@@ -53,7 +65,7 @@ type ComposeProject struct {
 type service struct {
 	Image       string
 	NetworkMode string `yaml:"network_mode"`
-	EnvFile     any    `yaml:"env_file"`
+	Extends     any
 	Environment any
 	Profiles    []string
 	Ports       []any
@@ -61,17 +73,14 @@ type service struct {
 	Volumes     []any
 }
 
-// ReadCompose reads the files in a directory. env has the application's variables.
-func ReadCompose(dir string, env map[string]string) (*ComposeProject, error) {
+// SkimCompose takes the files in a directory as if Compose had printed them.
+func SkimCompose(dir string, env map[string]string) (*ComposeProject, error) {
 	p := &ComposeProject{env: env, services: map[string][]service{}}
-	p.Files = strings.Fields(FindCompose(dir) + " " + firstIn(dir, overrides))
-	if list := env["COMPOSE_FILE"]; list != "" {
-		p.Files = strings.Split(list, cmp.Or(env["COMPOSE_PATH_SEPARATOR"], ":"))
+	files, err := ComposeFiles(dir, env)
+	if err != nil {
+		return nil, err
 	}
-	if len(p.Files) == 0 {
-		return nil, fmt.Errorf("%s has no compose.yaml", dir)
-	}
-	for _, name := range p.Files {
+	for _, name := range files {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err == nil {
 			err = p.add(text)
@@ -90,11 +99,16 @@ func ParseCompose(text []byte, env map[string]string) (*ComposeProject, error) {
 }
 
 func (p *ComposeProject) add(text []byte) error {
-	var file struct{ Services map[string]service }
+	var file struct {
+		Include  []any
+		Services map[string]service
+	}
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		return err
 	}
+	p.Partial = p.Partial || len(file.Include) > 0
 	for name, s := range file.Services {
+		p.Partial = p.Partial || s.Extends != nil
 		p.services[name] = append(p.services[name], s)
 	}
 	return nil
@@ -122,28 +136,6 @@ func (p *ComposeProject) expand(value any) string {
 	return dotenv.Interpolate(fmt.Sprint(value), p.env)
 }
 
-// NamesEnvFile reports whether any service TakesEnvFile.
-func (p *ComposeProject) NamesEnvFile() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(p.services)), p.TakesEnvFile)
-}
-
-// TakesEnvFile reports whether a service has the project's .env as its env_file.
-func (p *ComposeProject) TakesEnvFile(name string) (found bool) {
-	for _, s := range p.services[name] {
-		files, isList := s.EnvFile.([]any)
-		if !isList {
-			files = []any{s.EnvFile}
-		}
-		for _, file := range files {
-			if long, ok := file.(map[string]any); ok {
-				file = long["path"]
-			}
-			found = found || path.Clean(p.expand(file)) == ".env"
-		}
-	}
-	return found
-}
-
 // environment returns what a service lists under that key. A bare name has a nil value.
 func (s service) environment() map[string]any {
 	if all, isMap := s.Environment.(map[string]any); isMap {
@@ -161,18 +153,13 @@ func (s service) environment() map[string]any {
 	return all
 }
 
-// Sets reports whether a service's environment gives a variable its value.
-func (p *ComposeProject) Sets(name, variable string) bool {
-	return slices.ContainsFunc(p.services[name], func(s service) bool { return s.environment()[variable] != nil })
-}
-
-// Fixes returns those of some variables to which a service gives a value that names none of them.
+// Fixes returns those of some variables to which a service gives a value that has none of theirs.
 func (p *ComposeProject) Fixes(names []string) []string {
 	fixed := map[string]bool{}
-	isOne := func(match []string) bool { return slices.Contains(names, match[1]) }
 	p.each(func(_ string, s service) {
 		for name, value := range s.environment() {
-			if value != nil && slices.Contains(names, name) && !slices.ContainsFunc(variable.FindAllStringSubmatch(fmt.Sprint(value), -1), isOne) {
+			isIn := func(other string) bool { return p.env[other] != "" && strings.Contains(p.expand(value), p.env[other]) }
+			if value != nil && slices.Contains(names, name) && !slices.ContainsFunc(names, isIn) {
 				fixed[name] = true
 			}
 		}

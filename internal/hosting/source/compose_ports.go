@@ -141,11 +141,7 @@ func obvious(ports []ComposePort) (ComposePort, error) {
 
 // PublishedPort returns the port of an application's service, for its sites. asked is that of
 // --port, or 0. It also returns the other ports that Docker will open to the world.
-func PublishedPort(dir, app string, env map[string]string, asked int) (port int, open []string, _ error) {
-	p, err := ReadCompose(dir, env)
-	if err != nil {
-		return 0, nil, err
-	}
+func (p *ComposeProject) PublishedPort(app string, asked int) (port int, open []string, _ error) {
 	web, err := p.Web(app, asked)
 	published, exposed, _ := p.ports()
 	if err != nil && (asked == 0 || len(published)+len(exposed) > 0) { // else they may be in an included file
@@ -166,11 +162,7 @@ func PublishedPort(dir, app string, env map[string]string, asked int) (port int,
 }
 
 // OpenPorts returns those that Docker will open to the world, for a project without a site.
-func OpenPorts(dir string, env map[string]string) []string {
-	p, err := ReadCompose(dir, env)
-	if err != nil { // its start tells of that
-		return nil
-	}
+func (p *ComposeProject) OpenPorts() []string {
 	return p.open(func(ComposePort) bool { return true })
 }
 
@@ -195,11 +187,7 @@ func (p *ComposeProject) entries() (all []ComposePort) {
 }
 
 // PortWithoutSite is PublishedPort for a project whose ports all stay as the file has them.
-func PortWithoutSite(dir string, env map[string]string, asked int) (int, error) {
-	p, err := ReadCompose(dir, env)
-	if err != nil {
-		return 0, err
-	}
+func (p *ComposeProject) PortWithoutSite(asked int) (int, error) {
 	_, exposed, hostNetwork := p.ports()
 	all := p.entries()
 	outside := only(all, func(p ComposePort) bool { return !p.UDP && (p.Published == asked || p.Target == 0) }) // a range may have it

@@ -19,12 +19,27 @@ func directory(t *testing.T, files ...string) string {
 	return dir
 }
 
+func publishedPort(dir string, env map[string]string, asked int) (int, []string, error) {
+	p, err := SkimCompose(dir, env)
+	if err != nil {
+		return 0, nil, err
+	}
+	return p.PublishedPort("shop", asked)
+}
+
+func TestALargeComposeFileIsRefusedUnread(t *testing.T) {
+	dir := directory(t, "compose.yaml", strings.Repeat("[", MaxComposeBytes+1))
+	if _, err := new(Request).Pack(t.Context(), dir); err == nil || !strings.Contains(err.Error(), "1 MiB") {
+		t.Error(err)
+	}
+}
+
 func TestTheStandardNamesAreFound(t *testing.T) {
 	if file := FindCompose(directory(t, "other.yaml", "")); file != "" {
 		t.Errorf("found %s", file)
 	}
 	dir := directory(t, "docker-compose.yml", "services: {a: {}}", "compose.override.yaml", "services: {a: {ports: [81:80]}}")
-	port, _, err := PublishedPort(dir, "shop", nil, 0)
+	port, _, err := publishedPort(dir, nil, 0)
 	if file := FindCompose(dir); file != "docker-compose.yml" || port != 81 || err != nil {
 		t.Errorf("%s has the port %d: %v", file, port, err)
 	}
@@ -59,7 +74,7 @@ func TestTheSiteGetsTheObviousPort(t *testing.T) {
 		{`{a: {image: x}}`, 0, "expose:"},
 		{`[`, 0, "cannot read compose.yaml"},
 	} {
-		port, open, err := PublishedPort(directory(t, "compose.yaml", "services: "+c.services), "shop", env, c.asked)
+		port, open, err := publishedPort(directory(t, "compose.yaml", "services: "+c.services), env, c.asked)
 		got := fmt.Sprint(port, open)
 		if err != nil {
 			got = err.Error()
@@ -71,12 +86,6 @@ func TestTheSiteGetsTheObviousPort(t *testing.T) {
 }
 
 func TestWhatAFileDoesWithVariables(t *testing.T) {
-	for file, want := range map[string]bool{".env": true, "[a.env, ./.env]": true, "[{path: .env, required: false}]": true, "sub/.env": false, "": false} {
-		p, err := ParseCompose([]byte("x-all: &all {env_file: "+file+"}\nservices: {a: {<<: *all}}"), nil)
-		if err != nil || p.NamesEnvFile() != want {
-			t.Errorf("env_file %s: not %v: %v", file, want, err)
-		}
-	}
 	p, err := ParseCompose([]byte(`services: {a: {image: "x:$TAG", ports: ["${PORT:-1}:2"], environment: {A: "${KEY}"}}}`), nil)
 	if got := p.Settings(); err != nil || !slices.Equal(got, []string{"TAG", "PORT"}) {
 		t.Errorf("%q, %v", got, err)

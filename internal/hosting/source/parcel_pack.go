@@ -117,31 +117,6 @@ func CheckProgramHead(name string, head []byte) error {
 	return nil
 }
 
-func (r *Request) packProject() error {
-	project, err := ReadCompose(r.Source, r.Env)
-	withDotEnv, failure := ReadCompose(r.Source, dotenv.Skim(r.Checkout.DotEnv, r.Env))
-	if r.Env == nil {
-		err = failure
-	}
-	if err != nil {
-		return err
-	}
-	var names []string // only the receiver knows whether the .env counts
-	for _, p := range []*ComposeProject{project, withDotEnv} {
-		if p != nil {
-			names = append(names, p.Files...)
-		}
-	}
-	r.Compose = map[string][]byte{}
-	for _, name := range names {
-		r.Compose[name], err = os.ReadFile(filepath.Join(r.Source, name))
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // ReadEnv reads a .env file, or the standard input for "-".
 func ReadEnv(name string) (_ map[string]string, err error) {
 	f := os.Stdin

@@ -7,15 +7,19 @@ package standby
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/forward"
-	"github.com/honeyant/honeyant/internal/hosting/release"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -53,22 +57,60 @@ func loadApp(ctx context.Context, s *Service, named hosting.Release) (compose.Ap
 	return app, err
 }
 
-// readApp reads a project in a directory that this machine may write to. It returns the line that
-// runs it from a file in /run.
-func readApp(ctx context.Context, app compose.App, dir, file string) (*compose.Line, *compose.Config, error) {
-	line, err := app.Line(ctx, dir)
+// storedProject is an application's project, as its release has it.
+type storedProject struct {
+	line   *compose.AppLine
+	config *compose.Config
+	text   []byte
+	files  *source.Manifest
+}
+
+// readRelease has Compose read an outline of the release, whose files are links into the store. In
+// the application's directory, a container could have changed them. reader keeps two outlines apart.
+func (s *Service) readRelease(ctx context.Context, reader string, logs *compose.Logs) (p storedProject, _ error) {
+	app, err := loadApp(ctx, s, s.Release)
 	if err != nil {
-		return nil, nil, err
+		return p, err
 	}
-	if err := line.ProvideEnvFile(); err != nil {
-		return nil, nil, err
-	}
-	config, text, err := line.Read(ctx)
+	app.Logs = logs
+	p.files, err = s.manifest(ctx)
 	if err != nil {
-		return nil, nil, err
+		return p, err
 	}
-	whole, err := line.From(file, text)
-	return whole, config, err
+	root := fmt.Sprintf("/run/honeyant-release-%s.%s", s.Release.App, reader)
+	defer os.RemoveAll(root) // else the next one does
+	if err := s.outline(root, p.files); err != nil {
+		return p, err
+	}
+	p.line, err = app.Line(ctx, root+s.Dir)
+	if err != nil {
+		return p, err
+	}
+	p.config, p.text, err = p.line.Read(ctx, root)
+	return p, err
+}
+
+func (s *Service) manifest(ctx context.Context) (*source.Manifest, error) {
+	tree, err := openTree(ctx, s, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer tree.Close()
+	return tree.Store.Manifest(s.Release.Files)
+}
+
+// outline has the directory's whole path below root, so that ../other keeps its meaning.
+func (s *Service) outline(root string, files *source.Manifest) error {
+	if err := errors.Join(os.RemoveAll(root), os.MkdirAll(root+s.Dir, 0o700)); err != nil {
+		return err
+	}
+	dir, err := os.OpenRoot(root + s.Dir)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	store := strings.TrimSuffix(s.Dir, s.Path) + hosting.StoreDir(s.Release.App)
+	return source.Outline(dir, files.Entries, func(e source.Entry) error { return dir.Symlink(store+"/"+e.Sum, e.Path) })
 }
 
 // readProject also gives an application the machine's Compose, and the variables of containers.
@@ -77,11 +119,15 @@ func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Confi
 		config, err := l.line().Read(ctx)
 		return l.line(), config, err
 	}
-	app, err := loadApp(ctx, &l.Service, l.Release)
+	logs, err := l.project().Logs(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	line, config, err := readApp(ctx, app, l.Dir, l.runFile(".yaml"))
+	p, err := l.readRelease(ctx, "start", logs)
+	if err != nil {
+		return nil, nil, err
+	}
+	line, err := p.line.From(l.Dir, l.runFile(""), p.text)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -90,7 +136,8 @@ func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Confi
 	}
 	l.Args = line.Args()
 	l.Program, l.UserEnv = l.Args[0], line.Env
-	return line, config, nil
+	l.files = p.files
+	return line, p.config, nil
 }
 
 // checkApp is checkProject for an application.
@@ -107,18 +154,15 @@ func (k *DataWatch) checkApp(ctx context.Context) (verdict, error) {
 		e.enrolled = time.Now()
 	}
 	r := k.record.Load()
-	if e.config == nil && r.Started == k.Release && k.installed() {
-		app, err := loadApp(ctx, &k.Service, k.Release)
-		if err != nil {
+	if e.config == nil && r.Started == k.Release {
+		p, err := k.readRelease(ctx, "check", nil)
+		if errors.Is(err, honeyant.Unavailable) {
 			return verdict{}, err
-		}
-		line, err := app.Line(ctx, k.Dir)
-		if err == nil {
-			e.config, _, err = line.Read(ctx)
 		}
 		if err != nil {
 			return unreadable(k.Dir, err), nil
 		}
+		e.config = p.config
 	}
 	tags := map[string]string{}
 	var lost bool
@@ -135,16 +179,6 @@ func (k *DataWatch) checkApp(ctx context.Context) (verdict, error) {
 	v, err := k.checkImages(ctx, tags)
 	v.tried = v.tried && !lost
 	return v, err
-}
-
-func (k *DataWatch) installed() bool {
-	root, err := os.OpenRoot(k.Dir)
-	if err != nil {
-		return false
-	}
-	defer root.Close()
-	sum, _ := release.Installed(root) // then it is empty
-	return sum == k.Release.Files
 }
 
 // appImages begins the names that an application's pinned images have in the engine.

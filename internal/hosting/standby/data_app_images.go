@@ -45,6 +45,7 @@ func (w *workshop) copyDir() string { return filepath.Join(w.NodeDir, "builds", 
 func (w *workshop) close() {
 	_ = os.RemoveAll(w.copyDir()) // else the next one does
 	_ = os.Remove(w.runFile(".build.yaml"))
+	_ = os.Remove(w.runFile(".build.env"))
 }
 
 // open makes the copy, unless it is there.
@@ -59,11 +60,24 @@ func (w *workshop) open(ctx context.Context) error {
 	if err := w.copyRelease(ctx); err != nil {
 		return fmt.Errorf("cannot copy release %d to %s: %w", w.release.Number, w.copyDir(), err)
 	}
-	w.line, w.config, err = readApp(ctx, app, w.copyDir(), w.runFile(".build.yaml"))
-	if err != nil {
+	if err := w.read(ctx, app); err != nil {
 		return fmt.Errorf("cannot read the Compose project: %w", err)
 	}
 	return os.RemoveAll(filepath.Join(w.copyDir(), source.EnvFile))
+}
+
+func (w *workshop) read(ctx context.Context, app compose.App) error {
+	line, err := app.Line(ctx, w.copyDir())
+	if err != nil {
+		return err
+	}
+	config, text, err := line.Read(ctx, "")
+	if err != nil {
+		return err
+	}
+	w.config = config
+	w.line, err = line.From(w.copyDir(), w.runFile(".build"), text)
+	return err
 }
 
 func (w *workshop) copyRelease(ctx context.Context) error {
@@ -212,6 +226,7 @@ func (w *workshop) choose(ctx context.Context, config *compose.Config) (chosenIm
 		if key != named || tagged.Sum() != image.Sum() {
 			c.others[name] = w.pinnedName(key)
 		}
+		service.Chosen = image
 		service.Implied = slices.Collect(maps.Keys(image.Config.Volumes))
 	}
 	return c, nil

@@ -26,6 +26,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 )
 
 const (
@@ -40,6 +41,8 @@ type launch struct {
 	Service
 	Program string
 	Args    []string
+
+	files *source.Manifest // of a Compose application
 }
 
 // launched is the answer. The descriptors of markMounts come with it.

@@ -67,6 +67,12 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if err != nil {
 		return err
 	}
+	if l.isApp() {
+		err = l.prepareBinds(ctx, root, config)
+	}
+	if err != nil {
+		return err
+	}
 	override, err := config.Override(images.others, places)
 	if err != nil {
 		return err
