@@ -109,7 +109,7 @@ func (a *app) says(m *machine, want string) {
 		for _, one := range all {
 			for _, r := range one.Report.Services {
 				if one.Name == m.Name && r.Path == a.path {
-					return fmt.Sprintf("%s lacks %v; local %v; tried %v", m.Name, r.Lacks, r.LocalData, r.Tried)
+					return fmt.Sprintf("%s lacks %v; local %v; tried %v; faults %v", m.Name, r.Lacks, r.LocalData, r.Tried, r.Faults)
 				}
 			}
 		}

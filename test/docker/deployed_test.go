@@ -57,8 +57,13 @@ func (d *deployedApp) put(key string, record any) {
 }
 
 func (d *deployedApp) release(project, edition, greeting string) hosting.Release {
-	dir, stored := d.TempDir(), d.TempDir()
 	build := "FROM box\nCOPY . /context\nRUN " + edition + " >/edition && cat /proc/sys/kernel/random/uuid >/id\n"
+	return d.releaseOf(project, build, hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, Sites: []string{"shop.test"}, Port: 8090},
+		Env: map[string]string{"GREETING": greeting, "NEEDED": "file", "OWN": "colony", "ODD": oddValue, "NUMBER": "1e3", "PATH": "/nowhere"}})
+}
+
+func (d *deployedApp) releaseOf(project, build string, r hosting.ReleaseRecord) hosting.Release {
+	dir, stored := d.TempDir(), d.TempDir()
 	d.colony.Must(os.WriteFile(dir+"/compose.yaml", []byte(project), 0o644))
 	d.colony.Must(os.WriteFile(dir+"/Dockerfile", []byte(build), 0o644))
 	files, _, err := source.Scan(d.Context(), dir)
@@ -70,8 +75,7 @@ func (d *deployedApp) release(project, edition, greeting string) hosting.Release
 	}
 	d.one.do("sh", "-ec", `mkdir -p "$1"; cp "$0"/* "$1"`, stored, d.one.Mount+hosting.StoreDir("shop"))
 	d.last++
-	r := hosting.ReleaseRecord{App: "shop", Number: d.last, Files: sum, Spec: hosting.AppSpec{Kind: hosting.ComposeApp, Sites: []string{"shop.test"}, Port: 8090},
-		Env: map[string]string{"GREETING": greeting, "NEEDED": "file", "OWN": "colony", "ODD": oddValue, "NUMBER": "1e3", "PATH": "/nowhere"}}
+	r.App, r.Number, r.Files = "shop", d.last, sum
 	d.put(hosting.ReleaseKey("shop", r.Number), r)
 	return r.Named()
 }
@@ -95,16 +99,22 @@ func (d *deployedApp) runsOn() (owner, other *machine) {
 	return d.three, d.two
 }
 
-// deployed takes an application through its releases. In the tour, n2 has the newer Compose.
-func (s *site) deployed() {
-	server := s.newApp(hosting.Service{Path: "/server", Port: 8081, Command: strings.Fields("python3 -m http.server -b 127.0.0.1 8081")}, "echo answer >index.html")
-	server.run(s.two, s.two.Program)
+// newDeployedApp gives n2 the current Compose, if there is one. n3 keeps 1.29.
+func (s *site) newDeployedApp() *deployedApp {
 	if composePlugin != "" && !s.two.has("/run/.docker/cli-plugins") {
 		s.two.addComposePlugin()
 	}
 	s.one.do("mkdir", "-p", s.one.Mount+hosting.AppsDir)
 	d := &deployedApp{app: s.newApp(hosting.Service{Path: hosting.AppDir("shop")}, ""), store: registry.Client{Call: admin.NewClient(s.one.Dir).Call}}
 	d.put(hosting.AppKey("shop"), hosting.App{Name: "shop", Database: &hosting.AppDatabase{Address: "127.0.0.7:18081"}})
+	return d
+}
+
+// deployed takes an application through its releases.
+func (s *site) deployed() {
+	server := s.newApp(hosting.Service{Path: "/server", Port: 8081, Command: strings.Fields("python3 -m http.server -b 127.0.0.1 8081")}, "echo answer >index.html")
+	server.run(s.two, s.two.Program)
+	d := s.newDeployedApp()
 	shows := func(edition, greeting string, starts int) {
 		s.Helper()
 		d.sees(fmt.Sprintf("%s %s file 1e3 answer Dockerfile compose.yaml %d", edition, greeting, starts))

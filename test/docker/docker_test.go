@@ -28,7 +28,7 @@ type site struct {
 	one, two, three *machine
 }
 
-func TestDocker(t *testing.T) {
+func newSite(t *testing.T) *site {
 	root := engine.Root(t, "docker")
 	group := engine.Group(t)
 	c := testcolony.New(t, testcolony.Options{Namespaces: true})
@@ -52,7 +52,12 @@ func TestDocker(t *testing.T) {
 		m.awaitEngine()
 		m.do("docker", "import", image, "box")
 	}
-	s := &site{colony: c, one: all[0], two: all[1], three: all[2]}
+	return &site{T: t, colony: c, one: all[0], two: all[1], three: all[2]}
+}
+
+func TestDocker(t *testing.T) {
+	s := newSite(t)
+	c := s.colony
 	type part struct {
 		name string
 		run  func()

@@ -71,6 +71,9 @@ func (c *Config) targets(s *Service) (all []string) {
 	return all
 }
 
+// Mounts reports whether the file gives a service a mount at a path.
+func (c *Config) Mounts(s *Service, target string) bool { return slices.Contains(c.targets(s), target) }
+
 // each visits the mounts that would lie on the machine, and can be redirected.
 func (c *Config) each(visit func(service string, m Mount, s Store)) {
 	for _, name := range slices.Sorted(maps.Keys(c.Services)) {

@@ -134,5 +134,8 @@ func (k *DataWatch) getImages(ctx context.Context, named hosting.Release) error 
 	if err := w.pin(ctx, w.config); err != nil {
 		return err
 	}
+	if err := w.checkHidden(ctx); err != nil {
+		return err
+	}
 	return k.edit(ctx, func(r *hosting.DataRecord) { r.NoteUse(w.use, w.pins) })
 }
