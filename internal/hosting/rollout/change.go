@@ -75,7 +75,7 @@ func (a *Application) Try(ctx context.Context, next *hosting.ReleaseRecord, how 
 
 // stage stores a release, and gets its images.
 func stage(ctx context.Context, a *Application, next *hosting.ReleaseRecord, how changes.Request) error {
-	if err := a.checkContainers(ctx, next); err != nil {
+	if err := checkContainers(ctx, a, next); err != nil {
 		return err
 	}
 	if err := checkStoredProgram(a, next); err != nil {

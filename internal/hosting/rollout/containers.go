@@ -14,7 +14,7 @@ import (
 
 // checkContainers refuses a release that would lose such data. A rollback goes on, since the
 // machine sets them aside. One with 0.7.0 would not.
-func (a *Application) checkContainers(ctx context.Context, next *hosting.ReleaseRecord) error {
+func checkContainers(ctx context.Context, a *Application, next *hosting.ReleaseRecord) error {
 	r, err := hosting.LoadData(ctx, a.registry(), hosting.AppDir(a.App.Name))
 	if err != nil {
 		return err

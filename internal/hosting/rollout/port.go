@@ -16,7 +16,7 @@ func (a *Application) findPort(ctx context.Context, next *hosting.ReleaseRecord,
 	if s.Kind != hosting.ComposeApp {
 		return nil
 	}
-	project, err := a.readProject(ctx, next, r)
+	project, err := readProject(ctx, a, next, r)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ type printedProject struct {
 }
 
 // readProject reads the next release's project, with the environment that it will have.
-func (a *Application) readProject(ctx context.Context, next *hosting.ReleaseRecord, r *source.Request) (*source.ComposeProject, error) {
+func readProject(ctx context.Context, a *Application, next *hosting.ReleaseRecord, r *source.Request) (*source.ComposeProject, error) {
 	dir, err := os.MkdirTemp("", "honeyant-project-")
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (a *Application) readProject(ctx context.Context, next *hosting.ReleaseReco
 	dotenv.Complete(own, app.Env)
 	maps.Copy(app.Env, own)
 	env := dotenv.Skim(dotEnv, app.Env)
-	text, unread := a.print(ctx, app, dir, fmt.Sprintf("%q", env))
+	text, unread := printProject(ctx, a, app, dir, fmt.Sprintf("%q", env))
 	if unread == nil {
 		return source.ParseCompose(text, env)
 	}
@@ -64,7 +64,7 @@ func (a *Application) readProject(ctx context.Context, next *hosting.ReleaseReco
 	return project, nil
 }
 
-func (a *Application) print(ctx context.Context, app compose.App, dir, variables string) ([]byte, error) {
+func printProject(ctx context.Context, a *Application, app compose.App, dir, variables string) ([]byte, error) {
 	if a.Print == nil {
 		return nil, errors.New("there is none")
 	}

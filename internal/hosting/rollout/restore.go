@@ -65,7 +65,7 @@ func (a *Application) restore(ctx context.Context, next *hosting.ReleaseRecord, 
 
 // restoreBy takes an order that only says where the data come from.
 func (a *Application) restoreBy(ctx context.Context, next *hosting.ReleaseRecord, order restoreOrder, databases Databases) (out Outcome, _ error) {
-	if err := a.checkContainers(ctx, next); err != nil {
+	if err := checkContainers(ctx, a, next); err != nil {
 		return out, err
 	}
 	if err := a.number(ctx, next); err != nil {

@@ -66,20 +66,20 @@ type storedProject struct {
 }
 
 // readRelease has Compose read an outline of the release, whose files are links into the store. In
-// the application's directory, a container could have changed them. reader keeps two outlines apart.
-func (s *Service) readRelease(ctx context.Context, reader string, logs *compose.Logs) (p storedProject, _ error) {
+// the application's directory, a container could have changed them. reader names the outline.
+func readRelease(ctx context.Context, s *Service, reader string, logs *compose.Logs) (p storedProject, _ error) {
 	app, err := loadApp(ctx, s, s.Release)
 	if err != nil {
 		return p, err
 	}
 	app.Logs = logs
-	p.files, err = s.manifest(ctx)
+	p.files, err = manifestOf(ctx, s)
 	if err != nil {
 		return p, err
 	}
 	root := fmt.Sprintf("/run/honeyant-release-%s.%s", s.Release.App, reader)
 	defer os.RemoveAll(root) // else the next one does
-	if err := s.outline(root, p.files); err != nil {
+	if err := outline(s, root, p.files); err != nil {
 		return p, err
 	}
 	p.line, err = app.Line(ctx, root+s.Dir)
@@ -90,7 +90,7 @@ func (s *Service) readRelease(ctx context.Context, reader string, logs *compose.
 	return p, err
 }
 
-func (s *Service) manifest(ctx context.Context) (*source.Manifest, error) {
+func manifestOf(ctx context.Context, s *Service) (*source.Manifest, error) {
 	tree, err := openTree(ctx, s, 0)
 	if err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func (s *Service) manifest(ctx context.Context) (*source.Manifest, error) {
 }
 
 // outline has the directory's whole path below root, so that ../other keeps its meaning.
-func (s *Service) outline(root string, files *source.Manifest) error {
+func outline(s *Service, root string, files *source.Manifest) error {
 	if err := errors.Join(os.RemoveAll(root), os.MkdirAll(root+s.Dir, 0o700)); err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Confi
 	if err != nil {
 		return nil, nil, err
 	}
-	p, err := l.readRelease(ctx, "start", logs)
+	p, err := readRelease(ctx, &l.Service, "start", logs)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -155,7 +155,7 @@ func (k *DataWatch) checkApp(ctx context.Context) (verdict, error) {
 	}
 	r := k.record.Load()
 	if e.config == nil && r.Started == k.Release {
-		p, err := k.readRelease(ctx, "check", nil)
+		p, err := readRelease(ctx, &k.Service, "check", nil)
 		if errors.Is(err, honeyant.Unavailable) {
 			return verdict{}, err
 		}

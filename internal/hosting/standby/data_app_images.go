@@ -164,7 +164,7 @@ func (s *Service) isLost(ctx context.Context, key, tag string, pin hosting.Pinne
 	if image != nil || err != nil {
 		return false
 	}
-	return !s.isStored(key, pin)
+	return !imageStore{s}.isStored(key, pin)
 }
 
 // make pulls only an image that the machine lacks, as `up` would.

@@ -83,7 +83,7 @@ func (r *run) serveImages(ctx context.Context) {
 			continue
 		}
 		record := r.keeper.record.Load()
-		err = r.keeper.saveImages(ctx, record)
+		err = imageStore{&r.keeper.Service}.saveImages(ctx, record)
 		r.learn(func(f *facts) { f.unsaved = err })
 		pause = wait.Next(pause, checkPace, longestFetchPause)
 		if err == nil {

@@ -93,8 +93,9 @@ func (s *Service) findPinned(ctx context.Context, key, tag string, pin hosting.P
 func (s *Service) fetch(ctx context.Context, key string, pin hosting.PinnedImage) error {
 	ctx, cancel := context.WithTimeout(ctx, imageDeadline)
 	defer cancel()
-	if pin.Arch == runtime.GOARCH && s.isStored(key, pin) {
-		return s.loadImage(ctx, key, pin)
+	store := imageStore{s}
+	if pin.Arch == runtime.GOARCH && store.isStored(key, pin) {
+		return store.loadImage(ctx, key, pin)
 	}
 	failure := errNotSaved
 	if pin.Digest != "" {

@@ -23,8 +23,11 @@ import (
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
+// imageStore is imagesDir and layersDir of a service.
+type imageStore struct{ *Service }
+
 // layersOf returns those that a stored image needs.
-func (s *Service) layersOf(key string, pin hosting.PinnedImage) ([]string, error) {
+func (s imageStore) layersOf(key string, pin hosting.PinnedImage) ([]string, error) {
 	archive, err := os.OpenInRoot(s.Dir, s.archiveOf(key, pin))
 	if err != nil {
 		return nil, err
@@ -34,7 +37,7 @@ func (s *Service) layersOf(key string, pin hosting.PinnedImage) ([]string, error
 }
 
 // isStored reports whether the colony has all parts of an image. It is true in doubt.
-func (s *Service) isStored(key string, pin hosting.PinnedImage) bool {
+func (s imageStore) isStored(key string, pin hosting.PinnedImage) bool {
 	if pin.Archive == "" {
 		return false
 	}
@@ -44,7 +47,7 @@ func (s *Service) isStored(key string, pin hosting.PinnedImage) bool {
 }
 
 // loadImage checks the archive first: one that a client has planted could replace any image.
-func (s *Service) loadImage(ctx context.Context, key string, pin hosting.PinnedImage) error {
+func (s imageStore) loadImage(ctx context.Context, key string, pin hosting.PinnedImage) error {
 	root, err := os.OpenRoot(s.Dir)
 	if err != nil {
 		return err
@@ -89,7 +92,7 @@ func (s *Service) loadImage(ctx context.Context, key string, pin hosting.PinnedI
 
 // presentLayers returns those of the service's images that `docker load` does not read again. With
 // containerd's store, that is not known.
-func (s *Service) presentLayers(ctx context.Context) map[string]bool {
+func (s imageStore) presentLayers(ctx context.Context) map[string]bool {
 	engine, unknown := compose.AskEngine(ctx)
 	r, err := s.Load(ctx)
 	if err != nil || unknown != nil || engine.UsesContainerd() {
@@ -109,7 +112,7 @@ func (s *Service) presentLayers(ctx context.Context) map[string]bool {
 }
 
 // saveImages stores the wanted images in the directory, and removes those that are pinned no more.
-func (s *Service) saveImages(ctx context.Context, r *hosting.DataRecord) (err error) {
+func (s imageStore) saveImages(ctx context.Context, r *hosting.DataRecord) (err error) {
 	root, err := os.OpenRoot(s.Dir)
 	if err != nil {
 		return err
@@ -123,7 +126,7 @@ func (s *Service) saveImages(ctx context.Context, r *hosting.DataRecord) (err er
 	return errors.Join(err, s.pruneImages(root, r))
 }
 
-func (s *Service) pruneImages(root *os.Root, r *hosting.DataRecord) error {
+func (s imageStore) pruneImages(root *os.Root, r *hosting.DataRecord) error {
 	needed := map[string]bool{}
 	for key, pin := range r.Images {
 		needed[s.archiveOf(key, pin)] = true
@@ -148,7 +151,7 @@ func (s *Service) pruneImages(root *os.Root, r *hosting.DataRecord) error {
 	return failure
 }
 
-func (s *Service) saveImage(ctx context.Context, root *os.Root, key string, pin hosting.PinnedImage) error {
+func (s imageStore) saveImage(ctx context.Context, root *os.Root, key string, pin hosting.PinnedImage) error {
 	ctx, cancel := context.WithTimeout(ctx, imageDeadline)
 	defer cancel()
 	image, err := s.findPinned(ctx, key, "", pin)
@@ -171,7 +174,7 @@ func (s *Service) saveImage(ctx context.Context, root *os.Root, key string, pin 
 }
 
 // export leaves as much room as it takes: nobody has asked to fill the colony.
-func (s *Service) export(ctx context.Context, root *os.Root, key string, image *compose.Image, archive io.Writer) error {
+func (s imageStore) export(ctx context.Context, root *os.Root, key string, image *compose.Image, archive io.Writer) error {
 	room := func(size int64) error { return s.checkRoom(2 * size) }
 	save := s.line().Command(ctx, "docker", "save", s.pinnedName(key)+":latest")
 	if s.Level < feature.Containers {

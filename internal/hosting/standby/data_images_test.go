@@ -31,7 +31,7 @@ func saved(t *testing.T, letters string) []byte {
 }
 
 type layerRig struct {
-	*dataRig
+	imageStore
 	store layerStore
 }
 
@@ -41,7 +41,7 @@ func newLayerRig(t *testing.T) layerRig {
 	check(t, err)
 	t.Cleanup(func() { root.Close() })
 	check(t, makePrivate(root, imagesDir))
-	return layerRig{r, layerStore{root, t.TempDir(), func(int64) error { return nil }}}
+	return layerRig{imageStore{&r.Service}, layerStore{root, t.TempDir(), func(int64) error { return nil }}}
 }
 
 func (r layerRig) layers() []string {

@@ -117,7 +117,7 @@ func (s *Service) rescue(ctx context.Context, r *hosting.DataRecord) (*hosting.D
 	}
 	var items []hosting.DataItem
 	if failure == nil {
-		items, failure = s.copyLayers(ctx, p)
+		items, failure = copyLayers(ctx, s, p)
 	}
 	r, err := s.change(context.WithoutCancel(ctx), func(r *hosting.DataRecord) {
 		if failure != nil {
@@ -132,7 +132,7 @@ func (s *Service) rescue(ctx context.Context, r *hosting.DataRecord) (*hosting.D
 	return r, p.Remove()
 }
 
-func (s *Service) copyLayers(ctx context.Context, p compose.Project) (items []hosting.DataItem, _ error) {
+func copyLayers(ctx context.Context, s *Service, p compose.Project) (items []hosting.DataItem, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, rescueDeadline)
 	defer cancel()
 	layers, err := p.Layers(ctx)
@@ -145,7 +145,7 @@ func (s *Service) copyLayers(ctx context.Context, p compose.Project) (items []ho
 	}
 	for _, l := range layers {
 		for _, dir := range l.Dirs {
-			item, err := s.copyOut(ctx, p, l.Container, dir, into)
+			item, err := copyOut(ctx, s, p, l.Container, dir, into)
 			if err != nil {
 				return nil, errors.Join(err, os.RemoveAll(into))
 			}
@@ -158,7 +158,7 @@ func (s *Service) copyLayers(ctx context.Context, p compose.Project) (items []ho
 	return items, nil
 }
 
-func (s *Service) copyOut(ctx context.Context, p compose.Project, c compose.Container, dir, into string) (hosting.DataItem, error) {
+func copyOut(ctx context.Context, s *Service, p compose.Project, c compose.Container, dir, into string) (hosting.DataItem, error) {
 	unfit := fmt.Errorf("%s of the container %s cannot become a volume. Let it write to one. Or, if these are no data: %s", dir, c.Service(), s.step("--ignore", dir))
 	key := compose.Anonymous(c.Service(), dir)
 	parent := filepath.Join(into, key)
@@ -185,25 +185,25 @@ func (s *Service) copyOut(ctx context.Context, p compose.Project, c compose.Cont
 
 // setAside copies the layers' data to the local disk if another release is about to replace their
 // containers. A deploy is refused then, but a rollback or a taking back is not.
-func (s *Service) setAside(ctx context.Context, r *hosting.DataRecord) error {
-	if !s.isApp() || r.Started.Number == s.Release.Number {
+func (l *launch) setAside(ctx context.Context, r *hosting.DataRecord) error {
+	if !l.isApp() || r.Started.Number == l.Release.Number {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, rescueDeadline)
 	defer cancel()
-	layers, err := s.mind(s.project(), r).Layers(ctx)
+	layers, err := l.mind(l.project(), r).Layers(ctx)
 	if err != nil || len(layers) == 0 {
 		return err
 	}
-	into, err := os.MkdirTemp(s.NodeDir, "replaced-"+s.Release.App+"-")
+	into, err := os.MkdirTemp(l.NodeDir, "replaced-"+l.Release.App+"-")
 	if err != nil {
 		return err
 	}
 	if err := exportLayers(ctx, layers, into); err != nil {
 		return errors.Join(err, os.RemoveAll(into))
 	}
-	s.Say(fmt.Sprintf("what its containers had written outside their volumes is now in %s on %s", into, s.Self.Name))
-	return syncFile(s.NodeDir)
+	l.Say(fmt.Sprintf("what its containers had written outside their volumes is now in %s on %s", into, l.Self.Name))
+	return syncFile(l.NodeDir)
 }
 
 func exportLayers(ctx context.Context, layers []compose.Layer, into string) error {
@@ -230,11 +230,11 @@ func (s *Service) SetDisposable(ctx context.Context, disposable bool) error {
 	return err
 }
 
-func (s *Service) strayDatabase(d compose.Database) hosting.Problem {
+func (k *DataWatch) strayDatabase(d compose.Database) hosting.Problem {
 	do := fmt.Sprintf(`Copy the database out, and give %s a volume that keeps it: volumes: ["data:%s"]`, d.Service, cmp.Or(d.Dir, "/data"))
 	if d.Dir == "" {
 		do += ", and let the program use that directory"
 	}
 	return hosting.Problem{Text: fmt.Sprintf("the container %s has the database %s outside its volumes, so a deploy or a fail-over loses it", d.Service, d.Path),
-		Do: do + ". Or, if it may be lost: " + s.step("--ignore", d.Service+":"+d.Path)}
+		Do: do + ". Or, if it may be lost: " + k.step("--ignore", d.Service+":"+d.Path)}
 }
