@@ -204,7 +204,7 @@ func TestLoggedZeros(t *testing.T) {
 	}
 }
 
-// The profile of doc/reference/benchmarks.md. The mean includes the writebacks.
+// The profile of doc/internals/measurements.md. The mean includes the writebacks.
 func TestCommitsOnRentedMachines(t *testing.T) {
 	const trip, sync, rate, commits = 500 * time.Microsecond, 2 * time.Millisecond, 100e6, 600
 	clustertest.Run(t, clustertest.Options{Nodes: 4, Tune: onlyMounts("n1", "n2", "n3")}, func(c *clustertest.Cluster) {

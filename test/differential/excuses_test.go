@@ -50,7 +50,7 @@ var excuses = []excuse{{
 		return !a.is(opens) && a.blurTimes(func(f file) bool { return r.behind(a.machine, []file{f}) })
 	},
 }, {
-	quote:  "The last two learn of a larger size at the next `stat` or `read`.",
+	quote:  "`sendfile` and mappings learn of a larger size at the next `stat` or `read`.",
 	remedy: prepare, apply: func(r *run, a *attempt) bool {
 		return a.is(unchecked) && a.files[0].Size > r.descriptors(a.call)[0].smallest && r.refresh(a)
 	},
@@ -123,7 +123,7 @@ var excuses = []excuse{{
 	quote:  "A lock on a directory excludes only programs on the same mount",
 	remedy: skip, apply: func(_ *run, a *attempt) bool { return a.is(locks) && a.files[0].Dir && a.machine != 1 },
 }, {
-	quote:  "Some are released just after the last close returns",
+	quote:  "Some locks are released just after the last close returns",
 	remedy: wait, apply: func(r *run, a *attempt) bool {
 		return a.is(locks) && a.got.Errno == unix.EAGAIN && r.released[a.files[0].ID]
 	},

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The gateway beside plain Caddy, nginx and HAProxy on this machine, in one run: requests a second and p99 for three
-sizes, TLS handshakes a second, memory, and the faults. Prints the tables of doc/reference/benchmarks.md.
+sizes, TLS handshakes a second, memory, and the faults. Prints the tables of doc/internals/measurements.md.
 
 Needs nginx, haproxy, wrk and openssl (apt-get install --no-install-recommends nginx-light haproxy wrk), and the programs built:
   make build && go build -o bin/caddy github.com/caddyserver/caddy/v2/cmd/caddy

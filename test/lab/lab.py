@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the same workloads on Honeyant and its peers, and prints the tables of doc/reference/benchmarks.md."""
+"""Runs the same workloads on Honeyant and its peers, and prints the tables that page.py puts into the manual."""
 import argparse
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Renews the tables of doc/reference/benchmarks.md and the README. Run it with `make bench-page`.
+"""Renews the measured tables of the manual and the README. Run it with `make bench-page`.
 
 Each part replaces the text between its two markers. One that fails leaves its old table.
 """
@@ -15,7 +15,8 @@ import time
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
-PAGE, README, LOGS = 'doc/reference/benchmarks.md', 'README.md', TOP / 'bin/bench-page'
+PAGES = ['doc/reference/benchmarks.md', 'doc/internals/measurements.md']
+README, LOGS = 'README.md', TOP / 'bin/bench-page'
 PEERS = {
     'MooseFS': 'mfsmaster -v', 'GlusterFS': 'glusterfs --version', 'SeaweedFS': 'weed version',
     'PostgreSQL': 'pgbench --version', 'Caddy': 'go version -m bin/caddy | grep -w caddy/v2.v2', 'nginx': 'nginx -v', 'HAProxy': 'haproxy -v',
@@ -171,6 +172,14 @@ def region(text: str, name: str) -> re.Match:
     raise Failed(f'the marker "measured: {name}" is missing')
 
 
+def page_of(top: Path, name: str) -> Path:
+    """Returns the page that has a part's table."""
+    for page in PAGES:
+        if f'<!-- measured: {name} -->' in (top / page).read_text():
+            return top / page
+    raise Failed(f'the marker "measured: {name}" is missing')
+
+
 def replace(path: Path, name: str, body: str) -> None:
     text = path.read_text()
     old = region(text, name)
@@ -184,11 +193,11 @@ def fastest(figures: dict[str, str], lower_wins: bool) -> str:
     return (min if lower_wins else max)(numbers, key=numbers.get)
 
 
-def headline(page: str) -> str:
+def headline(top: Path) -> str:
     """Returns the README's table, and where its figures were measured."""
     systems, rows, stamps = ['Honeyant', 'MooseFS', 'MooseFS-sync', 'GlusterFS', 'SeaweedFS'], [], {}
     for words, name, title in HEADLINE:
-        text = region(page, name)[1]
+        text = region(page_of(top, name).read_text(), name)[1]
         header, table = next(iter(parse(text).items()))
         row = next((cells(line) for line in table if cells(line)[0] == title), None)
         if not row:
@@ -201,11 +210,12 @@ def headline(page: str) -> str:
 
 
 def renew(name: str, top: Path, trial: bool) -> None:
-    region((top / PAGE).read_text(), name)
+    page = page_of(top, name)
+    region(page.read_text(), name)
     facts = stamp(PARTS[name])
-    replace(top / PAGE, name, f'{render(parse(run(name, trial)))}\n\n{facts}')
+    replace(page, name, f'{render(parse(run(name, trial)))}\n\n{facts}')
     if any(name == part for _, part, _ in HEADLINE):
-        replace(top / README, 'headline', headline((top / PAGE).read_text()))
+        replace(top / README, 'headline', headline(top))
     print(facts)
 
 
@@ -220,8 +230,9 @@ def main() -> int:
     if os.geteuid():
         p.error('namespaces and mounts need root; run it with sudo')
     os.chdir(TOP)
-    (LOGS / PAGE).parent.mkdir(parents=True, exist_ok=True)
-    for path in (PAGE, README) if args.trial else ():
+    LOGS.mkdir(parents=True, exist_ok=True)
+    for path in (*PAGES, README) if args.trial else ():
+        (LOGS / path).parent.mkdir(parents=True, exist_ok=True)
         (LOGS / path).write_text((TOP / path).read_text())
     deadline, failed = time.monotonic() + 60 * args.minutes, False
     for name in args.parts or PARTS:

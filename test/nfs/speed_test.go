@@ -38,7 +38,7 @@ func (l *lab) smbRates(t *testing.T, client string) (rates [3]float64) {
 	return rates
 }
 
-// TestSpeedOfSMB prints a table of doc/reference/benchmarks.md.
+// TestSpeedOfSMB prints a table of doc/internals/measurements.md.
 func TestSpeedOfSMB(t *testing.T) {
 	l := newLab(t)
 	client := l.samba(t, "colony")
@@ -93,7 +93,7 @@ func (l *lab) processorSeconds(t *testing.T, all []*exec.Cmd) (sum float64) {
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
-// TestSpeed prints a table of doc/reference/benchmarks.md.
+// TestSpeed prints a table of doc/internals/measurements.md.
 func TestSpeed(t *testing.T) {
 	l := newLab(t).boot()
 	ganesha := l.ganesha(t)
