@@ -58,7 +58,7 @@ func freeDirectory(ctx context.Context, a *rollout.Application) error {
 		return err
 	}
 	if s.Node != "" {
-		return fmt.Errorf("%s does not answer, and still owns %s; see: honeyant help failover#owners", s.Name, at.local())
+		return fmt.Errorf("%s does not answer, and still owns %s; see: honeyant help owners", s.Name, at.local())
 	}
 	forgetOwner(ctx, a.Call, at)
 	return nil

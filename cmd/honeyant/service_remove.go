@@ -77,7 +77,7 @@ func removeService(ctx context.Context, call daemonCall, typed, app string) (str
 	}
 	text := fmt.Sprintf("The service has stopped. Its data stay in %s.", at.local())
 	if s.Node != "" {
-		text = fmt.Sprintf("The service is removed. %s does not answer, and still owns %s; see: honeyant help failover#owners", s.Name, at.local())
+		text = fmt.Sprintf("The service is removed. %s does not answer, and still owns %s; see: honeyant help owners", s.Name, at.local())
 	}
 	for _, item := range local {
 		text += fmt.Sprintf(" Only the disk of %s has %s.", item.On.Name, item)

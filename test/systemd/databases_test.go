@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/test/internal/lifetime"
 )
 
-// database is a recipe of doc/reference/databases-by-hand.md. The requests replace the example at
+// database is a recipe of doc/reference/run-one.md. The requests replace the example at
 // the end of the page's line for its client.
 type database struct {
 	heading, name, port string
@@ -38,7 +38,7 @@ var shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```")
 // databasePage returns the commands under a heading, with the addresses of a fleet.
 func databasePage(t *testing.T, heading string, count int) []string {
 	t.Helper()
-	return commandsOf(t, "reference/databases-by-hand.md", heading, count)
+	return commandsOf(t, "reference/run-one.md", heading, count)
 }
 
 func commandsOf(t *testing.T, page, heading string, count int) (blocks []string) {
@@ -70,7 +70,7 @@ func readDatabasePage(t *testing.T) *site {
 	t.Helper()
 	const create, add, list = "'create table t (n int primary key)'", "'insert into t values (%s)'", "'select n from t'"
 	application := databasePage(t, "The application's machine", 2)
-	s := &site{begin: databasePage(t, "Before you begin", 1)[0], proxy: application[0], administer: databasePage(t, "Running it", 1)[0], databases: []*database{
+	s := &site{begin: databasePage(t, "Databases by hand", 1)[0], proxy: application[0], administer: databasePage(t, "Running it", 1)[0], databases: []*database{
 		{heading: "PostgreSQL", name: "postgres", port: "5432", example: "'select 1'", create: create, add: add, list: list, wait: "'select pg_sleep(3600)'"},
 		{heading: "MariaDB", name: "mariadb", port: "3306", example: "'select 1'", create: create, add: add, list: list, wait: "'select sleep(3600)'"},
 		{heading: "Redis", name: "redis", port: "6379", example: "ping", add: "rpush t %s", list: "lrange t 0 -1", wait: "blpop nothing 0"},

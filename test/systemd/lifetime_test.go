@@ -194,7 +194,7 @@ func (u *units) StartDatabase() {
 	}
 }
 
-// standBy lets a machine run the database, as doc/reference/databases-by-hand.md says.
+// standBy lets a machine run the database, as doc/reference/run-one.md says.
 func (u *units) standBy(machine int) {
 	c := u.live[machine]
 	if c.read("/etc/systemd/system/"+databaseUnit+".service") == "" {
