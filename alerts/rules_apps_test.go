@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
 
 func findingOf(s *alerts.Snapshot, key string, standing ...string) (f alerts.Finding, found bool) {
@@ -74,5 +75,23 @@ func TestAShortageOfMemoryNamesItsCause(t *testing.T) {
 	report.Shortage = nil
 	if f, _ := findingOf(h.Snapshot, key, key); !f.Drop {
 		t.Errorf("an hour later: %+v", f)
+	}
+}
+
+func TestAWorkersAlertEndsWithAWordOnlyIfItRuns(t *testing.T) {
+	const key = "worker/shop/mail"
+	h := newHosts()
+	workers := []hosting.WorkerStatus{{App: "shop", Name: "mail", State: hosting.WorkerCrashing, Crashes: 4}}
+	h.Hosting.Apps = []availability.App{{Name: "shop", Workers: workers}}
+	if f, _ := findingOf(h.Snapshot, key); f.Hold != 0 || !strings.HasSuffix(f.Do, "honeyant app logs shop") {
+		t.Errorf("%+v", f)
+	}
+	workers[0].State = hosting.WorkerRunning
+	if f, found := findingOf(h.Snapshot, key, key); found {
+		t.Errorf("while it runs: %+v", f)
+	}
+	h.Hosting.Apps = nil
+	if f, _ := findingOf(h.Snapshot, key, key); !f.Drop {
+		t.Errorf("after its removal: %+v", f)
 	}
 }

@@ -90,6 +90,7 @@ func (v *hostingView) judge(standing []string) {
 	v.spares()
 	v.forwarding()
 	v.scheduledJobs()
+	v.workers()
 	found := v.found[from:]
 	for _, key := range standing {
 		if availability.IsAlert(key) && !slices.ContainsFunc(found, func(f Finding) bool { return f.Key == key }) {
@@ -110,6 +111,8 @@ func (v *hostingView) unfound(key string) {
 		drop = true
 	case kind == availability.JobAlert:
 		drop = v.isJobGone(name)
+	case kind == availability.WorkerAlert:
+		drop = !v.hasWorker(name)
 	case kind == availability.DNSAlert:
 		keep, drop = v.dnsUnfound()
 	case kind == availability.RunnerAlert, kind == availability.StandbyAlert, kind == availability.SpareAlert, kind == availability.FaultAlert:

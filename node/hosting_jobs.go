@@ -1,4 +1,4 @@
-// The daemon starts a runner when a scheduled job is due.
+// The daemon starts a runner when a scheduled job is due, or a worker does not run.
 //
 // Invariant: only a daemon does, since the runner is the same program.
 
@@ -8,7 +8,9 @@ import (
 	"cmp"
 	"path/filepath"
 
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/hosting/agent"
+	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 func (n builder) scheduleJobs() {
@@ -28,5 +30,8 @@ func (n builder) scheduleJobs() {
 	}
 	scheduler := &agent.Scheduler{Colony: n.commands.Registry(), Self: self, Consent: n.hosting.Consent, Changed: n.commands.RegistryNotice,
 		Launch: launcher.Launch, Log: n.log}
+	workers := &agent.Workers{Scheduler: *scheduler}
+	workers.Colony = registry.Client{Call: admin.NewClient(n.path).Call}
 	n.start(scheduler.Run)
+	n.start(workers.Run)
 }

@@ -238,8 +238,8 @@ func newRunJob(o *options) *cobra.Command {
 		Example: "  honeyant " + agent.JobArgument + " n1 web /srv/colony shop report",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			self, unknown := honeyant.ParseNodeID(args[0])
-			id, bad := jobID(args[3:])
-			if unknown != nil || bad != nil {
+			id := hosting.LabelledJob(args[3], args[4])
+			if unknown != nil || id.Check() != nil {
 				return command.Usagef("only the daemon starts this")
 			}
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a log that has gone is no reason to stop

@@ -25,16 +25,17 @@ import (
 
 // listedApp is an application in the output of `app ls`.
 type listedApp struct {
-	Name      string              `json:"name"`
-	Directory string              `json:"directory"`
-	Kind      hosting.AppKind     `json:"kind,omitempty"`
-	State     string              `json:"state"`
-	Release   int                 `json:"release,omitempty"` // the live one
-	Sites     []string            `json:"sites"`
-	Machines  []string            `json:"machines"` // that of its service, or else its gateways
-	Database  string              `json:"database,omitempty"`
-	Releases  []listedRelease     `json:"releases"` // the newest first
-	Jobs      []hosting.ListedJob `json:"jobs,omitempty"`
+	Name      string                 `json:"name"`
+	Directory string                 `json:"directory"`
+	Kind      hosting.AppKind        `json:"kind,omitempty"`
+	State     string                 `json:"state"`
+	Release   int                    `json:"release,omitempty"` // the live one
+	Sites     []string               `json:"sites"`
+	Machines  []string               `json:"machines"` // that of its service, or else its gateways
+	Database  string                 `json:"database,omitempty"`
+	Releases  []listedRelease        `json:"releases"` // the newest first
+	Jobs      []hosting.ListedJob    `json:"jobs,omitempty"`
+	Workers   []hosting.WorkerStatus `json:"workers,omitempty"` // of the live release
 
 	Verdict *availability.Verdict `json:"verdict,omitempty"` // of one that is live
 	Faults  []unableMachine       `json:"faults,omitempty"`
@@ -110,6 +111,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 		return nil, nil, err
 	}
 	v.askVerdicts(ctx, call)
+	live, _ := hosting.ListLiveApps(ctx, colony) // the lists above have told of damage
 	all = []listedApp{}
 	look, cancel := context.WithTimeout(ctx, lookDeadline)
 	defer cancel()
@@ -124,9 +126,24 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 		if err != nil {
 			return nil, nil, err
 		}
+		l.Workers, err = listWorkers(ctx, colony, live[a.Name].Release)
+		if err != nil {
+			return nil, nil, err
+		}
 		all = append(all, l)
 	}
 	return all, slices.DeleteFunc(v.all(), func(s listedService) bool { return name != "" || s.def != nil && s.def.Release.App != "" }), nil
+}
+
+func listWorkers(ctx context.Context, colony registry.Client, live hosting.Release) ([]hosting.WorkerStatus, error) {
+	if live.App == "" {
+		return nil, nil
+	}
+	now, err := hosting.LeaderTime(ctx, colony)
+	if err != nil {
+		return nil, err
+	}
+	return hosting.ListWorkers(ctx, colony, live, now)
 }
 
 func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []storedSite, v *serviceSurvey) listedApp {
@@ -174,6 +191,9 @@ func showApps(all []listedApp, plain []listedService) {
 			number = fmt.Sprint(l.Release)
 		}
 		rows = append(rows, []string{l.Name, string(l.Kind), number, l.State, strings.Join(l.Machines, ", "), strings.Join(l.Sites, ", ")})
+		for _, w := range l.Workers {
+			rows = append(rows, []string{l.Name + "/" + w.Name, "worker", number, string(w.State), w.Machine, ""})
+		}
 	}
 	for _, s := range plain {
 		rows = append(rows, []string{s.Path, cmp.Or(s.Recipe, "service"), "", s.State, s.Name, s.Address})
@@ -190,6 +210,11 @@ func showApp(l *listedApp) {
 	command.Printf(os.Stdout, "\nIts files are in %s.\n", l.Directory)
 	if l.Database != "" {
 		command.Printf(os.Stdout, "It has a database of %s.\n", l.Database)
+	}
+	for _, w := range l.Workers {
+		if w.Why.Text != "" {
+			command.Printf(os.Stdout, "Its worker %s: %s\n", w.Name, strings.TrimSpace(w.Why.Text+" "+w.Why.Do))
+		}
 	}
 	if l.Release != 0 {
 		showVerdict(os.Stdout, l.Verdict)

@@ -29,6 +29,7 @@ const (
 
 type deployFlags struct {
 	source.Request
+	workers  []string
 	trial    time.Duration
 	dotEnv   bool
 	openPort bool
@@ -76,6 +77,7 @@ func newDeploy(o *options) *cobra.Command {
 	f.BoolVar(&d.install, installFlag, false, "install the packages that it needs on the machines (default: ask on a terminal)")
 	f.StringVar(&d.migrate, "migrate", "", "shell `LINE` that each deploy runs once, before the release starts; '' removes it")
 	f.StringVar(&d.MigrateIn, "migrate-in", "", "the Compose `SERVICE` in whose container it runs (default: the one with the port)")
+	f.StringArrayVar(&d.workers, "worker", nil, "NAME=COMMAND: a program that keeps running beside it, once in the colony; NAME= removes one; may be repeated")
 	f.StringVar(&d.EnvFile, "env-file", "", "add the variables of this .env file to its environment; - is standard input")
 	f.BoolVar(&d.dotEnv, "dotenv", false, "deploy DIR's .env as a file that only the application can read (default: for a Compose project)")
 	f.StringArrayVar(&d.Data, "data", nil, "a path in DIR that is data: it is brought only if the application has none, and then left alone; may be repeated")
@@ -116,6 +118,9 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		return errors.New("to adjust the site, give --site again, with all flags that it is to have")
 	}
 	d.Command = args[1:]
+	if err := d.readWorkers(); err != nil {
+		return err
+	}
 	if given("public") {
 		d.Public = path.Clean(d.Public)
 	}
@@ -147,6 +152,22 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		d.Env, err = source.ReadEnv(d.EnvFile)
 	}
 	return err
+}
+
+func (d *deployFlags) readWorkers() error {
+	d.Workers = map[string]string{}
+	for _, flag := range d.workers {
+		name, line, found := strings.Cut(flag, "=")
+		_, twice := d.Workers[name]
+		switch {
+		case !found || !hosting.IsAppName(name):
+			return fmt.Errorf("--worker %q: write NAME=COMMAND with a name of small letters, digits and hyphens, such as: --worker 'queue=php artisan queue:work'", flag)
+		case twice:
+			return fmt.Errorf("--worker %s is given twice; give each worker another name", name)
+		}
+		d.Workers[name] = strings.TrimSpace(line)
+	}
+	return nil
 }
 
 // cleanPaths makes them begin at the application's top. A shell's completion puts DIR first.

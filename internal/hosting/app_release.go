@@ -51,6 +51,10 @@ type AppSpec struct {
 
 	// Checks are the paths that must work on each of its sites. They need level 8.
 	Checks []string `json:"checks,omitempty"`
+	// Workers has their command lines, by name.
+	Workers map[string]string `json:"workers,omitempty"`
+	// Procfile says that each deploy reads its command, workers and migration from that file.
+	Procfile bool `json:"procfile,omitempty"`
 
 	Migration Migration `json:"migration,omitzero"`
 

@@ -20,10 +20,11 @@ import (
 // JobStatePrefix begins the keys of the states. They change every few seconds during a run.
 const JobStatePrefix = registry.Locks + registry.Jobs
 
-// JobID names a job.
+// JobID names a job, or a worker.
 type JobID struct {
-	App  string `json:"app"`
-	Name string `json:"name"`
+	App    string `json:"app"`
+	Name   string `json:"name"`
+	Worker bool   `json:"-"`
 }
 
 func (id JobID) String() string { return id.App + "/" + id.Name }
@@ -32,10 +33,20 @@ func (id JobID) String() string { return id.App + "/" + id.Name }
 func (id JobID) Key() string { return registry.Jobs + id.String() }
 
 // StateKey is where it has its JobState.
-func (id JobID) StateKey() string { return JobStatePrefix + id.String() }
+func (id JobID) StateKey() string {
+	if id.Worker {
+		return WorkerStatePrefix + id.String()
+	}
+	return JobStatePrefix + id.String()
+}
 
 // Words names it in a sentence.
-func (id JobID) Words() string { return "job " + id.Name + " of " + id.App }
+func (id JobID) Words() string {
+	if id.Worker {
+		return "worker " + id.Name + " of " + id.App
+	}
+	return "job " + id.Name + " of " + id.App
+}
 
 // Check refuses what must not become a part of a key, a path or a unit's name.
 func (id JobID) Check() error {

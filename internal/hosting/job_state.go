@@ -73,6 +73,10 @@ type JobState struct {
 
 	// Obstacle is why a machine has not started the run that is due.
 	Obstacle Problem `json:"obstacle,omitzero"`
+
+	// Only a worker has these. Release is that of its last claim.
+	Release Release `json:"release,omitzero"`
+	Crashes int     `json:"crashes,omitempty"` // in a row
 }
 
 // DecodeJobState takes a damaged state for none, so that the job goes on.

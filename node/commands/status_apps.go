@@ -8,6 +8,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -45,9 +46,26 @@ func (hs *hostingSource) addApps(ctx context.Context, p *picture) error {
 		if live.Service != nil {
 			app.Service = live.Service.Path
 		}
+		var unread error
+		app.Workers, unread = hs.workersOf(ctx, c, live.Release)
+		err = errors.Join(err, unread)
 		c.Apps = append(c.Apps, app)
 	}
 	return err
+}
+
+func (hs *hostingSource) workersOf(ctx context.Context, c *availability.Colony, live hosting.Release) (all []hosting.WorkerStatus, _ error) {
+	var workers []hosting.Job
+	err := eachStored(ctx, hs.store, c, hosting.ReleaseKey(live.App, live.Number), func(_ registry.Entry, r hosting.ReleaseRecord) { workers = r.Workers() })
+	if err != nil || len(workers) == 0 {
+		return nil, err
+	}
+	states := map[string]registry.Entry{}
+	err = eachStored(ctx, hs.store, c, hosting.WorkerStatePrefix+live.App+"/", func(e registry.Entry, _ struct{}) { states[e.Key] = e })
+	for _, w := range workers {
+		all = append(all, hosting.JudgeWorker(w.ID, states[w.StateKey()], live, time.Now()))
+	}
+	return all, err
 }
 
 // addJobs needs the live applications in the picture.

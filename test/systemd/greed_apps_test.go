@@ -47,6 +47,7 @@ func TestGreedOfApplications(t *testing.T) {
 	var g *greed
 	for _, kind := range []struct{ name, app, take string }{
 		{"command", "greedy", "honeyant app exec greedy -- sh -c 'echo WHAT >next; mv next command'; sleep 33"},
+		{"worker", "greedy", "honeyant app exec greedy -- sh -c 'echo WHAT >next; mv next worker'; sleep 33"},
 		{"exec", "greedy", "honeyant app exec greedy -- ./take WHAT"},
 		{"job", "greedy", "honeyant app job add greedy take --schedule @yearly -- ./take WHAT; honeyant app job run greedy take"},
 		{"page", "pages", "visit pages 'take.php?WHAT'"},
@@ -91,7 +92,7 @@ func newGreedOfApplications(t *testing.T) *greed {
 		honeyant deploy shop --site shop.test --internal --php --db mariadb
 		honeyant deploy api --site api.test --internal --port 8080 -- php -S 127.0.0.1:8080
 		honeyant deploy pages --site pages.test --internal --php
-		honeyant deploy greedy --env-file greedy.env -- sh -c 'echo shared >/tmp/note; exec ./wait command'`)
+		honeyant deploy greedy --env-file greedy.env --worker 'more=./wait worker' -- sh -c 'echo shared >/tmp/note; exec ./wait command'`)
 	g.checkEnvelope()
 	return g
 }

@@ -44,7 +44,7 @@ type JobMachine struct {
 func (m *JobMachine) Run(ctx context.Context, id hosting.JobID, say func(string)) error {
 	waiting, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	lock, err := failover.TakeLock(waiting, filepath.Join(m.NodeDir, "run", "job-"+id.App+":"+id.Name+".lock"), giveUp)
+	lock, err := failover.TakeLock(waiting, filepath.Join(m.NodeDir, "run", "job-"+id.App+":"+id.Label()+".lock"), giveUp)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
@@ -87,12 +87,15 @@ func (m *JobMachine) prepare(ctx context.Context, live hosting.LiveApp, j *hosti
 	if live.Service != nil && compose.Parse(m.Mount+live.Service.Path, live.Service.Command) != nil {
 		mark = "HONEYANT_JOB=" + j.ID.String()
 	}
-	cmd, err := host.Command(ctx, remote.Command{Target: remote.Target{App: j.App}, Args: j.Command, Container: j.Container, Mark: mark})
+	cmd, err := host.Command(ctx, remote.Command{Target: remote.Target{App: j.App, Worker: j.Worker}, Args: j.Command, Container: j.Container, Mark: mark})
 	if err != nil {
 		return nil, &hosting.Problem{Text: honeyant.Plain(err)}
 	}
 	spec := failover.GuardSpec{Path: cmd.Path, Args: cmd.Args, Dir: cmd.Dir, User: cmd.SysProcAttr.Credential, UserEnv: cmd.Env,
 		StopSignal: syscall.SIGTERM, StopTimeout: stopTimeout}
+	if j.Worker { // it may be in the middle of a task, as the application's command may
+		spec.StopTimeout = failover.DefaultStopTimeout
+	}
 	return func(d time.Duration) (JobProcess, error) {
 		began := time.Now()
 		if !endMarked(mark) {
@@ -147,13 +150,13 @@ func checkProgram(ctx context.Context, host *remote.Host, j *hosting.Job) *hosti
 		return nil
 	}
 	look := []string{"/bin/sh", "-c", fmt.Sprint(`command -v -- "$1" || exit `, missing), "sh", program}
-	cmd, err := host.Command(ctx, remote.Command{Target: remote.Target{App: j.App}, Args: look})
+	cmd, err := host.Command(ctx, remote.Command{Target: remote.Target{App: j.App, Worker: j.Worker}, Args: look})
 	if err != nil {
 		return &hosting.Problem{Text: honeyant.Plain(err)}
 	}
 	cmd.Stderr = os.Stderr
 	if cmd.Run() != nil && cmd.ProcessState.ExitCode() == missing {
-		return &hosting.Problem{Text: "there is no program " + program, Do: "Install it, or add the job again with its full path."}
+		return &hosting.Problem{Text: "there is no program " + program, Do: "Install it, or name it by its full path."}
 	}
 	return nil
 }

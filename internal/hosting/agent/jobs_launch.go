@@ -41,7 +41,7 @@ func (l *JobLauncher) Launch(ctx context.Context, id hosting.JobID) *hosting.Pro
 	if mount == "" {
 		return new(LackOn(machine, hosting.Problem{Text: "the colony is not mounted", Do: "Run there: honeyant mount /srv/colony."}))
 	}
-	args := []string{"--dir", l.NodeDir, JobArgument, "--", l.Self.String(), machine, mount, id.App, id.Name}
+	args := []string{"--dir", l.NodeDir, JobArgument, "--", l.Self.String(), machine, mount, id.App, id.Label()}
 	var err error
 	if l.Program == "" {
 		err = startChild(args)
@@ -68,7 +68,7 @@ func startChild(args []string) error {
 // startUnit makes a transient unit. That requires nothing, since its start would then cancel a
 // stop of the daemon.
 func (l *JobLauncher) startUnit(ctx context.Context, id hosting.JobID, line []string) error {
-	unit := remote.JobIdentifier(id.App) + ":" + id.Name + ".service"
+	unit := remote.JobIdentifier(id.App) + ":" + id.Label() + ".service"
 	if command(ctx, "systemctl", "is-active", "--quiet", unit).Run() == nil { // the last runner
 		return nil
 	}

@@ -250,6 +250,10 @@ func (m *machine) start(d time.Duration, power chan struct{}) *guard {
 	if due := hosting.DecodeJobState(claim.Value).Running.Due; !due.IsZero() {
 		name = due.UTC().Format("15:04")
 	}
+	return m.startAs(name, d, power)
+}
+
+func (m *machine) startAs(name string, d time.Duration, power chan struct{}) *guard {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.running != nil {

@@ -59,7 +59,12 @@ type JobRunner struct {
 	Prepare func(ctx context.Context, live hosting.LiveApp, j *hosting.Job) (StartJob, *hosting.Problem)
 	Say     func(string)
 
-	id string // of the run
+	id      string // of the run
+	stopped bool   // the command has been asked to end
+
+	// Only a worker's run has these.
+	release   hosting.Release
+	redefined chan struct{} // is woken when its application's definitions may have changed
 }
 
 // ending is how a run has ended, or will.
@@ -71,6 +76,9 @@ type ending struct {
 
 // Run does nothing unless a run is due and it can claim that. The end of ctx stops the command.
 func (r *JobRunner) Run(ctx context.Context) error {
+	if r.Job.Worker {
+		return r.runWorker(ctx)
+	}
 	j, start, err := r.prepare(ctx)
 	if start == nil {
 		return err
@@ -212,7 +220,7 @@ func (r *JobRunner) execute(ctx context.Context, start StartJob, sent time.Time)
 	var cut ending // why it was stopped
 	stop := func(e ending) {
 		if cut == (ending{}) && e != (ending{}) {
-			cut = e
+			cut, r.stopped = e, true
 			p.Stop()
 		}
 	}
@@ -225,6 +233,8 @@ func (r *JobRunner) execute(ctx context.Context, start StartJob, sent time.Time)
 		case <-signalled:
 			signalled = nil
 			stop(ending{result: hosting.RunFailed, why: "It was stopped on " + r.Machine + ", by a shutdown or a person."})
+		case <-r.redefined:
+			stop(r.reasonToStop(ctx, false))
 		case <-time.After(jobRetryPace):
 		}
 		// After a suspend, only the wall clock has gone on.
@@ -271,6 +281,8 @@ func (r *JobRunner) reasonToStop(ctx context.Context, removed bool) ending {
 	case !r.Allowed():
 		return ending{result: hosting.RunFailed, why: "It was stopped, since " + r.Machine + " no longer allows services."}
 	case err != nil:
+	case r.isOutdated(live):
+		return outdated
 	case !isLive || isPaused(live):
 		return ending{result: hosting.RunStopped, why: "Its application was removed or restored, or is being migrated."}
 	case owner != 0 && owner != r.Self:
@@ -299,8 +311,12 @@ func (r *JobRunner) record(ctx context.Context, end ending) error {
 		return err
 	}
 	return hosting.UpdateJobState(ctx, r.Colony, r.Job, func(s *hosting.JobState) error {
-		if r.isMine(s) {
-			s.End(now, end.result, end.code, hosting.Problem{Text: end.why})
+		if !r.isMine(s) {
+			return nil
+		}
+		s.End(now, end.result, end.code, hosting.Problem{Text: end.why})
+		if r.Job.Worker && !r.stopped && (end.result == hosting.RunOK || end.result == hosting.RunFailed) {
+			s.CountCrash()
 		}
 		return nil
 	})

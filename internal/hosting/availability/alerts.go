@@ -26,11 +26,12 @@ const (
 	SpareAlert       = "spare"
 	SettingsAlert    = "settings"
 	ShortageAlert    = "shortage"
-	JobAlert         = "job" // with its application, a slash and its name
+	WorkerAlert      = "worker" // as that of a job
+	JobAlert         = "job"    // with its application, a slash and its name
 )
 
 var kinds = []string{GatewayAlert, ForwardingAlert, SitesAlert, SiteAlert, CertificateAlert, NameAlert, DNSAlert, RunnerAlert, StandbyAlert,
-	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert, FaultAlert, ShortageAlert}
+	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert, FaultAlert, ShortageAlert, WorkerAlert}
 
 // IsAlert reports whether a finding's key is of one of those kinds.
 func IsAlert(key string) bool {

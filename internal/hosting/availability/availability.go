@@ -77,11 +77,12 @@ type Assessment struct {
 	Services []Service
 
 	damaged bool // parts of an application may be missing
+	runners int  // the machines that are fit, and allow services
 }
 
 // Assess judges each site and service.
 func (c *Colony) Assess() Assessment {
-	return Assessment{Sites: c.sites(), Services: c.services(), damaged: c.Damage != ""}
+	return Assessment{Sites: c.sites(), Services: c.services(), damaged: c.Damage != "", runners: c.runners()}
 }
 
 // rank sorts what needs a person to the front.

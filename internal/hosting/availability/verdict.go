@@ -36,6 +36,7 @@ type App struct {
 	Sites    []string
 	Service  string // a path, or ""
 	Database string // the path of its server, or ""
+	Workers  []hosting.WorkerStatus
 }
 
 // Files is what the colony's files can spare.
@@ -49,6 +50,7 @@ type part struct {
 	state   State
 	canLose int
 	why, do string
+	fault   bool // why is a whole sentence, and tells of a part that fails now
 }
 
 // weakest returns the first of the parts that are worst off.
@@ -66,6 +68,8 @@ func (p part) verdict() *Verdict {
 	switch {
 	case p.canLose > 0:
 		v.Text, v.Do = "It survives the failure of any one machine.", ""
+	case p.fault:
+		v.Text = p.why
 	case p.state == Served:
 		v.Text = "It may not survive the failure of a machine, because " + p.why + "."
 	case p.state == Down:
@@ -107,6 +111,7 @@ func (a *Assessment) OfApp(app App, files Files) *Verdict {
 		// It comes first, since a site that fails with its database is not the cause.
 		parts = slices.Insert(parts, 0, a.Service(app.Database).partFor("its database", callers))
 	}
+	parts = append(a.workerParts(&app), parts...)
 	if a.damaged {
 		parts = append(parts, part{state: Served, why: "a definition cannot be read"})
 	}

@@ -82,6 +82,7 @@ type clocks struct {
 	warming, faulty         time.Duration // for which visitors have waited for a part of a service
 	services                map[string]*serviceClocks
 	releases                map[string]*releaseClocks // by the key of a site
+	excused                 map[string]int            // by worker: its crashes while a database was down
 }
 
 func (c *clocks) advance() {
@@ -201,6 +202,12 @@ func (h *hearing) hold(ctx context.Context) error {
 		v = because(untried, "No machine has reported on it.", "See: honeyant status")
 	}
 	v, err := h.mindVisitors(ctx, v)
+	if err != nil {
+		return err
+	}
+	if v.health == well {
+		v, err = h.workers(ctx)
+	}
 	if err != nil {
 		return err
 	}

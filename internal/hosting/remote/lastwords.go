@@ -23,7 +23,7 @@ var (
 	// See hosting.StartLine.
 	startLine = regexp.MustCompile(`: (starting|migrating to) release \d+$`)
 	// FPM says these at each start and stop of a pool.
-	poolLine = regexp.MustCompile(`^\[NOTICE\] (fpm is running|ready to handle|systemd monitor|Terminating|Finishing|exiting, bye)`)
+	poolLine = regexp.MustCompile(`^(\[NOTICE\]|\[[^]]+\] NOTICE:) (fpm is running|ready to handle|systemd monitor|Terminating|Finishing|exiting, bye)`)
 )
 
 // LastWords returns the lines that end with the last crash, or else the last ones.

@@ -21,6 +21,8 @@ import (
 type Target struct {
 	App  string `json:"app,omitempty"`
 	Path string `json:"path,omitempty"` // of the service's directory, from the volume's root
+	// Worker lets a command start before the end of a deploy that migrates, whose trial awaits it.
+	Worker bool `json:"-"`
 }
 
 func (t Target) String() string { return t.App + t.Path }
@@ -89,8 +91,10 @@ func (t Target) define(ctx context.Context, colony registry.Client) (d definitio
 	if err != nil {
 		return d, err
 	}
-	if err := checkNoMigration(ctx, colony, t.App); err != nil {
-		return d, err
+	if !t.Worker {
+		if err := checkNoMigration(ctx, colony, t.App); err != nil {
+			return d, err
+		}
 	}
 	all, err := hosting.ListLiveApps(ctx, colony)
 	live, found := all[t.App]

@@ -70,8 +70,15 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	}
 	offered := *r
 	offered.Manifest = &source.Manifest{Entries: a.offered}
-	spec, err := completeSpec(a.present(), &offered)
+	before := a.present()
+	if err := readProcfile(a, &before, &offered); err != nil {
+		return nil, err
+	}
+	spec, err := completeSpec(before, &offered)
 	if err != nil {
+		return nil, err
+	}
+	if err := chooseWorkers(a, &spec, &offered); err != nil {
 		return nil, err
 	}
 	if err := a.choosePrivate(&spec, r); err != nil {
@@ -86,7 +93,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := a.chooseDotEnv(&spec, r); err != nil {
 		return nil, err
 	}
-	if err := chooseMigration(a, &spec, r); err != nil {
+	if err := chooseMigration(a, &spec, &offered); err != nil {
 		return nil, err
 	}
 	next := &hosting.ReleaseRecord{Spec: spec}
@@ -138,7 +145,7 @@ func (a *Application) checkMachines(ctx context.Context, spec *hosting.AppSpec) 
 	if err := a.Call(ctx, "hosting.machines", nil, &machines); err != nil {
 		return err
 	}
-	lacking := hosting.Consent{Sites: len(spec.Sites) > 0, Services: spec.Migration.Line != "" || hasService(spec.Kind)}
+	lacking := hosting.Consent{Sites: len(spec.Sites) > 0, Services: spec.Migration.Line != "" || hasService(spec.Kind) || len(spec.Workers) > 0}
 	for _, m := range machines {
 		lacking.Sites = lacking.Sites && !m.Report.Allowed.Sites
 		lacking.Services = lacking.Services && !m.Report.Allowed.Services

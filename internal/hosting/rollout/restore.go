@@ -213,7 +213,7 @@ func discardCopies(ctx context.Context, databases Databases, db *hosting.AppData
 	}
 }
 
-// awaitJobs follows the pause, which a runner notices only at its next renewal.
+// awaitJobs follows the pause, which a job notices only at its next renewal. Workers count too.
 func (r *restoration) awaitJobs(ctx context.Context) error {
 	began := time.Now()
 	return await(ctx, func() (bool, error) {
@@ -222,7 +222,11 @@ func (r *restoration) awaitJobs(ctx context.Context) error {
 		if i >= 0 && time.Since(began) > jobsDeadline {
 			return true, fmt.Errorf("the %s does not stop; see: honeyant app job ls %s", all[i].Words(), r.order.App)
 		}
-		return i < 0, err
+		worker, unknown := hosting.ClaimedWorker(ctx, r.registry(), r.order.App)
+		if worker != "" && time.Since(began) > jobsDeadline {
+			return true, fmt.Errorf("the worker %s does not stop; see: honeyant app ls %s", worker, r.order.App)
+		}
+		return i < 0 && worker == "", errors.Join(err, unknown)
 	})
 }
 

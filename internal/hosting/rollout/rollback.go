@@ -106,6 +106,7 @@ func (a *Application) Rollback(ctx context.Context, w Way, how changes.Request) 
 func (a wayBack) returnTo(ctx context.Context, target *hosting.ReleaseRecord) (*hosting.ReleaseRecord, error) {
 	next := &hosting.ReleaseRecord{Note: fmt.Sprint("back to ", target.Number), Files: target.Files, Spec: a.present(), Env: target.Env}
 	next.Spec.Public, next.Spec.Command = target.Spec.Public, target.Spec.Command
+	next.Spec.Workers = target.Spec.Workers
 	next.Spec.Checks = target.Spec.Checks
 	if next.Spec.Kind == hosting.ComposeApp { // its variables belong to the way in which they are passed on
 		next.Spec.DotEnv, next.Spec.OwnVariables = target.Spec.DotEnv, target.Spec.OwnVariables

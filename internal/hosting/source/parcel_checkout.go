@@ -33,6 +33,8 @@ type Checkout struct {
 	HasDotEnv bool   `json:"has_dot_env,omitempty"`
 	// DotEnvError says why that file cannot be read.
 	DotEnvError string `json:"dot_env_error,omitempty"`
+
+	Procfile []byte `json:"procfile,omitempty"`
 }
 
 func (c *Checkout) readIgnoreFile(dir string) error {
@@ -90,6 +92,8 @@ func (r Request) forOldReceiver() (_ *Request, err error) {
 	c := r.Checkout
 	switch {
 	case asksMore || r.Migrate != nil || r.MigrateIn != "" || len(dotenv.Awaited(r.Env)) > 0:
+		return nil, ErrOldReceiver
+	case len(r.Workers) > 0:
 		return nil, ErrOldReceiver
 	case c == nil:
 	case len(c.Excluded) > 0: // it would delete what is left out

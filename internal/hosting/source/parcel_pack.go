@@ -63,6 +63,7 @@ func (r *Request) scan(ctx context.Context) (left []string, _ error) {
 	if !slices.Concat(c.Excluded, flags).Match(EnvFile, false) {
 		c.readDotEnv(r.Source)
 	}
+	c.readProcfile(r.Source)
 	c.Git = ReadGit(ctx, r.Source, r.Manifest)
 	return left, nil
 }

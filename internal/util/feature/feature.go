@@ -143,4 +143,5 @@ const (
 	Envelopes = 8 // a new application has its own /tmp
 
 	Migrations = 8 // a deploy may run a command before its release starts
+	Workers    = 8 // a release may have workers, and come from a Procfile
 )

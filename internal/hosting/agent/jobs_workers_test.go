@@ -1,0 +1,161 @@
+package agent
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry"
+)
+
+var theWorker = hosting.JobID{App: "shop", Name: "mail", Worker: true}
+
+// crewWorld has a PHP application with a worker. The rig fails a test in which that runs twice.
+type crewWorld struct {
+	*world
+	open hosting.Release // on which the gates are
+}
+
+func newCrewWorld(t *testing.T) *crewWorld {
+	w := &crewWorld{world: newWorld(t, "")}
+	w.with(func() { w.length = 1000 * time.Hour })
+	for _, m := range w.machines {
+		w.keepWorkers(m)
+	}
+	return w
+}
+
+func (w *crewWorld) keepWorkers(m *machine) {
+	ctx, cancel := context.WithCancel(context.Background())
+	power := m.power
+	w.all.Go(func() {
+		<-power
+		cancel()
+	})
+	colony := registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
+		if method != "hosting.machines" {
+			return m.colony(power).Call(ctx, method, params, result)
+		}
+		w.with(func() {
+			*result.(*[]hosting.Machine) = []hosting.Machine{{Report: hosting.Report{Gates: []hosting.GateReport{{Release: w.open, State: hosting.GateOpen}}}}}
+		})
+		return nil
+	}}
+	prepare := func(context.Context, hosting.LiveApp, *hosting.Job) (StartJob, *hosting.Problem) {
+		return func(d time.Duration) (JobProcess, error) { return m.startAs("worker", d, power), nil }, nil
+	}
+	k := &Workers{Scheduler: Scheduler{Colony: colony, Self: m.id, Log: slog.New(slog.DiscardHandler),
+		Consent: func() (hosting.Consent, <-chan struct{}) { return hosting.Consent{Services: true}, nil },
+		Changed: func() (c <-chan struct{}) {
+			w.with(func() { c = w.changed })
+			return c
+		},
+		Launch: func(_ context.Context, id hosting.JobID) *hosting.Problem {
+			r := JobRunner{Colony: colony, Job: id, Self: m.id, Machine: m.id.String(), Allowed: m.allowed, Say: func(string) {}, Prepare: prepare}
+			w.all.Go(func() { _ = r.Run(ctx) }) // its faults show in the records
+			return nil
+		}}}
+	w.all.Go(func() { k.Run(ctx) })
+}
+
+func (w *crewWorld) deploy(number int, workers map[string]string) hosting.Release {
+	r := hosting.ReleaseRecord{App: "shop", Number: number, Spec: hosting.AppSpec{Workers: workers}}
+	w.put(hosting.ReleaseKey(r.App, number), r)
+	w.put("sites/shop", hosting.Site{Name: "shop", Release: r.Named()})
+	return r.Named()
+}
+
+func (w *crewWorld) goLive(number int) hosting.Release {
+	r := w.deploy(number, map[string]string{"mail": "./mail"})
+	w.with(func() { w.open = r })
+	return r
+}
+
+// after checks whether the worker runs, and how often it has started.
+func (w *crewWorld) after(d time.Duration, runs bool, starts int) {
+	w.t.Helper()
+	time.Sleep(d)
+	claimed, err := hosting.ClaimedWorker(w.t.Context(), w.person, "shop")
+	w.must(err)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if (w.running != nil) != runs || (claimed != "") != runs || len(w.starts) != starts {
+		w.t.Fatalf("running: %t, claimed: %q, %d starts; want %t and %d", w.running != nil, claimed, len(w.starts), runs, starts)
+	}
+}
+
+func TestAWorkerFollowsItsReleaseThroughTheGate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newCrewWorld(t)
+		w.goLive(2)
+		w.after(time.Hour, true, 1)
+		next := w.deploy(3, map[string]string{"mail": "./mail"})
+		w.after(time.Second/2, false, 1)
+		w.after(time.Minute, false, 1)
+		w.with(func() { w.open = next })
+		w.after(10*time.Second, true, 2)
+		paused := next
+		paused.Paused = true
+		w.put("sites/shop", hosting.Site{Name: "shop", Release: paused})
+		w.after(time.Second/2, false, 2)
+		w.after(time.Hour, false, 2)
+		w.put("sites/shop", hosting.Site{Name: "shop", Release: next})
+		w.after(5*time.Second, true, 3)
+		w.deploy(4, nil)
+		w.after(5*time.Minute, false, 3)
+		if left, _ := w.person.List(t.Context(), hosting.WorkerStatePrefix); len(left) > 0 {
+			t.Errorf("a removed worker leaves %s", left[0].Key)
+		}
+	})
+}
+
+func TestAWorkerMovesAndNeverRunsTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newCrewWorld(t)
+		w.goLive(2)
+		w.after(time.Minute, true, 1)
+		w.runner().die()
+		w.after(90*time.Second, true, 2)
+		cut := w.runner()
+		w.with(func() { cut.cut = true })
+		w.after(90*time.Second, true, 3)
+		w.with(func() { cut.cut = false })
+		w.after(time.Hour, true, 3)
+	})
+}
+
+func TestAWorkerThatCrashesIsRestartedAndShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newCrewWorld(t)
+		w.with(func() { w.length, w.code = time.Second, 3 })
+		live := w.goLive(2)
+		is := func(want hosting.WorkerState) {
+			t.Helper()
+			all, err := hosting.ListWorkers(t.Context(), w.person, live, time.Now())
+			if err != nil || all[0].State != want {
+				t.Fatalf("%+v, %v; want %s", all, err, want)
+			}
+		}
+		time.Sleep(15 * time.Second)
+		is(hosting.WorkerCrashing)
+		time.Sleep(10 * time.Minute)
+		w.with(func() {
+			if len(w.starts) < 15 || len(w.starts) > 30 {
+				t.Errorf("%d starts", len(w.starts))
+			}
+			w.length, w.code = 20*time.Second, 0 // it limits its own life
+		})
+		time.Sleep(time.Minute)
+		for range 100 {
+			time.Sleep(time.Second)
+			is(hosting.WorkerRunning)
+		}
+		stored, _ := w.person.Get(t.Context(), theWorker.StateKey())
+		if s := hosting.DecodeJobState(stored.Value); s.Crashes != 0 {
+			t.Errorf("%d crashes", s.Crashes)
+		}
+	})
+}

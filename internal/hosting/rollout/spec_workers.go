@@ -1,0 +1,100 @@
+// An application's workers come from --worker, or with its command from a Procfile.
+//
+// Invariant: a Procfile counts only where 0.7.0 would have refused the deploy. A directory that it
+// took for static files, PHP or a Compose project keeps that meaning.
+
+package rollout
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/internal/util/feature"
+)
+
+// These keep a release's record small.
+const (
+	maxWorkers    = 16
+	maxWorkerLine = 400
+)
+
+// usesProcfile reports whether that file says how the next release runs.
+func usesProcfile(before *hosting.AppSpec, r *source.Request) bool {
+	switch {
+	case len(r.Command) > 0, r.PHP:
+		return false
+	case before.Kind != "":
+		return before.Procfile
+	}
+	otherKind := len(r.Compose) > 0 || r.Public != "" || has(r.Manifest, "index.html") || has(r.Manifest, "index.php")
+	return has(r.Manifest, source.Procfile) && !otherKind
+}
+
+// readProcfile gives a request the flags that its Procfile stands for, if that counts.
+func readProcfile(a *Application, before *hosting.AppSpec, r *source.Request) error {
+	before.Procfile = usesProcfile(before, r)
+	present := has(r.Manifest, source.Procfile)
+	if !before.Procfile {
+		if present && before.Kind == "" && len(r.Command)+len(r.Workers)+len(r.Compose) == 0 {
+			a.notice("The Procfile is not read, because the application is PHP or static files. Give PHP its workers with --worker NAME=COMMAND. For a program, give its command after --.")
+		}
+		return nil
+	}
+	p, err := source.ParseProcfile(checkout(r).Procfile)
+	switch {
+	case !present:
+		return refusal("%s has no Procfile any more; bring it back, or give the command after --", r.Source)
+	case r.Checkout == nil:
+		return refusal("your honeyant is too old to read a Procfile; upgrade it, or give the command after --")
+	case err != nil:
+		return refusal("Procfile: %w", err)
+	case p.Web == "":
+		return refusal("the Procfile has no line `web: COMMAND`; add one, or give the command after --")
+	case len(r.Workers) > 0, r.Migrate != nil:
+		return refusal("the Procfile names the workers and the migration; change it instead of giving --worker or --migrate")
+	}
+	before.Workers = nil
+	r.Command, r.Workers, r.Migrate = hosting.LineCommand(p.Web), p.Workers, &p.Release
+	return a.needLevel(feature.Workers, "a Procfile")
+}
+
+func chooseWorkers(a *Application, s *hosting.AppSpec, r *source.Request) error {
+	all := map[string]string{}
+	maps.Copy(all, s.Workers)
+	maps.Copy(all, r.Workers)
+	maps.DeleteFunc(all, func(_, line string) bool { return strings.TrimSpace(line) == "" })
+	s.Workers = nil
+	switch {
+	case len(all) == 0:
+		return nil
+	case s.Kind == hosting.StaticApp:
+		return refusal("static files cannot have a worker; leave --worker out, or add a job: honeyant help jobs")
+	case s.Kind == hosting.ComposeApp:
+		return refusal("a Compose project has its workers in its file; add a service there, and leave --worker out")
+	case len(all) > maxWorkers:
+		return refusal("an application can have %d workers; let one of them start several processes", maxWorkers)
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if err := checkWorker(name, all[name], r); err != nil {
+			return err
+		}
+	}
+	s.Workers = all
+	return a.needLevel(feature.Workers, "a worker")
+}
+
+func checkWorker(name, line string, r *source.Request) error {
+	switch {
+	case !hosting.IsAppName(name):
+		return refusal("the worker %q needs a name of up to 32 small letters, digits and inner hyphens", name)
+	case len(line) > maxWorkerLine:
+		return refusal("the command of the worker %s has more than %d bytes; put it into a script", name, maxWorkerLine)
+	}
+	if err := checkProgram(hosting.LineCommand(line)[0], r); err != nil {
+		return refusal("the worker %s: %w", name, err)
+	}
+	return nil
+}
