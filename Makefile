@@ -538,9 +538,10 @@ recipes: bin/honeyant ## minutes | the commands of doc/guides/recipes.md
 	HONEYANT_SYSTEMD=recipes $(TEST) -count=1 -v -timeout 20m -run Recipes ./test/systemd
 
 databases.needs = $(systemd.needs)
-databases.packages = $(systemd.packages) mariadb-server redis-server
-databases: bin/honeyant ## 10 min | the commands of both pages on databases, with power cuts
-	HONEYANT_SYSTEMD=databases $(TEST) -count=1 -v -timeout 40m -run TestDatabases ./test/systemd
+databases.packages = $(systemd.packages) debootstrap jq mariadb-server postgresql postgresql-15-postgis-3 redis-server
+databases: bin/honeyant ## 15 min | the commands of the pages on databases, with power cuts and Debian 13
+	test/systemd/next-debian.sh $(CURDIR)/bin/debian13
+	HONEYANT_SYSTEMD=databases HONEYANT_TEST_NEXT_DEBIAN=$(CURDIR)/bin/debian13 $(TEST) -count=1 -v -timeout 60m -run TestDatabases ./test/systemd
 	$(TEST) -count=1 ./internal/hosting/database
 
 # It takes SEED. ROUNDS='power|home' selects rounds, and APPS='compose|redis' applications.
@@ -579,8 +580,8 @@ walls: build ## minutes | each cell of the table in SECURITY.md, PHP's pools, an
 
 # ROUNDS='space|trash|app-job' selects rounds. The limit on memory needs cgroup v1.
 greed.needs = $(mounting)
-greed.packages = mariadb-server openssh-server php-fpm procps redis-server systemd-container
-greed: build ## 20 min | each party takes all that it can, beside a site and its database
+greed.packages = mariadb-server openssh-server php-fpm postgresql procps redis-server systemd-container
+greed: build ## 25 min | each party takes all that it can, beside a site and its database
 	HONEYANT_SYSTEMD=greed $(TEST) -count=1 -v -timeout 1h -run TestGreed ./test/systemd -rounds='$(ROUNDS)'
 
 # MEMORY is that of each machine, in MiB. The limit needs cgroup v1; 0 sets none.

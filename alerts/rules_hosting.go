@@ -88,6 +88,7 @@ func (v *hostingView) judge(standing []string) {
 	v.runners()
 	v.faults()
 	v.spares()
+	v.databaseShares()
 	v.forwarding()
 	v.scheduledJobs()
 	v.workers()
@@ -113,6 +114,8 @@ func (v *hostingView) unfound(key string) {
 		drop = v.isJobGone(name)
 	case kind == availability.WorkerAlert:
 		drop = !v.hasWorker(name)
+	case kind == availability.ShareAlert:
+		keep = v.shareUnfound()
 	case kind == availability.DNSAlert:
 		keep, drop = v.dnsUnfound()
 	case kind == availability.RunnerAlert, kind == availability.StandbyAlert, kind == availability.SpareAlert, kind == availability.FaultAlert:

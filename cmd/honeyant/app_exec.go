@@ -19,20 +19,29 @@ import (
 	"golang.org/x/term"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/remote"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 )
 
 func appExec(o *options) *cobra.Command {
 	var run remote.Command
-	var database, dump bool
+	var database, dump, load bool
 	c := &cobra.Command{
 		Use: "exec NAME|DIR [-- COMMAND...]", Short: "Run a command or a shell as an application or a service", Args: cobra.MinimumNArgs(1),
 		Long: "Runs on the machine that runs it, with its user, directory and environment, and ends with the command's exit code. " +
 			"Without a command it opens a shell, or the prompt of a recipe's database. DIR is the directory of a service. See: honeyant help logs",
-		Example: "  honeyant app exec shop\n  honeyant app exec api -- ./manage.py migrate\n  honeyant app exec shop --dump > shop.sql",
+		Example: "  honeyant app exec shop\n  honeyant app exec api -- ./manage.py migrate\n  honeyant app exec shop --dump > shop.sql\n" +
+			"  honeyant app exec shop --load < shop.sql",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if dash := cmd.ArgsLenAtDash(); len(args) > 1 && dash != 1 {
 				return command.Usagef("put -- between the name and the command, such as: honeyant app exec shop -- ls -l")
+			}
+			if load && dump {
+				return command.Usagef("give either --dump or --load")
+			}
+			if load {
+				return loadDatabase(cmd.Context(), o, args)
 			}
 			if database && !dump && len(args) > 1 {
 				return command.Usagef("--db opens a prompt, and takes no command. Give it SQL on standard input. For a dump, run: honeyant app exec %s --dump", args[0])
@@ -42,9 +51,9 @@ func appExec(o *options) *cobra.Command {
 			run.Target, err = findTarget(cmd.Context(), colony.Colony, args[0])
 			switch {
 			case err == nil && dump:
-				err = run.AtDump(cmd.Context(), colony.Colony)
+				err = run.AtDatabase(cmd.Context(), colony.Colony, remote.Dump)
 			case err == nil && database:
-				err = run.AtDatabase(cmd.Context(), colony.Colony)
+				err = run.AtDatabase(cmd.Context(), colony.Colony, remote.Prompt)
 			}
 			if err != nil {
 				return err
@@ -67,7 +76,21 @@ func appExec(o *options) *cobra.Command {
 	c.Flags().StringVar(&run.Container, "container", "", "for Compose, the `SERVICE` of its file (default: the one that publishes the port)")
 	c.Flags().BoolVar(&database, "db", false, "open the SQL prompt of the application's database")
 	c.Flags().BoolVar(&dump, "dump", false, "print the application's database as SQL")
+	c.Flags().BoolVar(&load, "load", false, "replace the application's database by the dump on standard input")
 	return c
+}
+
+func loadDatabase(ctx context.Context, o *options, args []string) error {
+	if len(args) > 1 || !hosting.IsAppName(args[0]) || command.IsTerminal(os.Stdin) {
+		return command.Usagef("--load takes an application's name, and a dump on standard input: honeyant app exec shop --load < shop.sql")
+	}
+	return withApp(ctx, o, args[0], func(a *rollout.Application) error {
+		snapshot, err := rollout.LoadDatabase(ctx, a, databaseLink{o, a.Mount}.client(), os.Stdin)
+		if err != nil {
+			return err
+		}
+		return o.done(fmt.Sprintf("%s has the data of the dump. To undo that: honeyant app rollback %[1]s --data --at %s", args[0], snapshot))
+	})
 }
 
 // whileRead returns a context that ends when nobody reads a descriptor any more. Without a

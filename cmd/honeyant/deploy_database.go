@@ -12,7 +12,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"path"
 	"strings"
 	"time"
 
@@ -26,11 +28,12 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/remote"
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
-	databaseCommand = "database-step"
+	databaseCommand = database.StepArgument
 	// serverDeadline covers a fail-over, or the first start after a package was installed.
 	serverDeadline = 3 * time.Minute
 )
@@ -42,7 +45,7 @@ type databaseLink struct {
 }
 
 func (l databaseLink) client() *database.Client {
-	return &database.Client{Registry: registry.Client{Call: changes.Patient(l.o.client().Call)}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Copy: l.copy,
+	return &database.Client{Registry: registry.Client{Call: changes.Patient(l.o.client().Call)}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Feed: l.feed, Copy: l.copy,
 		Say: func(text string) { command.PrintText(os.Stderr, "", text) }}
 }
 
@@ -104,10 +107,26 @@ func (l databaseLink) send(ctx context.Context, server hosting.Service, r databa
 	if err != nil {
 		return err
 	}
+	var in io.Reader = bytes.NewReader(text)
+	if r.In != nil {
+		in = io.MultiReader(in, r.In)
+	}
+	return l.run(ctx, remote.Command{Target: remote.Target{Path: server.Path}, Args: []string{"honeyant", databaseCommand}}, in, nil)
+}
+
+func (l databaseLink) feed(ctx context.Context, app string, sql io.Reader) error {
+	psql := remote.Command{Target: remote.Target{App: app}}
+	if err := psql.AtDatabase(ctx, l.client().Registry, remote.Load); err != nil {
+		return err
+	}
+	return l.run(ctx, psql, sql, nil)
+}
+
+// run turns a command's last words into an error, if it fails.
+func (l databaseLink) run(ctx context.Context, c remote.Command, in io.Reader, out io.Writer) error {
 	var said bytes.Buffer
 	var machine string
-	code, err := remote.NewClient(l.o.dir).Run(ctx, remote.Command{Target: remote.Target{Path: server.Path}, Args: []string{"honeyant", databaseCommand}},
-		remote.Streams{In: bytes.NewReader(text), Errors: &said, Started: func(name string) { machine = name }})
+	code, err := remote.NewClient(l.o.dir).Run(ctx, c, remote.Streams{In: in, Out: out, Errors: &said, Started: func(name string) { machine = name }})
 	if err != nil || code == 0 {
 		return err
 	}
@@ -122,9 +141,11 @@ func newDatabaseStep() *cobra.Command {
 		Example: "  honeyant " + databaseCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var r database.Request
-			if json.NewDecoder(cmd.InOrStdin()).Decode(&r) != nil {
+			in := json.NewDecoder(cmd.InOrStdin())
+			if in.Decode(&r) != nil {
 				return command.Usagef("only honeyant deploy starts this")
 			}
+			r.In, r.Out = io.MultiReader(in.Buffered(), cmd.InOrStdin()), os.Stdout
 			dir, err := os.Getwd()
 			if err == nil {
 				err = database.Serve(cmd.Context(), dir, r)
@@ -135,5 +156,17 @@ func newDatabaseStep() *cobra.Command {
 			}
 			return nil
 		},
+	}
+}
+
+// countTables follows `quota set`. It only warns, since the quota is set already.
+func countTables(ctx context.Context, call daemonCall, typed string) {
+	at, err := placeService(ctx, call, typed)
+	if err != nil || path.Dir(at.path) != path.Dir(hosting.AppDir("any")) || needLevel(ctx, call, feature.DatabaseShares, "quotas for tables") != nil {
+		return
+	}
+	err = hosting.CountTables(ctx, registry.Client{Call: call}, at.path)
+	if err != nil {
+		printWarning(fmt.Sprintf("An application's tables may not count towards this quota: %v", err))
 	}
 }

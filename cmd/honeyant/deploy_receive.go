@@ -84,7 +84,9 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 		r.Database = a.App.Database.Recipe
 	}
 	if r.Database != "" {
-		db, err := databaseLink{o, a.Mount}.client().Ensure(ctx, a.App.Name, r.Database)
+		databases := databaseLink{o, a.Mount}.client()
+		databases.Level = a.Level
+		db, err := databases.Ensure(ctx, a.App.Name, r.Database)
 		if err != nil {
 			return err
 		}

@@ -49,6 +49,9 @@ func quotaSet(o *options) *cobra.Command {
 			if err := o.client().Call(cmd.Context(), "quota.set", req, nil); err != nil {
 				return err
 			}
+			if req.Bytes != nil {
+				countTables(cmd.Context(), o.client().Call, args[0])
+			}
 			var list []commands.QuotaStatus
 			err = follow(cmd.Context(), o, func() (string, bool, error) {
 				list = nil

@@ -25,6 +25,7 @@ func newResumeChange(o *options) *cobra.Command {
 				scripts := map[string]changes.Script{
 					rollout.RestoreKind:   rollout.RestoreScript(databaseLink{o, mount}),
 					hosting.MigrationKind: rollout.MigrateScript(databaseLink{o, mount}),
+					rollout.UpgradeKind:   rollout.UpgradeScript(databaseLink{o, mount}.onMachine),
 					changes.EncloseKind:   encloseScript,
 				}
 				return changeClient(o.client().Call, mount).Resume(cmd.Context(), dir, scripts)

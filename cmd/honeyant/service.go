@@ -35,7 +35,7 @@ const (
 
 func newService(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "service", Short: "Run databases and other services that survive their machine"}
-	c.AddCommand(serviceAdd(o), serviceList(o), servicePassword(o), serviceRestart(o), serviceHandOver(o), serviceRehearse(o), serviceRemove(o), serviceRun(o), serviceData(o))
+	c.AddCommand(serviceAdd(o), serviceList(o), servicePassword(o), serviceRestart(o), serviceUpgrade(o), serviceHandOver(o), serviceRehearse(o), serviceRemove(o), serviceRun(o), serviceData(o))
 	return c
 }
 

@@ -82,11 +82,13 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 	var work standby.Work
 	var wall standby.PortWall
 	defer wall.Close()
+	shares := &database.Keeper{Colony: registry.Client{Call: daemon.Call}, Mount: at.mount, Program: proc.Self.Program(), Say: say}
 	var latest atomic.Pointer[hosting.ServiceReport] // a report precedes the runner
 	s := standby.Standby{Registry: registry.Client{Call: daemon.Call}, Path: at.path, Machine: host, Describe: host.Describe, Say: say, Wake: wake,
 		Report: func(ctx context.Context, r hosting.ServiceReport) error {
 			work.Describe(&r, data.Runs())
 			wall.Describe(&r)
+			r.Refused = shares.Refused()
 			latest.Store(&r)
 			err := daemon.Call(ctx, "hosting.service", r, nil)
 			if errors.Is(err, honeyant.Invalid) { // the daemon is still that of 0.6.0
@@ -106,6 +108,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 		defer cancel()
 		wall.Raise(def, say)
 		go work.Watch(able, at.local(), def)
+		go shares.Run(able, def, func() bool { return latest.Load().Answers })
 		return o.runStored(able, data, def, func() hosting.ServiceReport { return *latest.Load() })
 	})
 	if next := s.Next(); served != nil && next != nil {

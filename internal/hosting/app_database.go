@@ -5,8 +5,14 @@
 package hosting
 
 import (
+	"context"
+	"errors"
 	"net"
 	"net/url"
+	"path"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 // AppDatabase is an application's own, on one of the colony's servers.
@@ -40,4 +46,22 @@ func (d *AppDatabase) Variables() map[string]string {
 		"DB_USER":      d.Name,
 		"DB_PASSWORD":  d.Password,
 	}
+}
+
+// CountTables sets TablesCount, if a path from the volume's root is the directory of an application
+// with a database.
+func CountTables(ctx context.Context, colony registry.Client, dir string) error {
+	name := path.Base(dir)
+	if !IsAppName(name) || AppDir(name) != dir {
+		return nil
+	}
+	a, err := LoadApp(ctx, colony, name)
+	if errors.Is(err, honeyant.NotExist) {
+		return nil
+	}
+	if err != nil || a.Database == nil {
+		return err
+	}
+	_, err = UpdateApp(ctx, colony, name, func(a *App) { a.TablesCount = true })
+	return err
 }

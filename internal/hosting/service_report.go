@@ -39,4 +39,13 @@ type ServiceReport struct {
 	Faults []Problem `json:"faults,omitempty"`
 	// Warming means that a part has not yet shown whether it works. A trial waits for that.
 	Warming bool `json:"warming,omitempty"`
+	// Refused has the applications that have used up their share of this database server.
+	Refused []Refusal `json:"refused,omitempty"`
+}
+
+// Refusal is what a database server refuses one application.
+type Refusal struct {
+	App  string `json:"app"`
+	What string `json:"what"` // "writes" or "connections"
+	Problem
 }

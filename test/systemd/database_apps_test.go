@@ -81,9 +81,15 @@ func rollBackOneDatabase(t *testing.T, c *container, kind string) {
 	}
 	copied := "copy-" + kind
 	deploy(copied, "one")
-	c.mustType(fmt.Sprintf("honeyant app exec %s --dump >dump.sql; honeyant app exec %s --db <dump.sql", blog, copied))
+	c.mustType(sql(copied, "create table t (n int); create table c (n int); insert into c values (0);"))
+	loaded := c.mustType(fmt.Sprintf("honeyant app exec %s --dump >dump.sql; honeyant app exec %s --load <dump.sql", blog, copied))
 	if n, want := count(copied), count(blog); n != want {
 		t.Errorf("the dump has %d rows; want %d", n, want)
+	}
+	_, undo, _ := strings.Cut(strings.Join(strings.Fields(loaded), " "), "To undo that: ")
+	c.mustType(undo + " --yes")
+	if n := count(copied); n != 0 {
+		t.Errorf("after %q it has %d rows", undo, n)
 	}
 	plain := map[string]string{"postgres": "pg_dump", "mariadb": "mariadb-dump app"}[kind]
 	if said := c.mustType(fmt.Sprintf("honeyant app exec /srv/colony/%s -- %s 2>&1 >/dev/null", kind, plain)); !strings.Contains(said, "--dump") {

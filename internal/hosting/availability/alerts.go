@@ -27,11 +27,12 @@ const (
 	SettingsAlert    = "settings"
 	ShortageAlert    = "shortage"
 	WorkerAlert      = "worker" // as that of a job
+	ShareAlert       = "share"  // with its application, a slash and what is refused
 	JobAlert         = "job"    // with its application, a slash and its name
 )
 
 var kinds = []string{GatewayAlert, ForwardingAlert, SitesAlert, SiteAlert, CertificateAlert, NameAlert, DNSAlert, RunnerAlert, StandbyAlert,
-	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert, FaultAlert, ShortageAlert, WorkerAlert}
+	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert, FaultAlert, ShortageAlert, WorkerAlert, ShareAlert}
 
 // IsAlert reports whether a finding's key is of one of those kinds.
 func IsAlert(key string) bool {

@@ -88,7 +88,11 @@ func (k *Coordinator) holder(ctx context.Context, pause string) (*Procedure, err
 func (h *hearing) tellOfStuck(ctx context.Context, p *Procedure) error {
 	var why []hosting.Problem
 	if p.Stuck != "" {
-		why = shorten([]hosting.Problem{{Text: p.Stuck, Do: "Mend that. To give up: honeyant app rm " + h.trial.App}})
+		do := "Mend that."
+		if h.trial.App != "" {
+			do += " To give up: honeyant app rm " + h.trial.App
+		}
+		why = shorten([]hosting.Problem{{Text: p.Stuck, Do: do}})
 	}
 	if slices.Equal(why, h.trial.Why) {
 		return nil

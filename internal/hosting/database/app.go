@@ -12,6 +12,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -27,12 +28,16 @@ const stepDeadline = 12 * time.Hour
 // Step is what a request asks for.
 type Step string
 
-// The steps. The last three are of one restore.
+// The steps. A restore has Prepare, Switch and Discard. A load has Stage and Seal for Prepare.
 const (
 	Ensure  Step = "ensure"  // makes what is missing of the database, its user and its walls
 	Prepare Step = "prepare" // reads the copy, and changes nothing that the application sees
 	Switch  Step = "switch"  // puts what was read in the database's place
 	Discard Step = "discard" // removes from the server what Prepare has left
+	Stage   Step = "stage"   // makes room for a dump, which MariaDB reads at once
+	Seal    Step = "seal"    // makes sure that the dump has loaded
+	Measure Step = "measure" // prints the Usage of all applications
+	Share   Step = "share"   // gives the user its limit, and holds or releases it
 )
 
 // Request is one step for one database. It has the password, so it travels on standard input.
@@ -43,6 +48,13 @@ type Request struct {
 	RunDir   string              `json:"run_dir"`
 	Attempt  string              `json:"attempt,omitempty"` // names a restore and its copy
 	Made     bool                `json:"made,omitempty"`    // the server has had the database before
+
+	Hold       bool     `json:"hold,omitempty"`       // for Share
+	Extensions []string `json:"extensions,omitempty"` // for Stage: those that the dump makes
+	Version    string   `json:"version,omitempty"`    // for Convert
+
+	In  io.Reader `json:"-"` // what follows the request on standard input
+	Out io.Writer `json:"-"`
 }
 
 // appEngine is what differs between the servers.
@@ -52,6 +64,10 @@ type appEngine interface {
 	switchOver(ctx context.Context) error
 	discard(ctx context.Context) error
 	drop(ctx context.Context) error
+	stage(ctx context.Context) error
+	seal(ctx context.Context) error
+	usage(ctx context.Context) (map[string]Usage, error)
+	share(ctx context.Context) error
 }
 
 var (
@@ -61,7 +77,7 @@ var (
 	plainAttempt  = regexp.MustCompile(`^[0-9a-f]{8}$`)
 
 	errNotInSnapshot = errors.New("the database was made after that snapshot")
-	errNotPrepared   = errors.New("another restore of this database has begun meanwhile")
+	errNotPrepared   = errors.New("another restore or load of this database has begun meanwhile")
 )
 
 // RecipeForApps returns a recipe whose server has a database for each application.
@@ -96,15 +112,20 @@ type job struct {
 	data    string // in dir
 	program string // the server
 	scratch string // the copy of dir from the snapshot
+
+	startsOn string // what a scratch server has, for errors
 }
 
 // Serve carries a request out. It runs as the user of the server, which runs here in dir.
 func Serve(ctx context.Context, dir string, r Request) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepDeadline)
 	defer cancel()
-	j := &job{Request: r, name: r.Database.Name, dir: dir}
+	if r.Step == Offer || r.Step == Export || r.Step == Convert {
+		return serveUpgrade(ctx, dir, r)
+	}
+	j := &job{Request: r, name: r.Database.Name, dir: dir, startsOn: "the snapshot"}
 	j.scratch = scratchPrefix(dir, j.name) + r.Attempt
-	named := r.Step == Ensure || plainAttempt.MatchString(r.Attempt)
+	named := r.Step == Ensure || r.Step == Measure || r.Step == Share || plainAttempt.MatchString(r.Attempt)
 	if !named || !plainName.MatchString(j.name) || !plainPassword.MatchString(r.Database.Password) {
 		return errors.New("the record of the database is damaged")
 	}
@@ -116,18 +137,38 @@ func Serve(ctx context.Context, dir string, r Request) (err error) {
 	if err != nil {
 		return err
 	}
-	release, err := j.lock(ctx, j.name)
-	if err != nil {
-		return err
-	}
-	defer release()
 	var e appEngine = mariaDBApp{j}
 	if j.recipe.Name == "postgres" {
 		e = postgresApp{j}
 	}
-	switch r.Step {
+	if r.Step == Measure {
+		return j.measure(ctx, e)
+	}
+	return j.change(ctx, e)
+}
+
+// change takes the steps that must not overlap for one database.
+func (j *job) change(ctx context.Context, e appEngine) error {
+	patience := stepDeadline
+	if j.Step == Share {
+		patience = turnDeadline
+	}
+	turn, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	release, err := j.lock(turn, j.name)
+	if err != nil {
+		return err
+	}
+	defer release()
+	switch j.Step {
 	case Ensure:
 		return e.ensure(ctx)
+	case Stage:
+		return e.stage(ctx)
+	case Seal:
+		return e.seal(ctx)
+	case Share:
+		return e.share(ctx)
 	case Prepare:
 		return e.prepare(ctx)
 	case Switch:
@@ -139,7 +180,7 @@ func Serve(ctx context.Context, dir string, r Request) (err error) {
 	case Drop:
 		return e.drop(ctx)
 	}
-	return fmt.Errorf("this machine does not know the step %q; upgrade it", r.Step)
+	return fmt.Errorf("this machine does not know the step %q; upgrade it", j.Step)
 }
 
 // lost says what to do about a database that has gone. create is the statement for an empty one.

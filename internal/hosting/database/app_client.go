@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // discardDeadline bounds the clearing up in the server. The next restore does it too.
@@ -28,12 +30,15 @@ const discardDeadline = 2 * time.Minute
 type Client struct {
 	Registry registry.Client
 	Mount    string
+	Level    uint32 // of the colony's formats
 	Say      func(text string)
 
 	// AddServer adds a recipe's service, and waits until it answers.
 	AddServer func(ctx context.Context, r *Recipe, path string) error
 	// Send has Serve called where the server runs.
 	Send func(ctx context.Context, server hosting.Service, r Request) error
+	// Feed has psql read SQL into what Stage has made, as an application's Linux user.
+	Feed func(ctx context.Context, app string, sql io.Reader) error
 	// Copy restores a directory from a snapshot under a new name, and fails if a file is missing.
 	Copy func(ctx context.Context, snapshot, from, to string) error
 }
@@ -89,7 +94,10 @@ func (c *Client) record(ctx context.Context, app string, r *Recipe) (hosting.App
 	}
 	db := &hosting.AppDatabase{Recipe: r.Name, Server: server.Path, Address: server.LocalAddress(), Name: newName(app), Password: rand.Text()}
 	c.Say(fmt.Sprintf("Creating its database in %s, at %s...", r.Title, c.Mount+server.Path))
-	return hosting.UpdateApp(ctx, c.Registry, app, func(a *hosting.App) { a.Database = cmp.Or(a.Database, db) })
+	return hosting.UpdateApp(ctx, c.Registry, app, func(a *hosting.App) {
+		a.Database = cmp.Or(a.Database, db)
+		a.TablesCount = c.Level >= feature.DatabaseShares
+	})
 }
 
 // choose returns the server at /RECIPE, or else the first by its path, or else a new one.

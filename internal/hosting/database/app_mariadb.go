@@ -33,7 +33,7 @@ const (
 	// In a grant, an underscore would match any character.
 	mariaDBAdmitApp = "create user if not exists {name}@'%' identified by password '{verifier}';\n" +
 		"alter user {name}@'%' identified by password '{verifier}';\n" +
-		"grant all on `{pattern}`.* to {name}@'%';\n" +
+		"grant all on `{pattern}`.* to {name}@'%';\n" + mariaDBLimit +
 		"flush local tables mysql.global_priv, mysql.db;\n"
 	mariaDBFacts = "select concat('--innodb-page-size=', @@innodb_page_size), concat('--lower-case-table-names=', @@lower_case_table_names),\n" +
 		"concat('--innodb-strict-mode=', @@innodb_strict_mode), concat('--innodb-data-file-path=', @@innodb_data_file_path);"
@@ -136,7 +136,10 @@ func (m mariaDBApp) scratchServer(ctx context.Context, socket string) (tool, err
 func (m mariaDBApp) switchOver(ctx context.Context) error {
 	s := m.live()
 	staged := s.pending + ".new"
-	err := copyFile(m.dumpFile(), staged)
+	err := os.Rename(m.spool(), staged)
+	if errors.Is(err, fs.ErrNotExist) { // a restore, not a load
+		err = copyFile(m.dumpFile(), staged)
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return errNotPrepared
 	}
@@ -156,26 +159,32 @@ func (m mariaDBApp) switchOver(ctx context.Context) error {
 	return nil
 }
 
-func (m mariaDBApp) discard(context.Context) error { return os.RemoveAll(m.live().pending + ".new") }
+// ownName is that of the administrator, since a server trusts its own Linux user.
+func ownName() string {
+	id := strconv.Itoa(os.Geteuid())
+	if u, err := user.LookupId(id); err == nil {
+		return u.Username
+	}
+	return id
+}
 
 func (s mariaDBServer) admin() tool {
-	name := strconv.Itoa(os.Geteuid())
-	if u, err := user.LookupId(name); err == nil {
-		name = u.Username
-	}
 	seconds := fmt.Sprint(lockDeadline.Seconds())
-	return tool{line: []string{"mariadb", "--no-defaults", "--socket=" + s.socket, "--user=" + name, "-BN",
+	return tool{line: []string{"mariadb", "--no-defaults", "--skip-ssl", "--socket=" + s.socket, "--user=" + ownName(), "-BN",
 		"--init-command=set lock_wait_timeout = " + seconds + ", sql_mode = ''"}}
 }
 
 func (s mariaDBServer) asOwner(client, password string) tool {
-	return tool{[]string{client, "--no-defaults", "--socket=" + s.socket, "--user=" + s.name,
+	return tool{[]string{client, "--no-defaults", "--skip-ssl", "--socket=" + s.socket, "--user=" + s.name,
 		"--default-character-set=utf8mb4", "--max-allowed-packet=" + largestPacket}, []string{"MYSQL_PWD=" + password}}
 }
 
 func (s mariaDBServer) admit(ctx context.Context, password string) error {
-	fill := strings.NewReplacer("{name}", s.name, "{pattern}", strings.ReplaceAll(s.name, "_", `\_`), "{verifier}", s.recipe.Verifier(password, ""))
-	return s.admin().tell(ctx, fill.Replace(mariaDBAdmitApp))
+	return s.admin().tell(ctx, strings.ReplaceAll(s.fill(mariaDBAdmitApp), "{verifier}", s.recipe.Verifier(password, "")))
+}
+
+func (s mariaDBServer) fill(text string) string {
+	return strings.NewReplacer("{name}", s.name, "{pattern}", strings.ReplaceAll(s.name, "_", `\_`), "{usual}", s.hasUsualLimit()).Replace(text)
 }
 
 // lockOut ends the user's sessions, and gives it a password that only the caller knows.

@@ -23,6 +23,8 @@ import (
 // reloadDeadline is how long the server may take to read its rules again.
 const reloadDeadline = 30 * time.Second
 
+const evictPace = time.Second
+
 // In these texts, {name} is the database and its user.
 const (
 	// Everybody may connect to the databases of others, unless a rule says no.
@@ -30,7 +32,7 @@ const (
 
 	postgresRole = `select 'create role {name} login' where to_regrole('{name}') is null \gexec
 `
-	postgresAdmit = postgresRole + `select pg_reload_conf();
+	postgresAdmit = postgresRole + postgresLimit + `select pg_reload_conf();
 alter role {name} password '{verifier}';
 `
 	postgresCreate = `select 'create database "{database}" owner {name} template template0'
@@ -53,9 +55,9 @@ select format('drop database %I', datname) from pg_database where datname ^@ '{n
 	postgresSeal = `select pg_terminate_backend(pid) from pg_stat_activity where datname = '{name}.new';
 alter database "{name}.new" rename to "{name}.{attempt}";
 `
+	postgresEvict = "select pg_terminate_backend(pid) from pg_stat_activity where datname = '{name}';\n"
 	// Whoever has been let into the database keeps that right.
-	postgresSwitch = `select pg_terminate_backend(pid) from pg_stat_activity where datname = '{name}';
-begin;
+	postgresSwitch = postgresEvict + `begin;
 select format('grant %s on database "{name}.{attempt}" to %s', privilege_type, grantee::regrole)
   from pg_database, aclexplode(datacl) where datname = '{name}' and grantee <> 0 \gexec
 select 'alter database {name} rename to "{name}.old"' from pg_database where datname = '{name}' \gexec
@@ -73,7 +75,7 @@ var extensionComment = regexp.MustCompile(`(?m)^\d+; 0 0 COMMENT - EXTENSION .*$
 type postgresApp struct{ *job }
 
 func (p postgresApp) fill(text string) string {
-	return strings.NewReplacer("{name}", p.name, "{attempt}", p.Attempt).Replace(text)
+	return strings.NewReplacer("{name}", p.name, "{attempt}", p.Attempt, "{usual}", p.hasUsualLimit()).Replace(text)
 }
 
 func (p postgresApp) bin(name string) string { return filepath.Join(filepath.Dir(p.program), name) }
@@ -81,13 +83,13 @@ func (p postgresApp) bin(name string) string { return filepath.Join(filepath.Dir
 // asAdmin returns a client of the administrator. Its options overrule those of a database's owner.
 func (p postgresApp) asAdmin(client string, port int, database string) tool {
 	return tool{[]string{p.bin(client), "-w", "-h", p.RunDir, "-p", strconv.Itoa(port), "-d", database},
-		[]string{"PGOPTIONS=-c search_path=pg_catalog -c statement_timeout=0 -c synchronous_commit=on"}}
+		[]string{"PGOPTIONS=-c search_path=pg_catalog -c statement_timeout=0 -c synchronous_commit=on " + WritablePostgres}}
 }
 
 // asOwner returns a client of the application's user. Its commits last from the next one on.
 func (p postgresApp) asOwner(client, database string) tool {
 	return tool{[]string{p.bin(client), "-w", "-h", "127.0.0.1", "-p", strconv.Itoa(p.Port), "-U", p.name, "-d", database},
-		[]string{"PGPASSWORD=" + p.Database.Password, "PGOPTIONS=-c synchronous_commit=off"}}
+		[]string{"PGPASSWORD=" + p.Database.Password, "PGOPTIONS=-c synchronous_commit=off " + WritablePostgres}}
 }
 
 func (p postgresApp) psql(port int, database string) tool {
@@ -153,14 +155,7 @@ func (p postgresApp) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := p.discard(ctx); err != nil {
-		return err
-	}
-	staging := p.name + ".new"
-	if err := p.provide(ctx, staging); err != nil {
-		return err
-	}
-	if err := p.psql(p.Port, staging).tell(ctx, extensions); err != nil {
+	if err := p.provideStaging(ctx, extensions); err != nil {
 		return err
 	}
 	entries, err := tool{line: []string{p.bin("pg_restore"), "--list", p.dumpFile()}}.ask(ctx, "")
@@ -171,7 +166,7 @@ func (p postgresApp) prepare(ctx context.Context) error {
 	if err := os.WriteFile(list, []byte(extensionComment.ReplaceAllString(entries, "")), 0o600); err != nil {
 		return err
 	}
-	load := p.asOwner("pg_restore", staging).with("--exit-on-error", "--no-owner", "--use-list", list, p.dumpFile())
+	load := p.asOwner("pg_restore", p.name+".new").with("--exit-on-error", "--no-owner", "--use-list", list, p.dumpFile())
 	if err := load.tell(ctx, ""); err != nil {
 		return err
 	}
@@ -187,11 +182,7 @@ func (p postgresApp) readSnapshot(ctx context.Context) (extensions, settings str
 	if err := os.RemoveAll(filepath.Join(data, "postmaster.pid")); err != nil {
 		return "", "", err
 	}
-	// The settings in the copy may name the running server's files, and its archive.
-	server := tool{line: []string{program, "-D", data, "-h", "", "-k", p.RunDir, "-p", strconv.Itoa(scratchPort), "-F", "-B", "16MB",
-		"--data_directory=" + data, "--hba_file=" + data + "/pg_hba.conf", "--external_pid_file=" + data + "/scratch.pid",
-		"--archive_mode=off", "--logging_collector=off", "--log_destination=stderr", "--ssl=off",
-		"--autovacuum=off", "--max_worker_processes=0", "--huge_pages=off"}}
+	server := p.scratchServer(program, data)
 	client := p.psql(scratchPort, "postgres")
 	err = p.withScratch(ctx, server, syscall.SIGQUIT, client, func() error {
 		found, err := p.has(ctx, client, p.name)
@@ -215,6 +206,14 @@ func (p postgresApp) readSnapshot(ctx context.Context) (extensions, settings str
 	return extensions, settings, err
 }
 
+// scratchServer overrules the settings that may name the running server's files, and its archive.
+func (p postgresApp) scratchServer(program, data string) tool {
+	return tool{line: []string{program, "-D", data, "-h", "", "-k", p.RunDir, "-p", strconv.Itoa(scratchPort), "-F", "-B", "16MB",
+		"--data_directory=" + data, "--hba_file=" + data + "/pg_hba.conf", "--external_pid_file=" + data + "/scratch.pid",
+		"--archive_mode=off", "--logging_collector=off", "--log_destination=stderr", "--ssl=off",
+		"--autovacuum=off", "--max_worker_processes=0", "--huge_pages=off"}}
+}
+
 func (p postgresApp) switchOver(ctx context.Context) error {
 	found, err := p.has(ctx, p.live(), p.name+"."+p.Attempt)
 	if err != nil {
@@ -223,10 +222,23 @@ func (p postgresApp) switchOver(ctx context.Context) error {
 	if !found {
 		return errNotPrepared
 	}
+	defer p.evict(ctx)()
 	if err := p.live().tell(ctx, p.fill(postgresSwitch)); err != nil {
 		return fmt.Errorf("%w. The database is whole, in its old state or the new one", err)
 	}
 	return nil
+}
+
+// evict ends the sessions that an application has opened again before the rename locked it out. The
+// rename waits 5 s for those.
+func (p postgresApp) evict(ctx context.Context) (stop func()) {
+	ctx, stop = context.WithCancel(ctx)
+	go func() {
+		for wait.For(ctx, evictPace) == nil {
+			_ = p.live().tell(ctx, p.fill(postgresEvict)) // the rename tells if one stays
+		}
+	}()
+	return stop
 }
 
 func (p postgresApp) discard(ctx context.Context) error {

@@ -26,7 +26,11 @@ func (j *job) scratchData(ctx context.Context) (program, data string, err error)
 	if err != nil {
 		return "", "", err
 	}
-	return program, data, filepath.WalkDir(data, func(path string, d fs.DirEntry, err error) error {
+	return program, data, checkNoLinks(data)
+}
+
+func checkNoLinks(data string) error {
+	return filepath.WalkDir(data, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && (d.Type() == fs.ModeSymlink || filepath.Ext(path) == ".isl") {
 			return fmt.Errorf("%s leads out of the snapshot, perhaps to files of the running server", path)
 		}
@@ -74,9 +78,9 @@ func (j *job) withScratch(ctx context.Context, server tool, end syscall.Signal, 
 		}
 		select {
 		case <-ended:
-			return fmt.Errorf("%s does not start on the snapshot: %s", j.recipe.Title, &said)
+			return fmt.Errorf("%s does not start on %s: %s", j.recipe.Title, j.startsOn, &said)
 		case <-late:
-			return fmt.Errorf("%s does not answer on the snapshot: %w", j.recipe.Title, err)
+			return fmt.Errorf("%s does not answer on %s: %w", j.recipe.Title, j.startsOn, err)
 		case <-time.After(pace):
 		}
 	}

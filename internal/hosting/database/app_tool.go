@@ -67,7 +67,7 @@ func (t tool) tell(ctx context.Context, input string) error {
 type lastWords struct{ text []byte }
 
 func (w *lastWords) Write(p []byte) (int, error) {
-	w.text = append(w.text, p...)
+	w.text = append(w.text, p[max(0, len(p)-shownToolOutput):]...)
 	w.text = w.text[max(0, len(w.text)-shownToolOutput):]
 	return len(p), nil
 }

@@ -1,5 +1,6 @@
 // Package database runs database servers as services, and gives applications their databases.
 //
 //	recipe*  sets up and starts PostgreSQL, MariaDB or Redis
-//	app*     makes an application's database on such a server, and restores it from a snapshot
+//	app*     makes an application's database on such a server, limits it, loads and restores it
+//	upgrade* brings a stopped server's data to the next version
 package database

@@ -33,10 +33,15 @@ innodb_log_file_size = 32M
 innodb_log_buffer_size = 4M
 aria_pagecache_buffer_size = 8M
 key_buffer_size = 4M
-max_connections = 100
-# Or each health check gets a line in the log.
+` + mariaDBConnections + ` health check gets a line in the log.
 log_warnings = 1
 `
+
+const (
+	mariaDBConnections = "max_connections = 200 # of all applications together\n# Or each"
+	// mariaDBReleased is what 0.7.0 wrote in their place.
+	mariaDBReleased = "max_connections = 100\n# Or each"
+)
 
 // A database that was made by hand has accounts such as app@'10.0.0.%', which go before app@'%'.
 const mariaDBAdmit = `flush privileges;
@@ -72,6 +77,7 @@ func (mariaDBEngine) prepare(s *Server) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return replace(s.path(mariaDBSettings), mariaDBDefaults)
 	}
+	widen(s.path(mariaDBSettings), mariaDBReleased, mariaDBConnections)
 	return err
 }
 

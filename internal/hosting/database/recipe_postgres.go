@@ -35,7 +35,10 @@ var postgreSQL = &Recipe{
 
 const (
 	// postgresSizes fit a machine of 512 MB to 1 GB.
-	postgresSizes    = "\nshared_buffers = 64MB\nmax_connections = 50\nmax_wal_size = 256MB\n"
+	postgresSizes       = "\nshared_buffers = 64MB" + postgresConnections
+	postgresConnections = "\nmax_connections = 100 # of all applications together\nmax_wal_size = 256MB\n"
+	// postgresReleased is what 0.7.0 wrote in their place.
+	postgresReleased = "\nmax_connections = 50\nmax_wal_size = 256MB\n"
 	postgresDatabase = "create database app owner app\n"
 	postgresLogin    = "host app app all scram-sha-256\n"
 )
@@ -87,8 +90,10 @@ func (postgresEngine) programs(version string) []string {
 }
 
 // The locale C.UTF-8 sorts alike on all machines, which indexes depend on.
+var initdbArguments = []string{"--no-sync", "--locale=C.UTF-8", "--auth-local=peer", "--auth-host=reject"}
+
 func (e postgresEngine) create(ctx context.Context, s *Server, staging string) error {
-	err := s.tool(ctx, "", s.installed[1], "-D", staging, "--no-sync", "--locale=C.UTF-8", "--auth-local=peer", "--auth-host=reject")
+	err := s.tool(ctx, "", s.installed[1], append([]string{"-D", staging}, initdbArguments...)...)
 	if err != nil {
 		return err
 	}
@@ -114,6 +119,7 @@ func (postgresEngine) data(s *Server) string { return filepath.Dir(s.path(s.cont
 
 // prepare removes the lock file of a failed machine. Its process number means nothing here.
 func (e postgresEngine) prepare(s *Server) error {
+	widen(filepath.Join(e.data(s), "postgresql.conf"), postgresReleased, postgresConnections)
 	s.synced = e.syncAfterCrash(s)
 	err := os.Remove(filepath.Join(e.data(s), "postmaster.pid"))
 	if errors.Is(err, fs.ErrNotExist) {

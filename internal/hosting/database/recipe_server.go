@@ -69,8 +69,8 @@ func (s *Server) Check(ctx context.Context) *hosting.Problem {
 	}
 	lack := s.checkPrograms(ctx)
 	s.settled = lack == nil && s.contents.Login != ""
-	if lack == nil && os.Geteuid() == 0 {
-		return s.extendProfile(ctx, appArmor)
+	if (lack == nil || s.HasNewer()) && os.Geteuid() == 0 { // an upgrade runs its server too
+		return cmp.Or(s.extendProfile(ctx, appArmor), lack)
 	}
 	return lack
 }
@@ -82,7 +82,7 @@ func (s *Server) checkPrograms(ctx context.Context) *hosting.Problem {
 	}
 	s.installed = s.programs(cmp.Or(want.Version, os.Getenv(versionVariable)))
 	if s.installed == nil {
-		return &hosting.Problem{Text: s.Title + " is not installed", Do: "Run there: " + s.install(want.Version)}
+		return &hosting.Problem{Text: s.Title + " is not installed", Do: s.wayTo(want.Version, "", packages.Here().Name)}
 	}
 	if err := s.askVersion(ctx); err != nil {
 		do := "Install its package again there"
@@ -92,11 +92,8 @@ func (s *Server) checkPrograms(ctx context.Context) *hosting.Problem {
 		return &hosting.Problem{Text: err.Error(), Do: do}
 	}
 	if want.Version != "" && want.Version != s.has {
-		do := "Install that version there, or see: honeyant help databases#running-it"
-		if s.versioned != "" && packages.Here().UsesApt() {
-			do = "Run there: " + s.install(want.Version)
-		}
-		return &hosting.Problem{Text: fmt.Sprintf("the database needs %s %s, and %s is installed", s.Title, want.Version, s.has), Do: do}
+		do := s.wayTo(want.Version, s.has, packages.Here().Name)
+		return &hosting.Problem{Text: fmt.Sprintf(needsVersion+"%s %s, and %s is installed", s.Title, want.Version, s.has), Do: do}
 	}
 	return nil
 }

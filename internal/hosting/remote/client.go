@@ -116,7 +116,7 @@ func (c *Client) Run(ctx context.Context, command Command, s Streams) (code int,
 			return code, cmp.Or(ctx.Err(), m.blame(err))
 		}
 		if !errors.Is(err, honeyant.Conflict) || time.Since(began) > ownerDeadline {
-			return 0, cmp.Or(ctx.Err(), err)
+			return 0, cmp.Or(ctx.Err(), command.explain(err))
 		}
 		if err := wait.For(ctx, retryPace); err != nil {
 			return 0, err
@@ -126,7 +126,7 @@ func (c *Client) Run(ctx context.Context, command Command, s Streams) (code int,
 
 // start returns Conflict if it is worth trying again.
 func (c *Client) start(ctx context.Context, command Command) (*link, machine, error) {
-	all, err := c.places(ctx, command.Target)
+	all, err := c.places(ctx, command)
 	for _, m := range all {
 		l, failed := c.open(ctx, m.id, request{Run: &command})
 		if _, refused := errors.AsType[*told](failed); !refused {
@@ -138,7 +138,11 @@ func (c *Client) start(ctx context.Context, command Command) (*link, machine, er
 }
 
 // places returns the machines that may run a command, the best first.
-func (c *Client) places(ctx context.Context, t Target) ([]machine, error) {
+func (c *Client) places(ctx context.Context, command Command) ([]machine, error) {
+	if command.Recipe != "" {
+		return c.named(ctx, command.Machine)
+	}
+	t := command.Target
 	d, err := t.define(ctx, c.Colony)
 	if err != nil {
 		return nil, err

@@ -72,6 +72,9 @@ func (h *Host) entrance(ctx context.Context, c Command) (*entrance, error) {
 	if consent, _ := h.Consent(); !consent.Services {
 		return nil, failure(honeyant.NotPermitted, "it does not let the colony run commands. To change that, run there: honeyant node allow services")
 	}
+	if c.Recipe != "" {
+		return h.recipeEntrance(ctx, c)
+	}
 	d, err := c.define(ctx, h.Colony)
 	if err != nil {
 		return nil, err

@@ -35,6 +35,9 @@ type Command struct {
 	Container string   `json:"container,omitempty"` // its name in a Compose file
 	Login     string   `json:"login,omitempty"`     // see AtDatabase
 	Terminal  *Window  `json:"terminal,omitempty"`  // nil: pipes
+	// Recipe runs a step of an upgrade on Machine, in the place of all above but Path.
+	Recipe  string `json:"recipe,omitempty"`
+	Machine string `json:"-"` // its name
 	// Mark is a NAME=VALUE by which Marked finds its processes in a container. Default: a new one.
 	Mark string `json:"-"`
 }

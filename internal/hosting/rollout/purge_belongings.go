@@ -56,7 +56,7 @@ func (b *Belongings) findPast(ctx context.Context, call changes.Call) error {
 	if err := errors.Join(call(ctx, "snapshot.ls", nil, &snapshots), call(ctx, "snapshot.schedules", nil, &schedules)); err != nil {
 		return err
 	}
-	ours := regexp.MustCompile(`^app\.` + regexp.QuoteMeta(b.App.Name) + `\.(\d+(\.failed)?(\.db)?|far)$`)
+	ours := regexp.MustCompile(`^app\.` + regexp.QuoteMeta(b.App.Name) + `\.((\d+(\.failed)?|load-[\d-]+)(\.db)?|far)$`)
 	for _, s := range snapshots {
 		if b.has(s.Path) || ours.MatchString(s.Name) {
 			b.Snapshots = append(b.Snapshots, s.Name)

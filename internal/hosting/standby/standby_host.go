@@ -127,7 +127,8 @@ func (h *Host) Lacks(ctx context.Context, s *hosting.Service) (all []hosting.Pro
 	}
 	add(h.checkPort(s))
 	add(h.checkForwarding(ctx, s))
-	add(checkUser(ctx, s, len(all) == 0))
+	mayUpgrade := h.server != nil && h.server.HasNewer()
+	add(checkUser(ctx, s, len(all) == 0 || mayUpgrade))
 	h.cleared = h.cleared || len(all) == 0 && h.Data.Settled() // the runner does that from now on
 	return all
 }

@@ -137,6 +137,8 @@ const (
 
 	ClosedPorts = 8 // an application's port may be closed to strangers and neighbours
 
+	DatabaseShares = 8 // an application's tables may count towards its quota
+
 	Procedures = 8 // a change may drop sites, and the colony finishes restores and changes of user
 
 	Admission = 8 // visitors reach a new release only after it has shown that it works

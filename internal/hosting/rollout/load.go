@@ -1,0 +1,52 @@
+// `app exec --load` replaces an application's database by a dump.
+//
+// Invariant: the database changes only after all of the dump has loaded, and after a snapshot.
+
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting/database"
+)
+
+// snapshotTime ends the name of a snapshot that belongs to no release.
+const snapshotTime = "20060102-150405"
+
+// LoadDatabase returns the snapshot that has the earlier data. The application goes on running.
+func LoadDatabase(ctx context.Context, a *Application, databases *database.Client, dump io.Reader) (snapshot string, _ error) {
+	name, db := a.App.Name, a.App.Database
+	if db == nil {
+		return "", refusal("%s has no database. Deploy it with --db postgres or --db mariadb", name)
+	}
+	if err := a.checkNoRestore(ctx); err != nil {
+		return "", err
+	}
+	lasting := context.WithoutCancel(ctx)
+	defer func() {
+		if err := databases.Discard(lasting, db); err != nil {
+			a.Changes.Warn(fmt.Sprintf("A copy of the database stays until its next load or restore: %v", err))
+		}
+	}()
+	a.Say("Loading the dump beside its database...")
+	loaded, err := databases.Load(ctx, name, db, dump)
+	if err != nil {
+		return "", fmt.Errorf("%w\nThe database of %s is unchanged; see: honeyant help app-databases#dumps", err, name)
+	}
+	snapshot = "app." + name + ".load-" + time.Now().UTC().Format(snapshotTime)
+	a.Say("Taking a snapshot of its present data...")
+	if err := a.takeSnapshot(ctx, a.Mount+db.Server, snapshot+databaseSuffix); err != nil {
+		return "", err
+	}
+	if err := a.takeSnapshot(ctx, a.Dir(), snapshot); err != nil { // a rollback needs both
+		return "", err
+	}
+	a.Say("Replacing its database...")
+	if err := loaded.Switch(lasting); err != nil {
+		return "", fmt.Errorf("%w\nLoad the dump again. Or get the earlier data back: honeyant app rollback %s --data --at %s", err, name, snapshot)
+	}
+	return snapshot, nil
+}
