@@ -159,7 +159,7 @@ func (t target) checkMachine(ctx context.Context) error {
 			return &fault{p.Text, p.Do}
 		}
 		if errors.Is(err, access.ErrNotOwn) {
-			return &fault{err.Error(), "Put the directory back, and find out who has turned the symlink. If it is meant, see: honeyant help site-limits"}
+			return &fault{err.Error(), "Put the directory back, and find out who has turned the symlink. If it is meant, see: honeyant help walls#what-a-site-serves"}
 		}
 		if err != nil {
 			return err
