@@ -572,11 +572,12 @@ week: build ## minutes | a developer's deploys and rollbacks must cost a visitor
 	HONEYANT_SYSTEMD=week HONEYANT_TEST_DOCKER=$(DOCKER) $(SEED:%=HONEYANT_SEED=%) $(TEST) -count=1 -v -timeout 2h -run TestWeek \
 	  ./test/systemd -rounds='$(ROUNDS)' -steps=$(or $(STEPS),12) -programs=$(abspath $(dir $(PROGRAM)))
 
+# TESTFLAGS=-short leaves out the row of a Compose project, and the opening of a port.
 walls.needs = $(mounting)
 walls.packages = $(survival.packages) php-fpm procps
 walls: build ## minutes | each cell of the table in SECURITY.md, PHP's pools, and walls close
 	test/docker/unpack.sh $(DOCKER)
-	HONEYANT_SYSTEMD=walls HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 1h -run TestWalls ./test/systemd
+	HONEYANT_SYSTEMD=walls HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 1h $(TESTFLAGS) -run TestWalls ./test/systemd
 
 # ROUNDS='space|trash|app-job' selects rounds. The limit on memory needs cgroup v1.
 greed.needs = $(mounting)

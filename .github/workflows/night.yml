@@ -14,7 +14,7 @@ jobs:
         target: [ci, vulncheck, test-long, race, shuffle, crash, fuzz, cluster, promises, years, model, torture, hiccups, failover, differential,
           edges, gateway, upgrade, order, systemd, survival, databases, tutorial, guides, browser, drive, lint-workflows, xterm-check, fuse,
           jobs, mix, entries, kills, kernels, nfs, programs, pjdfstest, safeguards, torture-kernel, refill, mixed, recipes, compose,
-          container, container-lifetime, week, deploys, greed, lifetime, buckets, object-lock, gateway-tools, gateway-soak, applications,
+          container, container-lifetime, week, deploys, greed, walls, lifetime, buckets, object-lock, gateway-tools, gateway-soak, applications,
           webdav, doors, minio, doors-limits, release-check, inotify-kernel, csi-sanity, kubernetes]
     runs-on: ubuntu-latest
     timeout-minutes: 300

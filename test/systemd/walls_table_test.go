@@ -8,6 +8,7 @@ package systemd_test
 import (
 	"crypto/rand"
 	"fmt"
+	"iter"
 	"maps"
 	"os"
 	"path/filepath"
@@ -25,13 +26,14 @@ const (
 type thing struct{ dir, ending string }
 
 var wallThings = map[string]thing{
-	"the site's pictures": {"/wordpress/uploads", ".txt"},
-	"its source":          {"/wordpress", ".php"},
-	"the database":        {"/db", ".txt"},
-	"the service":         {"/app", ".txt"},
-	"the container":       {"/compose/data", ".txt"},
-	"the family's folder": {"/files/family", ".txt"},
-	"Anna's folder":       {"/files/home/anna", ".txt"},
+	"the site's pictures":    {"/wordpress/uploads", ".txt"},
+	"its source":             {"/wordpress", ".php"},
+	"the database":           {"/db", ".txt"},
+	"the service":            {"/app", ".txt"},
+	"the container":          {"/compose/data", ".txt"},
+	"the family's folder":    {"/files/family", ".txt"},
+	"Anna's folder":          {"/files/home/anna", ".txt"},
+	"an application's files": {"/apps/api", ".txt"},
 }
 
 // onMount defines `try DIR ENDING MARK` for whoever runs programs.
@@ -44,6 +46,8 @@ const onMount = `try() {
   cat $copy
 }
 `
+
+func (w *walled) onMount(calls string) string { return w.peeks() + onMount + calls }
 
 // onWeb defines the same for a browser. It asks each door in $doors, which are DIR=URL.
 const onWeb = `ask() { curl -sk -m 60 --path-as-is --connect-to ::127.0.0.1: $login "$@"; }
@@ -64,23 +68,37 @@ doors="/wordpress=https://` + domain + `/ /files=https://` + driveName + `/"
 
 // wallActors run the calls of `try` as a row.
 var wallActors = map[string]func(w *walled, calls string) string{
-	"a visitor": func(w *walled, calls string) string { return w.as("root", onWeb+calls) },
+	"a visitor": func(w *walled, calls string) string { return w.onWeb(calls) },
 	"a link to the family's folder": func(w *walled, calls string) string {
-		return w.as("root", onWeb+"doors=/files/family="+w.link+"\n"+calls)
+		return w.onWeb("doors=/files/family=" + w.link + "\n" + calls)
 	},
-	"Anna, a user of the drive":  func(w *walled, calls string) string { return w.as("root", onWeb+w.login("anna")+calls) },
-	"Otto, another user":         func(w *walled, calls string) string { return w.as("root", onWeb+w.login("otto")+calls) },
-	"a PHP page of the site":     func(w *walled, calls string) string { return w.asPage(domain, onMount+calls) },
-	"a PHP page of another site": func(w *walled, calls string) string { return w.asPage(shopName, onMount+calls) },
-	"the service":                func(w *walled, calls string) string { return w.job(w.desk(), onMount+calls, "curl -s 127.0.0.7:18081") },
+	"Anna, a user of the drive":  func(w *walled, calls string) string { return w.onWeb(w.login("anna") + calls) },
+	"Otto, another user":         func(w *walled, calls string) string { return w.onWeb(w.login("otto") + calls) },
+	"a PHP page of the site":     func(w *walled, calls string) string { return w.asPage(domain, w.onMount(calls)) },
+	"a PHP page of another site": func(w *walled, calls string) string { return w.asPage(shopName, w.onMount(calls)) },
+	"the service": func(w *walled, calls string) string {
+		return w.job(w.desk(), w.onMount(calls), "curl -s 127.0.0.7:18081")
+	},
 	"the container": func(w *walled, calls string) string {
-		return w.job(w.desk(), onMount+calls, "docker exec -i $(docker ps -q) sh </opt/job")
+		return w.job(w.desk(), w.onMount(calls), "docker exec -i $(docker ps -q) sh </opt/job")
 	},
-	"a local user":     func(w *walled, calls string) string { return w.as("app", onMount+calls) },
-	"root on a member": func(w *walled, calls string) string { return w.as("root", onMount+calls) },
+	"the application's command": func(w *walled, calls string) string {
+		return w.job(w.desk(), w.onMount(calls), visit+apiName+"/cgi-bin/job")
+	},
+	"its job": func(w *walled, calls string) string {
+		return w.job(w.desk(), w.onMount(calls), "honeyant app job run api look; cat /srv/colony/apps/api/seen")
+	},
+	"its prompt": func(w *walled, calls string) string {
+		return w.job(w.desk(), w.onMount(calls), "honeyant app exec api --db <<<'system sh /opt/job'")
+	},
+	projectRow:         func(w *walled, calls string) string { return w.asProject(w.onMount(calls)) },
+	"a local user":     func(w *walled, calls string) string { return w.as("app", w.onMount(calls)) },
+	"root on a member": func(w *walled, calls string) string { return w.as("root", w.onMount(calls)) },
 	"root on a client": func(w *walled, calls string) string {
-		w.enter("for dir in db app compose; do honeyant service rm /srv/colony/$dir; done") // others can only read them while they run
-		return w.job(w.client, onMount+calls, "sh /opt/job")
+		running := w.job(w.client, w.peeks(), "sh /opt/job")
+		// Others can only read their files while they run.
+		w.enter("honeyant app rm api; for dir in db app compose; do honeyant service rm /srv/colony/$dir; done")
+		return running + w.job(w.client, w.onMount(calls), "sh /opt/job")
 	},
 }
 
@@ -108,13 +126,18 @@ func readWallsTable(t *testing.T) (table wallsTable) {
 			table.cells = append(table.cells, cells[1:])
 		}
 	}
-	sameNames(t, table.rows, wallActors)
-	sameNames(t, table.columns, wallThings)
+	sameNames(t, table.rows, maps.Keys(wallActors))
+	sameNames(t, table.columns, maps.Keys(wallThings), maps.Keys(wallSecrets))
 	return table
 }
 
-func sameNames[T any](t *testing.T, inTable []string, inTest map[string]T) {
-	if known := slices.Sorted(maps.Keys(inTest)); !slices.Equal(slices.Sorted(slices.Values(inTable)), known) {
+func sameNames(t *testing.T, inTable []string, inTest ...iter.Seq[string]) {
+	var known []string
+	for _, names := range inTest {
+		known = slices.AppendSeq(known, names)
+	}
+	slices.Sort(known)
+	if !slices.Equal(slices.Sorted(slices.Values(inTable)), known) {
 		t.Fatalf("the table has %q, and the test %q", inTable, known)
 	}
 }
@@ -125,9 +148,8 @@ func TestTheTableOfWallsFitsItsTest(t *testing.T) { readWallsTable(t) }
 func wallMark(row int) string { return fmt.Sprintf("row%02d", row) }
 
 // fill gives each thing a file for each right. All have mode 0666, so only a wall protects them.
-// It returns how their texts begin.
-func (w *walled) fill(table wallsTable) map[string]string {
-	secrets := map[string]string{}
+func (w *walled) fill(table wallsTable) {
+	secrets := w.secrets
 	var before, after, trashed string
 	for name, one := range wallThings {
 		secrets[name] = rand.Text()
@@ -145,12 +167,14 @@ func (w *walled) fill(table wallsTable) map[string]string {
 		put() { case $2 in *.php) echo "<?php // $1" ;; *) echo $1 ;; esac >$2; chown --reference=${2%/*} $2; }
 		` + before + "honeyant snapshot create /srv/colony --name monday\n" + after)
 	w.eventually(w.desk(), "ls"+trashed)
-	return secrets
 }
 
 func (w *walled) tryEachCell(table wallsTable) {
-	secrets := w.fill(table)
+	w.fill(table)
 	for row, who := range table.rows {
+		if who == projectRow && testing.Short() {
+			continue
+		}
 		var calls string
 		for _, one := range wallThings {
 			calls += fmt.Sprintln("try", one.dir, one.ending, wallMark(row))
@@ -161,14 +185,19 @@ func (w *walled) tryEachCell(table wallsTable) {
 		}
 		var got []string
 		for _, name := range table.columns {
-			_, unchanged := w.desk().typed(fmt.Sprintf("grep -q %s /srv/colony%s/W*", wallMark(row), wallThings[name].dir))
-			got = append(got, rightsIn(seen, secrets[name], unchanged == nil))
+			one, hasFiles := wallThings[name]
+			got = append(got, rightsIn(seen, w.secrets[name], hasFiles && w.hasMark(one, row)))
 		}
 		w.logf("%-30s %4s", who, got)
 		if !slices.Equal(got, table.cells[row]) {
 			w.t.Errorf("%s has %q, and the table says %q. It saw:\n%.3000s", who, got, table.cells[row], seen)
 		}
 	}
+}
+
+func (w *walled) hasMark(one thing, row int) bool {
+	_, unchanged := w.desk().typed(fmt.Sprintf("grep -q %s /srv/colony%s/W*", wallMark(row), one.dir))
+	return unchanged == nil
 }
 
 func rightsIn(seen, secret string, wrote bool) (rights string) {

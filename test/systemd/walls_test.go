@@ -1,5 +1,6 @@
-// The colony of TestWalls is the tutorial's, with a second PHP site, a service, a container and a
-// client. Pages and the service run the test's script /opt/job, as a bad plugin would run its own.
+// The colony of TestWalls is the tutorial's, with a second PHP site, a service, a container, an
+// application and a client. Pages and programs run the test's script /opt/job, as a bad plugin
+// would run its own.
 //
 // Invariant: whatever is shown to be closed is also shown to work for its owner.
 
@@ -34,6 +35,9 @@ type walled struct {
 	client    *container
 	link      string
 	passwords map[string]string
+	secrets   map[string]string // how the texts of each column begin
+	port      string            // of the application
+	database  string            // the same
 }
 
 func TestWalls(t *testing.T) {
@@ -44,6 +48,11 @@ func TestWalls(t *testing.T) {
 	w := newWalled(t)
 	w.addSites()
 	w.addServices()
+	w.addApplication()
+	w.takeThePort()
+	if !testing.Short() {
+		w.openThePort()
+	}
 	w.holds("! honeyant status | grep '^open '")
 	w.tryEachCell(table)
 	w.checkPools()
@@ -57,7 +66,7 @@ func TestWalls(t *testing.T) {
 func newWalled(t *testing.T) *walled {
 	docker := engine.Root(t, "walls")
 	t.Setenv("SYSTEMD_NSPAWN_API_VFS_WRITABLE", "network")
-	w := &walled{survival: &survival{fleet: newFleet(t, 4), dead: -1}, passwords: map[string]string{}}
+	w := &walled{survival: &survival{fleet: newFleet(t, 4), dead: -1}, passwords: map[string]string{}, secrets: map[string]string{}}
 	w.world = newWorld(w.fleet)
 	registry := w.serveImage(docker)
 	for range 3 {
