@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
@@ -40,9 +41,13 @@ func (m *releaseModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next c
 	if access.IsProbe(r.Context()) {
 		enter = m.Gate.EnterAsProbe
 	}
+	arrived := time.Now()
 	pass, waited, err := enter(limited)
 	cancel()
 	if err != nil {
+		if r.Context().Err() != nil {
+			access.NoteAbandoned(string(m.Gate), arrived)
+		}
 		w.Header().Set("Retry-After", "5")
 		return caddyhttp.Error(http.StatusServiceUnavailable, err)
 	}

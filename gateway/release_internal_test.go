@@ -11,6 +11,7 @@ import (
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
+	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/internal/hosting"
 )
 
@@ -54,6 +55,23 @@ func TestARequestWaitsAMinuteForARelease(t *testing.T) {
 		err := m.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil), nil)
 		if statusOf(err) != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || time.Since(began) != hosting.GateHoldLimit {
 			t.Errorf("after %s: %v, %v", time.Since(began), w.Header(), err)
+		}
+	})
+}
+
+func TestTheGateNotesARequestThatGivesUp(t *testing.T) {
+	m := &releaseModule{Gate: hosting.GateOf(t.TempDir(), "shop")}
+	synctest.Test(t, func(t *testing.T) {
+		for _, patience := range []time.Duration{2 * hosting.GateHoldLimit, time.Second} {
+			before := time.Now()
+			time.Sleep(time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			err := m.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil), nil)
+			cancel()
+			noted := access.AbandonedSince(string(m.Gate), before)
+			if err == nil || noted != (patience < hosting.GateHoldLimit) {
+				t.Errorf("after %s: noted %t, %v", patience, noted, err)
+			}
 		}
 	})
 }

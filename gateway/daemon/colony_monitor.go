@@ -66,6 +66,7 @@ type health struct {
 	changing bool      // it is about to close, closed, trying or fresh
 
 	refusesFront bool // see hosting.SiteReport
+	selfHeld     bool // see finding
 }
 
 // finding is the end of a probe.
@@ -74,6 +75,7 @@ type finding struct {
 	began, end opening
 
 	refusesFront bool
+	selfHeld     bool // the page may have failed because the gate has held its own request
 }
 
 func newMonitor(nodeDir string, daemon door.Node) *monitor {
@@ -172,7 +174,7 @@ func (m *monitor) look(ctx context.Context, before map[string]*health, heard boo
 		r.Probed, r.Release = h.probed, h.opening.release
 		if t.add.Gate != "" { // the daemon keeps that gate closed while a dropped name leads to it
 			r.Release.App = filepath.Base(t.add.Gate)
-			r.RefusesFront, r.Unanswered = h.refusesFront, h.trying && h.fault == errNoAnswer
+			r.RefusesFront, r.Unanswered = h.refusesFront, h.trying && (h.fault == errNoAnswer || h.selfHeld)
 		}
 		if h.probed && h.fault == nil && open {
 			r.PrivateFiles = m.private.servedBy(ctx, t, m)
@@ -189,7 +191,11 @@ func (m *monitor) probe(ctx context.Context, t target, ready bool, done chan<- f
 	gate := t.viewGate()
 	t.note = gate.note
 	found := finding{began: gate.opening}
+	asked := time.Now()
 	found.refusesFront, found.fault = t.probe(ctx, m.agent, ready)
+	if gate.trying && found.fault != nil {
+		found.selfHeld = t.wasSelfHeld(ctx, asked)
+	}
 	found.end = t.viewGate().opening
 	done <- found
 	wait.Wake(m.wake)
@@ -205,6 +211,7 @@ func (h *health) collect() {
 		h.note(found.fault)
 		h.due, h.opening = time.Now().Add(probePace), found.began
 		h.ended, h.refusesFront = time.Now(), found.refusesFront
+		h.selfHeld = found.selfHeld
 		if found.fault != nil {
 			h.due = time.Now().Add(failingProbePace)
 		} else {

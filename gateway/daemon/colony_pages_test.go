@@ -6,7 +6,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/honeyant/honeyant/gateway/internal/access"
+	"github.com/honeyant/honeyant/internal/door"
 	"github.com/honeyant/honeyant/internal/hosting"
 )
 
@@ -40,6 +43,40 @@ func TestARefusalFailsOnlyAPageThatMustWork(t *testing.T) {
 		server.Close()
 		if refuses != c.refuses || (err == nil) != (c.fault == "") || !strings.Contains(fmt.Sprint(err), c.fault) {
 			t.Errorf("%+v: %v, %v", c, refuses, err)
+		}
+	}
+}
+
+func TestAPageThatGivesUpOnItsOwnSiteCountsAsUnanswered(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		arrival time.Duration // of a request that gives up, from that of the probe
+		want    bool
+	}{
+		{"its own request", 0, true},
+		{"an earlier visitor", -time.Minute, false},
+	} {
+		gate := hosting.GateOf(t.TempDir(), "shop")
+		if err := gate.ForProbes().Open(hosting.GateNote{}); err != nil {
+			t.Fatal(err)
+		}
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			arrived := time.Now().Add(c.arrival)
+			time.Sleep(shortestPatience)
+			access.NoteAbandoned(string(gate), arrived)
+			w.WriteHeader(http.StatusInternalServerError)
+		}))
+		m := newMonitor(t.TempDir(), door.Node{})
+		m.contact = &contact{}
+		m.contact.latest.Store(&news{at: time.Now()})
+		m.show([]target{{host: "shop.test", address: server.Listener.Addr().String(), probed: true, add: Addition{Gate: string(gate)}}})
+		<-m.wake
+		_, _, known := m.look(t.Context(), nil, true)
+		<-m.wake
+		reports, _, _ := m.look(t.Context(), known, false)
+		server.Close()
+		if r := reports[0]; r.Problem == nil || r.Unanswered != c.want {
+			t.Errorf("%s: %+v", c.name, r)
 		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -34,6 +35,10 @@ const (
 	eagerFor = 3 * time.Second
 	// closedPace is how soon the monitor sees that a closed gate lets probes pass. Visitors wait.
 	closedPace = 10 * time.Millisecond
+	// shortestPatience is the least time for which a page is taken to wait for its own request.
+	shortestPatience = 200 * time.Millisecond
+	// hangUpLag is how much later than the page's error the end of that request may be noticed.
+	hangUpLag = 100 * time.Millisecond
 )
 
 var errClosed = &fault{"its requests wait for a release that does not start", "See: honeyant app ls"}
@@ -64,6 +69,16 @@ func (t target) viewGate() (v gateView) {
 	}
 	v.release = v.note.Release
 	return v
+}
+
+// wasSelfHeld follows a probe that has failed behind a closed gate. It reports whether a request
+// has come and given up meanwhile. If that was a visitor, the gate opens as it did before level 8.
+func (t target) wasSelfHeld(ctx context.Context, asked time.Time) bool {
+	if time.Since(asked) < shortestPatience {
+		return false
+	}
+	_ = wait.For(ctx, hangUpLag) // then the monitor has ended
+	return access.AbandonedSince(t.add.Gate, asked)
 }
 
 // rest waits for the monitor's next look. A closed gate that lets probes pass brings that forward.

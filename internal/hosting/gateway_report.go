@@ -37,7 +37,8 @@ type SiteReport struct {
 	Since   time.Time `json:"since,omitzero"` // of the Problem, or else since it is served
 
 	// These are only for an application. RefusesFront means that its front page gives a status such
-	// as 404, as it may. Unanswered means that a probe behind the closed gate has got no answer.
+	// as 404, as it may. Unanswered means that a probe behind the closed gate has got no answer,
+	// or an error after a request has given up there.
 	RefusesFront bool `json:"refuses_front,omitempty"`
 	Unanswered   bool `json:"unanswered,omitempty"`
 
