@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/util/defect"
 	"github.com/honeyant/honeyant/internal/util/worker"
@@ -138,7 +139,10 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	if err != nil {
 		return staff{}, err
 	}
-	keeper := snapshot.New(snapshot.Options{Meta: calls.Meta, State: n.commands.State.View(), Volume: honeyant.MainVolume, Gone: n.commands.Trash().Chunks.Gone})
+	inUse := func(ctx context.Context, name string) bool {
+		return hosting.RestoreReads(ctx, n.commands.Registry(), name)
+	}
+	keeper := snapshot.New(snapshot.Options{Meta: calls.Meta, State: n.commands.State.View(), Volume: honeyant.MainVolume, Gone: n.commands.Trash().Chunks.Gone, InUse: inUse})
 	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
 		return staff{}, errors.Join(err, service.Close())
 	}

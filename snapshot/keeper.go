@@ -36,6 +36,8 @@ type Options struct {
 	State kv.Reader
 	// Gone tells a restore which chunks are lost. It needs State, and may be nil.
 	Gone func(*meta.ChunkInfo) bool
+	// InUse keeps a scheduled snapshot from expiring for now. It may be nil.
+	InUse func(ctx context.Context, name string) bool
 }
 
 // Keeper creates, lists, expires and restores snapshots, for as long as one node leads. Safe for

@@ -38,6 +38,7 @@ type rig struct {
 	most   uint64       // MaxInodes
 	state  kv.Reader    // nil: snapshots are made of clones
 	gone   func(*meta.ChunkInfo) bool
+	inUse  func(context.Context, string) bool
 }
 
 func (r *rig) now() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
@@ -76,7 +77,7 @@ func (r *rig) lead(m meta.Doer) {
 	if r.group != nil {
 		r.group.Close()
 	}
-	r.keeper = snapshot.New(snapshot.Options{Meta: m, Volume: honeyant.MainVolume, Now: r.now, MaxInodes: r.most, State: r.state, Gone: r.gone})
+	r.keeper = snapshot.New(snapshot.Options{Meta: m, Volume: honeyant.MainVolume, Now: r.now, MaxInodes: r.most, State: r.state, Gone: r.gone, InUse: r.inUse})
 	r.group = new(worker.Group)
 	if err := r.keeper.Start(context.Background(), r.group); err != nil {
 		r.t.Fatal(err)

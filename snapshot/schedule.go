@@ -288,8 +288,11 @@ func (k *Keeper) expire(ctx context.Context, home honeyant.Ino, all []found) (bo
 		}
 		// Always keep the newest one, however old. It may be the only one left if snapshots have
 		// been failing for a long time.
-		if len(made) > 1 && (count > 0 && len(made) > count || age > 0 && now.Sub(made[0].Began) > age) {
-			return true, k.discard(ctx, home, made[0].name)
+		for len(made) > 1 && (count > 0 && len(made) > count || age > 0 && now.Sub(made[0].Began) > age) {
+			if k.o.InUse == nil || !k.o.InUse(ctx, made[0].Name) {
+				return true, k.discard(ctx, home, made[0].name)
+			}
+			made = made[1:]
 		}
 	}
 	return false, nil

@@ -310,6 +310,38 @@ func TestRemovedWhileItIsRestored(t *testing.T) {
 	})
 }
 
+func TestASnapshotInUseExpiresLater(t *testing.T) {
+	run(t, func(t *testing.T, r *rig) {
+		today := func() string { return "daily-" + r.now().Format("2006-01-02") }
+		first := today()
+		ended := make(chan struct{})
+		r.inUse = func(_ context.Context, name string) bool {
+			select {
+			case <-ended:
+				return false
+			default:
+				return name == first
+			}
+		}
+		r.lead(r.c.Leader.Direct())
+		s, err := snapshot.ParseSchedule("/", []string{"daily", "keep=1"})
+		r.ok(err)
+		r.ok(r.keeper.SetSchedule(t.Context(), s))
+		time.Sleep(time.Minute)
+		for range 3 {
+			r.pass(24 * time.Hour)
+		}
+		if !slices.Equal(r.list(), []string{first, today()}) {
+			t.Errorf("while it is in use: %q", r.list())
+		}
+		close(ended)
+		time.Sleep(time.Minute)
+		if !slices.Equal(r.list(), []string{today()}) {
+			t.Errorf("afterwards: %q", r.list())
+		}
+	})
+}
+
 // A schedule that cannot be carried out keeps neither the others nor what is to be deleted
 // waiting.
 func TestSchedulesDoNotWaitForOneAnother(t *testing.T) {

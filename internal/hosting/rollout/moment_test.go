@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/snapshot"
 )
@@ -156,5 +158,26 @@ func TestADeployAfterAPlainRestoreInstallsAgain(t *testing.T) {
 		r.copyTree(r.Mount+"/.snapshots/night/apps/shop", r.Mount+"/apps/shop")
 		r.deploy("index.php=2", again)
 		r.runs(3, "index.php=2")
+	})
+}
+
+func TestADeployKeepsTheSnapshotThatAnotherRollbackReads(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deployTwice(php)
+		r.Changes.Warn = r.Say
+		name := DatabaseSnapshot("shop", 2)
+		p := changes.NewProcedure(RestoreKind, "/apps/blog", restoreOrder{App: "blog", Files: "night", Database: name})
+		for _, p.Ended = range []bool{false, true} {
+			text, _ := json.Marshal(p)
+			r.ok(r.store.Put(r.Context(), hosting.ProcedureKey(p.Dir), text))
+			for n := range keptMoments {
+				r.deploy(fmt.Sprint("index.php=", p.Ended, "-", n), again)
+			}
+			kept, err := r.findSnapshot(r.Context(), name)
+			r.ok(err)
+			if (kept == nil) != p.Ended || hosting.RestoreReads(r.Context(), r.store, "night") == p.Ended {
+				t.Errorf("the rollback has ended: %t, and its snapshot is %v", p.Ended, kept)
+			}
+		}
 	})
 }

@@ -187,6 +187,9 @@ func (a *Application) prune(ctx context.Context, live *hosting.ReleaseRecord) er
 
 func (a *Application) removeSnapshots(ctx context.Context, r *hosting.ReleaseRecord) error {
 	for _, name := range []string{FilesSnapshot(r.App, r.Number), DatabaseSnapshot(r.App, r.Number)} {
+		if hosting.RestoreReads(ctx, a.registry(), name) {
+			return fmt.Errorf("a rollback still needs the snapshot %s", name)
+		}
 		if err := a.removeSnapshot(ctx, name); err != nil {
 			return err
 		}

@@ -1,0 +1,31 @@
+// A rollback of data reads its snapshots again if a step is repeated, also past its point of no
+// return. They may belong to a schedule, or to another application.
+//
+// Invariant: such a snapshot is in use for as long as the rollback's procedure is open.
+
+package hosting
+
+import (
+	"context"
+
+	"github.com/honeyant/honeyant/internal/records/registry"
+)
+
+// RestoreReads reports whether a rollback still needs a snapshot. A record that cannot be read
+// names none, since snapshots that never expire would fill the colony.
+func RestoreReads(ctx context.Context, colony registry.Client, snapshot string) bool {
+	type procedure struct {
+		Ended bool `json:"ended"`
+		Order struct {
+			Files    string `json:"files"`
+			Database string `json:"database"`
+		} `json:"order"`
+	}
+	all, _ := registry.ListJSON[procedure](ctx, colony, ProcedurePrefix)
+	for _, p := range all {
+		if !p.Ended && (p.Order.Files == snapshot || p.Order.Database == snapshot) {
+			return true
+		}
+	}
+	return false
+}
