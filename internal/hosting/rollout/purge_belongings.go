@@ -37,12 +37,13 @@ func (c *Colony) Belongings(ctx context.Context, name string) (_ *Belongings, er
 	if err != nil {
 		return nil, err
 	}
-	var unread [5]error
+	var unread [6]error
 	b.Releases, unread[0] = registry.ListJSON[hosting.ReleaseRecord](ctx, colony, hosting.ReleasePrefix(name))
 	b.Jobs, unread[1] = registry.ListJSON[hosting.Job](ctx, colony, registry.Jobs+name+"/")
 	b.Data, unread[2] = hosting.LoadData(ctx, colony, hosting.AppDir(name))
 	unread[3] = b.findPast(ctx, changes.Patient(c.Call))
 	unread[4] = b.findDefinitions(ctx, c)
+	unread[5] = b.checkDatabase(ctx, colony)
 	return b, errors.Join(unread[:]...)
 }
 
@@ -87,6 +88,30 @@ func (b *Belongings) findDefinitions(ctx context.Context, c *Colony) error {
 	for _, s := range services {
 		if s.Release.App != name && b.has(s.Path) {
 			return refusal("another service has its data among the files of %s. First remove it: honeyant service rm %s", name, hosting.ShellWord(c.Mount+s.Path))
+		}
+	}
+	return nil
+}
+
+// checkDatabase refuses one that a person has also given to another application, such as a worker.
+func (b *Belongings) checkDatabase(ctx context.Context, colony registry.Client) error {
+	if b.App.Database == nil {
+		return nil
+	}
+	all, err := hosting.ListLiveApps(ctx, colony)
+	if err != nil {
+		return err
+	}
+	delete(all, b.App.Name)
+	for name, live := range all {
+		r, err := hosting.LoadRelease(ctx, colony, name, live.Release.Number)
+		if err != nil {
+			return fmt.Errorf("cannot tell whether %s uses the database of %s: %w", name, b.App.Name, err)
+		}
+		for variable, value := range r.Env {
+			if strings.Contains(value, b.App.Database.Name) {
+				return refusal("the variable %s of %s names the database of %s. First change it, or stop that application: honeyant app rm %[2]s", variable, name, b.App.Name)
+			}
 		}
 	}
 	return nil

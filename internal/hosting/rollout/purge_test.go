@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -82,6 +83,27 @@ func TestAPurgeSparesWhatAnotherSiteServes(t *testing.T) {
 			t.Error(err)
 		}
 		r.runs(0, "index.php=1")
+	})
+}
+
+func TestAPurgeSparesADatabaseThatAnotherApplicationUses(t *testing.T) {
+	play(t, func(r *rig) {
+		first := php
+		first.Database = "postgres"
+		r.deploy("index.php=1", first)
+		r.ok(r.store.Put(r.Context(), r.live().Sites[0].Key(), nil))
+		put := func(key string, value any) {
+			text, _ := json.Marshal(value)
+			r.ok(r.store.Put(r.Context(), key, text))
+		}
+		site := hosting.Site{Name: "admin.example.org", PHP: "/apps/admin", Release: hosting.Release{App: "admin", Number: 1}}
+		put(site.Key(), site)
+		put(hosting.ReleaseKey("admin", 1), hosting.ReleaseRecord{App: "admin", Number: 1, Env: map[string]string{"DB": "postgres://127.0.0.7/app_shop"}})
+		if err := r.purge(1000); !strings.Contains(fmt.Sprint(err), "app rm admin") || slices.Contains(r.events, "drop") {
+			t.Errorf("%v after %q", err, r.events)
+		}
+		r.ok(r.store.Put(r.Context(), site.Key(), nil))
+		r.ok(r.purge(1000))
 	})
 }
 
