@@ -124,7 +124,7 @@ func MigrateScript(machines Migrator) changes.Script {
 		steps := []changes.Step{
 			{Do: m.pause, Undo: m.endPause},
 			{Do: m.awaitJobs},
-			{Do: m.noteWriters},
+			{Do: m.noteStart},
 			{Do: m.forgetRun},
 			{Say: "Taking a snapshot of its data...", Do: m.save},
 			{Say: "Running its migration...", Do: m.run, Final: true},

@@ -8,9 +8,9 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
@@ -32,11 +32,55 @@ func waysIn(a *Application, next *hosting.ReleaseRecord) (open, reachable string
 	return open, reachable
 }
 
+// inquire takes steps until one has a doubt. A failure that will not pass is a doubt too: another
+// site's damaged record must not keep this application stopped.
+func (m *migration) inquire(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
+		if m.Doubt != "" {
+			break
+		}
+		err := step(ctx)
+		if errors.Is(err, honeyant.Corrupt) || errors.Is(err, honeyant.NotExist) {
+			m.doubt("the colony cannot tell who else may have written: " + honeyant.Plain(err))
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteStart follows the pause.
+func (m *migration) noteStart(ctx context.Context) error {
+	return m.inquire(ctx, m.noteAbsent, m.noteWriters)
+}
+
 // noteWriters looks for those who go on while the application is stopped.
 func (m *migration) noteWriters(ctx context.Context) error {
-	if m.Doubt != "" {
+	return m.inquire(ctx, m.noteSessions, m.withDatabase(m.noteDatabaseUsers), m.noteNeighbours, m.noteExports)
+}
+
+// noteAbsent finds a machine that the pause has not waited for. When that one returns, its gate
+// and its shells are open for a moment. A machine that fails later has closed them.
+func (m *migration) noteAbsent(ctx context.Context) error {
+	if !m.wasLive() {
 		return nil
 	}
+	var machines []hosting.Machine
+	if err := m.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+		return err
+	}
+	for _, one := range machines {
+		allowed, gate := one.Report.Allowed, one.Report.Gate(m.plan.App)
+		absent := !one.Up && (allowed.Sites || allowed.Services)
+		closed := gate.Release.Paused && gate.State == hosting.GateClosed
+		if absent || allowed.Sites && len(m.plan.Pause.Hold) > 0 && !closed {
+			m.doubt(one.Label() + " was out of touch when the application stopped, and may have gone on serving it")
+		}
+	}
+	return nil
+}
+
+func (m *migration) noteSessions(ctx context.Context) error {
 	machines, err := m.machines.Sessions(ctx, m.plan.App)
 	switch {
 	case err != nil:
@@ -44,12 +88,14 @@ func (m *migration) noteWriters(ctx context.Context) error {
 	case len(machines) > 0:
 		m.doubt("an `app exec` was open on " + hosting.Listed(machines))
 	}
-	return m.withDatabase(func(ctx context.Context, db *hosting.AppDatabase) error {
-		if err := m.machines.CheckAlone(ctx, db); err != nil {
-			m.doubt("its database may have another user: " + honeyant.Plain(err))
-		}
-		return nil
-	})(ctx)
+	return nil
+}
+
+func (m *migration) noteDatabaseUsers(ctx context.Context, db *hosting.AppDatabase) error {
+	if err := m.machines.CheckAlone(ctx, db); err != nil {
+		m.doubt("its database may have another user: " + honeyant.Plain(err))
+	}
+	return nil
 }
 
 // judge decides whether the data go back.
@@ -61,11 +107,11 @@ func (m *migration) judge(ctx context.Context) error {
 	m.doubt(m.plan.Open)
 	if started {
 		m.doubt(m.plan.Reachable)
-		if err := m.noteVisitors(ctx); err != nil {
+		if err := m.inquire(ctx, m.noteVisitors, m.noteCallers); err != nil {
 			return err
 		}
 	}
-	if err := cmp.Or(m.noteRunning(ctx), m.noteLocalData(ctx), m.noteWriters(ctx), m.withDatabase(m.noteSharers)(ctx)); err != nil {
+	if err := m.inquire(ctx, m.noteRunning, m.noteLocalData, m.noteWriters); err != nil {
 		return err
 	}
 	m.Undone = m.Doubt == ""
@@ -101,24 +147,6 @@ func (m *migration) noteLocalData(ctx context.Context) error {
 	r, err := hosting.LoadData(ctx, m.registry(), m.plan.Service.Path)
 	if err == nil && len(r.Local) > 0 {
 		m.doubt("some lie on a machine's own disk, where no snapshot has them: " + hosting.NameItems(r.Local))
-	}
-	return err
-}
-
-// noteSharers finds another application that has been given the database's password.
-func (m *migration) noteSharers(ctx context.Context, db *hosting.AppDatabase) error {
-	all, err := hosting.ListLiveApps(ctx, m.registry())
-	delete(all, m.plan.App)
-	for name, live := range all {
-		r, err := hosting.LoadRelease(ctx, m.registry(), name, live.Release.Number)
-		if err != nil {
-			m.doubt("its database may have another user: " + honeyant.Plain(err))
-		}
-		for _, value := range r.Env {
-			if strings.Contains(value, db.Password) {
-				m.doubt("the application " + name + " uses its database too")
-			}
-		}
 	}
 	return err
 }

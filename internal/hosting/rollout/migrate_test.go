@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/source"
@@ -26,6 +27,8 @@ type migrator struct {
 	shells     []string
 	otherUser  error
 	unprepared error
+	absent     []hosting.Machine
+	exports    []admin.Export
 }
 
 func (m *migrator) CheckAlone(context.Context, *hosting.AppDatabase) error { return m.otherUser }
@@ -42,6 +45,14 @@ func (m *migrator) call(ctx context.Context, method string, params, result any) 
 	switch method {
 	case "service.list", "service.owner":
 		return nil
+	case "hosting.machines":
+		gate := hosting.GateReport{Release: m.live().Release, State: hosting.GateClosed}
+		report := hosting.Report{Allowed: hosting.Consent{Sites: true, Services: true}, Gates: []hosting.GateReport{gate}}
+		text, _ := json.Marshal(append(m.absent, hosting.Machine{Up: true, Report: report}))
+		return json.Unmarshal(text, result)
+	case "colony.exports":
+		text, _ := json.Marshal(map[string][]admin.Export{"n1": m.exports})
+		return json.Unmarshal(text, result)
 	case "change.resume":
 		if m.live().Release.Paused {
 			m.events = append(m.events, "resume")
