@@ -88,6 +88,7 @@ func Deploy(ctx context.Context, a *Application, next *hosting.ReleaseRecord, ho
 
 func orderMigration(a *Application, next *hosting.ReleaseRecord, how changes.Request) (o migrateOrder) {
 	o.App, o.Number, o.Undone = next.App, next.Number, next.Number
+	o.Directory = inodeOf(a.Dir())
 	o.Start = a.definitions(next.Named(), &next.Spec, a.App.UID)
 	o.Start.Trial, o.Start.Keep = how.Trial, how.Keep
 	o.Start.Unvisited = true
@@ -211,10 +212,14 @@ func (m *migration) prepareReturn(ctx context.Context) error {
 		err = m.withDatabase(m.prepare)(ctx)
 	}
 	if err != nil && ctx.Err() == nil {
-		m.Undone = false
-		m.doubt("they could not be restored: " + honeyant.Plain(err))
+		m.keepData(err)
 	}
 	return ctx.Err()
+}
+
+func (m *migration) keepData(why error) {
+	m.Undone = false
+	m.doubt("they could not be restored: " + honeyant.Plain(why))
 }
 
 func (m *migration) saveFailed(ctx context.Context) error {
@@ -229,8 +234,14 @@ func (m *migration) saveFailed(ctx context.Context) error {
 }
 
 // returnFiles leaves a first release its code, so that `app exec` can look for the cause.
-func (m *migration) returnFiles(ctx context.Context) (err error) {
-	if err := m.restoreFiles(ctx); err != nil || m.wasLive() {
+func (m *migration) returnFiles(ctx context.Context) error {
+	err := m.restoreFiles(ctx)
+	isFull := errors.Is(err, honeyant.NoSpace) || errors.Is(err, honeyant.Quota)
+	if isFull && inodeOf(m.Dir()) == m.plan.Directory { // nothing has changed, and no try would make room
+		m.keepData(err)
+		return m.withDatabase(m.discard)(ctx)
+	}
+	if err != nil || m.wasLive() {
 		return err
 	}
 	m.App, err = hosting.LoadApp(ctx, m.registry(), m.plan.App)

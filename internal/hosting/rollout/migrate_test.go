@@ -27,6 +27,7 @@ type migrator struct {
 	shells     []string
 	otherUser  error
 	unprepared error
+	unrestored error
 	absent     []hosting.Machine
 	exports    []admin.Export
 }
@@ -50,6 +51,10 @@ func (m *migrator) call(ctx context.Context, method string, params, result any) 
 		report := hosting.Report{Allowed: hosting.Consent{Sites: true, Services: true}, Gates: []hosting.GateReport{gate}}
 		text, _ := json.Marshal(append(m.absent, hosting.Machine{Up: true, Report: report}))
 		return json.Unmarshal(text, result)
+	case "snapshot.restore":
+		if m.unrestored != nil {
+			return m.unrestored
+		}
 	case "colony.exports":
 		text, _ := json.Marshal(map[string][]admin.Export{"n1": m.exports})
 		return json.Unmarshal(text, result)
@@ -185,6 +190,7 @@ func TestDataStayIfAnybodyElseMayHaveWritten(t *testing.T) {
 		"another user":          func(m *migrator) { m.otherUser = errors.New("anna is connected") },
 		"visitors":              func(m *migrator) { m.visited = true },
 		"could not be restored": func(m *migrator) { m.unprepared = honeyant.NoSpace },
+		"quota exceeded":        func(m *migrator) { m.unrestored = honeyant.Quota },
 		"report uses its database": func(m *migrator) {
 			other := source.Request{Name: "report", PHP: true, Sites: []string{"report.test"}, Env: map[string]string{"URL": "db://a:secret@b"}}
 			m.deploy("index.php=1", other)
