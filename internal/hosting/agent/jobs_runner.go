@@ -85,13 +85,16 @@ func (r *JobRunner) Run(ctx context.Context) error {
 	}
 	r.id = rand.Text()
 	var sent time.Time
-	var removed bool
+	var removed, halted bool
 	err = persist(ctx, permit, func(ctx context.Context) (err error) {
 		sent = time.Now()
 		if err := r.claim(ctx, &j); err != nil {
 			return err
 		}
 		removed, err = r.wasRemoved(ctx, &j)
+		if err == nil {
+			halted, err = r.wasHalted(ctx)
+		}
 		return err
 	})
 	if errors.Is(err, errNotDue) {
@@ -103,8 +106,11 @@ func (r *JobRunner) Run(ctx context.Context) error {
 	if removed {
 		return persist(context.WithoutCancel(ctx), hosting.RunLostAfter, r.withdraw)
 	}
-	r.Say("starts")
-	end := r.execute(ctx, start, sent)
+	end := ending{result: hosting.RunStopped, why: "Its application was stopped before the run began."}
+	if !halted {
+		r.Say("starts")
+		end = r.execute(ctx, start, sent)
+	}
 	r.Say(strings.TrimSpace(fmt.Sprintf("%s. %s", end.result, end.why)))
 	return persist(context.WithoutCancel(ctx), hosting.RunLostAfter, func(ctx context.Context) error { return r.record(ctx, end) })
 }
@@ -195,6 +201,16 @@ func (r *JobRunner) wasRemoved(ctx context.Context, j *hosting.Job) (bool, error
 		return true, nil
 	}
 	return !now.Since.Equal(j.Since), err
+}
+
+// wasHalted must follow the claim too: a restore or a migration waits only for those that it finds.
+func (r *JobRunner) wasHalted(ctx context.Context) (bool, error) {
+	all, err := hosting.ListLiveApps(ctx, r.Colony)
+	live, isLive := all[r.Job.App]
+	if err != nil || !isLive || isPaused(live) {
+		return true, err
+	}
+	return hosting.IsMigrating(ctx, r.Colony, r.Job.App)
 }
 
 // withdraw ends a claim without a run. Where no job is left, no scheduler would remove its state.

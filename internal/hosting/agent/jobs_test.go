@@ -210,6 +210,23 @@ func TestAJobThatIsRemovedBeforeItsClaimDoesNotStart(t *testing.T) {
 	})
 }
 
+func TestAJobThatIsPausedBeforeItsClaimDoesNotStart(t *testing.T) {
+	paused := theRelease
+	paused.Paused = true
+	for key, record := range map[string]any{
+		"sites/shop":                       hosting.Site{Name: "shop", Release: paused},
+		hosting.ProcedureKey("/apps/shop"): map[string]string{"kind": hosting.MigrationKind},
+	} {
+		simulate(t, "@hourly", func(t *testing.T, w *world) {
+			w.with(func() { w.preparing = func() { time.Sleep(10 * time.Second) } })
+			w.until("1h5s")
+			w.put(key, record)
+			w.until("1h5m")
+			w.want("", "stopped")
+		})
+	}
+}
+
 func TestOnlyTheLeadersClockCounts(t *testing.T) {
 	simulate(t, "*/5 * * * *", func(t *testing.T, w *world) {
 		skew := func(d time.Duration) { w.with(func() { w.skew = d }) }
