@@ -1,11 +1,3 @@
-mkdir -p blog/themes/old blog/uploads
-echo '<?php echo "one";' >blog/index.php
-touch blog/themes/old/a.css blog/themes/old/b.css blog/uploads/a.jpg blog/uploads/b.jpg
-sqlite3 blog/blog.db 'CREATE TABLE posts (title)'
-git -C blog init --quiet
-echo uploads/ >blog/.gitignore
-honeyant deploy ./blog --site blog.example.org --php
-rm -r blog/themes/old blog/uploads
-mkdir blog/themes/dark
-touch blog/themes/dark/c.css blog/themes/dark/d.css
-echo '<?php echo "two";' >blog/index.php
+mkdir hello
+echo '<h1>Hello</h1>' >hello/index.html
+echo 'h1 { color: teal }' >hello/style.css

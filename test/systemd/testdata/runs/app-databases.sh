@@ -1,0 +1,8 @@
+mkdir ledger
+cat >ledger/server.py <<'END'
+import http.server, os
+port = int(os.environ["PORT"])
+print("Listening on port", port, flush=True)
+http.server.HTTPServer(("127.0.0.1", port), http.server.SimpleHTTPRequestHandler).serve_forever()
+END
+honeyant service add /srv/colony/postgres --recipe postgres
