@@ -34,21 +34,28 @@ const (
 	archive = "wordpress.tar.gz" // on the person's machine
 )
 
-// tutorial has the blocks of doc/guides/tutorial.md.
-type tutorial struct{ colony, deploy, update, rollback, drive, guard, replace string }
+// stepBlocks matches a block of commands, and the block of output that may follow it.
+var stepBlocks = regexp.MustCompile("(?ms)^```sh\n(.*?)\n```\n(?:\n```text\n(.*?)\n```)?")
+
+// tutorial has the steps of doc/guides/tutorial.md.
+type tutorial struct{ colony, deploy, update, rollback, drive, guard, replace shownRun }
 
 func readTutorial(t *testing.T) tutorial {
 	t.Helper()
 	text, err := os.ReadFile("../../doc/guides/tutorial.md")
 	check(t, err)
-	var blocks []string
-	for _, block := range shellBlock.FindAllStringSubmatch(string(text), -1) {
-		blocks = append(blocks, block[1])
+	var steps []shownRun
+	var all string
+	for _, blocks := range stepBlocks.FindAllStringSubmatch(string(text), -1) {
+		steps = append(steps, shownRun{command: blocks[1], output: strings.Split(blocks[2], "\n")})
+		all += blocks[1] + "\n"
 	}
-	if len(blocks) != 6 {
-		t.Fatalf("the page has %d blocks, and the test runs 6", len(blocks))
+	if len(steps) != 7 {
+		t.Fatalf("the page has %d blocks, and the test runs 7", len(steps))
 	}
-	all := strings.Join(blocks, "")
+	if strings.Count(string(text), "```text") != strings.Count(string(text), "```\n\n```text") {
+		t.Error("the page has output that follows no command, so nothing checks it")
+	}
 	if commands := len(regexp.MustCompile(`(?m)^[a-z]`).FindAllString(all, -1)) - strings.Count(all, "\ndone\n"); commands > mostCommands {
 		t.Errorf("the page has %d commands", commands)
 	}
@@ -57,8 +64,7 @@ func readTutorial(t *testing.T) tutorial {
 			t.Fatalf("the page lacks %q", replaced)
 		}
 	}
-	update, rollback, _ := strings.Cut(blocks[2], "\n")
-	return tutorial{blocks[0], blocks[1], update, rollback, blocks[3], blocks[4], blocks[5]}
+	return tutorial{steps[0], steps[1], steps[2], steps[3], steps[4], steps[5], steps[6]}
 }
 
 // It needs no container, so the page cannot leave its test behind unnoticed.
@@ -86,17 +92,18 @@ func TestTutorial(t *testing.T) {
 	}
 	h.world.packWordPress(archive)
 
-	h.follow(page.colony)
-	h.follow(page.deploy)
+	h.take(page.colony)
+	h.take(page.deploy)
 	for _, c := range h.machines {
 		c.mustType("! systemctl is-active mariadb php8.2-fpm")
 	}
-	annas := mustFind(t, `password of anna is\s+(\S+)`, h.follow(page.drive))
+	annas := mustFind(t, `password of anna is\s+(\S+)`, h.take(page.drive))
 	v := newVisitor(h.world, annas)
 	v.install(mustFind(t, `(\S+)`, h.shell("honeyant app env wordpress --show DB_PASSWORD 2>/dev/null")))
-	h.follow(page.guard)
+	h.follow(page.guard.command)
 	h.shell("honeyant walls close") // without --yes, it fails if anything is open
 	h.awaitWell()
+	h.compare(page.guard, h.shell("honeyant status")) // a reader is slower than this test
 
 	h.breakTheme(v, page)
 	v.begin()
@@ -106,7 +113,7 @@ func TestTutorial(t *testing.T) {
 		h.handDatabaseTo(dead)
 		h.fail(v, dead)
 		h.rent()
-		h.follow(h.replacing(page.replace, dead))
+		h.follow(h.replacing(page.replace.command, dead))
 		h.awaitWell()
 		v.awaitSuccesses()
 	}
@@ -155,17 +162,32 @@ func (h *hosting) follow(block string) string {
 		provider, "honeyant site dns rfc2136 --server "+h.world.nameServer()+" <"+h.world.key, "example.org", domain).Replace(block))
 }
 
+// take types a step's commands, and checks their output.
+func (h *hosting) take(step shownRun) string {
+	h.t.Helper()
+	printed := h.follow(step.command)
+	h.compare(step, printed)
+	return printed
+}
+
+func (h *hosting) compare(step shownRun, printed string) {
+	h.t.Helper()
+	if piece := step.missing(toPage.Replace(printed)); piece != "" {
+		h.t.Errorf("%s does not print %q, but:\n%s", step.command, piece, printed)
+	}
+}
+
 // updateAndGoBack changes one file. What the visitor has written before must outlast both steps.
 func (h *hosting) updateAndGoBack(v *visitor, page tutorial) {
 	h.t.Helper()
 	const news = "the second release"
-	step := func(line string, want bool) {
+	step := func(run shownRun, want bool) {
 		v.awaitSuccesses()
-		h.follow(line)
+		h.take(run)
 		text, err := v.browser().ask("GET", siteURL+"/readme.html", "", "WordPress")
 		check(h.t, err)
 		if got := strings.Contains(text, news); got != want {
-			h.t.Errorf("after %q the site has the change: %t", line, got)
+			h.t.Errorf("after %q the site has the change: %t", run.command, got)
 		}
 	}
 	h.shell("echo " + news + " >>wordpress/readme.html")
@@ -190,7 +212,7 @@ func (h *hosting) breakTheme(v *visitor, page tutorial) {
 			}
 		}
 	})
-	said := h.follow("if " + page.update + "; then echo a broken theme counts as a success; exit 1; fi")
+	said := h.follow("if " + page.update.command + "; then echo a broken theme counts as a success; exit 1; fi")
 	if !strings.Contains(said, "it answers 500") || !strings.Contains(said, "taken back") {
 		h.t.Errorf("the deploy of a broken theme says:\n%s", said)
 	}
