@@ -8,6 +8,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -68,7 +69,13 @@ func Deploy(ctx context.Context, a *Application, next *hosting.ReleaseRecord, ho
 	if err := a.prepareFiles(ctx, next); err != nil {
 		return Outcome{}, fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
 	}
-	p := changes.NewProcedure(hosting.MigrationKind, hosting.AppDir(next.App), orderMigration(a, next, how))
+	var machines []hosting.Machine
+	if err := a.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+		return Outcome{}, err
+	}
+	order := orderMigration(a, next, how)
+	order.Reachable = cmp.Or(order.Reachable, unwalled(machines, &next.Spec))
+	p := changes.NewProcedure(hosting.MigrationKind, hosting.AppDir(next.App), order)
 	if !p.CanBeStored(a.Level) {
 		return Outcome{}, refusal("an application with a migration can have about 40 host names; give fewer with --site")
 	}

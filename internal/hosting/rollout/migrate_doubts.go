@@ -32,6 +32,18 @@ func waysIn(a *Application, next *hosting.ReleaseRecord) (open, reachable string
 	return open, reachable
 }
 
+// unwalled names a machine that leaves a command's port open. Only a running service tells of that,
+// so it must be asked before the pause.
+func unwalled(machines []hosting.Machine, s *hosting.AppSpec) string {
+	isOpen := func(r hosting.ServiceReport) bool { return r.Unwalled != "" }
+	for _, m := range machines {
+		if s.Kind == hosting.CommandApp && slices.ContainsFunc(m.Report.Services, isOpen) {
+			return fmt.Sprintf("%s cannot close its port %d", m.Label(), s.Port)
+		}
+	}
+	return ""
+}
+
 // inquire takes steps until one has a doubt. A failure that will not pass is a doubt too: another
 // site's damaged record must not keep this application stopped.
 func (m *migration) inquire(ctx context.Context, steps ...func(context.Context) error) error {

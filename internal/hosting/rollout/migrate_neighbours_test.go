@@ -91,3 +91,13 @@ func TestANeighbourWithTheServiceAddressIsADoubt(t *testing.T) {
 		}
 	}
 }
+
+func TestAPortThatAMachineCannotCloseIsADoubt(t *testing.T) {
+	for failure, want := range map[string]string{"": "", "no nftables": "web2 cannot close its port 8080"} {
+		report := hosting.Report{Services: []hosting.ServiceReport{{Unwalled: failure}}}
+		got := unwalled([]hosting.Machine{{Name: "web2", Report: report}}, &hosting.AppSpec{Kind: hosting.CommandApp, Port: 8080})
+		if got != want {
+			t.Errorf("%q: %q", failure, got)
+		}
+	}
+}
