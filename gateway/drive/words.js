@@ -81,9 +81,9 @@ const words = {
   failed: ["The server does not answer. Try again later.", "Der Server antwortet nicht. Bitte später erneut versuchen.", "サーバーが応答しません。あとでやり直してください。"],
   quota: ["The quota of “%” has no room for this. Delete files there, or ask for a larger quota.", "Das Kontingent von „%“ reicht nicht. Dort Dateien löschen oder um mehr Platz bitten.", "「%」の容量制限を超えます。その中のファイルを削除するか、容量の追加を依頼してください。"],
   border: [
-    "This cannot move into or out of the quota of “%”: it would replace a folder, or has a file with several names. Move single files.",
-    "Das kann das Kontingent von „%“ nicht betreten oder verlassen: Es würde einen Ordner ersetzen oder enthält eine Datei mit mehreren Namen. Bitte einzelne Dateien verschieben.",
-    "フォルダの置き換えになるか、複数の名前を持つファイルがあるため、容量制限のある「%」の内外へ移動できません。ファイルを個別に移動してください。",
+    "This cannot move into or out of the quota of “%”: it would replace a folder, or has a folder with its own settings or a file with several names. Move single files.",
+    "Das kann das Kontingent von „%“ nicht betreten oder verlassen: Es würde einen Ordner ersetzen oder enthält einen Ordner mit eigenen Einstellungen oder eine Datei mit mehreren Namen. Bitte einzelne Dateien verschieben.",
+    "フォルダの置き換えになるか、独自の設定を持つフォルダや複数の名前を持つファイルがあるため、容量制限のある「%」の内外へ移動できません。ファイルを個別に移動してください。",
   ],
   400: ["Use a name without “/”, of at most 255 bytes.", "Bitte einen Namen ohne „/“ mit höchstens 255 Bytes wählen.", "名前は「/」を含まない 255 バイト以内にしてください。"],
   401: ["Log in first.", "Bitte zuerst anmelden.", "ログインしてください。"],
