@@ -199,7 +199,7 @@ func (h *Host) checkRecipe(ctx context.Context, s *hosting.Service) *hosting.Pro
 }
 
 func (h *Host) checkPort(s *hosting.Service) *hosting.Problem {
-	if s.Port == 0 || !listens(s.Port) {
+	if s.Port == 0 || !listens(s.Port) && !wallWouldCutOff(s) {
 		return nil
 	}
 	lack := &hosting.Problem{Text: fmt.Sprintf("another program has the port %d", s.Port), Do: fmt.Sprintf("Stop it there. To find it: ss -ltnp sport = :%d", s.Port)}

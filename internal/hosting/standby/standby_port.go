@@ -6,12 +6,16 @@
 package standby
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"sync/atomic"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/honeyant/honeyant/internal/host/portwall"
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/hosting"
 )
 
@@ -32,6 +36,27 @@ func (w *PortWall) Raise(s *hosting.Service, say func(string)) {
 		w.failure.Store(err.Error())
 		say(fmt.Sprintf("the port %d stays open: %v", s.Port, err))
 	}
+}
+
+// wallWouldCutOff reports whether a program listens at a port that is to be closed. The wall covers
+// all addresses, and ssh or the colony may listen only at one.
+func wallWouldCutOff(s *hosting.Service) bool {
+	if s.PortAccess != hosting.PortClosed || isUnused(s.Port) {
+		return false
+	}
+	found, _ := proc.Listeners(uint16(s.Port)) // then none is known
+	return len(found) > 0
+}
+
+// isUnused spares each look the list of all sockets. An outgoing connection uses a port too.
+func isUnused(port int) bool {
+	fd, err := unix.Socket(unix.AF_INET6, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	err = errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1), unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 0))
+	return err == nil && unix.Bind(fd, &unix.SockaddrInet6{Port: port}) == nil
 }
 
 // servers returns who may listen at the port. A container on the machine's network has any user, so
