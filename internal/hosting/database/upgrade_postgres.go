@@ -28,6 +28,8 @@ const (
 	rowsFile   = "upgrade.rows"
 
 	postgresDatabases = `select datname from pg_database where datallowconn order by datname collate "C";`
+	// pg_dumpall leaves these out without a word.
+	postgresClosed = `select string_agg(quote_ident(datname), ', ') from pg_database where not datallowconn and datname <> 'template0';`
 	// An extension fills its own tables, and its next version may do that differently.
 	postgresRows = `select format('select %L, count(*) from only %s', current_database() || '.' || oid::regclass, oid::regclass) from pg_class c
   where relkind = 'r' and relpersistence <> 't' and relnamespace::regnamespace::text not in ('pg_catalog', 'information_schema')
@@ -52,6 +54,9 @@ func (u *upgrade) exportPostgres(ctx context.Context) (err error) {
 	}
 	defer dump.Close()
 	return u.withPostgres(ctx, oldData, func(p postgresApp) error {
+		if err := p.checkNoneClosed(ctx); err != nil {
+			return err
+		}
 		if err := p.asAdmin("pg_dumpall", scratchPort, "dbname=postgres").run(ctx, nil, dump); err != nil {
 			return err
 		}
@@ -67,6 +72,14 @@ func (u *upgrade) withPostgres(ctx context.Context, data string, use func(postgr
 	p := postgresApp{u.job}
 	server := p.scratchServer(u.program, filepath.Join(u.dir, data))
 	return u.withScratch(ctx, server, syscall.SIGINT, p.psql(scratchPort, "postgres"), func() error { return use(p) })
+}
+
+func (p postgresApp) checkNoneClosed(ctx context.Context) error {
+	closed, err := p.psql(scratchPort, "postgres").ask(ctx, postgresClosed)
+	if err != nil || closed == "" {
+		return err
+	}
+	return fmt.Errorf("a database that allows no connections cannot be dumped: %s. First run for each: alter database NAME allow_connections true", closed)
 }
 
 // countRows returns a sorted line for each table of the scratch server.
