@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/internal/util/worker"
 )
@@ -196,9 +197,8 @@ func (k *Keeper) keep(ctx context.Context, app *hosting.App, u Usage, r room) (r
 	grows := u.Bytes > a.size+noticedBytes
 	overdraws := a.overdraws(u.Bytes, r)
 	full, err := k.overQuota(ctx, app, u.Bytes)
-	if overdraws && full == nil {
-		full = &hosting.Problem{Text: fmt.Sprintf("Its tables have grown to %s, and the colony is nearly full", human.Size(u.Bytes)),
-			Do: "Make room in the colony, or empty a table: honeyant app exec " + app.Name + " --db"}
+	if overdraws && full == nil && err == nil {
+		full, err = k.inReserve(ctx, app, u.Bytes)
 	}
 	hold := full != nil || err != nil && u.Held
 	if hold != u.Held || hold && grows || u.Limit == 0 {
@@ -215,6 +215,17 @@ func (k *Keeper) keep(ctx context.Context, app *hosting.App, u Usage, r room) (r
 			Do:   "If it leaks them, run: honeyant app restart " + app.Name + ". For a larger share, see: honeyant help app-databases#shares"}})
 	}
 	return refused, err
+}
+
+// inReserve holds nobody while the server may go to a machine with 0.7.0, which would end no hold.
+func (k *Keeper) inReserve(ctx context.Context, app *hosting.App, tables int64) (*hosting.Problem, error) {
+	var formats struct{ Level uint32 }
+	err := k.Colony.Call(ctx, "upgrade.state", struct{}{}, &formats)
+	if err != nil || formats.Level < feature.DatabaseShares {
+		return nil, err
+	}
+	return &hosting.Problem{Text: fmt.Sprintf("Its tables have grown to %s, and the colony is nearly full", human.Size(tables)),
+		Do: "Make room in the colony, or empty a table: honeyant app exec " + app.Name + " --db"}, nil
 }
 
 // overQuota heeds only the quota of the application's own directory.

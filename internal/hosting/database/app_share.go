@@ -12,12 +12,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 )
 
 // turnDeadline is how long Share waits for a restore or a load of the same database.
 const turnDeadline = 2 * time.Second
+
+var overrulesLimit = regexp.MustCompile(`(?im)^\s*(max[-_]connections|!?include)`)
 
 // Usage is what one application has of its server.
 type Usage struct {
@@ -140,14 +143,17 @@ func (m mariaDBApp) share(ctx context.Context) error {
 	return m.live().admin().tell(ctx, m.live().fill(sql))
 }
 
-// hasUsualLimit reports whether the settings have the recipe's own line for connections.
+// hasUsualLimit reports whether the recipe's own line for connections is the one that counts. A
+// person may have chosen the same number in a later line, another file, or by ALTER SYSTEM.
 func (j *job) hasUsualLimit() string {
 	file, line := filepath.Join(j.dir, mariaDBSettings), mariaDBConnections
 	if j.recipe == postgreSQL {
 		file, line = filepath.Join(j.data, "postgresql.conf"), postgresConnections
 	}
 	text, _ := os.ReadFile(file) // then it has not
-	return fmt.Sprint(strings.Contains(string(text), line))
+	_, later, found := strings.Cut(string(text), line)
+	altered, _ := os.ReadFile(filepath.Join(j.data, "postgresql.auto.conf")) // MariaDB has none
+	return fmt.Sprint(found && !overrulesLimit.MatchString(later) && !overrulesLimit.Match(altered))
 }
 
 // widen doubles the connections in settings that 0.7.0 has written, unless a person has changed
