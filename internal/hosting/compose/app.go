@@ -52,14 +52,14 @@ type OwnVariables struct {
 // AppLine is `docker compose up` for the files of an App.
 type AppLine struct {
 	Line
-	app      App
-	settings []string // see source.ComposeProject.Settings; only for a project of 0.7.0
-	envFile  []byte
-	seen     map[string]string // the variables that Compose sees
+	app     App
+	older   *source.ComposeProject // the files of a project of 0.7.0
+	envFile []byte                 // of any other
+	seen    map[string]string      // the variables that Compose sees
 }
 
 // Line finds the Compose that this machine has. dir is an outline or a copy of the release, whose
-// .env it replaces.
+// .env it replaces. That of a project of 0.7.0 may be the application's, and is only read.
 func (a App) Line(ctx context.Context, dir string) (*AppLine, error) {
 	program, err := findProgram(ctx)
 	if err != nil {
@@ -72,7 +72,14 @@ func (a App) line(dir string, program []string) (*AppLine, error) {
 	a.Env = maps.Clone(a.Env)
 	maps.DeleteFunc(a.Env, func(name, _ string) bool { return machineVariable.MatchString(name) || !plainName.MatchString(name) })
 	l := &AppLine{Line: Line{Dir: dir, program: program, flags: []string{"-p", source.ComposeName(a.Name)}}, app: a}
-	if err := l.provideEnvFile(); err != nil {
+	var err error
+	if a.Own == nil {
+		l.seen = a.Env
+		l.older, err = source.SkimCompose(dir, l.seen)
+	} else {
+		err = l.provideEnvFile()
+	}
+	if err != nil {
 		return nil, err
 	}
 	files, err := source.ComposeFiles(dir, l.seen)
@@ -81,13 +88,6 @@ func (a App) line(dir string, program []string) (*AppLine, error) {
 	}
 	for _, file := range files { // the two kinds of Compose would choose differently
 		l.flags = append(l.flags, "-f", l.absolute(file))
-	}
-	if a.Own == nil {
-		project, err := source.SkimCompose(dir, l.seen)
-		if err != nil {
-			return nil, err
-		}
-		l.settings = project.Settings()
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.Env)) {
 		l.Env = append(l.Env, name+"="+a.Env[name])
@@ -162,13 +162,17 @@ func (l *AppLine) Read(ctx context.Context, root string) (*Config, []byte, error
 }
 
 // From stores the result of Read in files whose names begin with stem. It returns a line that runs
-// the project in dir, and reads no file there.
+// the project in dir. It reads no file there, except for the .env of a project of 0.7.0.
 func (l *AppLine) From(dir, stem string, text []byte) (*Line, error) {
 	file, envFile := stem+".yaml", stem+".env"
 	whole := l.Line
 	whole.Dir = dir
-	whole.flags = []string{"-p", source.ComposeName(l.app.Name), "--project-directory", filepath.Clean(dir), "--env-file", envFile, "-f", file}
+	whole.flags = []string{"-p", source.ComposeName(l.app.Name), "--project-directory", filepath.Clean(dir), "-f", file}
 	whole.up = []string{"--remove-orphans"} // a release may have dropped a service
+	if l.older != nil {
+		return &whole, writeSecret(file, text)
+	}
+	whole.flags = append(whole.flags, "--env-file", envFile)
 	return &whole, errors.Join(writeSecret(envFile, l.envFile), writeSecret(file, text))
 }
 
@@ -213,8 +217,9 @@ func (l *AppLine) addVariables(service *yaml.Node) {
 		return
 	}
 	env := copyOf(field(service, "environment"))
+	settings := l.older.Settings()
 	for _, name := range slices.Sorted(maps.Keys(l.app.Env)) {
-		if field(env, name).Kind == 0 && !strings.HasPrefix(name, "COMPOSE_") && !slices.Contains(l.settings, name) {
+		if field(env, name).Kind == 0 && !strings.HasPrefix(name, "COMPOSE_") && !slices.Contains(settings, name) {
 			set(env, name, quoted(strings.ReplaceAll(l.app.Env[name], "$", "$$")))
 		}
 	}

@@ -77,6 +77,21 @@ func TestAnOlderProjectKeepsItsVariablesAndHearsOfAnEdit(t *testing.T) {
 	})
 }
 
+func TestAnOlderProjectLosesNoFileThatAPersonHasAdded(t *testing.T) {
+	play(t, func(r *rig) {
+		const override = `compose.override.yaml={"services":{}}`
+		yes := true
+		r.Level = feature.Apps
+		r.project("code=1", again)
+		r.Level = feature.AppData
+		r.write(r.Mount+"/apps/shop", override+" .env=KEY=a")
+		r.refuses(project+"code=1", source.Request{Name: "shop", KeepDotEnv: &yes}, "would miss compose.override.yaml and .env")
+		if got := r.project(override+" .env=KEY=a", source.Request{KeepDotEnv: &yes}); !got.Spec.OwnVariables {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
 func TestAProgramGetsItsEnvFileOnRequest(t *testing.T) {
 	playNew(t, func(r *rig) {
 		yes, no := true, false

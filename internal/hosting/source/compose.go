@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -42,6 +43,9 @@ func firstIn(dir, names string) string {
 	return ""
 }
 
+// FindOverride returns the name of the file that Compose adds to that one, or "".
+func FindOverride(dir string) (file string) { return firstIn(dir, overrides) }
+
 // ComposeFiles returns those that Compose is to read in a directory. env has its variables.
 func ComposeFiles(dir string, env map[string]string) ([]string, error) {
 	if list := env["COMPOSE_FILE"]; list != "" {
@@ -50,7 +54,7 @@ func ComposeFiles(dir string, env map[string]string) ([]string, error) {
 	if FindCompose(dir) == "" {
 		return nil, fmt.Errorf("%s has no compose.yaml", dir)
 	}
-	return strings.Fields(FindCompose(dir) + " " + firstIn(dir, overrides)), nil
+	return strings.Fields(FindCompose(dir) + " " + FindOverride(dir)), nil
 }
 
 // ComposeProject is what Compose has printed, or what some files say.
@@ -65,6 +69,7 @@ type ComposeProject struct {
 type service struct {
 	Image       string
 	NetworkMode string `yaml:"network_mode"`
+	EnvFile     any    `yaml:"env_file"`
 	Extends     any
 	Environment any
 	Profiles    []string
@@ -134,6 +139,23 @@ func (p *ComposeProject) expand(value any) string {
 		return ""
 	}
 	return dotenv.Interpolate(fmt.Sprint(value), p.env)
+}
+
+// NamesEnvFile reports whether any service has the project's .env as its env_file.
+func (p *ComposeProject) NamesEnvFile() (found bool) {
+	for _, s := range slices.Concat(slices.Collect(maps.Values(p.services))...) {
+		files, isList := s.EnvFile.([]any)
+		if !isList {
+			files = []any{s.EnvFile}
+		}
+		for _, file := range files {
+			if long, ok := file.(map[string]any); ok {
+				file = long["path"]
+			}
+			found = found || path.Clean(p.expand(file)) == EnvFile
+		}
+	}
+	return found
 }
 
 // environment returns what a service lists under that key. A bare name has a nil value.

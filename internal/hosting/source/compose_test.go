@@ -86,6 +86,12 @@ func TestTheSiteGetsTheObviousPort(t *testing.T) {
 }
 
 func TestWhatAFileDoesWithVariables(t *testing.T) {
+	for file, want := range map[string]bool{".env": true, "[a.env, ./.env]": true, "[{path: .env, required: false}]": true, "sub/.env": false, "": false} {
+		p, err := ParseCompose([]byte("x-all: &all {env_file: "+file+"}\nservices: {a: {<<: *all}}"), nil)
+		if err != nil || p.NamesEnvFile() != want {
+			t.Errorf("env_file %s: not %v: %v", file, want, err)
+		}
+	}
 	p, err := ParseCompose([]byte(`services: {a: {image: "x:$TAG", ports: ["${PORT:-1}:2"], environment: {A: "${KEY}"}}}`), nil)
 	if got := p.Settings(); err != nil || !slices.Equal(got, []string{"TAG", "PORT"}) {
 		t.Errorf("%q, %v", got, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/forward"
+	"github.com/honeyant/honeyant/internal/hosting/release"
 	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
@@ -57,22 +58,41 @@ func loadApp(ctx context.Context, s *Service, named hosting.Release) (compose.Ap
 	return app, err
 }
 
-// storedProject is an application's project, as its release has it.
+// The two readers of a project may run at once, so each has its own outline.
+const starting, checking = "start", "check"
+
+// storedProject is an application's project, as Compose has read it.
 type storedProject struct {
 	line   *compose.AppLine
 	config *compose.Config
 	text   []byte
-	files  *source.Manifest
+	files  *source.Manifest // nil for a project of 0.7.0
 }
 
-// readRelease has Compose read an outline of the release, whose files are links into the store. In
-// the application's directory, a container could have changed them. reader names the outline.
-func readRelease(ctx context.Context, s *Service, reader string, logs *compose.Logs) (p storedProject, _ error) {
-	app, err := loadApp(ctx, s, s.Release)
+// readApp reads the project of the service's release. reader is starting or checking.
+func readApp(ctx context.Context, s *Service, app compose.App, reader string) (storedProject, error) {
+	if app.Own == nil {
+		return readDirectory(ctx, s.Dir, app, reader == starting)
+	}
+	return readRelease(ctx, s, app, reader)
+}
+
+// readDirectory also takes files that no release has. A project of 0.7.0 may depend on them.
+func readDirectory(ctx context.Context, dir string, app compose.App, mayWrite bool) (p storedProject, err error) {
+	p.line, err = app.Line(ctx, dir)
+	if err == nil && mayWrite {
+		err = p.line.ProvideOlderEnvFile()
+	}
 	if err != nil {
 		return p, err
 	}
-	app.Logs = logs
+	p.config, p.text, err = p.line.Read(ctx, "")
+	return p, err
+}
+
+// readRelease has Compose read an outline of the release, whose files are links into the store. In
+// the application's directory, a container could have changed them.
+func readRelease(ctx context.Context, s *Service, app compose.App, reader string) (p storedProject, err error) {
 	p.files, err = manifestOf(ctx, s)
 	if err != nil {
 		return p, err
@@ -119,11 +139,15 @@ func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Confi
 		config, err := l.line().Read(ctx)
 		return l.line(), config, err
 	}
-	logs, err := l.project().Logs(ctx)
+	app, err := loadApp(ctx, &l.Service, l.Release)
 	if err != nil {
 		return nil, nil, err
 	}
-	p, err := readRelease(ctx, &l.Service, "start", logs)
+	app.Logs, err = l.project().Logs(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := readApp(ctx, &l.Service, app, starting)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -155,14 +179,14 @@ func (k *DataWatch) checkApp(ctx context.Context) (verdict, error) {
 	}
 	r := k.record.Load()
 	if e.config == nil && r.Started == k.Release {
-		p, err := readRelease(ctx, &k.Service, "check", nil)
+		var err error
+		e.config, err = k.readStarted(ctx)
 		if errors.Is(err, honeyant.Unavailable) {
 			return verdict{}, err
 		}
 		if err != nil {
 			return unreadable(k.Dir, err), nil
 		}
-		e.config = p.config
 	}
 	tags := map[string]string{}
 	var lost bool
@@ -179,6 +203,26 @@ func (k *DataWatch) checkApp(ctx context.Context) (verdict, error) {
 	v, err := k.checkImages(ctx, tags)
 	v.tried = v.tried && !lost
 	return v, err
+}
+
+// readStarted returns nil while a project of 0.7.0 has the files of another release.
+func (k *DataWatch) readStarted(ctx context.Context) (*compose.Config, error) {
+	app, err := loadApp(ctx, &k.Service, k.Release)
+	if err != nil || app.Own == nil && !k.installed() {
+		return nil, err
+	}
+	p, err := readApp(ctx, &k.Service, app, checking)
+	return p.config, err
+}
+
+func (k *DataWatch) installed() bool {
+	root, err := os.OpenRoot(k.Dir)
+	if err != nil {
+		return false
+	}
+	defer root.Close()
+	sum, _ := release.Installed(root) // then it is empty
+	return sum == k.Release.Files
 }
 
 // appImages begins the names that an application's pinned images have in the engine.

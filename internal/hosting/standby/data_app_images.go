@@ -67,16 +67,12 @@ func (w *workshop) open(ctx context.Context) error {
 }
 
 func (w *workshop) read(ctx context.Context, app compose.App) error {
-	line, err := app.Line(ctx, w.copyDir())
+	p, err := readDirectory(ctx, w.copyDir(), app, true)
 	if err != nil {
 		return err
 	}
-	config, text, err := line.Read(ctx, "")
-	if err != nil {
-		return err
-	}
-	w.config = config
-	w.line, err = line.From(w.copyDir(), w.runFile(".build"), text)
+	w.config = p.config
+	w.line, err = p.line.From(w.copyDir(), w.runFile(".build"), p.text)
 	return err
 }
 

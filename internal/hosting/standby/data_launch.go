@@ -42,7 +42,7 @@ type launch struct {
 	Program string
 	Args    []string
 
-	files *source.Manifest // of a Compose application
+	files *source.Manifest // of a Compose application, unless it is one of 0.7.0
 }
 
 // launched is the answer. The descriptors of markMounts come with it.

@@ -67,7 +67,7 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if err != nil {
 		return err
 	}
-	if l.isApp() {
+	if l.files != nil { // 0.7.0 gave nothing away, and Compose reads the directory of its projects
 		err = l.prepareBinds(ctx, root, config)
 	}
 	if err != nil {
