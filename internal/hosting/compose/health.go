@@ -27,6 +27,9 @@ const (
 
 // Health follows the containers of one run.
 type Health struct {
+	// IgnoresChecks leaves the results of health checks out.
+	IgnoresChecks bool
+
 	project Project
 	began   time.Time
 	read    time.Time          // the events up to here are known
@@ -135,6 +138,9 @@ func (h *Health) judge(found *Condition, c Container, state containerState) {
 	crashes := h.crashes[c.ID]
 	shaky := len(crashes) > 0 && (state.Status == "restarting" && state.ExitCode != 0 || !isCalm(crashes))
 	fault := Fault{Service: c.Service()}
+	if h.IgnoresChecks {
+		state.Health.Status = ""
+	}
 	switch {
 	case state.Status == "created":
 		found.Warming = found.Warming || c.Created >= h.began.Unix()

@@ -8,6 +8,21 @@ import (
 	"time"
 )
 
+func TestAnIgnoredCheckHoldsNoReleaseUp(t *testing.T) {
+	h := &Health{IgnoresChecks: true}
+	var found Condition
+	for _, status := range []string{"starting", "unhealthy"} {
+		h.judge(&found, Container{}, containerState{Status: "running", Health: struct{ Status string }{status}})
+	}
+	if found.Warming || len(found.Faults) > 0 {
+		t.Errorf("%+v", found)
+	}
+	h.judge(&found, Container{}, containerState{Status: "exited", ExitCode: 1, FinishedAt: time.Now()})
+	if len(found.Faults) != 1 {
+		t.Errorf("after a crash: %+v", found)
+	}
+}
+
 func TestEachContainerCounts(t *testing.T) {
 	t.Chdir(t.TempDir()) // a socket's path must be short
 	l, err := net.Listen("unix", "s")

@@ -50,6 +50,7 @@ type launched struct {
 	Failure   string
 	Unwatched string            // why there are none
 	Tags      map[string]string // the names of the images, by their keys in the record
+	Older     bool              // it is the Compose project of an application of 0.7.0
 }
 
 // Launch becomes the service's command, or returns why it cannot.

@@ -90,7 +90,7 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if l.Release.Paused { // the container of a migration is removed, so its layer must not be watched
 		return nil
 	}
-	return launched{Tags: images.tags}.send(nil)
+	return launched{Tags: images.tags, Older: l.isApp() && l.files == nil}.send(nil)
 }
 
 // implyVolumes keeps each anonymous volume that has data, also if neither file nor image names it.
