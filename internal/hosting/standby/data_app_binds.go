@@ -121,7 +121,7 @@ func (l *launch) giveBinds(ctx context.Context, root *os.Root, service *compose.
 func giveFromRoot(ctx context.Context, root *os.Root, names []string, uid int) error {
 	for _, name := range names {
 		info, err := root.Lstat(name)
-		if err == nil && info.Sys().(*syscall.Stat_t).Uid == 0 {
+		if err == nil && info.Sys().(*syscall.Stat_t).Uid == 0 && !isBehindLink(root, name) {
 			err = root.Lchown(name, uid, -1)
 		}
 		if err != nil && !os.IsNotExist(err) || ctx.Err() != nil { // the application may have deleted it
@@ -129,4 +129,14 @@ func giveFromRoot(ctx context.Context, root *os.Root, names []string, uid int) e
 		}
 	}
 	return nil
+}
+
+// isBehindLink is true in doubt. A container may have put a link in the place of a directory.
+func isBehindLink(root *os.Root, name string) bool {
+	for dir := filepath.Dir(name); dir != "."; dir = filepath.Dir(dir) {
+		if info, err := root.Lstat(dir); err != nil || !info.IsDir() {
+			return true
+		}
+	}
+	return false
 }

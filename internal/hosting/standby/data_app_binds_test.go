@@ -40,6 +40,8 @@ func TestAContainersUserGetsItsBinds(t *testing.T) {
 		l.files.Entries = append(l.files.Entries, source.Entry{Path: name})
 	}
 	check(t, root.Lchown("data/theirs", 7, 7))
+	check(t, root.Symlink("..", "data/sub"))
+	l.files.Entries = append(l.files.Entries, source.Entry{Path: "data/sub/settings"})
 	service := &compose.Service{User: "1000:1000", Chosen: &compose.Image{}, Volumes: []compose.Mount{
 		{Type: "bind", Source: l.Dir + "/data"}, {Type: "bind", Source: l.Dir + "/new"}, {Type: "bind", Source: l.Dir + "/settings", ReadOnly: true}}}
 	check(t, l.giveBinds(t.Context(), root, service))
