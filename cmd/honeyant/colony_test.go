@@ -16,7 +16,7 @@ import (
 const fakeSSH = `#!/bin/sh
 while [ $# -gt 2 ]; do shift; done
 case $2 in
-*"'look'") printf 'honeyant-answers\nsystem Linux\nprocessor x86_64\nmember yes\nprogram /h\ncolony %s\n' "$1" ;;
+*"'look'"*) printf 'honeyant-answers\nsystem Linux\nprocessor x86_64\nmember yes\nprogram /h\ncolony %s\n' "$1" ;;
 *"'daemon'") printf 'honeyant-answers\n1\n' ;;
 *"'/h'"*) echo "$1${2##*"'/h'"}" | tr -d "'" >"$HOME/ran"; printf honeyant-output-begins: ;;
 esac`
@@ -49,6 +49,7 @@ func TestWhichColonyACommandReaches(t *testing.T) {
 	t.Setenv("HOME", home)
 	t.Setenv("XDG_CONFIG_HOME", home)
 	t.Setenv("PATH", home+":"+os.Getenv("PATH"))
+	t.Setenv("HONEYANT_TEST_PROGRAM", "yes") // a deploy that stays here by mistake must not run the tests again
 	t.Chdir(home)
 	err := errors.Join(os.WriteFile("ssh", []byte(fakeSSH), 0o700), os.Mkdir("shop", 0o700), os.WriteFile("shop/index.html", nil, 0o600), os.Symlink("shop", "link"))
 	if err != nil {

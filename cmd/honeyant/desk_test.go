@@ -47,7 +47,7 @@ func TestWhereCommandsRunFromADesk(t *testing.T) {
 	member := filepath.Join(home, "member")
 	script := `#!/bin/sh
 case $3 in
-*"'look'") printf 'honeyant-answers\nsystem Linux\nprocessor x86_64\nmember yes\nprogram /h\n' ;;
+*"'look'"*) printf 'honeyant-answers\nsystem Linux\nprocessor x86_64\nmember yes\nprogram /h\n' ;;
 *"'daemon'") printf 'honeyant-answers\n1\n' ;;
 *) echo "honeyant-output-begins:$3" ;;
 esac`

@@ -29,7 +29,7 @@ var (
 	terminalCode = regexp.MustCompile(`\x1b\[[0-9;]*[A-Za-z]`)
 
 	fromPage = strings.NewReplacer("10.0.0.", subnet+".", "example.org", domain, "web1", "box1", "web2", "box2", "web3", "box3",
-		"honeyant up", "honeyant up --capacity 2GiB") // their disks are memory
+		"honeyant up ", "honeyant up --capacity 2GiB ") // their disks are memory
 	toPage = strings.NewReplacer(subnet+".", "10.0.0.", domain, "example.org", "box1", "web1", "box2", "web2", "box3", "web3", "\r", "")
 )
 

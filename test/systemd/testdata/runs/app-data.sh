@@ -9,3 +9,4 @@ rm -r blog/themes/old blog/uploads
 mkdir blog/themes/dark
 touch blog/themes/dark/c.css blog/themes/dark/d.css
 echo '<?php echo "two";' >blog/index.php
+sqlite3 blog/blog.db "INSERT INTO posts VALUES ('a local test')"
