@@ -24,3 +24,13 @@ func TestAPortCountsAsClosedOnlyIfEachMachineClosesIt(t *testing.T) {
 	released.OpenPorts = true
 	wantSteps(t, released, "/a by-hand")
 }
+
+func TestAProjectThatIsReadInPlaceIsNotClosed(t *testing.T) {
+	c := volumetest.NewCluster(t, 1, 1<<30)
+	plant(t, c, "/a 0 700")
+	def := hosting.Service{Path: "/a", Command: []string{"docker", "compose", "up"}, Release: hosting.Release{App: "a"}}
+	survey := WallSurvey{State: c.State(), Services: []hosting.Service{def}}
+	wantSteps(t, survey, "")
+	survey.InPlace = []string{"/a"}
+	wantSteps(t, survey, "/a by-hand")
+}

@@ -32,6 +32,7 @@ type WallSurvey struct {
 	Sites     []hosting.Site
 	Services  []hosting.Service
 	Machines  []hosting.Machine // only needed if a service has a closed port
+	InPlace   []string          // see ProjectsReadInPlace
 	Snapshots []string          // the oldest first
 	OldFormat bool              // has no own users yet
 	OpenPorts bool              // the format cannot close any yet
@@ -161,6 +162,9 @@ func (s *survey) judge(w *Wall) {
 	}
 	for i := range w.Services {
 		s.judgePort(w, &w.Services[i])
+		if slices.Contains(s.InPlace, w.Services[i].Path) {
+			s.noteReadInPlace(w)
+		}
 	}
 }
 

@@ -1,0 +1,38 @@
+// Compose reads a project from before level 8 in the directory that its containers may bind.
+//
+// Invariant: such a project never counts as closed.
+
+package changes
+
+import (
+	"context"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
+	"github.com/honeyant/honeyant/internal/records/registry"
+)
+
+// ProjectsReadInPlace returns the paths of those services, for WallSurvey.InPlace.
+func ProjectsReadInPlace(ctx context.Context, colony registry.Client, services []hosting.Service) (paths []string, _ error) {
+	for _, def := range services {
+		if def.Release.App == "" || len(def.Command) == 0 || !compose.Of(def.Path, def.Command).Docker {
+			continue
+		}
+		r, err := hosting.LoadRelease(ctx, colony, def.Release.App, def.Release.Number)
+		if err != nil {
+			return nil, err
+		}
+		if r.Spec.Kind == hosting.ComposeApp && !r.Spec.OwnVariables {
+			paths = append(paths, def.Path)
+		}
+	}
+	return paths, nil
+}
+
+func (s *survey) noteReadInPlace(w *Wall) {
+	do := "Deploy it once with --dotenv. Compose then reads the stored release."
+	if s.OpenPorts {
+		do = "Upgrade all machines, and run honeyant upgrade --finish. " + do
+	}
+	w.note(ByHand, "has Compose files that a container can change, if it binds this directory", do)
+}
