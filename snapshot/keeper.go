@@ -359,6 +359,10 @@ type found struct {
 	name string // of the directory
 }
 
+// mostListings bounds the tries at a whole list. Each snapshot that becomes ready or goes meanwhile
+// can spoil one.
+const mostListings = 10
+
 // all lists the snapshots, oldest first, including those being created or deleted.
 func (k *Keeper) all(ctx context.Context) (home honeyant.Ino, list []found, err error) {
 	home, err = k.home(ctx, false)
@@ -388,9 +392,12 @@ func (k *Keeper) all(ctx context.Context) (home honeyant.Ino, list []found, err 
 		list = append(list, f)
 		return nil
 	}
-	if err = k.entries(ctx, home, read); err == nil && vanished {
-		list = nil
+	for range mostListings {
+		list, vanished = nil, false
 		err = k.entries(ctx, home, read)
+		if err != nil || !vanished {
+			break
+		}
 	}
 	slices.SortFunc(list, func(a, b found) int {
 		return cmp.Or(a.Began.Compare(b.Began), strings.Compare(a.Name, b.Name))
