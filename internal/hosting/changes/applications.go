@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
-// gatePatience is how long a dropped site waits for the gates to leave a release that has failed.
+// gatePatience is how long the Coordinator waits for the gates to leave a release.
 // No other change is made meanwhile, so the wait must end.
 const gatePatience = 30 * time.Second
 
@@ -48,12 +48,39 @@ func (k *Coordinator) awaitGates(ctx context.Context, t *trial) {
 		g := m.Report.Gate(t.App)
 		return m.Up && g.State == hosting.GateOpen && g.Release.Number == t.Release
 	}
+	k.awaitMachines(ctx, func(machines []hosting.Machine) bool { return !slices.ContainsFunc(machines, isOpen) })
+}
+
+// inOrder returns the steps as they are stored. A pause holds its sites before its service goes.
+func (t *trial) inOrder() []step {
+	if !t.Pause {
+		dropped, others := splitDropped(t.Steps)
+		return append(dropped, others...)
+	}
+	sites := slices.DeleteFunc(slices.Clone(t.Steps), step.isService)
+	services := slices.DeleteFunc(slices.Clone(t.Steps), func(s step) bool { return !s.isService() })
+	return append(sites, services...)
+}
+
+// awaitDrain delays the removal of a paused service while requests still run. Without its
+// definition a service loses its units and its address at once, which would cut those off.
+func (k *Coordinator) awaitDrain(ctx context.Context, t *trial) {
+	for _, s := range t.Steps {
+		held := decode[hosting.Site](s.After).Release
+		if s.isSite() && held.Paused { // all sites of an application have one gate
+			k.awaitMachines(ctx, func(machines []hosting.Machine) bool { return len(hosting.Undrained(machines, held)) == 0 })
+			return
+		}
+	}
+}
+
+func (k *Coordinator) awaitMachines(ctx context.Context, done func([]hosting.Machine) bool) {
 	ctx, cancel := context.WithTimeout(ctx, gatePatience)
 	defer cancel()
 	for ctx.Err() == nil {
 		var machines []hosting.Machine
 		err := k.Call(ctx, "hosting.machines", nil, &machines)
-		if err == nil && !slices.ContainsFunc(machines, isOpen) {
+		if err == nil && done(machines) {
 			return
 		}
 		_ = wait.For(ctx, quickPace) // the loop sees the end

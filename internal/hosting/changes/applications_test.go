@@ -60,6 +60,36 @@ func TestAChangeEndsAPauseWhereverTheLeaderDies(t *testing.T) {
 	}
 }
 
+func TestAPauseKeepsTheServiceWhileRequestsRun(t *testing.T) {
+	for _, drains := range []bool{true, false} {
+		for diesAfter := range 6 {
+			play(t, func(c *colony) {
+				c.works(shopService(2, "good"))
+				time.Sleep(2 * Watch)
+				c.set("b stays open on 2", true)
+				c.locked(func() { c.diesAt = c.writes + diesAfter })
+				go func() { _ = c.client().Pause(c.Context(), shopPause) }() // the entries show the outcome
+				time.Sleep(gatePatience / 2)
+				if !decode[hosting.Site](c.entry("sites/shop.test").Value).Release.Paused {
+					c.Error("new requests are not held")
+				}
+				if c.entry("services/apps/shop").Version == 0 {
+					c.Error("the service has gone while a request may run")
+				}
+				if drains {
+					c.set("b stays open on 2", false)
+					time.Sleep(time.Second)
+				} else {
+					time.Sleep(gatePatience)
+				}
+				if c.entry("services/apps/shop").Version != 0 {
+					c.Errorf("the service is still there; drained: %t", drains)
+				}
+			})
+		}
+	}
+}
+
 func moved(number int) Request {
 	r := shop(number)
 	r.Sites[0].Name, r.Drop = "new.test", []string{"sites/shop.test"}

@@ -212,10 +212,12 @@ func (k *Coordinator) write(ctx context.Context, b *books, key string, value []b
 }
 
 func (k *Coordinator) store(ctx context.Context, b *books, t *trial) error {
-	dropped, others := splitDropped(t.Steps)
-	for _, s := range append(dropped, others...) {
+	for _, s := range t.inOrder() {
 		if !s.Write || b.entries[s.Key].Version != s.From {
 			continue
+		}
+		if t.Pause && s.isService() {
+			k.awaitDrain(ctx, t)
 		}
 		err := k.write(ctx, b, s.Key, s.After)
 		if errors.Is(err, honeyant.Invalid) || errors.Is(err, honeyant.Unsupported) { // it is full, or too old
