@@ -173,7 +173,7 @@ func (s *Service) part(name string) part {
 		p.why = "the machine that runs " + name + " is not fit"
 	case len(s.Untried) > 0:
 		p.why = "no other machine has shown that it can run " + name
-		p.do = "To try them, which restarts " + name + ": " + s.Rehearsal()
+		p.do = "To try the other machines, which restarts " + name + ": " + s.Rehearsal()
 	default:
 		p.why = "no machine that stands by is able to run " + name
 	}

@@ -52,12 +52,16 @@ func (l Line) says(app, text string) bool {
 // WordsOf returns the LastWords of one release's programs, without the colony's own lines.
 func (l *Log) WordsOf(r *hosting.ReleaseRecord, most int) []Line {
 	var own Log
+	starts := func(line Line) bool { return line.says(r.App, hosting.StartLine(r.Named())) }
+	// A traceback for each probe can push the start out of the lines that were read.
+	beganEarlier := l.isCut && !slices.ContainsFunc(l.Lines, starts)
 	runs := map[string]bool{} // by machine
 	for _, line := range l.Lines {
 		if line.isColonys(r.App) && startLine.MatchString(line.Text) {
-			runs[line.Machine] = line.says(r.App, hosting.StartLine(r.Named()))
+			runs[line.Machine] = starts(line)
 		}
-		if runs[line.Machine] {
+		running, known := runs[line.Machine]
+		if running || !known && beganEarlier {
 			own.Lines = append(own.Lines, line)
 		}
 	}
@@ -69,16 +73,20 @@ func (l *Log) WordsOf(r *hosting.ReleaseRecord, most int) []Line {
 	return words[max(0, len(words)-most):]
 }
 
-// withoutRepeats ends with one copy of the lines that each start or each probe has written anew.
-func withoutRepeats(lines []Line, longest int) []Line {
+// withoutRepeats keeps one copy of the lines that each start or each probe has written anew.
+func withoutRepeats(lines []Line, longest int) (kept []Line) {
 	same := func(a, b Line) bool { return a.Text == b.Text }
-	for size := 1; size <= longest && 2*size <= len(lines); size++ {
-		rest := len(lines) - size
-		if slices.EqualFunc(lines[rest-size:rest], lines[rest:], same) {
-			lines, size = lines[:rest], 0
+	for _, line := range lines {
+		kept = append(kept, line)
+		for size := 1; size <= longest && 2*size <= len(kept); size++ {
+			rest := len(kept) - size
+			if slices.EqualFunc(kept[rest-size:rest], kept[rest:], same) {
+				kept = kept[:rest]
+				break
+			}
 		}
 	}
-	return lines
+	return kept
 }
 
 // FollowMigration passes on what a migration prints, until that or ctx has ended.

@@ -54,3 +54,20 @@ func TestAnErrorOfEachProbeIsShownOnce(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestWordsOfAReleaseThatHasFloodedItsLog(t *testing.T) {
+	const earlier = "honeyant: /srv/colony/apps/shop: starting release 1"
+	for isCut, want := range map[bool]string{true: "trace|bad host|shutting down", false: ""} {
+		log := Log{isCut: isCut}
+		for text := range strings.SplitSeq(strings.Repeat("trace|bad host|", 50)+"shutting down|"+earlier+"|listening", "|") {
+			log.Lines = append(log.Lines, Line{Text: text})
+		}
+		var got []string
+		for _, line := range log.WordsOf(&hosting.ReleaseRecord{App: "shop", Number: 2}, 40) {
+			got = append(got, line.Text)
+		}
+		if strings.Join(got, "|") != want {
+			t.Errorf("cut %t: %q", isCut, got)
+		}
+	}
+}

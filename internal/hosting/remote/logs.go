@@ -52,6 +52,7 @@ type Log struct {
 	Lines   []Line  // the oldest first
 	Missing []error // one for each machine whose lines may be missing; it names that
 
+	isCut   bool // earlier lines may have been left out
 	cursors map[honeyant.NodeID]string
 	failed  map[honeyant.NodeID]bool
 }
@@ -89,6 +90,7 @@ func (c *Client) Tail(ctx context.Context, t Target, lines int, since time.Time)
 		merged.add(line)
 	}
 	log.Lines = merged.lines
+	log.isCut = len(log.Lines) >= lines
 	return log, ctx.Err()
 }
 
