@@ -16,6 +16,8 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 // daemonCall is admin.Client.Call.
@@ -59,5 +61,20 @@ func placeService(ctx context.Context, call daemonCall, typed string) (servicePl
 			}
 		}
 	}
+	if app := appOfWorker(ctx, call, typed); app != "" {
+		return servicePlace{}, command.Usagef("%s is no directory inside the colony. A worker has the log of its application and restarts with it, so name that: %s", typed, app)
+	}
 	return servicePlace{}, command.Usagef("%s is no directory inside the colony; name one such as %s/db", abs, mounts[0])
+}
+
+// appOfWorker returns the application of a name such as shop/queue from `app ls`, or "".
+func appOfWorker(ctx context.Context, call daemonCall, typed string) string {
+	app, _, found := strings.Cut(typed, "/")
+	if !found || !hosting.IsAppName(app) {
+		return ""
+	}
+	if _, err := hosting.LoadApp(ctx, registry.Client{Call: call}, app); err != nil {
+		return ""
+	}
+	return app
 }

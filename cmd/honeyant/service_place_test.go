@@ -1,0 +1,33 @@
+//go:build linux && !desk
+
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+)
+
+func TestAWorkersNameLeadsToItsApplication(t *testing.T) {
+	colony := registrytest.New()
+	if _, err := hosting.UpdateApp(t.Context(), colony, "shop", func(*hosting.App) {}); err != nil {
+		t.Fatal(err)
+	}
+	call := func(ctx context.Context, method string, params, result any) error {
+		if method != "mounts" {
+			return colony.Call(ctx, method, params, result)
+		}
+		result.(*admin.MountsStatus).Mounted = []string{"/srv/colony"}
+		return nil
+	}
+	for typed, want := range map[string]string{"shop/queue": "so name that: shop", "other/queue": "such as /srv/colony/db"} {
+		_, err := placeService(t.Context(), call, typed)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", typed, err)
+		}
+	}
+}
