@@ -51,6 +51,13 @@ func TestAReleaseThatWasTakenBackIsToldAsSuch(t *testing.T) {
 	}
 }
 
+func TestAnUpgradeIsNotCalledARestore(t *testing.T) {
+	s := &alerts.Snapshot{Now: time.Now(), Trials: []hosting.Change{{ID: "x", State: hosting.Working, Pause: true, Upgrade: true, Keys: []string{"services/postgres"}}}}
+	if f, _ := findingOf(s, "change/x"); f.Title != "An upgrade has stopped the service in /postgres." {
+		t.Errorf("%+v", f)
+	}
+}
+
 func TestTheProblemsOfAnApplicationPointToItsLog(t *testing.T) {
 	h := newHosts()
 	h.Hosting.Sites[0].App, h.db().App = "shop", "shop"

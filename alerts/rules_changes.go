@@ -21,15 +21,16 @@ func (v *hostingView) changes() {
 	for i := range v.Trials {
 		c := &v.Trials[i]
 		subject := typed.Clean(c.Subject())
+		purpose := "A" + strings.TrimPrefix(c.Purpose(), "a")
 		f := Finding{Key: availability.ChangeAlert + "/" + c.ID, Level: Notice, Shown: true}
 		switch {
 		case c.Pause && c.State.Open():
 			f.Level, f.Effect = Warning, Failing
-			f.Title, f.Cause = "A "+c.Purpose()+" has stopped "+subject+".", "It starts again by itself."
+			f.Title, f.Cause = purpose+" has stopped "+subject+".", "It starts again by itself."
 		case c.State != hosting.TakenBack, len(c.Why) == 0, v.Now.Sub(c.Ended) > day, v.changedAgain(c):
 			continue
 		case c.Pause:
-			f.Title = "A " + c.Purpose() + " of " + subject + " was interrupted, and it was started again."
+			f.Title = purpose + " of " + subject + " was interrupted, and it was started again."
 		default:
 			f.Title = "A change of " + subject + " was taken back."
 			if c.Release != 0 {

@@ -48,8 +48,9 @@ type Change struct {
 	Keys  []string `json:"keys"`            // of its first definitions
 	More  int      `json:"more,omitempty"`  // the number of the others
 	Pause bool     `json:"pause,omitempty"` // it stops services, and is always taken back
-	// Migration needs level 8. It marks the pause of a deploy, where others are of a restore.
+	// These need level 8. A pause is of a deploy, of a database's upgrade, or else of a restore.
 	Migration bool `json:"migration,omitempty"`
+	Upgrade   bool `json:"upgrade,omitempty"`
 
 	App     string `json:"app,omitempty"`     // if it deploys, restarts or pauses only that application
 	Release int    `json:"release,omitempty"` // that it makes live
@@ -85,10 +86,13 @@ func (c *Change) Subject() string {
 	return Listed(names)
 }
 
-// Purpose names what a pause is for.
+// Purpose names what a pause is for, with its article.
 func (c *Change) Purpose() string {
-	if c.Migration {
-		return "migration"
+	switch {
+	case c.Migration:
+		return "a migration"
+	case c.Upgrade:
+		return "an upgrade"
 	}
-	return "restore"
+	return "a restore"
 }

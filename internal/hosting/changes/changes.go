@@ -60,8 +60,9 @@ type Request struct {
 	Pause   []string `json:"pause,omitempty"`
 	// Hold is the part of a pause that names an application's sites. Their requests wait.
 	Hold []string `json:"hold,omitempty"`
-	// Migration says that a pause is for one.
+	// Migration and Upgrade say what a pause is for.
 	Migration bool `json:"migration,omitempty"`
+	Upgrade   bool `json:"upgrade,omitempty"`
 	// Ends is the ID of a pause. This change takes the place of what that would bring back.
 	Ends string `json:"ends,omitempty"`
 	// Repause brings the pause of a procedure back if the change fails before it has worked.

@@ -156,7 +156,7 @@ func (k *Coordinator) begin(ctx context.Context, b *books, r *Request, d *draft)
 		}
 	}
 	t := &trial{plan: d.plan}
-	t.Change = hosting.Change{ID: r.ID, Began: time.Now().UTC(), Pause: r.isPause(), Migration: r.Migration}
+	t.Change = hosting.Change{ID: r.ID, Began: time.Now().UTC(), Pause: r.isPause(), Migration: r.Migration, Upgrade: r.Upgrade}
 	for _, s := range t.Steps[:min(len(t.Steps), namedKeys)] {
 		t.Keys = append(t.Keys, s.Key)
 	}
@@ -194,7 +194,11 @@ func (k *Coordinator) resume(ctx context.Context, id string) (admin.None, error)
 			return err
 		}
 		var why []hosting.Problem
-		if p != nil && !t.Migration { // its command may be gone
+		switch { // the command of a procedure may be gone, so status tells of a failure
+		case p == nil, t.Migration, !p.Undoing:
+		case t.Upgrade:
+			why = []hosting.Problem{{Text: p.Failure, Do: "The database has its old version, and all of its data. Mend that cause, and repeat the upgrade."}}
+		default:
 			why = []hosting.Problem{{Text: p.Failure, Do: "Nothing was restored. Mend that, and repeat the rollback."}}
 		}
 		return k.fail(ctx, b, t, why)

@@ -108,7 +108,7 @@ func (b *books) draft(r *Request) (*draft, error) {
 func (b *books) checkPauses(r *Request) error {
 	for _, t := range b.open() {
 		if t.Pause && t.ID != r.Ends && slices.ContainsFunc(r.Keys(), t.has) {
-			return refusal("a %s has stopped %s; wait for its end, and try again", t.Purpose(), t.Subject())
+			return refusal("%s has stopped %s; wait for its end, and try again", t.Purpose(), t.Subject())
 		}
 	}
 	return nil

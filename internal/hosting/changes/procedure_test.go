@@ -135,6 +135,33 @@ func TestAProcedureNeedsNoMemberAndNoUpgrade(t *testing.T) {
 	}
 }
 
+func TestOnlyAFailedUpgradeLeavesAComplaint(t *testing.T) {
+	for _, failure := range []error{nil, errors.New("the colony is full")} {
+		playExchange(t, func(e *exchange) {
+			script := func(c *Client, p *Procedure) ([]Step, error) {
+				pause := shopPause
+				pause.ID, pause.Upgrade = p.PauseID(), true
+				resume := func(ctx context.Context) error { return c.EndPause(ctx, pause.ID) }
+				return []Step{
+					{Do: func(ctx context.Context) error { return c.Pause(ctx, pause) }, Undo: resume},
+					{Do: func(context.Context) error { return failure }},
+					{Do: resume, Final: true},
+				}, nil
+			}
+			p := NewProcedure("upgrade", "/apps/shop", nil)
+			if err := e.client().Perform(e.Context(), feature.Procedures, p, script, func(string) {}); (err == nil) != (failure == nil) {
+				e.Fatal(err)
+			}
+			e.runsRelease(1)
+			pause := decode[hosting.Change](e.entry(hosting.ChangePrefix + p.PauseID()).Value)
+			complains := len(pause.Why) > 0
+			if pause.Purpose() != "an upgrade" || complains != (failure != nil) || complains && !strings.Contains(pause.Why[0].Do, "repeat the upgrade") {
+				e.Errorf("after the failure %v: %+v", failure, pause)
+			}
+		})
+	}
+}
+
 func TestNoProcedureLeadsOutOfTheColony(t *testing.T) {
 	play(t, func(c *colony) {
 		for _, p := range []Procedure{{ID: "a", Dir: "/../other"}, {ID: "a/../../b", Dir: "/www"}} {

@@ -156,7 +156,7 @@ func UpgradeScript(on OnMachine) changes.Script {
 			{
 				Say: "Stopping the server...",
 				Do: func(ctx context.Context) error {
-					return c.Pause(ctx, changes.Request{ID: p.PauseID(), Pause: []string{p.Dir}})
+					return c.Pause(ctx, changes.Request{ID: p.PauseID(), Pause: []string{p.Dir}, Upgrade: true})
 				},
 				Undo: resume,
 			},
