@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 )
 
 // ScratchInfix follows a server's directory in the names of its copies. AppArmor allows those too.
@@ -23,6 +24,9 @@ func (r *Recipe) Installed(ctx context.Context, dir string) (program, data strin
 		return "", "", fmt.Errorf("%s holds no database", dir)
 	}
 	lack := s.checkPrograms(ctx)
+	if lack != nil && IsOtherVersion(*lack) && strings.Contains(filepath.Base(dir), ScratchInfix) { // its advice would name the copy
+		return "", "", fmt.Errorf("the snapshot is of %s %s, and %s is installed. To get its data, see: honeyant help distributions#older-snapshots", r.Title, s.contents.Version, s.has)
+	}
 	if lack != nil {
 		return "", "", fmt.Errorf("%s. %s", lack.Text, lack.Do)
 	}

@@ -114,6 +114,17 @@ func TestAnotherProcessorOrVersionIsRefused(t *testing.T) {
 	}
 }
 
+func TestNobodyIsToldToUpgradeTheCopyOfASnapshot(t *testing.T) {
+	fakeMariaDB(t)
+	for name, want := range map[string]string{"db": "honeyant service upgrade", "db" + ScratchInfix + "app": "the snapshot is of MariaDB 10.6, and 10.11 is installed. To get its data"} {
+		dir := fill(t, filepath.Join(t.TempDir(), name), "data/mysql/db", "", stateFile, `{"recipe": "mariadb", "version": "10.6"}`)
+		_, _, err := mariaDB.Installed(t.Context(), dir)
+		if text := fmt.Sprint(err); !strings.Contains(text, want) || strings.Contains(text, ScratchInfix) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestOnlyDamageCallsForARestore(t *testing.T) {
 	damaged := fill(t, t.TempDir(), stateFile, "")
 	for dir, restore := range map[string]bool{damaged: true, filepath.Join(damaged, "not-mounted"): false} {
