@@ -43,6 +43,18 @@ type Client struct {
 	Copy func(ctx context.Context, snapshot, from, to string) error
 }
 
+// CheckKind refuses a --db that names another server than the one with an application's data.
+func CheckKind(a hosting.App, kind string) error {
+	if kind == "" || a.Database == nil {
+		return nil
+	}
+	r, err := RecipeForApps(kind)
+	if err != nil || r.Name == a.Database.Recipe {
+		return err
+	}
+	return fmt.Errorf("%s has its data in %s, and would not find them in %s. Say --db %[2]s, or deploy under another --name", a.Name, a.Database.Recipe, r.Name)
+}
+
 // Ensure returns an application's database, and makes what is missing of it. It refuses one that
 // was made and has gone: an empty WordPress would show its installer to everybody.
 func (c *Client) Ensure(ctx context.Context, app, kind string) (*hosting.AppDatabase, error) {
@@ -60,10 +72,10 @@ func (c *Client) Ensure(ctx context.Context, app, kind string) (*hosting.AppData
 			return nil, err
 		}
 	}
-	db := a.Database
-	if db.Recipe != r.Name {
-		return nil, fmt.Errorf("%s has its data in %s, and would not find them in %s. Say --db %[2]s, or deploy under another --name", app, db.Recipe, r.Name)
+	if err := CheckKind(a, kind); err != nil {
+		return nil, err
 	}
+	db := a.Database
 	server, err := c.server(ctx, db)
 	if err != nil {
 		return nil, err

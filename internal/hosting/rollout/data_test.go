@@ -170,6 +170,16 @@ func TestADryRunSaysTheSameAndChangesNothing(t *testing.T) {
 	})
 }
 
+func TestADryRunRefusesAnotherKindOfDatabase(t *testing.T) {
+	playNew(t, func(r *rig) {
+		r.deploy("index.php=1", php)
+		_, err := hosting.UpdateApp(r.Context(), r.store, "shop", func(a *hosting.App) { a.Database = &hosting.AppDatabase{Recipe: "postgres"} })
+		r.ok(err)
+		r.refuses("index.php=2", source.Request{Database: "mariadb", DryRun: true}, "shop has its data in postgres")
+		r.deploy("index.php=2", source.Request{Database: "PostgreSQL", DryRun: true})
+	})
+}
+
 func TestAnotherCloneNeedsNoName(t *testing.T) {
 	known := []hosting.App{{Name: "shop", Source: "/home/shop", Origin: "one"}, {Name: "copy", Source: "/home/shop", Worked: 1}}
 	live := map[string]hosting.LiveApp{"shop": {Release: (&hosting.ReleaseRecord{Number: 1}).Named()}}

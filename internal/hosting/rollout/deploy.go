@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/database"
 	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
@@ -62,6 +63,9 @@ func (a *Application) begin(ctx context.Context, r *source.Request) (*hosting.Re
 
 func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.ReleaseRecord, error) {
 	if err := a.load(ctx); err != nil {
+		return nil, err
+	}
+	if err := database.CheckKind(a.App, r.Database); err != nil {
 		return nil, err
 	}
 	a.Notices, a.dotEnv = nil, nil
