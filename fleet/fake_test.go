@@ -81,6 +81,9 @@ func actSSH(args []string) int {
 	if err := cmd.Run(); err != nil {
 		return cmd.ProcessState.ExitCode()
 	}
+	if word := (fakeMachine{root}).read(hangsUp); word != "" && strings.Contains(line, word) {
+		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL) // it does not return
+	}
 	return 0
 }
 
@@ -125,6 +128,7 @@ const (
 	leaderless  = "leaderless" // it reaches no leader
 	ousted      = "ousted"     // the others have removed it
 	loginScript = "bashrc"     // its shell runs this before each command
+	hangsUp     = "hangs-up"   // the connection breaks after a command with this word
 	draining    = "var/lib/honeyant/draining"
 	setAside    = "var/lib/honeyant/removed-1/colony"
 )

@@ -171,6 +171,9 @@ func (h *host) isConnected(ctx context.Context) bool {
 	return h.ssh.sockets != "" && h.ssh.on(ctx, h.login, "true", "-O", "check").Run() == nil
 }
 
+// lookFirst keeps a person from repeating a rollback, which would undo it.
+const lookFirst = "The colony may finish a change that has begun. Before you repeat the command, see: honeyant status"
+
 // attach runs the machine's honeyant. It is not repeated elsewhere after a broken connection, since
 // it may have changed something.
 func (h *host) attach(ctx context.Context, with streams, args []string) (int, error) {
@@ -193,7 +196,7 @@ func (h *host) attach(ctx context.Context, with streams, args []string) (int, er
 	case exit != nil && exit.ExitCode() == noLogin && out.begun && unwritten == nil && h.isConnected(ctx):
 		return noLogin, nil // the command's own code, as after a fatal error of PHP
 	case err != nil || unwritten != nil:
-		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, h.name, fmt.Errorf("the connection ended before the command: %w", cmp.Or(err, unwritten)))
+		return 0, honeyant.E("fleet.Run", honeyant.Unavailable, h.name, fmt.Errorf("the connection broke (%w), so the command's result is unknown. %s", cmp.Or(err, unwritten), lookFirst))
 	}
 	return 0, nil
 }

@@ -57,6 +57,20 @@ func TestRunUsesTheMachinesOfTheLastUp(t *testing.T) {
 	}
 }
 
+func TestABrokenConnectionSaysThatTheCommandMayHaveWorked(t *testing.T) {
+	_, machines := newMachines(t, "one")
+	o := options(t, machines)
+	o.Remember = filepath.Join(t.TempDir(), "honeyant", "colony.json")
+	if _, err := Up(t.Context(), o, Plan{}); err != nil {
+		t.Fatal(err)
+	}
+	machines[0].write(hangsUp, "last-words")
+	_, err := Run(t.Context(), o, false, []string{"mount", "/last-words"})
+	if !errors.Is(err, honeyant.Unavailable) || !strings.Contains(err.Error(), lookFirst) || machines[0].read(mounted) != "/last-words" {
+		t.Errorf("%v; the machine got %q", err, machines[0].read(mounted))
+	}
+}
+
 func TestTheAdviceToFinishNamesAMachine(t *testing.T) {
 	for ssh, want := range map[string]string{"ssh": " root@one", "ssh -p 2222": " --ssh 'ssh -p 2222' root@one"} {
 		const advice = "To use them: honeyant upgrade --finish"
