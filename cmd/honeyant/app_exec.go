@@ -24,6 +24,8 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
 )
 
+var errNoDash = command.Usagef("put -- between the name and the command, such as: honeyant app exec shop -- ls -l")
+
 func appExec(o *options) *cobra.Command {
 	var run remote.Command
 	var database, dump, load bool
@@ -35,7 +37,7 @@ func appExec(o *options) *cobra.Command {
 			"  honeyant app exec shop --load < shop.sql",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if dash := cmd.ArgsLenAtDash(); len(args) > 1 && dash != 1 {
-				return command.Usagef("put -- between the name and the command, such as: honeyant app exec shop -- ls -l")
+				return errNoDash
 			}
 			if load && dump {
 				return command.Usagef("give either --dump or --load")
@@ -73,6 +75,12 @@ func appExec(o *options) *cobra.Command {
 			return err
 		},
 	}
+	c.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if cmd.Flags().NArg() > 1 { // the flag was meant for the command
+			return errNoDash
+		}
+		return cmd.Root().FlagErrorFunc()(cmd, err)
+	})
 	c.Flags().StringVar(&run.Container, "container", "", "for Compose, the `SERVICE` of its file (default: the one that publishes the port)")
 	c.Flags().BoolVar(&database, "db", false, "open the SQL prompt of the application's database")
 	c.Flags().BoolVar(&dump, "dump", false, "print the application's database as SQL")

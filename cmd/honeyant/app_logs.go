@@ -108,7 +108,7 @@ func findTarget(ctx context.Context, colony registry.Client, typed string) (remo
 		stored, err = colony.Get(ctx, hosting.ServiceKey(at.path))
 	}
 	if stored.Version == 0 && unknown != nil {
-		return remote.Target{}, unknown
+		return remote.Target{}, withDirectoryHint(ctx, colony.Call, typed, unknown)
 	}
 	if name, within := strings.CutPrefix(at.path, hosting.AppsDir+"/"); within && err == nil {
 		if _, err := hosting.LoadApp(ctx, colony, name); err == nil {

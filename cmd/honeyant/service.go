@@ -259,7 +259,7 @@ func (o *options) servicesToMove(ctx context.Context, args []string) ([]admin.Se
 	if err == nil && len(all) == 0 {
 		err = command.Usagef("%s: no service runs there; see: honeyant service ls", path)
 	}
-	return all, err
+	return all, withDirectoryHint(ctx, o.client().Call, args[0], err)
 }
 
 // newProblem returns a problem of one of the kinds that a service has got since it was old.

@@ -8,6 +8,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -77,4 +78,18 @@ func appOfWorker(ctx context.Context, call daemonCall, typed string) string {
 		return ""
 	}
 	return app
+}
+
+// withDirectoryHint adds the service's directory to the error for a bare name, such as postgres.
+func withDirectoryHint(ctx context.Context, call daemonCall, typed string, failure error) error {
+	if failure == nil || strings.Contains(typed, "/") {
+		return failure
+	}
+	var all []admin.ServiceStatus
+	_ = call(ctx, "service.ls", nil, &all) // then there is no hint
+	i := slices.IndexFunc(all, func(s admin.ServiceStatus) bool { return filepath.Base(s.Path) == typed })
+	if i < 0 {
+		return failure
+	}
+	return fmt.Errorf("%w\nName a service by its directory: %s", failure, command.Clean(all[i].Path))
 }

@@ -35,7 +35,7 @@ func serviceRestart(o *options) *cobra.Command {
 			ctx, call := cmd.Context(), o.client().Call
 			at, err := placeService(ctx, call, args[0])
 			if err != nil {
-				return err
+				return withDirectoryHint(ctx, call, args[0], err)
 			}
 			stored, err := registry.Client{Call: call}.Get(ctx, hosting.ServiceKey(at.path))
 			if err != nil {

@@ -46,7 +46,7 @@ func upgradeServer(ctx context.Context, o *options, typed string, yes bool) erro
 	}
 	at, err := placeService(ctx, colony.Call, typed)
 	if err != nil {
-		return err
+		return withDirectoryHint(ctx, colony.Call, typed, err)
 	}
 	stored, err := registry.Client{Call: colony.Call}.Get(ctx, hosting.ServiceKey(at.path))
 	if err != nil {
