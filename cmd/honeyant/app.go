@@ -10,7 +10,7 @@ import "github.com/spf13/cobra"
 func newApp(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "app", Short: "Look after applications: releases, logs, shells, secrets and jobs",
-		Long:    "An application is what honeyant deploy has made. See: honeyant help deploy",
+		Long:    "These commands manage the applications that you have deployed. See: honeyant help deploy",
 		Example: "  honeyant app ls\n  honeyant app logs shop --follow\n  honeyant app rollback shop",
 	}
 	c.AddCommand(appList(o), appLogs(o), appExec(o), appEnv(o), appRestart(o), appRollback(o), appRemove(o))

@@ -35,7 +35,7 @@ func withApp(ctx context.Context, o *options, name string, use func(*rollout.App
 func appRestart(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "restart NAME|DIR", Short: "Start an application's programs again, or a service", Args: cobra.ExactArgs(1),
-		Long:    "An application's requests wait meanwhile. For the directory of a service, this is honeyant service restart.",
+		Long:    "Requests to the application wait during the restart. With the directory of a service, this command does the same as honeyant service restart.",
 		Example: "  honeyant app restart shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !hosting.IsAppName(args[0]) {
@@ -54,10 +54,10 @@ func appRollback(o *options) *cobra.Command {
 	var trial time.Duration
 	var moment momentFlags
 	c := &cobra.Command{
-		Use: "rollback NAME", Short: "Return to an earlier release, and perhaps to its data", Args: cobra.ExactArgs(1),
+		Use: "rollback NAME", Short: "Return to an earlier release, with or without its data", Args: cobra.ExactArgs(1),
 		Long: "Undoes the live release: its files, command and environment. The result is a new release, so a second rollback undoes the first.\n\n" +
-			"With --data, the application's files and database also return to the moment before that deploy. " +
-			"Visitors then lose what they have written since. It is kept in snapshots.\n\n" +
+			"With --data, the application's files and database also return to the moment before the live release was deployed. " +
+			"Visitors then lose what they have written since, but snapshots keep those newer data.\n\n" +
 			"With --data --at, code, files and database return to any moment that a snapshot or the far copy has. " +
 			"The command says how far apart files and database are, and then asks. Other applications keep their data.",
 		Example: "  honeyant app rollback shop\n  honeyant app rollback shop --to 4\n  honeyant app rollback shop --before 5 --data\n" +
@@ -88,8 +88,8 @@ func appRollback(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().IntVar(&way.To, "to", 0, "return to the release with this number")
-	c.Flags().IntVar(&way.Before, "before", 0, "undo the release with this number, also one that was taken back")
-	c.Flags().BoolVar(&way.Data, "data", false, "also return the files and the database")
+	c.Flags().IntVar(&way.Before, "before", 0, "undo the release with this number, even if it was already rolled back")
+	c.Flags().BoolVar(&way.Data, "data", false, "also restore the application's files and database")
 	moment.add(c)
 	trialFlag(c.Flags(), &trial, changes.ServiceTrial)
 	return c
@@ -99,8 +99,8 @@ func appRemove(o *options) *cobra.Command {
 	var purge, yes bool
 	c := &cobra.Command{
 		Use: "rm NAME", Short: "Stop an application and keep its data, or remove it for good", Args: cobra.ExactArgs(1),
-		Long: "Removes its sites and its service. Its files, database, environment, releases and jobs stay, and the next deploy starts it again.\n\n" +
-			"With --purge, all of those go too, with its snapshots, and the name is free. The command first names them, and asks. If it is cut off, run it again.",
+		Long: "Removes the application's sites and service. Its files, database, environment, releases and jobs stay, and the next deploy starts it again.\n\n" +
+			"--purge also deletes all of these and the application's snapshots, and frees the name. The command first lists what it will delete, and asks for confirmation. If the purge is interrupted, repeat the command.",
 		Example: "  honeyant app rm shop\n  honeyant app rm shop --purge",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
@@ -123,7 +123,7 @@ func appRemove(o *options) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&purge, "purge", false, "also delete its files, database, releases, jobs, variables and snapshots")
+	c.Flags().BoolVar(&purge, "purge", false, "also delete the application's files, database, releases, jobs, variables and snapshots")
 	c.Flags().BoolVar(&yes, "yes", false, "with --purge: do not ask")
 	return c
 }

@@ -35,9 +35,9 @@ type envFlags struct {
 func appEnv(o *options) *cobra.Command {
 	var e envFlags
 	c := &cobra.Command{
-		Use: "env NAME", Short: "List or change an application's variables and secrets", Args: cobra.ExactArgs(1),
-		Long: "Without a flag, lists their names. The colony keeps the values encrypted. " +
-			"A change is a new release: it restarts the application, and is taken back if that fails.",
+		Use: "env NAME", Short: "List or change an application's environment variables", Args: cobra.ExactArgs(1),
+		Long: "Without a flag, lists the names of the environment variables. The colony keeps the values encrypted, so they can hold secrets. " +
+			"Each change makes a new release and restarts the application. If the new release fails, the colony rolls the change back.",
 		Example: "  honeyant app env shop\n  honeyant app env shop --file production.env\n  honeyant app env shop --set STRIPE_KEY\n" +
 			"  honeyant app env shop --unset DEBUG\n  honeyant app env shop --show DB_PASSWORD",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -97,7 +97,7 @@ func (e *envFlags) read() (map[string]string, error) {
 	case !dotenv.IsName(name):
 		return nil, fmt.Errorf("--set %q: a name has letters, digits and underscores", name)
 	case assigned:
-		return nil, fmt.Errorf("a value would show in ps and in your history; write --set %s, and enter it then", name)
+		return nil, fmt.Errorf("a value would show in ps and in your history; write --set %s, and enter the value when asked", name)
 	}
 	value, err := command.Input(func() (string, error) { return askValue(name) })
 	if err == nil && (value == "" || strings.ContainsRune(value, 0)) {

@@ -31,8 +31,8 @@ func appExec(o *options) *cobra.Command {
 	var database, dump, load bool
 	c := &cobra.Command{
 		Use: "exec NAME|DIR [-- COMMAND...]", Short: "Run a command or a shell as an application or a service", Args: cobra.MinimumNArgs(1),
-		Long: "Runs on the machine that runs it, with its user, directory and environment, and ends with the command's exit code. " +
-			"Without a command it opens a shell, or the prompt of a recipe's database. DIR is the directory of a service. See: honeyant help logs",
+		Long: "Runs COMMAND on the application's machine, with the application's user, directory and environment variables, and returns COMMAND's exit code. " +
+			"Without COMMAND, opens a shell, or the prompt of a recipe's database. DIR is the directory of a service. See: honeyant help logs",
 		Example: "  honeyant app exec shop\n  honeyant app exec api -- ./manage.py migrate\n  honeyant app exec shop --dump > shop.sql\n" +
 			"  honeyant app exec shop --load < shop.sql",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -81,7 +81,7 @@ func appExec(o *options) *cobra.Command {
 		}
 		return cmd.Root().FlagErrorFunc()(cmd, err)
 	})
-	c.Flags().StringVar(&run.Container, "container", "", "for Compose, the `SERVICE` of its file (default: the one that publishes the port)")
+	c.Flags().StringVar(&run.Container, "container", "", "the `SERVICE` of the Compose file in which the command runs (default: the one that publishes the port)")
 	c.Flags().BoolVar(&database, "db", false, "open the SQL prompt of the application's database")
 	c.Flags().BoolVar(&dump, "dump", false, "print the application's database as SQL")
 	c.Flags().BoolVar(&load, "load", false, "replace the application's database by the dump on standard input")

@@ -57,7 +57,7 @@ func appJobAdd(o *options) *cobra.Command {
 	var j hosting.Job
 	c := &cobra.Command{
 		Use: "add NAME JOB --schedule CRON -- COMMAND...", Short: "Add a scheduled job, or change one", Args: cobra.MinimumNArgs(3),
-		Long: "The schedule has cron's five fields, or is a word such as @daily. Its times are UTC, unless it begins with CRON_TZ=ZONE. " +
+		Long: "The schedule has cron's five fields, or is a word such as @daily. Its times are UTC, unless the schedule begins with CRON_TZ=ZONE. " +
 			"The command gets no shell; for one, write: sh -c 'LINE'",
 		Example: "  honeyant app job add blog cron --schedule '*/5 * * * *' -- php wp-cron.php\n" +
 			"  honeyant app job add shop report --schedule 'CRON_TZ=Europe/Berlin 30 6 * * mon' -- ./report",
@@ -73,8 +73,8 @@ func appJobAdd(o *options) *cobra.Command {
 			return addJob(cmd.Context(), o, j)
 		},
 	}
-	c.Flags().StringVar(&j.Schedule, "schedule", "", "when it runs, as for cron, such as '0 3 * * *' or @hourly")
-	c.Flags().StringVar(&j.Container, "container", "", "the service of the Compose file in which it runs; default: that of the site")
+	c.Flags().StringVar(&j.Schedule, "schedule", "", "when the job runs, as for cron, such as '0 3 * * *' or @hourly")
+	c.Flags().StringVar(&j.Container, "container", "", "the service of the Compose file in which the job runs (default: the service behind the site)")
 	return c
 }
 
@@ -113,12 +113,12 @@ func addJob(ctx context.Context, o *options, j hosting.Job) error {
 func adviceOnJob(ctx context.Context, colony registry.Client, id hosting.JobID) string {
 	live, unlisted := hosting.ListLiveApps(ctx, colony)
 	if _, found := live[id.App]; !found && unlisted == nil {
-		return "But it rests until " + id.App + " is deployed again."
+		return "But the job is paused until " + id.App + " is deployed again."
 	}
 	var machines []hosting.Machine
 	err := colony.Call(ctx, "hosting.machines", nil, &machines)
 	if err == nil && !slices.ContainsFunc(machines, func(m hosting.Machine) bool { return m.Report.Allowed.Services }) {
-		return "But no machine lets the colony run commands yet. Run on those that may: honeyant node allow services"
+		return "But no machine lets the colony run commands yet. On each machine that should run jobs, run: honeyant node allow services"
 	}
 	return "To try it now: honeyant app job run " + id.App + " " + id.Name
 }
@@ -190,7 +190,7 @@ func tookText(r *hosting.JobRun) string {
 func appJobRun(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "run NAME JOB", Short: "Run a scheduled job now, and wait for its result", Args: cobra.ExactArgs(2),
-		Long:    "Exits with 1 if the run fails. A run that has begun goes on if you stop waiting. Its output is in: honeyant app logs NAME",
+		Long:    "Exits with 1 if the run fails. A run that has begun goes on if you stop waiting. To see the job's output: honeyant app logs NAME",
 		Example: "  honeyant app job run shop report",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := jobID(args)

@@ -51,7 +51,7 @@ type listedRelease struct {
 func appList(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "ls [NAME]", Short: "List the applications, or one with its releases", Args: cobra.MaximumNArgs(1),
-		Long:    "For the directory of a service as NAME, this is honeyant service ls.",
+		Long:    "If NAME is the directory of a service, this command does the same as honeyant service ls.",
 		Example: "  honeyant app ls\n  honeyant app ls shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, name := cmd.Context(), cmp.Or(args...)

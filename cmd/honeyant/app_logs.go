@@ -75,7 +75,7 @@ func appLogs(o *options) *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().BoolVarP(&follow, "follow", "f", false, "go on with new lines, wherever it moves")
+	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new lines, even if the application moves to another machine")
 	c.Flags().IntVarP(&lines, "lines", "n", 100, "begin with the last `N` lines")
 	c.Flags().StringVar(&since, "since", "", "begin at this `TIME`, such as 2h or '2027-01-05 14:30'")
 	return c

@@ -227,17 +227,17 @@ func backupRestore(o *options) *cobra.Command {
 			"\nChanges made after the backup are lost. New files disappear. Files overwritten or deleted " +
 			"since then reappear, without any data that was already reclaimed. The previous metadata is " +
 			"kept under names containing .lost-.\n\n" +
-			"The newest backup restores all unchanged files. An older one may lack those that the colony has " +
+			"The newest backup restores all unchanged files. An older backup may lack files that the colony has " +
 			"defragmented, repacked or moved since, so choose a machine that ran until the end.\n\n" +
 			"With --at, it restores the last recovery point that a far copy has kept up to that time, with all its " +
 			"file data. Use --from, or run it in the far zone. `honeyant backup find` marks these points as kept.\n\n" +
-			"It should have been a voter or learner at the time of the backup. Only those can " +
-			"decrypt the colony's CA key, which is needed to add machines and to use buckets.\n\n" +
-			"It looks for the data of every file in the stores or the bucket, and lists what is left to do. " +
+			"Adding machines and using buckets need the colony's CA key, which only voters and learners can decrypt. " +
+			"So choose a machine that was a voter or learner at the time of the backup.\n\n" +
+			"The restore looks for the data of every file in the stores or the bucket, and lists what is left to do. " +
 			"If files lack data, it names them and exits with 1; the metadata is restored all the same. " +
 			"Data that only other machines can have is left to `honeyant fsck`.\n\n" +
-			"With --from, the backup and the keys come from a bucket, and any machine will do. A new one " +
-			"takes the flags of `honeyant init` and replaces all others. It takes the buckets over, unless you pass --trial. " + credentialsHelp,
+			"With --from, the backup and the keys come from a bucket, and any machine will do. A new machine takes the flags of `honeyant init` and replaces all others. " +
+			"The restored colony takes the buckets over, unless you pass --trial. " + credentialsHelp,
 		Example: "  honeyant daemon stop\n  honeyant backup restore\n  honeyant daemon start\n  honeyant backup restore --from s3://archive/colony --recovery-key @key.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if from.url != "" {

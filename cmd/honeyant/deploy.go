@@ -41,10 +41,10 @@ func newDeploy(o *options) *cobra.Command {
 	var d deployFlags
 	c := &cobra.Command{
 		Use: "deploy DIR [flags] [-- COMMAND [ARGUMENT...]]", Short: "Put an application live, or its next version",
-		Long: "DIR has a compose.yaml, a program that COMMAND starts, a PHP application or static files. Only what has changed is sent. " +
-			"The colony remembers the flags, so the next time DIR is enough.\n\n" +
-			"Requests wait until a release has shown that it works. One that exits or answers with errors is taken back, also if this command has ended. " +
-			"What the application has written stays, and so do its databases and the paths of --data. See: honeyant help deploy",
+		Long: "Deploys the application in DIR: a Compose project, a program that COMMAND starts, a PHP application or static files. Only changed files are sent. " +
+			"The colony remembers the flags, so later deploys need only DIR.\n\n" +
+			"Requests wait until the new release passes its health check. If the release exits or answers with errors, the colony rolls it back, even after this command has ended. " +
+			"A deploy keeps the files that the application has written, its databases, and the paths named with --data. See: honeyant help deploy",
 		Example: "  honeyant deploy ./shop --site shop.example.org\n" +
 			"  honeyant deploy ./api --site api.example.org --db postgres -- ./api\n" +
 			"  honeyant deploy ./blog --site example.org --php --db mariadb\n" +
@@ -68,26 +68,26 @@ func newDeploy(o *options) *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVar(&d.Name, "name", "", "the application's name (default: that of DIR)")
-	f.StringSliceVar(&d.Sites, "site", nil, "host name at which visitors reach it; may be repeated")
-	f.IntVar(&d.Port, "port", 0, "port on which it listens, if it ignores PORT (default: a free one, or the one in compose.yaml)")
-	f.BoolVar(&d.openPort, "open-port", false, "let other machines connect to that port, past the site's login and HTTPS")
-	f.BoolVar(&d.PHP, "php", false, "run it with each machine's PHP-FPM")
+	f.StringSliceVar(&d.Sites, "site", nil, "host name at which visitors reach the application; may be repeated")
+	f.IntVar(&d.Port, "port", 0, "port on which the application listens, if it ignores the environment variable PORT (default: a free one, or the one in compose.yaml)")
+	f.BoolVar(&d.openPort, "open-port", false, "let other machines connect to the application's port, bypassing the site's login and HTTPS")
+	f.BoolVar(&d.PHP, "php", false, "run the application with each machine's PHP-FPM")
 	f.StringVar(&d.Public, "public", "", "the part of DIR that is served, for static files and --php")
-	f.StringVar(&d.Database, "db", "", "give it its own database: postgres or mariadb")
-	f.BoolVar(&d.install, installFlag, false, "install the packages that it needs on the machines (default: ask on a terminal)")
-	f.StringVar(&d.migrate, "migrate", "", "shell `LINE` that each deploy runs once, before the release starts; '' removes it")
-	f.StringVar(&d.MigrateIn, "migrate-in", "", "the Compose `SERVICE` in whose container it runs (default: the one with the port)")
-	f.StringArrayVar(&d.workers, "worker", nil, "NAME=COMMAND: a program that keeps running beside it, once in the colony; NAME= removes one; may be repeated")
-	f.StringVar(&d.EnvFile, "env-file", "", "add the variables of this .env file to its environment; - is standard input")
+	f.StringVar(&d.Database, "db", "", "give the application its own database: postgres or mariadb")
+	f.BoolVar(&d.install, installFlag, false, "install the packages that the application needs on the machines (default: ask on a terminal)")
+	f.StringVar(&d.migrate, "migrate", "", "the migration: a shell `LINE` that each deploy runs once, before the release starts; '' removes the migration")
+	f.StringVar(&d.MigrateIn, "migrate-in", "", "the Compose `SERVICE` in whose container the migration runs (default: the one with the port)")
+	f.StringArrayVar(&d.workers, "worker", nil, "NAME=COMMAND: a program that keeps running beside the application, once in the colony; NAME= removes the worker; may be repeated")
+	f.StringVar(&d.EnvFile, "env-file", "", "add the environment variables in this .env file; - is standard input")
 	f.BoolVar(&d.dotEnv, "dotenv", false, "deploy DIR's .env as a file that only the application can read (default: for a Compose project)")
-	f.StringArrayVar(&d.Data, "data", nil, "a path in DIR that is data: it is brought only if the application has none, and then left alone; may be repeated")
-	f.StringArrayVar(&d.Code, "code", nil, "a path that is always replaced or removed as DIR has it, such as a database that is only read; may be repeated")
+	f.StringArrayVar(&d.Data, "data", nil, "a path in DIR that holds data: copied only if the application lacks the path, and then left alone; may be repeated")
+	f.StringArrayVar(&d.Code, "code", nil, "a path that each deploy replaces or removes to match DIR, such as a read-only database; may be repeated")
 	f.StringArrayVar(&d.Exclude, "exclude", nil, "leave out what this pattern matches, written as in .gitignore; may be repeated")
 	f.BoolVar(&d.DryRun, "dry-run", false, "only say what the deploy would add, change, remove and keep")
-	f.StringVar(&d.Changed, "changed", "", "if it has changed files that the release changes too: keep or replace (default: refuse)")
+	f.StringVar(&d.Changed, "changed", "", "what to do with files that both the application and the release have changed: keep or replace (default: refuse)")
 	f.StringVar(&d.Private, "private", "", "keys, dumps, databases and names with a dot, for static files and --php: hide or publish (default: hide)")
 	f.BoolVar(&d.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
-	f.StringArrayVar(&d.Checks, "check", nil, "a path that must work besides the front page, such as /login; may be repeated, and '' removes them")
+	f.StringArrayVar(&d.Checks, "check", nil, "a path for the health check besides the front page, such as /login; may be repeated, and '' removes all such paths")
 	command.DurationVar(f, &d.trial, "trial", usualTrial, "time for which the release may fail before it is taken back; 0 keeps it in any case")
 	siteflags.Define(f, &d.Options)
 	f.Lookup("redirect").Hidden = true
@@ -115,7 +115,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	case given("redirect"):
 		return errors.New("a redirect is a site of its own: honeyant site add www.example.org --redirect example.org")
 	case len(d.Sites) == 0 && (d.Internal || hosting.Site{SiteOptions: d.Options}.IsAdjusted()):
-		return errors.New("to adjust the site, give --site again, with all flags that it is to have")
+		return errors.New("to adjust the site, give --site again, with all flags that the site should have")
 	}
 	d.Command = args[1:]
 	if err := d.readWorkers(); err != nil {

@@ -53,16 +53,16 @@ func showMigratedData(a *rollout.Application, out rollout.Outcome) bool {
 	case m == nil:
 	case m.Undone:
 		name := rollout.FailedSnapshot(r.App, r.Number)
-		data, kept := "Its files are", "snapshot "+name
+		data, kept := "The application's files are", "snapshot "+name
 		if a.App.Database != nil {
-			data, kept = "Its files and its database are", "snapshots "+name+" and "+name+".db"
+			data, kept = "The application's files and database are", "snapshots "+name+" and "+name+".db"
 		}
 		command.Printf(os.Stderr, "%s as they were before the migration. What the migration had made of them is kept in the %s.\n", data, kept)
 		return true
 	case m.Doubt != "":
 		command.Printf(os.Stderr, "The data stay as the migration has left them, because %s.\n", m.Doubt)
 		if a.IsLive() {
-			command.Printf(os.Stderr, "To return to those from before it, and lose what was written since: honeyant app rollback %s --before %d --data\n", r.App, r.Number)
+			command.Printf(os.Stderr, "To restore the data from before the migration, and lose what was written since: honeyant app rollback %s --before %d --data\n", r.App, r.Number)
 		}
 		return true
 	}

@@ -61,7 +61,7 @@ func (d *deployFlags) supply(cmd *cobra.Command) error {
 	case err != nil:
 		return err
 	case local && d.install:
-		return command.Usagef("--install logs in to the machines over ssh. Run it on the machine from which you ran honeyant up")
+		return command.Usagef("--install logs in to the machines over ssh. Run this command on the machine from which you ran honeyant up")
 	case local:
 		return nil
 	}

@@ -123,10 +123,10 @@ func warnOfRelease(a *rollout.Application, next *hosting.ReleaseRecord) {
 	showNotices(a)
 	if a.Current != nil {
 		for _, flag := range a.Current.Spec.Options.Lost(next.Spec.Options) {
-			printWarning(fmt.Sprintf("The site no longer has %s. With --site, give all flags that it is to have.", flag))
+			printWarning(fmt.Sprintf("The site no longer has %s. With --site, give all flags that the site should have.", flag))
 		}
 	}
 	for _, port := range a.Exposed {
-		printWarning(fmt.Sprintf("Docker opens the port %s to the world, past the machine's firewall. If that is not meant, publish it at 127.0.0.1.", port))
+		printWarning(fmt.Sprintf("Docker opens the port %s to the world, past the machine's firewall. To keep the port private, publish it at 127.0.0.1.", port))
 	}
 }

@@ -85,7 +85,7 @@ func tellOfStart(a *rollout.Application) func() error {
 			a.Say("Starting it, and watching its answers...")
 		case !slow && time.Since(since) > slowStart/2:
 			slow = true
-			a.Say("It is still being installed or started. To watch: honeyant app logs " + a.App.Name + " --follow")
+			a.Say("The release is still being installed or started. To watch: honeyant app logs " + a.App.Name + " --follow")
 		}
 		return nil
 	}
@@ -202,7 +202,7 @@ func showKeptData(w io.Writer, was *hosting.ReleaseRecord, out rollout.Outcome) 
 			rollout.FilesSnapshot(r.App, r.Number), r.App, r.Number)
 	}
 	if out.CutOff != 0 {
-		command.Printf(w, "An earlier try had not succeeded. For the data from before that: honeyant app rollback %s --before %d --data\n",
+		command.Printf(w, "An earlier attempt at this rollback failed. To restore the data from before that attempt: honeyant app rollback %s --before %d --data\n",
 			r.App, out.CutOff)
 	}
 }
@@ -226,11 +226,11 @@ func showFailedRelease(ctx context.Context, o *options, a *rollout.Application, 
 	}
 	switch {
 	case out.Change.State != hosting.TakenBack:
-		command.Printf(os.Stderr, "\nIt stays as it is. Mend it and deploy again, or stop it: honeyant app rm %s\n", name)
+		command.Printf(os.Stderr, "\nThe application stays as it is. Fix the problem and deploy again, or stop the application: honeyant app rm %s\n", name)
 	case !a.IsLive() && !started:
-		command.Printf(os.Stderr, "\nIt was not started. Mend it and deploy again.\n")
+		command.Printf(os.Stderr, "\nThe application was not started. Fix the problem and deploy again.\n")
 	case !a.IsLive() || out.Repeated:
-		command.Printf(os.Stderr, "\nIts sites were taken back. Mend it and deploy again, or stop it: honeyant app rm %s\n", name)
+		command.Printf(os.Stderr, "\nThe application's sites were taken back. Fix the problem and deploy again, or stop the application: honeyant app rm %s\n", name)
 	default:
 		showWayBack(ctx, a)
 	}
@@ -245,11 +245,11 @@ func showFailedRelease(ctx context.Context, o *options, a *rollout.Application, 
 func showHelpfulSteps(a *rollout.Application, out rollout.Outcome) {
 	r := out.Release
 	if a.App.UID != 0 && a.App.Worked == 0 && !a.IsLive() {
-		command.Printf(os.Stderr, "To look at its files, such as a log of its own: honeyant app exec %s\n", r.App)
+		command.Printf(os.Stderr, "To look at the application's files, such as its own log: honeyant app exec %s\n", r.App)
 	}
 	changesCode := a.Current == nil || a.Current.Files != r.Files || a.App.Worked == 0
 	if a.App.Database != nil && r.Spec.Migration.Line == "" && changesCode {
-		command.Printf(os.Stderr, "If it needs new tables, add --migrate 'COMMAND'; see: honeyant help migrations\n")
+		command.Printf(os.Stderr, "If the release needs a database migration, add --migrate 'COMMAND'; see: honeyant help migrations\n")
 	}
 }
 

@@ -47,7 +47,7 @@ func sendParcel(cmd *cobra.Command, o *options, r *source.Request) error {
 	case err != nil:
 		return err
 	case errors.Is(unsent, source.ErrNoGreeting):
-		return fmt.Errorf("%w. If its honeyant is older than this one, run: honeyant upgrade", unsent)
+		return fmt.Errorf("%w. If the colony runs an older honeyant than this machine, run: honeyant upgrade", unsent)
 	case unsent != nil || code == 0:
 		return unsent
 	}

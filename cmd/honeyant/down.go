@@ -19,7 +19,7 @@ func newDown(o *options) *cobra.Command {
 		Long: "Moves a machine's data to the others, verifies it, and removes the machine from the colony. " +
 			"Then deletes the program, the service, the firewall rule, the node directory and a gateway that up has installed. Repeat the " +
 			"command to resume after an interruption.\n\n" +
-			"It says what that costs, and asks. With --force it also goes on where it would refuse:\n\n" +
+			"The command shows what the removal costs, and asks for confirmation. It refuses in these cases, unless you add --force:\n\n" +
 			"  all machines are named   the colony ends, and all its files are deleted\n" +
 			"  there is no leader       what is only on the named machines is lost\n" +
 			"  too few machines remain  files keep fewer copies than their policy asks for\n" +

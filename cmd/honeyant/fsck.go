@@ -35,9 +35,8 @@ func newFsck(o *options) *cobra.Command {
 			"--give-up deletes the lost files and ends the alarm. Copy what you need of them first. Their " +
 			"versions in snapshots and in the trash stay unreadable. With the PATH of a waiting file, it only " +
 			"ends that wait: the file stays, without its last second.\n\n" +
-			"Unknown copies from before a promotion or metadata restore are kept, because a returning " +
-			"machine may still know their files. So are more than 64 that exceed 1 % of a store, which many " +
-			"crashes in a day can leave. --confirm-incarnation releases both kinds.\n\n" +
+			"After a promotion, a metadata restore or many crashes, unknown copies may still be needed. " +
+			"The colony keeps them until you run --confirm-incarnation. See: honeyant help failures\n\n" +
 			"Exit codes:\n" +
 			"  0  no problems\n" +
 			"  1  data is missing or damaged\n" +

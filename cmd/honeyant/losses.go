@@ -40,7 +40,7 @@ func newLosses(o *options) *cobra.Command {
 	}
 	c.AddCommand(&cobra.Command{
 		Use: "ack", Short: "List the losses once more, and take them off the record", Args: cobra.NoArgs,
-		Long: "Removes only what it has printed. Status, fsck and the alerts then stop showing these losses. " +
+		Long: "Acknowledges only the losses that this command prints. Status, fsck and the alerts then stop showing these losses. " +
 			"The colony keeps no copy of the list.",
 		Example: "  honeyant losses ack\n  honeyant losses ack --json > losses.json",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return listLosses(cmd.Context(), o, true) },

@@ -76,7 +76,7 @@ func nodeDrain(o *options) *cobra.Command {
 		Use: "drain NODE", Short: "Move all data off a machine", Args: cobra.ExactArgs(1),
 		Long: "Copies the machine's data to the others, verifies the copies, and then deletes the " +
 			"originals. Reports whether the machine can be removed. The drain continues if you interrupt " +
-			"the command; --undo cancels it. It works a fifth of the time; to hurry it, run " +
+			"the command; --undo cancels it. The drain works a fifth of the time. To speed it up, run " +
 			"`honeyant worker pace balance 100%`.",
 		Example: "  honeyant node drain n3\n  honeyant node drain n3 --undo",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -149,7 +149,7 @@ func nodeRemove(o *options) *cobra.Command {
 		Long: "Locks the machine out and recreates its copies elsewhere. Drain it first. Removing a " +
 			"machine that holds the last copy of any data requires --force and loses that data. " +
 			"For a far machine, first read `honeyant help far-copies#replace-a-far-machine`.\n\n" +
-			"The join tokens that it made are revoked. The command lists the secrets to replace if the machine is in other hands.",
+			"The join tokens that the machine made are revoked. The command lists the secrets to replace if the machine is in other hands.",
 		Example: "  honeyant node drain n3 && honeyant node remove n3",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			machine := o.nameOf(cmd.Context(), args[0])

@@ -92,7 +92,7 @@ func ownerRelease(o *options) *cobra.Command {
 
 func ownerList(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "ls [PATH]", Aliases: []string{"get"}, Short: "List all owners, or that of a path", Args: cobra.MaximumNArgs(1),
+		Use: "ls [PATH]", Aliases: []string{"get"}, Short: "List all owners, or the owner of a path", Args: cobra.MaximumNArgs(1),
 		Example: "  honeyant owner ls\n  honeyant owner ls /srv/colony/db",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at, err := optionalPath(args)

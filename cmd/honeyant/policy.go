@@ -24,8 +24,7 @@ import (
 func newPolicy(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "policy", Short: "Set how many copies a directory has, and where",
 		Long: "By default each file is stored on two machines. A policy changes that for a directory and " +
-			"everything below it that has no policy of its own. far= and bucket= also reach those that have one, " +
-			"unless they have named that key."}
+			"everything below it that has no policy of its own. far= and bucket= also apply to subdirectories with their own policy, unless that policy sets the same key."}
 	c.AddCommand(policyGet(o), policySet(o), policyRemove(o))
 	return c
 }
@@ -185,8 +184,8 @@ func policySet(o *options) *cobra.Command {
 			"  bucket=NAME             keep one of the copies in this bucket (honeyant store add), or off\n" +
 			"  tier=NAME after=30d     move data that nobody reads for so long to this bucket, or tier=off\n" +
 			"  placement=pinned:s1,s2  use only these stores or buckets (honeyant store ls)\n\n" +
-			"far= and bucket= reach all directories below, except those that have named that key; off names it, and " +
-			"auto inherits again. The command lists the directories that it does not reach.\n\n" +
+			"far= and bucket= reach all directories below, except those whose own policy sets the same key. " +
+			"The value off counts as set, and auto inherits again. The command lists the directories that it does not reach.\n\n" +
 			"Other settings stay unchanged. New files follow the policy within 5 s. Existing data is moved " +
 			"in the background. At a terminal, a change that removes copies asks first.",
 		Example: "  honeyant policy set /srv/colony/photos copies=3\n  honeyant policy set /srv/colony placement=pinned:s1,s2",

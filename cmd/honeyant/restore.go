@@ -29,17 +29,16 @@ func newRestore(o *options) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: "restore PATH[@WHEN]", Short: "Restore a file or directory from the trash or a snapshot", Args: cobra.ExactArgs(1),
-		Long: "Without WHEN, undoes the latest deletion of PATH or in it, as `honeyant trash restore` does.\n\n" +
-			"With WHEN, restores PATH from the newest snapshot before WHEN that contains it. If there is " +
-			"none and PATH was deleted since, it comes from the trash. WHEN can be:\n" +
+		Long: "Without WHEN, undoes the latest deletion at or below PATH, as `honeyant trash restore` does.\n\n" +
+			"With WHEN, restores PATH from the newest snapshot before WHEN that contains PATH. " +
+			"If there is no such snapshot and PATH was deleted since, PATH comes from the trash. WHEN can be:\n" +
 			"  NAME              a snapshot\n" +
 			"  latest            the newest snapshot\n" +
 			"  yesterday         the end of yesterday\n" +
 			"  2026-12-17        the end of that day\n" +
 			"  2026-12-17T15:00  that time\n" +
 			"  2h, 3d            that long ago\n\n" +
-			"If PATH exists, the old version is written to PATH@SNAPSHOT or to --to. With --yes it " +
-			"replaces PATH atomically, and the replaced version is kept in a snapshot. A service of the colony that runs there is stopped meanwhile. " +
+			"If PATH exists, the old version is written to PATH@SNAPSHOT or to --to. With --yes, the old version replaces PATH atomically, and the replaced version is kept in a snapshot. A service of the colony that runs in PATH is stopped during the restore. " +
 			"For an application, use `honeyant app rollback --data --at WHEN`, which keeps its code, files and database together.\n\n" +
 			"Exits with 1 if the restore is incomplete, and lists what is missing.",
 		Example: "  honeyant restore /srv/colony/photos\n  honeyant restore /srv/colony/photos@yesterday\n  honeyant restore report.odt@2h --yes\n  honeyant restore photos/2026@daily-2026-12-18 --to /srv/colony/rescued",

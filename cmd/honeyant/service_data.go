@@ -31,7 +31,7 @@ func serviceData(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "data DIR [--move-in [PATH...] | --ignore PATH | --abandon MACHINE | --confirm | --disposable]", Short: "Show a service's data on local disks, or move them into the colony",
 		Long: "A service that keeps data on a machine's own disk runs only on that machine. --move-in stops it, copies those data and each PATH into DIR, " +
-			"and starts it again. It then finds them at their old paths, on every machine. The originals stay, and are no longer used.",
+			"and starts it again. The service then finds its data at the old paths, on every machine. The originals stay, and are no longer used.",
 		Example:               "  honeyant service data /srv/colony/app --move-in\n  honeyant service data /srv/colony/app --ignore /opt/app/logs",
 		Args:                  cobra.MinimumNArgs(1),
 		DisableFlagsInUseLine: true,

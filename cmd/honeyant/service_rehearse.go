@@ -32,8 +32,8 @@ func serviceRehearse(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "rehearse [DIR]", Short: "Try a service on the machines that stand by", Args: cobra.MaximumNArgs(1),
 		Long: "Moves the service to each stand-by that is untried or has failed, waits until it has answered there for 10 s, and moves it back. " +
-			"Each move restarts it. Without DIR, it does so for all services.\n\n" +
-			"Exits with 1 if a machine could not run it.",
+			"Each move restarts the service. Without DIR, all services are rehearsed.\n\n" +
+			"Exits with 1 if a machine could not run the service.",
 		Example: "  honeyant service rehearse /srv/colony/app",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := o.servicesToRehearse(cmd.Context(), args)

@@ -28,8 +28,8 @@ import (
 func serviceRestart(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "restart DIR", Short: "Stop a service, and start it with its present files", Args: cobra.ExactArgs(1),
-		Long: "Starts it again on its machine, and waits until it answers. For the directory of an application, this is honeyant app restart.\n\n" +
-			"Its files are not taken back if it fails, so take a snapshot before you change them.",
+		Long: "Restarts the service on its machine, and waits until it answers. For the directory of an application, this is honeyant app restart.\n\n" +
+			"A failed restart does not roll back the service's files, so take a snapshot before you change them.",
 		Example: "  honeyant service restart /srv/colony/app",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, call := cmd.Context(), o.client().Call

@@ -27,8 +27,8 @@ func serviceUpgrade(o *options) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: "upgrade DIR", Short: "Let a database take the newest version that a machine has", Args: cobra.ExactArgs(1),
-		Long: "Stops the server, takes a snapshot, upgrades the data with the server's own tools, and tries them. " +
-			"If that fails or is cut off, the old version goes on with all of its data. See: honeyant help distributions",
+		Long: "Stops the server, takes a snapshot, upgrades the data with the server's own tools, and tests the result. " +
+			"If the upgrade fails or is interrupted, the old version goes on with all of its data. See: honeyant help distributions",
 		Example: "  honeyant service upgrade /srv/colony/postgres --yes",
 		RunE:    func(cmd *cobra.Command, args []string) error { return upgradeServer(cmd.Context(), o, args[0], yes) },
 	}

@@ -19,7 +19,7 @@ func shareExtend(o *options) *cobra.Command {
 	var change links.Change
 	c := &cobra.Command{
 		Use: "extend LINK", Short: "Let a link work for longer, at the same address", Args: cobra.ExactArgs(1),
-		Long:    "LINK is the whole link, its token, or its id in `share ls --json`. It must not have expired.",
+		Long:    "LINK is the whole link, its token, or its id in `share ls --json`. The link must not have expired.",
 		Example: "  honeyant share extend https://files.example.org/.honeyant/link/TOKEN/ --for 30d",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := linkID(args[0])

@@ -38,8 +38,8 @@ func siteAdd(o *options) *cobra.Command {
 	var s siteFlags
 	c := &cobra.Command{
 		Use: "add NAME...", Short: "Serve a site, a drive, S3 or SFTP from every gateway", Args: cobra.ArbitraryArgs,
-		Long: "Every machine that allows sites serves it within seconds, also one that joins later. " +
-			"If a gateway cannot load it, or a site that was served then fails, the colony takes the change back. To add the same again changes nothing.\n\n" +
+		Long: "Every machine that allows sites serves the site within seconds, and so does a machine that joins later. " +
+			"If a gateway cannot load the site, or a site that was served then fails, the colony takes the change back. To add the same again changes nothing.\n\n" +
 			"NAME is a host name, with a port if it is not 443; or :8080 for plain HTTP on a port; or sftp. Directories must lie in the colony. To adjust a site, see: honeyant help site-options",
 		Example: "  honeyant site add example.org www.example.org --php /srv/colony/www --own-user\n  honeyant site add docs.example.org --root /srv/colony/docs\n" +
 			"  honeyant site add files.example.org --dav /srv/colony/files --admin anna\n  honeyant site add sftp --sftp /srv/colony/files\n" +

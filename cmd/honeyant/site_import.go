@@ -59,8 +59,8 @@ func siteImport(o *options) *cobra.Command {
 	var replace bool
 	c := &cobra.Command{
 		Use: "import", Short: "Move this machine's sites and users into the colony", Args: cobra.NoArgs,
-		Long: "Takes what `honeyant gateway add` has added here, with its users, certificates and host keys. The sites are served throughout. " +
-			"Those of the Caddyfile stay, and so do those with a directory outside the colony.",
+		Long: "Moves the sites that `honeyant gateway add` has added on this machine into the colony, with their users, certificates and host keys. " +
+			"The sites are served throughout. Sites of the Caddyfile stay on this machine, and so do sites with a directory outside the colony.",
 		Example: "  honeyant node allow sites\n  honeyant site import",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return o.importSites(cmd.Context(), config, replace)

@@ -24,7 +24,7 @@ func newStatus(o *options) *cobra.Command {
 		Use:   "status",
 		Short: "Show whether applications and files are safe, and what to do",
 		Long: "Shows whether your files are safe and usable, and your sites and services available. Then lists " +
-			"problems, worst first, with what to do about each. Applications, sites and services follow, and then machines, space and local mounts.\n\n" +
+			"problems, worst first, with the next step for each. Applications, sites and services follow, and then machines, space and local mounts.\n\n" +
 			"  leases    files and directories that this machine serves locally\n" +
 			"  journal   local changes not yet sent to the leader\n\n" +
 			"Exit codes:\n" +

@@ -96,8 +96,8 @@ func storeAdd(o *options) *cobra.Command {
 	var readBack bool
 	c := &cobra.Command{
 		Use: "add s3://BUCKET[/PREFIX]", Short: "Add an S3 bucket as a store", Args: cobra.ExactArgs(1),
-		Long: "Tests the bucket and adds it as a store. It must exist, and the prefix must be empty. It gets " +
-			"every metadata backup, and the files of directories whose policy names it.\n\n" + credentialsHelp +
+		Long: "Tests the bucket and adds it as a store. The bucket must exist, and the prefix must be empty. " +
+			"The bucket receives every metadata backup, and the files of directories whose policy names it.\n\n" + credentialsHelp +
 			" The colony keeps them encrypted. Run the command again to change them or the other settings. Run it with a copy of the bucket to move the store there.",
 		Example: "  honeyant store add s3://archive/colony --region eu-central-1\n  honeyant store add s3://archive --endpoint s3.us-west-004.backblazeb2.com",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

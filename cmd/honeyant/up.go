@@ -73,13 +73,12 @@ func newUp(o *options) *cobra.Command {
 			"joins the machines and mounts the colony. If any machine fails the check, nothing is " +
 			"changed.\n\n" +
 			"Run it again after a failure or with more machines: it only does what is missing. New " +
-			"machines join the colony of the other named machines, or else this machine's colony. If " +
-			"there is none, they form a new one. A machine that was removed joins again, and sets its old data aside.\n\n" +
+			"machines join the colony of the other named machines, or else this machine's colony. If no colony exists yet, they form a new one.\n\n" +
 			"Each machine gets an address at which all others reach it: a private one, that of a VPN, or " +
-			"the one that you gave to ssh. One such machine is enough: the others may be behind NAT. Afterwards status, node ls, policy and the like work on this " +
-			"machine too, over ssh. If it knows several colonies, they need --colony; see: honeyant help colonies\n\n" +
-			"--allow sites also installs the gateway. With --replace, the new machine gets what this command allowed on the dead one.\n\n" +
-			"It uses your ssh configuration, keys and jump hosts. The remote user must be root or have " +
+			"the one that you gave to ssh. Only one machine needs such an address: the others may be behind NAT. Afterwards, commands such as status also work from this machine, over ssh. " +
+			"If you have several colonies, see: honeyant help colonies\n\n" +
+			"--allow sites also installs the gateway. With --replace, the new machine inherits the --allow setting that up gave to the dead machine.\n\n" +
+			"The command uses your ssh configuration, keys and jump hosts. The remote user must be root or have " +
 			"passwordless sudo.",
 		Example: "  honeyant up root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant up --allow sites,services one two three\n  honeyant up --dry-run anna@one anna@two\n  honeyant up --capacity 20GiB --mount /mnt/all one two three\n" +
 			"  honeyant up --advertise one=10.8.0.1 one two three\n  honeyant up --replace n3 one two four\n  honeyant up --client one web1 web2",
@@ -133,7 +132,7 @@ func newUp(o *options) *cobra.Command {
 	c.Flags().StringVar(&plan.Mount, "mount", "/srv/colony", "mount point on each machine; empty for no mount")
 	c.Flags().StringVar(&plan.Capacity, "capacity", "", "how much of its disk each new machine shares, such as 20GiB (default: all but a reserve)")
 	c.Flags().StringVar(&plan.Memory, "memory", "", "memory cap of each new machine, such as 96MiB (default: 20 % of RAM, at least 96 MiB)")
-	c.Flags().StringVar(&keyFile, "key-file", "", "encrypt new machines with the key in this local file; run it again after a machine reboots")
+	c.Flags().StringVar(&keyFile, "key-file", "", "encrypt new machines with the key in this local file; repeat this command after a machine reboots")
 	c.Flags().StringToStringVar(&advertise, "advertise", nil, "HOST=ADDRESS at which the others reach that machine, or HOST=nat (default: found by trying)")
 	c.Flags().StringVar(&plan.Replace, "replace", "", "dead node to remove for good once the new machines have joined")
 	c.Flags().BoolVar(&plan.Client, "client", false, "new machines join as clients, which use files but never store, vote or administer")

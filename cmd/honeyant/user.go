@@ -125,7 +125,7 @@ func userPassword(o *options) *cobra.Command {
 	var piped bool
 	c := &cobra.Command{
 		Use: "password NAME", Aliases: []string{"passwd"}, Short: "Give a user a new password", Args: cobra.ExactArgs(1),
-		Long:    "Asks for a password. If you type none, or there is no terminal, it makes one and prints it. Sessions with the old one end.",
+		Long:    "Asks for a password. If you type none, or there is no terminal, it makes one and prints it. Sessions that use the old password end.",
 		Example: "  honeyant user password anna\n  honeyant user password anna --password-stdin < secret.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, login := cmd.Context(), accounts.Login{Name: args[0]}

@@ -28,7 +28,7 @@ func userInvite(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "invite NAME", Short: "Print a link at which a user chooses a password", Args: cobra.ExactArgs(1),
 		Long: "The link works once, for 7 days, and replaces an earlier one. A password that NAME has works until the link is used. " +
-			"So this also helps a user who has forgotten it.",
+			"An invitation also helps a user who has forgotten the password.",
 		Example: "  honeyant user add anna --no-password\n  honeyant user invite anna\n  honeyant user invite anna --remove",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !remove {

@@ -11,7 +11,7 @@ import (
 func userLinks(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "links NAME on|off", Short: "Turn a user's links on or off", Args: cobra.ExactArgs(2),
-		Long:    "While they are off, NAME can make no links, and those that NAME has made do not work.",
+		Long:    "While links are off, NAME can make no links, and the links that NAME has made do not work.",
 		Example: "  honeyant user links otto off",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, state := args[0], args[1]

@@ -24,7 +24,7 @@ func userSites(o *options) *cobra.Command {
 	var every bool
 	c := &cobra.Command{
 		Use: "sites NAME [SITE...]", Short: "Keep a user to some sites", Args: cobra.MinimumNArgs(1),
-		Long: "Of what all users reach, NAME then gets only the part in the directories of those sites. Folders that were given to NAME stay.\n\n" +
+		Long: "Limits NAME to the directories of the named sites, within what all users can reach. Folders that were given to NAME stay.\n\n" +
 			"Without a site, shows which sites NAME reaches.",
 		Example: "  honeyant user sites otto work.example.org\n  honeyant user sites otto --all",
 		RunE: func(cmd *cobra.Command, args []string) error {

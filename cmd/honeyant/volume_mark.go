@@ -17,7 +17,7 @@ func volumeMark(o *options) *cobra.Command {
 	var req volumes.Request
 	c := &cobra.Command{
 		Use: "mark NAME|DIR", Short: "Make a directory in /srv/colony/volumes a volume for containers", Args: cobra.ExactArgs(1),
-		Long: "Use it for a directory that you have moved there, or for a volume that Docker no longer " +
+		Long: "Use this command for a directory that you have moved among the volumes, or for a volume that Docker no longer " +
 			"lists although its directory is there. The directory keeps its files, its quota and its policy.",
 		Example: "  honeyant volume mark data\n  honeyant volume mark /srv/colony/volumes/uploads --shared",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

@@ -43,7 +43,7 @@ func (b siteBook) mount() string { return cmp.Or(b.mounts...) }
 
 func wallsList(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: "ls", Short: "Show to whom their directories are open", Args: cobra.NoArgs, Example: "  honeyant walls ls",
+		Use: "ls", Short: "Show who can reach the directories of sites and services", Args: cobra.NoArgs, Example: "  honeyant walls ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			b, err := o.siteBook(cmd.Context())
 			if err != nil {
@@ -95,7 +95,7 @@ func (o *options) showWalls(mount string, all []changes.Wall) error {
 func wallsOpenSnapshots(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "open-snapshots", Short: "Let ordinary users enter .snapshots again", Args: cobra.NoArgs,
-		Long:    "Use it once the snapshots from before walls close are gone. Each snapshot has the modes of its time.",
+		Long:    "A snapshot keeps the permissions that its files had when it was taken. So use this command only after the snapshots from before walls close are gone.",
 		Example: "  honeyant walls open-snapshots",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			call := o.client().Call

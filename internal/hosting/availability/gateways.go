@@ -41,7 +41,7 @@ func SiteGateways(site hosting.Site, version uint64, gateways []hosting.Machine)
 func GatewayProblem(m hosting.Machine) *hosting.Problem {
 	switch {
 	case !m.Up:
-		return &hosting.Problem{Text: "the machine is down, or the others cannot reach it", Do: "If it runs, it may still serve visitors; check its firewall. See: honeyant status"}
+		return &hosting.Problem{Text: "the machine is down, or the others cannot reach it", Do: "If the machine is running, it may still serve visitors, so check its firewall. See: honeyant status"}
 	case !m.Heard:
 		return &hosting.Problem{Text: "the machine does not answer", Do: "See: honeyant status"}
 	case m.Report.GatewayProblem != nil:

@@ -27,7 +27,7 @@ type Verdict struct {
 
 // Unjudged stands in for the verdict of a leader that is older, or does not answer.
 func Unjudged() *Verdict {
-	return part{state: Unknown, why: "the leader has not judged it"}.verdict()
+	return part{state: Unknown, why: "the leader has not checked it"}.verdict()
 }
 
 // App names the parts of an application that is live.

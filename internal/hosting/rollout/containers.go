@@ -36,6 +36,6 @@ func checkContainers(ctx context.Context, a *Application, next *hosting.ReleaseR
 			hosting.NameItems(items), items[0].On.Name, a.App.Name))
 		return nil
 	}
-	return refusal("a new release would lose what its containers have written outside their volumes: %s.\n%s\nOr, if it may lose them: %s\nOr, if it may lose all such files: %s",
+	return refusal("a new release would lose what its containers have written outside their volumes: %s.\n%s\nOr, if these files may be lost: %s\nOr, if all such files may be lost: %s",
 		hosting.NameItems(items), hosting.MoveDataStep(a.Dir()), hosting.DataCommand(a.Dir(), "--ignore", items[0].Key()), hosting.DataCommand(a.Dir(), "--disposable"))
 }

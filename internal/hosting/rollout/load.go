@@ -31,7 +31,7 @@ func LoadDatabase(ctx context.Context, a *Application, databases *database.Clien
 			a.Changes.Warn(fmt.Sprintf("A copy of the database stays until its next load or restore: %v", err))
 		}
 	}()
-	a.Say("Loading the dump beside its database...")
+	a.Say("Loading the dump beside the live database...")
 	loaded, err := databases.Load(ctx, name, db, dump)
 	if err != nil {
 		return "", fmt.Errorf("%w\nThe database of %s is unchanged; see: honeyant help app-databases#dumps", err, name)

@@ -262,7 +262,7 @@ func (m *migration) returnFiles(ctx context.Context) error {
 	}
 	defer tree.Close()
 	if _, err := tree.Install(ctx, m.plan.Service.Release.Files); err != nil {
-		m.procedure.Warn("Its directory lacks the release's files: " + err.Error())
+		m.procedure.Warn("The application's directory lacks the release's files: " + err.Error())
 	}
 	return nil
 }

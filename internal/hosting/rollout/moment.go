@@ -125,7 +125,7 @@ func partner(all []snapshot.Version, of origin, pair string) (nearest origin) {
 // gap says how far apart both parts are, and what that means.
 func (m moment) gap(releases []hosting.ReleaseRecord) string {
 	first, second := m.database.time, m.files.time
-	text := "The database is %s older than the files, so it may not know the newest of them."
+	text := "The database is %s older than the files, so it may lack rows for the newest files."
 	switch {
 	case first.Equal(second):
 		return "Files and database are from the same moment."

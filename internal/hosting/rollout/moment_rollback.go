@@ -48,7 +48,7 @@ func (a wayBack) leaveFar(ctx context.Context) {
 		err = a.dropFar(ctx)
 	}
 	if p != nil || err != nil {
-		a.Changes.Warn("Once the rollback has ended, remove what it has fetched: honeyant snapshot rm " + farSnapshot(a.App.Name))
+		a.Changes.Warn("Once the rollback has ended, remove the snapshot that it has fetched: honeyant snapshot rm " + farSnapshot(a.App.Name))
 	}
 }
 
@@ -82,7 +82,7 @@ func (a wayBack) settleOn(ctx context.Context, m moment, releases []hosting.Rele
 	code := fmt.Sprintf("release %d, with its command and variables", then.Number)
 	if !isKept {
 		next.Note = "back to an earlier release"
-		code = fmt.Sprintf("as it was then. That release is no longer kept, so it gets the command and variables of release %d.", then.Number)
+		code = fmt.Sprintf("as it was then. That release is no longer kept, so the application gets the command and variables of release %d.", then.Number)
 	}
 	next.Files, next.Restored = sum, true
 	next.Note += ", with the data of " + m.files.time.UTC().Format("2006-01-02 15:04 MST")
@@ -135,7 +135,7 @@ func (a wayBack) describe(m moment, code string, releases []hosting.ReleaseRecor
 	if a.App.Database != nil {
 		lines = append(lines, "  database  "+m.database.String(), m.gap(releases))
 	}
-	return append(lines, "Visitors lose what they have written since. It is kept in snapshots, and no other application changes.")
+	return append(lines, "Visitors lose what they have written since. Snapshots keep those newer data, and no other application changes.")
 }
 
 // revive stores a release's files again, so that a later deploy can be taken back to it.
@@ -162,6 +162,6 @@ func (a wayBack) revive(ctx context.Context, past *release.Past, files *source.M
 		return refusal("that release is no longer kept, and the application had changed these files of it:%s\nNothing was changed. Choose a snapshot of all of %s, which also has the releases",
 			listPaths(missing), a.Mount)
 	}
-	a.Say("These come back as the application had left them, and their deployed versions are gone:" + listPaths(missing))
+	a.Say("These files come back as the application had left them, and their deployed versions are gone:" + listPaths(missing))
 	return nil
 }

@@ -56,15 +56,15 @@ func chooseName(r *source.Request, known []hosting.App, live map[string]hosting.
 	case len(fromHere) > 1:
 		return "", refusal("this directory was deployed as %s; choose with --name", hosting.Listed(fromHere))
 	case len(fromHere) == 1 && len(r.Sites) > 0 && len(live[fromHere[0]].Sites) > 0:
-		return "", refusal("this directory is the application %s, which has other sites. To give it these instead, add --name %[1]s. For a second one, choose another --name", fromHere[0])
+		return "", refusal("this directory is the application %s, which has other sites. To replace its sites, add --name %[1]s. For a second application, choose another --name", fromHere[0])
 	case len(fromHere) == 1:
 		return fromHere[0], nil
 	case taken >= 0 && clones == 1 && known[taken].Origin == origin && len(r.Sites) == 0:
 		return name, nil
 	case owner != "":
-		return "", refusal("the application %s has that site. To update it from this directory, add --name %[1]s", owner)
+		return "", refusal("the application %s has that site. To update that application from this directory, add --name %[1]s", owner)
 	case taken >= 0:
-		return "", refusal("the application %s was deployed from %s. To update it from here, add --name %[1]s. For a new one, choose another --name", name, known[taken].Source)
+		return "", refusal("the application %s was deployed from %s. To update it from here, add --name %[1]s. For a new application, choose another --name", name, known[taken].Source)
 	case !hosting.IsAppName(name):
 		return "", refusal("name the application, such as: --name shop")
 	}

@@ -61,7 +61,7 @@ func (a *Application) plan(tree *release.Tree, before *source.Manifest, next *ho
 	replacing := r.Changed == source.Replace
 	if len(v.Conflicts) > 0 && !replacing && !next.Spec.KeepChanged {
 		return nil, nil, refusal("the application has written what this release would overwrite:%s\n"+
-			"Nothing was deployed. Add --changed keep to leave those as they are, or --changed replace. A rollback brings replaced files back. "+
+			"Nothing was deployed. Add --changed keep to leave those files as they are, or --changed replace. A rollback brings replaced files back. "+
 			"To leave a path to the application for good, add --data PATH", listPaths(v.Conflicts))
 	}
 	a.Summary = a.summary(g, m, v, replacing)

@@ -33,7 +33,7 @@ func (p ports) choose(ctx context.Context, s *hosting.AppSpec, r *source.Request
 		if err != nil {
 			return err
 		}
-		a.notice("The command must listen on the port in the variable PORT, which is %d. If it has a port of its own, add --port.", s.Port)
+		a.notice("The command must listen on the port in the variable PORT, which is %d. If the command uses a fixed port, add --port.", s.Port)
 	}
 	closable := s.Kind == hosting.CommandApp && s.Port != 0 || s.Kind == hosting.ComposeApp && len(s.Sites) > 0
 	isNew := a.Current == nil || a.Current.Spec.Port == 0

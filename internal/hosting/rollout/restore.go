@@ -293,7 +293,7 @@ func (c *Colony) AbandonRestore(ctx context.Context, name string, databases Data
 	if err := json.Unmarshal(p.Order, &order); err != nil {
 		return err
 	}
-	c.Say("Giving up its rollback, once the colony's present try has ended. That can take some minutes...")
+	c.Say("Giving up the rollback, once the colony's current attempt has ended. The wait can take some minutes...")
 	abandoned, err := c.Changes.Abandon(ctx, p, stoppedKeys(p, &order), func(ctx context.Context) error {
 		app, err := hosting.LoadApp(ctx, c.registry(), name)
 		if err != nil {

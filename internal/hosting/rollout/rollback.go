@@ -146,6 +146,6 @@ func (a wayBack) warnOfKept(sum string) {
 		return
 	}
 	if paths, _ := tree.Conflicts(m); len(paths) > 0 {
-		a.Say("These stay as the application has written them:" + listPaths(paths))
+		a.Say("These files stay as the application has written them:" + listPaths(paths))
 	}
 }

@@ -117,8 +117,8 @@ func (s *Summary) Lines(whole bool) (lines []string) {
 	say("Keeps    %s: written by the application", spelled(s.Written))
 	say("Keeps    %s: deployed earlier, and now missing or left out. --code PATH removes such a path.", spelled(s.Inherited))
 	say("Your copy of %s is not deployed, because a deploy never replaces data. If the application only reads it, add --code PATH.", s.Unsent)
-	say("This replaces the live database %s, and what the application has written there leaves it. honeyant app rollback brings that back.", s.Overwritten)
-	say("Neither the directory nor the application has %s. It counts as data anyway; check the spelling of --data.", s.Unknown)
+	say("This replaces the live database %s, including what the application has written there. honeyant app rollback brings the replaced database back.", s.Overwritten)
+	say("Neither the directory nor the application has %s. The path counts as data anyway; check the spelling of --data.", s.Unknown)
 	say("Git ignores %s, but the deploy takes ignored files along. Name what is data with --data PATH, and what is not needed with --exclude PATH.", s.Ignored)
 	return lines
 }

@@ -97,7 +97,7 @@ func (v *variables) check(env map[string]string) error {
 	if port, set := env[portVariable]; set && v.clashesWithPort(port) {
 		if v.current == nil || v.current.Env[portVariable] != port || v.current.Spec.Port != v.spec.Port && v.isLive {
 			return refusal("the variable PORT differs from --port %d, so visitors would not reach the application. "+
-				"Give PORT that value, or leave it out. If the application has it already: honeyant app env %s --unset PORT", v.spec.Port, v.app.Name)
+				"Give PORT that value, or leave it out. If PORT is already set for the application: honeyant app env %s --unset PORT", v.spec.Port, v.app.Name)
 		}
 		v.notice("Your variable PORT wins over --port %d in the application's environment. To remove it: honeyant app env %s --unset PORT", v.spec.Port, v.app.Name)
 	}
