@@ -105,7 +105,9 @@ func GroupByApp(sites []Site, services []Service) map[string]LiveApp {
 	}
 	for _, s := range services {
 		live := all[s.Release.App]
-		live.Release = s.Release
+		if s.Release.Paused || !live.Release.Paused { // a pause holds the sites before the service goes
+			live.Release = s.Release
+		}
 		live.Service = &s
 		all[s.Release.App] = live
 	}
