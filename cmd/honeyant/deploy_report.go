@@ -265,9 +265,10 @@ func showWayBack(ctx context.Context, a *rollout.Application) {
 }
 
 // showLastLines prints what a release has written during its change. until may be zero.
-func showLastLines(ctx context.Context, o *options, r *hosting.ReleaseRecord, since, until time.Time) {
+func showLastLines(ctx context.Context, o *options, r *hosting.ReleaseRecord, began, until time.Time) {
 	const searched, shown = 2000, 40
-	const skew = time.Second           // between the leader's clock and this one
+	const skew = time.Second // between the leader's clock and this one
+	since := began
 	if r.Spec.Kind != hosting.PHPApp { // then the log says where the release begins
 		since = r.Time.Add(-skew)
 	}
@@ -278,7 +279,7 @@ func showLastLines(ctx context.Context, o *options, r *hosting.ReleaseRecord, si
 	if !until.IsZero() {
 		log.Lines = slices.DeleteFunc(log.Lines, func(l remote.Line) bool { return l.Time.After(until.Add(skew)) })
 	}
-	words := log.WordsOf(r, shown)
+	words := log.WordsOf(r, began, shown)
 	if len(words) == 0 {
 		return
 	}

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 )
@@ -50,11 +51,13 @@ func (l Line) says(app, text string) bool {
 }
 
 // WordsOf returns the LastWords of one release's programs, without the colony's own lines.
-func (l *Log) WordsOf(r *hosting.ReleaseRecord, most int) []Line {
+// began is when the change to that release began.
+func (l *Log) WordsOf(r *hosting.ReleaseRecord, began time.Time, most int) []Line {
 	var own Log
 	starts := func(line Line) bool { return line.says(r.App, hosting.StartLine(r.Named())) }
 	// A traceback for each probe can push the start out of the lines that were read.
-	beganEarlier := l.isCut && !slices.ContainsFunc(l.Lines, starts)
+	missesTheBeginning := l.isCut && len(l.Lines) > 0 && l.Lines[0].Time.After(began)
+	beganEarlier := missesTheBeginning && !slices.ContainsFunc(l.Lines, starts)
 	runs := map[string]bool{} // by machine
 	for _, line := range l.Lines {
 		if line.isColonys(r.App) && startLine.MatchString(line.Text) {

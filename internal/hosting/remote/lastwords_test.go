@@ -3,6 +3,7 @@ package remote
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 )
@@ -38,7 +39,7 @@ func TestWordsAreOnlyThoseOfTheRelease(t *testing.T) {
 		machine, text, _ := strings.Cut(text, "|")
 		log.Lines = append(log.Lines, Line{Machine: machine, Text: text})
 	}
-	got := log.WordsOf(&hosting.ReleaseRecord{App: "shop", Number: 2}, 40)
+	got := log.WordsOf(&hosting.ReleaseRecord{App: "shop", Number: 2}, time.Time{}, 40)
 	if len(got) != 1 || got[0].Text != "Listening on 9292" {
 		t.Errorf("%+v", got)
 	}
@@ -49,7 +50,7 @@ func TestAnErrorOfEachProbeIsShownOnce(t *testing.T) {
 	for text := range strings.SplitSeq("warning|"+strings.Repeat("fatal|trace|", 50)+"[NOTICE] Finishing ...", "|") {
 		log.Lines = append(log.Lines, Line{Text: text})
 	}
-	got := log.WordsOf(&hosting.ReleaseRecord{App: "blog", Spec: hosting.AppSpec{Kind: hosting.PHPApp}}, 40)
+	got := log.WordsOf(&hosting.ReleaseRecord{App: "blog", Spec: hosting.AppSpec{Kind: hosting.PHPApp}}, time.Time{}, 40)
 	if len(got) != 3 || got[0].Text != "warning" || got[2].Text != "trace" {
 		t.Errorf("%+v", got)
 	}
@@ -57,17 +58,26 @@ func TestAnErrorOfEachProbeIsShownOnce(t *testing.T) {
 
 func TestWordsOfAReleaseThatHasFloodedItsLog(t *testing.T) {
 	const earlier = "honeyant: /srv/colony/apps/shop: starting release 1"
-	for isCut, want := range map[bool]string{true: "trace|bad host|shutting down", false: ""} {
-		log := Log{isCut: isCut}
+	began := time.Now()
+	for name, c := range map[string]struct {
+		isCut bool
+		first time.Duration // of the lines, from the beginning of the change
+		want  string
+	}{
+		"flooded":                        {true, time.Second, "trace|bad host|shutting down"},
+		"never started":                  {false, time.Second, ""},
+		"never started, after much work": {true, -time.Second, ""},
+	} {
+		log := Log{isCut: c.isCut}
 		for text := range strings.SplitSeq(strings.Repeat("trace|bad host|", 50)+"shutting down|"+earlier+"|listening", "|") {
-			log.Lines = append(log.Lines, Line{Text: text})
+			log.Lines = append(log.Lines, Line{Time: began.Add(c.first), Text: text})
 		}
 		var got []string
-		for _, line := range log.WordsOf(&hosting.ReleaseRecord{App: "shop", Number: 2}, 40) {
+		for _, line := range log.WordsOf(&hosting.ReleaseRecord{App: "shop", Number: 2}, began, 40) {
 			got = append(got, line.Text)
 		}
-		if strings.Join(got, "|") != want {
-			t.Errorf("cut %t: %q", isCut, got)
+		if strings.Join(got, "|") != c.want {
+			t.Errorf("%s: %q", name, got)
 		}
 	}
 }
