@@ -7,7 +7,7 @@ import (
 
 // moveAnAlbumAcrossAQuota needs a colony for its quota.
 func (o office) moveAnAlbumAcrossAQuota() {
-	const album, family = "/team/album", "/team/family"
+	const album, family = "/team/holiday", "/team/family"
 	large := strings.Repeat("x", 3<<20)
 	for _, dir := range []string{family, album, album + "/day", album + "/empty"} {
 		o.want("201", anna, "MKCOL", dir, "")
