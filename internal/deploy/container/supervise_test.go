@@ -91,17 +91,35 @@ func TestAMachineThatAwaitsARestoreCreatesNoColony(t *testing.T) {
 	}
 }
 
+// unsetSettings hides the variables of the test suites, which a new machine refuses as unknown.
+func unsetSettings(t *testing.T) {
+	for _, variable := range os.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		if strings.HasPrefix(name, prefix) {
+			t.Setenv(name, "") // brings the value back after the test
+			os.Unsetenv(name)
+		}
+	}
+}
+
 func TestARestoreTakesTheVariablesAndRestartsTheEntryPoint(t *testing.T) {
+	unsetSettings(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	t.Setenv("HONEYANT_NAME", "web")
 	t.Setenv("HONEYANT_ZONE", "attic")
 	dir, waits, restored := t.TempDir(), make(chan struct{}), make(chan error)
 	var got node.Place
+	waiting, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
 	go func() {
 		<-waits
-		restored <- SetUp(t.Context(), node.Place{Dir: dir, Zone: "cellar"}, func(p node.Place) error { got = p; return nil })
+		err := SetUp(t.Context(), node.Place{Dir: dir, Zone: "cellar"}, func(p node.Place) error { got = p; return nil })
+		if err != nil {
+			giveUp()
+		}
+		restored <- err
 	}()
-	again, err := supervise(t.Context(), dir, unheard, func(ctx context.Context) error {
+	again, err := supervise(waiting, dir, unheard, func(ctx context.Context) error {
 		close(waits)
 		return awaitRestore(ctx, unheard)
 	})
@@ -134,6 +152,7 @@ func TestAFailedRejoinCreatesNoColony(t *testing.T) {
 }
 
 func TestARestoreInAPodTakesTheSecretsKeyAndAShortName(t *testing.T) {
+	unsetSettings(t)
 	long := strings.Repeat("n", 100)
 	for name, value := range map[string]string{"TMPDIR": t.TempDir(), "HONEYANT_IMAGE": "yes", "KUBERNETES_SERVICE_HOST": "127.0.0.1", "HONEYANT_NAME": long} {
 		t.Setenv(name, value)
