@@ -9,18 +9,13 @@ import (
 	"testing"
 )
 
-// commandInGroup returns a command that runs in a new control group below this process's, in the
-// hierarchies by which systemd follows its units. The name must begin with one from engine.Group.
+// commandInGroups returns a command that runs in a new control group below this process's, in the
+// hierarchies by which systemd follows its units, and in those of the named controllers of cgroup
+// v1. The name must begin with one from engine.Group.
 //
 // systemd-nspawn --keep-unit puts a container below the group of its caller. Two containers from
 // one group would share the groups of all their units. Neither could then kill or empty one, and a
 // stop would wait for the other's processes.
-func commandInGroup(t *testing.T, name string, args ...string) *exec.Cmd {
-	t.Helper()
-	return commandInGroups(t, name, nil, args...)
-}
-
-// commandInGroups also makes a group for some controllers of cgroup v1.
 func commandInGroups(t *testing.T, name string, controllers []string, args ...string) *exec.Cmd {
 	t.Helper()
 	own, err := os.ReadFile("/proc/self/cgroup")
