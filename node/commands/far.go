@@ -43,7 +43,7 @@ func (fr *farReport) addTo(ctx context.Context, p *picture) error {
 	}
 	restored := retention.NewCatalog(applied{fr.state}, fr.state.View()).Restored()
 	for _, place := range places {
-		s, err := fr.status(ctx, p.m, place)
+		s, err := fr.status(ctx, p.m, places, place)
 		if err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (fr *farReport) addTo(ctx context.Context, p *picture) error {
 	return nil
 }
 
-func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace) (s admin.FarStatus, err error) {
+func (fr *farReport) status(ctx context.Context, m *honeyant.Map, all []honeyant.FarPlace, place honeyant.FarPlace) (s admin.FarStatus, err error) {
 	names, err := buckets.Load(ctx, applied{fr.state})
 	if err != nil {
 		return s, err
@@ -87,16 +87,7 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 		s.PastChecked, s.Overtaken = jobs.PastAuditor().Checked(place).UTC(), jobs.Overtaken(ctx, m, place)
 	}
 	if !slices.Contains(m.FarPlaces(), place) {
-		if m.IsBucket(place.Bucket) { // the map follows a new policy within a second
-			return s, nil
-		}
-		s.Problem = "no machine there has a store; let one join, or set far=off"
-		if slices.ContainsFunc(m.Stores, func(st honeyant.Store) bool {
-			n, _ := m.Node(st.Node)
-			return st.Stays() && n.SameZone(honeyant.Node{Zone: place.Zone})
-		}) {
-			s.Problem = "no machine outside the zone has a store; let one join, or set far=off"
-		}
+		s.Problem = whyUnmarked(m, all, place)
 		return s, nil
 	}
 	s.LagBytes, s.Counted, s.Problem = lag.Bytes, lag.Counted, lag.Problem
@@ -147,6 +138,24 @@ func (fr *farReport) status(ctx context.Context, m *honeyant.Map, place honeyant
 	s.LagSeconds, s.AsOf = new(age.Seconds()), now.Add(-age).UTC()
 	s.Partial = scope != covers
 	return s, nil
+}
+
+// whyUnmarked explains why the map lacks one of the policies' far places. It returns "" if the map
+// is only behind, as it is for up to a second after a new policy.
+func whyUnmarked(m *honeyant.Map, all []honeyant.FarPlace, place honeyant.FarPlace) string {
+	next := cloneMap(m)
+	next.MarkFar(all)
+	if m.IsBucket(place.Bucket) || slices.Contains(next.FarPlaces(), place) {
+		return ""
+	}
+	staysThere := func(s honeyant.Store) bool {
+		n, _ := m.Node(s.Node)
+		return s.Stays() && n.SameZone(honeyant.Node{Zone: place.Zone})
+	}
+	if slices.ContainsFunc(m.Stores, staysThere) {
+		return "no machine outside the zone has a store; let one join, or set far=off"
+	}
+	return "no machine there has a store; let one join, or set far=off"
 }
 
 // maxFarPaths bounds the directories that status names for one far place.
