@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 const (
@@ -166,6 +167,7 @@ func TestGuideRuns(t *testing.T) {
 	w := newWorld(f)
 	for range 3 {
 		c := f.addSystem("/", "--boot", "--capability=CAP_NET_ADMIN,CAP_IPC_LOCK")
+		c.stopsFirst = 30 * time.Second // a service of the last machine waits that long for its files
 		w.admit(c)
 		c.mustType("systemctl mask --now mariadb postgresql postgresql@15-main redis-server; systemctl start ssh")
 	}
