@@ -109,7 +109,8 @@ func previewRelease(o *options, a *rollout.Application, next *hosting.ReleaseRec
 	if o.json {
 		return command.PrintJSON(os.Stdout, map[string]any{"app": a.App.Name, "dry_run": true, "files": a.Summary})
 	}
-	command.Printf(os.Stdout, "This was a dry run, so %s has not changed.\n", a.App.Name)
+	// On standard output, ssh could let this line overtake the list of changes.
+	a.Say("This was a dry run, so " + a.App.Name + " has not changed.")
 	return nil
 }
 
