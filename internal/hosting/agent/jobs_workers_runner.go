@@ -84,8 +84,16 @@ func (r *JobRunner) runWorker(ctx context.Context) error {
 	if end == (ending{}) {
 		end = r.executeWorker(ctx, start, sent)
 	}
-	return persist(context.WithoutCancel(ctx), hosting.RunLostAfter, func(ctx context.Context) error { return r.record(ctx, end) })
+	limit := hosting.RunLostAfter
+	if ctx.Err() != nil {
+		limit = shutdownPatience
+	}
+	return persist(context.WithoutCancel(ctx), limit, func(ctx context.Context) error { return r.record(ctx, end) })
 }
+
+// shutdownPatience is how long a worker delays its machine's shutdown, to tell the colony of its
+// end. That outlasts an election. Without the news, the others wait until its claim runs out.
+const shutdownPatience = 10 * time.Second
 
 var outdated = ending{result: hosting.RunStopped, why: "Its release is no longer live."}
 

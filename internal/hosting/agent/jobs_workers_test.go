@@ -28,13 +28,8 @@ func newCrewWorld(t *testing.T) *crewWorld {
 	return w
 }
 
-func (w *crewWorld) keepWorkers(m *machine) {
-	ctx, cancel := context.WithCancel(context.Background())
+func (w *crewWorld) runnerOn(m *machine) JobRunner {
 	power := m.power
-	w.all.Go(func() {
-		<-power
-		cancel()
-	})
 	colony := registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
 		if method != "hosting.machines" {
 			return m.colony(power).Call(ctx, method, params, result)
@@ -47,14 +42,26 @@ func (w *crewWorld) keepWorkers(m *machine) {
 	prepare := func(context.Context, hosting.LiveApp, *hosting.Job) (StartJob, *hosting.Problem) {
 		return func(d time.Duration) (JobProcess, error) { return m.startAs("worker", d, power), nil }, nil
 	}
-	k := &Workers{Scheduler: Scheduler{Colony: colony, Self: m.id, Log: slog.New(slog.DiscardHandler),
+	return JobRunner{Colony: colony, Job: theWorker, Self: m.id, Machine: m.id.String(), Allowed: m.allowed, Say: func(string) {}, Prepare: prepare}
+}
+
+func (w *crewWorld) keepWorkers(m *machine) {
+	ctx, cancel := context.WithCancel(context.Background())
+	power := m.power
+	w.all.Go(func() {
+		<-power
+		cancel()
+	})
+	runner := w.runnerOn(m)
+	k := &Workers{Scheduler: Scheduler{Colony: runner.Colony, Self: m.id, Log: slog.New(slog.DiscardHandler),
 		Consent: func() (hosting.Consent, <-chan struct{}) { return hosting.Consent{Services: true}, nil },
 		Changed: func() (c <-chan struct{}) {
 			w.with(func() { c = w.changed })
 			return c
 		},
 		Launch: func(_ context.Context, id hosting.JobID) *hosting.Problem {
-			r := JobRunner{Colony: colony, Job: id, Self: m.id, Machine: m.id.String(), Allowed: m.allowed, Say: func(string) {}, Prepare: prepare}
+			r := runner
+			r.Job = id
 			w.all.Go(func() { _ = r.Run(ctx) }) // its faults show in the records
 			return nil
 		}}}
@@ -124,6 +131,27 @@ func TestAWorkerMovesAndNeverRunsTwice(t *testing.T) {
 		w.after(90*time.Second, true, 3)
 		w.with(func() { cut.cut = false })
 		w.after(time.Hour, true, 3)
+	})
+}
+
+func TestAWorkerDoesNotHoldUpAShutdownWithoutALeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &crewWorld{world: newWorld(t, "")}
+		w.with(func() { w.length = time.Hour })
+		w.goLive(2)
+		m := w.machines[0]
+		r := w.runnerOn(m)
+		ctx, shutDown := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() { ended <- r.Run(ctx) }()
+		w.after(time.Minute, true, 1)
+		w.with(func() { m.cut = true })
+		began := time.Now()
+		shutDown()
+		err := <-ended
+		if took := time.Since(began); err == nil || took < shutdownPatience || took > 20*time.Second {
+			t.Errorf("it has ended after %s: %v", took, err)
+		}
 	})
 }
 
