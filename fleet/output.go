@@ -25,6 +25,17 @@ const (
 	maxLoginText = 4 << 10
 )
 
+// commandFor returns markedCommand. If output and errors go to one file, as in a log, it joins them
+// on the machine, because ssh lets one stream overtake the other.
+func commandFor(out, errs *os.File) string {
+	a, errA := out.Stat()
+	b, errB := errs.Stat()
+	if errA == nil && errB == nil && os.SameFile(a, b) {
+		return markedCommand + " 2>&1"
+	}
+	return markedCommand
+}
+
 // afterMarker is a writer that holds back what a login prints.
 type afterMarker struct {
 	to    io.Writer

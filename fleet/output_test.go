@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -50,5 +51,24 @@ func TestALoginScriptEntersNoOutput(t *testing.T) {
 	}
 	if err := status("/dev/full"); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("with a full disk: %v", err)
+	}
+}
+
+func TestErrorsJoinTheOutputOnlyIfBothGoToOneFile(t *testing.T) {
+	dir := t.TempDir()
+	open := func(name string) *os.File {
+		f, err := os.Create(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { f.Close() })
+		return f
+	}
+	for errs, want := range map[string]string{"log": "abc", "errors": "ac"} {
+		script := commandFor(open("log"), open(errs))
+		got, err := exec.Command("sh", "-c", script, "sh", "sh", "-c", "printf a; printf b >&2; printf c").Output()
+		if err != nil || string(got) != outputMarker+want {
+			t.Errorf("with errors to %s, the output is %q, %v", errs, got, err)
+		}
 	}
 }

@@ -181,7 +181,7 @@ func (h *host) attach(ctx context.Context, with streams, args []string) (int, er
 	if with.terminal && h.ssh.sockets != "" {
 		flags = []string{"-t", "-o", "LogLevel=ERROR"}
 	}
-	cmd := h.ssh.on(ctx, h.login, asRootLine(markedCommand, append([]string{h.program}, args...)), flags...)
+	cmd := h.ssh.on(ctx, h.login, asRootLine(commandFor(with.out, os.Stderr), append([]string{h.program}, args...)), flags...)
 	cmd.Stdin, cmd.Stderr = with.in, os.Stderr
 	out := &afterMarker{to: with.out}
 	err, unwritten := out.run(ctx, cmd)
