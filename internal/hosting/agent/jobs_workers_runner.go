@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 // mayStart does not ask again about a release that the worker has had: a restart needs no gateway.
@@ -84,11 +85,14 @@ func (r *JobRunner) runWorker(ctx context.Context) error {
 	if end == (ending{}) {
 		end = r.executeWorker(ctx, start, sent)
 	}
-	limit := hosting.RunLostAfter
-	if ctx.Err() != nil {
-		limit = shutdownPatience
-	}
-	return persist(context.WithoutCancel(ctx), limit, func(ctx context.Context) error { return r.record(ctx, end) })
+	recording, giveUp := context.WithCancel(context.WithoutCancel(ctx))
+	defer giveUp()
+	stopWatching := context.AfterFunc(ctx, func() {
+		_ = wait.For(recording, shutdownPatience) // it fails only if the end is recorded sooner
+		giveUp()
+	})
+	defer stopWatching()
+	return persist(recording, hosting.RunLostAfter, func(ctx context.Context) error { return r.record(ctx, end) })
 }
 
 // shutdownPatience is how long a worker delays its machine's shutdown, to tell the colony of its

@@ -135,24 +135,27 @@ func TestAWorkerMovesAndNeverRunsTwice(t *testing.T) {
 }
 
 func TestAWorkerDoesNotHoldUpAShutdownWithoutALeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := &crewWorld{world: newWorld(t, "")}
-		w.with(func() { w.length = time.Hour })
-		w.goLive(2)
-		m := w.machines[0]
-		r := w.runnerOn(m)
-		ctx, shutDown := context.WithCancel(t.Context())
-		ended := make(chan error)
-		go func() { ended <- r.Run(ctx) }()
-		w.after(time.Minute, true, 1)
-		w.with(func() { m.cut = true })
-		began := time.Now()
-		shutDown()
-		err := <-ended
-		if took := time.Since(began); err == nil || took < shutdownPatience || took > 20*time.Second {
-			t.Errorf("it has ended after %s: %v", took, err)
-		}
-	})
+	for _, alone := range []time.Duration{0, permit + renewPace} { // the second worker is killed by then
+		synctest.Test(t, func(t *testing.T) {
+			w := &crewWorld{world: newWorld(t, "")}
+			w.with(func() { w.length = time.Hour })
+			w.goLive(2)
+			m := w.machines[0]
+			r := w.runnerOn(m)
+			ctx, shutDown := context.WithCancel(t.Context())
+			ended := make(chan error)
+			go func() { ended <- r.Run(ctx) }()
+			w.after(time.Minute, true, 1)
+			w.with(func() { m.cut = true })
+			time.Sleep(alone)
+			began := time.Now()
+			shutDown()
+			err := <-ended
+			if took := time.Since(began); err == nil || took < shutdownPatience || took > shutdownPatience+callDeadline {
+				t.Errorf("after %s alone, the shutdown takes %s: %v", alone, took, err)
+			}
+		})
+	}
 }
 
 func TestAWorkerThatCrashesIsRestartedAndShown(t *testing.T) {
