@@ -87,7 +87,7 @@ func TestSiteSpeed(t *testing.T) {
 	fmt.Println("\n| | one plain machine | colony, the database's machine | colony, another |")
 	fmt.Println("|---|---|---|---|")
 	printCompared("WordPress's front page, median ms", "%.0f", page)
-	printCompared("the same, once the root has an empty group", "%.0f", quickPage)
+	printCompared("the same, after the optional command", "%.0f", quickPage)
 	printCompared("a style sheet of 59 KB, median ms", "%.2f", file)
 	fmt.Printf("| processor time at rest, ms a second | %.1f | %.1f | %.1f |\n\n", rest[0], rest[1], rest[2])
 	fmt.Printf("%s\n\n", provenance(plain.machines[0], owner.machines[0]))
