@@ -29,7 +29,7 @@ var layers = []struct {
 	{4, "volume"}, {4, "maintenance"}, {4, "advice"}, {4, "transfer"}, {4, "snapshot"}, {4, "trash"},
 	{5, "frontend"}, {5, "gateway"}, {5, "admin"}, {5, "alerts"}, {5, "vm"}, {5, "internal/door"},
 	{6, "node"}, {6, "doctor"}, {6, "fleet"}, {6, "internal/daemon"}, {6, "internal/hosting"},
-	{7, "clustertest"}, {7, "cmd"}, {7, "test"}, {7, "internal/desk"}, {7, "internal/deploy"}, {7, "internal/testing"},
+	{7, "clustertest"}, {7, "cmd"}, {7, "test"}, {7, "internal/cli"}, {7, "internal/desk"}, {7, "internal/deploy"}, {7, "internal/testing"},
 }
 
 // hostingOrder lists the packages of internal/hosting. Each may import only those before it.

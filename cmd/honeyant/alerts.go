@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strconv"
@@ -20,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/node"
 )
@@ -53,11 +53,11 @@ func newAlerts(o *options) *cobra.Command {
 			if err := o.client().Call(cmd.Context(), "status", nil, &s); err != nil {
 				return err
 			}
-			showHealth(os.Stdout, &s)
+			status.Health(os.Stdout, &s)
 			if told != nil {
 				return fmt.Errorf("alert history and channels are unavailable: %w", told)
 			}
-			showAlerts(os.Stdout, &r)
+			status.Alerts(os.Stdout, &r)
 			return nil
 		},
 	}
@@ -75,7 +75,7 @@ func changeAlerts(ctx context.Context, o *options, change node.AlertChange) erro
 	if o.json {
 		return command.PrintJSON(os.Stdout, r)
 	}
-	showAlertSettings(os.Stdout, &r)
+	status.AlertSettings(os.Stdout, &r)
 	return nil
 }
 
@@ -277,67 +277,5 @@ func alertsForget(o *options) *cobra.Command {
 			}
 			return changeAlerts(cmd.Context(), o, node.AlertChange{Forget: id})
 		},
-	}
-}
-
-// showAlerts prints what was told and where messages go.
-func showAlerts(w io.Writer, r *alerts.Report) {
-	for _, a := range r.Alerts {
-		if !a.Gone.IsZero() {
-			fmt.Fprintln(w)
-			command.PrintText(w, "- ", fmt.Sprintf("Clear since %s, waiting to confirm: %s", a.Gone.Local().Format("15:04:05"), a.Title))
-		}
-	}
-	if len(r.Told) > 0 {
-		fmt.Fprintln(w)
-		rows := [][]string{}
-		for _, m := range r.Told {
-			rows = append(rows, []string{m.At.Local().Format("2006-01-02 15:04"), string(m.Event), m.Title})
-		}
-		command.PrintTable(w, []string{"told at", "event", "what"}, rows)
-	}
-	fmt.Fprintln(w)
-	showAlertSettings(w, r)
-}
-
-func showAlertSettings(w io.Writer, r *alerts.Report) {
-	tells, pings := false, false
-	for _, way := range r.Ways {
-		tells, pings = tells || way.Name != "ping", pings || way.Name == "ping"
-		state := "nothing sent yet"
-		if !way.Last.IsZero() {
-			state = "delivered last on " + way.Last.Local().Format("2 January 15:04")
-		}
-		if way.Fault != "" {
-			state = fmt.Sprintf("FAILS since %s: %s; next attempt at %s", way.Since.Local().Format("2 January 15:04"), way.Fault, way.Next.Local().Format("15:04:05"))
-		}
-		if way.Waiting > 0 {
-			state += fmt.Sprintf("; waiting: %d", way.Waiting)
-		}
-		fmt.Fprintf(w, "%-8s to %s: %s\n", way.Name, way.To, state)
-	}
-	if !tells {
-		command.PrintText(w, "", "Alerts go only to the log. Add a channel: honeyant alerts set ntfy=new (or webhook=, mail=)")
-	} else if !pings {
-		command.PrintText(w, "", alerts.AddPing)
-	}
-	s, b := &r.Settings, r.Bill
-	switch {
-	case b != nil:
-		fmt.Fprintf(w, "%-8s %s a month; %s so far this month, %s at its end", "cost", b.Monthly, b.Spent, b.Expected)
-		if s.Budget.Amount > 0 {
-			fmt.Fprintf(w, "; budget %s", s.Budget)
-		}
-		fmt.Fprintln(w)
-		if len(b.Unknown) > 0 {
-			fmt.Fprintf(w, "%-8s the price of %s is unknown: honeyant price set all=PLAN\n", "", strings.Join(b.Unknown, ", "))
-		}
-	case s.Budget.Amount > 0:
-		fmt.Fprintf(w, "%-8s %s, but no machine's price is known: honeyant price set all=PLAN (honeyant price lists them)\n", "budget", s.Budget)
-	}
-	limits := s.Limits()
-	fmt.Fprintf(w, "%-8s %s\n", "limits", strings.Join(limits, ", "))
-	for _, one := range r.Reminders {
-		fmt.Fprintf(w, "%-8s %d on %s: %s\n", "reminder", one.ID, one.At.Format("2006-01-02 15:04"), one.Text)
 	}
 }

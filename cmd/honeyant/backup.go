@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	longjob "github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/node"
@@ -42,7 +43,7 @@ func backupNow(o *options) *cobra.Command {
 				command.PrintText(os.Stderr, "Warning: ", "the backup may lack this machine's newest exports and sites: "+honeyant.Plain(err))
 			}
 			var made admin.BackupStatus
-			if err := o.runJob(cmd.Context(), "backup.make", req, &made); err != nil {
+			if err := o.console().RunJob(cmd.Context(), "backup.make", req, &made); err != nil {
 				return err
 			}
 			at, err := awaitKept(cmd.Context(), o, made.Number)
@@ -142,29 +143,11 @@ func findBackups(ctx context.Context, o *options, s node.Search, find func(node.
 			return nil, command.Usagef("%s is not a directory; name a store, such as DIR/store", path)
 		}
 	}
-	found, err := locally(ctx, o, func(ctx context.Context) ([]admin.BackupFound, error) { return find(shown(ctx, s)) })
+	found, err := console.Locally(ctx, o.console(), func(ctx context.Context) ([]admin.BackupFound, error) { return find(shown(ctx, s)) })
 	if err != nil {
 		return nil, stopFirst(err)
 	}
 	return found, nil
-}
-
-// locally runs long work in this process, and shows what it tells with job.Tell. After an interrupt
-// it returns at once: the work must bear the end of the process at any point.
-func locally[T any](ctx context.Context, o *options, run func(context.Context) (T, error)) (result T, _ error) {
-	jobs := longjob.NewTable(context.WithoutCancel(ctx))
-	s, _, err := jobs.Start("", "", func(ctx context.Context) (any, error) { return run(ctx) })
-	if err == nil {
-		err = follow(ctx, o, func() (string, bool, error) {
-			s = jobs.List()[0]
-			return jobLine(&admin.Job{Stage: s.Stage, Done: s.Done, Total: s.Total, LeftSeconds: s.Left.Seconds()}, command.Width(os.Stderr)), !s.Ended.IsZero(), nil
-		})
-	}
-	if err != nil {
-		return result, errors.New("interrupted; the command can be run again")
-	}
-	result, _ = s.Result.(T)
-	return result, s.Err
 }
 
 // shown lets a search tell its progress to locally.
@@ -264,7 +247,7 @@ func backupRestore(o *options) *cobra.Command {
 				return err
 			}
 			s.Backup = &found[newest]
-			done, err := locally(cmd.Context(), o, func(ctx context.Context) (admin.BackupFound, error) { return node.Restore(shown(ctx, s)) })
+			done, err := console.Locally(cmd.Context(), o.console(), func(ctx context.Context) (admin.BackupFound, error) { return node.Restore(shown(ctx, s)) })
 			if err != nil {
 				return stopFirst(err)
 			}

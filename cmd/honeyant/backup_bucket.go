@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/deploy/container"
 	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/node"
@@ -97,7 +98,7 @@ func (f *fromFlags) openWith(ctx context.Context, o *options, open func(context.
 		}
 		return nil, err
 	}
-	source, err := locally(ctx, o, func(ctx context.Context) (*buckets.Recovery, error) { return open(ctx, s) })
+	source, err := console.Locally(ctx, o.console(), func(ctx context.Context) (*buckets.Recovery, error) { return open(ctx, s) })
 	if err == nil && source.PassedOver != nil {
 		command.PrintText(os.Stderr, "Warning: ", source.PassedOver.Error()+".")
 	}
@@ -115,7 +116,7 @@ func (f *fromFlags) find(ctx context.Context, o *options, s node.Search) ([]admi
 		return nil, err
 	}
 	defer source.Close()
-	return locally(ctx, o, func(ctx context.Context) ([]admin.BackupFound, error) {
+	return console.Locally(ctx, o.console(), func(ctx context.Context) ([]admin.BackupFound, error) {
 		found := shown(ctx, s).Verify(source.Backups)
 		for i, b := range source.Backups {
 			found[i].At, found[i].Redated = source.Selectors[b].At, source.Selectors[b].Redated
@@ -174,7 +175,7 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 	}
 	var done admin.BackupFound
 	restore := func(place node.Place) (err error) {
-		done, err = locally(ctx, o, func(ctx context.Context) (admin.BackupFound, error) {
+		done, err = console.Locally(ctx, o.console(), func(ctx context.Context) (admin.BackupFound, error) {
 			return node.RestoreFromBucket(ctx, place, source, newest)
 		})
 		return err

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/daemon/extract"
 	"github.com/honeyant/honeyant/internal/records/retention"
 	"github.com/honeyant/honeyant/internal/ui/human"
@@ -120,7 +121,7 @@ func (e *extraction) withTree(ctx context.Context, wanted string, use func(*extr
 	if err := transfer.CanUnpack(e.to, point.Label(wanted)); err != nil { // before the long part
 		return err
 	}
-	tree, err := locally(ctx, e.o, func(ctx context.Context) (*extract.Tree, error) {
+	tree, err := console.Locally(ctx, e.o.console(), func(ctx context.Context) (*extract.Tree, error) {
 		if err := scratch.Unpack(ctx, point); err != nil {
 			return nil, err
 		}

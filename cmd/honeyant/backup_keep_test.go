@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/cli/status"
 )
 
 func TestKeepSaysWhatTheLocksCover(t *testing.T) {
@@ -29,7 +30,7 @@ func TestKeepSaysWhatTheLocksCover(t *testing.T) {
 		}
 	}
 	var out strings.Builder
-	showLock(&out, &admin.BucketStatus{Lock: &admin.BucketLock{Mode: "compliance", Until: until, Late: true}})
+	status.Lock(&out, &admin.BucketStatus{Lock: &admin.BucketLock{Mode: "compliance", Until: until, Late: true}})
 	if !strings.Contains(out.String(), "still to be extended") {
 		t.Errorf("status says: %s", &out)
 	}
@@ -41,7 +42,7 @@ func TestAnEmptiedBucketDoesNotLookNew(t *testing.T) {
 		t.Errorf("backup keep says %q", notes)
 	}
 	var out strings.Builder
-	showFar(&out, places[:1])
+	status.Far(&out, places[:1])
 	if !strings.Contains(out.String(), "cold: was emptied") {
 		t.Errorf("status says: %s", &out)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
@@ -30,7 +31,7 @@ func showRestored(ctx context.Context, o *options, done admin.BackupFound) (err 
 	fmt.Printf("Restored backup %s: %d files and directories, as of %s.\n", backupName(done.Incarnation, done.Number), done.Inodes, done.Made.Format("2006-01-02 15:04:05 MST"))
 	if r.Lost > 0 {
 		fmt.Println("These files lack data. Their paths begin at the root of the volume.")
-		printPaths(r.Lost, len(r.LostFiles), func(n int) string {
+		console.PrintPaths(r.Lost, len(r.LostFiles), func(n int) string {
 			f := r.LostFiles[n]
 			return fmt.Sprintf("%s (%s of %s)", f.Path, human.Size(int64(f.LostBytes)), human.Size(int64(f.SizeBytes)))
 		})
@@ -45,6 +46,6 @@ func showRestored(ctx context.Context, o *options, done admin.BackupFound) (err 
 		command.Printf(os.Stdout, "The data of every file was found. `honeyant fsck` also checks snapshots and the trash.\n")
 	}
 	fmt.Println(startHint(ctx, o))
-	printSteps(os.Stdout, "Then:", r.Again)
+	console.PrintSteps(os.Stdout, "Then:", r.Again)
 	return err
 }

@@ -31,7 +31,7 @@ func backupVerify(o *options) *cobra.Command {
 		Example: "  honeyant backup verify\n  honeyant backup verify --all",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var r admin.VerifyReport
-			if err := o.runJob(cmd.Context(), "backup.verify", req, &r); err != nil {
+			if err := o.console().RunJob(cmd.Context(), "backup.verify", req, &r); err != nil {
 				return err
 			}
 			if !o.json {
@@ -117,17 +117,4 @@ func verifyVerdict(r *admin.VerifyReport) (text string, code int) {
 		return "The drill has passed. It read a sample of the data; --all reads the rest.", command.Done
 	}
 	return "The drill has passed.", command.Done
-}
-
-// drillText is the last drill in a line of status.
-func drillText(d *admin.DrillStatus) string {
-	const day = "2 January 2006"
-	at := d.At.Local().Format(day)
-	switch d.State {
-	case admin.VerifyOK:
-		return fmt.Sprintf("passed on %s, the next on %s", at, d.Next.Local().Format(day))
-	case admin.VerifyFailed:
-		return fmt.Sprintf("FAILED on %s (honeyant backup verify)", at)
-	}
-	return fmt.Sprintf("not complete on %s (honeyant backup verify)", at)
 }

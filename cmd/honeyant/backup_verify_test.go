@@ -5,7 +5,6 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
@@ -32,19 +31,6 @@ func TestVerifyReportInWords(t *testing.T) {
 			if text := out.String(); code != c.code || !strings.Contains(text, want) || strings.Contains(text, "\x1b") || strings.Contains(text, "/a\n") {
 				t.Errorf("exit code %d, want %d and %q in:\n%s", code, c.code, want, text)
 			}
-		}
-	}
-}
-
-func TestDrillInStatus(t *testing.T) {
-	at := time.Date(2026, 12, 30, 12, 0, 0, 0, time.Local)
-	for state, want := range map[string]string{
-		admin.VerifyOK:        "passed on 30 December 2026, the next on 29 January 2027",
-		admin.VerifyFailed:    "FAILED on 30 December 2026",
-		admin.VerifyUnchecked: "not complete on 30 December 2026",
-	} {
-		if got := drillText(&admin.DrillStatus{State: state, At: at, Next: at.AddDate(0, 0, 30)}); !strings.HasPrefix(got, want) {
-			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

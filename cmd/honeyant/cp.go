@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/transfer"
 )
@@ -143,7 +144,7 @@ func (f *cpFlags) show(r *transfer.Report) {
 	if r.Verified {
 		checked = "read back and compared"
 	}
-	fmt.Printf("%s in %s, %.1f MB/s, %s\n", human.Size(r.Moved), human.Duration(seconds(r.Seconds)), r.MBps, checked)
+	fmt.Printf("%s in %s, %.1f MB/s, %s\n", human.Size(r.Moved), human.Duration(console.Seconds(r.Seconds)), r.MBps, checked)
 	if r.Way == "local" && f.comp == "auto" {
 		return
 	}
@@ -236,7 +237,7 @@ func (p *pace) add(s transfer.Progress, now time.Time) estimate {
 	if took > 0 {
 		e.speed = float64(s.Moved-first.byte) / took
 		if work > first.work {
-			e.left = seconds((total - work) / ((work - first.work) / took))
+			e.left = console.Seconds((total - work) / ((work - first.work) / took))
 		}
 	}
 	return e

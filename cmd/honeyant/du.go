@@ -38,7 +38,7 @@ func newDu(o *options) *cobra.Command {
 				return err
 			}
 			var f dashboard.Folders
-			if err := o.awaitJob(cmd.Context(), begun.Job, &f); err != nil {
+			if err := o.console().AwaitJob(cmd.Context(), begun.Job, &f); err != nil {
 				return err
 			}
 			for i := range f.Largest {

@@ -4,16 +4,15 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/samba"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/daemon/setup"
 	"github.com/honeyant/honeyant/node/exports"
 )
@@ -50,8 +49,8 @@ NFS has no passwords: every machine in --to is trusted to say which user is aski
 			if o.json {
 				return command.PrintJSON(os.Stdout, s)
 			}
-			showExports(os.Stdout, []admin.ExportStatus{s})
-			showNextSteps(os.Stdout, &s)
+			status.Exports(os.Stdout, []admin.ExportStatus{s})
+			status.ExportSteps(os.Stdout, &s)
 			return nil
 		},
 	}
@@ -113,7 +112,7 @@ func exportList(o *options) *cobra.Command {
 			if len(list) == 0 {
 				fmt.Println("This machine exports nothing. To begin: honeyant export PATH --to NETWORK")
 			}
-			showExports(os.Stdout, list)
+			status.Exports(os.Stdout, list)
 			return nil
 		},
 	}
@@ -149,59 +148,4 @@ func exportRemove(o *options) *cobra.Command {
 	c.Flags().BoolVar(&smb, "smb", false, "only the SMB share")
 	c.Flags().BoolVar(&nfs, "nfs", false, "only the NFS export")
 	return c
-}
-
-func showExports(w io.Writer, list []admin.ExportStatus) {
-	for _, s := range list {
-		text := fmt.Sprintf("%s over %s to %s", s.Path, strings.ToUpper(s.Protocol), strings.Join(s.To, ", "))
-		for _, option := range []struct {
-			on   bool
-			text string
-		}{
-			{s.ReadOnly, "read-only"}, {s.NoRootSquash, "no root squash"}, {s.AnyPort, "any port"}, {s.LazyNames, "lazy names"},
-			{s.DelegateAll, "delegates all"}, {s.ShareModes, "share modes across nodes"}, {s.PreviousVersions, "previous versions"},
-			{s.TLSCert != "", "TLS only"}, {len(s.Clients) > 0, "clients: " + strings.Join(s.Clients, ", ")},
-		} {
-			if option.on {
-				text += "; " + option.text
-			}
-		}
-		line(w, "export", "%s", command.Clean(text))
-		mac := "macOS"
-		if s.MacOS15 != "" {
-			mac = "macOS 26"
-		}
-		for _, row := range [][2]string{
-			{"PROBLEM", s.Problem}, {"Linux", s.Linux}, {"Windows", s.Windows}, {mac, s.MacOS}, {"macOS 13-15", s.MacOS15}, {"libnfs", s.LibNFS},
-		} {
-			if row[1] != "" { // not wrapped: people copy it
-				fmt.Fprintf(w, "        %-11s %s\n", row[0], command.Clean(row[1]))
-			}
-		}
-	}
-}
-
-func showNextSteps(w io.Writer, s *admin.ExportStatus) {
-	fmt.Fprintln(w)
-	if s.Protocol == exports.SMB {
-		fmt.Fprintf(w, `Wrote the section to %s. The first time, run:
-  apt-get install samba samba-vfs-modules
-  echo %s >>/etc/samba/smb.conf
-  smbpasswd -a USER     # for each user of this machine who may log in
-After each change:
-  %s
-`, command.Clean(s.SMBConfig), command.Clean(exports.Quote("include = "+s.SMBConfig)), setup.ReloadSamba)
-		return
-	}
-	text := "NFS has no passwords: root on these machines can act as any user of these files."
-	if !s.NoRootSquash {
-		text += " Root itself acts as nobody (see --no-root-squash)."
-	}
-	if s.TLSCert == "" {
-		text += " Traffic is not encrypted."
-	}
-	if s.LibNFS != "" && !s.AnyPort {
-		text += " Kodi, VLC and other programs with libnfs need --any-port unless they run as root."
-	}
-	command.PrintText(w, "", text)
 }

@@ -50,7 +50,7 @@ func newFsck(o *options) *cobra.Command {
 				return confirmIncarnation(cmd.Context(), o, yes)
 			}
 			var r admin.FsckReport
-			if err := o.runJob(cmd.Context(), "fsck", nil, &r); err != nil {
+			if err := o.console().RunJob(cmd.Context(), "fsck", nil, &r); err != nil {
 				return err
 			}
 			if err := showLost(cmd.Context(), o, &r, giveUp); err != nil {
@@ -123,7 +123,7 @@ func giveUpLost(ctx context.Context, o *options, r *admin.FsckReport, yes bool) 
 		if err != nil {
 			return err
 		}
-		err = eachLost(ctx, o.runJob, "fsck.giveup", admin.LostRequest{Chunks: r.LostChunks}, func(files []admin.LostFile) {
+		err = eachLost(ctx, o.console().RunJob, "fsck.giveup", admin.LostRequest{Chunks: r.LostChunks}, func(files []admin.LostFile) {
 			if count += len(files); o.json {
 				deleted.Files = append(deleted.Files, files...)
 			}

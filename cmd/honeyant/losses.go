@@ -17,6 +17,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
@@ -52,7 +53,7 @@ func newLosses(o *options) *cobra.Command {
 func listLosses(ctx context.Context, o *options, ack bool) error {
 	var page admin.LossList
 	printed := 0
-	names := sync.OnceValue(func() nameTable { return o.nameTable(ctx) })
+	names := sync.OnceValue(func() console.Names { return o.console().Names(ctx) })
 	for more := true; more; more = len(page.Seen.Next) > 0 {
 		last := page.Seen
 		page = admin.LossList{}
@@ -115,7 +116,7 @@ func encodeLosses(w *strings.Builder, page admin.LossList, printed int) error {
 	return nil
 }
 
-func showLosses(w io.Writer, page *admin.LossList, printed int, names func() nameTable) {
+func showLosses(w io.Writer, page *admin.LossList, printed int, names func() console.Names) {
 	for i := range page.Losses {
 		l := &page.Losses[i]
 		fmt.Fprintf(w, "%s  %-8s  %s\n", l.Last.Local().Format(time.DateTime), l.Kind, command.Clean(lossText(l, names)))
@@ -132,12 +133,12 @@ func showLosses(w io.Writer, page *admin.LossList, printed int, names func() nam
 		fmt.Fprintf(w, "The versions in /.conflicts take %s. They stay until you delete them.\n", human.Size(page.ConflictBytes))
 	}
 	if len(page.Elsewhere) > 0 {
-		fmt.Fprintf(w, "Further losses are held by %s. Run this command there.\n", command.Clean(names().join(page.Elsewhere, ", ")))
+		fmt.Fprintf(w, "Further losses are held by %s. Run this command there.\n", command.Clean(names().Join(page.Elsewhere, ", ")))
 	}
 }
 
 // lossText says what was lost, how much, and why.
-func lossText(l *admin.Loss, names func() nameTable) string {
+func lossText(l *admin.Loss, names func() console.Names) string {
 	what := l.Path
 	switch {
 	case l.Rest:
@@ -149,10 +150,10 @@ func lossText(l *admin.Loss, names func() nameTable) string {
 	}
 	var facts []string
 	if l.Node != "" {
-		facts = append(facts, names().of(l.Node))
+		facts = append(facts, names().Of(l.Node))
 	}
 	if l.Count > 1 {
-		facts = append(facts, countText(l.Count))
+		facts = append(facts, console.CountText(l.Count))
 	}
 	if l.Bytes > 0 {
 		facts = append(facts, human.Size(int64(l.Bytes)))

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 )
 
 func main() {
@@ -49,6 +50,8 @@ type options struct {
 }
 
 func (o *options) client() *admin.Client { return admin.NewClient(o.dir) }
+
+func (o *options) console() console.Console { return console.Console{Dir: o.dir, JSON: o.json} }
 
 // firstGroup has the five commands that most people need.
 const firstGroup = "Most used"

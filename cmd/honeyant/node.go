@@ -9,13 +9,14 @@ import (
 	"io"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/node"
@@ -40,7 +41,7 @@ func nodeList(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, s.Nodes)
 			}
-			showNodes(os.Stdout, s.Nodes)
+			status.Nodes(os.Stdout, s.Nodes)
 			return nil
 		},
 	}
@@ -61,9 +62,9 @@ func nodeShow(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, show)
 			}
-			showNodes(os.Stdout, []admin.NodeStatus{show.Node})
+			status.Nodes(os.Stdout, []admin.NodeStatus{show.Node})
 			fmt.Println()
-			showStores(os.Stdout, show.Stores, nameTable{show.Node.ID: show.Node.Name})
+			status.Stores(os.Stdout, show.Stores, console.Names{show.Node.ID: show.Node.Name})
 			warn(show.LocalData)
 			return nil
 		},
@@ -108,7 +109,7 @@ func watchDrain(ctx context.Context, o *options, target string) error {
 	if o.json {
 		say = io.Discard
 	}
-	p, err := drained(ctx, o, target, say, 0)
+	p, err := o.console().Drained(ctx, target, say, 0)
 	if err == nil && o.json {
 		err = command.PrintJSON(os.Stdout, p)
 	}
@@ -125,21 +126,6 @@ func (o *options) nameOf(ctx context.Context, typed string) string {
 		return typed
 	}
 	return human.Machine(shown.Node.ID, shown.Node.Name)
-}
-
-// namesDeadline is short, because a table is complete without the names.
-const namesDeadline = 2 * time.Second
-
-// nameTable returns no names if the daemon does not tell them in time.
-func (o *options) nameTable(ctx context.Context) nameTable {
-	ctx, cancel := context.WithTimeout(ctx, namesDeadline)
-	defer cancel()
-	var s admin.Status
-	err := o.client().Call(ctx, "status", nil, &s)
-	if err != nil {
-		return nil
-	}
-	return namesOf(s.Nodes)
 }
 
 func nodeRemove(o *options) *cobra.Command {
@@ -174,7 +160,7 @@ func nodeRemove(o *options) *cobra.Command {
 			if len(r.Revoked) > 0 {
 				warn("The join tokens that it made are revoked: " + strings.Join(r.Revoked, ", "))
 			}
-			printSteps(os.Stderr, "If it was stolen or broken into:", r.Replace)
+			console.PrintSteps(os.Stderr, "If it was stolen or broken into:", r.Replace)
 			return nil
 		},
 	}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -18,8 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/daemon/setup"
 	"github.com/honeyant/honeyant/internal/deploy/container"
 	"github.com/honeyant/honeyant/internal/deploy/noderestore"
@@ -138,22 +137,9 @@ func restoreSetup(ctx context.Context, o *options, m setup.Machine) error {
 		command.Printf(os.Stdout, "Restored %s.\n", what)
 	}
 	command.Printf(os.Stdout, "Copies of the files of %s, with its honeyant.toml, are in %s.\n", m.Name, r.Copies)
-	printSteps(os.Stdout, "Left to do:", r.Again)
-	printSteps(os.Stdout, "Missing:", r.Missing)
+	console.PrintSteps(os.Stdout, "Left to do:", r.Again)
+	console.PrintSteps(os.Stdout, "Missing:", r.Missing)
 	return err
-}
-
-// printSteps does not wrap the commands: people copy them.
-func printSteps(w io.Writer, title string, steps []admin.Step) {
-	if len(steps) > 0 {
-		fmt.Fprintf(w, "\n%s\n", title)
-	}
-	for _, s := range steps {
-		command.PrintText(w, "* ", command.Clean(s.What))
-		if s.Command != "" {
-			fmt.Fprintf(w, "    %s\n", s.Command)
-		}
-	}
 }
 
 func runGateway(ctx context.Context, args ...string) (string, error) {

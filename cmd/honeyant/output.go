@@ -4,12 +4,9 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/honeyant/honeyant/cmd/command"
 )
-
-func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 // confirm shows the plan and asks, unless yes. Without a terminal it refuses.
 func confirm(plan string, yes bool) error {

@@ -124,12 +124,12 @@ func (o *options) showOwners(ctx context.Context, list []admin.Ownership) error 
 		fmt.Println("No owner. Make this machine one with: honeyant owner take DIR")
 		return nil
 	}
-	names := o.nameTable(ctx)
+	names := o.console().Names(ctx)
 	var rows [][]string
 	for _, t := range list {
 		var keptOut []string
 		for _, id := range t.KeptOut {
-			keptOut = append(keptOut, names.of(id))
+			keptOut = append(keptOut, names.Of(id))
 		}
 		state := "owned"
 		switch {

@@ -3,8 +3,6 @@
 package main
 
 import (
-	"fmt"
-	"io"
 	"os"
 	"time"
 
@@ -12,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/patience"
 )
@@ -46,7 +44,7 @@ func newPatience(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, s)
 			}
-			showPatience(os.Stdout, &s)
+			status.Patience(os.Stdout, &s)
 			return nil
 		},
 	}
@@ -64,37 +62,4 @@ func readPatience(text string) (time.Duration, error) {
 		return 0, command.Usagef("%w", err)
 	}
 	return wait, nil
-}
-
-func showPatience(w io.Writer, s *admin.PatienceStatus) {
-	if s.Seconds == 0 {
-		command.Printf(w, "Patience is off: a silent machine can lose its locks after %s.\n", patience.Usual)
-	} else {
-		command.Printf(w, "A silent machine keeps its leases, locks, directories and services for %s.\n", seconds(s.Seconds))
-		command.Printf(w, "One that really fails can hold up the others for that long.\n")
-	}
-	command.Printf(w, "Silence: %s.\n", longestSilenceText(s.Longest))
-	if s.AdvisedSeconds > 0 {
-		command.Printf(w, "To outlast this week's brief silences: honeyant patience %s\n", seconds(s.AdvisedSeconds))
-	}
-}
-
-// showSilence prints the line of `status`.
-func showSilence(w io.Writer, s *admin.PatienceStatus) {
-	if s == nil {
-		return
-	}
-	setting := "off"
-	if s.Seconds > 0 {
-		setting = seconds(s.Seconds).String()
-	}
-	line(w, "silence", "%s; patience %s", longestSilenceText(s.Longest), setting)
-}
-
-func longestSilenceText(s *admin.SilenceStatus) string {
-	if s == nil {
-		return "none recorded this week"
-	}
-	age := max(0, time.Since(s.Ended))
-	return fmt.Sprintf("the week's longest was %s, of %s, %s ago", human.Duration(seconds(s.Seconds)), human.Machine(s.Node, s.Name), human.About(age))
 }

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/honeyant/honeyant/admin"
 )
 
 func TestPatienceArgument(t *testing.T) {
@@ -20,14 +18,5 @@ func TestPatienceArgument(t *testing.T) {
 		if _, err := readPatience(text); err == nil || !strings.Contains(err.Error(), "5s to 15s") {
 			t.Errorf("%q: %v", text, err)
 		}
-	}
-}
-
-func TestStatusShowsTheLongestSilence(t *testing.T) {
-	longest := &admin.SilenceStatus{Node: "n2", Name: "web", Seconds: 6.2, Ended: time.Now().Add(-3 * time.Hour)}
-	var out strings.Builder
-	showColony(&out, &admin.Status{Patience: &admin.PatienceStatus{Seconds: 10, Longest: longest}})
-	if !strings.Contains(out.String(), "silence the week's longest was 6.2s, of n2 (web), 3 hours ago; patience 10s\n") {
-		t.Error(out.String())
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 )
 
 // plain reports whether the command line asks about this colony as it is.
@@ -102,7 +103,7 @@ func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 	if len(each) > mostListed {
 		each = append(each[:mostListed], fmt.Sprintf("and %d more", len(each)-mostListed))
 	}
-	line(w, "now", "%s", strings.Join(each, ", "))
+	console.Line(w, "now", "%s", strings.Join(each, ", "))
 	if r.Now.Monthly != nil {
 		cost := r.Now.Monthly.String() + " a month for machines"
 		if r.Saves != nil && r.Saves.Amount != 0 {
@@ -112,9 +113,9 @@ func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 			}
 			cost += fmt.Sprintf("; the change %s %s a month", verb, difference.Rounded())
 		}
-		line(w, "money", "%s", cost)
+		console.Line(w, "money", "%s", cost)
 	} else {
-		line(w, "money", "not known. Set the price a month: honeyant price set all=5USD")
+		console.Line(w, "money", "not known. Set the price a month: honeyant price set all=5USD")
 	}
 	then := func(now, then, unit string) string {
 		if now == then {
@@ -127,25 +128,25 @@ func showProposal(w io.Writer, r *advice.Proposal, fleet []advice.Machine) {
 	if r.UsedGB == 0 {
 		used = "all free"
 	}
-	line(w, "room", "%s, %s", then(gb(r.Now), gb(r.Then), " GB"), used)
+	console.Line(w, "room", "%s, %s", then(gb(r.Now), gb(r.Then), " GB"), used)
 	assumed := ""
 	if slices.ContainsFunc(fleet, func(m advice.Machine) bool { return m.DiskWrite.Origin == advice.Assumed }) {
 		assumed = " (assumed, not measured)"
 	}
 	speed := func(o *advice.Outcome) string { return fmt.Sprintf("%.0f", o.WriteAll.MBps) }
-	line(w, "speed", "%s written, all machines together%s", then(speed(r.Now), speed(r.Then), " MB/s"), assumed)
-	line(w, "a death", "%s", deathText(r.Then))
+	console.Line(w, "speed", "%s written, all machines together%s", then(speed(r.Now), speed(r.Then), " MB/s"), assumed)
+	console.Line(w, "a death", "%s", deathText(r.Then))
 	switch r.Change {
 	case advice.AddBucket:
 		key := "bucket"
 		if r.Then.Way == advice.WayTier {
 			key = "tier"
 		}
-		line(w, "to do", "honeyant store add s3://NAME --endpoint URL, then honeyant policy set DIR %s=NAME", key)
+		console.Line(w, "to do", "honeyant store add s3://NAME --endpoint URL, then honeyant policy set DIR %s=NAME", key)
 	case advice.Drop:
-		line(w, "to do", "honeyant node drain %s && honeyant node remove %[1]s", r.Machine)
+		console.Line(w, "to do", "honeyant node drain %s && honeyant node remove %[1]s", r.Machine)
 	case advice.Swap, advice.AddOne:
-		line(w, "to do", "honeyant vm create --join, or honeyant token create for a machine that you rent yourself")
+		console.Line(w, "to do", "honeyant vm create --join, or honeyant token create for a machine that you rent yourself")
 	}
 }
 

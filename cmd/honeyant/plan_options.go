@@ -12,6 +12,8 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
@@ -68,12 +70,12 @@ func accountsOf(s *admin.Status) (all []advice.Account) {
 func showOptions(w io.Writer, a *planAnswer) {
 	fmt.Fprintln(w)
 	if a.Data == nil {
-		line(w, "data", "not measured: %s", a.NoData)
+		console.Line(w, "data", "not measured: %s", a.NoData)
 	} else {
 		showData(w, a.Data)
 	}
-	showBuckets(w, a.Buckets)
-	showLinks(w, a.Links)
+	status.Buckets(w, a.Buckets)
+	status.Links(w, a.Links)
 	if a.Data != nil && (a.Data.FilesGB >= leastGB || len(a.Links) > 0 && a.Options[0].Monthly != nil) {
 		fmt.Fprintln(w)
 		showOptionTable(w, a.Options, a.Data)
@@ -83,14 +85,14 @@ func showOptions(w io.Writer, a *planAnswer) {
 
 func showData(w io.Writer, d *advice.Data) {
 	if d.FilesGB == 0 {
-		line(w, "data", "none in the stores yet; to compare layouts: honeyant plan --gb 100")
+		console.Line(w, "data", "none in the stores yet; to compare layouts: honeyant plan --gb 100")
 	} else if d.FilesGB < leastGB {
-		line(w, "data", "%s, too little to compare layouts; try: honeyant plan --gb 100", gigabytes(d.FilesGB))
+		console.Line(w, "data", "%s, too little to compare layouts; try: honeyant plan --gb 100", gigabytes(d.FilesGB))
 	} else {
-		line(w, "data", "%s, %s of it in the trash; compressed %.1f to 1 on the disks", gigabytes(d.FilesGB), gigabytes(d.TrashGB), d.Compression)
+		console.Line(w, "data", "%s, %s of it in the trash; compressed %.1f to 1 on the disks", gigabytes(d.FilesGB), gigabytes(d.TrashGB), d.Compression)
 	}
 	if c := d.Cache; c.Hits+c.Misses > 0 {
-		line(w, "cache", "%d%% hits in %s read; saved %s of downloads from buckets", 100*c.Hits/(c.Hits+c.Misses), human.Billed(int64(c.Hits+c.Misses)), human.Billed(int64(c.BucketHits)))
+		console.Line(w, "cache", "%d%% hits in %s read; saved %s of downloads from buckets", 100*c.Hits/(c.Hits+c.Misses), human.Billed(int64(c.Hits+c.Misses)), human.Billed(int64(c.BucketHits)))
 	}
 }
 

@@ -5,18 +5,14 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/commands"
 )
@@ -47,74 +43,12 @@ func policyGet(o *options) *cobra.Command {
 	}
 }
 
-// showPolicy prints what holds at a path, and what that means.
 func (o *options) showPolicy(p *admin.PolicyStatus) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, p)
 	}
-	copies := fmt.Sprint(p.Copies)
-	switch {
-	case p.Auto:
-		copies += " (auto)"
-	case p.Asked > p.Copies:
-		copies += fmt.Sprintf(" (%d are asked for)", p.Asked)
-	}
-	placement := p.Placement
-	if len(p.Stores) > 0 {
-		placement += ":" + strings.Join(p.Stores, ",")
-	}
-	if p.Bucket != "" {
-		placement += " bucket=" + p.Bucket
-	}
-	if p.Tier != "" {
-		placement += " tier=" + p.Tier + " after=" + config.DurationText(seconds(p.AfterSeconds))
-	}
-	if p.Far != "" {
-		placement += " far=" + p.Far
-	}
-	for _, key := range p.Off {
-		placement += " " + key + "=off"
-	}
-	least := fmt.Sprint(p.MinCopies)
-	if p.MinAuto {
-		least = "auto"
-	}
-	origin := "set at " + p.From
-	if p.From == "default" {
-		origin = "by default"
-	}
-	command.Printf(os.Stdout, "copies=%s min_copies=%s placement=%s, %s\n", copies, least, placement, origin)
-	for _, key := range p.Inherited {
-		command.Printf(os.Stdout, "%s= is inherited from further up.\n", key)
-	}
-	if p.Trash != "" {
-		command.Printf(os.Stdout, "trash=%s\n", p.Trash)
-	}
-	if p.Names != "" {
-		command.Printf(os.Stdout, "names=%s\n", p.Names)
-	}
-	showRemarks(os.Stdout, p)
+	status.Policy(os.Stdout, p)
 	return nil
-}
-
-// showRemarks prints what a policy does not reach, and what it means.
-func showRemarks(w io.Writer, p *admin.PolicyStatus) {
-	if len(p.Unreached) > 0 {
-		fmt.Fprintln(w, "The change does not reach these directories below:")
-	}
-	for _, u := range p.Unreached {
-		text := u.Path + " keeps " + strings.Join(u.Keeps, " ")
-		if u.Reason != "" {
-			text += " (" + u.Reason + ")"
-		}
-		command.Printf(w, "  %s\n", text)
-	}
-	if p.MoreUnreached > 0 {
-		fmt.Fprintf(w, "  and %d more\n", p.MoreUnreached)
-	}
-	for _, note := range p.Notes {
-		command.Printf(w, "%s\n", note)
-	}
 }
 
 // policyFlags are those of the commands that change a policy.
@@ -139,7 +73,7 @@ func (f *policyFlags) allow(ctx context.Context, o *options, req node.PolicyRequ
 	case err != nil:
 		return false, err
 	case !f.dryRun && cost.Removes:
-		err = confirm(costText(&cost), false)
+		err = confirm(status.PolicyCost(&cost), false)
 		return err == nil, err
 	case !f.dryRun:
 		return true, nil
@@ -148,23 +82,8 @@ func (f *policyFlags) allow(ctx context.Context, o *options, req node.PolicyRequ
 	}
 	err = o.showPolicy(&cost.Policy)
 	cost.Policy.Notes, cost.Policy.Unreached, cost.Policy.MoreUnreached = nil, nil, 0
-	command.Printf(os.Stdout, "%s\nNothing was changed.\n", costText(&cost))
+	command.Printf(os.Stdout, "%s\nNothing was changed.\n", status.PolicyCost(&cost))
 	return false, err
-}
-
-// costText says what a policy does to the files that exist.
-func costText(c *admin.PolicyCost) string {
-	text := "No existing data is copied or removed."
-	if c.CopiedBytes+c.DroppedBytes > 0 || c.Partial {
-		text = fmt.Sprintf("Existing files: %d (%s). Copies to make: %s. Copies to remove: up to %s. Copies of each file afterwards: %d.",
-			c.Files, human.Size(int64(c.Bytes)), human.Size(int64(c.CopiedBytes)), human.Size(int64(c.DroppedBytes)), c.Policy.Copies)
-	}
-	if c.Partial {
-		text += "\nThe directory is large: this counts only a part of it."
-	}
-	var remarks strings.Builder
-	showRemarks(&remarks, &c.Policy)
-	return strings.TrimSuffix(text+"\n"+remarks.String(), "\n")
 }
 
 func policySet(o *options) *cobra.Command {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/node/commands"
@@ -53,13 +54,13 @@ func quotaSet(o *options) *cobra.Command {
 				countTables(cmd.Context(), o.client().Call, args[0])
 			}
 			var list []commands.QuotaStatus
-			err = follow(cmd.Context(), o, func() (string, bool, error) {
+			err = o.console().Follow(cmd.Context(), func() (string, bool, error) {
 				list = nil
 				if err := o.client().Call(cmd.Context(), "quota.ls", req.PathRequest, &list); err != nil || len(list) == 0 {
 					return "", err == nil, err
 				}
 				q := list[len(list)-1]
-				return "counted " + countText(uint64(q.UsedFiles)), !q.Counting, nil
+				return "counted " + console.CountText(uint64(q.UsedFiles)), !q.Counting, nil
 			})
 			if err != nil {
 				return err

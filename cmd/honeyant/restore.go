@@ -16,6 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/filename"
@@ -83,14 +84,14 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 	if err := o.client().Call(ctx, "snapshot.restore", sent, &r); err != nil {
 		return fallBackToTrash(ctx, o, w, err)
 	}
-	err := follow(ctx, o, func() (string, bool, error) {
+	err := o.console().Follow(ctx, func() (string, bool, error) {
 		if err := o.client().Call(ctx, "snapshot.restored", node.RestoredRequest{ID: r.ID}, &r.Restored); err != nil {
 			return "", false, err
 		}
 		if r.Error != "" {
 			return "", true, honeyant.E("", r.Kind, "", errors.New(r.Error))
 		}
-		return fmt.Sprintf("%s, %s", countText(r.Files), human.Size(int64(r.Bytes))), r.Done, nil
+		return fmt.Sprintf("%s, %s", console.CountText(r.Files), human.Size(int64(r.Bytes))), r.Done, nil
 	})
 	if err != nil {
 		return err
@@ -114,10 +115,10 @@ func neverInTrash(err error) bool {
 func incomplete(missing, purged uint64) error {
 	var parts []string
 	if missing > 0 {
-		parts = append(parts, fmt.Sprintf("Missing: %s.", countText(missing)))
+		parts = append(parts, fmt.Sprintf("Missing: %s.", console.CountText(missing)))
 	}
 	if purged > 0 {
-		parts = append(parts, fmt.Sprintf("Purged early or too large for the trash, and not restored: at least %s.", countText(purged)))
+		parts = append(parts, fmt.Sprintf("Purged early or too large for the trash, and not restored: at least %s.", console.CountText(purged)))
 	}
 	if parts == nil {
 		return nil
@@ -152,7 +153,7 @@ func afterJSON(path string) string { return string([]rune(path)) }
 
 func printRestored(r *node.RestoreReply, wanted string) {
 	at, when := filepath.Join(r.Root, r.Path), r.Began.Local().Format("2006-01-02 15:04")
-	what := fmt.Sprintf("%s, %s", countText(r.Files), human.Size(int64(r.Bytes)))
+	what := fmt.Sprintf("%s, %s", console.CountText(r.Files), human.Size(int64(r.Bytes)))
 	if at == afterJSON(wanted) {
 		command.Printf(os.Stdout, "%s is as it was %s (snapshot %s): %s.\n", at, when, r.Snapshot, what)
 	} else {
@@ -163,7 +164,7 @@ func printRestored(r *node.RestoreReply, wanted string) {
 	}
 	if r.Missing > 0 {
 		fmt.Println("Missing:")
-		printPaths(r.Missing, len(r.MissingFiles), func(n int) string {
+		console.PrintPaths(r.Missing, len(r.MissingFiles), func(n int) string {
 			return filepath.Join(r.Root, r.MissingFiles[n].Path) + ": " + r.MissingFiles[n].Why
 		})
 	}

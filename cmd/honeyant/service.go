@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
@@ -195,10 +196,10 @@ func showServiceLines(w io.Writer, all []admin.ServiceStatus) {
 		if s.Name != "" {
 			where = " on " + s.Name
 		}
-		line(w, "service", "%s%s: %s; standing by: %s", s.Path, where, serviceState(&s), cmp.Or(standbyText(&s), "none"))
+		console.Line(w, "service", "%s%s: %s; standing by: %s", s.Path, where, serviceState(&s), cmp.Or(standbyText(&s), "none"))
 	}
 	if more := len(all) - statusServices; more > 0 {
-		line(w, "", "and %d more (honeyant service ls)", more)
+		console.Line(w, "", "and %d more (honeyant service ls)", more)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/node"
@@ -53,7 +54,7 @@ func snapshotCreate(o *options) *cobra.Command {
 			if err := o.client().Call(cmd.Context(), "snapshot.create", node.SnapshotRequest{Path: path, Name: name}, &s); err != nil {
 				return err
 			}
-			err = follow(cmd.Context(), o, func() (string, bool, error) {
+			err = o.console().Follow(cmd.Context(), func() (string, bool, error) {
 				var all []snapshot.Snapshot
 				if err := o.client().Call(cmd.Context(), "snapshot.ls", nil, &all); err != nil {
 					return "", false, err
@@ -66,7 +67,7 @@ func snapshotCreate(o *options) *cobra.Command {
 				if s.State == snapshot.Failed {
 					return "", false, errors.New(s.Error)
 				}
-				return fmt.Sprintf("%s, %s", countText(s.Files), human.Size(int64(s.Bytes))), s.State == snapshot.Ready, nil
+				return fmt.Sprintf("%s, %s", console.CountText(s.Files), human.Size(int64(s.Bytes))), s.State == snapshot.Ready, nil
 			})
 			if err != nil {
 				return err
@@ -74,21 +75,13 @@ func snapshotCreate(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, s)
 			}
-			fmt.Printf("Snapshot %s holds %s, %s.\nIt is in %s\n", s.Name, countText(s.Files), human.Size(int64(s.Bytes)), command.Clean(filepath.Join(s.Root, honeyant.SnapshotDir, s.Name, s.Path)))
+			fmt.Printf("Snapshot %s holds %s, %s.\nIt is in %s\n", s.Name, console.CountText(s.Files), human.Size(int64(s.Bytes)), command.Clean(filepath.Join(s.Root, honeyant.SnapshotDir, s.Name, s.Path)))
 			printMixed(s.Mixed)
 			return nil
 		},
 	}
 	c.Flags().StringVar(&name, "name", "", "snapshot name (default: from the path and time)")
 	return c
-}
-
-// countText returns how many files and directories there are.
-func countText(n uint64) string {
-	if n == 1 {
-		return "1 file or directory"
-	}
-	return fmt.Sprintf("%d files and directories", n)
 }
 
 func printMixed(files []string) {

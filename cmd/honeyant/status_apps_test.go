@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
@@ -37,7 +38,7 @@ func sampleApps(tail string) availability.Overview {
 
 func TestStatusHasALineForEachApplication(t *testing.T) {
 	var out strings.Builder
-	showAppLines(&out, sampleApps(""))
+	status.Apps(&out, sampleApps(""))
 	for _, want := range []string{"wiki: down, release 1 on no machine", "shop: served, release 11 on web; job report missed. It may not survive",
 		"mail is cut off from its database.", "and 2 more"} {
 		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {

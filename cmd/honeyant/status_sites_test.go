@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
 
@@ -28,7 +29,7 @@ func TestStatusListsTheSites(t *testing.T) {
 	s := admin.Status{Sites: sampleSites("")}
 	s.Availability.Sites.Total = 7
 	var out strings.Builder
-	showSiteLines(&out, &s)
+	status.Sites(&out, &s)
 	const want = `site    shop.example.org: down; fails on web; no certificate on mail; machine down: db
 site    old.example.org: its name points elsewhere; served by web
 site    drive.example.org: served by web; not in DNS: mail; no gateway on db

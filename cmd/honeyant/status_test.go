@@ -75,23 +75,3 @@ journal 12 changes (3.2 KiB) not yet sent to the leader, the oldest 1.2s old; sl
 memory  90 MiB resident, cap 96 MiB
 `)
 }
-
-func TestOutdatedProgramIsShown(t *testing.T) {
-	var out strings.Builder
-	showNodes(&out, []admin.NodeStatus{{ID: "n1", State: "down", SilentSeconds: 20, Outdated: true}})
-	if !strings.Contains(out.String(), "its honeyant is too old") {
-		t.Error(out.String())
-	}
-}
-
-func TestVersionsAreShownWhileTheyDiffer(t *testing.T) {
-	nodes := []admin.NodeStatus{{ID: "n1", Version: "1.0"}, {ID: "n2"}, {ID: "n3", Version: "1.0"}}
-	for last, want := range map[string]bool{"1.0": false, "2.0": true} {
-		nodes[2].Version = last
-		var out strings.Builder
-		showNodes(&out, nodes)
-		if got := strings.Contains(out.String(), "version") && strings.Contains(out.String(), "not known"); got != want {
-			t.Errorf("with %s beside 1.0:\n%s", last, out.String())
-		}
-	}
-}

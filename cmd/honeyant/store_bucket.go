@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 )
 
@@ -117,7 +118,7 @@ func storeAdd(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, b)
 			}
-			showAddedBucket(os.Stdout, &b)
+			status.AddedBucket(os.Stdout, &b)
 			return nil
 		},
 	}
@@ -129,10 +130,7 @@ func storeAdd(o *options) *cobra.Command {
 	return c
 }
 
-const (
-	bucketPlanHelp = "prices, from honeyant price --kind bucket (default: by the endpoint)"
-	unknownPrices  = "\nThis provider's prices are unknown. To see costs, run this again with --plan.\n"
-)
+const bucketPlanHelp = "prices, from honeyant price --kind bucket (default: by the endpoint)"
 
 // bucketPrices returns the prices that --plan names, and those of the location's provider.
 func bucketPrices(o *options, plan string, l bucket.Location) (named, usual *advice.Offer, err error) {
@@ -144,49 +142,6 @@ func bucketPrices(o *options, plan string, l bucket.Location) (named, usual *adv
 		named, err = bucketOffer(table, plan)
 	}
 	return named, table.BucketAt(l), err
-}
-
-func showAddedBucket(w io.Writer, b *admin.BucketStatus) {
-	if b.Overtaken {
-		command.Printf(w, "%s answers, but has a backup that this colony has not made, so the colony only reads there. "+
-			"honeyant status shows how to get those files. To go on without them, run this command again.\n", b.URL)
-		return
-	}
-	if b.MovedFrom != "" {
-		rest := "The old one does not answer, so run honeyant fsck to see whether the copy is complete."
-		if b.MovingFrom != "" {
-			rest = "What the copy lacks is being fetched from the old one. Keep that until honeyant status stops saying so."
-		}
-		command.Printf(w, "The store %q has moved from %s to %s. %s\n", b.Name, b.MovedFrom, b.URL, rest)
-		return
-	}
-	command.Printf(w, "%s works and is the store %q. To use it for a directory:\n\n", b.URL, b.Name)
-	for _, use := range [][2]string{{"bucket=%s", "keep one copy there"}, {"far=%s", "make a further copy there later"}, {"tier=%s after=30d", "move unread files there"}, {"placement=pinned:%s", "keep files only there"}} {
-		fmt.Fprintf(w, "  honeyant policy set DIR %-*s # %s\n", len(b.Name)+18, fmt.Sprintf(use[0], b.Name), use[1])
-	}
-	command.Printf(w, "\nIf all machines are lost, only the recovery key can open the bucket. Print it now and keep it outside the colony:\n\n  honeyant store key\n")
-	showAddedLock(w, b)
-	if b.KeepsVersions && b.LockUnknown {
-		command.Printf(w, "If not: the bucket %s.\n", keepsVersions)
-	} else if b.KeepsVersions {
-		command.Printf(w, "\nThe bucket %s.\n", keepsVersions)
-	}
-	if b.Cost == nil {
-		command.Printf(w, unknownPrices)
-	}
-}
-
-func showAddedLock(w io.Writer, b *admin.BucketStatus) {
-	if l := b.Lock; l != nil && l.Mode == "" {
-		command.Printf(w, "\nThe colony cannot lock its objects there: %s.\n", l.Problem)
-	} else if l != nil {
-		command.Printf(w, "\nThe bucket has a default retention, so the colony keeps its objects locked in %s mode.\n", l.Mode)
-	} else if b.LockUnknown && b.KeepsVersions {
-		command.Printf(w, "\nThe colony uses no Object Lock there: %s. If the bucket has it, give the key those rights, and run this again.\n", lockUnknown)
-	}
-	if b.DeletionRefused != "" {
-		command.Printf(w, "\nDeleted data will stay in the bucket: %s.\n", b.DeletionRefused)
-	}
 }
 
 func storeKey(o *options) *cobra.Command {

@@ -71,7 +71,7 @@ func tokenList(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, tokens)
 			}
-			names := o.nameTable(cmd.Context())
+			names := o.console().Names(cmd.Context())
 			rows := [][]string{}
 			for _, t := range tokens {
 				left, expires := fmt.Sprint(t.UsesLeft), t.Expires.Local().Format(time.DateTime)
@@ -85,7 +85,7 @@ func tokenList(o *options) *cobra.Command {
 				if t.Client {
 					admits = "clients"
 				}
-				rows = append(rows, []string{t.Name, expires, left, admits, cmp.Or(names.of(t.Maker), "unknown")})
+				rows = append(rows, []string{t.Name, expires, left, admits, cmp.Or(names.Of(t.Maker), "unknown")})
 			}
 			command.PrintTable(os.Stdout, []string{"token", "expires", "uses left", "admits", "made by"}, rows)
 			return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/node/commands"
@@ -43,7 +44,7 @@ func (o *options) trashJob(ctx context.Context, method string, req commands.Tras
 	case err != nil:
 		return "", true, err
 	}
-	return j.Root, true, o.awaitJob(ctx, j.Job, result)
+	return j.Root, true, o.console().AwaitJob(ctx, j.Job, result)
 }
 
 // onTrash lists or empties a part of the trash.
@@ -86,7 +87,7 @@ func trashList(o *options) *cobra.Command {
 func printTrash(r *commands.TrashReply) {
 	switch when := r.Evicted.Local().Format("2006-01-02 15:04"); {
 	case r.Purged > 0:
-		defer fmt.Printf("This list is incomplete. Purged early or too large for the trash: at least %s. `honeyant losses` says when and why.\n", countText(r.Purged))
+		defer fmt.Printf("This list is incomplete. Purged early or too large for the trash: at least %s. `honeyant losses` says when and why.\n", console.CountText(r.Purged))
 	case !r.Evicted.IsZero() && time.Since(r.Evicted) < meta.DefaultRetention:
 		defer fmt.Printf("Some files of the colony were purged early for lack of space, last on %s.\n", when)
 	}
@@ -106,7 +107,7 @@ func printTrash(r *commands.TrashReply) {
 	if uint64(len(rows)) < r.Files {
 		fmt.Printf("These are the newest %d of ", len(rows))
 	}
-	fmt.Printf("%s, %s. To get one back: honeyant restore PATH\n", countText(r.Files), human.Size(int64(r.Bytes)))
+	fmt.Printf("%s, %s. To get one back: honeyant restore PATH\n", console.CountText(r.Files), human.Size(int64(r.Bytes)))
 }
 
 func trashRestore(o *options) *cobra.Command {
@@ -158,7 +159,7 @@ func restoreDeleted(ctx context.Context, o *options, w trash.Wanted) (err error)
 	for r.Next != nil {
 		var more trash.Restored
 		if err := o.client().Call(ctx, "trash.undelete", r.Next, &more); err != nil {
-			return fmt.Errorf("stopped after %s; run the command again for the rest: %w", countText(r.Files), err)
+			return fmt.Errorf("stopped after %s; run the command again for the rest: %w", console.CountText(r.Files), err)
 		}
 		if r.Report != nil && more.Report != nil {
 			all, m := r.Report, more.Report
@@ -179,23 +180,9 @@ func restoreDeleted(ctx context.Context, o *options, w trash.Wanted) (err error)
 	if o.json {
 		return errors.Join(command.PrintJSON(os.Stdout, r), incomplete(r.Missing, r.Purged))
 	}
-	command.Printf(os.Stdout, "Restored %s from the trash: %s, %s.\n", filepath.Join(r.Root, r.Path), countText(r.Files), human.Size(int64(r.Bytes)))
+	command.Printf(os.Stdout, "Restored %s from the trash: %s, %s.\n", filepath.Join(r.Root, r.Path), console.CountText(r.Files), human.Size(int64(r.Bytes)))
 	printUndeleted(&r)
 	return incomplete(r.Missing, r.Purged)
-}
-
-// shownPaths is how many paths of a list are printed for people; --json has all.
-const shownPaths = 20
-
-// printPaths prints the first of the lines that are known of a list.
-func printPaths(total uint64, known int, line func(n int) string) {
-	known = min(known, shownPaths)
-	for n := range known {
-		command.Printf(os.Stdout, "  %s\n", command.Clean(line(n)))
-	}
-	if total > uint64(known) {
-		fmt.Printf("  and %d more\n", total-uint64(known))
-	}
 }
 
 func printUndeleted(r *commands.UndeleteReply) {
@@ -207,7 +194,7 @@ func printUndeleted(r *commands.UndeleteReply) {
 		return
 	}
 	if !slices.Equal(report.Restored, []string{r.Path}) {
-		printPaths(r.Files, len(report.Restored), func(n int) string { return filepath.Join(r.Root, report.Restored[n]) })
+		console.PrintPaths(r.Files, len(report.Restored), func(n int) string { return filepath.Join(r.Root, report.Restored[n]) })
 	}
 	for _, note := range report.Notes {
 		command.Printf(os.Stdout, "%s\n", command.Clean(note))
@@ -228,7 +215,7 @@ func printUndeleted(r *commands.UndeleteReply) {
 func printLeftOut(title, root string, total uint64, list []trash.LeftOut) {
 	if total > 0 {
 		fmt.Printf("%s: %d\n", title, total)
-		printPaths(total, len(list), func(n int) string { return filepath.Join(root, list[n].Path) + ": " + list[n].Why })
+		console.PrintPaths(total, len(list), func(n int) string { return filepath.Join(root, list[n].Path) + ": " + list[n].Why })
 	}
 }
 
@@ -253,7 +240,7 @@ func trashEmpty(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, r)
 			}
-			fmt.Printf("Purged %s, %s.\n", countText(r.Files), human.Size(int64(r.Bytes)))
+			fmt.Printf("Purged %s, %s.\n", console.CountText(r.Files), human.Size(int64(r.Bytes)))
 			return nil
 		},
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/fleet"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/desk/crossbuild"
 	"github.com/honeyant/honeyant/internal/hosting"
 )
@@ -122,10 +123,10 @@ func newUp(o *options) *cobra.Command {
 				return command.PrintJSON(os.Stdout, s)
 			}
 			fmt.Println()
-			showHealth(os.Stdout, &s)
+			status.Health(os.Stdout, &s)
 			fmt.Println()
-			showNodes(os.Stdout, s.Nodes)
-			showPaths(os.Stdout, &s)
+			status.Nodes(os.Stdout, s.Nodes)
+			status.Paths(os.Stdout, &s)
 			return nil
 		},
 	}

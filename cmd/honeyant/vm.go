@@ -28,7 +28,7 @@ func (o *options) desk(yes bool) rent.Desk {
 		Confirm: func(plan string) error { return confirm(plan, yes) },
 		Warning: o.warningOf,
 		Drained: func(ctx context.Context, node string, patience time.Duration) error {
-			_, err := drained(ctx, o, node, os.Stderr, patience)
+			_, err := o.console().Drained(ctx, node, os.Stderr, patience)
 			return err
 		}}
 }

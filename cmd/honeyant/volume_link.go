@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
@@ -61,7 +62,7 @@ func volumeLink(o *options) *cobra.Command {
 			command.Printf(os.Stdout, "%s shows %s on every machine, read-only. Changes in the bucket appear within %s.\n"+
 				"Use chmod and chown on that directory to limit who can read it.\n", typed.UnescapePath(req.Path), s.URL, refreshText(s))
 			if s.Plan == "" && !public {
-				command.Printf(os.Stdout, unknownPrices)
+				command.Printf(os.Stdout, status.UnknownPrices)
 			}
 			return nil
 		},

@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/doctor"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 )
 
@@ -156,17 +157,17 @@ func findOpen(ctx context.Context, call daemonCall, s *admin.Status) (found open
 
 func (s openStatus) show(w io.Writer) {
 	for _, gap := range s.Open[:min(len(s.Open), statusGaps)] {
-		line(w, "open", "%s", command.Clean(gap.Sentence(s.mount)))
+		console.Line(w, "open", "%s", command.Clean(gap.Sentence(s.mount)))
 	}
 	switch {
 	case s.late:
-		line(w, "open", "not checked in time (honeyant walls ls)")
+		console.Line(w, "open", "not checked in time (honeyant walls ls)")
 	case len(s.Open) > statusGaps:
-		line(w, "", "and %d more (honeyant walls ls)", len(s.Open)-statusGaps)
+		console.Line(w, "", "and %d more (honeyant walls ls)", len(s.Open)-statusGaps)
 	case slices.ContainsFunc(s.Open, func(g changes.Gap) bool { return g.Step != changes.ByHand }):
-		line(w, "", "to close: %s", changes.CloseWallsCommand)
+		console.Line(w, "", "to close: %s", changes.CloseWallsCommand)
 	case len(s.Open) > 0:
-		line(w, "", "what to do: honeyant walls ls")
+		console.Line(w, "", "what to do: honeyant walls ls")
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/node"
 )
@@ -35,7 +36,7 @@ func newWhy(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, r)
 			}
-			showWhy(&r, o.nameTable(cmd.Context()))
+			showWhy(&r, o.console().Names(cmd.Context()))
 			return nil
 		},
 	}
@@ -44,7 +45,7 @@ func newWhy(o *options) *cobra.Command {
 // whyRows is how many chunks are listed to people; --json lists all.
 const whyRows = 20
 
-func showWhy(r *admin.WhyReport, names nameTable) {
+func showWhy(r *admin.WhyReport, names console.Names) {
 	command.Printf(os.Stdout, "%s: %s, inode %d, %s\n", command.Clean(r.Path), r.Type, r.Ino, human.Size(int64(r.SizeBytes)))
 	for _, s := range r.Sentences {
 		command.Printf(os.Stdout, "  %s\n", s)
@@ -59,7 +60,7 @@ func showWhy(r *admin.WhyReport, names nameTable) {
 			if j == 0 {
 				id, size = c.ID, human.Size(int64(c.Bytes))
 			}
-			rows = append(rows, []string{id, size, rep.Store, names.of(rep.Node), rep.State})
+			rows = append(rows, []string{id, size, rep.Store, names.Of(rep.Node), rep.State})
 		}
 	}
 	if len(rows) > 0 {

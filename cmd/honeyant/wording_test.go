@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
@@ -30,17 +29,6 @@ func TestStatusNamesLaptopsKeysAndPlainDisks(t *testing.T) {
 	}
 	if out, _ := output(t, "doctor", "--dir", t.TempDir()); !strings.Contains(out, "encryption: off") {
 		t.Errorf("doctor says\n%s", out)
-	}
-}
-
-func TestAChannelWithoutAMonitorSuggestsOne(t *testing.T) {
-	r := &alerts.Report{}
-	for _, way := range []string{"ntfy", "ping"} {
-		r.Ways = append(r.Ways, alerts.WayStatus{Name: way})
-		var out strings.Builder
-		if showAlertSettings(&out, r); strings.Contains(out.String(), "ping=URL") != (way == "ntfy") {
-			t.Errorf("with %s:\n%s", way, &out)
-		}
 	}
 }
 
@@ -79,16 +67,5 @@ func TestAnAutomaticMinimumIsNotShownAsSet(t *testing.T) {
 	defer s.Close()
 	if out, _ := output(t, "policy", "get", "/"); !strings.Contains(out, "min_copies=auto") {
 		t.Error(out)
-	}
-}
-
-func TestPathsNameTheirMachines(t *testing.T) {
-	var out strings.Builder
-	showPaths(&out, &admin.Status{
-		Nodes: []admin.NodeStatus{{ID: "n1", Name: "hub"}, {ID: "n2", Name: "attic"}, {ID: "n3", Name: "n3"}},
-		Paths: []admin.PathStatus{{From: "n2", To: "n3", Kind: "relay", Via: []string{"n1"}}},
-	})
-	if !strings.Contains(out.String(), "n2 (attic) and n3: relayed by n1 (hub)") {
-		t.Error(out.String())
 	}
 }

@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package console
 
 import (
 	"context"
@@ -39,7 +37,7 @@ func TestRunJob(t *testing.T) {
 			}
 			defer s.Close()
 			got := 0
-			err = (&options{dir: "."}).runJob(t.Context(), "count", nil, &got)
+			err = Console{Dir: "."}.RunJob(t.Context(), "count", nil, &got)
 			if c.text == "" && (err != nil || got != 7) || c.text != "" && (!errors.Is(err, c.kind) || !strings.Contains(err.Error(), c.text)) {
 				t.Errorf("got %d, %v", got, err)
 			}

@@ -1,19 +1,43 @@
-//go:build linux && !desk
-
-// A colony may have many sites, and status must stay short.
+// A colony may have many applications and sites, and status must stay short.
 //
-// Invariant: the sites that need a person come first, and the rest is counted.
+// Invariant: each has one line, those that need a person come first, and the rest is counted.
 
-package main
+package status
 
 import (
+	"cmp"
+	"fmt"
 	"io"
 	"strings"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
 )
+
+// statusApps is how many applications status lists.
+const statusApps = 10
+
+// Apps prints a line for each application.
+func Apps(w io.Writer, all availability.Overview) {
+	shown := all.Shown[:min(len(all.Shown), statusApps)]
+	for _, a := range shown {
+		text := fmt.Sprintf("%s: %s, release %d on %s", a.Name, a.State, a.Live, cmp.Or(strings.Join(a.Machines, ", "), "no machine"))
+		for _, j := range a.Jobs {
+			if run := j.Trouble(); run != nil {
+				text += fmt.Sprintf("; job %s %s", j.Name, run.Result)
+			}
+		}
+		if v := all.Verdicts[a.Name]; v != nil {
+			text += ". " + v.Text
+		}
+		console.Line(w, "app", "%s", command.Clean(text))
+	}
+	if more := len(all.Shown) + all.More - len(shown); more > 0 {
+		console.Line(w, "", "and %d more (honeyant app ls)", more)
+	}
+}
 
 // statusSites is how many sites status lists.
 const statusSites = 10
@@ -31,13 +55,14 @@ var gatewayWords = []struct {
 // unnamed stands for a gateway that serves a site whose name does not point to it.
 const unnamed availability.State = "unnamed"
 
-func showSiteLines(w io.Writer, s *admin.Status) {
+// Sites prints a line for each site.
+func Sites(w io.Writer, s *admin.Status) {
 	shown := s.Sites[:min(len(s.Sites), statusSites)]
 	for _, site := range shown {
-		line(w, "site", "%s: %s", command.Clean(site.Name), command.Clean(gatewaysText(&site)))
+		console.Line(w, "site", "%s: %s", command.Clean(site.Name), command.Clean(gatewaysText(&site)))
 	}
 	if more := s.Availability.Sites.Total - len(shown); more > 0 && len(shown) > 0 {
-		line(w, "", "and %d more (honeyant site ls)", more)
+		console.Line(w, "", "and %d more (honeyant site ls)", more)
 	}
 }
 

@@ -1,4 +1,8 @@
-package main
+// A long command is a job on the leader, which goes on without the command that began it.
+//
+// Invariant: an interrupt ends only the waiting, and the error says how to go on.
+
+package console
 
 import (
 	"cmp"
@@ -15,31 +19,32 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/ui/human"
+	longjob "github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
-// runJob is Call for a long method. Daemons that are too old for jobs get the plain call.
-func (o *options) runJob(ctx context.Context, method string, params, result any) error {
+// RunJob is Call for a long method. Daemons that are too old for jobs get the plain call.
+func (c Console) RunJob(ctx context.Context, method string, params, result any) error {
 	var j admin.Job
-	switch err := o.client().Call(ctx, method+admin.StartSuffix, params, &j); {
+	switch err := c.Client().Call(ctx, method+admin.StartSuffix, params, &j); {
 	case errors.Is(err, honeyant.Unsupported):
-		return o.client().Call(ctx, method, params, result)
+		return c.Client().Call(ctx, method, params, result)
 	case err != nil:
 		return err
 	}
-	return o.awaitJob(ctx, j, result)
+	return c.AwaitJob(ctx, j, result)
 }
 
-// awaitJob shows a job's progress until it ends, and decodes its answer into result.
-func (o *options) awaitJob(ctx context.Context, j admin.Job, result any) error {
+// AwaitJob shows a job's progress until it ends, and decodes its answer into result.
+func (c Console) AwaitJob(ctx context.Context, j admin.Job, result any) error {
 	name, req := j.Name, admin.JobRequest{ID: j.ID}
 	if j.Joined {
-		fmt.Fprintf(os.Stderr, "Following `%s`, which began %s ago.\n", name, human.About(seconds(j.AgeSeconds)))
+		fmt.Fprintf(os.Stderr, "Following `%s`, which began %s ago.\n", name, human.About(Seconds(j.AgeSeconds)))
 	}
 	gone := false
-	err := follow(ctx, o, func() (string, bool, error) {
+	err := c.Follow(ctx, func() (string, bool, error) {
 		j = admin.Job{}
-		err := o.client().Call(ctx, "job.get", req, &j)
+		err := c.Client().Call(ctx, "job.get", req, &j)
 		if gone = errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Unsupported); gone {
 			return "", true, nil
 		}
@@ -68,7 +73,7 @@ func jobLine(j *admin.Job, width int) string {
 		line += fmt.Sprintf(": %d", j.Done)
 	}
 	if j.LeftSeconds >= 1 {
-		line += ", " + human.About(seconds(j.LeftSeconds)) + " left"
+		line += ", " + human.About(Seconds(j.LeftSeconds)) + " left"
 	}
 	if runes := []rune(line); width > 0 && len(runes) >= width { // a wrapped line cannot be erased
 		return string(runes[:width-1])
@@ -79,10 +84,10 @@ func jobLine(j *admin.Job, width int) string {
 // leaderlessWait is how long a command goes on asking while the colony has no leader.
 const leaderlessWait = time.Minute
 
-// follow asks again and again how something goes until ask says that it is done, and shows what it
+// Follow asks again and again how something goes until ask says that it is done, and shows what it
 // says.
-func follow(ctx context.Context, o *options, ask func() (line string, done bool, err error)) error {
-	show := command.IsTerminal(os.Stderr) && !o.json
+func (c Console) Follow(ctx context.Context, ask func() (line string, done bool, err error)) error {
+	show := command.IsTerminal(os.Stderr) && !c.JSON
 	heard := time.Now()
 	for pause := 20 * time.Millisecond; ; pause = wait.Next(pause, 0, 200*time.Millisecond) {
 		line, done, err := ask()
@@ -108,13 +113,13 @@ func follow(ctx context.Context, o *options, ask func() (line string, done bool,
 	}
 }
 
-// drained waits until a node is proven to hold nothing any more, and says how far it is. It gives
+// Drained waits until a node is proven to hold nothing any more, and says how far it is. It gives
 // up when nothing could be moved for as long as patience; 0: never.
-func drained(ctx context.Context, o *options, target string, say io.Writer, patience time.Duration) (admin.DrainProgress, error) {
+func (c Console) Drained(ctx context.Context, target string, say io.Writer, patience time.Duration) (admin.DrainProgress, error) {
 	last, left, moved := "", uint64(math.MaxUint64), time.Now()
 	for {
 		var p admin.DrainProgress
-		if err := o.runJob(ctx, "node.drained", admin.Target{Node: target}, &p); err != nil && ctx.Err() == nil { // its proof reads all chunks
+		if err := c.RunJob(ctx, "node.drained", admin.Target{Node: target}, &p); err != nil && ctx.Err() == nil { // its proof reads all chunks
 			return p, err
 		}
 		if line := p.String(); line != last && ctx.Err() == nil {
@@ -137,4 +142,22 @@ func drained(ctx context.Context, o *options, target string, say io.Writer, pati
 		case <-time.After(time.Second):
 		}
 	}
+}
+
+// Locally runs long work in this process, and shows what it tells with job.Tell. After an interrupt
+// it returns at once: the work must bear the end of the process at any point.
+func Locally[T any](ctx context.Context, c Console, run func(context.Context) (T, error)) (result T, _ error) {
+	jobs := longjob.NewTable(context.WithoutCancel(ctx))
+	s, _, err := jobs.Start("", "", func(ctx context.Context) (any, error) { return run(ctx) })
+	if err == nil {
+		err = c.Follow(ctx, func() (string, bool, error) {
+			s = jobs.List()[0]
+			return jobLine(&admin.Job{Stage: s.Stage, Done: s.Done, Total: s.Total, LeftSeconds: s.Left.Seconds()}, command.Width(os.Stderr)), !s.Ended.IsZero(), nil
+		})
+	}
+	if err != nil {
+		return result, errors.New("interrupted; the command can be run again")
+	}
+	result, _ = s.Result.(T)
+	return result, s.Err
 }

@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package status
 
 import (
 	"strings"

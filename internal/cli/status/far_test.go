@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package status
 
 import (
 	"strings"
@@ -12,7 +10,7 @@ import (
 
 func TestStatusShowsTheLagOfFarCopies(t *testing.T) {
 	var out strings.Builder
-	showColony(&out, &admin.Status{Far: []admin.FarStatus{
+	Colony(&out, &admin.Status{Far: []admin.FarStatus{
 		{Kind: "zone", Name: "osaka", LagSeconds: new(41.1), LagBytes: 2048, Counted: true, Partial: true},
 		{Kind: "bucket", Name: "cold", Problem: "it has no room", PastPoints: 2, PastFrom: time.Date(2026, 3, 4, 5, 6, 7, 0, time.Local)},
 	}})
@@ -27,7 +25,7 @@ func TestStatusShowsTheLagOfFarCopies(t *testing.T) {
 
 func TestStatusShowsWhatAFarCopyLacks(t *testing.T) {
 	var out strings.Builder
-	showFar(&out, []admin.FarStatus{
+	Far(&out, []admin.FarStatus{
 		{Kind: "zone", Name: "osaka", Lacks: "1 KiB of /a", IncompleteAt: time.Now()},
 		{Kind: "bucket", Name: "cold", LagSeconds: new(0.0), PastPoints: 1, PastDamaged: 2, PastChecked: time.Now().Add(-3 * stalePast)},
 	})

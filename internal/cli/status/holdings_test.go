@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package status
 
 import (
 	"strings"
@@ -20,7 +18,7 @@ func TestStatusTellsWhatABucketHolds(t *testing.T) {
 		{Lock: &admin.BucketLock{Problem: "it lacks a right"}}: {"cannot lock its objects there: it lacks a right"},
 	} {
 		var out strings.Builder
-		showBuckets(&out, []admin.BucketStatus{b})
+		Buckets(&out, []admin.BucketStatus{b})
 		for _, want := range wanted {
 			if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 				t.Errorf("%q is not in:\n%s", want, &out)

@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package status
 
 import (
 	"strings"
@@ -12,7 +10,8 @@ import (
 func TestStatusShowsWhatTheTrashUses(t *testing.T) {
 	for trash, want := range map[int64]string{0: "4.0 KiB used, ", 2048: "4.0 KiB used (2.0 KiB by the trash), "} {
 		var out strings.Builder
-		if showColony(&out, &admin.Status{Bytes: admin.ByteStatus{Used: 4096, Trash: trash}}); !strings.Contains(out.String(), want) {
+		Colony(&out, &admin.Status{Bytes: admin.ByteStatus{Used: 4096, Trash: trash}})
+		if !strings.Contains(out.String(), want) {
 			t.Errorf("lacks %q:\n%s", want, &out)
 		}
 	}
@@ -20,7 +19,7 @@ func TestStatusShowsWhatTheTrashUses(t *testing.T) {
 
 func TestStatusDividesTheSpace(t *testing.T) {
 	var out strings.Builder
-	showColony(&out, &admin.Status{Bytes: admin.ByteStatus{Used: 10 << 10, Files: 4 << 10, Trash: 3 << 10, Snapshots: 2 << 10, Waste: 1 << 10}})
+	Colony(&out, &admin.Status{Bytes: admin.ByteStatus{Used: 10 << 10, Files: 4 << 10, Trash: 3 << 10, Snapshots: 2 << 10, Waste: 1 << 10}})
 	if want := "10 KiB used, 0 B available of 0 B\n        files 4.0 KiB, trash 3.0 KiB, snapshots 2.0 KiB, waste 1.0 KiB (before compression)\n"; !strings.Contains(out.String(), want) {
 		t.Errorf("lacks %q:\n%s", want, &out)
 	}
