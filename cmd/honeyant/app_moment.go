@@ -7,17 +7,14 @@ package main
 
 import (
 	"context"
-	"errors"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/daemon/extract"
+	"github.com/honeyant/honeyant/internal/cli/recovery"
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/transfer"
 )
 
 type momentFlags struct {
@@ -57,9 +54,8 @@ func (f *momentFlags) apply(o *options, given func(flag string) bool, way *rollo
 	way.Confirm = func(plan []string) error { return confirmLines(plan, f.yes) }
 	if f.far {
 		way.Far = func(ctx context.Context, dir string, at time.Time, to string) (time.Time, error) {
-			e := &extraction{o: o, place: f.place, to: to, waiting: outageNotice()}
-			e.from.at.time = at
-			return e.fetch(ctx, dir)
+			e := &recovery.Extraction{Console: o.console(), At: at, To: to, Place: f.place}
+			return e.Fetch(ctx, dir)
 		}
 	}
 	return nil
@@ -72,24 +68,4 @@ func confirmLines(plan []string, yes bool) error {
 		clean = append(clean, command.Clean(line))
 	}
 	return confirm(strings.Join(clean, "\n"), yes)
-}
-
-// fetch is run for another command: it leaves standard output alone.
-func (e *extraction) fetch(ctx context.Context, dir string) (made time.Time, _ error) {
-	c, err := transfer.New(transfer.Options{Sources: []string{dir}, Target: e.to, Jobs: extractJobs})
-	if err != nil {
-		return made, err
-	}
-	var copied error
-	err = extract.Outlast(ctx, e.waiting, func() error {
-		return e.withTree(ctx, dir, func(tree *extract.Tree, point time.Time) {
-			defer showCopying(c, os.Stderr)()
-			made = point
-			_, copied = c.Unpack(ctx, tree, showLeftOut)
-		})
-	})
-	if errors.Is(copied, transfer.ErrLeftOut) {
-		return made, errors.New("the far copy lacks those files, so nothing was changed. Choose another time")
-	}
-	return made, errors.Join(copied, err)
 }

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/cli/console"
+	"github.com/honeyant/honeyant/internal/cli/recovery"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	longjob "github.com/honeyant/honeyant/internal/util/job"
 	"github.com/honeyant/honeyant/node"
@@ -46,7 +46,7 @@ func backupNow(o *options) *cobra.Command {
 			if err := o.console().RunJob(cmd.Context(), "backup.make", req, &made); err != nil {
 				return err
 			}
-			at, err := awaitKept(cmd.Context(), o, made.Number)
+			at, err := recovery.AwaitKept(cmd.Context(), o.console(), made.Number)
 			if err != nil {
 				command.PrintText(os.Stderr, "Warning: ", "the far copy does not keep this state yet: "+honeyant.Plain(err))
 			}
@@ -81,7 +81,7 @@ func backupList(o *options) *cobra.Command {
 			}
 			rows := make([][]string, 0, len(all))
 			for _, b := range all {
-				rows = append(rows, []string{backupName(b.Incarnation, b.Number), b.Made.Format(time.RFC3339), strconv.FormatUint(b.Inodes, 10),
+				rows = append(rows, []string{recovery.BackupName(b.Incarnation, b.Number), b.Made.Format(time.RFC3339), strconv.FormatUint(b.Inodes, 10),
 					strconv.FormatUint(b.Chunks, 10), human.Size(b.Bytes), strconv.Itoa(b.Copies)})
 			}
 			command.PrintWideTable(os.Stdout, []string{"backup", "made", "inodes", "chunks", "size", "stores"}, rows, "inodes", "chunks")
@@ -89,9 +89,6 @@ func backupList(o *options) *cobra.Command {
 		},
 	}
 }
-
-// backupName tells backups apart over the lives of a colony.
-func backupName(incarnation, number uint32) string { return fmt.Sprintf("%d.%d", incarnation, number) }
 
 const storesHelp = "\nSTORE is a store directory, such as /var/lib/honeyant/store, and may come from another " +
 	"machine. The stores of the node in --dir are searched too. Run `honeyant daemon stop` first.\n"
@@ -118,10 +115,10 @@ func backupFind(o *options) *cobra.Command {
 			if o.json {
 				err = command.PrintJSON(os.Stdout, found)
 			} else {
-				showFound(found)
+				recovery.ShowFound(found)
 				from.explainTimes(found)
 			}
-			if err == nil && !slices.ContainsFunc(found, verified) {
+			if err == nil && !slices.ContainsFunc(found, recovery.Verified) {
 				return command.Silent(command.Failed)
 			}
 			return err
@@ -154,48 +151,6 @@ func findBackups(ctx context.Context, o *options, s node.Search, find func(node.
 func shown(ctx context.Context, s node.Search) node.Search {
 	s.Progress = func(stage string, done, total uint64) { longjob.Tell(ctx, stage, done, total) }
 	return s
-}
-
-// warnPassedOver names the newest of the backups that a restore cannot use.
-func warnPassedOver(newer []admin.BackupFound) {
-	if len(newer) > 0 {
-		command.PrintText(os.Stderr, "Warning: ", fmt.Sprintf("the newer backup of %s is incomplete or damaged here, so an older one is used. "+
-			"That may also lack files that nobody has changed. Other machines or buckets may hold the newer one whole; see `honeyant backup find`.", newer[0].Made.Format("2006-01-02 15:04:05 MST")))
-	}
-}
-
-func verified(f admin.BackupFound) bool { return f.Verified }
-
-func showFound(found []admin.BackupFound) {
-	if len(found) == 0 {
-		fmt.Println("These stores contain no metadata backup.")
-		return
-	}
-	rows := make([][]string, 0, len(found))
-	for _, f := range found {
-		state := "read and good"
-		switch {
-		case f.Missing > 0:
-			state = fmt.Sprintf("%d of %d parts missing", f.Missing, f.Parts)
-		case !f.Verified:
-			state = f.Fault
-		case f.Kept:
-			state += ", kept"
-		}
-		if f.Incomplete {
-			state += ", incomplete"
-		}
-		if !f.Redated.IsZero() {
-			state += ", " + redatedMark(f.Redated)
-		}
-		rows = append(rows, []string{backupName(f.Incarnation, f.Number), cmp.Or(f.At, f.Made).Format(time.RFC3339), strconv.FormatUint(f.Inodes, 10),
-			strconv.FormatUint(f.Chunks, 10), human.Size(f.Bytes), f.Cluster, state})
-	}
-	when := "made"
-	if fromVersions(found) {
-		when = "time"
-	}
-	command.PrintWideTable(os.Stdout, []string{"backup", when, "inodes", "chunks", "size", "cluster", "state"}, rows, "inodes", "chunks", "cluster")
 }
 
 func backupRestore(o *options) *cobra.Command {
@@ -234,11 +189,11 @@ func backupRestore(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			newest := slices.IndexFunc(found, verified)
+			newest := slices.IndexFunc(found, recovery.Verified)
 			if newest < 0 {
 				return errors.New("no complete backup was found; run `honeyant backup find`, or name more stores")
 			}
-			warnPassedOver(found[:newest])
+			recovery.WarnPassedOver(found[:newest])
 			plan := fmt.Sprintf("This restores the metadata of %s: %d files and directories.\n"+
 				"Everything changed since then IS LOST. This machine becomes the only voter.\n"+
 				"Keep all other daemons stopped until this one runs again.",

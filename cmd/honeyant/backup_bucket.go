@@ -7,17 +7,14 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/cli/console"
+	"github.com/honeyant/honeyant/internal/cli/recovery"
 	"github.com/honeyant/honeyant/internal/deploy/container"
 	"github.com/honeyant/honeyant/internal/util/howto"
 	"github.com/honeyant/honeyant/node"
@@ -57,31 +54,12 @@ func (f *fromFlags) add(c *cobra.Command) {
 	}
 }
 
-// outageNotice returns a function that tells the person why a command waits, once a minute.
-func outageNotice() func(error) {
-	var mu sync.Mutex
-	var told time.Time
-	return func(cause error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if time.Since(told) < time.Minute {
-			return
-		}
-		told = time.Now()
-		if command.IsTerminal(os.Stderr) {
-			fmt.Fprint(os.Stderr, "\r\x1b[K") // the progress
-		}
-		command.PrintText(os.Stderr, "Waiting: ", fmt.Sprintf("%s. The command goes on by itself, and gives up after %.0f minutes without an answer.",
-			honeyant.Plain(cause), bucket.OutageDeadline.Minutes()))
-	}
-}
-
 func (f *fromFlags) open(ctx context.Context, o *options) (*buckets.Recovery, error) {
 	return f.openWith(ctx, o, buckets.Recover)
 }
 
 func (f *fromFlags) openWith(ctx context.Context, o *options, open func(context.Context, buckets.Source) (*buckets.Recovery, error)) (_ *buckets.Recovery, err error) {
-	s := buckets.Source{Trial: f.trial, At: f.at.time, AllowMissing: f.allowMissing, TrustUntil: f.trustUntil.time, Waiting: new(outageNotice())}
+	s := buckets.Source{Trial: f.trial, At: f.at.time, AllowMissing: f.allowMissing, TrustUntil: f.trustUntil.time, Waiting: new(recovery.OutageNotice())}
 	if s.Location, s.Credentials, err = f.resolve(ctx, f.url); err != nil {
 		return nil, err
 	}
@@ -128,19 +106,16 @@ func (f *fromFlags) find(ctx context.Context, o *options, s node.Search) ([]admi
 // explainTimes follows a list of backups.
 func (f *fromFlags) explainTimes(found []admin.BackupFound) {
 	switch {
-	case fromVersions(found):
+	case recovery.FromVersions(found):
 		command.PrintText(os.Stderr, "Note: ", "give a time to --at to get exactly that point; the restore then checks its file data. "+
 			"The times are the server's. After a break-in, choose one before it: later points may be the intruder's.")
 	case f.url != "" && f.at.time.IsZero():
 		command.PrintText(os.Stderr, "Note: ", "add --at TIME to see, in the first good row, what a restore to that time takes.")
 	}
 	if slices.ContainsFunc(found, func(b admin.BackupFound) bool { return !b.Redated.IsZero() }) {
-		explainRedated()
+		recovery.ExplainRedated()
 	}
 }
-
-// fromVersions reports whether a list comes from the versions of a bucket.
-func fromVersions(found []admin.BackupFound) bool { return len(found) > 0 && !found[0].At.IsZero() }
 
 func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, yes bool) error {
 	place, err := flags.place(o.dir)
@@ -160,7 +135,7 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		return err
 	}
 	i := slices.Index(source.Backups, newest)
-	warnPassedOver(node.VerifyBackups(source.Backups[:i])) // it reads none of them
+	recovery.WarnPassedOver(node.VerifyBackups(source.Backups[:i])) // it reads none of them
 	members := "This machine becomes the only voter. Keep all other daemons stopped until it runs again."
 	if !node.IsMember(o.dir) {
 		members = "This machine REPLACES ALL MACHINES of the colony, and files without a copy in a\nbucket are lost. If one of them survives, run this there instead."

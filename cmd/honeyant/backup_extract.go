@@ -4,9 +4,6 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -14,30 +11,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/backup"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/daemon/extract"
-	"github.com/honeyant/honeyant/internal/records/retention"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/transfer"
+	"github.com/honeyant/honeyant/internal/cli/recovery"
+	"github.com/honeyant/honeyant/node/buckets"
 )
 
-// extraction is one run of `backup extract`.
-type extraction struct {
-	o         *options
-	from      fromFlags
-	place, to string
-	waiting   func(error)
-}
-
-// extractJobs is how many files are copied at once. They wait for the network, not for cores.
-const extractJobs = 8
-
 func backupExtract(o *options) *cobra.Command {
-	e := &extraction{o: o}
+	var e recovery.Extraction
+	var from fromFlags
 	c := &cobra.Command{
 		Use: "extract PATH --at TIME --to DIR", Short: "Copy a directory or file out of a far copy's past",
 		Long: "Copies PATH from the last recovery point up to TIME. `honeyant backup keep` lists the points, and --at now takes the newest. " +
@@ -56,20 +38,25 @@ func backupExtract(o *options) *cobra.Command {
 			"  honeyant backup extract / --at 3d --to /srv/colony --from s3://archive/colony",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case args[0] == "" || e.to == "" || e.from.at.time.IsZero():
+			case args[0] == "" || e.To == "" || from.at.time.IsZero():
 				return command.Usagef("a path, --at and --to are required\n  %s", cmd.UseLine())
-			case e.place != "" && e.from.url != "":
+			case e.Place != "" && from.url != "":
 				return command.Usagef("give either --place or --from")
 			}
-			return e.run(cmd.Context(), inVolume(cmd.Context(), o, args[0]))
+			e.Console, e.At = o.console(), from.at.time
+			if from.url != "" {
+				from.transient = true
+				e.Bucket = func(ctx context.Context) (*buckets.Recovery, error) { return from.open(ctx, o) }
+			}
+			return e.Run(cmd.Context(), inVolume(cmd.Context(), o, args[0]))
 		},
 	}
-	e.from.add(c)
-	e.from.at.add(c)
+	from.add(c)
+	from.at.add(c)
 	checkFlags := c.Args
 	c.Args = cobra.MatchAll(cobra.ExactArgs(1), func(c *cobra.Command, _ []string) error { return checkFlags(c, nil) })
-	c.Flags().StringVar(&e.to, "to", "", "a new or empty directory for the copy")
-	c.Flags().StringVar(&e.place, "place", "", "the colony's bucket or far zone, if it has several")
+	c.Flags().StringVar(&e.To, "to", "", "a new or empty directory for the copy")
+	c.Flags().StringVar(&e.Place, "place", "", "the colony's bucket or far zone, if it has several")
 	return c
 }
 
@@ -89,121 +76,4 @@ func inVolume(ctx context.Context, o *options, given string) string {
 		}
 	}
 	return path.Join("/", given)
-}
-
-func (e *extraction) run(ctx context.Context, wanted string) error {
-	e.waiting = outageNotice()
-	var copied error
-	err := extract.Outlast(ctx, e.waiting, func() error {
-		return e.withTree(ctx, wanted, func(tree *extract.Tree, made time.Time) {
-			if !e.o.json {
-				command.Printf(os.Stdout, "Extracting %s as it was on %s.\n", command.Clean(wanted), made.Local().Format(time.DateTime+" MST"))
-			}
-			copied = e.copy(ctx, tree, made) // each of its reads waits by itself
-		})
-	})
-	return errors.Join(copied, err)
-}
-
-// withTree unpacks the point's metadata for use.
-func (e *extraction) withTree(ctx context.Context, wanted string, use func(*extract.Tree, time.Time)) (err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	scratch, err := extract.NewScratch()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, scratch.Close()) }()
-	point, err := e.open(ctx, scratch)
-	if err != nil {
-		return err
-	}
-	if err := transfer.CanUnpack(e.to, point.Label(wanted)); err != nil { // before the long part
-		return err
-	}
-	tree, err := console.Locally(ctx, e.o.console(), func(ctx context.Context) (*extract.Tree, error) {
-		if err := scratch.Unpack(ctx, point); err != nil {
-			return nil, err
-		}
-		return extract.OpenTree(ctx, scratch, point, wanted)
-	})
-	if err != nil {
-		return err
-	}
-	if list, err := backup.Summary(ctx, scratch); err == nil { // the files can be read without it
-		if gap, _ := retention.OwnGap(ctx, scratch, list.Last); gap != nil {
-			command.PrintText(os.Stderr, "Warning: ", "this recovery point is incomplete. It lacks "+command.Clean(gap.Lacks)+". "+gap.Advice())
-		}
-	}
-	use(tree, point.Made)
-	return nil
-}
-
-// open finds the point. It can be read until ctx ends.
-func (e *extraction) open(ctx context.Context, scratch *extract.Scratch) (*extract.Point, error) {
-	if e.from.url == "" {
-		point, err := extract.FromDaemon(ctx, e.o.client(), extract.Request{Place: e.place, At: e.from.at.time})
-		if err == nil {
-			point.Chunks = point.Chunks.Outlasting(e.waiting)
-		}
-		return point, err
-	}
-	e.from.transient = true
-	source, err := e.from.open(ctx, e.o)
-	if err != nil {
-		return nil, err
-	}
-	context.AfterFunc(ctx, source.Close)
-	found, err := source.Choose()
-	if err != nil {
-		return nil, err
-	}
-	if best := source.Backups[0]; best != found {
-		command.PrintText(os.Stderr, "Warning: ", "the recovery point of "+best.Made.Local().Format(time.DateTime+" MST")+" is incomplete or damaged, so an older one is used.")
-	}
-	return extract.FromBucket(ctx, source, found, scratch), nil
-}
-
-func (e *extraction) copy(ctx context.Context, tree *extract.Tree, made time.Time) error {
-	c, err := transfer.New(transfer.Options{Sources: []string{tree.Path}, Target: e.to, Jobs: extractJobs})
-	if err != nil {
-		return err
-	}
-	stop := func() {}
-	if !e.o.json {
-		stop = showCopying(c, os.Stderr)
-	}
-	r, err := c.Unpack(ctx, tree, showLeftOut)
-	stop()
-	r.Notes = append(r.Notes, tree.Notes()...)
-	if err != nil && ctx.Err() != nil {
-		err = errors.New("interrupted")
-	}
-	switch {
-	case err == nil, errors.Is(err, honeyant.Invalid):
-	case errors.Is(err, transfer.ErrLeftOut):
-		err = fmt.Errorf("the copy is incomplete. Files that were left out: %d", r.Failed)
-	default: // a time such as 2h would mean another point by then
-		err = fmt.Errorf("%w. To resume, run the command again with --at %s", err, e.from.at.time.Format(time.RFC3339))
-	}
-	if e.o.json {
-		return errors.Join(err, command.PrintJSON(os.Stdout, struct {
-			Made time.Time `json:"made"`
-			*transfer.Report
-		}{made, r}))
-	}
-	showNotes(r.Notes)
-	command.Printf(os.Stdout, "Copied to %s: %d files (%s), %d directories, %d links and special files.\n",
-		command.Clean(e.to), r.Files, human.Size(r.Bytes), r.Directories, r.Links+r.Specials)
-	if r.Unchanged > 0 {
-		fmt.Printf("An earlier run had copied %d more (%s).\n", r.Unchanged, human.Size(r.Present))
-	}
-	return err
-}
-
-func showLeftOut(f transfer.Fault) {
-	if command.IsTerminal(os.Stderr) {
-		fmt.Fprint(os.Stderr, "\r\x1b[K") // the progress
-	}
-	fmt.Fprintln(os.Stderr, "left out:", command.Clean(f.Path+": "+f.Text))
 }

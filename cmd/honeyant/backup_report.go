@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/cli/console"
+	"github.com/honeyant/honeyant/internal/cli/recovery"
 	"github.com/honeyant/honeyant/internal/ui/human"
 )
 
@@ -28,7 +29,7 @@ func showRestored(ctx context.Context, o *options, done admin.BackupFound) (err 
 	if o.json {
 		return errors.Join(command.PrintJSON(os.Stdout, done), err)
 	}
-	fmt.Printf("Restored backup %s: %d files and directories, as of %s.\n", backupName(done.Incarnation, done.Number), done.Inodes, done.Made.Format("2006-01-02 15:04:05 MST"))
+	fmt.Printf("Restored backup %s: %d files and directories, as of %s.\n", recovery.BackupName(done.Incarnation, done.Number), done.Inodes, done.Made.Format("2006-01-02 15:04:05 MST"))
 	if r.Lost > 0 {
 		fmt.Println("These files lack data. Their paths begin at the root of the volume.")
 		console.PrintPaths(r.Lost, len(r.LostFiles), func(n int) string {

@@ -3,16 +3,13 @@
 package main
 
 import (
-	"fmt"
-	"io"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/cli/recovery"
 )
 
 func backupVerify(o *options) *cobra.Command {
@@ -35,11 +32,11 @@ func backupVerify(o *options) *cobra.Command {
 				return err
 			}
 			if !o.json {
-				showVerified(os.Stdout, &r)
+				recovery.ShowVerified(os.Stdout, &r)
 			} else if err := command.PrintJSON(os.Stdout, r); err != nil {
 				return err
 			}
-			if _, code := verifyVerdict(&r); code != command.Done {
+			if _, code := recovery.VerifyVerdict(&r); code != command.Done {
 				return command.Silent(code)
 			}
 			return nil
@@ -47,74 +44,4 @@ func backupVerify(o *options) *cobra.Command {
 	}
 	c.Flags().BoolVar(&req.All, "all", false, "read every chunk; from a bucket, that downloads all of it")
 	return c
-}
-
-func showVerified(w io.Writer, r *admin.VerifyReport) {
-	for i := range r.Sources {
-		showSource(w, &r.Sources[i])
-	}
-	text, _ := verifyVerdict(r)
-	fmt.Fprintln(w, text)
-}
-
-func showSource(w io.Writer, s *admin.VerifySource) {
-	switch title := command.Clean(s.Title()); s.State {
-	case admin.VerifyOK:
-		command.Printf(w, "From %s: would restore\n", title)
-	case admin.VerifyFailed:
-		command.Printf(w, "From %s: FAILED: %s\n", title, command.Clean(s.Problem))
-	default:
-		command.Printf(w, "From %s: NOT CHECKED: %s\n", title, command.Clean(s.Problem))
-	}
-	if s.Backup != 0 {
-		command.Printf(w, "  backup of %s, with %d files and directories\n", s.Made.Format("2006-01-02 15:04:05 MST"), s.Inodes)
-		command.Printf(w, "  chunks found: %d; read: %d (%s)\n", s.ChunksFound, s.ChunksRead, human.Size(int64(s.BytesRead)))
-	}
-	if !s.PastMade.IsZero() {
-		command.Printf(w, "  oldest whole recovery point: %s; chunks read that no file uses now: %d (%s)\n",
-			s.PastMade.Format("2006-01-02 15:04:05 MST"), s.PastChunksRead, human.Size(int64(s.PastBytesRead)))
-	}
-	if s.PastDamaged > 0 {
-		command.Printf(w, "  damaged recovery points: %d (honeyant backup keep)\n", s.PastDamaged)
-	}
-	for _, kind := range []struct {
-		files uint64
-		text  string
-	}{
-		{s.NotCovered, "files that would not come back, as no policy sends them there"},
-		{s.Changed, "files changed or deleted since, whose old data is gone"},
-		{s.Pending, "files that are not there yet"},
-		{s.Unchecked, "files not checked"},
-	} {
-		if kind.files > 0 {
-			command.Printf(w, "  %s: %d\n", kind.text, kind.files)
-		}
-	}
-	if len(s.SilentStores) > 0 {
-		command.Printf(w, "  stores not checked, as they do not answer: %s\n", strings.Join(s.SilentStores, ", "))
-	}
-	for _, f := range s.LostFiles {
-		command.Printf(w, "  lost: %s (%s of %s)\n", command.Clean(f.Path), human.Size(int64(f.LostBytes)), human.Size(int64(f.SizeBytes)))
-	}
-	if more := s.Lost - uint64(len(s.LostFiles)); more > 0 {
-		command.Printf(w, "  lost: %d more\n", more)
-	}
-}
-
-// verifyVerdict returns the last lines and the exit code.
-func verifyVerdict(r *admin.VerifyReport) (text string, code int) {
-	var found, read uint64
-	for _, s := range r.Sources {
-		found, read = found+s.ChunksFound, read+s.ChunksRead
-	}
-	switch {
-	case r.State == admin.VerifyFailed:
-		return "The drill has failed. To replace missing copies from sound ones, run honeyant fsck.\n" +
-			"When they are made, run honeyant backup now, and then this command again.", command.Failed
-	case r.State != admin.VerifyOK:
-		return "No loss was found, but the drill is not complete.", command.Unreachable
-	case read < found:
-		return "The drill has passed. It read a sample of the data; --all reads the rest.", command.Done
-	}
-	return "The drill has passed.", command.Done
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/cli/recovery"
 )
 
 func TestARestoreThatLacksSomethingFails(t *testing.T) {
@@ -19,7 +20,7 @@ func TestARestoreThatLacksSomethingFails(t *testing.T) {
 			}
 		}
 	}
-	if incomplete(0, 0) != nil || incomplete(1, 0) == nil || incomplete(0, 1) == nil {
+	if recovery.Incomplete(0, 0) != nil || recovery.Incomplete(1, 0) == nil || recovery.Incomplete(0, 1) == nil {
 		t.Error("a restore from the trash or a snapshot has the wrong result")
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/cli/console"
+	"github.com/honeyant/honeyant/internal/cli/recovery"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/filename"
@@ -45,7 +46,7 @@ func newRestore(o *options) *cobra.Command {
 		Example: "  honeyant restore /srv/colony/photos\n  honeyant restore /srv/colony/photos@yesterday\n  honeyant restore report.odt@2h --yes\n  honeyant restore photos/2026@daily-2026-12-18 --to /srv/colony/rescued",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !strings.Contains(args[0], "@") && !yes {
-				err := restoreDeleted(cmd.Context(), o, trash.Wanted{Path: args[0], To: to})
+				err := recovery.RestoreDeleted(cmd.Context(), o.console(), trash.Wanted{Path: args[0], To: to})
 				if neverInTrash(err) {
 					return command.Usagef("%s. For a snapshot a time is required: honeyant restore %s@yesterday", honeyant.Plain(err), args[0])
 				}
@@ -97,33 +98,18 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 		return err
 	}
 	if o.json {
-		return errors.Join(command.PrintJSON(os.Stdout, r), incomplete(r.Missing, 0))
+		return errors.Join(command.PrintJSON(os.Stdout, r), recovery.Incomplete(r.Missing, 0))
 	}
 	printRestored(&r, w.Path)
 	if w.Replace {
 		o.warnOfOldModes(ctx, r.Root, r.Path)
 	}
-	return incomplete(r.Missing, 0)
+	return recovery.Incomplete(r.Missing, 0)
 }
 
 // neverInTrash reports whether a restore has failed because the trash knows nothing of its path.
 func neverInTrash(err error) bool {
 	return errors.Is(err, honeyant.NotExist) && !strings.Contains(err.Error(), trash.PurgedEarly) || errors.Is(err, honeyant.Unsupported)
-}
-
-// incomplete returns the error of a restore that lacks something, or nil.
-func incomplete(missing, purged uint64) error {
-	var parts []string
-	if missing > 0 {
-		parts = append(parts, fmt.Sprintf("Missing: %s.", console.CountText(missing)))
-	}
-	if purged > 0 {
-		parts = append(parts, fmt.Sprintf("Purged early or too large for the trash, and not restored: at least %s.", console.CountText(purged)))
-	}
-	if parts == nil {
-		return nil
-	}
-	return fmt.Errorf("the restore is incomplete. %s Snapshots may have other versions: honeyant snapshot ls", strings.Join(parts, " "))
 }
 
 // fallBackToTrash restores a deleted path that no snapshot has. It returns failed, the error from
@@ -142,7 +128,7 @@ func fallBackToTrash(ctx context.Context, o *options, w snapshot.Wanted, failed 
 	if _, err := os.Lstat(deleted.Path); err == nil {
 		return failed
 	}
-	if err := restoreDeleted(ctx, o, deleted); !neverInTrash(err) {
+	if err := recovery.RestoreDeleted(ctx, o.console(), deleted); !neverInTrash(err) {
 		return err
 	}
 	return failed

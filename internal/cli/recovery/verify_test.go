@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package recovery
 
 import (
 	"strings"
@@ -25,8 +23,8 @@ func TestVerifyReportInWords(t *testing.T) {
 	} {
 		r := admin.VerifyReport{State: c.source.State, Sources: []admin.VerifySource{c.source}}
 		var out strings.Builder
-		showVerified(&out, &r)
-		_, code := verifyVerdict(&r)
+		ShowVerified(&out, &r)
+		_, code := VerifyVerdict(&r)
 		for _, want := range c.want {
 			if text := out.String(); code != c.code || !strings.Contains(text, want) || strings.Contains(text, "\x1b") || strings.Contains(text, "/a\n") {
 				t.Errorf("exit code %d, want %d and %q in:\n%s", code, c.code, want, text)

@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package recovery
 
 import (
 	"strings"
@@ -29,7 +27,7 @@ func TestFsckVerdict(t *testing.T) {
 		{admin.FsckReport{ShortChunks: 1}, command.Done, "Nothing is lost."},
 		{admin.FsckReport{Faults: []string{"volume 1: ..."}}, command.Failed, ""},
 	} {
-		if text, code := fsckVerdict(&c.r); code != c.code || !strings.HasPrefix(text, c.text) || c.text == "" && text != "" {
+		if text, code := FsckVerdict(&c.r); code != c.code || !strings.HasPrefix(text, c.text) || c.text == "" && text != "" {
 			t.Errorf("%+v: %q, exit code %d; want %q, %d", c.r, text, code, c.text, c.code)
 		}
 	}

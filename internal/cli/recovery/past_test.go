@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package recovery
 
 import (
 	"strings"
@@ -24,7 +22,7 @@ func TestKeepSaysWhatTheLocksCover(t *testing.T) {
 		{&admin.BucketLock{Mode: "compliance", Late: true}, false, "Not all of its contents", "always"},
 		{&admin.BucketLock{Mode: "compliance", Until: until, Problem: "denied"}, true, "not being renewed", "15 days"},
 	} {
-		text := strings.Join(lockCover([]admin.BucketStatus{{Name: "cold", Lock: c.lock}}, 14, c.raised), " ")
+		text := strings.Join(LockCover([]admin.BucketStatus{{Name: "cold", Lock: c.lock}}, 14, c.raised), " ")
 		if !strings.Contains(text, c.says) || strings.Contains(text, c.never) {
 			t.Errorf("%+v: %s", c.lock, text)
 		}
