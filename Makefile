@@ -202,7 +202,7 @@ lint: ## 30 s | gofmt, vet, staticcheck, and the form of the source and the manu
 FOR_MAC = GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) $1 -gcflags 'all=-N -l -dwarf=false -c=1'
 desk: ## 3 min | compile and vet the program for macOS, and test its files on Linux
 	$(call FOR_MAC,build) -o /dev/null ./cmd/honeyant
-	$(call FOR_MAC,vet) ./cmd/honeyant ./internal/desk/...
+	$(call FOR_MAC,vet) ./cmd/honeyant ./internal/desk/... ./internal/cli/console ./internal/cli/costs ./internal/cli/status
 	$(TEST) -timeout $(PATIENCE) -tags desk ./cmd/honeyant
 
 # The scripts of 0.2.0 are older than this check.

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/costs"
 	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/node"
@@ -182,7 +183,7 @@ func priceSet(o *options) *cobra.Command {
 			"taken from `honeyant bench --plan`.",
 		Example: "  honeyant price set all=lightsail/nano\n  honeyant price set n2=5.49EUR n3=off",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			table, _, err := (&priceOptions{unit: "money"}).load(o)
+			table, err := costs.Table(o.dir)
 			if err != nil {
 				return err
 			}

@@ -4,45 +4,27 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"math/rand/v2"
-	"os"
-	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/measure"
 	"github.com/honeyant/honeyant/internal/util/version"
-	"github.com/honeyant/honeyant/node"
 )
 
-// benchOptions are the flags of honeyant bench.
-type benchOptions struct {
-	*options
-	run       bench.Options
-	size      string
-	dryRun    bool
-	tariff    bench.Tariff
-	history   string
-	noHistory bool
-	noCloud   bool
-	again     int
-	within    time.Duration
-	colony    colonyOptions
+// benchFlags are the flags of honeyant bench.
+type benchFlags struct {
+	measure.Bench
+	size    string
+	noCloud bool
 }
 
 func newBench(o *options) *cobra.Command {
-	b := &benchOptions{options: o}
+	b := &benchFlags{}
 	c := &cobra.Command{
 		Use:   "bench [GROUP...] [HOST]",
 		Short: "Measure machines and the links between them",
@@ -66,117 +48,51 @@ func newBench(o *options) *cobra.Command {
   honeyant bench burst --for 30m
   honeyant bench --again 3 --within 72h           # was it the hour?`,
 		Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error { return b.start(cmd.Context(), args) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := b.arguments(o, args); err != nil {
+				return err
+			}
+			return b.Run(cmd.Context())
+		},
 	}
 	f := c.Flags()
-	f.StringVar(&b.run.Profile, "profile", bench.Quick, "quick (under a minute) or full (half an hour)")
-	f.StringVar(&b.run.Dir, "in", ".", "directory on the disk or mount to measure")
+	f.StringVar(&b.Options.Profile, "profile", bench.Quick, "quick (under a minute) or full (half an hour)")
+	f.StringVar(&b.Options.Dir, "in", ".", "directory on the disk or mount to measure")
 	f.StringVar(&b.size, "size", "", "size of the test file, such as 4G; at most a quarter of the free space is used")
-	f.StringSliceVar(&b.run.Only, "only", nil, "run only these measurements, such as disk.fsync")
-	f.BoolVar(&b.run.Gentle, "gentle", false, "use low priority and long pauses, for a machine in service")
-	f.BoolVar(&b.dryRun, "dry-run", false, "show the steps and their cost without measuring")
-	command.DurationVar(f, &b.run.BurstFor, "for", 15*time.Minute, "duration of each burst test (CPU and disk)")
-	f.IntVar(&b.again, "again", 1, "number of runs: one now, the rest at random times")
-	command.DurationVar(f, &b.within, "within", 72*time.Hour, "period over which --again spreads its runs")
-	f.StringVar(&b.run.Plan, "plan", "", "the machine's plan in the price table, if it is not detected")
-	f.StringVar(&b.run.Region, "region", "", "the machine's region, if it is not detected")
+	f.StringSliceVar(&b.Options.Only, "only", nil, "run only these measurements, such as disk.fsync")
+	f.BoolVar(&b.Options.Gentle, "gentle", false, "use low priority and long pauses, for a machine in service")
+	f.BoolVar(&b.DryRun, "dry-run", false, "show the steps and their cost without measuring")
+	command.DurationVar(f, &b.Options.BurstFor, "for", 15*time.Minute, "duration of each burst test (CPU and disk)")
+	f.IntVar(&b.Again, "again", 1, "number of runs: one now, the rest at random times")
+	command.DurationVar(f, &b.Within, "within", 72*time.Hour, "period over which --again spreads its runs")
+	f.StringVar(&b.Options.Plan, "plan", "", "the machine's plan in the price table, if it is not detected")
+	f.StringVar(&b.Options.Region, "region", "", "the machine's region, if it is not detected")
 	f.BoolVar(&b.noCloud, "no-metadata", false, "do not ask the cloud's metadata service for the plan")
-	command.NumberVar(f, &b.tariff.PerGBOut, "cost-gb", "price per GB of outbound traffic, for --dry-run")
-	command.NumberVar(f, &b.tariff.PerMillionOps, "cost-million-ops", "price of a million disk operations, for --dry-run")
-	f.StringVar(&b.history, "history", "", "directory of the history (default: bench/ in the node's directory, or ~/.local/state/honeyant/bench)")
-	f.BoolVar(&b.noHistory, "no-history", false, "do not save the result")
-	b.colony.flags(f)
+	command.NumberVar(f, &b.Tariff.PerGBOut, "cost-gb", "price per GB of outbound traffic, for --dry-run")
+	command.NumberVar(f, &b.Tariff.PerMillionOps, "cost-million-ops", "price of a million disk operations, for --dry-run")
+	f.StringVar(&b.History, "history", "", "directory of the history (default: bench/ in the node's directory, or ~/.local/state/honeyant/bench)")
+	f.BoolVar(&b.NoHistory, "no-history", false, "do not save the result")
+	f.BoolVar(&b.Colony.AllPairs, "all-pairs", false, "measure every link between nodes, in both directions")
+	f.BoolVar(&b.Colony.AllNodes, "all-nodes", false, "run the groups on every node, one at a time")
+	f.StringSliceVar(&b.Colony.To, "to", nil, "measure the links from this node to these, by name or ID")
 	return c
 }
 
-// start sorts the arguments into groups and a host, and runs.
-func (b *benchOptions) start(ctx context.Context, args []string) error {
-	// The session that started a long run may end; what was measured is kept, and nothing is left.
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGQUIT)
-	defer stop()
-	if err := b.arguments(args); err != nil {
-		return err
-	}
-	if b.colony.wanted() {
-		return b.startColony(ctx)
-	}
-	show := newBenchProgress(b.json)
-	b.run.Progress = show.event
-	plan, err := bench.MakePlan(ctx, b.run)
-	if err != nil {
-		return asRefusal(err)
-	}
-	if b.dryRun {
-		return b.printPlan(plan)
-	}
-	return b.repeat(ctx, plan, pauses(b.again, b.within, rand.Float64), func(p *bench.Plan) error {
-		b.announce(p)
-		run, err := bench.Execute(ctx, p)
-		show.end()
-		if err != nil {
-			return err
-		}
-		return b.finish(ctx, []*bench.Run{run})
-	})
-}
-
-// repeat measures after each of the waits, first by plan and then by plans made anew: programs
-// and the room on the disk may be others by then.
-func (b *benchOptions) repeat(ctx context.Context, plan *bench.Plan, waits []time.Duration, measure func(*bench.Plan) error) error {
-	for i, wait := range waits {
-		if err := b.waitFor(ctx, wait); err != nil {
-			return err
-		}
-		if i > 0 {
-			var err error
-			if plan, err = bench.MakePlan(ctx, b.run); err != nil {
-				return asRefusal(err)
-			}
-		}
-		if err := measure(plan); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// pauses are what to wait before each of n measurements within a time: nothing before the
-// first, the others at moments drawn at random, because the neighbours of a machine differ by the
-// hour.
-func pauses(n int, within time.Duration, random func() float64) []time.Duration {
-	moments := make([]time.Duration, max(n, 1))
-	for i := range moments[1:] {
-		moments[i+1] = time.Duration(random() * float64(within))
-	}
-	slices.Sort(moments)
-	for i := len(moments) - 1; i > 0; i-- {
-		moments[i] -= moments[i-1]
-	}
-	return moments
-}
-
-// waitFor says until when it waits. Nothing of the run before is lost if it is stopped meanwhile.
-func (b *benchOptions) waitFor(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return ctx.Err()
-	}
-	fmt.Fprintf(os.Stderr, "measuring again at %s\n", time.Now().Add(d).Format("2006-01-02 15:04"))
-	return bench.Pause(ctx, d)
-}
-
-func (b *benchOptions) arguments(args []string) error {
+// arguments sorts the arguments into groups and a host, and checks the flags.
+func (b *benchFlags) arguments(o *options, args []string) error {
+	b.Console = o.console()
 	var hosts []string
 	for _, a := range args {
 		if slices.Contains(bench.Groups(), a) {
-			b.run.Groups = append(b.run.Groups, a)
+			b.Options.Groups = append(b.Options.Groups, a)
 		} else {
 			hosts = append(hosts, a)
 		}
 	}
-	ssh := slices.Contains(b.run.Groups, "ssh")
+	ssh := slices.Contains(b.Options.Groups, "ssh")
 	switch {
 	case len(hosts) == 1 && ssh:
-		b.run.SSH = hosts[0]
+		b.Options.SSH = hosts[0]
 	case len(hosts) > 1 && ssh:
 		return command.Usagef("one host at a time: %s", strings.Join(hosts, " "))
 	case len(hosts) > 0:
@@ -187,112 +103,74 @@ func (b *benchOptions) arguments(args []string) error {
 		if err != nil {
 			return err
 		}
-		b.run.SizeBytes = size
+		b.Options.SizeBytes = size
 	}
-	if b.tariff.PerGBOut < 0 || b.tariff.PerMillionOps < 0 {
+	if b.Tariff.PerGBOut < 0 || b.Tariff.PerMillionOps < 0 {
 		return command.Usagef("a price cannot be negative")
 	}
 	switch {
-	case b.again < 1 || b.again > 1000 || b.within < time.Minute:
+	case b.Again < 1 || b.Again > 1000 || b.Within < time.Minute:
 		return command.Usagef("--again must be between 1 and 1000, and --within at least a minute")
-	case b.again > 1 && b.json:
+	case b.Again > 1 && b.Console.JSON:
 		return command.Usagef("--again prints a table for each run; with --json measure once and let cron repeat it")
-	case b.again > 1 && b.colony.wanted():
+	case b.Again > 1 && b.Colony.Wanted():
 		return command.Usagef("--again works on this machine only; use cron to repeat colony measurements")
 	}
-	b.run.Version, b.run.Metadata = version.Text(), !b.noCloud
+	b.Options.Version, b.Options.Metadata = version.Text(), !b.noCloud
 	return nil
 }
 
-// asRefusal gives errors of the preflight their exit code: nothing was measured.
-func asRefusal(err error) error {
-	if errors.Is(err, context.Canceled) || errors.Is(err, honeyant.Unavailable) {
-		return err
-	}
-	return command.Usage(err)
-}
-
-// historyDir returns where results are kept.
-func (b *benchOptions) historyDir() string { return historyDir(b.options, b.history) }
-
-// finish keeps the runs and prints them.
-func (b *benchOptions) finish(ctx context.Context, runs []*bench.Run) error {
-	var kept error
-	if !b.noHistory {
-		for _, run := range runs {
-			if len(run.Results) > 0 {
-				kept = errors.Join(kept, b.keep(context.WithoutCancel(ctx), run))
+func newBenchCompare(o *options) *cobra.Command {
+	var r measure.Comparison
+	c := &cobra.Command{
+		Use:   "compare A B ...",
+		Short: "Compare measurements",
+		Long: "Compares each argument with the first one. Prints medians, the change with its 95 % " +
+			"confidence interval, and a verdict. An argument can be:\n" +
+			"  machine             its latest run\n" +
+			"  machine~2           two runs before the latest\n" +
+			"  machine@2026-11-20  its run on that day\n" +
+			"  machine@all         all its runs\n" +
+			"  ID                  a run ID, or a prefix of one\n" +
+			"  FILE                the output of honeyant bench --json\n\n" +
+			"A single machine is compared with its own earlier runs. Exits with 2 if the runs differ in " +
+			"more than one respect.",
+		Example: "  honeyant bench compare web1~1 web1\n  honeyant bench compare web1                     # was today an exception?\n  honeyant bench compare a b c --by os\n  honeyant bench compare --matrix\n  honeyant bench compare before.json after.json\n  honeyant bench compare --sample ubuntu16 ubuntu18 amazonlinux",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if r.Matrix {
+				return nil
 			}
-		}
+			return cobra.MinimumNArgs(1)(cmd, args)
+		},
+		RunE: interruptible(func(ctx context.Context, args []string) error {
+			r.Console = o.console()
+			return r.Run(ctx, args)
+		}),
 	}
-	return b.show(runs, kept)
+	f := c.Flags()
+	f.BoolVar(&r.Matrix, "matrix", false, "tabulate each measurement by operating system and plan (default: of all machines)")
+	f.StringVar(&r.By, "by", "", "intended difference: time, machine, os or plan (default: detected)")
+	f.BoolVar(&r.Force, "force", false, "compare runs even if they differ in several respects")
+	f.BoolVar(&r.All, "all", false, "also list rows without a significant difference")
+	f.BoolVar(&r.Sample, "sample", false, "use the sample figures of 2020")
+	f.StringVar(&r.History, "history", "", "history of measurements (default: this machine's)")
+	return c
 }
 
-// keepWait bounds how long the daemon may take to hand a run to the other nodes.
-const keepWait = 2 * time.Minute
-
-// keep adds a run to the history: through the daemon on a machine of a colony, so that every
-// node has it; into the directory where none runs, or another was named.
-func (b *benchOptions) keep(ctx context.Context, run *bench.Run) error {
-	dir := b.historyDir()
-	if b.history != "" || dir != filepath.Join(b.dir, "bench") {
-		return history.Append(ctx, dir, run)
+func newBenchHistory(o *options) *cobra.Command {
+	var dir, machine string
+	c := &cobra.Command{
+		Use:   "history",
+		Short: "List earlier runs",
+		Long: "Lists runs, oldest first. In a colony this includes the runs of all nodes. Runs are never " +
+			"changed or removed. Pass their IDs to `honeyant bench compare`.",
+		Example: "  honeyant bench history\n  honeyant bench history --machine web1 --json",
+		Args:    cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return measure.ListHistory(o.console(), dir, machine)
+		},
 	}
-	ctx, cancel := context.WithTimeout(ctx, keepWait)
-	defer cancel()
-	var kept *node.Kept
-	err := b.client().Stream(ctx, "/bench/keep", run, func(line []byte) error {
-		var l node.BenchLine
-		err := json.Unmarshal(line, &l)
-		kept = l.Kept
-		return err
-	})
-	if err != nil || kept == nil || kept.Error != "" {
-		return history.Append(ctx, dir, run) // the nodes fetch it when the daemon is back
-	}
-	b.tellKept(kept)
-	return nil
-}
-
-// tellKept says on which nodes the history has the runs now.
-func (b *benchOptions) tellKept(k *node.Kept) {
-	if b.json || k == nil {
-		return
-	}
-	line := "kept in the colony's history on " + strings.Join(k.Nodes, ", ")
-	if len(k.Missed) > 0 {
-		line += "; fetched later by " + strings.Join(k.Missed, "; ")
-	}
-	fmt.Fprintln(os.Stderr, line)
-}
-
-// show prints the runs; kept is what went wrong with keeping them.
-func (b *benchOptions) show(runs []*bench.Run, kept error) error {
-	if len(runs) == 1 && len(runs[0].Results) == 0 && len(runs[0].Skipped) > 0 && !b.json {
-		return nothingMeasured(runs[0])
-	}
-	if err := b.print(runs); err != nil {
-		return err
-	}
-	if kept != nil {
-		return fmt.Errorf("cannot save the result: %w", kept)
-	}
-	for _, run := range runs {
-		if run.Stopped != "" {
-			return fmt.Errorf("%s", run.Stopped)
-		}
-		if len(run.Results) == 0 && len(run.Skipped) > 0 {
-			return nothingMeasured(run)
-		}
-	}
-	return nil
-}
-
-// nothingMeasured says why, in one line. A host that was to be reached by ssh was not.
-func nothingMeasured(run *bench.Run) error {
-	err := fmt.Errorf("nothing could be measured: %s", run.Skipped[0].Reason)
-	if slices.Equal(run.Groups, []string{"ssh"}) {
-		return &honeyant.Error{Kind: honeyant.Unavailable, Err: err}
-	}
-	return err
+	c.Flags().StringVar(&dir, "history", "", "history of measurements (default: this machine's)")
+	c.Flags().StringVar(&machine, "machine", "", "only the runs of this machine, by name or node ID")
+	return c
 }

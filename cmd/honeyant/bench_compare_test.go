@@ -4,7 +4,6 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,8 +14,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
@@ -76,36 +73,6 @@ func TestCompareFilesAndHistory(t *testing.T) {
 	}
 	if text, code := output(t, "bench", "compare", "--history", filepath.Join(dir, "h"), "ubuntu18"); code != command.Done || !strings.Contains(text, "4.0× the median of 3 earlier runs") {
 		t.Errorf("exit code %d: %s", code, text)
-	}
-}
-
-// Random numbers were 6 times apart, and 6 times again on a third machine: 36 times (A28).
-func TestCompareSpellsOutProducts(t *testing.T) {
-	row := func(better bench.Better, medians ...float64) history.Row {
-		r := history.Row{Title: "random numbers", Better: better}
-		for _, m := range medians {
-			c := history.Cell{Median: m, N: 5}
-			if m == 0 {
-				c.N = 0
-			}
-			r.Cells = append(r.Cells, c)
-		}
-		return r
-	}
-	sides := []history.Side{{Label: "azure"}, {Label: "lightsail"}, {Label: "mac"}}
-	for _, c := range []struct {
-		row  history.Row
-		want string
-	}{
-		{row(bench.Higher, 10, 60, 360), "random numbers: 6.0 × 6.0 = 36 times azure, the reference"},
-		{row(bench.Lower, 36, 6, 1), "random numbers: 6.0 × 6.0 = 36 times azure, the reference"},
-		{row(bench.Higher, 10, 60), ""},
-		{row(bench.Higher, 10, 11, 360), ""},
-		{row(bench.Higher, 10, 0, 360), ""},
-	} {
-		if got := productLine(c.row, sides); got != c.want {
-			t.Errorf("%q, want %q", got, c.want)
-		}
 	}
 }
 
@@ -204,50 +171,5 @@ func TestMatrixOfSystemAndPlan(t *testing.T) {
 	}
 	if _, code := output(t, "bench", "compare", "--matrix"); code != command.Refused {
 		t.Errorf("without runs: exit code %d", code)
-	}
-}
-
-func zstdRun(day int, node string, rate float64) *bench.Run {
-	return &bench.Run{ID: node + strconv.Itoa(day), Began: time.Unix(int64(day)*86400, 0), Host: bench.Host{Name: "vm", Node: node}, Results: []bench.Result{
-		{Name: "codec.zstd1.text", Group: "codec", Unit: "MB/s", Better: bench.Higher, Median: rate, Samples: []float64{rate - 2, rate - 1, rate, rate + 1, rate + 2}}}}
-}
-
-func TestARunExplainsItself(t *testing.T) {
-	past := []*bench.Run{zstdRun(1, "n1", 300), zstdRun(2, "n1", 310), zstdRun(3, "n1", 290), zstdRun(3, "n2", 90)}
-	run := zstdRun(4, "n1", 90)
-	run.Results[0].Notes = []string{"generator-bound"}
-	var out strings.Builder
-	printRemarks(&out, run, past)
-	for _, want := range []string{"generator-bound", "slower than 90 MB/s (zstd1)", "0.3× the median of 3 earlier runs"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("lacks %q:\n%s", want, &out)
-		}
-	}
-}
-
-func TestBusyMachinesGetNoVerdict(t *testing.T) {
-	a, b := zstdRun(1, "n1", 300), zstdRun(2, "n1", 90)
-	b.Results[0].Tainted = true
-	sides := []history.Side{{Label: "vm", Runs: []*bench.Run{a}}, {Label: "vm", Runs: []*bench.Run{b}}}
-	labelApart(sides, []string{"a.json", "b.json"})
-	c, err := history.Compare(sides, history.Options{})
-	if err != nil || c.Rows[0].Cells[1].Sense != history.SenseOpen || c.Sides[1].Label != "b.json" {
-		t.Errorf("%+v, %v", c, err)
-	}
-}
-
-func TestRunsGetTheColonysNamesAndPrices(t *testing.T) {
-	table, err := advice.Builtin()
-	if err != nil {
-		t.Fatal(err)
-	}
-	runs := withColonyNames([]*bench.Run{zstdRun(1, "n1", 9), zstdRun(1, "n2", 9)}, []admin.NodeStatus{{ID: "n1", Name: "ada"}, {ID: "n2", Name: "bob"}},
-		map[string]machinePrice{"n1": {Name: "lightsail/nano"}, "n2": {Monthly: advice.Money{Amount: 3.2, Currency: "EUR"}}}, table)
-	var got string
-	for _, m := range advice.FromRuns(table, runs) {
-		got += fmt.Sprint(m.Name, m.Monthly, " ")
-	}
-	if got != "ada$5.00 bob€3.20 " {
-		t.Error(got)
 	}
 }

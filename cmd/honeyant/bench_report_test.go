@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/measure"
 )
 
 func TestReportOfTheSample(t *testing.T) {
@@ -36,7 +37,7 @@ func TestReportOfTheSample(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, text)
 	}
 	text, _ = output(t, "bench", "report", "-o", "", "--json")
-	var a reportAnswer
+	var a measure.ReportAnswer
 	if err := json.Unmarshal([]byte(text), &a); err != nil || len(a.Runs) != 4 || len(a.Rankings) != 2 || a.Page != "" {
 		t.Errorf("%v: %d runs, %d rankings, page %q", err, len(a.Runs), len(a.Rankings), a.Page)
 	}

@@ -9,15 +9,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/costs"
+	"github.com/honeyant/honeyant/internal/cli/measure"
 )
 
 // TestMain lets tests start this very program as a process of its own.
@@ -194,7 +194,7 @@ func TestHistoryIsListed(t *testing.T) {
 		}
 	}
 	out, code := output(t, "bench", "history", "--history", where, "--json")
-	var rows []historyRow
+	var rows []measure.HistoryRow
 	if err := json.Unmarshal([]byte(out), &rows); err != nil || code != command.Done || len(rows) != 2 || rows[0].ID == "" || rows[0].Results == 0 {
 		t.Errorf("exit code %d, %v: %+v", code, err, rows)
 	}
@@ -214,7 +214,7 @@ func TestDryRunSaysWhatItWouldCost(t *testing.T) {
 		}
 	}
 	out, code = output(t, append(args, "--json")...)
-	var r dryRunReport
+	var r measure.DryRunAnswer
 	if err := json.Unmarshal([]byte(out), &r); err != nil || code != command.Done || r.Plan == nil {
 		t.Fatalf("exit code %d, %v: %s", code, err, out)
 	}
@@ -227,26 +227,10 @@ func TestDryRunSaysWhatItWouldCost(t *testing.T) {
 	}
 }
 
-// Wall, user and system time, each with its spread, stand in one line; a way is stated beside the
-// disk (A7, A16).
-func TestTableOfARun(t *testing.T) {
-	run := &bench.Run{Results: []bench.Result{
-		{Name: "spawn.hello", Unit: "ms", Median: 1, MAD: 0.1, Samples: []float64{1, 1}, Also: []bench.Also{{Name: "user", Value: 0.5, Unit: "ms"}, {Name: "user_mad", Value: 0.25, Unit: "ms"}, {Name: "sys", Value: 0.3, Unit: "ms"}, {Name: "sys_mad", Value: 0.2, Unit: "ms"}}},
-		{Name: "disk.write.seq", Group: "disk", Unit: "MB/s", Median: 70},
-		{Name: "ssh.system.aes128gcm", Group: "ssh", Unit: "MB/s", Median: 50, Tainted: true},
-	}}
-	if row := strings.Join(resultRow(run, &run.Results[0]), "|"); !strings.Contains(row, "1.00|ms|10 %") || !strings.Contains(row, "user 0.50 ±0.25 ms, sys 0.30 ±0.20 ms") {
-		t.Error(row)
-	}
-	if row := strings.Join(resultRow(run, &run.Results[2]), "|"); !strings.Contains(row, "0.71 × local disk") || !strings.HasSuffix(row, "|*") {
-		t.Error(row)
-	}
-}
-
 func TestCheapestStorageFirst(t *testing.T) {
 	alone(t)
 	out, code := output(t, "price", "--sort", "gb", "--json")
-	var rows []priceRow
+	var rows []costs.PriceRow
 	if err := json.Unmarshal([]byte(out), &rows); err != nil || code != command.Done || len(rows) < 10 {
 		t.Fatalf("exit code %d, %v, %d rows", code, err, len(rows))
 	}
@@ -267,17 +251,6 @@ func TestCheapestStorageFirst(t *testing.T) {
 	}
 }
 
-func TestMomentsToMeasureAgain(t *testing.T) {
-	draws := []float64{0.75, 0.25, 0.5}
-	got := pauses(4, 100*time.Hour, func() float64 { d := draws[0]; draws = draws[1:]; return d })
-	if want := []time.Duration{0, 25 * time.Hour, 25 * time.Hour, 25 * time.Hour}; !slices.Equal(got, want) {
-		t.Errorf("%v, want %v", got, want)
-	}
-	if got := pauses(1, time.Hour, nil); !slices.Equal(got, []time.Duration{0}) {
-		t.Errorf("once: %v", got)
-	}
-}
-
 // Of 4 GiB that were asked for all are written where there is room, and the run says so before
 // (A25).
 func TestFourGigabytesArePlannedWhereThereIsRoom(t *testing.T) {
@@ -292,48 +265,11 @@ func TestFourGigabytesArePlannedWhereThereIsRoom(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, text)
 	}
 	text, code := output(t, append(args, "--json")...)
-	var r dryRunReport
+	var r measure.DryRunAnswer
 	if err := json.Unmarshal([]byte(text), &r); err != nil || code != command.Done || r.Plan == nil {
 		t.Fatalf("exit code %d, %v: %s", code, err, text)
 	}
 	if r.FileBytes != 4<<30 || r.Total.WriteBytes < 2*r.FileBytes { // the file and at least one sample
 		t.Errorf("a file of %d bytes, %d written", r.FileBytes, r.Total.WriteBytes)
-	}
-}
-
-// Days may lie between two measurements: what was true of the disk before the first says nothing
-// about the second.
-func TestEachMeasurementIsPlannedAnew(t *testing.T) {
-	alone(t)
-	dir := filepath.Join(t.TempDir(), "in")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	b := &benchOptions{run: bench.Options{Groups: []string{"disk"}, Dir: dir}}
-	plan, err := bench.MakePlan(t.Context(), b.run)
-	if err != nil {
-		t.Fatal(err)
-	}
-	measured := 0
-	err = b.repeat(t.Context(), plan, []time.Duration{0, 0}, func(*bench.Plan) error {
-		measured++
-		return os.Remove(dir)
-	})
-	if program().ExitCode(err) != command.Refused || measured != 1 {
-		t.Errorf("measured %d times, %v", measured, err)
-	}
-}
-
-// The whole colony is measured in two parts: what could not be kept of the first is told, though
-// the second was.
-func TestRunThatWasNotKeptIsNotForgotten(t *testing.T) {
-	var c colonyRuns
-	for _, line := range []string{`{"kept":{"nodes":["n2"],"error":"no space"}}`, `{"kept":{"nodes":["n1","n2"]}}`} {
-		if err := c.line([]byte(line)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if c.kept == nil || c.kept.Error != "no space" {
-		t.Errorf("%+v", c.kept)
 	}
 }

@@ -4,17 +4,12 @@ package main
 
 import (
 	"errors"
-	"io"
 
 	"github.com/spf13/cobra"
-
-	"github.com/honeyant/honeyant/bench"
 )
 
 // `make demo` leaves out the charts, which are slow to compile.
 var errDemoBuild = errors.New("this build is only for the demo; run make bin/honeyant")
-
-func printVerdicts(io.Writer, []*bench.Run) {} // they come with the report
 
 func newBenchReport(*options) *cobra.Command {
 	return &cobra.Command{Use: "report", Hidden: true, RunE: func(*cobra.Command, []string) error { return errDemoBuild }}

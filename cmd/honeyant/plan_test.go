@@ -9,11 +9,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/costs"
 )
 
 // output runs a command line and answers what it printed.
@@ -62,7 +63,7 @@ func TestPlanSaysBothTotals(t *testing.T) {
 		t.Errorf("says for each way that it uses the same machines:\n%s", text)
 	}
 	text, code = output(t, "plan", "--sample", "--remove", "azure", "--json")
-	var a planAnswer
+	var a costs.PlanAnswer
 	if err := json.Unmarshal([]byte(text), &a); err != nil || code != command.Done {
 		t.Fatalf("%v, exit code %d", err, code)
 	}
@@ -95,15 +96,6 @@ func TestWrongPlansAreRefused(t *testing.T) {
 	}
 }
 
-func TestOldPricesAreNamed(t *testing.T) {
-	now := time.Date(2026, 12, 23, 0, 0, 0, 0, time.UTC)
-	for asOf, want := range map[string]bool{"2026-09-17": false, "2026-06-20": true, "2026-06": false, "2026-05": true, "2026": false, "2025": true, "2017": true, "": true} {
-		if got := stale(asOf, now); got != want {
-			t.Errorf("%q: %t", asOf, got)
-		}
-	}
-}
-
 func TestPricesCanBeEdited(t *testing.T) {
 	dir := alone(t)
 	table, code := output(t, "price", "--export")
@@ -118,8 +110,19 @@ func TestPricesCanBeEdited(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, text)
 	}
 	text, _ := output(t, "price", "--unit", "vm-month", "--json", "seed2020")
-	var rows []priceRow
+	var rows []costs.PriceRow
 	if err := json.Unmarshal([]byte(text), &rows); err != nil || len(rows) != 2 || rows[1].Price.Amount != 20 {
 		t.Errorf("%v: %s", err, text)
+	}
+}
+
+func TestPricesAreSetUnderBothNames(t *testing.T) {
+	alone(t)
+	for _, words := range [][]string{{"price", "set"}, {"alerts", "plan"}} {
+		for arg, want := range map[string]int{"all=5USD": 3, "all": 2, "all=rocket": 2} { // 3: it asks the daemon
+			if text, code := output(t, append(slices.Clone(words), arg)...); code != want {
+				t.Errorf("%v %s: exit code %d, want %d: %s", words, arg, code, want, text)
+			}
+		}
 	}
 }

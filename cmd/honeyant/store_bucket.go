@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/costs"
 	"github.com/honeyant/honeyant/internal/cli/status"
 	"github.com/honeyant/honeyant/internal/ui/typed/saved"
 )
@@ -134,12 +135,12 @@ const bucketPlanHelp = "prices, from honeyant price --kind bucket (default: by t
 
 // bucketPrices returns the prices that --plan names, and those of the location's provider.
 func bucketPrices(o *options, plan string, l bucket.Location) (named, usual *advice.Offer, err error) {
-	table, _, err := (&priceOptions{unit: "money"}).load(o)
+	table, err := costs.Table(o.dir)
 	if err != nil {
 		return nil, nil, err
 	}
 	if plan != "" {
-		named, err = bucketOffer(table, plan)
+		named, err = costs.BucketOffer(table, plan)
 	}
 	return named, table.BucketAt(l), err
 }

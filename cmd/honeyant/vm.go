@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/costs"
 	"github.com/honeyant/honeyant/internal/desk/rent"
 )
 
@@ -36,7 +37,7 @@ func (o *options) desk(yes bool) rent.Desk {
 func vmList(o *options) *cobra.Command {
 	var provider string
 	var idle time.Duration
-	var money priceOptions
+	var money costs.Prices
 	c := &cobra.Command{
 		Use: "ls", Short: "List rented machines with cost and idle time", Args: cobra.NoArgs,
 		Long: "Lists your machines in all regions, their estimated cost so far, and whether they are in " +
@@ -45,7 +46,7 @@ func vmList(o *options) *cobra.Command {
 			"machine looks the same, so check before deleting it.",
 		Example: "  honeyant vm ls\n  honeyant vm ls --currency JPY\n  honeyant vm ls --unit vm-month --idle 72h",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, unit, err := money.load(o)
+			_, unit, err := money.Load(o.dir)
 			if err != nil {
 				return err
 			}
@@ -54,19 +55,19 @@ func vmList(o *options) *cobra.Command {
 	}
 	c.Flags().StringVar(&provider, "provider", "", "only lightsail or digitalocean")
 	command.DurationVar(c.Flags(), &idle, "idle", 24*time.Hour, "flag machines that have been idle this long")
-	money.flags(c)
+	addPriceFlags(c, &money)
 	return c
 }
 
 func vmPlans(o *options) *cobra.Command {
 	var provider, region string
-	var money priceOptions
+	var money costs.Prices
 	c := &cobra.Command{
 		Use: "plans", Short: "List a provider's plans and prices", Args: cobra.NoArgs,
 		Long:    "Fetches current plans from the provider. `honeyant price` compares providers using a built-in table.",
 		Example: "  honeyant vm plans --provider lightsail --region eu-central-1\n  honeyant vm plans --currency JPY",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, unit, err := money.load(o)
+			_, unit, err := money.Load(o.dir)
 			if err != nil {
 				return err
 			}
@@ -75,13 +76,13 @@ func vmPlans(o *options) *cobra.Command {
 	}
 	c.Flags().StringVar(&provider, "provider", "", "lightsail or digitalocean (default: the one with credentials here)")
 	c.Flags().StringVar(&region, "region", "", "region, such as eu-central-1 or fra1 (default: the account's usual one)")
-	money.flags(c)
+	addPriceFlags(c, &money)
 	return c
 }
 
 func vmCreate(o *options) *cobra.Command {
 	var f rent.Request
-	var money priceOptions
+	var money costs.Prices
 	var yes bool
 	c := &cobra.Command{
 		Use: "create", Short: "Rent machines, and optionally join them to the colony", Args: cobra.NoArgs,
@@ -92,7 +93,7 @@ func vmCreate(o *options) *cobra.Command {
 			"On failure, lists any machines left running and exits with 1.",
 		Example: "  honeyant vm create --join\n  honeyant vm create --provider lightsail --plan nano --region eu-central-1 --count 3 --join\n  honeyant vm create --name test --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			table, unit, err := money.load(o)
+			table, unit, err := money.Load(o.dir)
 			if err != nil {
 				return err
 			}
@@ -116,7 +117,7 @@ func vmCreate(o *options) *cobra.Command {
 	s.Uint16Var(&f.SSHPort, "ssh-port", 22, "port of ssh in the image")
 	command.DurationVar(s, &f.Wait, "wait", 10*time.Minute, "how long to wait for them")
 	s.BoolVar(&yes, "yes", false, "do not ask")
-	money.flags(c)
+	addPriceFlags(c, &money)
 	return c
 }
 

@@ -1,4 +1,8 @@
-package main
+// A recommendation is of little use to somebody who cannot check it.
+//
+// Invariant: it comes with its arithmetic and its assumptions.
+
+package costs
 
 import (
 	"fmt"
@@ -9,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 )
 
-func (p *planOptions) show(w io.Writer, a *planAnswer) {
+func (p *Plan) show(w io.Writer, a *PlanAnswer) {
 	command.Printf(w, "Machines: %s\n", a.Machines)
 	showFleet(w, a.Fleet)
 	fmt.Fprintln(w)
@@ -56,7 +60,7 @@ func showFleet(w io.Writer, fleet []advice.Machine) {
 	fmt.Fprintln(w, "? assumed, not measured")
 }
 
-func (p *planOptions) showWays(w io.Writer, ways []*advice.Outcome, r advice.Recommendation) {
+func (p *Plan) showWays(w io.Writer, ways []*advice.Outcome, r advice.Recommendation) {
 	var rows [][]string
 	for _, o := range ways {
 		name := o.Title
@@ -110,7 +114,7 @@ func (p *planOptions) showWays(w io.Writer, ways []*advice.Outcome, r advice.Rec
 		command.Printf(w, "  not %s\n", line)
 	}
 	for _, o := range ways {
-		if o == r.Best || p.explain || r.Best == nil && o == ways[0] {
+		if o == r.Best || p.Explain || r.Best == nil && o == ways[0] {
 			command.Printf(w, "\nArithmetic of %s:\n", o.Title)
 			for _, s := range o.Steps {
 				command.Printf(w, "  %s\n", s)
@@ -136,7 +140,7 @@ func sameMade(ways []*advice.Outcome) bool {
 }
 
 // showCredits tells what remains on machines whose processors live on credits.
-func (p *planOptions) showCredits(w io.Writer, ways []*advice.Outcome) {
+func (p *Plan) showCredits(w io.Writer, ways []*advice.Outcome) {
 	for _, o := range ways {
 		if s := o.Spent; s.Applies && (s.WriteMBps < 0.9*o.Write.MBps || s.CreateFiles < 0.9*o.Create.Alone.PerSecond) {
 			command.Printf(w, "%s, after the processors' credits are spent: one writer %.0f MB/s, one reader %.0f MB/s, %.0f files of 4 KiB a second\n",
@@ -146,7 +150,7 @@ func (p *planOptions) showCredits(w io.Writer, ways []*advice.Outcome) {
 }
 
 // showDifference compares the two recommendations.
-func showDifference(w io.Writer, a *planAnswer) {
+func showDifference(w io.Writer, a *PlanAnswer) {
 	was, is := a.Advice.Best, a.WhatAdvice.Best
 	if was == nil || is == nil {
 		return

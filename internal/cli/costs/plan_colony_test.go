@@ -1,9 +1,6 @@
-//go:build linux && !desk
-
-package main
+package costs
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -26,7 +23,7 @@ func TestPlanOfAColonyWithoutPrices(t *testing.T) {
 		0.05: {"GB, 50 MB in use", "too little to compare layouts"},
 		4:    {"GB, 4.0 GB in use", "option on disks machines buckets present settings"},
 	} {
-		a := &planAnswer{Data: &advice.Data{FilesGB: gb, DiskGB: 2 * gb, Compression: 1, Copies: 2, DiskCopies: 2}}
+		a := &PlanAnswer{Data: &advice.Data{FilesGB: gb, DiskGB: 2 * gb, Compression: 1, Copies: 2, DiskCopies: 2}}
 		a.Options = advice.Options(table, fleet, *a.Data, nil, setting)
 		if a.Proposal, err = advice.Propose(table, fleet, gb, setting); err != nil {
 			t.Fatal(err)
@@ -39,17 +36,6 @@ func TestPlanOfAColonyWithoutPrices(t *testing.T) {
 		for _, want := range append(wants, "now ada, bob, eve money not known", "honeyant price set all=", "(assumed, not measured)") {
 			if !strings.Contains(text, want) || strings.Contains(text, "?") {
 				t.Errorf("%v GB: lacks %q, or has a question mark", gb, want)
-			}
-		}
-	}
-}
-
-func TestPricesAreSetUnderBothNames(t *testing.T) {
-	alone(t)
-	for _, words := range [][]string{{"price", "set"}, {"alerts", "plan"}} {
-		for arg, want := range map[string]int{"all=5USD": 3, "all": 2, "all=rocket": 2} { // 3: it asks the daemon
-			if text, code := output(t, append(slices.Clone(words), arg)...); code != want {
-				t.Errorf("%v %s: exit code %d, want %d: %s", words, arg, code, want, text)
 			}
 		}
 	}

@@ -1,4 +1,8 @@
-package main
+// Without flags, a person wants one step for the colony that they have.
+//
+// Invariant: what the colony does not tell is assumed, and never fails the command.
+
+package costs
 
 import (
 	"context"
@@ -17,8 +21,8 @@ import (
 )
 
 // plain reports whether the command line asks about this colony as it is.
-func (p *planOptions) plain() bool {
-	return p.gb == 0 && p.nodes == 0 && p.copies == 0 && p.plan+p.fleet+p.provider+p.given+p.ec+p.bucket+p.history == "" && !p.sample && len(p.add)+len(p.remove)+len(p.replace) == 0
+func (p *Plan) plain() bool {
+	return p.GB == 0 && p.Nodes == 0 && p.Copies == 0 && p.Offer+p.Fleet+p.Provider+p.MachinesFile+p.EC+p.Bucket+p.History == "" && !p.Sample && len(p.Add)+len(p.Remove)+len(p.Replace) == 0
 }
 
 // colonyDeadline bounds how long the colony is asked for its machines.
@@ -26,17 +30,17 @@ const colonyDeadline = 5 * time.Second
 
 // colony returns the machines of this colony with what was measured of them and what they cost, and
 // how much its files take. ok is false if none answers.
-func (p *planOptions) colony(ctx context.Context) (fleet []advice.Machine, usedGB float64, ok bool) {
+func (p *Plan) colony(ctx context.Context) (fleet []advice.Machine, usedGB float64, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, colonyDeadline)
 	defer cancel()
 	var s admin.Status
-	if p.client().Call(ctx, "status", nil, &s) != nil || s.Leader == "" {
+	if p.Console.Client().Call(ctx, "status", nil, &s) != nil || s.Leader == "" {
 		return nil, 0, false
 	}
 	p.status = s
 	var told setPrices
-	_ = p.client().Call(ctx, "alerts.ls", nil, &told) // without it prices are those of the measurements
-	runs, _, err := loadHistory(p.options, "")
+	_ = p.Console.Client().Call(ctx, "alerts.ls", nil, &told) // without it prices are those of the measurements
+	runs, _, err := LoadHistory(p.Console, "")
 	if err != nil {
 		runs = nil // what is not known is assumed
 	}

@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package measure
 
 import (
 	"io"
@@ -10,10 +8,11 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/bench"
+	"github.com/honeyant/honeyant/internal/cli/console"
 )
 
 func TestBenchEndsWithItsVerdict(t *testing.T) {
-	dir := alone(t)
+	dir := t.TempDir()
 	score, write := bench.Result{Name: "cpu.score.1", Median: 300}, bench.Result{Name: "disk.write.seq", Median: 140}
 	busy := score
 	busy.Tainted, busy.Why = true, []string{"others used 95 %"}
@@ -30,7 +29,7 @@ func TestBenchEndsWithItsVerdict(t *testing.T) {
 		}
 		was := os.Stdout
 		os.Stdout = out
-		err = (&benchOptions{options: &options{dir: dir}}).show([]*bench.Run{{Host: bench.Host{Name: "ada"}, Results: results}}, nil)
+		err = (&Bench{Console: console.Console{Dir: dir}}).show([]*bench.Run{{Host: bench.Host{Name: "ada"}, Results: results}}, nil)
 		os.Stdout = was
 		text, _ := io.ReadAll(io.NewSectionReader(out, 0, 1<<20))
 		out.Close()

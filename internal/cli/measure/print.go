@@ -1,6 +1,8 @@
-//go:build linux && !desk
+// A figure alone hides its spread, and the load under which it was taken.
+//
+// Invariant: what was left out or disturbed is printed with the figures.
 
-package main
+package measure
 
 import (
 	"fmt"
@@ -18,7 +20,7 @@ import (
 )
 
 // announce says before anything is measured what a run will do, and what it will not.
-func (b *benchOptions) announce(p *bench.Plan) {
+func (b *Bench) announce(p *bench.Plan) {
 	fmt.Fprintf(os.Stderr, "measuring %s: about %s\n", strings.Join(p.Groups, ", "), human.About(p.Total.Lasts))
 	if p.FileBytes > 0 {
 		fmt.Fprintf(os.Stderr, "test file of %s in %s (%s free), removed at the end\n", human.Size(p.FileBytes), p.Directory, human.Size(p.FreeBytes))
@@ -28,16 +30,16 @@ func (b *benchOptions) announce(p *bench.Plan) {
 	}
 }
 
-// dryRunReport is what --dry-run --json prints.
-type dryRunReport struct {
+// DryRunAnswer is what --dry-run --json prints.
+type DryRunAnswer struct {
 	*bench.Plan
 	Seconds float64 `json:"seconds"`
 	Cost    float64 `json:"cost"` // in the currency of the prices given
 }
 
-func (b *benchOptions) printPlan(p *bench.Plan) error {
-	if b.json {
-		return command.PrintJSON(os.Stdout, dryRunReport{Plan: p, Seconds: p.Total.Lasts.Seconds(), Cost: p.Cost(b.tariff)})
+func (b *Bench) printPlan(p *bench.Plan) error {
+	if b.Console.JSON {
+		return command.PrintJSON(os.Stdout, DryRunAnswer{Plan: p, Seconds: p.Total.Lasts.Seconds(), Cost: p.Cost(b.Tariff)})
 	}
 	rows := [][]string{}
 	for _, u := range append(p.Uses, p.Total) {
@@ -51,18 +53,18 @@ func (b *benchOptions) printPlan(p *bench.Plan) error {
 	for _, n := range p.Missing {
 		fmt.Printf("Left out of %s: %s is not installed (%s).\n", n.Group, n.Program, n.Why)
 	}
-	if b.tariff == (bench.Tariff{}) {
+	if b.Tariff == (bench.Tariff{}) {
 		fmt.Println("Cost: set --cost-gb and --cost-million-ops if your provider charges for them.")
 	} else {
-		fmt.Printf("Cost: at most %.4f, at %g per outbound GB and %g per million disk operations.\n", p.Cost(b.tariff), b.tariff.PerGBOut, b.tariff.PerMillionOps)
+		fmt.Printf("Cost: at most %.4f, at %g per outbound GB and %g per million disk operations.\n", p.Cost(b.Tariff), b.Tariff.PerGBOut, b.Tariff.PerMillionOps)
 	}
 	fmt.Println("Nothing was measured or written.")
 	return nil
 }
 
-func (b *benchOptions) print(runs []*bench.Run) error {
-	if b.json {
-		if len(runs) == 1 && !b.colony.wanted() {
+func (b *Bench) print(runs []*bench.Run) error {
+	if b.Console.JSON {
+		if len(runs) == 1 && !b.Colony.Wanted() {
 			return command.PrintJSON(os.Stdout, runs[0])
 		}
 		return command.PrintJSON(os.Stdout, runs)
@@ -177,16 +179,16 @@ func figure(v float64) string {
 	return strconv.FormatFloat(v, 'g', 2, 64)
 }
 
-// benchProgress shows what is being measured: one line that changes on a terminal, a line
+// progress shows what is being measured: one line that changes on a terminal, a line
 // for each result elsewhere.
-type benchProgress struct{ terminal, quiet, shown bool }
+type progress struct{ terminal, quiet, shown bool }
 
-func newBenchProgress(json bool) *benchProgress {
+func newProgress(json bool) *progress {
 	terminal := command.IsTerminal(os.Stderr)
-	return &benchProgress{terminal: terminal, quiet: json && !terminal}
+	return &progress{terminal: terminal, quiet: json && !terminal}
 }
 
-func (p *benchProgress) event(e bench.Event) {
+func (p *progress) event(e bench.Event) {
 	if p.quiet {
 		return
 	}
@@ -207,14 +209,14 @@ func (p *benchProgress) event(e bench.Event) {
 	p.shown = true
 }
 
-func (p *benchProgress) end() {
+func (p *progress) end() {
 	if p.shown {
 		fmt.Fprint(os.Stderr, "\r\x1b[K")
 	}
 }
 
 // step shows a step of a measurement on another node.
-func (p *benchProgress) step(s *pair.Step) {
+func (p *progress) step(s *pair.Step) {
 	switch {
 	case p.quiet:
 	case p.terminal:

@@ -1,6 +1,8 @@
-//go:build linux && !desk
+// Two runs may differ by chance, or in more than the one respect that a person means.
+//
+// Invariant: whatever else differs between the sides stands above their figures.
 
-package main
+package measure
 
 import (
 	"cmp"
@@ -11,97 +13,72 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
+	"github.com/honeyant/honeyant/internal/cli/costs"
 )
 
-func newBenchCompare(o *options) *cobra.Command {
-	var by, dir string
-	var force, all, sample, matrix bool
-	c := &cobra.Command{
-		Use:   "compare A B ...",
-		Short: "Compare measurements",
-		Long: "Compares each argument with the first one. Prints medians, the change with its 95 % " +
-			"confidence interval, and a verdict. An argument can be:\n" +
-			"  machine             its latest run\n" +
-			"  machine~2           two runs before the latest\n" +
-			"  machine@2026-11-20  its run on that day\n" +
-			"  machine@all         all its runs\n" +
-			"  ID                  a run ID, or a prefix of one\n" +
-			"  FILE                the output of honeyant bench --json\n\n" +
-			"A single machine is compared with its own earlier runs. Exits with 2 if the runs differ in " +
-			"more than one respect.",
-		Example: "  honeyant bench compare web1~1 web1\n  honeyant bench compare web1                     # was today an exception?\n  honeyant bench compare a b c --by os\n  honeyant bench compare --matrix\n  honeyant bench compare before.json after.json\n  honeyant bench compare --sample ubuntu16 ubuntu18 amazonlinux",
-		Args: func(cmd *cobra.Command, args []string) error {
-			if matrix {
-				return nil
-			}
-			return cobra.MinimumNArgs(1)(cmd, args)
-		},
-		RunE: interruptible(func(ctx context.Context, args []string) error {
-			runs, err := runsFor(o, dir, sample, args)
-			if err != nil {
-				return err
-			}
-			named := runs
-			if dir == "" && !sample && len(runs) > 0 {
-				named = asInColony(ctx, o, runs, nil)
-			}
-			sides := make([]history.Side, 0, len(args))
-			for _, word := range args {
-				s, err := history.Pick(named, word)
-				if err != nil {
-					s, err = history.Pick(runs, word) // by host name
-				}
-				if err != nil {
-					return asRefused(err)
-				}
-				sides = append(sides, s)
-			}
-			if matrix {
-				return showMatrices(o, os.Stdout, sides, named)
-			}
-			if len(sides) == 1 {
-				return exceptions(o, os.Stdout, sides[0], runs)
-			}
-			labelApart(sides, args)
-			c, err := history.Compare(sides, history.Options{By: history.Axis(by), Force: force})
-			if err != nil {
-				return asRefused(err)
-			}
-			a := compareAnswer{Comparison: c}
-			for _, s := range sides {
-				a.Outliers = append(a.Outliers, outliersOf(s, runs)...)
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, a)
-			}
-			showComparison(os.Stdout, a, all)
-			return nil
-		}),
+// Comparison is one run of `honeyant bench compare`.
+type Comparison struct {
+	Console                    console.Console
+	By, History                string
+	Force, All, Sample, Matrix bool
+}
+
+// Run compares the runs that each argument names with those of the first.
+func (r *Comparison) Run(ctx context.Context, args []string) error {
+	runs, err := runsFor(r.Console, r.History, r.Sample, args)
+	if err != nil {
+		return err
 	}
-	f := c.Flags()
-	f.BoolVar(&matrix, "matrix", false, "tabulate each measurement by operating system and plan (default: of all machines)")
-	f.StringVar(&by, "by", "", "intended difference: time, machine, os or plan (default: detected)")
-	f.BoolVar(&force, "force", false, "compare runs even if they differ in several respects")
-	f.BoolVar(&all, "all", false, "also list rows without a significant difference")
-	f.BoolVar(&sample, "sample", false, "use the sample figures of 2020")
-	f.StringVar(&dir, "history", "", "history of measurements (default: this machine's)")
-	return c
+	named := runs
+	if r.History == "" && !r.Sample && len(runs) > 0 {
+		named = costs.AsInColony(ctx, r.Console, runs, nil)
+	}
+	sides := make([]history.Side, 0, len(args))
+	for _, word := range args {
+		s, err := history.Pick(named, word)
+		if err != nil {
+			s, err = history.Pick(runs, word) // by host name
+		}
+		if err != nil {
+			return costs.AsRefused(err)
+		}
+		sides = append(sides, s)
+	}
+	if r.Matrix {
+		return showMatrices(r.Console, os.Stdout, sides, named)
+	}
+	if len(sides) == 1 {
+		return exceptions(r.Console, os.Stdout, sides[0], runs)
+	}
+	labelApart(sides, args)
+	c, err := history.Compare(sides, history.Options{By: history.Axis(r.By), Force: r.Force})
+	if err != nil {
+		return costs.AsRefused(err)
+	}
+	a := compareAnswer{Comparison: c}
+	for _, s := range sides {
+		a.Outliers = append(a.Outliers, outliersOf(s, runs)...)
+	}
+	if r.Console.JSON {
+		return command.PrintJSON(os.Stdout, a)
+	}
+	showComparison(os.Stdout, a, r.All)
+	return nil
 }
 
 // runsFor reads the history, unless all sides are files.
-func runsFor(o *options, dir string, sample bool, words []string) ([]*bench.Run, error) {
+func runsFor(c console.Console, dir string, sample bool, words []string) ([]*bench.Run, error) {
 	if sample {
 		return history.Sample(), nil
 	}
 	if len(words) > 0 && !slices.ContainsFunc(words, func(w string) bool { return !history.IsFile(w) }) {
 		return nil, nil
 	}
-	runs, _, err := loadHistory(o, dir)
+	runs, _, err := costs.LoadHistory(c, dir)
 	return runs, err
 }
 
@@ -119,7 +96,7 @@ func labelApart(sides []history.Side, args []string) {
 }
 
 // showMatrices prints the runs of sides, or all runs if there are no sides.
-func showMatrices(o *options, w io.Writer, sides []history.Side, runs []*bench.Run) error {
+func showMatrices(c console.Console, w io.Writer, sides []history.Side, runs []*bench.Run) error {
 	if len(sides) > 0 {
 		runs = nil
 		for _, s := range sides {
@@ -131,7 +108,7 @@ func showMatrices(o *options, w io.Writer, sides []history.Side, runs []*bench.R
 	if len(all) == 0 {
 		return command.Usagef("a matrix needs runs on two systems or plans; honeyant bench --plan NAME records the plan")
 	}
-	if o.json {
+	if c.JSON {
 		return command.PrintJSON(w, map[string]any{"matrices": all})
 	}
 	for _, m := range all {
@@ -172,11 +149,11 @@ func outliersOf(s history.Side, runs []*bench.Run) []outlierOf {
 }
 
 // exceptions compares the last run of one side with all earlier ones of its machine.
-func exceptions(o *options, w io.Writer, s history.Side, runs []*bench.Run) error {
+func exceptions(c console.Console, w io.Writer, s history.Side, runs []*bench.Run) error {
 	last := s.Runs[len(s.Runs)-1]
 	earlier := len(history.Earlier(last, runs))
 	found := outliersOf(history.Side{Runs: []*bench.Run{last}}, runs)
-	if o.json {
+	if c.JSON {
 		return command.PrintJSON(w, map[string]any{"run": last.ID, "earlier_runs": earlier, "outliers": found})
 	}
 	switch {

@@ -1,4 +1,8 @@
-package main
+// Buckets, compression and the cache pay only for some kinds of data.
+//
+// Invariant: they are compared by what the colony has measured of its own data.
+
+package costs
 
 import (
 	"cmp"
@@ -27,17 +31,17 @@ const (
 )
 
 // measure asks the colony about its data, and reports whether it answered.
-func (p *planOptions) measure(ctx context.Context, a *planAnswer) bool {
+func (p *Plan) measure(ctx context.Context, a *PlanAnswer) bool {
 	ctx, cancel := context.WithTimeout(ctx, measureDeadline)
 	defer cancel()
-	if err := p.client().Call(ctx, "colony.data", nil, &a.Data); err != nil {
+	if err := p.Console.Client().Call(ctx, "colony.data", nil, &a.Data); err != nil {
 		a.Data, a.NoData = nil, honeyant.Plain(err)
 	}
 	return a.Data != nil
 }
 
 // propose fills in the advice for this colony as it is.
-func (p *planOptions) propose(ctx context.Context, a *planAnswer, fleet []advice.Machine, usedGB float64) (err error) {
+func (p *Plan) propose(ctx context.Context, a *PlanAnswer, fleet []advice.Machine, usedGB float64) (err error) {
 	a.Buckets, a.Links = p.status.Buckets, p.status.Links
 	setting := p.setting
 	if p.measure(ctx, a) {
@@ -67,7 +71,7 @@ func accountsOf(s *admin.Status) (all []advice.Account) {
 }
 
 // showOptions shows the colony's data, and what each way to store it costs.
-func showOptions(w io.Writer, a *planAnswer) {
+func showOptions(w io.Writer, a *PlanAnswer) {
 	fmt.Fprintln(w)
 	if a.Data == nil {
 		console.Line(w, "data", "not measured: %s", a.NoData)

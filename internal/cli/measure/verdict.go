@@ -1,6 +1,10 @@
-//go:build linux && !desk && !demo
+//go:build !demo
 
-package main
+// Most people cannot tell from the figures what a machine is good for.
+//
+// Invariant: the verdict rests only on the runs that were just made.
+
+package measure
 
 import (
 	"fmt"

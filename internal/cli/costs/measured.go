@@ -1,4 +1,8 @@
-package main
+// Plans, prices and reports rest on the history of measurements, which may be empty or damaged.
+//
+// Invariant: the person is told of skipped lines, and of sample figures.
+
+package costs
 
 import (
 	"cmp"
@@ -9,19 +13,18 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/spf13/cobra"
-
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/bench"
 	"github.com/honeyant/honeyant/bench/history"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
 )
 
-// loadHistory reads the history named, or this machine's. Damaged lines are told on stderr and
+// LoadHistory reads the history named, or this machine's. Damaged lines are told on stderr and
 // skipped.
-func loadHistory(o *options, named string) (runs []*bench.Run, dir string, err error) {
-	dir = historyDir(o, named)
+func LoadHistory(c console.Console, named string) (runs []*bench.Run, dir string, err error) {
+	dir = HistoryDir(c, named)
 	if named != "" {
 		if _, err := os.Stat(named); err != nil {
 			return nil, dir, command.Usagef("no history there: %s", err)
@@ -34,10 +37,10 @@ func loadHistory(o *options, named string) (runs []*bench.Run, dir string, err e
 	return runs, dir, err
 }
 
-// loadOrSample returns the same, with the sample figures of 2020 in place of an empty history.
-func loadOrSample(o *options, named string, sample bool) (runs []*bench.Run, from string, err error) {
+// LoadOrSample returns the same, with the sample figures of 2020 in place of an empty history.
+func LoadOrSample(c console.Console, named string, sample bool) (runs []*bench.Run, from string, err error) {
 	if !sample {
-		if runs, from, err = loadHistory(o, named); err != nil || len(runs) > 0 {
+		if runs, from, err = LoadHistory(c, named); err != nil || len(runs) > 0 {
 			return history.Apart(runs), from, err
 		}
 		fmt.Fprintf(os.Stderr, "honeyant: nothing is measured yet in %s (honeyant bench does it): the sample figures of 2020 are shown\n", from)
@@ -45,24 +48,17 @@ func loadOrSample(o *options, named string, sample bool) (runs []*bench.Run, fro
 	return history.Sample(), "the sample figures of 2020", nil
 }
 
-// interruptible makes a command of a calculation that ends at the first Ctrl-C.
-func interruptible(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		return command.Compute(cmd.Context(), func() error { return run(cmd.Context(), args) })
-	}
-}
-
-// asInColony is withColonyNames for this machine's colony. Without one the runs stay as they are.
-func asInColony(ctx context.Context, o *options, runs []*bench.Run, table *advice.Table) []*bench.Run {
+// AsInColony is withColonyNames for this machine's colony. Without one the runs stay as they are.
+func AsInColony(ctx context.Context, c console.Console, runs []*bench.Run, table *advice.Table) []*bench.Run {
 	ctx, cancel := context.WithTimeout(ctx, colonyDeadline)
 	defer cancel()
 	var s admin.Status
-	if o.client().Call(ctx, "status", nil, &s) != nil {
+	if c.Client().Call(ctx, "status", nil, &s) != nil {
 		return runs
 	}
 	var set setPrices
 	if table != nil {
-		_ = o.client().Call(ctx, "alerts.ls", nil, &set) // without it, the runs name their plans
+		_ = c.Client().Call(ctx, "alerts.ls", nil, &set) // without it, the runs name their plans
 	}
 	return withColonyNames(runs, s.Nodes, set.Plans, table)
 }
@@ -88,13 +84,13 @@ func withColonyNames(runs []*bench.Run, nodes []admin.NodeStatus, plans map[stri
 	return history.Apart(runs)
 }
 
-// historyDir returns the directory named, else the node's, else one of the user's own.
-func historyDir(o *options, named string) string {
+// HistoryDir returns the directory named, else the node's, else one of the user's own.
+func HistoryDir(c console.Console, named string) string {
 	if named != "" {
 		return named
 	}
-	if info, err := os.Stat(o.dir); err == nil && info.IsDir() && syscall.Access(o.dir, 2) == nil {
-		return filepath.Join(o.dir, "bench")
+	if info, err := os.Stat(c.Dir); err == nil && info.IsDir() && syscall.Access(c.Dir, 2) == nil {
+		return filepath.Join(c.Dir, "bench")
 	}
 	state := os.Getenv("XDG_STATE_HOME")
 	if home, err := os.UserHomeDir(); state == "" && err == nil {

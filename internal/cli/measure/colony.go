@@ -1,6 +1,8 @@
-//go:build linux && !desk
+// Only the daemon can measure other nodes, and the links between them.
+//
+// Invariant: the runs that have arrived are shown, even if a later part fails.
 
-package main
+package measure
 
 import (
 	"context"
@@ -12,8 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/pflag"
-
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/bench"
@@ -23,31 +23,26 @@ import (
 	"github.com/honeyant/honeyant/node"
 )
 
-// colonyOptions choose nodes and pairs of the colony.
-type colonyOptions struct {
-	allPairs, allNodes bool
-	to                 []string
+// Colony chooses nodes and pairs of the colony.
+type Colony struct {
+	AllPairs, AllNodes bool
+	To                 []string
 }
 
-func (c *colonyOptions) flags(f *pflag.FlagSet) {
-	f.BoolVar(&c.allPairs, "all-pairs", false, "measure every link between nodes, in both directions")
-	f.BoolVar(&c.allNodes, "all-nodes", false, "run the groups on every node, one at a time")
-	f.StringSliceVar(&c.to, "to", nil, "measure the links from this node to these, by name or ID")
-}
+// Wanted reports whether more than this machine is to be measured.
+func (c *Colony) Wanted() bool { return c.AllPairs || c.AllNodes || len(c.To) > 0 }
 
-func (c *colonyOptions) wanted() bool { return c.allPairs || c.allNodes || len(c.to) > 0 }
-
-func (c *colonyOptions) validate(groups []string) error {
-	if len(c.to) > 0 && (c.allPairs || c.allNodes) {
+func (c *Colony) validate(groups []string) error {
+	if len(c.To) > 0 && (c.AllPairs || c.AllNodes) {
 		return command.Usagef("--to cannot be combined with --all-pairs or --all-nodes")
 	}
 	for _, g := range groups {
 		switch {
 		case g == "burst":
 			return command.Usagef("burst is measured on one machine at a time: honeyant bench burst")
-		case c.allNodes && !c.allPairs && g == "ssh":
+		case c.AllNodes && !c.AllPairs && g == "ssh":
 			return command.Usagef("ssh is measured between nodes: honeyant bench ssh --all-pairs")
-		case !c.allNodes && !slices.Contains(pairGroups(), g):
+		case !c.AllNodes && !slices.Contains(pairGroups(), g):
 			return command.Usagef("only %s are measured between nodes, not %s", strings.Join(pairGroups(), " and "), g)
 		}
 	}
@@ -58,37 +53,37 @@ func (c *colonyOptions) validate(groups []string) error {
 func pairGroups() []string { return []string{"net", "ssh"} }
 
 // requests are what the daemon is asked, one after the other.
-func (b *benchOptions) requests() (list []node.BenchRequest) {
-	c := b.colony
-	work := pair.Work{Groups: b.run.Groups, Profile: b.run.Profile, Gentle: b.run.Gentle, Size: b.run.SizeBytes}
-	keep := !b.noHistory && b.history == ""
+func (b *Bench) requests() (list []node.BenchRequest) {
+	c := b.Colony
+	work := pair.Work{Groups: b.Options.Groups, Profile: b.Options.Profile, Gentle: b.Options.Gentle, Size: b.Options.SizeBytes}
+	keep := !b.NoHistory && b.History == ""
 	alone, between := work, work
-	alone.Groups = slices.DeleteFunc(slices.Clone(work.Groups), func(g string) bool { return c.allPairs && g == "ssh" })
+	alone.Groups = slices.DeleteFunc(slices.Clone(work.Groups), func(g string) bool { return c.AllPairs && g == "ssh" })
 	between.Groups = slices.DeleteFunc(slices.Clone(work.Groups), func(g string) bool { return !slices.Contains(pairGroups(), g) })
 	if len(work.Groups) == 0 {
 		between.Groups = pairGroups()
 	}
-	if c.allNodes && (len(alone.Groups) > 0 || len(work.Groups) == 0) {
+	if c.AllNodes && (len(alone.Groups) > 0 || len(work.Groups) == 0) {
 		list = append(list, node.BenchRequest{AllNodes: true, Work: alone, Keep: keep})
 	}
-	if (c.allPairs || len(c.to) > 0) && len(between.Groups) > 0 {
-		list = append(list, node.BenchRequest{AllPairs: c.allPairs, To: c.to, Work: between, Keep: keep})
+	if (c.AllPairs || len(c.To) > 0) && len(between.Groups) > 0 {
+		list = append(list, node.BenchRequest{AllPairs: c.AllPairs, To: c.To, Work: between, Keep: keep})
 	}
 	return list
 }
 
 // startColony lets the daemon measure nodes or pairs.
-func (b *benchOptions) startColony(ctx context.Context) error {
-	if err := b.colony.validate(b.run.Groups); err != nil {
+func (b *Bench) startColony(ctx context.Context) error {
+	if err := b.Colony.validate(b.Options.Groups); err != nil {
 		return err
 	}
-	if b.dryRun {
+	if b.DryRun {
 		return b.printColonyPlan(ctx)
 	}
-	c := colonyRuns{show: newBenchProgress(b.json)}
+	c := colonyRuns{show: newProgress(b.Console.JSON)}
 	var err error
 	for _, req := range b.requests() {
-		if err = b.client().Stream(ctx, "/bench", req, c.line); err != nil {
+		if err = b.Console.Client().Stream(ctx, "/bench", req, c.line); err != nil {
 			break
 		}
 	}
@@ -98,7 +93,7 @@ func (b *benchOptions) startColony(ctx context.Context) error {
 
 // colonyRuns is what the daemon told.
 type colonyRuns struct {
-	show    *benchProgress
+	show    *progress
 	runs    []*bench.Run
 	skipped []bench.Skip
 	failed  error
@@ -128,7 +123,7 @@ func (c *colonyRuns) line(text []byte) error {
 }
 
 // finishColony prints what was measured and chooses the exit code; fault is that of the socket.
-func (b *benchOptions) finishColony(ctx context.Context, c *colonyRuns, fault error) error {
+func (b *Bench) finishColony(ctx context.Context, c *colonyRuns, fault error) error {
 	if fault != nil && len(c.runs) == 0 {
 		return fault
 	}
@@ -154,30 +149,30 @@ func (b *benchOptions) finishColony(ctx context.Context, c *colonyRuns, fault er
 		kept = errors.New(c.kept.Error)
 	case c.kept != nil:
 		b.tellKept(c.kept)
-	case b.history != "" && !b.noHistory:
+	case b.History != "" && !b.NoHistory:
 		for _, run := range c.runs {
 			if len(run.Results) > 0 {
-				kept = errors.Join(kept, history.Append(context.WithoutCancel(ctx), b.history, run))
+				kept = errors.Join(kept, history.Append(context.WithoutCancel(ctx), b.History, run))
 			}
 		}
 	}
 	if err := b.show(c.runs, kept); err != nil {
 		return err
 	}
-	if fault != nil || c.failed != nil || len(b.colony.to) > 0 && len(c.skipped) > 0 {
+	if fault != nil || c.failed != nil || len(b.Colony.To) > 0 && len(c.skipped) > 0 {
 		return command.Silent(command.Unreachable)
 	}
 	return nil
 }
 
 // printColonyPlan estimates what measuring the colony will send.
-func (b *benchOptions) printColonyPlan(ctx context.Context) error {
+func (b *Bench) printColonyPlan(ctx context.Context) error {
 	var st admin.Status
-	if err := b.client().Call(ctx, "status", nil, &st); err != nil {
+	if err := b.Console.Client().Call(ctx, "status", nil, &st); err != nil {
 		return err
 	}
-	if b.colony.allNodes {
-		plan, err := bench.MakePlan(ctx, b.run)
+	if b.Colony.AllNodes {
+		plan, err := bench.MakePlan(ctx, b.Options)
 		if err != nil {
 			return asRefusal(err)
 		}
@@ -185,17 +180,17 @@ func (b *benchOptions) printColonyPlan(ctx context.Context) error {
 		return b.printPlan(plan)
 	}
 	pairs := len(st.Nodes) * (len(st.Nodes) - 1)
-	if len(b.colony.to) > 0 {
-		pairs = len(b.colony.to)
+	if len(b.Colony.To) > 0 {
+		pairs = len(b.Colony.To)
 	}
-	groups := b.run.Groups
+	groups := b.Options.Groups
 	if len(groups) == 0 {
 		groups = pairGroups()
 	}
-	use := pair.Estimate(groups, b.run.Profile == bench.Full, b.run.Gentle)
+	use := pair.Estimate(groups, b.Options.Profile == bench.Full, b.Options.Gentle)
 	use.NetBytes *= int64(pairs)
 	use.Lasts *= time.Duration(pairs)
-	plan := &bench.Plan{Groups: groups, Profile: b.run.Profile, Uses: []bench.Use{}, Total: use}
+	plan := &bench.Plan{Groups: groups, Profile: b.Options.Profile, Uses: []bench.Use{}, Total: use}
 	plan.Total.Group = fmt.Sprintf("%d pairs", pairs)
 	return b.printPlan(plan)
 }

@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package costs
 
 import (
 	"strings"
@@ -27,7 +25,7 @@ func TestPlanShowsOptions(t *testing.T) {
 	fleet, _ := advice.ParseFleet("6×lightsail/micro", table, nil)
 	s3, _ := table.Find("ec2/s3-standard")
 	s := &admin.Status{Links: []admin.LinkUsage{{Prices: &s3, Usage: bucket.Usage{Downloaded: 10e9}}, {Public: true}}}
-	a := &planAnswer{Data: &advice.Data{FilesGB: 120, TrashGB: 12, DiskGB: 150, Compression: 1.6, Copies: 2, DiskCopies: 2,
+	a := &PlanAnswer{Data: &advice.Data{FilesGB: 120, TrashGB: 12, DiskGB: 150, Compression: 1.6, Copies: 2, DiskCopies: 2,
 		Cache: advice.CacheUse{Hits: 30e9, Misses: 10e9, BucketHits: 30e9, BucketMisses: 10e9}}}
 	a.Options = advice.Options(table, fleet, *a.Data, accountsOf(s), advice.Setting{Rates: table.Rates})
 	var out strings.Builder
