@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
 	"github.com/honeyant/honeyant/node"
 	"github.com/honeyant/honeyant/node/commands"
 )
@@ -24,7 +25,7 @@ func newSeal(o *options) *cobra.Command {
 				return node.ReleaseMounts(o.dir)
 			}
 			for _, path := range args {
-				if err := node.CoverMount(cmd.Context(), o.dir, path, startHolder); err != nil {
+				if err := node.CoverMount(cmd.Context(), o.dir, path, lifecycle.StartHolder); err != nil {
 					return err
 				}
 			}

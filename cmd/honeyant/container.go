@@ -5,14 +5,12 @@ package main
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/frontend/fuse/holder"
 	"github.com/honeyant/honeyant/internal/deploy/container"
-	"github.com/honeyant/honeyant/internal/util/logqueue"
+	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
 )
 
 // newContainer returns the commands that the image runs.
@@ -22,7 +20,7 @@ func newContainer(o *options) *cobra.Command {
 		Long:    "Creates or joins a colony, then runs the daemon and the gateway. `honeyant help containers` lists the variables.",
 		Example: "  HONEYANT_MOUNT=/srv/colony honeyant container",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return container.Supervise(cmd.Context(), o.dir, func(ctx context.Context) error { return runContainer(ctx, o.dir, container.Enter) })
+			return container.Supervise(cmd.Context(), o.dir, func(ctx context.Context) error { return lifecycle.RunContainer(ctx, o.dir, container.Enter) })
 		},
 	}
 	c.AddCommand(containerPod(o), &cobra.Command{
@@ -35,7 +33,7 @@ func newContainer(o *options) *cobra.Command {
 				return err
 			}
 			for cmd.Context().Err() == nil {
-				if err := hold(cmd.Context(), o.dir); err != nil && !errors.Is(err, holder.ErrNoDaemon) {
+				if err := lifecycle.Hold(cmd.Context(), o.dir); err != nil && !errors.Is(err, holder.ErrNoDaemon) {
 					return err
 				}
 			}
@@ -50,49 +48,13 @@ func newContainer(o *options) *cobra.Command {
 	return c
 }
 
-// runContainer serves as the environment says. enter is called if dir is in no colony yet.
-func runContainer(ctx context.Context, dir string, enter func(context.Context, *container.Settings, *slog.Logger) error) error {
-	stderr := logqueue.New(os.Stderr)
-	defer stderr.Flush()
-	log := slog.New(slog.NewTextHandler(stderr, nil))
-	err := container.AwaitKey(ctx, dir, log)
-	if err != nil {
-		return err
+func containerPod(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: "pod NAME", Short: "form a colony with the other pods of the DaemonSet, and serve", Args: cobra.ExactArgs(1),
+		Long:    "The manifest honeyant.yaml runs this. NAME is this pod's. See: honeyant help kubernetes",
+		Example: "  honeyant container pod daemon-x7k2p",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return container.Supervise(cmd.Context(), o.dir, func(ctx context.Context) error { return lifecycle.RunPod(ctx, o.dir, args[0]) })
+		},
 	}
-	s, err := container.Read(dir, os.Environ())
-	for _, name := range container.Secrets {
-		err = errors.Join(err, os.Unsetenv(name))
-	}
-	if err == nil {
-		err = s.Check(ctx)
-	}
-	if err == nil && !s.Member() {
-		err = enter(ctx, s, log)
-	}
-	if err == nil {
-		err = s.Apply()
-	}
-	if err == nil {
-		err = s.AwaitHolder(ctx, log)
-	}
-	if err != nil {
-		return err
-	}
-	s.LogWarnings(log)
-	go s.ReviveApplications(ctx, log)
-	// The gateway outlasts the applications, and the daemon outlasts both.
-	gateway, stopGateway := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopGateway()
-	daemon, stop := context.WithCancel(context.WithoutCancel(ctx))
-	defer stop()
-	context.AfterFunc(ctx, func() {
-		s.OutlastApplications(log)
-		stopGateway()
-	})
-	go func() {
-		s.RunGateway(gateway, log)
-		<-gateway.Done()
-		stop()
-	}()
-	return serve(daemon, dir, log, s.Held, s.Findings)
 }

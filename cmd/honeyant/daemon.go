@@ -4,23 +4,16 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os/exec"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/internal/deploy/container"
+	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
 	"github.com/honeyant/honeyant/internal/util/howto"
-	"github.com/honeyant/honeyant/internal/util/wait"
 )
-
-// daemonDeadline bounds a stop or a start. A stopping daemon first serves other units.
-const daemonDeadline = othersDeadline + 2*flushTime
 
 func newDaemon(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "daemon", Short: "Stop or start the daemon of this machine",
@@ -35,73 +28,28 @@ func newDaemon(o *options) *cobra.Command {
 			if howto.InImage() {
 				done += " It stays stopped, even after a reboot, until you run: " + howto.Start()
 			}
-			return changeDaemon(cmd.Context(), o, stopDaemon, done)
+			return changeDaemon(cmd.Context(), o, lifecycle.Stop, done)
 		},
 	}, &cobra.Command{
 		Use: "start", Short: "Start the daemon, now and at each boot", Args: cobra.NoArgs,
 		Long:    "Returns when the daemon answers.",
 		Example: "  honeyant daemon start\n  docker compose exec honeyant honeyant daemon start",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return changeDaemon(cmd.Context(), o, startDaemon, "The daemon runs.")
+			return changeDaemon(cmd.Context(), o, lifecycle.Start, "The daemon runs.")
 		},
 	})
 	return c
 }
 
-func changeDaemon(ctx context.Context, o *options, change func(context.Context, *options) error, done string) error {
+func changeDaemon(ctx context.Context, o *options, change func(ctx context.Context, dir string) error, done string) error {
 	if !howto.InImage() && (dist.Manager() == "" || filepath.Clean(o.dir) != serviceDir) {
 		return command.Usagef("no service runs the daemon of %s; run `honeyant serve` to start it, and send that SIGTERM to stop it", o.dir)
 	}
-	ctx, cancel := context.WithTimeout(ctx, daemonDeadline)
+	ctx, cancel := context.WithTimeout(ctx, lifecycle.Deadline)
 	defer cancel()
-	err := change(ctx, o)
+	err := change(ctx, o.dir)
 	if err != nil {
 		return fmt.Errorf("%w\nThe daemon's log may say more: %s", err, howto.Log(howto.Here))
 	}
 	return o.done(done)
-}
-
-func stopDaemon(ctx context.Context, o *options) error {
-	switch howto.Current() {
-	case howto.Systemd:
-		return manage(ctx, "systemctl", "stop", "honeyant")
-	case howto.OpenRC:
-		return manage(ctx, "rc-service", "honeyant", "stop")
-	}
-	return container.Stop(ctx, o.dir)
-}
-
-func startDaemon(ctx context.Context, o *options) (err error) {
-	switch howto.Current() {
-	case howto.Systemd:
-		err = manage(ctx, "systemctl", "enable", "--now", "honeyant")
-	case howto.OpenRC:
-		err = errors.Join(manage(ctx, "rc-update", "add", "honeyant"), manage(ctx, "rc-service", "honeyant", "start"))
-	default:
-		err = container.Start(o.dir)
-	}
-	if err != nil {
-		return err
-	}
-	for {
-		err = o.client().Ping(ctx)
-		if err == nil {
-			return nil
-		}
-		if refusal := container.Refusal(o.dir); refusal != "" {
-			return errors.New(refusal)
-		}
-		if wait.For(ctx, lookPace) != nil {
-			return err
-		}
-	}
-}
-
-// manage runs a command of the service manager.
-func manage(ctx context.Context, line ...string) error {
-	out, err := exec.CommandContext(ctx, line[0], line[1:]...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("%s: %w: %s", strings.Join(line, " "), err, strings.TrimSpace(string(out)))
-	}
-	return nil
 }

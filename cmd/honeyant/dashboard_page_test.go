@@ -104,7 +104,7 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 	var mu sync.Mutex // guards answers
 	answers := richColony("")
 	d := board(nil)
-	d.ask = func(ctx context.Context, method string, params, result any) error {
+	d.Ask = func(ctx context.Context, method string, params, result any) error {
 		mu.Lock()
 		now := answers
 		mu.Unlock()
@@ -112,14 +112,14 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 			<-ctx.Done()
 			return ctx.Err()
 		}
-		return board(now).ask(ctx, method, params, result)
+		return board(now).Ask(ctx, method, params, result)
 	}
 	set := func(all map[string]any) {
 		mu.Lock()
 		defer mu.Unlock()
 		answers = all
 	}
-	server := httptest.NewServer(d.handler())
+	server := httptest.NewServer(d.Handler())
 	t.Cleanup(server.Close) // after the browser
 	tab := browser.NewTab(t)
 	tab.Call("Emulation.setTimezoneOverride", browser.Params{"timezoneId": "Asia/Kolkata"})

@@ -24,13 +24,14 @@ import (
 	"github.com/honeyant/honeyant/advice"
 	"github.com/honeyant/honeyant/alerts"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/ui/dashboard"
 	"github.com/honeyant/honeyant/snapshot"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
 // board is a dashboard over a daemon that answers what it is told to.
-func board(answers map[string]any) *dashboardServer {
-	return &dashboardServer{token: "SECRET", place: "PLACE", ask: func(_ context.Context, method string, _, result any) error {
+func board(answers map[string]any) *dashboard.Server {
+	return &dashboard.Server{Token: "SECRET", Place: "PLACE", Ask: func(_ context.Context, method string, _, result any) error {
 		answer, ok := answers[method]
 		if !ok {
 			return &honeyant.Error{Kind: honeyant.Unavailable, Err: errors.New("no daemon answers")}
@@ -44,7 +45,7 @@ func board(answers map[string]any) *dashboardServer {
 }
 
 func TestDashboardAnswersOnlyWhoHasTheToken(t *testing.T) {
-	h := board(map[string]any{"status": admin.Status{Health: "ok", CanLose: 1}, "node.remove": true}).handler()
+	h := board(map[string]any{"status": admin.Status{Health: "ok", CanLose: 1}, "node.remove": true}).Handler()
 	get := func(path, host, cookie string) *httptest.ResponseRecorder {
 		r := httptest.NewRequest("GET", path, nil)
 		r.Host = host
@@ -116,14 +117,14 @@ func TestDashboardEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	asked := make(chan struct{})
-	d := &dashboardServer{token: "SECRET", place: "PLACE", ask: func(ctx context.Context, _ string, _, _ any) error {
+	d := &dashboard.Server{Token: "SECRET", Place: "PLACE", Ask: func(ctx context.Context, _ string, _, _ any) error {
 		close(asked)
 		<-ctx.Done()
 		return ctx.Err()
 	}}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended, answered := make(chan error, 1), make(chan error, 1)
-	go func() { ended <- d.serve(ctx, ln) }()
+	go func() { ended <- d.Serve(ctx, ln) }()
 	url := "http://" + ln.Addr().String() + "/PLACE/"
 	page, err := http.Get(url)
 	if err != nil {
@@ -196,7 +197,7 @@ func TestDashboardInABrowser(t *testing.T) {
 			Bill:  &alerts.Bill{Monthly: advice.Money{Amount: 2250, Currency: "JPY"}, Spent: advice.Money{Amount: 1500, Currency: "JPY"}},
 		},
 	})
-	server := httptest.NewServer(d.handler())
+	server := httptest.NewServer(d.Handler())
 	defer server.Close()
 	dom, console := browser.Open(t, server.URL+"/?token=SECRET", "--dump-dom")
 	if len(console) > 0 {

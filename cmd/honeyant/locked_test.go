@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/ui/dashboard"
 	"github.com/honeyant/honeyant/internal/util/diskkey"
 )
 
@@ -50,7 +51,7 @@ func TestALockedMachineSaysSoOnEveryScreen(t *testing.T) {
 		}
 		page, ask := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/p/status", nil)
 		ask.AddCookie(&http.Cookie{Name: "honeyant", Value: "t"})
-		(&dashboardServer{ask: admin.NewClient(dir).Call, token: "t", place: "p"}).handler().ServeHTTP(page, ask)
+		(&dashboard.Server{Ask: admin.NewClient(dir).Call, Token: "t", Place: "p"}).Handler().ServeHTTP(page, ask)
 		if !strings.Contains(page.Body.String(), try.want) {
 			t.Errorf("an open dashboard gets %s", page.Body)
 		}

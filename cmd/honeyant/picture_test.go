@@ -75,7 +75,7 @@ func withFewColors(full image.Image) image.Image {
 
 // make picture saves the result as the README's picture.
 func TestPictureInABrowser(t *testing.T) {
-	server := httptest.NewServer(board(sampleColony()).handler())
+	server := httptest.NewServer(board(sampleColony()).Handler())
 	defer server.Close()
 	shot := filepath.Join(t.TempDir(), "shot.png")
 	dom, console := browser.Open(t, server.URL+"/?token=SECRET", "--dump-dom", "--screenshot="+shot,

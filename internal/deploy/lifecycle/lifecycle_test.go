@@ -1,6 +1,4 @@
-//go:build linux && !desk
-
-package main
+package lifecycle
 
 import (
 	"testing"

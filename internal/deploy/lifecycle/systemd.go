@@ -1,6 +1,8 @@
-//go:build linux && !desk
+// systemd sends the same SIGTERM for a stop, a restart and a shutdown.
+//
+// Invariant: each question to it has a deadline.
 
-package main
+package lifecycle
 
 import (
 	"context"
