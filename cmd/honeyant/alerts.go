@@ -69,15 +69,9 @@ func newAlerts(o *options) *cobra.Command {
 
 // changeAlerts changes settings and shows them.
 func changeAlerts(ctx context.Context, o *options, change node.AlertChange) error {
-	var r alerts.Report
-	if err := o.client().Call(ctx, "alerts.set", change, &r); err != nil {
-		return err
-	}
-	if o.json {
-		return command.PrintJSON(os.Stdout, r)
-	}
-	status.AlertSettings(os.Stdout, &r)
-	return nil
+	return printAnswer(ctx, o, "alerts.set", change, func(r alerts.Report) {
+		status.AlertSettings(os.Stdout, &r)
+	})
 }
 
 func alertsSet(o *options) *cobra.Command {

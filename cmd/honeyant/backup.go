@@ -72,20 +72,14 @@ func backupList(o *options) *cobra.Command {
 		Use: "ls", Short: "List backups, newest first", Args: cobra.NoArgs,
 		Example: "  honeyant backup ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var all []admin.BackupStatus
-			if err := o.client().Call(cmd.Context(), "backup.ls", nil, &all); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, all)
-			}
-			rows := make([][]string, 0, len(all))
-			for _, b := range all {
-				rows = append(rows, []string{recovery.BackupName(b.Incarnation, b.Number), b.Made.Format(time.RFC3339), strconv.FormatUint(b.Inodes, 10),
-					strconv.FormatUint(b.Chunks, 10), human.Size(b.Bytes), strconv.Itoa(b.Copies)})
-			}
-			command.PrintWideTable(os.Stdout, []string{"backup", "made", "inodes", "chunks", "size", "stores"}, rows, "inodes", "chunks")
-			return nil
+			return printAnswer(cmd.Context(), o, "backup.ls", nil, func(all []admin.BackupStatus) {
+				rows := make([][]string, 0, len(all))
+				for _, b := range all {
+					rows = append(rows, []string{recovery.BackupName(b.Incarnation, b.Number), b.Made.Format(time.RFC3339), strconv.FormatUint(b.Inodes, 10),
+						strconv.FormatUint(b.Chunks, 10), human.Size(b.Bytes), strconv.Itoa(b.Copies)})
+				}
+				command.PrintWideTable(os.Stdout, []string{"backup", "made", "inodes", "chunks", "size", "stores"}, rows, "inodes", "chunks")
+			})
 		},
 	}
 }

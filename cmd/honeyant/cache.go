@@ -16,15 +16,9 @@ import (
 func newCache(o *options) *cobra.Command {
 	run := func(method string) func(*cobra.Command, []string) error {
 		return func(cmd *cobra.Command, _ []string) error {
-			var s admin.CacheStatus
-			if err := o.client().Call(cmd.Context(), method, nil, &s); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, s)
-			}
-			showCache(os.Stdout, s)
-			return nil
+			return printAnswer(cmd.Context(), o, method, nil, func(s admin.CacheStatus) {
+				showCache(os.Stdout, s)
+			})
 		}
 	}
 	c := &cobra.Command{

@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -62,13 +61,7 @@ func addCommands(root *cobra.Command, o *options) {
 
 func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) error {
 	req := commands.UpgradeRequest{Hold: hold, Finish: finish}
-	var r commands.UpgradeReply
-	if err := o.client().Call(cmd.Context(), "upgrade", req, &r); err != nil {
-		return err
-	}
-	if o.json {
-		return command.PrintJSON(os.Stdout, r)
-	}
-	fmt.Println(r.Text())
-	return nil
+	return printAnswer(cmd.Context(), o, "upgrade", req, func(r commands.UpgradeReply) {
+		fmt.Println(r.Text())
+	})
 }

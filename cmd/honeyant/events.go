@@ -22,15 +22,9 @@ func newEvents(o *options) *cobra.Command {
 		Long:    "Lists alerts, joins and reboots of machines, and what administrators did in the dashboard, the newest last.",
 		Example: "  honeyant events",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var r events.Record
-			if err := o.client().Call(cmd.Context(), "colony.events", nil, &r); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, r)
-			}
-			showEvents(os.Stdout, r)
-			return nil
+			return printAnswer(cmd.Context(), o, "colony.events", nil, func(r events.Record) {
+				showEvents(os.Stdout, r)
+			})
 		},
 	}
 }

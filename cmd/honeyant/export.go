@@ -42,16 +42,10 @@ NFS has no passwords: every machine in --to is trusted to say which user is aski
 					}
 				}
 			}
-			var s admin.ExportStatus
-			if err := o.client().Call(cmd.Context(), "export", e, &s); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, s)
-			}
-			status.Exports(os.Stdout, []admin.ExportStatus{s})
-			status.ExportSteps(os.Stdout, &s)
-			return nil
+			return printAnswer(cmd.Context(), o, "export", e, func(s admin.ExportStatus) {
+				status.Exports(os.Stdout, []admin.ExportStatus{s})
+				status.ExportSteps(os.Stdout, &s)
+			})
 		},
 	}
 	f := c.Flags()
@@ -102,18 +96,12 @@ func exportList(o *options) *cobra.Command {
 		Long:    "Shows each export with its options, its NFS clients and the commands that mount it.",
 		Example: "  honeyant export ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var list []admin.ExportStatus
-			if err := o.client().Call(cmd.Context(), "export.ls", nil, &list); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, list)
-			}
-			if len(list) == 0 {
-				fmt.Println("This machine exports nothing. To begin: honeyant export PATH --to NETWORK")
-			}
-			status.Exports(os.Stdout, list)
-			return nil
+			return printAnswer(cmd.Context(), o, "export.ls", nil, func(list []admin.ExportStatus) {
+				if len(list) == 0 {
+					fmt.Println("This machine exports nothing. To begin: honeyant export PATH --to NETWORK")
+				}
+				status.Exports(os.Stdout, list)
+			})
 		},
 	}
 }

@@ -4,11 +4,9 @@ package main
 
 import (
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -19,15 +17,9 @@ func nodeMeet(o *options) *cobra.Command {
 			"changed at once, run this on each machine with the address of one member.",
 		Example: "  honeyant node meet 10.0.0.7",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var met node.MeetReply
-			if err := o.client().Call(cmd.Context(), "node.meet", node.MeetRequest{Address: args[0]}, &met); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, met)
-			}
-			fmt.Printf("Reached %s (%s). It now knows this machine's address.\n", met.Node, met.Name)
-			return nil
+			return printAnswer(cmd.Context(), o, "node.meet", node.MeetRequest{Address: args[0]}, func(met node.MeetReply) {
+				fmt.Printf("Reached %s (%s). It now knows this machine's address.\n", met.Node, met.Name)
+			})
 		},
 	}
 }

@@ -53,19 +53,13 @@ func nodeAllow(o *options) *cobra.Command {
 }
 
 func listConsent(ctx context.Context, o *options) error {
-	var machines []hosting.Machine
-	if err := o.client().Call(ctx, "hosting.machines", nil, &machines); err != nil {
-		return err
-	}
-	if o.json {
-		return command.PrintJSON(os.Stdout, machines)
-	}
-	var rows [][]string
-	for _, m := range machines {
-		rows = append(rows, []string{m.ID, m.Name, cmp.Or(strings.Join(m.Report.Allowed.Words(), ", "), "nothing")})
-	}
-	command.PrintWideTable(os.Stdout, []string{"node", "name", "allows"}, rows)
-	return nil
+	return printAnswer(ctx, o, "hosting.machines", nil, func(machines []hosting.Machine) {
+		var rows [][]string
+		for _, m := range machines {
+			rows = append(rows, []string{m.ID, m.Name, cmp.Or(strings.Join(m.Report.Allowed.Words(), ", "), "nothing")})
+		}
+		command.PrintWideTable(os.Stdout, []string{"node", "name", "allows"}, rows)
+	})
 }
 
 func nodeDeny(o *options) *cobra.Command {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -22,6 +23,19 @@ func confirm(plan string, yes bool) error {
 	if answer := strings.ToLower(strings.TrimSpace(line)); err != nil || answer != "y" && answer != "yes" {
 		return command.Usagef("not done")
 	}
+	return nil
+}
+
+// printAnswer calls the daemon, and prints its answer as JSON or with inWords.
+func printAnswer[T any](ctx context.Context, o *options, method string, params any, inWords func(T)) error {
+	var answer T
+	if err := o.client().Call(ctx, method, params, &answer); err != nil {
+		return err
+	}
+	if o.json {
+		return command.PrintJSON(os.Stdout, answer)
+	}
+	inWords(answer)
 	return nil
 }
 

@@ -37,15 +37,9 @@ func newPatience(o *options) *cobra.Command {
 				method = "patience.set"
 				params = admin.PatienceRequest{Wait: wait}
 			}
-			var s admin.PatienceStatus
-			if err := o.client().Call(cmd.Context(), method, params, &s); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, s)
-			}
-			status.Patience(os.Stdout, &s)
-			return nil
+			return printAnswer(cmd.Context(), o, method, params, func(s admin.PatienceStatus) {
+				status.Patience(os.Stdout, &s)
+			})
 		},
 	}
 }

@@ -100,31 +100,25 @@ func snapshotList(o *options) *cobra.Command {
 			if len(args) > 0 {
 				return listVersions(cmd.Context(), o, args[0])
 			}
-			var all []snapshot.Snapshot
-			if err := o.client().Call(cmd.Context(), "snapshot.ls", nil, &all); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, all)
-			}
-			if len(all) == 0 {
-				fmt.Println("There are no snapshots yet; make one every day with: honeyant snapshot schedule PATH daily")
-				return nil
-			}
-			rows := [][]string{}
-			for _, s := range all {
-				began := ""
-				if !s.Began.IsZero() {
-					began = s.Began.Local().Format("2006-01-02 15:04")
+			return printAnswer(cmd.Context(), o, "snapshot.ls", nil, func(all []snapshot.Snapshot) {
+				if len(all) == 0 {
+					fmt.Println("There are no snapshots yet; make one every day with: honeyant snapshot schedule PATH daily")
+					return
 				}
-				state := s.State
-				if s.Error != "" {
-					state += ": " + s.Error
+				rows := [][]string{}
+				for _, s := range all {
+					began := ""
+					if !s.Began.IsZero() {
+						began = s.Began.Local().Format("2006-01-02 15:04")
+					}
+					state := s.State
+					if s.Error != "" {
+						state += ": " + s.Error
+					}
+					rows = append(rows, []string{s.Name, s.Path, began, fmt.Sprint(s.Files), human.Size(int64(s.Bytes)), s.Schedule, state})
 				}
-				rows = append(rows, []string{s.Name, s.Path, began, fmt.Sprint(s.Files), human.Size(int64(s.Bytes)), s.Schedule, state})
-			}
-			command.PrintWideTable(os.Stdout, []string{"snapshot", "of", "made", "files", "size", "schedule", "state"}, rows, "schedule", "files", "size")
-			return nil
+				command.PrintWideTable(os.Stdout, []string{"snapshot", "of", "made", "files", "size", "schedule", "state"}, rows, "schedule", "files", "size")
+			})
 		},
 	}
 }
@@ -225,25 +219,19 @@ func snapshotSchedule(o *options) *cobra.Command {
 }
 
 func listSchedules(ctx context.Context, o *options) error {
-	var all []snapshot.Schedule
-	if err := o.client().Call(ctx, "snapshot.schedules", nil, &all); err != nil {
-		return err
-	}
-	if o.json {
-		return command.PrintJSON(os.Stdout, all)
-	}
-	if len(all) == 0 {
-		fmt.Println("Nothing is scheduled; begin with: honeyant snapshot schedule PATH daily keep=7")
-		return nil
-	}
-	rows := [][]string{}
-	for _, s := range all {
-		last := "not yet"
-		if !s.Last.IsZero() {
-			last = s.Last.Local().Format("2006-01-02 15:04")
+	return printAnswer(ctx, o, "snapshot.schedules", nil, func(all []snapshot.Schedule) {
+		if len(all) == 0 {
+			fmt.Println("Nothing is scheduled; begin with: honeyant snapshot schedule PATH daily keep=7")
+			return
 		}
-		rows = append(rows, []string{s.Path, s.Every, s.Keep, last})
-	}
-	command.PrintTable(os.Stdout, []string{"of", "every", "keep", "last"}, rows)
-	return nil
+		rows := [][]string{}
+		for _, s := range all {
+			last := "not yet"
+			if !s.Last.IsZero() {
+				last = s.Last.Local().Format("2006-01-02 15:04")
+			}
+			rows = append(rows, []string{s.Path, s.Every, s.Keep, last})
+		}
+		command.PrintTable(os.Stdout, []string{"of", "every", "keep", "last"}, rows)
+	})
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/cli/status"
 )
 
@@ -18,15 +17,9 @@ func newStore(o *options) *cobra.Command {
 		Use: "ls", Short: "List stores", Args: cobra.NoArgs,
 		Example: "  honeyant store ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var stores []admin.StoreStatus
-			if err := o.client().Call(cmd.Context(), "store.ls", nil, &stores); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, stores)
-			}
-			status.Stores(os.Stdout, stores, o.console().Names(cmd.Context()))
-			return nil
+			return printAnswer(cmd.Context(), o, "store.ls", nil, func(stores []admin.StoreStatus) {
+				status.Stores(os.Stdout, stores, o.console().Names(cmd.Context()))
+			})
 		},
 	})
 	c.AddCommand(storeAdd(o), storeKey(o), storeRemove(o))

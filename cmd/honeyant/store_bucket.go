@@ -112,15 +112,9 @@ func storeAdd(o *options) *cobra.Command {
 			if cmd.Flags().Changed("read-back") {
 				req.ReadBack = &readBack
 			}
-			var b admin.BucketStatus
-			if err := o.client().Call(cmd.Context(), "store.add", req, &b); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, b)
-			}
-			status.AddedBucket(os.Stdout, &b)
-			return nil
+			return printAnswer(cmd.Context(), o, "store.add", req, func(b admin.BucketStatus) {
+				status.AddedBucket(os.Stdout, &b)
+			})
 		},
 	}
 	flags.add(c)

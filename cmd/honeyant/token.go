@@ -64,31 +64,25 @@ func tokenList(o *options) *cobra.Command {
 		Use: "ls", Short: "List tokens", Args: cobra.NoArgs,
 		Example: "  honeyant token ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var tokens []admin.TokenStatus
-			if err := o.client().Call(cmd.Context(), "token.ls", nil, &tokens); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, tokens)
-			}
-			names := o.console().Names(cmd.Context())
-			rows := [][]string{}
-			for _, t := range tokens {
-				left, expires := fmt.Sprint(t.UsesLeft), t.Expires.Local().Format(time.DateTime)
-				if t.Unlimited {
-					left = "any"
+			return printAnswer(cmd.Context(), o, "token.ls", nil, func(tokens []admin.TokenStatus) {
+				names := o.console().Names(cmd.Context())
+				rows := [][]string{}
+				for _, t := range tokens {
+					left, expires := fmt.Sprint(t.UsesLeft), t.Expires.Local().Format(time.DateTime)
+					if t.Unlimited {
+						left = "any"
+					}
+					if t.Expired {
+						expires = "expired"
+					}
+					admits := "members"
+					if t.Client {
+						admits = "clients"
+					}
+					rows = append(rows, []string{t.Name, expires, left, admits, cmp.Or(names.Of(t.Maker), "unknown")})
 				}
-				if t.Expired {
-					expires = "expired"
-				}
-				admits := "members"
-				if t.Client {
-					admits = "clients"
-				}
-				rows = append(rows, []string{t.Name, expires, left, admits, cmp.Or(names.Of(t.Maker), "unknown")})
-			}
-			command.PrintTable(os.Stdout, []string{"token", "expires", "uses left", "admits", "made by"}, rows)
-			return nil
+				command.PrintTable(os.Stdout, []string{"token", "expires", "uses left", "admits", "made by"}, rows)
+			})
 		},
 	}
 }

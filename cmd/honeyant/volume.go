@@ -23,20 +23,14 @@ func newVolume(o *options) *cobra.Command {
 		Long:    "Counts the inodes and bytes of the colony's file system, the volume main. The volumes of containers are directories in it: `ls /srv/colony/volumes` lists them.",
 		Example: "  honeyant volume ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var volumes []admin.VolumeStatus
-			if err := o.client().Call(cmd.Context(), "volume.ls", nil, &volumes); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, volumes)
-			}
-			rows := [][]string{}
-			for _, v := range volumes {
-				rows = append(rows, []string{v.Name, fmt.Sprint(v.Inodes), human.Size(int64(v.Bytes)), human.Size(int64(v.InlineBytes)), fmt.Sprint(v.Chunks), human.Size(int64(v.ChunkBytes))})
-			}
-			command.PrintWideTable(os.Stdout, []string{"volume", "inodes", "data", "of it inline", "chunks", "in chunks"}, rows, "of it inline", "in chunks")
-			printClaims(cmd.Context(), o.client())
-			return nil
+			return printAnswer(cmd.Context(), o, "volume.ls", nil, func(volumes []admin.VolumeStatus) {
+				rows := [][]string{}
+				for _, v := range volumes {
+					rows = append(rows, []string{v.Name, fmt.Sprint(v.Inodes), human.Size(int64(v.Bytes)), human.Size(int64(v.InlineBytes)), fmt.Sprint(v.Chunks), human.Size(int64(v.ChunkBytes))})
+				}
+				command.PrintWideTable(os.Stdout, []string{"volume", "inodes", "data", "of it inline", "chunks", "in chunks"}, rows, "of it inline", "in chunks")
+				printClaims(cmd.Context(), o.client())
+			})
 		},
 	})
 	c.AddCommand(volumeLink(o), volumeUnlink(o), volumeLinks(o), volumeMark(o))

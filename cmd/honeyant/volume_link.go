@@ -52,19 +52,13 @@ func volumeLink(o *options) *cobra.Command {
 			if req.Prices, req.UsualPrices, err = bucketPrices(o, plan, req.Location); err != nil {
 				return err
 			}
-			var s admin.LinkStatus
-			if err := o.client().Call(cmd.Context(), "volume.link", req, &s); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, s)
-			}
-			command.Printf(os.Stdout, "%s shows %s on every machine, read-only. Changes in the bucket appear within %s.\n"+
-				"Use chmod and chown on that directory to limit who can read it.\n", typed.UnescapePath(req.Path), s.URL, refreshText(s))
-			if s.Plan == "" && !public {
-				command.Printf(os.Stdout, status.UnknownPrices)
-			}
-			return nil
+			return printAnswer(cmd.Context(), o, "volume.link", req, func(s admin.LinkStatus) {
+				command.Printf(os.Stdout, "%s shows %s on every machine, read-only. Changes in the bucket appear within %s.\n"+
+					"Use chmod and chown on that directory to limit who can read it.\n", typed.UnescapePath(req.Path), s.URL, refreshText(s))
+				if s.Plan == "" && !public {
+					command.Printf(os.Stdout, status.UnknownPrices)
+				}
+			})
 		},
 	}
 	flags.add(c)
@@ -113,23 +107,17 @@ func volumeLinks(o *options) *cobra.Command {
 		Use: "links", Short: "List the linked buckets and test them", Args: cobra.NoArgs,
 		Example: "  honeyant volume links",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var links []admin.LinkStatus
-			if err := o.client().Call(cmd.Context(), "volume.links", nil, &links); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, links)
-			}
-			if len(links) == 0 {
-				fmt.Println("No bucket is linked. To begin: honeyant volume link s3://BUCKET PATH")
-				return nil
-			}
-			var rows [][]string
-			for _, s := range links {
-				rows = append(rows, []string{s.Path, s.URL, cmp.Or(s.Endpoint, "Amazon S3"), refreshText(s), cmp.Or(s.Problem, "ok")})
-			}
-			command.PrintWideTable(os.Stdout, []string{"path in the volume", "bucket", "endpoint", "refresh", "state"}, rows, "refresh", "endpoint")
-			return nil
+			return printAnswer(cmd.Context(), o, "volume.links", nil, func(links []admin.LinkStatus) {
+				if len(links) == 0 {
+					fmt.Println("No bucket is linked. To begin: honeyant volume link s3://BUCKET PATH")
+					return
+				}
+				var rows [][]string
+				for _, s := range links {
+					rows = append(rows, []string{s.Path, s.URL, cmp.Or(s.Endpoint, "Amazon S3"), refreshText(s), cmp.Or(s.Problem, "ok")})
+				}
+				command.PrintWideTable(os.Stdout, []string{"path in the volume", "bucket", "endpoint", "refresh", "state"}, rows, "refresh", "endpoint")
+			})
 		},
 	}
 }

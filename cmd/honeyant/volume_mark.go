@@ -26,16 +26,10 @@ func volumeMark(o *options) *cobra.Command {
 					return err
 				}
 			}
-			var v volumes.Volume
-			if err := o.client().Call(cmd.Context(), "volumes.mark", req, &v); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, v)
-			}
-			command.Printf(os.Stdout, "%s is a volume with %s.\nAn engine may have made a local volume of that name meanwhile, which hides it. "+
-				"Run `honeyant doctor` on each machine to find out.\n", v.Name, v.Options)
-			return nil
+			return printAnswer(cmd.Context(), o, "volumes.mark", req, func(v volumes.Volume) {
+				command.Printf(os.Stdout, "%s is a volume with %s.\nAn engine may have made a local volume of that name meanwhile, which hides it. "+
+					"Run `honeyant doctor` on each machine to find out.\n", v.Name, v.Options)
+			})
 		},
 	}
 	c.Flags().BoolVar(&req.Shared, "shared", false, "let several machines write at once")

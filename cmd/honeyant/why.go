@@ -29,15 +29,9 @@ func newWhy(o *options) *cobra.Command {
 			if err := o.client().Ping(cmd.Context()); err != nil {
 				return err
 			}
-			var r admin.WhyReport
-			if err := o.client().Call(cmd.Context(), "why", node.PathRequest{Path: path}, &r); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, r)
-			}
-			showWhy(&r, o.console().Names(cmd.Context()))
-			return nil
+			return printAnswer(cmd.Context(), o, "why", node.PathRequest{Path: path}, func(r admin.WhyReport) {
+				showWhy(&r, o.console().Names(cmd.Context()))
+			})
 		},
 	}
 }

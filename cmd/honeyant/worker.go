@@ -23,23 +23,17 @@ func newWorker(o *options) *cobra.Command {
 		Use: "ls", Short: "List jobs", Args: cobra.NoArgs,
 		Example: "  honeyant worker ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var workers []admin.WorkerStatus
-			if err := o.client().Call(cmd.Context(), "worker.ls", nil, &workers); err != nil {
-				return err
-			}
-			if o.json {
-				return command.PrintJSON(os.Stdout, workers)
-			}
-			rows := [][]string{}
-			for _, w := range workers {
-				pace := "-" // an older leader does not report it
-				if w.PacePercent > 0 {
-					pace = fmt.Sprintf("%.0f%%", w.PacePercent)
+			return printAnswer(cmd.Context(), o, "worker.ls", nil, func(workers []admin.WorkerStatus) {
+				rows := [][]string{}
+				for _, w := range workers {
+					pace := "-" // an older leader does not report it
+					if w.PacePercent > 0 {
+						pace = fmt.Sprintf("%.0f%%", w.PacePercent)
+					}
+					rows = append(rows, []string{w.Name, w.State, pace, w.Progress, w.Error})
 				}
-				rows = append(rows, []string{w.Name, w.State, pace, w.Progress, w.Error})
-			}
-			command.PrintWideTable(os.Stdout, []string{"worker", "state", "pace", "progress", "last error"}, rows, "last error")
-			return nil
+				command.PrintWideTable(os.Stdout, []string{"worker", "state", "pace", "progress", "last error"}, rows, "last error")
+			})
 		},
 	})
 	for _, verb := range []struct{ use, short string }{{"pause", "Pause a job until it is resumed"}, {"resume", "Resume a job, and let it look for work now"}} {
