@@ -40,7 +40,7 @@ func backupNow(o *options) *cobra.Command {
 		Example: "  honeyant backup now",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.client().Call(cmd.Context(), "setup.save", nil, nil); err != nil && !errors.Is(err, honeyant.Unsupported) && !admin.Unreachable(err) {
-				command.PrintText(os.Stderr, "Warning: ", "the backup may lack this machine's newest exports and sites: "+honeyant.Plain(err))
+				printWarning("the backup may lack this machine's newest exports and sites: " + honeyant.Plain(err))
 			}
 			var made admin.BackupStatus
 			if err := o.console().RunJob(cmd.Context(), "backup.make", req, &made); err != nil {
@@ -48,7 +48,7 @@ func backupNow(o *options) *cobra.Command {
 			}
 			at, err := recovery.AwaitKept(cmd.Context(), o.console(), made.Number)
 			if err != nil {
-				command.PrintText(os.Stderr, "Warning: ", "the far copy does not keep this state yet: "+honeyant.Plain(err))
+				printWarning("the far copy does not keep this state yet: " + honeyant.Plain(err))
 			}
 			if o.json {
 				return command.PrintJSON(os.Stdout, made)
@@ -58,7 +58,7 @@ func backupNow(o *options) *cobra.Command {
 				fmt.Printf("The far copy keeps this state. To come back to it: --at %s\n", at.Format(time.RFC3339))
 			}
 			if made.Warning != "" {
-				command.PrintText(os.Stderr, "Warning: ", made.Warning)
+				printWarning(made.Warning)
 			}
 			return nil
 		},

@@ -78,7 +78,7 @@ func (f *fromFlags) openWith(ctx context.Context, o *options, open func(context.
 	}
 	source, err := console.Locally(ctx, o.console(), func(ctx context.Context) (*buckets.Recovery, error) { return open(ctx, s) })
 	if err == nil && source.PassedOver != nil {
-		command.PrintText(os.Stderr, "Warning: ", source.PassedOver.Error()+".")
+		printWarning(source.PassedOver.Error() + ".")
 	}
 	return source, err
 }

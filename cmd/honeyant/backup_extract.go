@@ -6,12 +6,10 @@ import (
 	"context"
 	"path"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/cli/recovery"
 	"github.com/honeyant/honeyant/node/buckets"
@@ -67,13 +65,10 @@ const mountsDeadline = 30 * time.Second
 func inVolume(ctx context.Context, o *options, given string) string {
 	ctx, cancel := context.WithTimeout(ctx, mountsDeadline)
 	defer cancel()
-	var mounts admin.MountsStatus
-	if abs, err := filepath.Abs(given); err == nil && o.client().Call(ctx, "mounts", nil, &mounts) == nil {
-		for _, root := range mounts.Mounted {
-			if below, ok := strings.CutPrefix(abs+"/", root+"/"); ok {
-				return path.Join("/", below)
-			}
-		}
+	mounts, _ := mountPoints(ctx, o.client().Call) // without them, the path begins at the root
+	abs, err := filepath.Abs(given)
+	if dir, inside := folderInVolume(abs, mounts); inside && err == nil {
+		return dir
 	}
 	return path.Join("/", given)
 }

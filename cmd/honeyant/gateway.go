@@ -25,11 +25,7 @@ func newGateway(o *options) *cobra.Command {
 		Long:    "Runs " + gatewayProgram + ", from the directory of this program or else from $PATH.",
 		Example: "  honeyant gateway add --site example.org --root /www\n  honeyant gateway ps",
 		RunE: func(_ *cobra.Command, args []string) error {
-			self, err := os.Executable()
-			if err != nil {
-				return err
-			}
-			path, err := findGateway(filepath.Dir(self))
+			path, err := ownGateway()
 			if err != nil {
 				return err
 			}
@@ -40,6 +36,15 @@ func newGateway(o *options) *cobra.Command {
 			return fmt.Errorf("running %s: %w", path, syscall.Exec(path, append([]string{path}, args...), environ))
 		},
 	}
+}
+
+// ownGateway returns the gateway's program that belongs to this one.
+func ownGateway() (string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	return findGateway(filepath.Dir(self))
 }
 
 // findGateway also looks in $PATH: `up` installs into /usr/local/bin, and a package into /usr/bin.

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/frontend/fuse"
+	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/node"
 )
 
@@ -111,10 +112,8 @@ func awaitMount(ctx context.Context, daemon *admin.Client, path string) error {
 			fmt.Fprintln(os.Stderr, "waiting:", why)
 			said = why
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, askAgain) != nil {
 			return errors.New("interrupted")
-		case <-time.After(askAgain):
 		}
 	}
 }

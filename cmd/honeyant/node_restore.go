@@ -143,10 +143,7 @@ func restoreSetup(ctx context.Context, o *options, m setup.Machine) error {
 }
 
 func runGateway(ctx context.Context, args ...string) (string, error) {
-	program, err := os.Executable()
-	if err == nil {
-		program, err = findGateway(filepath.Dir(program))
-	}
+	program, err := ownGateway()
 	if err != nil {
 		return "", err
 	}

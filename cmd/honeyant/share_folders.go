@@ -7,7 +7,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path"
 
@@ -31,10 +30,7 @@ func (o *options) warnOfFoldersIn(ctx context.Context, l listedLink, mount strin
 	for _, dir := range accounts.FoldersBelow(all, l.Path, l.User) {
 		names = append(names, path.Join(mount, dir))
 	}
-	if more := len(names) - foldersNamed; more > 0 {
-		names = append(names[:foldersNamed], fmt.Sprintf("%d more", more))
-	}
 	if len(names) > 0 {
-		command.Printf(os.Stderr, "Warning: the link includes users' folders: %s.\nTo take it back: honeyant share rm %s\n", listed(names), l.ID)
+		command.Printf(os.Stderr, "Warning: the link includes users' folders: %s.\nTo take it back: honeyant share rm %s\n", listed(atMost(foldersNamed, names)), l.ID)
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -184,11 +183,7 @@ func (move siteMove) show(states []siteState, gateways []hosting.Machine) {
 
 // askGateway runs a command of the gateway's program, and returns its output.
 func askGateway(ctx context.Context, args ...string) ([]byte, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	program, err := findGateway(filepath.Dir(self))
+	program, err := ownGateway()
 	if err != nil {
 		return nil, err
 	}

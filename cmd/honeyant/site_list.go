@@ -235,12 +235,17 @@ func showOwnSites(machines []hosting.Machine) {
 				}
 			}
 		}
-		if len(names) > most {
-			names = append(names[:most], fmt.Sprintf("%d more", len(names)-most))
-		}
 		if len(names) > 0 {
 			fmt.Println()
-			command.PrintText(os.Stdout, "", fmt.Sprintf("%s also serves %s, for itself alone. To move what `gateway add` has added into the colony, run there: honeyant site import", m.Label(), listed(names)))
+			command.PrintText(os.Stdout, "", fmt.Sprintf("%s also serves %s, for itself alone. To move what `gateway add` has added into the colony, run there: honeyant site import", m.Label(), listed(atMost(most, names))))
 		}
 	}
+}
+
+// atMost replaces the end of a long list by its number.
+func atMost(most int, names []string) []string {
+	if len(names) <= most {
+		return names
+	}
+	return append(names[:most:most], fmt.Sprintf("%d more", len(names)-most))
 }

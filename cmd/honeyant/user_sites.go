@@ -152,11 +152,8 @@ func (d newDoors) notes(all accounts.All, named []string) (notes []string) {
 			notes = append(notes, fmt.Sprintf("%s has no folder in this site. Give one with: honeyant user folder %s DIRECTORY", a.Name, word))
 		}
 	}
-	if more := len(unnamed) - mostNames; more > 0 {
-		unnamed = append(unnamed[:mostNames], fmt.Sprintf("%d more", more))
-	}
 	if len(unnamed) > 0 {
-		notes = append(notes, fmt.Sprintf("This site is also open to %s. To keep somebody out: honeyant user sites NAME OTHER-SITE...", listed(unnamed)))
+		notes = append(notes, fmt.Sprintf("This site is also open to %s. To keep somebody out: honeyant user sites NAME OTHER-SITE...", listed(atMost(mostNames, unnamed))))
 	}
 	return notes
 }

@@ -105,10 +105,8 @@ func (c Console) Follow(ctx context.Context, ask func() (line string, done bool,
 		if done || err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, pause) != nil {
 			return errors.New("stopped waiting; the job continues in the background (honeyant worker ls)")
-		case <-time.After(pause):
 		}
 	}
 }
@@ -136,10 +134,8 @@ func (c Console) Drained(ctx context.Context, target string, say io.Writer, pati
 			return p, fmt.Errorf("%s holds data that cannot be moved. Add a machine, free space, or keep fewer copies "+
 				"(honeyant policy set PATH copies=1), then retry. To cancel: honeyant node drain %s --undo", target, target)
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, time.Second) != nil {
 			return p, fmt.Errorf("stopped waiting; the drain continues (honeyant node drain %s --undo cancels it)", target)
-		case <-time.After(time.Second):
 		}
 	}
 }
