@@ -1,6 +1,6 @@
 // A long command is a job on the leader, which goes on without the command that began it.
 //
-// Invariant: an interrupt ends only the waiting, and the error says how to go on.
+// Invariant: after an interrupt, the error says how to go on.
 
 package console
 
