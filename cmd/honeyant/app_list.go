@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -37,8 +38,8 @@ type listedApp struct {
 	Jobs      []hosting.ListedJob    `json:"jobs,omitempty"`
 	Workers   []hosting.WorkerStatus `json:"workers,omitempty"` // of the live release
 
-	Verdict *availability.Verdict `json:"verdict,omitempty"` // of one that is live
-	Faults  []unableMachine       `json:"faults,omitempty"`
+	Verdict *availability.Verdict   `json:"verdict,omitempty"` // of one that is live
+	Faults  []rollout.UnableMachine `json:"faults,omitempty"`
 }
 
 type listedRelease struct {
@@ -92,7 +93,7 @@ func appNames(ctx context.Context, o *options) (names []string) {
 }
 
 // listApps returns all, or the one with a name. It also returns the services of no application.
-func listApps(ctx context.Context, call daemonCall, name string) (all []listedApp, plain []listedService, _ error) {
+func listApps(ctx context.Context, call daemonCall, name string) (all []listedApp, plain []rollout.ListedService, _ error) {
 	colony := registry.Client{Call: call}
 	known, err := registry.ListJSON[hosting.App](ctx, colony, registry.Apps)
 	if name != "" {
@@ -102,7 +103,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 	if err != nil {
 		return nil, nil, err
 	}
-	v, err := surveyServices(ctx, call, "")
+	v, err := rollout.SurveyServices(ctx, call, "")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -110,7 +111,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 	if err != nil {
 		return nil, nil, err
 	}
-	v.askVerdicts(ctx, call)
+	v.AskVerdicts(ctx, call)
 	live, _ := hosting.ListLiveApps(ctx, colony) // the lists above have told of damage
 	all = []listedApp{}
 	look, cancel := context.WithTimeout(ctx, lookDeadline)
@@ -121,7 +122,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 			return nil, nil, err
 		}
 		l := describeApp(a, releases, sites, v)
-		l.noteReplaced(look, v.mount, a, releases)
+		l.noteReplaced(look, v.Mount, a, releases)
 		l.Jobs, err = hosting.ListJobs(ctx, colony, a.Name)
 		if err != nil {
 			return nil, nil, err
@@ -132,7 +133,9 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 		}
 		all = append(all, l)
 	}
-	return all, slices.DeleteFunc(v.all(), func(s listedService) bool { return name != "" || s.def != nil && s.def.Release.App != "" }), nil
+	return all, slices.DeleteFunc(v.All(), func(s rollout.ListedService) bool {
+		return name != "" || s.Definition != nil && s.Definition.Release.App != ""
+	}), nil
 }
 
 func listWorkers(ctx context.Context, colony registry.Client, live hosting.Release) ([]hosting.WorkerStatus, error) {
@@ -146,13 +149,13 @@ func listWorkers(ctx context.Context, colony registry.Client, live hosting.Relea
 	return hosting.ListWorkers(ctx, colony, live, now)
 }
 
-func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []storedSite, v *serviceSurvey) listedApp {
+func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []storedSite, v *rollout.Survey) listedApp {
 	dir := hosting.AppDir(a.Name)
-	l := listedApp{Name: a.Name, Directory: v.mount + dir, State: stateStopped, Sites: []string{}, Machines: []string{}, Releases: []listedRelease{}}
+	l := listedApp{Name: a.Name, Directory: v.Mount + dir, State: rollout.Stopped, Sites: []string{}, Machines: []string{}, Releases: []listedRelease{}}
 	if a.Database != nil {
 		l.Database = a.Database.Recipe
 	}
-	gateways := slices.DeleteFunc(slices.Clone(v.machines), func(m hosting.Machine) bool { return !m.Report.Allowed.Sites })
+	gateways := slices.DeleteFunc(slices.Clone(v.Machines), func(m hosting.Machine) bool { return !m.Report.Allowed.Sites })
 	served := true
 	for _, s := range sites {
 		if s.Release.App == a.Name {
@@ -162,11 +165,11 @@ func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []stored
 			served = served && len(l.Machines) > 0
 		}
 	}
-	if s := v.service(dir); s.def != nil && s.def.Release.App == a.Name {
-		l.Release, l.State, l.Machines = s.def.Release.Number, s.State, strings.Fields(s.Name)
+	if s := v.Service(dir); s.Definition != nil && s.Definition.Release.App == a.Name {
+		l.Release, l.State, l.Machines = s.Definition.Release.Number, s.State, strings.Fields(s.Name)
 		l.Faults = s.Faults
 	}
-	l.Verdict = v.status.Applications.Verdicts[a.Name]
+	l.Verdict = v.Status.Applications.Verdicts[a.Name]
 	down := l.Verdict != nil && l.Verdict.State == availability.Down
 	if l.State == failover.Running && (down || !served) {
 		l.State = "not served"
@@ -183,7 +186,7 @@ func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []stored
 	return l
 }
 
-func showApps(all []listedApp, plain []listedService) {
+func showApps(all []listedApp, plain []rollout.ListedService) {
 	var rows [][]string
 	for _, l := range all {
 		number := ""

@@ -53,13 +53,13 @@ func purgeApp(ctx context.Context, o *options, colony *rollout.Colony, name stri
 // freeDirectory waits for a service that is still stopping after an earlier command.
 func freeDirectory(ctx context.Context, a *rollout.Application) error {
 	at := servicePlace{mount: a.Mount, path: hosting.AppDir(a.App.Name)}
-	s, err := awaitStop(ctx, a.Call, at, handOverDeadline)
+	s, err := rollout.AwaitStop(ctx, a.Call, at.path, rollout.HandOverDeadline)
 	if err != nil {
 		return err
 	}
 	if s.Node != "" {
 		return fmt.Errorf("%s does not answer, and still owns %s; see: honeyant help owners", s.Name, at.local())
 	}
-	forgetOwner(ctx, a.Call, at)
+	rollout.ForgetOwner(ctx, a.Call, at.path)
 	return nil
 }

@@ -77,9 +77,9 @@ func (l databaseLink) await(ctx context.Context, server hosting.Service) error {
 		return err
 	}
 	command.PrintText(os.Stderr, "", fmt.Sprintf("Waiting for %s at %s...", r.Title, l.mount+server.Path))
-	v, err := surveyServices(ctx, l.o.client().Call, l.mount)
+	v, err := rollout.SurveyServices(ctx, l.o.client().Call, l.mount)
 	if err == nil {
-		showUnable(os.Stderr, r.Title, v.service(server.Path).Unable)
+		showUnable(os.Stderr, r.Title, v.Service(server.Path).Unable)
 	}
 	for began := time.Now(); !reachService(server.LocalAddress(), r); {
 		if time.Since(began) > serverDeadline {

@@ -28,14 +28,14 @@ import (
 
 // releaseReport is also the JSON of those commands.
 type releaseReport struct {
-	App     string           `json:"app"`
-	Release int              `json:"release"`
-	Live    bool             `json:"live"`
-	Change  hosting.Change   `json:"change"`
-	Sites   []siteState      `json:"sites"`
-	Service *listedService   `json:"service,omitempty"`
-	Logins  []accounts.Login `json:"logins,omitempty"`
-	Files   *rollout.Summary `json:"files,omitempty"`
+	App     string                 `json:"app"`
+	Release int                    `json:"release"`
+	Live    bool                   `json:"live"`
+	Change  hosting.Change         `json:"change"`
+	Sites   []siteState            `json:"sites"`
+	Service *rollout.ListedService `json:"service,omitempty"`
+	Logins  []accounts.Login       `json:"logins,omitempty"`
+	Files   *rollout.Summary       `json:"files,omitempty"`
 
 	Verdict *availability.Verdict `json:"verdict,omitempty"` // nil under an older leader
 
@@ -119,12 +119,12 @@ func (r *releaseReport) survey(ctx context.Context, a *rollout.Application) erro
 	at := servicePlace{mount: a.Mount, path: hosting.AppDir(r.App)}
 	service, err := registry.Client{Call: a.Call}.Get(ctx, hosting.ServiceKey(at.path))
 	if service.Version != 0 {
-		r.Service = &listedService{}
+		r.Service = &rollout.ListedService{}
 		(&serviceAddition{call: a.Call, at: at}).awaitStandbys(ctx, r.Service, service.Version)
 	}
-	var judged serviceSurvey
-	judged.askVerdicts(ctx, a.Call)
-	r.Verdict = judged.status.Applications.Verdicts[r.App]
+	var judged rollout.Survey
+	judged.AskVerdicts(ctx, a.Call)
+	r.Verdict = judged.Status.Applications.Verdicts[r.App]
 	return err
 }
 

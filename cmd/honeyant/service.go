@@ -22,16 +22,8 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/node/commands"
-)
-
-const (
-	// handOverDeadline allows for both hooks, of 30 s each. It begins anew while the old machine
-	// reports that it is stopping, which its --stop-timeout bounds.
-	handOverDeadline = 2 * time.Minute
-	handOverPace     = 100 * time.Millisecond
 )
 
 func newService(o *options) *cobra.Command {
@@ -46,22 +38,22 @@ func serviceList(o *options) *cobra.Command {
 		Long:    "Also says what the other machines lack, and reports a command that was killed in the last hour, that forks, or that keeps exiting.",
 		Example: "  honeyant service ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			v, err := surveyLeader(cmd.Context(), o.client().Call, "")
+			v, err := rollout.SurveyLeader(cmd.Context(), o.client().Call, "")
 			if v == nil {
 				return err
 			}
-			if len(v.defined) > 0 && err == nil { // they know nothing of `honeyant run`
-				err = v.askMachines(cmd.Context(), o.client().Call)
-				v.askVerdicts(cmd.Context(), o.client().Call)
+			if len(v.Defined) > 0 && err == nil { // they know nothing of `honeyant run`
+				err = v.AskMachines(cmd.Context(), o.client().Call)
+				v.AskVerdicts(cmd.Context(), o.client().Call)
 			}
 			// A client may not read the definitions, and an older leader has none.
 			if err != nil && exitCode(err) != command.Refused {
 				command.PrintText(os.Stderr, "Warning: ", "this list may be incomplete: "+honeyant.Plain(err))
 			}
-			for _, text := range v.forwardingFaults() {
+			for _, text := range v.ForwardingFaults() {
 				command.PrintText(os.Stderr, "Warning: ", text)
 			}
-			return o.showServices(v.all(), "No service. Add one, such as: honeyant service add "+cmp.Or(v.mount, "/srv/colony")+"/db --recipe mariadb")
+			return o.showServices(v.All(), "No service. Add one, such as: honeyant service add "+cmp.Or(v.Mount, "/srv/colony")+"/db --recipe mariadb")
 		},
 	}
 }
@@ -71,9 +63,9 @@ func (o *options) services(ctx context.Context) (all []admin.ServiceStatus, err 
 	return all, err
 }
 
-func (o *options) showServices(all []listedService, none string) error {
+func (o *options) showServices(all []rollout.ListedService, none string) error {
 	if o.json {
-		return command.PrintJSON(os.Stdout, append([]listedService{}, all...))
+		return command.PrintJSON(os.Stdout, append([]rollout.ListedService{}, all...))
 	}
 	if len(all) == 0 {
 		fmt.Println(none)
@@ -83,9 +75,9 @@ func (o *options) showServices(all []listedService, none string) error {
 	return nil
 }
 
-func showServiceTable(w io.Writer, all []listedService) {
+func showServiceTable(w io.Writer, all []rollout.ListedService) {
 	header := []string{"directory", "state", "machine", "standing by"}
-	if slices.ContainsFunc(all, func(s listedService) bool { return s.def != nil }) {
+	if slices.ContainsFunc(all, func(s rollout.ListedService) bool { return s.Definition != nil }) {
 		header = append(header, "address", "runs")
 	}
 	var rows [][]string
@@ -101,7 +93,7 @@ func showServiceTable(w io.Writer, all []listedService) {
 		showFailures(w, &s.ServiceStatus)
 		showFaults(w, s.Path, s.Faults)
 		showLocalData(w, &s)
-		showUnable(w, s.Path, slices.DeleteFunc(slices.Clone(s.Unable), func(u unableMachine) bool { return u.unwilling && len(s.Standby) > 0 }))
+		showUnable(w, s.Path, slices.DeleteFunc(slices.Clone(s.Unable), func(u rollout.UnableMachine) bool { return u.Unwilling && len(s.Standby) > 0 }))
 	}
 }
 
@@ -109,7 +101,7 @@ func showServiceTable(w io.Writer, all []listedService) {
 func standbyText(s *admin.ServiceStatus) string {
 	var all []string
 	for _, machine := range s.Standby {
-		mark := boardRun(s).Mark(machine)
+		mark := rollout.BoardRun(s).Mark(machine)
 		if s.Verdict != nil {
 			mark = s.Verdict.Marks[machine]
 		}
@@ -141,17 +133,17 @@ func showDenial(w io.Writer, name string, v *availability.Verdict) {
 
 // showFailures leaves it to a service's problems to tell of a failure everywhere.
 func showFailures(w io.Writer, s *admin.ServiceStatus) {
-	var all []unableMachine
+	var all []rollout.UnableMachine
 	for _, f := range s.Failed {
 		if s.Proven && slices.Contains(s.Standby, f.Machine) {
-			do := "Mend that there, and try again: " + boardRun(s).Rehearsal()
-			all = append(all, unableMachine{Machine: f.Machine, Problem: hosting.Problem{Text: f.Cause, Do: do}})
+			do := "Mend that there, and try again: " + rollout.BoardRun(s).Rehearsal()
+			all = append(all, rollout.UnableMachine{Machine: f.Machine, Problem: hosting.Problem{Text: f.Cause, Do: do}})
 		}
 	}
 	showUnable(w, s.Path, all)
 }
 
-func showFaults(w io.Writer, name string, all []unableMachine) {
+func showFaults(w io.Writer, name string, all []rollout.UnableMachine) {
 	for _, f := range all {
 		fmt.Fprintln(w)
 		command.PrintText(w, command.Paint(w, command.Warn, "! "), fmt.Sprintf("%s, on %s: %s", name, f.Machine, f.Text))
@@ -159,7 +151,7 @@ func showFaults(w io.Writer, name string, all []unableMachine) {
 	}
 }
 
-func showLocalData(w io.Writer, s *listedService) {
+func showLocalData(w io.Writer, s *rollout.ListedService) {
 	for _, l := range s.LocalData {
 		fmt.Fprintln(w)
 		command.PrintText(w, command.Paint(w, command.Warn, "! "), fmt.Sprintf("%s keeps data outside the colony, on %s: %s.", s.Path, l.Machine, l.Text))
@@ -221,17 +213,17 @@ func serviceHandOver(o *options) *cobra.Command {
 				if err != nil {
 					break
 				}
-				all[i], err = handOver(cmd.Context(), o.client().Call, old, to)
-				if p := newProblem(&old, &all[i], failover.Killed); p != nil {
+				all[i], err = rollout.HandOver(cmd.Context(), o.client().Call, old, to)
+				if p := rollout.NewProblem(&old, &all[i], failover.Killed); p != nil {
 					kills = append(kills, fmt.Errorf("%s was not stopped cleanly. %s %s", old.Path, p.Text, p.Do))
 				}
 			}
 			if err = errors.Join(append(kills, err)...); err != nil {
 				return err
 			}
-			var moved []listedService
+			var moved []rollout.ListedService
 			for _, s := range all {
-				moved = append(moved, listedService{ServiceStatus: s})
+				moved = append(moved, rollout.ListedService{ServiceStatus: s})
 			}
 			return o.showServices(moved, "No service runs on this machine.")
 		},
@@ -261,59 +253,4 @@ func (o *options) servicesToMove(ctx context.Context, args []string) ([]admin.Se
 		err = command.Usagef("%s: no service runs there; see: honeyant service ls", path)
 	}
 	return all, withDirectoryHint(ctx, o.client().Call, args[0], err)
-}
-
-// newProblem returns a problem of one of the kinds that a service has got since it was old.
-func newProblem(old, now *admin.ServiceStatus, kinds ...string) *admin.ServiceProblem {
-	for _, p := range now.Problems {
-		known := slices.ContainsFunc(old.Problems, func(q admin.ServiceProblem) bool { return q.At.Equal(p.At) })
-		if !known && p.Epoch >= old.Epoch && slices.Contains(kinds, p.Kind) {
-			return &p
-		}
-	}
-	return nil
-}
-
-// handOver returns the service as it was last seen. It repeats its request, since a new leader
-// does not know of it.
-func handOver(ctx context.Context, call func(ctx context.Context, method string, params, result any) error, old admin.ServiceStatus, to string) (admin.ServiceStatus, error) {
-	if to != "" && (to == old.Name || to == old.Node) {
-		return old, nil
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	late := time.AfterFunc(handOverDeadline, func() { cancel(context.DeadlineExceeded) })
-	defer late.Stop()
-	s, req := old, commands.HandOverRequest{Dir: honeyant.Ino(old.Inode), Epoch: old.Epoch, To: to}
-	for first := true; ; first = false {
-		if err := call(ctx, "service.handover", req, nil); err != nil && first {
-			return s, fmt.Errorf("%s: %w", old.Path, err)
-		}
-		var all []admin.ServiceStatus
-		_ = call(ctx, "service.ls", nil, &all) // a change of leader passes
-		if i := slices.IndexFunc(all, func(one admin.ServiceStatus) bool { return one.Inode == old.Inode }); i >= 0 {
-			s = all[i]
-			stays := s.Epoch == old.Epoch && s.Node == old.Node
-			switch p := newProblem(&old, &s, failover.Forked, failover.Exits, failover.Settings); {
-			case p != nil && p.Kind == failover.Settings:
-				return s, fmt.Errorf("%s was not moved. %s %s", s.Path, p.Text, p.Do)
-			case p != nil:
-				return s, fmt.Errorf("%s does not keep running. %s %s", s.Path, p.Text, p.Do)
-			case stays && s.State == failover.Stopping:
-				late.Reset(handOverDeadline)
-			case stays || s.State != failover.Running:
-			case s.Node == old.Node || to != "" && to != s.Name && to != s.Node:
-				return s, fmt.Errorf("%s runs on %s, because the next machine did not keep it; see its log there, and: honeyant status", s.Path, s.Name)
-			default:
-				return s, nil
-			}
-		}
-		if wait.For(ctx, handOverPace) == nil {
-			continue
-		}
-		if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-			return s, fmt.Errorf("%s does not run on another machine after %s; see: honeyant service ls", old.Path, handOverDeadline)
-		}
-		return s, errors.New("interrupted; the hand-over goes on")
-	}
 }

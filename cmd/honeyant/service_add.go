@@ -24,6 +24,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/database"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
@@ -150,7 +151,7 @@ func (a *serviceAddition) run(ctx context.Context, o *options, typed string) (er
 	if a.at.mount == "" {
 		return errNotMounted
 	}
-	before, err := surveyServices(ctx, a.call, a.at.mount)
+	before, err := rollout.SurveyServices(ctx, a.call, a.at.mount)
 	if err != nil {
 		return err
 	}
@@ -188,7 +189,7 @@ func (a *serviceAddition) request() changes.Request {
 }
 
 // fit completes the definition, and checks it against the colony.
-func (a *serviceAddition) fit(ctx context.Context, colony *serviceSurvey) (err error) {
+func (a *serviceAddition) fit(ctx context.Context, colony *rollout.Survey) (err error) {
 	s := &a.def
 	s.Path = a.at.path
 	if strings.Contains(strings.Join(s.Command, " ")+s.Up+s.Down, a.at.mount) {
@@ -197,23 +198,23 @@ func (a *serviceAddition) fit(ctx context.Context, colony *serviceSurvey) (err e
 	if err := (registry.Change{Key: hosting.PasswordKey(s.Path)}).Check(); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(colony.machines, func(m hosting.Machine) bool { return m.Report.Allowed.Services }) {
+	if !slices.ContainsFunc(colony.Machines, func(m hosting.Machine) bool { return m.Report.Allowed.Services }) {
 		return command.Usagef("no machine allows services yet. Run `honeyant up --allow services` with your machines, or on each one: honeyant node allow services")
 	}
 	a.old, err = a.registry().Get(ctx, hosting.ServiceKey(s.Path))
 	if err != nil {
 		return err
 	}
-	now := colony.service(s.Path)
-	if now.def == nil && (len(now.Standby) > 0 || now.Node != "" && now.State != failover.Silent) {
-		return command.Usagef("`honeyant run` has %s on %s. Stop and disable its units first", a.at.local(), strings.Join(now.runners(), ", "))
+	now := colony.Service(s.Path)
+	if now.Definition == nil && (len(now.Standby) > 0 || now.Node != "" && now.State != failover.Silent) {
+		return command.Usagef("`honeyant run` has %s on %s. Stop and disable its units first", a.at.local(), strings.Join(now.Runners(), ", "))
 	}
 	if a.recipe != nil && s.Port == 0 {
 		s.Port = a.recipe.Port
-		if now.def != nil && now.def.Recipe == s.Recipe {
-			s.Port = now.def.Port
+		if now.Definition != nil && now.Definition.Recipe == s.Recipe {
+			s.Port = now.Definition.Port
 		}
-		for slices.ContainsFunc(colony.defined, func(other hosting.Service) bool { return other.Path != s.Path && s.SharesPort(other) }) {
+		for slices.ContainsFunc(colony.Defined, func(other hosting.Service) bool { return other.Path != s.Path && s.SharesPort(other) }) {
 			s.Port++
 		}
 	}

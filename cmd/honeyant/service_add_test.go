@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/database"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 )
@@ -224,7 +225,7 @@ func TestServiceAddSaysThatNobodyCanConnect(t *testing.T) {
 			}
 			return nil
 		}}
-		err := a.awaitAddress(t.Context(), &listedService{Address: "127.0.0.7:10080"})
+		err := a.awaitAddress(t.Context(), &rollout.ListedService{Address: "127.0.0.7:10080"})
 		if !strings.Contains(fmt.Sprint(err), "does not reach it") || !strings.HasSuffix(err.Error(), "\nb: No route.") {
 			t.Error(err)
 		}

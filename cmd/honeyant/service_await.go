@@ -22,12 +22,11 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/database"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
-	// standbyDeadline is how long the other machines may take after the service has answered.
-	standbyDeadline = 20 * time.Second
 	// slowStart is when the wait says what it waits for.
 	slowStart = time.Minute
 	// reachDeadline bounds one try at the address for applications.
@@ -37,7 +36,7 @@ const (
 
 // try gives the definition to the colony, and prints what comes of it.
 func (a *serviceAddition) try(ctx context.Context, o *options) error {
-	var s listedService // as it was last seen under the new definition
+	var s rollout.ListedService // as it was last seen under the new definition
 	colony := changeClient(a.call, a.at.mount)
 	colony.Waiting = a.tellProgress(ctx, &s)
 	change, err := colony.Try(ctx, a.request())
@@ -47,7 +46,7 @@ func (a *serviceAddition) try(ctx context.Context, o *options) error {
 	case change.State == hosting.Replaced:
 		return errors.New(changes.Explain(change))
 	case !changes.Works(change):
-		if s.def == nil || change.State == hosting.Failed {
+		if s.Definition == nil || change.State == hosting.Failed {
 			a.look(ctx, &s)
 		}
 		return cmp.Or(a.show(o, s, change), command.Silent(command.Failed))
@@ -70,23 +69,23 @@ func (a *serviceAddition) try(ctx context.Context, o *options) error {
 }
 
 // look updates s. It returns nil if the colony does not answer, as during a change of leader.
-func (a *serviceAddition) look(ctx context.Context, s *listedService) *serviceSurvey {
-	v, err := surveyServices(ctx, a.call, a.at.mount)
+func (a *serviceAddition) look(ctx context.Context, s *rollout.ListedService) *rollout.Survey {
+	v, err := rollout.SurveyServices(ctx, a.call, a.at.mount)
 	if err != nil {
 		return nil
 	}
-	*s = v.service(a.at.path)
+	*s = v.Service(a.at.path)
 	return v
 }
 
-func (a *serviceAddition) addVerdict(ctx context.Context, s *listedService) {
-	v := serviceSurvey{mount: a.at.mount}
-	v.askVerdicts(ctx, a.call)
-	s.Verdict = v.verdictOf(&s.ServiceStatus)
+func (a *serviceAddition) addVerdict(ctx context.Context, s *rollout.ListedService) {
+	v := rollout.Survey{Mount: a.at.mount}
+	v.AskVerdicts(ctx, a.call)
+	s.Verdict = v.VerdictOf(&s.ServiceStatus)
 }
 
 // tellProgress returns a changes.Client.Waiting that updates s.
-func (a *serviceAddition) tellProgress(ctx context.Context, s *listedService) func() error {
+func (a *serviceAddition) tellProgress(ctx context.Context, s *rollout.ListedService) func() error {
 	began, said := time.Now(), map[string]bool{"": true}
 	return func() error {
 		a.look(ctx, s)
@@ -111,17 +110,17 @@ func (a *serviceAddition) tellProgress(ctx context.Context, s *listedService) fu
 }
 
 // awaitStandbys updates s until each other machine stands by, or has said why it does not.
-func (a *serviceAddition) awaitStandbys(ctx context.Context, s *listedService, version uint64) {
+func (a *serviceAddition) awaitStandbys(ctx context.Context, s *rollout.ListedService, version uint64) {
 	var pending []string
-	for began := time.Now(); time.Since(began) < standbyDeadline && ctx.Err() == nil; _ = wait.For(ctx, startPace) {
+	for began := time.Now(); time.Since(began) < rollout.StandbyDeadline && ctx.Err() == nil; _ = wait.For(ctx, startPace) {
 		v := a.look(ctx, s)
 		if v == nil {
 			continue
 		}
 		pending = nil
-		for _, m := range v.machines {
-			r := reportOf(m, a.at.path)
-			settled := r.Version == version && (len(r.Lacks) > 0 || slices.Contains(s.runners(), m.Name))
+		for _, m := range v.Machines {
+			r := rollout.ReportOf(m, a.at.path)
+			settled := r.Version == version && (len(r.Lacks) > 0 || slices.Contains(s.Runners(), m.Name))
 			if m.Up && m.Report.Allowed.Services && !settled {
 				pending = append(pending, m.Name)
 			}
@@ -131,7 +130,7 @@ func (a *serviceAddition) awaitStandbys(ctx context.Context, s *listedService, v
 		}
 	}
 	for _, name := range pending {
-		s.Unable = append(s.Unable, unableMachine{Machine: name, Problem: hosting.Problem{Text: "the service has not come up there yet", Do: "See there: systemctl status " + s.Unit}})
+		s.Unable = append(s.Unable, rollout.UnableMachine{Machine: name, Problem: hosting.Problem{Text: "the service has not come up there yet", Do: "See there: systemctl status " + s.Unit}})
 	}
 }
 
@@ -152,18 +151,18 @@ var reachService = func(address string, r *database.Recipe) bool {
 
 // awaitAddress returns when this machine reaches the service. The daemons learn of a fault in
 // forwarding only by a connection, so they are asked afterwards.
-func (a *serviceAddition) awaitAddress(ctx context.Context, s *listedService) error {
+func (a *serviceAddition) awaitAddress(ctx context.Context, s *rollout.ListedService) error {
 	if s.Address == "" {
 		return nil
 	}
-	for began := time.Now(); time.Since(began) < standbyDeadline && ctx.Err() == nil; _ = wait.For(ctx, startPace) {
+	for began := time.Now(); time.Since(began) < rollout.StandbyDeadline && ctx.Err() == nil; _ = wait.For(ctx, startPace) {
 		if reachService(s.Address, a.recipe) {
 			return nil
 		}
 	}
 	text := []string{fmt.Sprintf("%s runs on %s, but this machine does not reach it at %s. See: honeyant status", a.title(), s.Name, s.Address)}
-	if v, err := surveyServices(ctx, a.call, a.at.mount); err == nil {
-		text = append(text, v.forwardingFaults()...)
+	if v, err := rollout.SurveyServices(ctx, a.call, a.at.mount); err == nil {
+		text = append(text, v.ForwardingFaults()...)
 	}
 	return errors.New(strings.Join(text, "\n"))
 }
@@ -175,7 +174,7 @@ func (a *serviceAddition) title() string {
 	return a.at.local()
 }
 
-func (a *serviceAddition) show(o *options, s listedService, change hosting.Change) error {
+func (a *serviceAddition) show(o *options, s rollout.ListedService, change hosting.Change) error {
 	switch {
 	case a.inPassing && changes.Works(change):
 		showUnable(os.Stderr, a.title(), s.Unable)
@@ -183,7 +182,7 @@ func (a *serviceAddition) show(o *options, s listedService, change hosting.Chang
 		a.showNoStart(os.Stderr, change)
 	case o.json:
 		added := struct {
-			listedService
+			rollout.ListedService
 			Password string         `json:"password,omitempty"`
 			Change   hosting.Change `json:"change"`
 		}{s, a.password, change}
@@ -215,7 +214,7 @@ func (a *serviceAddition) showNoStart(w io.Writer, change hosting.Change) {
 	}
 }
 
-func (a *serviceAddition) showStarted(w io.Writer, s *listedService) {
+func (a *serviceAddition) showStarted(w io.Writer, s *rollout.ListedService) {
 	if v := s.Verdict; v != nil && v.CanLose > 0 {
 		spares := slices.DeleteFunc(slices.Clone(s.Standby), func(machine string) bool { return v.Marks[machine] != "" })
 		command.Printf(w, "%s runs on %s. If that machine fails, %s takes over.\n", a.title(), s.Name, enumerate(spares, "or"))

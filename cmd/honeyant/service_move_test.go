@@ -10,22 +10,10 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
 
-	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 )
-
-func TestServiceThatKeepsExitingIsNotRehearsed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := admin.ServiceStatus{Node: "n1", Standby: []string{"b"}, Problems: []admin.ServiceProblem{{Kind: failover.Exits, Text: "It has exited."}}}
-		r := rehearsal{listedService: &listedService{ServiceStatus: s}, call: func(context.Context, string, any, any) error { return nil }}
-		if err := r.run(t.Context()); !strings.Contains(fmt.Sprint(err), "It has exited.") {
-			t.Error(err)
-		}
-	})
-}
 
 // The rig's board checks nothing, as with a runner of 0.6.0.
 func TestServiceWithBadSettingsIsNotMovedFromAnOlderRunner(t *testing.T) {
@@ -43,7 +31,7 @@ func TestServiceWithBadSettingsIsNotMovedFromAnOlderRunner(t *testing.T) {
 	}
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetArgs([]string{"service", "rehearse"})
-	ctx, cancel := context.WithTimeout(t.Context(), handOverDeadline/2)
+	ctx, cancel := context.WithTimeout(t.Context(), rollout.HandOverDeadline/2)
 	defer cancel()
 	if err := root.ExecuteContext(ctx); !strings.Contains(fmt.Sprint(err), "maxmemmory") {
 		t.Error(err)

@@ -1,32 +1,20 @@
 //go:build linux && !desk
 
-// Only a start shows whether a machine can run a plain command. A rehearsal makes that start while
-// a person watches, and while the old machine is still there.
-//
-// Invariant: it consists of hand-overs, and the leader judges each start. So an interrupted
-// rehearsal leaves nothing to clear up.
+// `service rehearse` chooses the services to try. Invariant: a failure of one holds up no other.
 
 package main
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 )
-
-// rehearsalPace is the time between two looks at the service.
-const rehearsalPace = 500 * time.Millisecond
 
 func serviceRehearse(o *options) *cobra.Command {
 	return &cobra.Command{
@@ -41,10 +29,9 @@ func serviceRehearse(o *options) *cobra.Command {
 				return err
 			}
 			for i := range all {
-				r := rehearsal{call: o.client().Call, listedService: &all[i], say: func(text string) { command.PrintText(os.Stderr, "", text) }}
-				failure := o.checkMove(cmd.Context(), &r.ServiceStatus)
+				failure := o.checkMove(cmd.Context(), &all[i].ServiceStatus)
 				if failure == nil {
-					failure = r.run(cmd.Context())
+					failure = rollout.Rehearse(cmd.Context(), o.client().Call, &all[i], func(text string) { command.PrintText(os.Stderr, "", text) })
 				}
 				err = errors.Join(err, failure)
 				if cmd.Context().Err() != nil {
@@ -59,109 +46,17 @@ func serviceRehearse(o *options) *cobra.Command {
 	}
 }
 
-func (o *options) servicesToRehearse(ctx context.Context, args []string) ([]listedService, error) {
-	v, err := surveyServices(ctx, o.client().Call, "")
+func (o *options) servicesToRehearse(ctx context.Context, args []string) ([]rollout.ListedService, error) {
+	v, err := rollout.SurveyServices(ctx, o.client().Call, "")
 	if err != nil {
 		return nil, err
 	}
 	if len(args) == 0 {
-		return v.all(), nil
+		return v.All(), nil
 	}
 	named, err := o.servicesToMove(ctx, args)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(v.all(), func(s listedService) bool { return s.Inode != named[0].Inode }), nil
-}
-
-// rehearsal keeps its service as it was last seen.
-type rehearsal struct {
-	*listedService
-	call daemonCall
-	say  func(string)
-}
-
-func (r rehearsal) run(ctx context.Context) (failures error) {
-	switch {
-	case len(r.LocalData) > 0:
-		return fmt.Errorf("%s would move without its data. On %s: %s. %s", r.Path, r.LocalData[0].Machine, r.LocalData[0].Text, r.LocalData[0].Do)
-	case !r.Proven && len(r.Problems) > 0 && r.Problems[0].Kind != failover.Killed:
-		return fmt.Errorf("%s must work first. %s %s", r.Path, r.Problems[0].Text, r.Problems[0].Do)
-	case r.Node == "" || len(r.Standby) == 0:
-		return fmt.Errorf("%s must run, and another machine must stand by; see: honeyant service ls", r.Path)
-	}
-	err := r.await(ctx, func() bool { return r.Proven })
-	if err != nil {
-		return err
-	}
-	home := r.Name
-	for _, machine := range slices.Clone(r.Standby) {
-		switch {
-		case boardRun(&r.ServiceStatus).LacksMemory(machine): // the kernel might kill another service
-			failures = errors.Join(failures, fmt.Errorf("%s needs %s of memory, and %s has %s free", r.Path, human.Size(r.Memory), machine, human.Size(r.FreeMemory[machine])))
-		case boardRun(&r.ServiceStatus).Mark(machine) != "" && ctx.Err() == nil:
-			r.say(fmt.Sprintf("Trying %s on %s...", r.Path, machine))
-			failures = errors.Join(failures, r.try(ctx, machine))
-		}
-	}
-	return errors.Join(failures, r.moveTo(ctx, home))
-}
-
-// try returns nil once the start on a machine has worked.
-func (r rehearsal) try(ctx context.Context, machine string) error {
-	before := failureOn(&r.ServiceStatus, machine)
-	failed := func() bool {
-		now := failureOn(&r.ServiceStatus, machine)
-		return now != before && now.Machine != ""
-	}
-	err := r.moveTo(ctx, machine)
-	if err == nil {
-		err = r.await(ctx, func() bool { return r.Proven || r.Name != machine })
-	}
-	switch {
-	case failed():
-		return fmt.Errorf("%s cannot run %s: %s. See: honeyant status", machine, r.Path, failureOn(&r.ServiceStatus, machine).Cause)
-	case err == nil && r.Name != machine:
-		return fmt.Errorf("%s did not keep %s; see: honeyant service ls", machine, r.Path)
-	}
-	return err
-}
-
-// failureOn returns the zero value unless the last start on a machine has failed.
-func failureOn(s *admin.ServiceStatus, machine string) admin.ServiceFailure {
-	i := slices.IndexFunc(s.Failed, func(f admin.ServiceFailure) bool { return f.Machine == machine })
-	if i < 0 {
-		return admin.ServiceFailure{}
-	}
-	return s.Failed[i]
-}
-
-// moveTo first lets a move end that follows a failed start.
-func (r rehearsal) moveTo(ctx context.Context, machine string) error {
-	err := r.await(ctx, func() bool {
-		return r.State == failover.Running || r.State == failover.Starting && r.Name != machine
-	})
-	if err != nil {
-		return err
-	}
-	r.ServiceStatus, err = handOver(ctx, r.call, r.ServiceStatus, machine)
-	return err
-}
-
-func (r rehearsal) await(ctx context.Context, done func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, handOverDeadline)
-	defer cancel()
-	for ; ctx.Err() == nil; _ = wait.For(ctx, rehearsalPace) {
-		var all []admin.ServiceStatus
-		_ = r.call(ctx, "service.ls", nil, &all) // a change of leader passes
-		i := slices.IndexFunc(all, func(s admin.ServiceStatus) bool { return s.Inode == r.Inode })
-		if i < 0 {
-			continue
-		}
-		r.ServiceStatus = all[i]
-		if done() {
-			return nil
-		}
-	}
-	return fmt.Errorf("%s does not answer steadily after %s; see: honeyant service ls", r.Path, handOverDeadline)
+	return slices.DeleteFunc(v.All(), func(s rollout.ListedService) bool { return s.Inode != named[0].Inode }), nil
 }

@@ -8,24 +8,21 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/database"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/hosting/standby"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 func serviceRemove(o *options) *cobra.Command {
@@ -71,7 +68,7 @@ func removeService(ctx context.Context, call daemonCall, typed, app string) (str
 	if err != nil {
 		return "", fmt.Errorf("the service is removed, but its local data cannot be listed: %w\n%s", err, again)
 	}
-	s, err := awaitStop(ctx, call, at, handOverDeadline+2*def.StopTimeout)
+	s, err := rollout.AwaitStop(ctx, call, at.path, rollout.HandOverDeadline+2*def.StopTimeout)
 	if err != nil {
 		return "", fmt.Errorf("%w\n%s", err, again)
 	}
@@ -82,39 +79,8 @@ func removeService(ctx context.Context, call daemonCall, typed, app string) (str
 	for _, item := range local {
 		text += fmt.Sprintf(" Only the disk of %s has %s.", item.On.Name, item)
 	}
-	forgetOwner(ctx, call, at)
+	rollout.ForgetOwner(ctx, call, at.path)
 	return command.Clean(text) + "\n" + again, nil
-}
-
-// forgetOwner makes a directory that its service has released an ordinary one again.
-func forgetOwner(ctx context.Context, call daemonCall, at servicePlace) {
-	var owner admin.Ownership
-	dir := admin.OwnerRequest{Path: at.path, InVolume: true}
-	if call(ctx, "owner.get", dir, &owner) == nil && owner.Node == "" && len(owner.KeptOut) == 0 {
-		_ = call(ctx, "owner.rm", dir, nil) // a released directory does no harm
-	}
-}
-
-// awaitStop takes a silent owner for stopped once its command must have been killed.
-func awaitStop(ctx context.Context, call daemonCall, at servicePlace, limit time.Duration) (s listedService, _ error) {
-	heard := time.Now()
-	for began := heard; time.Since(began) < limit; _ = wait.For(ctx, startPace) {
-		v, err := surveyServices(ctx, call, at.mount)
-		if ctx.Err() != nil {
-			return s, errors.New("interrupted; the service is removed, and its stop goes on")
-		}
-		if err != nil { // a change of leader passes
-			continue
-		}
-		s = v.service(at.path)
-		if len(s.Standby) > 0 || s.State != failover.Silent {
-			heard = time.Now()
-		}
-		if len(s.runners()) == 0 || time.Since(heard) > standbyDeadline {
-			return s, nil
-		}
-	}
-	return s, fmt.Errorf("the service is removed, but %s has not stopped it after %s; see: honeyant service ls", enumerate(s.runners(), "and"), limit)
 }
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)

@@ -1,5 +1,6 @@
 // Package rollout is the work of `honeyant deploy` and of the commands that change an application.
-// Each stores a release, and asks the leader for one change of the application's definitions.
+// Each stores a release, and asks the leader for one change of the application's definitions. The
+// files named service_ do the work of `honeyant service`.
 //
 // Invariant: until that change, nothing that runs is touched. From then on, the colony needs no
 // command to finish it or to take it back.
