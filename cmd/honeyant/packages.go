@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/deploy/supply"
 	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/supply"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 

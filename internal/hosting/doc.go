@@ -5,7 +5,7 @@
 // # The way of a deploy
 //
 //  1. source, on a person's machine, lists the directory's files. It sends those that the colony
-//     lacks to a member. If the person agrees, supply first installs packages on each machine.
+//     lacks to a member. If the person agrees, deploy/supply first installs the packages.
 //  2. rollout, on that member, stores them as a release, and has database make the application's
 //     database. It asks the leader for one change, and from then on only follows it.
 //  3. changes, on the leader, checks the change, journals its steps, and stores the definitions.
@@ -30,8 +30,7 @@
 //
 //	hosting, availability, source,
 //	envelope,
-//	compose, database, forward, failover, remote, release, changes, agent, standby, rollout,
-//	supply
+//	compose, database, forward, failover, remote, release, changes, agent, standby, rollout
 //
 // The first three are also part of the gateway or of the program for a Mac, so they must not need
 // Linux or the daemon.
