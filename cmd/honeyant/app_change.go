@@ -1,12 +1,11 @@
 //go:build linux && !desk
 
-// `app restart`, `rollback` and `rm` change what runs. Invariant: only --purge deletes a file.
+// `app restart` and `app rollback` change what runs. Invariant: each is one change on trial.
 
 package main
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 // withApp calls use while no other command changes the application.
@@ -93,65 +91,4 @@ func appRollback(o *options) *cobra.Command {
 	moment.add(c)
 	trialFlag(c.Flags(), &trial, changes.ServiceTrial)
 	return c
-}
-
-func appRemove(o *options) *cobra.Command {
-	var purge, yes bool
-	c := &cobra.Command{
-		Use: "rm NAME", Short: "Stop an application and keep its data, or remove it for good", Args: cobra.ExactArgs(1),
-		Long: "Removes the application's sites and service. Its files, database, environment, releases and jobs stay, and the next deploy starts it again.\n\n" +
-			"--purge also deletes all of these and the application's snapshots, and frees the name. The command first lists what it will delete, and asks for confirmation. If the purge is interrupted, repeat the command.",
-		Example: "  honeyant app rm shop\n  honeyant app rm shop --purge",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx := cmd.Context()
-			colony, err := openColony(ctx, o)
-			if err != nil {
-				return err
-			}
-			if purge {
-				return purgeApp(ctx, o, colony, args[0], yes)
-			}
-			if err := colony.AbandonRestore(ctx, args[0], databaseLink{o, colony.Mount}); err != nil {
-				return err
-			}
-			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
-				if err := removeApp(context.WithoutCancel(ctx), a); err != nil {
-					return err
-				}
-				return o.done(command.Clean(fmt.Sprintf("%s has stopped. Its data stay in %s. To start it again: honeyant deploy %s --name %[1]s",
-					a.App.Name, a.Dir(), hosting.ShellWord(a.App.Source))))
-			})
-		},
-	}
-	c.Flags().BoolVar(&purge, "purge", false, "also delete the application's files, database, releases, jobs, variables and snapshots")
-	c.Flags().BoolVar(&yes, "yes", false, "with --purge: do not ask")
-	return c
-}
-
-// removeApp must not stop between the sites and the service, so its caller passes no Ctrl-C on.
-func removeApp(ctx context.Context, a *rollout.Application) error {
-	if a.IsLive() { // the command that has deployed it may not have seen it work
-		_, err := hosting.UpdateApp(ctx, registry.Client{Call: a.Call}, a.App.Name, func(app *hosting.App) { app.Worked = a.Live.Release.Number })
-		if err != nil {
-			return err
-		}
-	}
-	var names []string
-	for _, s := range a.Live.Sites {
-		names = append(names, s.Name)
-	}
-	if len(names) > 0 {
-		_, late, err := siteBook{call: a.Call}.remove(ctx, names)
-		if err != nil {
-			return err
-		}
-		if len(late) > 0 {
-			printWarning("Not confirmed by " + listed(late) + ": a gateway drops the site when it reaches the colony.")
-		}
-	}
-	if a.Live.Service == nil {
-		return nil
-	}
-	_, err := removeService(ctx, a.Call, a.Dir(), a.App.Name)
-	return err
 }

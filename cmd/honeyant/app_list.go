@@ -38,8 +38,10 @@ type listedApp struct {
 	Jobs      []hosting.ListedJob    `json:"jobs,omitempty"`
 	Workers   []hosting.WorkerStatus `json:"workers,omitempty"` // of the live release
 
-	Verdict *availability.Verdict   `json:"verdict,omitempty"` // of one that is live
-	Faults  []rollout.UnableMachine `json:"faults,omitempty"`
+	Verdict *availability.Verdict `json:"verdict,omitempty"` // of one that is live
+	// Stuck is why the colony cannot finish its removal for now.
+	Stuck  string                  `json:"stuck,omitempty"`
+	Faults []rollout.UnableMachine `json:"faults,omitempty"`
 }
 
 type listedRelease struct {
@@ -68,12 +70,14 @@ func appList(o *options) *cobra.Command {
 			case name != "":
 				showApp(&all[0])
 				showReplaced(os.Stdout, &all[0])
+				showStuck(os.Stdout, &all[0])
 			default:
 				showApps(all, plain)
 				for _, l := range all {
 					showDenial(os.Stdout, l.Name, l.Verdict)
 					showFaults(os.Stdout, l.Name, l.Faults)
 					showReplaced(os.Stdout, &l)
+					showStuck(os.Stdout, &l)
 				}
 				for _, s := range plain {
 					showDenial(os.Stdout, s.Path, s.Verdict)
@@ -123,6 +127,9 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 		}
 		l := describeApp(a, releases, sites, v)
 		l.noteReplaced(look, v.Mount, a, releases)
+		if err := l.noteRemoval(ctx, call); err != nil {
+			return nil, nil, err
+		}
 		l.Jobs, err = hosting.ListJobs(ctx, colony, a.Name)
 		if err != nil {
 			return nil, nil, err

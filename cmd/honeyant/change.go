@@ -6,6 +6,7 @@
 package main
 
 import (
+	"os"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -17,6 +18,8 @@ import (
 func changeClient(call daemonCall, mount string) *changes.Client {
 	return &changes.Client{Call: call, Mount: mount, Warn: printWarning}
 }
+
+func sayProgress(text string) { command.PrintText(os.Stderr, "", text) }
 
 func trialFlag(f *pflag.FlagSet, to *time.Duration, usual time.Duration) {
 	command.DurationVar(f, to, "trial", usual, "time for which a change may fail before it is taken back; 0 keeps it in any case")

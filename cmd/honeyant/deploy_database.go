@@ -45,8 +45,7 @@ type databaseLink struct {
 }
 
 func (l databaseLink) client() *database.Client {
-	return &database.Client{Registry: registry.Client{Call: changes.Patient(l.o.client().Call)}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Feed: l.feed, Copy: l.copy,
-		Say: func(text string) { command.PrintText(os.Stderr, "", text) }}
+	return &database.Client{Registry: registry.Client{Call: changes.Patient(l.o.client().Call)}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Feed: l.feed, Copy: l.copy, Say: sayProgress}
 }
 
 // Prepare is for rollout.Databases.

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/cli/recovery"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/ui/human"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 	"github.com/honeyant/honeyant/internal/util/filename"
@@ -65,12 +66,7 @@ func newRestore(o *options) *cobra.Command {
 			if yes || to == "" { // without --yes, the result suggests it
 				warnOfApps(cmd.Context(), o.client().Call, cmp.Or(w.To, w.Path), w.Name)
 			}
-			restore := func() error { return restoreSnapshot(cmd.Context(), o, w) }
-			err = restore()
-			if yes && errors.Is(err, honeyant.ReadOnly) {
-				return restoreStopped(cmd.Context(), o.client().Call, cmp.Or(w.To, w.Path), err, restore)
-			}
-			return err
+			return restoreSnapshot(cmd.Context(), o, w)
 		},
 	}
 	c.Flags().StringVar(&to, "to", "", "destination: a new name or a directory")
@@ -82,10 +78,24 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 	sent := w
 	sent.Path, sent.To = typed.EscapePath(w.Path), typed.EscapePath(w.To)
 	var r node.RestoreReply
-	if err := o.client().Call(ctx, "snapshot.restore", sent, &r); err != nil {
+	err := o.client().Call(ctx, "snapshot.restore", sent, &r)
+	if errors.Is(err, honeyant.NotExist) {
 		return fallBackToTrash(ctx, o, w, err)
 	}
-	err := o.console().Follow(ctx, func() (string, bool, error) {
+	if err == nil {
+		err = o.followRestore(ctx, &r)
+	}
+	if w.Replace && errors.Is(err, honeyant.ReadOnly) {
+		return restoreStopped(ctx, o, w, rollout.ServiceRestore{Name: w.Name, Before: w.Before}, err)
+	}
+	if err != nil {
+		return err
+	}
+	return o.showRestored(ctx, &r, w)
+}
+
+func (o *options) followRestore(ctx context.Context, r *node.RestoreReply) error {
+	return o.console().Follow(ctx, func() (string, bool, error) {
 		if err := o.client().Call(ctx, "snapshot.restored", node.RestoredRequest{ID: r.ID}, &r.Restored); err != nil {
 			return "", false, err
 		}
@@ -94,13 +104,13 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 		}
 		return fmt.Sprintf("%s, %s", console.CountText(r.Files), human.Size(int64(r.Bytes))), r.Done, nil
 	})
-	if err != nil {
-		return err
-	}
+}
+
+func (o *options) showRestored(ctx context.Context, r *node.RestoreReply, w snapshot.Wanted) error {
 	if o.json {
 		return errors.Join(command.PrintJSON(os.Stdout, r), recovery.Incomplete(r.Missing, 0))
 	}
-	printRestored(&r, w.Path)
+	printRestored(r, w.Path)
 	if w.Replace {
 		o.warnOfOldModes(ctx, r.Root, r.Path)
 	}
@@ -122,16 +132,18 @@ func fallBackToTrash(ctx context.Context, o *options, w snapshot.Wanted, failed 
 	case w.Before.Before(time.Now()):
 		deleted.Since = w.Before
 	}
-	if !errors.Is(failed, honeyant.NotExist) {
-		return failed
-	}
 	if _, err := os.Lstat(deleted.Path); err == nil {
 		return failed
 	}
-	if err := recovery.RestoreDeleted(ctx, o.console(), deleted); !neverInTrash(err) {
-		return err
+	err := recovery.RestoreDeleted(ctx, o.console(), deleted)
+	switch {
+	case neverInTrash(err):
+		return failed
+	case w.Replace && errors.Is(err, honeyant.ReadOnly):
+		w.Path = deleted.Path
+		return restoreStopped(ctx, o, w, rollout.ServiceRestore{Deleted: true, Since: deleted.Since}, err)
 	}
-	return failed
+	return err
 }
 
 // afterJSON returns a path as answers have it: with U+FFFD for each byte that is not UTF-8.

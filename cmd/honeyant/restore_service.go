@@ -6,55 +6,90 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/recovery"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/trash"
 )
 
-// restoreStopped repeats a restore that an owner has refused, while the services there are stopped.
-func restoreStopped(ctx context.Context, call daemonCall, target string, refused error, restore func() error) error {
-	at, err := placeService(ctx, call, filepath.Join(changes.Actual("/", filepath.Dir(target)), filepath.Base(target)))
+// restoreStopped has the colony repeat a restore that an owner has refused, while the services there
+// are stopped. order says where the files come from, and w has their paths.
+func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order rollout.ServiceRestore, refused error) error {
+	call := o.client().Call
+	mount, found := placeRestore(ctx, call, w, &order)
+	if !found {
+		return refused
+	}
+	level, err := formatLevel(ctx, call)
 	if err != nil {
-		return refused
+		return err
 	}
-	all, _ := registry.ListJSON[hosting.Service](ctx, registry.Client{Call: call}, registry.Services) // then the refusal stands
-	var paths, names []string
-	for _, s := range all {
-		if changes.Within(s.Path, at.path) || changes.Within(at.path, s.Path) {
-			paths = append(paths, s.Path)
-			names = append(names, at.mount+s.Path)
-		}
+	var names []string
+	for _, path := range order.Services {
+		names = append(names, mount+path)
 	}
-	if len(paths) == 0 {
-		return refused
-	}
-	colony, subject := changeClient(call, at.mount), "the service in "+listed(names)
-	command.PrintText(os.Stderr, "", "Stopping "+subject+"...")
-	var stopped bool
-	err = colony.Paused(ctx, paths, func() error {
-		stopped = true
-		return restore()
-	})
+	colony := &rollout.Colony{Call: call, Mount: mount, Level: level, Changes: changeClient(call, mount), Say: sayProgress}
+	sayProgress("Stopping the service in " + listed(names) + "...")
+	out, err := colony.RestoreService(ctx, order, o.undeleteForService)
 	switch {
-	case !stopped && errors.Is(err, honeyant.Unsupported):
+	case !out.Stopped && errors.Is(err, honeyant.Unsupported):
 		return command.Usagef("nothing was stopped: a restore can do that only once all machines are upgraded. Until then, run `honeyant service rm` for %s, restore it, and add it again", listed(names))
-	case ctx.Err() != nil:
-		command.PrintText(os.Stderr, "", "The colony starts it again by itself.")
+	case !out.Stopped:
 		return err
-	case !stopped:
-		return err
+	case out.Snapshot != nil:
+		err = o.showRestored(ctx, &node.RestoreReply{Restored: *out.Snapshot, Root: mount}, w)
+	case out.Trash != nil:
+		err = recovery.ShowUndeleted(o.console(), &commands.UndeleteReply{Restored: *out.Trash, Root: mount}, w.Path)
 	}
-	command.PrintText(os.Stderr, "", "Starting "+subject+"...")
-	if failed := awaitAnswer(ctx, colony, changes.Request{Await: paths}); failed != nil {
+	sayProgress("Starting the service in " + listed(names) + "...")
+	if failed := awaitAnswer(ctx, colony.Changes, changes.Request{Await: order.Services}); failed != nil {
 		return errors.Join(err, failed)
 	}
-	command.PrintText(os.Stderr, "", "It runs again.")
+	sayProgress("It runs again.")
 	return err
+}
+
+// placeRestore gives an order its paths, and the services in or around its target.
+func placeRestore(ctx context.Context, call daemonCall, w snapshot.Wanted, order *rollout.ServiceRestore) (mount string, found bool) {
+	mounts, _ := mountPoints(ctx, call) // then nothing is found
+	from, _ := placeOnMount(mounts, w.Path)
+	if slices.Contains(mounts, w.Path) {
+		from.path = "/"
+	}
+	order.Path = []byte(from.path)
+	target := cmp.Or(w.To, w.Path)
+	to, found := placeOnMount(mounts, target)
+	if !found || from.path == "" {
+		return "", false
+	}
+	if w.To != "" {
+		order.To = []byte(to.path)
+	}
+	actual, _ := placeOnMount(mounts, filepath.Join(changes.Actual("/", filepath.Dir(target)), filepath.Base(target)))
+	all, _ := registry.ListJSON[hosting.Service](ctx, registry.Client{Call: call}, registry.Services) // then the refusal stands
+	for _, s := range all {
+		if actual.path != "" && (changes.Within(s.Path, actual.path) || changes.Within(actual.path, s.Path)) {
+			order.Services = append(order.Services, s.Path)
+		}
+	}
+	return to.mount, len(order.Services) > 0
+}
+
+// undeleteForService is a rollout.Undelete.
+func (o *options) undeleteForService(ctx context.Context, w trash.Wanted) (trash.Restored, error) {
+	r, err := recovery.Undelete(ctx, o.console(), w)
+	return r.Restored, err
 }

@@ -1,6 +1,6 @@
 //go:build linux && !desk
 
-// The daemon takes the steps of a restore or a change of user in a child process.
+// The daemon takes the steps of a procedure, such as a restore, in a child process.
 // Invariant: this command only calls package changes.
 
 package main
@@ -23,10 +23,13 @@ func newResumeChange(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return agent.ServeChild(os.Stdin, func(mount, dir string) error {
 				scripts := map[string]changes.Script{
-					rollout.RestoreKind:   rollout.RestoreScript(databaseLink{o, mount}),
-					hosting.MigrationKind: rollout.MigrateScript(databaseLink{o, mount}),
-					rollout.UpgradeKind:   rollout.UpgradeScript(databaseLink{o, mount}.onMachine),
-					changes.EncloseKind:   encloseScript,
+					rollout.RestoreKind:        rollout.RestoreScript(databaseLink{o, mount}),
+					hosting.MigrationKind:      rollout.MigrateScript(databaseLink{o, mount}),
+					rollout.UpgradeKind:        rollout.UpgradeScript(databaseLink{o, mount}.onMachine),
+					rollout.RemoveKind:         rollout.RemoveScript(databaseLink{o, mount}.client()),
+					rollout.ServiceRestoreKind: rollout.ServiceRestoreScript(o.undeleteForService),
+					changes.EncloseKind:        changes.EncloseScript(openDirectory),
+					changes.CloseKind:          changes.CloseScript(openDirectory),
 				}
 				return changeClient(o.client().Call, mount).Resume(cmd.Context(), dir, scripts)
 			})

@@ -49,6 +49,16 @@ func placeService(ctx context.Context, call daemonCall, typed string) (servicePl
 	if err != nil || len(mounts) == 0 {
 		return servicePlace{path: abs}, err
 	}
+	if at, found := placeOnMount(mounts, abs); found {
+		return at, nil
+	}
+	if app := appOfWorker(ctx, call, typed); app != "" {
+		return servicePlace{}, command.Usagef("%s is no directory inside the colony. A worker has the log of its application and restarts with it, so name that: %s", typed, app)
+	}
+	return servicePlace{}, command.Usagef("%s is no directory inside the colony; name one such as %s/db", abs, mounts[0])
+}
+
+func placeOnMount(mounts []string, abs string) (_ servicePlace, found bool) {
 	for at, rest := "/", abs; rest != ""; {
 		name, _, _ := strings.Cut(rest[1:], "/")
 		at, rest = filepath.Join(at, name), rest[1+len(name):]
@@ -58,14 +68,11 @@ func placeService(ctx context.Context, call daemonCall, typed string) (servicePl
 		for _, mount := range mounts {
 			path, within := strings.CutPrefix(at+rest, mount+"/")
 			if within {
-				return servicePlace{mount, "/" + path}, nil
+				return servicePlace{mount, "/" + path}, true
 			}
 		}
 	}
-	if app := appOfWorker(ctx, call, typed); app != "" {
-		return servicePlace{}, command.Usagef("%s is no directory inside the colony. A worker has the log of its application and restarts with it, so name that: %s", typed, app)
-	}
-	return servicePlace{}, command.Usagef("%s is no directory inside the colony; name one such as %s/db", abs, mounts[0])
+	return servicePlace{}, false
 }
 
 // appOfWorker returns the application of a name such as shop/queue from `app ls`, or "".

@@ -7,12 +7,10 @@ package main
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
 )
 
@@ -31,7 +29,7 @@ func serviceRehearse(o *options) *cobra.Command {
 			for i := range all {
 				failure := o.checkMove(cmd.Context(), &all[i].ServiceStatus)
 				if failure == nil {
-					failure = rollout.Rehearse(cmd.Context(), o.client().Call, &all[i], func(text string) { command.PrintText(os.Stderr, "", text) })
+					failure = rollout.Rehearse(cmd.Context(), o.client().Call, &all[i], sayProgress)
 				}
 				err = errors.Join(err, failure)
 				if cmd.Context().Err() != nil {

@@ -31,7 +31,7 @@ func serviceRemove(o *options) *cobra.Command {
 		Long:    "Waits until the service has stopped, and prints the command that adds it again. A recipe keeps its password.",
 		Example: "  honeyant service rm /srv/colony/db",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, err := removeService(cmd.Context(), o.client().Call, args[0], "")
+			text, err := removeService(cmd.Context(), o.client().Call, args[0])
 			if err != nil {
 				return err
 			}
@@ -40,8 +40,7 @@ func serviceRemove(o *options) *cobra.Command {
 	}
 }
 
-// removeService takes the name of the service's application, or "".
-func removeService(ctx context.Context, call daemonCall, typed, app string) (string, error) {
+func removeService(ctx context.Context, call daemonCall, typed string) (string, error) {
 	at, err := placeService(ctx, call, typed)
 	if err != nil {
 		return "", err
@@ -55,7 +54,7 @@ func removeService(ctx context.Context, call daemonCall, typed, app string) (str
 	if json.Unmarshal(e.Value, &def) != nil {
 		return "", command.Usagef("%s is no service of the colony; see: honeyant service ls. One of `honeyant run` ends when you stop its units", at.local())
 	}
-	if def.Release.App != app { // its sites would hold their requests for ever
+	if def.Release.App != "" { // its sites would hold their requests for ever
 		return "", command.Usagef("%s belongs to an application; stop that with: honeyant app rm %s", at.local(), def.Release.App)
 	}
 	warnOfLostServer(ctx, call, at)

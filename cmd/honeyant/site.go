@@ -8,7 +8,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -49,8 +48,7 @@ func (b siteBook) machines(ctx context.Context) (all []hosting.Machine, err erro
 
 // gateways returns the machines that allow sites.
 func (b siteBook) gateways(ctx context.Context) ([]hosting.Machine, error) {
-	all, err := b.machines(ctx)
-	return slices.DeleteFunc(all, func(m hosting.Machine) bool { return !m.Report.Allowed.Sites }), err
+	return changes.Gateways(ctx, b.call)
 }
 
 // flags returns a site's flags with this machine's paths.
@@ -91,7 +89,6 @@ func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late 
 	if err != nil {
 		return nil, nil, err
 	}
-	var gone []siteChange
 	var keys []string
 	for _, name := range typedNames {
 		i := hosting.FindSite(namesOfSites(all), name)
@@ -101,7 +98,6 @@ func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late 
 		if !slices.Contains(names, all[i].Name) {
 			names = append(names, all[i].Name)
 			keys = append(keys, all[i].entry.Key)
-			gone = append(gone, siteChange{site: all[i].Site})
 		}
 	}
 	rest := slices.DeleteFunc(slices.Clone(all), func(s storedSite) bool { return slices.Contains(keys, s.entry.Key) })
@@ -114,16 +110,8 @@ func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late 
 		}
 	}
 	warnOfUncovered(all, rest)
-	gateways, err := b.await(ctx, changes.LoadPatience, gone, hasLoaded)
-	if err != nil {
-		return nil, nil, fmt.Errorf("removed, but no gateway has confirmed that: %w", err)
-	}
-	for _, m := range gateways {
-		if !everySite(m, gone, hasLoaded) {
-			late = append(late, m.Label())
-		}
-	}
-	return names, late, nil
+	late, err = changes.AwaitDropped(ctx, b.call, keys)
+	return names, late, err
 }
 
 func siteNames(ctx context.Context, o *options) []string {

@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/wait"
 )
 
 const (
@@ -127,17 +126,5 @@ func everySite(m hosting.Machine, sites []siteChange, test siteTest) bool {
 
 // await returns the gateways once all that can answer pass the test, or when patience ends.
 func (b siteBook) await(ctx context.Context, patience time.Duration, sites []siteChange, test siteTest) ([]hosting.Machine, error) {
-	pending := func(m hosting.Machine) bool {
-		broken := m.Report.Gateway == nil && m.Report.GatewayProblem != nil
-		return m.Up && !broken && !everySite(m, sites, test)
-	}
-	for began := time.Now(); ; {
-		gateways, err := b.gateways(ctx)
-		if err == nil && !slices.ContainsFunc(gateways, pending) || time.Since(began) > patience {
-			return gateways, err
-		}
-		if err := wait.For(ctx, sitePace); err != nil {
-			return nil, err
-		}
-	}
+	return changes.AwaitGateways(ctx, b.call, patience, func(m hosting.Machine) bool { return everySite(m, sites, test) })
 }

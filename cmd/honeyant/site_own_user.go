@@ -157,7 +157,7 @@ func (b siteBook) enclose(ctx context.Context, w *changes.Wall, all []changes.Wa
 	})
 }
 
-var encloseScript = changes.EncloseScript(func(dir string) (*os.File, error) { return standby.OpenDirectory(dir, false) })
+func openDirectory(dir string) (*os.File, error) { return standby.OpenDirectory(dir, false) }
 
 // giveToUser has the colony give a directory to a user, and store the sites of a request.
 func giveToUser(ctx context.Context, colony *changes.Client, dir string, id uint32, r changes.Request) (hosting.Change, error) {
@@ -169,11 +169,10 @@ func giveToUser(ctx context.Context, colony *changes.Client, dir string, id uint
 	if err != nil {
 		return hosting.Change{}, err
 	}
-	say := func(text string) { command.PrintText(os.Stderr, "", text) }
-	if err := colony.Perform(ctx, level, p, encloseScript, say); err != nil {
+	if err := colony.Perform(ctx, level, p, changes.EncloseScript(openDirectory), sayProgress); err != nil {
 		return hosting.Change{}, err
 	}
-	say(fmt.Sprintf("%s belongs to the user %s, and is closed to others.", colony.Mount+dir, hosting.OwnUserName(id)))
+	sayProgress(fmt.Sprintf("%s belongs to the user %s, and is closed to others.", colony.Mount+dir, hosting.OwnUserName(id)))
 	return p.Change, nil
 }
 

@@ -9,21 +9,17 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
 )
 
 func wallsClose(o *options) *cobra.Command {
@@ -142,10 +138,7 @@ func (b siteBook) closeWall(ctx context.Context, o *options, w *changes.Wall, al
 		case changes.GiveUser:
 			_, err = b.enclose(ctx, w, all, changes.Request{Replace: true})
 		case changes.CloseTop:
-			err = b.closeTop(w)
-			if errors.Is(err, syscall.EROFS) && len(w.Services) > 0 { // another machine owns it
-				err = b.closeStopped(ctx, w)
-			}
+			err = b.closeTop(ctx, w)
 		case changes.ClosePort:
 			err = withApp(ctx, o, path.Base(w.Path), func(a *rollout.Application) error { return rollout.ClosePort(ctx, a) })
 		case changes.HideSnapshots:
@@ -158,26 +151,10 @@ func (b siteBook) closeWall(ctx context.Context, o *options, w *changes.Wall, al
 	return nil
 }
 
-func (b siteBook) closeTop(w *changes.Wall) error {
-	top, err := standby.OpenDirectory(changes.Actual(b.mount(), "/")+w.Path, false)
+func (b siteBook) closeTop(ctx context.Context, w *changes.Wall) error {
+	level, err := formatLevel(ctx, b.call)
 	if err != nil {
 		return err
 	}
-	defer top.Close()
-	if err := top.Chown(int(w.RightOwner(uint32(os.Geteuid()))), -1); err != nil {
-		return err
-	}
-	return errors.Join(top.Chmod(changes.WallMode), top.Sync())
-}
-
-func (b siteBook) closeStopped(ctx context.Context, w *changes.Wall) error {
-	paths := []string{w.Path}
-	if err := b.changes().Paused(ctx, paths, func() error { return b.closeTop(w) }); err != nil {
-		return err
-	}
-	change, err := b.changes().Try(ctx, changes.Request{Await: paths})
-	if err == nil && !changes.Works(change) {
-		printWarning(fmt.Sprintf("The service in %s has not come back. %s", b.mount()+w.Path, changes.Explain(change)))
-	}
-	return err
+	return b.changes().Close(ctx, level, w, openDirectory, sayProgress)
 }

@@ -7,6 +7,7 @@ package hosting
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
@@ -15,15 +16,17 @@ import (
 // names none, since snapshots that never expire would fill the colony.
 func RestoreReads(ctx context.Context, colony registry.Client, snapshot string) bool {
 	type procedure struct {
-		Ended bool `json:"ended"`
-		Order struct {
-			Files    string `json:"files"`
-			Database string `json:"database"`
-		} `json:"order"`
+		Ended bool   `json:"ended"`
+		Order Packed `json:"order"`
 	}
 	all, _ := registry.ListJSON[procedure](ctx, colony, ProcedurePrefix)
 	for _, p := range all {
-		if !p.Ended && (p.Order.Files == snapshot || p.Order.Database == snapshot) {
+		var order struct {
+			Files    string `json:"files"`
+			Database string `json:"database"`
+		}
+		_ = json.Unmarshal(p.Order, &order) // see above
+		if !p.Ended && (order.Files == snapshot || order.Database == snapshot) {
 			return true
 		}
 	}

@@ -21,8 +21,8 @@
 //
 // Later, agent runs the application's jobs, and remote brings its logs and a shell to any member.
 // envelope says how all those processes run.
-// A restore of data, a migration or a change of user also touches files. It is a changes.Procedure,
-// whose steps a member takes to their end or undoes.
+// A restore, a migration, a removal or a change of user also touches files. Each is a
+// changes.Procedure, whose steps a member takes to their end or undoes.
 //
 // # Imports
 //

@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
 )
 
@@ -67,4 +69,18 @@ func TestAServiceIsChangedRestartedAndRestored(t *testing.T) {
 
 	says(2, "--yes` stops and starts", "two", "restore", dir+"/code@monday")
 	says(0, "It runs again.", "one", "restore", dir+"@monday", "--yes")
+
+	c.Must(os.WriteFile(dir+"/code", []byte("three"), 0o644))
+	says(0, "has restarted", "three", "service", "restart", dir)
+	lost = m.Spawn(m.Command(context.Background(), m.Program, "--dir", m.Dir, "restore", dir+"@monday", "--yes"), m.Log)
+	c.Until(deadline, "the restore's record", func() bool {
+		p, _ := changes.OpenProcedure(t.Context(), admin.NewClient(m.Dir).Call, "/app")
+		return p != nil
+	})
+	lost.Signal(syscall.SIGKILL)
+	c.Until(2*deadline, "the restore without its command", func() bool { return runs("one") })
+
+	c.Must(config.WriteFile(dir+"/late", []byte("in no snapshot"), 0o644))
+	c.Must(errors.Join(os.Remove(dir+"/late"), config.SyncDir(dir)))
+	says(0, "from the trash", "one", "restore", dir+"/late@now", "--yes")
 }

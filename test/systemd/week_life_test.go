@@ -77,7 +77,7 @@ func (w *week) liveALife() {
 
 	l.cutDeploys()
 	l.cutRollbacks()
-	w.does("honeyant app rm diary")
+	l.cutRemovals()
 }
 
 func (l *life) begin() {
@@ -184,6 +184,25 @@ func (l *life) cutRollbacks() {
 	}
 }
 
+// cutRemovals kills each command once the colony has its removal. No command follows up.
+func (l *life) cutRemovals() {
+	withLeader := l.dice.IntN(2) == 0
+	l.cutAt("honeyant app rm diary", "Stopping diary", withLeader)
+	l.watchUntilSettled(func() {})
+	if page, served := l.fetch("diary.test/"); served && strings.Contains(page, "own-user") {
+		l.t.Errorf("the removed application answers: %s", page)
+	}
+	l.update("again")
+	l.is("again", "hello")
+
+	l.cutAt("honeyant app rm diary --purge --yes", "Stopping diary", !withLeader)
+	l.watchUntilSettled(func() {})
+	left := l.desk().mustType("honeyant app ls; honeyant service ls; honeyant snapshot ls; ls -A /srv/colony/apps /srv/colony/apps/.releases")
+	if strings.Contains(left, "diary") {
+		l.t.Errorf("the purge has left something:\n%s", left)
+	}
+}
+
 // watchUntilSettled ends when no change of the application is under way.
 func (l *life) watchUntilSettled(look func()) {
 	l.world.await("the end of the change", func() error {
@@ -192,7 +211,7 @@ func (l *life) watchUntilSettled(look func()) {
 		colony := registry.Client{Call: daemon.Call}
 		procedures, unread := registry.ListJSON[struct{ Ended bool }](l.t.Context(), colony, "procedures/")
 		if slices.Contains(procedures, struct{ Ended bool }{}) {
-			return errors.New("its data are being restored")
+			return errors.New("a procedure is open")
 		}
 		changes, err := registry.ListJSON[records.Change](l.t.Context(), colony, records.ChangePrefix)
 		for _, c := range changes {

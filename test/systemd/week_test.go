@@ -138,10 +138,24 @@ func (w *week) shows(address, want string) {
 // command has ended before. With the leader, it kills that daemon at the same moment.
 func (w *week) cutOff(command string, lines int, withLeader bool) bool {
 	w.t.Helper()
+	return w.cut(command, fmt.Sprintf(`for _ in $(seq %d); do read -r line <&3 || exit 0; echo "$line"; done`, lines), withLeader)
+}
+
+// cutAt is cutOff for the line that has a text.
+func (w *week) cutAt(command, text string, withLeader bool) {
+	w.t.Helper()
+	if !w.cut(command, fmt.Sprintf(`grep -m1 %q <&3 || exit 0`, text), withLeader) {
+		w.t.Errorf("%s has ended before it could be killed", command)
+	}
+}
+
+// cut takes a script that reads the command's lines from the descriptor 3.
+func (w *week) cut(command, await string, withLeader bool) bool {
+	w.t.Helper()
 	leader := w.leader()
 	c := w.machines[w.dice.IntN(3)]
 	said, _ := c.typed(fmt.Sprintf(`rm -f /run/said; mkfifo /run/said; setsid %s >/run/said 2>&1 </dev/null & command=$!
-		exec 3</run/said; for _ in $(seq %d); do read -r line <&3 || exit 0; echo "$line"; done; kill -9 -- -$command && echo killed`, command, lines))
+		exec 3</run/said; %s; kill -9 -- -$command && echo killed`, command, await))
 	w.logf("$ %s\n%s", command, said)
 	if withLeader {
 		leader.do("systemctl", "kill", "--kill-who=main", "--signal=KILL", "honeyant")

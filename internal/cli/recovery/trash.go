@@ -82,7 +82,15 @@ func RestoreDeleted(ctx context.Context, c console.Console, w trash.Wanted) (err
 	if err != nil {
 		return err
 	}
-	var r commands.UndeleteReply
+	r, err := Undelete(ctx, c, w)
+	if err != nil {
+		return err
+	}
+	return ShowUndeleted(c, &r, w.Path)
+}
+
+// Undelete restores from the trash. The paths are absolute.
+func Undelete(ctx context.Context, c console.Console, w trash.Wanted) (r commands.UndeleteReply, _ error) {
 	sent := w
 	sent.Path, sent.To = trash.Escape(w.Path), trash.Escape(w.To)
 	root, ran, err := trashJob(ctx, c, "trash.restore", commands.TrashJobRequest{Wanted: sent, Sliced: c.JSON}, &r.Restored)
@@ -91,12 +99,12 @@ func RestoreDeleted(ctx context.Context, c console.Console, w trash.Wanted) (err
 		err = c.Client().Call(ctx, "trash.restore", sent, &r)
 	}
 	if err != nil {
-		return err
+		return r, err
 	}
 	for r.Next != nil {
 		var more trash.Restored
 		if err := c.Client().Call(ctx, "trash.undelete", r.Next, &more); err != nil {
-			return fmt.Errorf("stopped after %s; run the command again for the rest: %w", console.CountText(r.Files), err)
+			return r, fmt.Errorf("stopped after %s; run the command again for the rest: %w", console.CountText(r.Files), err)
 		}
 		if r.Report != nil && more.Report != nil {
 			all, m := r.Report, more.Report
@@ -106,19 +114,24 @@ func RestoreDeleted(ctx context.Context, c console.Console, w trash.Wanted) (err
 		r.Files, r.Bytes, r.Skipped, r.Next = r.Files+more.Files, r.Bytes+more.Bytes, r.Skipped+more.Skipped, more.Next
 		r.Purged, r.Missing = more.Purged, r.Missing+more.Missing
 	}
+	return r, nil
+}
+
+// ShowUndeleted prints the result of Undelete. It fails unless all has come back.
+func ShowUndeleted(c console.Console, r *commands.UndeleteReply, wanted string) error {
 	if r.Files == 0 && r.Purged == 0 {
 		if !c.JSON {
-			printUndeleted(&r)
+			printUndeleted(r)
 		} else if err := command.PrintJSON(os.Stdout, r); err != nil {
 			return err
 		}
-		return honeyant.E("", honeyant.Exist, w.Path, errors.New("nothing was restored. `honeyant trash restore` takes --to for another place, and --since for earlier deletions"))
+		return honeyant.E("", honeyant.Exist, wanted, errors.New("nothing was restored. `honeyant trash restore` takes --to for another place, and --since for earlier deletions"))
 	}
 	if c.JSON {
 		return errors.Join(command.PrintJSON(os.Stdout, r), Incomplete(r.Missing, r.Purged))
 	}
 	command.Printf(os.Stdout, "Restored %s from the trash: %s, %s.\n", filepath.Join(r.Root, r.Path), console.CountText(r.Files), human.Size(int64(r.Bytes)))
-	printUndeleted(&r)
+	printUndeleted(r)
 	return Incomplete(r.Missing, r.Purged)
 }
 

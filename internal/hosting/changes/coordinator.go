@@ -6,6 +6,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -199,7 +200,7 @@ func (k *Coordinator) resume(ctx context.Context, id string) (admin.None, error)
 		case t.Upgrade:
 			why = []hosting.Problem{{Text: p.Failure, Do: "The database has its old version, and all of its data. Mend that cause, and repeat the upgrade."}}
 		default:
-			why = []hosting.Problem{{Text: p.Failure, Do: "Nothing was restored. Mend that, and repeat the rollback."}}
+			why = []hosting.Problem{{Text: p.Failure, Do: cmp.Or(p.Advice, "Nothing was restored. Mend that, and repeat the rollback.")}}
 		}
 		return k.fail(ctx, b, t, why)
 	})

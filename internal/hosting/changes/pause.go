@@ -101,21 +101,12 @@ func (h *hearing) tellOfStuck(ctx context.Context, p *Procedure) error {
 	return h.journal.set(ctx, h.trial, h.trial.State)
 }
 
-// Paused calls work while services are stopped, and then lets them start again. If ctx ends first,
-// the leader does that once no restore is under way. Errors: Unsupported during an upgrade.
-func (c *Client) Paused(ctx context.Context, paths []string, work func() error) error {
-	id := newID()
-	if err := c.Pause(ctx, Request{ID: id, Pause: paths}); err != nil {
-		return err
-	}
-	held, release := context.WithCancel(ctx)
-	defer release()
-	go c.keepPaused(held, id)
-	err := work()
-	if ctx.Err() != nil {
-		return err
-	}
-	return errors.Join(err, c.EndPause(ctx, id))
+// WhileStopped returns the steps of a procedure that stops services, works on their files, and lets
+// them start again, also after a failure. The first fails with Unsupported during an upgrade.
+func (c *Client) WhileStopped(p *Procedure, paths []string, work func(context.Context) error) []Step {
+	stop := func(ctx context.Context) error { return c.Pause(ctx, Request{ID: p.PauseID(), Pause: paths}) }
+	start := func(ctx context.Context) error { return c.EndPause(ctx, p.PauseID()) }
+	return []Step{{Do: stop, Undo: start}, {Do: work}, {Do: start, Final: true}}
 }
 
 // Pause returns once all has stopped. A change may take the pause's place: see Request.Ends.

@@ -8,7 +8,6 @@ package changes
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -36,10 +35,12 @@ var errOvertaken = errors.New("another process has taken the change over")
 
 // Procedure is the record of one. A directory has one at a time.
 type Procedure struct {
-	ID    string          `json:"id"`
-	Dir   string          `json:"dir"`
-	Kind  string          `json:"kind"`  // names its Script
-	Order json.RawMessage `json:"order"` // what that needs to know
+	ID    string         `json:"id"`
+	Dir   string         `json:"dir"`
+	Kind  string         `json:"kind"`  // names its Script
+	Order hosting.Packed `json:"order"` // what that needs to know
+	// Advice is what status says if the procedure's pause ends after a failure.
+	Advice string `json:"advice,omitempty"`
 
 	Takers  int  `json:"takers,omitempty"` // the processes that have worked on it
 	Next    int  `json:"next"`             // the step to do or to undo
@@ -54,7 +55,7 @@ type Procedure struct {
 	Change  hosting.Change `json:"change,omitzero"`
 	Warning string         `json:"warning,omitempty"`
 	// Notes are what the steps of a Script tell each other, and the command.
-	Notes json.RawMessage `json:"notes,omitempty"`
+	Notes hosting.Packed `json:"notes,omitempty"`
 
 	version uint64
 }

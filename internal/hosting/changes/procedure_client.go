@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
 	"github.com/honeyant/honeyant/internal/util/wait"
@@ -29,10 +30,13 @@ const (
 // ErrStuck is a part of the error for a procedure that can neither go on nor be undone for now.
 var ErrStuck = errors.New("the change is neither finished nor undone")
 
+// errNotBegun is a part of the error for a procedure that the colony could not take.
+var errNotBegun = errors.New("nothing was changed")
+
 // CanBeStored reports whether Perform would give the procedure to a colony of that level. If not,
 // the command takes the steps, and nobody goes on with one that has failed.
 func (p *Procedure) CanBeStored(level uint32) bool {
-	return level >= feature.Procedures && len(encode(p)) <= maxOrder
+	return level >= feature.Procedures && len(p.Order) <= hosting.MaxPacked && len(encode(p)) <= maxOrder
 }
 
 // Perform returns when a procedure has ended or is stuck, and leaves its last state in p. level is
@@ -69,7 +73,18 @@ func (c *Client) Perform(ctx context.Context, level uint32, p *Procedure, script
 	return nil
 }
 
-// performHere is for a colony whose members may know no procedures, and for one that is too large.
+// PerformAnyhow is Perform for a change that must also work in a colony which has no room for a
+// procedure's record or lock. The command then takes the steps.
+func (c *Client) PerformAnyhow(ctx context.Context, level uint32, p *Procedure, script Script, say func(string)) error {
+	err := c.Perform(ctx, level, p, script, say)
+	if !errors.Is(err, errNotBegun) {
+		return err
+	}
+	p.version = 0
+	return c.Perform(ctx, 0, p, script, say)
+}
+
+// performHere is for a procedure without a record, as in a colony whose members may know none.
 func (c *Client) performHere(ctx context.Context, p *Procedure, steps []Step, tell func(), say func(string)) {
 	forget := context.AfterFunc(ctx, func() { say("Finishing the change first, since the colony cannot go on with this one...") })
 	defer forget()
@@ -108,7 +123,7 @@ func (c *Client) followProcedure(ctx context.Context, p *Procedure, script Scrip
 		case p.Takers == 0 && time.Since(began) > takerPatience:
 			err := c.Resume(context.WithoutCancel(ctx), p.Dir, map[string]Script{p.Kind: script})
 			if err != nil && p.forget(ctx, call) == nil { // else it has begun, and the record tells more
-				return fmt.Errorf("nothing was changed: %w", err)
+				return fmt.Errorf("%w: %w", errNotBegun, err)
 			}
 		}
 		_ = wait.For(ctx, quickPace) // the loop sees the end
@@ -125,8 +140,11 @@ func (p *Procedure) begin(ctx context.Context, call Call) error {
 	}
 	p.version = earlier.version
 	err = p.save(ctx, call)
-	if errors.Is(err, errOvertaken) { // a member may have begun already; the next read tells
+	switch {
+	case errors.Is(err, errOvertaken): // a member may have begun already; the next read tells
 		return nil
+	case errors.Is(err, honeyant.Invalid), errors.Is(err, honeyant.NoSpace):
+		return fmt.Errorf("%w: %w", errNotBegun, err)
 	}
 	return err
 }
@@ -161,8 +179,10 @@ func (c *Client) Abandon(ctx context.Context, p *Procedure, keys []string, disar
 	if err := disarm(ctx); err != nil {
 		return false, err
 	}
-	if _, err := c.Try(ctx, Request{Drop: keys, Ends: p.PauseID(), Keep: true}); err != nil {
-		return false, err
+	if len(keys) > 0 {
+		if _, err := c.Try(ctx, Request{Drop: keys, Ends: p.PauseID(), Keep: true}); err != nil {
+			return false, err
+		}
 	}
 	err = now.forget(ctx, c.Call)
 	return err == nil, err

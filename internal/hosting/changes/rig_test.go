@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"slices"
 	"strings"
@@ -291,4 +292,22 @@ func (c *colony) settles(want string) {
 			c.Errorf("%d calls at rest, and %d plans", c.calls, len(plans))
 		}
 	})
+}
+
+// Paused is a command of 0.7.0, which holds a pause without a procedure.
+// It calls work while services are stopped, and then lets them start again. If ctx ends first,
+// the leader does that once no restore is under way. Errors: Unsupported during an upgrade.
+func (c *Client) Paused(ctx context.Context, paths []string, work func() error) error {
+	id := newID()
+	if err := c.Pause(ctx, Request{ID: id, Pause: paths}); err != nil {
+		return err
+	}
+	held, release := context.WithCancel(ctx)
+	defer release()
+	go c.keepPaused(held, id)
+	err := work()
+	if ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(err, c.EndPause(ctx, id))
 }

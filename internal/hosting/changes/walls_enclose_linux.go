@@ -78,8 +78,8 @@ type enclosure struct {
 	left      int // see Gift.Left
 }
 
-// EncloseScript returns a Script. open opens a directory without following a symlink.
-func EncloseScript(open func(dir string) (*os.File, error)) Script {
+// EncloseScript returns the steps of EncloseKind.
+func EncloseScript(open Opener) Script {
 	return func(c *Client, p *Procedure) ([]Step, error) {
 		e := &enclosure{client: c, colony: registry.Client{Call: c.Call}, procedure: p}
 		if err := json.Unmarshal(p.Order, &e.encloseOrder); err != nil {

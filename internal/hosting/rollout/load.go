@@ -22,7 +22,7 @@ func LoadDatabase(ctx context.Context, a *Application, databases *database.Clien
 	if db == nil {
 		return "", refusal("%s has no database. Deploy it with --db postgres or --db mariadb", name)
 	}
-	if err := a.checkNoRestore(ctx); err != nil {
+	if err := a.checkNoProcedure(ctx); err != nil {
 		return "", err
 	}
 	lasting := context.WithoutCancel(ctx)

@@ -77,7 +77,7 @@ func Deploy(ctx context.Context, a *Application, next *hosting.ReleaseRecord, ho
 	order.Reachable = cmp.Or(order.Reachable, unwalled(machines, &next.Spec))
 	p := changes.NewProcedure(hosting.MigrationKind, hosting.AppDir(next.App), order)
 	if !p.CanBeStored(a.Level) {
-		return Outcome{}, refusal("an application with a migration can have about 40 host names; give fewer with --site")
+		return Outcome{}, refusal("the application has too many host names for a migration; give fewer with --site")
 	}
 	err := a.Changes.Perform(ctx, a.Level, p, MigrateScript(m), a.Say)
 	out := Outcome{Release: next, Change: p.Change, Migrated: &Migrated{}}

@@ -119,29 +119,34 @@ func await(ctx context.Context, ask func() (done bool, _ error)) error {
 // RestoreSnapshot waits for other restores, and begins again after a change of leader. It fails if
 // a file is missing. The paths are this machine's.
 func RestoreSnapshot(ctx context.Context, call changes.Call, w snapshot.Wanted) error {
+	_, _, err := restoreSnapshot(ctx, call, w)
+	return err
+}
+
+// restoreSnapshot also returns the last try, and the number of those whose result is lost.
+func restoreSnapshot(ctx context.Context, call changes.Call, w snapshot.Wanted) (_ snapshot.Restored, lost int, _ error) {
 	w.Path, w.To = typed.EscapePath(w.Path), typed.EscapePath(w.To)
-	lost := 0
 	for waited := time.Duration(0); ; waited += turnPace { // its own restores take any time
-		again, err := tryRestore(ctx, call, w)
+		var r snapshot.Restored
+		again, err := tryRestore(ctx, call, w, &r)
 		if errors.Is(err, honeyant.NotExist) {
 			lost++
 		}
 		if !again || waited >= turnDeadline || lost == maxLost {
-			return err
+			return r, lost, err
 		}
 		if err := wait.For(ctx, turnPace); err != nil {
-			return err
+			return r, lost, err
 		}
 	}
 }
 
-func tryRestore(ctx context.Context, call changes.Call, w snapshot.Wanted) (again bool, _ error) {
-	var r snapshot.Restored
-	if err := call(ctx, "snapshot.restore", w, &r); err != nil {
+func tryRestore(ctx context.Context, call changes.Call, w snapshot.Wanted, r *snapshot.Restored) (again bool, _ error) {
+	if err := call(ctx, "snapshot.restore", w, r); err != nil {
 		return errors.Is(err, honeyant.Conflict), err
 	}
 	err := await(ctx, func() (bool, error) {
-		err := call(ctx, "snapshot.restored", snapshotRequest{ID: r.ID}, &r)
+		err := call(ctx, "snapshot.restored", snapshotRequest{ID: r.ID}, r)
 		return r.Done || r.Error != "", err
 	})
 	switch {

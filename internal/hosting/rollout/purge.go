@@ -1,6 +1,6 @@
 // `app rm --purge` deletes all that an application has, and frees its name.
 //
-// Invariant: the application's record goes last, so a purge that was cut off can be repeated. Its
+// Invariant: the application's record goes last, so a purge that was given up can be repeated. Its
 // directory leaves in one rename, so no deploy in between finds half of a release.
 
 package rollout
@@ -9,6 +9,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/release"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/ui/typed"
@@ -32,36 +34,68 @@ type scheduleRequest struct {
 	Remove bool   `json:"remove"`
 }
 
-type purge struct{ *Application }
+// purgeOrder is the part of a removeOrder that a person has agreed to.
+type purgeOrder struct {
+	Database bool `json:"database,omitempty"`
+	// Newest is when the last snapshot on the person's list began. Later ones stay.
+	Newest time.Time `json:"newest,omitzero"`
+}
 
-// Purge follows the removal of the application's sites and service.
-func (a *Application) Purge(ctx context.Context, databases Dropper) error {
-	b, err := a.Belongings(ctx, a.App.Name)
-	if err != nil {
-		return err
+// Purge stops the application, and deletes what a person has heard of.
+func (a *Application) Purge(ctx context.Context, heard *Belongings, databases Dropper) error {
+	if a.App.Last != heard.App.Last {
+		return refusal("%s has got a new release meanwhile, so nothing was removed; run the command again", a.App.Name)
 	}
-	if b.Live.Release.Number != 0 {
-		return refusal("%s still runs", a.App.Name)
-	}
-	p := purge{a}
-	for _, step := range []func() error{
-		func() error { return p.removeJobs(ctx, b.Jobs) },
-		func() error { return p.dropDatabase(ctx, databases) },
-		func() error { return p.removePast(ctx, b) },
-		p.removeFiles,
-		func() error { return p.removeRecords(ctx, b) },
-	} {
-		if err := step(); err != nil {
-			return err
+	order := &purgeOrder{Database: a.App.Database != nil}
+	for _, s := range heard.Snapshots {
+		if s.Began.After(order.Newest) {
+			order.Newest = s.Began
 		}
 	}
-	return nil
+	return a.remove(ctx, order, databases)
+}
+
+func (r *removal) purgeSteps() []changes.Step {
+	drop := changes.Step{Do: r.onBelongings(r.dropDatabase)}
+	if r.Purge.Database {
+		drop.Say = "Dropping its database..."
+	}
+	return []changes.Step{
+		{Do: r.onBelongings(r.removeJobs), Final: true},
+		drop,
+		{Do: r.onBelongings(r.removePast)},
+		{Say: "Deleting its files...", Do: r.onBelongings(r.removeFiles)},
+		{Do: r.onBelongings(r.removeRecords)},
+	}
+}
+
+// onBelongings looks again for each step, since another site may have come to need the files.
+func (r *removal) onBelongings(work func(context.Context, *Belongings) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		record, err := r.registry().Get(ctx, hosting.AppKey(r.App))
+		if err != nil || record.Version == 0 { // the last step is repeated
+			return err
+		}
+		b, err := r.Belongings(ctx, r.App)
+		if err != nil {
+			return err
+		}
+		if b.Live.Release.Number != 0 {
+			return refusal("%s still runs", r.App)
+		}
+		return work(ctx, b)
+	}
+}
+
+// StuckPurgeAdvice says what the colony does about a purge that is stuck, and what a person can do.
+func StuckPurgeAdvice(app string) string {
+	return fmt.Sprintf("The colony keeps trying to remove %s for good. To give up, and keep what is left: honeyant app rm %[1]s", app)
 }
 
 // removeJobs waits for their runs, which would write to the directory or the database.
-func (a purge) removeJobs(ctx context.Context, jobs []hosting.Job) error {
-	for _, j := range jobs {
-		if err := hosting.RemoveJob(ctx, a.registry(), j.ID); err != nil && !errors.Is(err, honeyant.NotExist) {
+func (r *removal) removeJobs(ctx context.Context, b *Belongings) error {
+	for _, j := range b.Jobs {
+		if err := hosting.RemoveJob(ctx, r.registry(), j.ID); err != nil && !errors.Is(err, honeyant.NotExist) {
 			return err
 		}
 	}
@@ -69,50 +103,50 @@ func (a purge) removeJobs(ctx context.Context, jobs []hosting.Job) error {
 	isRunning := func(e registry.Entry) bool { return hosting.DecodeJobState(e.Value).Running != nil }
 	began := time.Now()
 	err := await(ctx, func() (done bool, err error) {
-		states, err = a.registry().List(ctx, hosting.JobStatePrefix+a.App.Name+"/")
+		states, err = r.registry().List(ctx, hosting.JobStatePrefix+r.App+"/")
 		return !slices.ContainsFunc(states, isRunning) || time.Since(began) > jobsDeadline, err
 	})
 	for _, e := range states {
-		err = errors.Join(err, a.registry().Put(ctx, e.Key, nil))
+		err = errors.Join(err, r.registry().Put(ctx, e.Key, nil))
 	}
 	return err
 }
 
-func (a purge) dropDatabase(ctx context.Context, databases Dropper) (err error) {
-	if a.App.Database == nil {
+func (r *removal) dropDatabase(ctx context.Context, b *Belongings) error {
+	if b.App.Database == nil {
 		return nil
 	}
-	a.Say("Dropping its database...")
-	if err := databases.Drop(ctx, a.App.Database); err != nil {
+	if err := r.databases.Drop(ctx, b.App.Database); err != nil {
 		return err
 	}
-	a.App, err = hosting.UpdateApp(ctx, a.registry(), a.App.Name, func(app *hosting.App) { app.Database, app.DatabaseMade = nil, false })
+	_, err := hosting.UpdateApp(ctx, r.registry(), r.App, func(app *hosting.App) { app.Database, app.DatabaseMade = nil, false })
 	return err
 }
 
-func (a purge) removePast(ctx context.Context, b *Belongings) error {
+func (r *removal) removePast(ctx context.Context, b *Belongings) error {
 	for _, dir := range b.Schedules {
-		err := a.Call(ctx, "snapshot.schedule", scheduleRequest{typed.EscapePath(a.Mount + dir), true}, nil)
+		err := r.Call(ctx, "snapshot.schedule", scheduleRequest{typed.EscapePath(r.Mount + dir), true}, nil)
 		if err != nil {
 			return err
 		}
 	}
-	for _, name := range b.Snapshots {
-		if err := a.removeSnapshot(ctx, name); err != nil {
+	for _, s := range b.Snapshots {
+		if s.Began.After(r.Purge.Newest) {
+			r.Changes.Warn(fmt.Sprintf("The snapshot %s was taken after you had agreed, so it stays.", s.Name))
+		} else if err := r.removeSnapshot(ctx, s.Name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a purge) removeFiles() error {
-	a.Say("Deleting its files...")
-	name := a.App.Name
+func (r *removal) removeFiles(context.Context, *Belongings) error {
+	name := r.App
 	leaving := hosting.AppsDir + "/.removed." + name
-	if err := a.removeTree(leaving); err != nil {
+	if err := r.removeTree(leaving); err != nil {
 		return err
 	}
-	root, err := os.OpenRoot(a.Mount)
+	root, err := os.OpenRoot(r.Mount)
 	if err != nil {
 		return err
 	}
@@ -127,13 +161,13 @@ func (a purge) removeFiles() error {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		return errors.Join(a.removeTree(leaving), a.removeTree(farDir(name)), a.removeTree(hosting.StoreDir(name)))
+		return errors.Join(r.removeTree(leaving), r.removeTree(farDir(name)), r.removeTree(hosting.StoreDir(name)))
 	})
 }
 
-func (a purge) removeRecords(ctx context.Context, b *Belongings) error {
-	for _, r := range b.Releases {
-		if err := a.registry().Put(ctx, hosting.ReleaseKey(r.App, r.Number), nil); err != nil {
+func (r *removal) removeRecords(ctx context.Context, b *Belongings) error {
+	for _, kept := range b.Releases {
+		if err := r.registry().Put(ctx, hosting.ReleaseKey(r.App, kept.Number), nil); err != nil {
 			return err
 		}
 	}
@@ -141,11 +175,11 @@ func (a purge) removeRecords(ctx context.Context, b *Belongings) error {
 	if d := b.Data; len(d.Local) > 0 { // what is known of data on a machine's disk is always inherited
 		left, _ = json.Marshal(hosting.DataRecord{Local: d.Local, Identity: d.Identity, Generation: d.Generation, Removed: true}) // plain values
 	}
-	if err := a.registry().Put(ctx, hosting.DataKey(hosting.AppDir(a.App.Name)), left); err != nil {
+	if err := r.registry().Put(ctx, hosting.DataKey(hosting.AppDir(r.App)), left); err != nil {
 		return err
 	}
-	if err := a.registry().Put(ctx, hosting.MigrationKey(a.App.Name), nil); err != nil {
+	if err := r.registry().Put(ctx, hosting.MigrationKey(r.App), nil); err != nil {
 		return err
 	}
-	return a.registry().Put(ctx, hosting.AppKey(a.App.Name), nil)
+	return r.registry().Put(ctx, hosting.AppKey(r.App), nil)
 }

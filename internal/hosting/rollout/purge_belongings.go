@@ -26,7 +26,7 @@ type Belongings struct {
 	Releases  []hosting.ReleaseRecord
 	Jobs      []hosting.Job
 	Data      *hosting.DataRecord
-	Snapshots []string
+	Snapshots []snapshot.Snapshot
 	Schedules []string // their directories
 }
 
@@ -60,7 +60,7 @@ func (b *Belongings) findPast(ctx context.Context, call changes.Call) error {
 	ours := regexp.MustCompile(`^app\.` + regexp.QuoteMeta(b.App.Name) + `\.((\d+(\.failed)?|load-[\d-]+)(\.db)?|far)$`)
 	for _, s := range snapshots {
 		if b.has(s.Path) || ours.MatchString(s.Name) {
-			b.Snapshots = append(b.Snapshots, s.Name)
+			b.Snapshots = append(b.Snapshots, s)
 		}
 	}
 	for _, s := range schedules {
@@ -125,7 +125,7 @@ func (b *Belongings) Lines(mount string) []string {
 			lines = append(lines, fmt.Sprintf("  %-10s %s", what, strings.Join(names, ", ")))
 		}
 	}
-	var numbers, jobs []string
+	var numbers, jobs, snapshots []string
 	variables := map[string]string{}
 	for _, r := range b.Releases {
 		numbers = append(numbers, fmt.Sprint(r.Number))
@@ -133,6 +133,9 @@ func (b *Belongings) Lines(mount string) []string {
 	}
 	for _, j := range b.Jobs {
 		jobs = append(jobs, j.Name)
+	}
+	for _, s := range b.Snapshots {
+		snapshots = append(snapshots, s.Name)
 	}
 	add("sites", siteNames(b.Live)...)
 	add("files", mount+hosting.AppDir(b.App.Name))
@@ -143,7 +146,7 @@ func (b *Belongings) Lines(mount string) []string {
 	}
 	add("jobs", jobs...)
 	add("variables", slices.Sorted(maps.Keys(variables))...)
-	add("snapshots", b.Snapshots...)
+	add("snapshots", snapshots...)
 	for _, dir := range b.Schedules {
 		add("schedule", "for snapshots of "+mount+dir)
 	}

@@ -12,13 +12,14 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/snapshot"
 )
 
 func (d *databases) Drop(context.Context, *hosting.AppDatabase) error {
 	d.events = append(d.events, "drop")
-	return nil
+	return d.failure
 }
 
 // purge is a command that dies after so many calls.
@@ -26,20 +27,22 @@ func (r *rig) purge(life int) error {
 	colony := r.Colony
 	colony.Call = func(ctx context.Context, method string, params, result any) error {
 		life--
-		switch {
-		case life < 0:
+		if life < 0 {
 			return errors.New("killed")
-		case method == "snapshot.schedules":
-			return nil
 		}
 		return r.answer(ctx, method, params, result)
+	}
+	colony.Changes = &changes.Client{Call: colony.Call, Mount: r.Mount, Warn: r.Say}
+	heard, err := colony.Belongings(r.Context(), "shop")
+	if err != nil {
+		return err
 	}
 	a, err := colony.Open(r.Context(), "shop")
 	if err != nil {
 		return err
 	}
 	defer a.Close()
-	return a.Purge(r.Context(), &databases{rig: r})
+	return a.Purge(r.Context(), heard, &databases{rig: r})
 }
 
 func TestAPurgeCanBeRepeatedWhereverItIsCutOff(t *testing.T) {

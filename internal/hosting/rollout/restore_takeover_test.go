@@ -60,7 +60,7 @@ func (s *server) retry() error {
 	return member.Resume(s.Context(), "/apps/shop", map[string]changes.Script{RestoreKind: RestoreScript(s)})
 }
 
-func (s *server) abandon() error { return s.AbandonRestore(s.Context(), "shop", s) }
+func (s *server) abandon() error { return s.Abandon(s.Context(), "shop", s) }
 
 func (s *server) loseLock() {
 	locks, _ := filepath.Glob(s.Mount + "/.honeyant-change-*" + lockfile.Suffix)

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -122,7 +124,7 @@ func TestFilesThatAreNotWholeGiveWayToThePresentOnes(t *testing.T) {
 func TestOnlyAStuckRestoreIsGivenUp(t *testing.T) {
 	play(t, func(r *rig) {
 		r.sendRestore()
-		r.ok(r.AbandonRestore(r.Context(), "shop", &databases{rig: r}))
+		r.ok(r.Abandon(r.Context(), "shop", &databases{rig: r}))
 		down := &databases{r, honeyant.NoSpace}
 		err := r.Changes.Resume(r.Context(), "/apps/shop", map[string]changes.Script{RestoreKind: RestoreScript(down)})
 		if !errors.Is(err, down.failure) || slices.Contains(r.events, "start") {
@@ -130,7 +132,7 @@ func TestOnlyAStuckRestoreIsGivenUp(t *testing.T) {
 		}
 		r.refuses("index.php=3", again, "honeyant app rm shop")
 		r.Changes.Warn = r.Say
-		r.ok(r.AbandonRestore(r.Context(), "shop", down))
+		r.ok(r.Abandon(r.Context(), "shop", down))
 		r.says("app.shop.3.db")
 		r.runs(0, "")
 	})
@@ -138,8 +140,13 @@ func TestOnlyAStuckRestoreIsGivenUp(t *testing.T) {
 
 func TestWithoutARecordAFailedSwitchLeavesTheFiles(t *testing.T) {
 	large := source.Request{PHP: true}
-	for i := range 100 {
-		large.Sites = append(large.Sites, fmt.Sprintf("shop%d.example.com", i))
+	dice := rand.New(rand.NewPCG(1, 1))
+	for range 130 { // names that cannot be deflated
+		name := "example.com"
+		for range 14 {
+			name = strconv.FormatUint(dice.Uint64(), 36) + "." + name
+		}
+		large.Sites = append(large.Sites, name)
 	}
 	for level, first := range map[uint32]source.Request{feature.Apps: php, feature.Procedures: large} {
 		play(t, func(r *rig) {

@@ -67,7 +67,7 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 	switch method {
 	case "hosting.machines":
 		reply = []hosting.Machine{{Report: hosting.Report{Allowed: hosting.Consent{Sites: true, Services: true}, Gateway: r.gateway}}}
-	case "change.check", "change.resume":
+	case "change.check", "change.resume", "service.ls", "mounts", "owner.get", "owner.rm", "snapshot.schedules":
 	case "change.propose":
 		r.propose(params.(changes.Request))
 	case "registry.clock":

@@ -120,7 +120,7 @@ func (a *Application) lock(ctx context.Context) (err error) {
 func (a *Application) load(ctx context.Context) error {
 	app, err := hosting.LoadApp(ctx, a.registry(), a.App.Name)
 	if errors.Is(err, honeyant.NotExist) {
-		return nil
+		return a.checkNoProcedure(ctx) // the last step of a purge may be repeated
 	}
 	if err != nil {
 		return err
@@ -131,7 +131,7 @@ func (a *Application) load(ctx context.Context) error {
 	}
 	a.App, a.Live, a.Current = app, all[app.Name], nil
 	a.roles = app.Roles
-	if err := a.checkNoRestore(ctx); err != nil {
+	if err := a.checkNoProcedure(ctx); err != nil {
 		return err
 	}
 	releases, err := a.Releases(ctx)

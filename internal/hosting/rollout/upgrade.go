@@ -113,7 +113,7 @@ func (c *Colony) checkNoRestores(ctx context.Context, server string) error {
 		if app.Database == nil || app.Database.Server != server {
 			continue
 		}
-		if err := (&Application{Colony: c, App: app}).checkNoRestore(ctx); err != nil {
+		if err := (&Application{Colony: c, App: app}).checkNoProcedure(ctx); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,119 @@
+//go:build linux && !desk
+
+// `app rm` stops an application, and with --purge removes it for good.
+// Invariant: a purge stops and deletes nothing before a person has heard the list, and has agreed.
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
+)
+
+func appRemove(o *options) *cobra.Command {
+	var purge, yes bool
+	c := &cobra.Command{
+		Use: "rm NAME", Short: "Stop an application and keep its data, or remove it for good", Args: cobra.ExactArgs(1),
+		Long: "Removes the application's sites and service. Its files, database, environment, releases and jobs stay, and the next deploy starts it again.\n\n" +
+			"--purge also deletes all of these and the application's snapshots, and frees the name. The command first lists what it will delete, and asks for confirmation. Once a removal has begun, the colony finishes it, also if the command is interrupted.",
+		Example: "  honeyant app rm shop\n  honeyant app rm shop --purge",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, name := cmd.Context(), args[0]
+			colony, err := openColony(ctx, o)
+			if err != nil {
+				return err
+			}
+			if err := colony.AwaitRemoval(ctx, name, databaseLink{o, colony.Mount}.client()); err != nil {
+				return err
+			}
+			if purge {
+				return purgeApp(ctx, o, colony, name, yes)
+			}
+			return stopApp(ctx, o, colony, name)
+		},
+	}
+	c.Flags().BoolVar(&purge, "purge", false, "also delete the application's files, database, releases, jobs, variables and snapshots")
+	c.Flags().BoolVar(&yes, "yes", false, "with --purge: do not ask")
+	return c
+}
+
+func stopApp(ctx context.Context, o *options, colony *rollout.Colony, name string) error {
+	return withRemovable(ctx, o, colony, name, func(a *rollout.Application) error {
+		if err := a.Remove(ctx); err != nil {
+			return err
+		}
+		return o.done(command.Clean(fmt.Sprintf("%s has stopped. Its data stay in %s. To start it again: honeyant deploy %s --name %[1]s",
+			name, a.Dir(), hosting.ShellWord(a.App.Source))))
+	})
+}
+
+func purgeApp(ctx context.Context, o *options, colony *rollout.Colony, name string, yes bool) error {
+	databases := databaseLink{o, colony.Mount}.client()
+	b, err := colony.Belongings(ctx, name)
+	if err == nil && b.App.Database != nil {
+		err = databases.CheckDrop(ctx, b.App.Database)
+	}
+	if err != nil {
+		return err
+	}
+	if err := confirmLines(b.Lines(colony.Mount), yes); err != nil {
+		return err
+	}
+	return withRemovable(ctx, o, colony, name, func(a *rollout.Application) error {
+		if err := a.Purge(ctx, b, databases); err != nil {
+			return err
+		}
+		return o.done(name + " is removed for good, and its name is free.")
+	})
+}
+
+// withRemovable gives up what is stuck, and tells of the files that other sites will publish.
+func withRemovable(ctx context.Context, o *options, colony *rollout.Colony, name string, remove func(*rollout.Application) error) error {
+	if err := colony.Abandon(ctx, name, databaseLink{o, colony.Mount}); err != nil {
+		return err
+	}
+	a, err := colony.Open(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+	all, err := siteBook{call: colony.Call}.list(ctx)
+	if err != nil {
+		return err
+	}
+	rest := slices.DeleteFunc(slices.Clone(all), func(s storedSite) bool { return s.Release.App == name })
+	if err := askToUncover(all, rest); err != nil {
+		return err
+	}
+	warnOfUncovered(all, rest)
+	return remove(a)
+}
+
+// noteRemoval is for `app ls`.
+func (l *listedApp) noteRemoval(ctx context.Context, call daemonCall) error {
+	if l.Release != 0 {
+		return nil
+	}
+	p, err := changes.OpenProcedure(ctx, call, hosting.AppDir(l.Name))
+	if p != nil && p.Kind == rollout.RemoveKind {
+		l.State, l.Stuck = "being removed", p.Stuck
+	}
+	return err
+}
+
+func showStuck(w io.Writer, l *listedApp) {
+	if l.Stuck != "" {
+		fmt.Fprintln(w)
+		command.PrintText(w, command.Paint(w, command.Warn, "! "), l.Name+": "+l.Stuck)
+		fmt.Fprintln(w, " ", rollout.StuckPurgeAdvice(l.Name))
+	}
+}

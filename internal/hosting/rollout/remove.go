@@ -1,0 +1,163 @@
+// `app rm` is a procedure: the colony finishes it if the command dies. With --purge, it goes on
+// with the steps of purge.go.
+//
+// Invariant: no deploy begins between the first step and the last, so each step may be repeated.
+
+package rollout
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/standby"
+)
+
+// RemoveKind names the procedure of RemoveScript.
+const RemoveKind = "remove"
+
+// removeOrder is what a removal has in the journal.
+type removeOrder struct {
+	App         string        `json:"app"`
+	Sites       []string      `json:"sites,omitempty"` // their keys
+	Service     bool          `json:"service,omitempty"`
+	StopTimeout time.Duration `json:"stop_timeout_nanoseconds,omitempty"`
+	Purge       *purgeOrder   `json:"purge,omitempty"`
+}
+
+// Remove stops the application, and keeps its data.
+func (a *Application) Remove(ctx context.Context) error { return a.remove(ctx, nil, nil) }
+
+func (a *Application) remove(ctx context.Context, purge *purgeOrder, databases Dropper) error {
+	order := removeOrder{App: a.App.Name, Purge: purge}
+	for _, s := range a.Live.Sites {
+		order.Sites = append(order.Sites, s.Key())
+	}
+	if s := a.Live.Service; s != nil {
+		order.Service, order.StopTimeout = true, s.StopTimeout
+	}
+	p := changes.NewProcedure(RemoveKind, hosting.AppDir(order.App), order)
+	err := a.Changes.PerformAnyhow(ctx, a.Level, p, RemoveScript(databases), a.Say)
+	switch {
+	case err == nil, purge == nil:
+		return err
+	case errors.Is(err, changes.ErrStuck) && p.IsStored():
+		return fmt.Errorf("%w\n%s", err, StuckPurgeAdvice(order.App))
+	case p.Ended, p.Stuck != "":
+		return fmt.Errorf("%w\nThe removal of %s has not finished. To go on: honeyant app rm %[2]s --purge", err, order.App)
+	}
+	return err
+}
+
+// removal takes the steps of one.
+type removal struct {
+	*Colony
+	removeOrder
+	databases Dropper
+}
+
+// RemoveScript undoes nothing: an application that has begun to stop stays stopped.
+func RemoveScript(databases Dropper) changes.Script {
+	return func(c *changes.Client, p *changes.Procedure) ([]changes.Step, error) {
+		r := &removal{Colony: &Colony{Call: c.Call, Mount: c.Mount, Changes: c}, databases: databases}
+		if err := json.Unmarshal(p.Order, &r.removeOrder); err != nil {
+			return nil, err
+		}
+		if !hosting.IsAppName(r.App) || p.Dir != hosting.AppDir(r.App) {
+			return nil, fmt.Errorf("%q is no application's name", r.App)
+		}
+		steps := []changes.Step{
+			{Say: "Stopping " + r.App + "...", Do: r.removeSites},
+			{Do: r.awaitGateways},
+			{Do: r.removeService},
+			{Do: r.awaitService},
+		}
+		if r.Purge != nil {
+			steps = append(steps, r.purgeSteps()...)
+		}
+		return steps, nil
+	}
+}
+
+func (r *removal) removeSites(ctx context.Context) error {
+	all, err := hosting.ListLiveApps(ctx, r.registry())
+	if err != nil {
+		return err
+	}
+	live := all[r.App]
+	if number := live.Release.Number; number != 0 { // the leader may not have seen it work
+		_, err := hosting.UpdateApp(ctx, r.registry(), r.App, func(app *hosting.App) { app.Worked = number })
+		if err != nil {
+			return err
+		}
+	}
+	for _, s := range live.Sites {
+		if err := r.registry().Put(ctx, s.Key(), nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitGateways only warns, since the service must stop in any case.
+func (r *removal) awaitGateways(ctx context.Context) error {
+	if len(r.Sites) == 0 {
+		return nil
+	}
+	late, err := changes.AwaitDropped(ctx, r.Call, r.Sites)
+	if err != nil {
+		late = []string{"any gateway"}
+	}
+	if len(late) > 0 && ctx.Err() == nil {
+		r.Changes.Warn("Not confirmed by " + hosting.Listed(late) + ": a gateway drops the site when it reaches the colony.")
+	}
+	return ctx.Err()
+}
+
+func (r *removal) removeService(ctx context.Context) error {
+	all, err := hosting.ListLiveApps(ctx, r.registry())
+	if err != nil {
+		return err
+	}
+	if s := all[r.App].Service; s != nil {
+		err = r.registry().Put(ctx, hosting.ServiceKey(s.Path), nil)
+	}
+	if err != nil || !r.Service {
+		return err
+	}
+	data := standby.Service{Call: r.Call, Path: hosting.AppDir(r.App)}
+	_, err = data.Retire(ctx)
+	return err
+}
+
+// awaitService makes a purge also wait for a service that an earlier command has removed.
+func (r *removal) awaitService(ctx context.Context) error {
+	if !r.Service && r.Purge == nil {
+		return nil
+	}
+	dir := hosting.AppDir(r.App)
+	s, err := AwaitStop(ctx, r.Call, dir, HandOverDeadline+2*r.StopTimeout)
+	if err != nil {
+		return err
+	}
+	if s.Node != "" && r.Purge != nil {
+		return fmt.Errorf("%s does not answer, and still owns %s; see: honeyant help owners", s.Name, r.Mount+dir)
+	}
+	ForgetOwner(ctx, r.Call, dir)
+	return nil
+}
+
+// AwaitRemoval returns when the colony has got as far as it can with an earlier `app rm`.
+func (c *Colony) AwaitRemoval(ctx context.Context, name string, databases Dropper) error {
+	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
+	if p == nil || p.Kind != RemoveKind || p.Stuck != "" {
+		return err
+	}
+	c.Say("Waiting for the end of an earlier removal...")
+	_ = c.Changes.Resume(ctx, p.Dir, map[string]changes.Script{RemoveKind: RemoveScript(databases)}) // its record tells what follows
+	return ctx.Err()
+}

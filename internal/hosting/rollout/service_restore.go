@@ -1,0 +1,170 @@
+// A running service owns its directory, so a restore there is refused. `restore --yes` then sends a
+// procedure, which stops the services, restores, and lets them start again.
+//
+// Invariant: no service starts while the restore is under way, or because the command has died.
+
+package rollout
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/trash"
+)
+
+const (
+	// ServiceRestoreKind names the procedure of ServiceRestoreScript.
+	ServiceRestoreKind = "restore-service"
+	// maxResult is the part of a procedure's record that the lists of restored files may take.
+	maxResult = 10 << 10
+)
+
+// Undelete restores from the trash. The paths are this machine's.
+type Undelete = func(context.Context, trash.Wanted) (trash.Restored, error)
+
+// ServiceRestore is what such a restore has in the journal. Its paths are from the volume's root.
+type ServiceRestore struct {
+	Services []string `json:"services"`
+	Path     []byte   `json:"path"` // a name need not be UTF-8
+	To       []byte   `json:"to,omitempty"`
+
+	// Name and Before choose a snapshot. With Deleted, the files come from the trash.
+	Name    string    `json:"name,omitempty"`
+	Before  time.Time `json:"before,omitzero"`
+	Deleted bool      `json:"deleted,omitempty"`
+	Since   time.Time `json:"since,omitzero"`
+}
+
+// ServiceRestored is what has come of it. Each result is nil unless the restore has got to its end.
+type ServiceRestored struct {
+	Stopped  bool               `json:"stopped"` // the services were
+	Snapshot *snapshot.Restored `json:"snapshot,omitempty"`
+	Trash    *trash.Restored    `json:"trash,omitempty"`
+}
+
+// RestoreService returns when the services may start again. It fails if a file is missing.
+// Errors: Unsupported during an upgrade from 0.6.0.
+func (c *Colony) RestoreService(ctx context.Context, order ServiceRestore, undelete Undelete) (out ServiceRestored, _ error) {
+	now, err := hosting.LeaderTime(ctx, c.registry())
+	if err != nil {
+		return out, err
+	}
+	if order.Before.After(now) { // a second try must not choose the snapshot that the first has taken
+		order.Before = now
+	}
+	p := changes.NewProcedure(ServiceRestoreKind, order.Services[0], order)
+	p.Advice = "See whether the service has the data that you want. If not, repeat the restore."
+	err = c.Changes.PerformAnyhow(ctx, c.Level, p, ServiceRestoreScript(undelete), c.Say)
+	if p.Stuck != "" && p.Notes == nil && p.Class == honeyant.Unsupported { // such a leader has no pause to end
+		return out, honeyant.Unsupported
+	}
+	if p.Ended {
+		_ = json.Unmarshal(p.Notes, &out) // there are none unless the services have stopped
+	}
+	return out, err
+}
+
+// serviceRestoration takes the steps of one such restore.
+type serviceRestoration struct {
+	ServiceRestore
+	client    *changes.Client
+	procedure *changes.Procedure
+	undelete  Undelete
+}
+
+// ServiceRestoreScript returns the steps of ServiceRestoreKind.
+func ServiceRestoreScript(undelete Undelete) changes.Script {
+	return func(c *changes.Client, p *changes.Procedure) ([]changes.Step, error) {
+		r := &serviceRestoration{client: c, procedure: p, undelete: undelete}
+		if err := json.Unmarshal(p.Order, &r.ServiceRestore); err != nil {
+			return nil, err
+		}
+		if len(r.Services) == 0 || len(r.Path) == 0 {
+			return nil, errors.New("the record of the restore is damaged")
+		}
+		return c.WhileStopped(p, r.Services, r.restore), nil
+	}
+}
+
+// local returns a path on this machine's mount, or "" for none.
+func (r *serviceRestoration) local(inVolume []byte) string {
+	if len(inVolume) == 0 {
+		return ""
+	}
+	return r.client.Mount + path.Clean("/"+string(inVolume))
+}
+
+func (r *serviceRestoration) restore(ctx context.Context) (err error) {
+	out := ServiceRestored{Stopped: true}
+	if r.Deleted {
+		out.Trash, err = r.fromTrash(ctx)
+	} else {
+		out.Snapshot, err = r.fromSnapshot(ctx)
+	}
+	r.procedure.Notes = out.encode()
+	return err
+}
+
+func (r *serviceRestoration) fromSnapshot(ctx context.Context) (*snapshot.Restored, error) {
+	w := snapshot.Wanted{Path: r.local(r.Path), To: r.local(r.To), Name: r.Name, Before: r.Before, Replace: true}
+	restored, lost, err := restoreSnapshot(ctx, r.client.Call, w)
+	if err != nil && !errors.Is(err, errIncomplete) {
+		return nil, err
+	}
+	if lost > 0 || r.procedure.Takers > 1 { // this try may have replaced the result of another
+		restored.Before = ""
+		r.procedure.Warn("A machine has failed, so the restore was repeated. The replaced version is in the first of its snapshots " +
+			"whose name has before-restore; see: honeyant snapshot ls")
+	}
+	return &restored, err
+}
+
+func (r *serviceRestoration) fromTrash(ctx context.Context) (*trash.Restored, error) {
+	restored, err := r.undelete(ctx, trash.Wanted{Path: r.local(r.Path), To: r.local(r.To), Since: r.Since})
+	if err != nil {
+		return nil, err
+	}
+	if restored.Missing+restored.Purged > 0 {
+		err = fmt.Errorf("%s %w", countFiles(int(restored.Missing+restored.Purged)), errIncomplete)
+	}
+	return &restored, err
+}
+
+// encode shortens the lists until they fit. The counts stay.
+func (out ServiceRestored) encode() hosting.Packed {
+	for {
+		text, _ := json.Marshal(out) // plain values
+		stored, _ := json.Marshal(hosting.Packed(text))
+		if len(text) <= hosting.MaxPacked && len(stored) <= maxResult || !out.shorten() {
+			return text
+		}
+	}
+}
+
+// shorten reports false if no list is left.
+func (out ServiceRestored) shorten() bool {
+	dropped := 0
+	if s := out.Snapshot; s != nil {
+		dropped += halve(&s.MissingFiles) + halve(&s.Mixed) + halve(&s.Notes)
+	}
+	if out.Trash != nil && out.Trash.Report != nil {
+		t := out.Trash.Report
+		dropped += halve(&t.Restored) + halve(&t.LeftOut) + halve(&t.Missing) + halve(&t.Notes)
+	}
+	return dropped > 0
+}
+
+// halve returns how many items it has dropped.
+func halve[T any](list *[]T) int {
+	count := len(*list)
+	*list = (*list)[:count/2]
+	return count - count/2
+}

@@ -1,0 +1,89 @@
+package rollout
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/trash"
+)
+
+var lastSnapshot = ServiceRestore{Services: []string{"/db"}, Path: []byte("/db"), Name: "latest"}
+
+// watchRestores notes the end of a pause among the events, and gives each restore a result.
+func (r *rig) watchRestores(result snapshot.Restored, asked func(snapshot.Wanted)) {
+	r.Call = func(ctx context.Context, method string, params, reply any) error {
+		switch method {
+		case "change.resume":
+			r.events = append(r.events, "resume")
+		case "snapshot.restore":
+			asked(params.(snapshot.Wanted))
+		case "snapshot.restored":
+			*reply.(*snapshot.Restored) = result
+			return nil
+		}
+		return r.answer(ctx, method, params, reply)
+	}
+	r.Changes.Call = r.Call
+}
+
+func TestAServiceIsRestoredWhoeverDies(t *testing.T) {
+	for _, deleted := range []bool{false, true} {
+		for life, ended := 1, false; !ended; life++ {
+			play(t, func(r *rig) {
+				r.Level = feature.Procedures
+				typed, order := time.Now(), lastSnapshot
+				order.Before, order.Deleted = typed.Add(time.Hour), deleted
+				r.watchRestores(snapshot.Restored{Done: true}, func(w snapshot.Wanted) {
+					if w.Before.After(typed) || w.Path != r.Mount+"/db" || !w.Replace {
+						t.Errorf("a second try could choose the snapshot of the first: %+v", w)
+					}
+				})
+				ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+				defer cancel()
+				if _, err := r.RestoreService(ctx, order, nil); !strings.Contains(fmt.Sprint(err), "The colony goes on") {
+					t.Fatal(err)
+				}
+				undelete := func(context.Context, trash.Wanted) (trash.Restored, error) {
+					r.events = append(r.events, "restore latest")
+					return trash.Restored{Files: 1}, nil
+				}
+				scripts := map[string]changes.Script{ServiceRestoreKind: ServiceRestoreScript(undelete)}
+				ended = r.goOn("/db", life, scripts) == nil
+				r.ok(r.goOn("/db", immortal, scripts))
+				if got := strings.Join(slices.Compact(r.events), ", "); got != "pause, restore latest, resume" {
+					t.Fatalf("after %d calls: %s", life, got)
+				}
+			})
+			ended = ended || os.Geteuid() != 0
+		}
+	}
+}
+
+func TestAnIncompleteRestoreOfAServiceNamesWhatIsMissing(t *testing.T) {
+	result := snapshot.Restored{Done: true, Missing: 2000, Before: "before"}
+	for range result.Missing {
+		result.MissingFiles = append(result.MissingFiles, snapshot.MissingFile{Path: "/db/" + rand.Text()})
+	}
+	for _, level := range []uint32{feature.Apps, feature.Procedures} {
+		play(t, func(r *rig) {
+			r.Level = level
+			r.watchRestores(result, func(snapshot.Wanted) {})
+			out, err := r.RestoreService(r.Context(), lastSnapshot, nil)
+			if !strings.Contains(fmt.Sprint(err), "cannot be restored whole") || out.Snapshot == nil {
+				t.Fatalf("level %d: %+v, %v", level, out, err)
+			}
+			if s := out.Snapshot; s.Missing != 2000 || len(s.MissingFiles) < 100 || s.Before != "before" || !slices.Contains(r.events, "resume") {
+				t.Errorf("level %d: %d missing, %d named, after %q", level, s.Missing, len(s.MissingFiles), r.events)
+			}
+		})
+	}
+}

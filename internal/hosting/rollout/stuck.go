@@ -1,0 +1,80 @@
+// An application has one procedure at a time, and that may get neither forward nor back.
+//
+// Invariant: no other change begins meanwhile, and `app rm` is always a way out.
+
+package rollout
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+)
+
+// checkNoProcedure refuses other changes during one, also while the application still runs.
+func (a *Application) checkNoProcedure(ctx context.Context) error {
+	p, err := changes.OpenProcedure(ctx, a.Call, hosting.AppDir(a.App.Name))
+	switch {
+	case p != nil && p.Kind == RemoveKind && p.Stuck != "":
+		return refusal("the removal of %s has not finished: %s\n%s", a.App.Name, p.Stuck, StuckPurgeAdvice(a.App.Name))
+	case p != nil && p.Kind == RemoveKind:
+		return refusal("%s is being removed; wait for the end of that, and try again. To watch: honeyant app ls", a.App.Name)
+	case p != nil && p.Kind == hosting.MigrationKind && p.Stuck != "":
+		return refusal("a deploy with a migration has not finished: %s\n%s", p.Stuck, stuckAdvice(a.App.Name))
+	case p != nil && p.Kind == hosting.MigrationKind:
+		return refusal("a deploy is migrating %s; wait for its end, and try again. To watch: honeyant app logs %[1]s --follow", a.App.Name)
+	case p != nil && p.Stuck != "":
+		return refusal("a rollback of the data has not finished: %s\n%s", p.Stuck, stuckAdvice(a.App.Name))
+	case p != nil || a.Live.Release.Paused:
+		return refusal("%s is in a rollback of its data; wait a minute, and try again", a.App.Name)
+	}
+	return err
+}
+
+// Abandon gives up a procedure of an application that is stuck. The application stays stopped.
+func (c *Colony) Abandon(ctx context.Context, name string, databases Databases) error {
+	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
+	if p == nil || p.Stuck == "" {
+		return err
+	}
+	switch p.Kind {
+	case RestoreKind, hosting.MigrationKind:
+		return c.abandonRestore(ctx, p, name, databases)
+	case RemoveKind:
+		return c.abandonPurge(ctx, p)
+	}
+	return nil
+}
+
+func (c *Colony) abandonPurge(ctx context.Context, p *changes.Procedure) error {
+	c.Say("Giving up the earlier purge, once the colony's current attempt has ended. The wait can take some minutes...")
+	abandoned, err := c.Changes.Abandon(ctx, p, nil, func(context.Context) error { return nil })
+	if abandoned {
+		c.Changes.Warn("The earlier purge is given up. It may have deleted the application's jobs, its database, its snapshots and its files.")
+	}
+	return err
+}
+
+func (c *Colony) abandonRestore(ctx context.Context, p *changes.Procedure, name string, databases Databases) error {
+	var order restoreOrder
+	if err := json.Unmarshal(p.Order, &order); err != nil {
+		return err
+	}
+	c.Say("Giving up the rollback, once the colony's current attempt has ended. The wait can take some minutes...")
+	abandoned, err := c.Changes.Abandon(ctx, p, stoppedKeys(p, &order), func(ctx context.Context) error {
+		app, err := hosting.LoadApp(ctx, c.registry(), name)
+		if err != nil {
+			return err
+		}
+		discardCopies(ctx, databases, app.Database, c.Changes.Warn)
+		return nil
+	})
+	if !abandoned {
+		return err
+	}
+	c.Changes.Warn(fmt.Sprintf("Its rollback is given up, so its files and its database may not match. The data from before it are in the snapshots %s and %s.",
+		FilesSnapshot(name, order.Number), DatabaseSnapshot(name, order.Number)))
+	return nil
+}
