@@ -41,7 +41,7 @@ func TestInotify(t *testing.T) {
 		{"inotifywait", withInotifywait}, {"recursive", recursive}, {"tail", withTail}, {"fsnotify", withFsnotify},
 		{"local changes", localChanges}, {"kernel caches", kernelCaches}, {"nested mounts", nestedMounts},
 		{"trees as on a local disk", trees}, {"the manual's inbox", inbox}, {"mounts of others", mountsOfOthers},
-		{"a helper outlives its daemon", helperOutlives},
+		{"the manual's run", manualsRun}, {"a helper outlives its daemon", helperOutlives},
 	}
 	if os.Getenv("HONEYANT_INOTIFY_LONG") != "" { // make fuse
 		tests = append(tests, test{"too many files", tooMany}, test{"a helper hangs", helperHangs}, test{"crashes and umount in a flood", flood}, test{"switched off", switchedOff})

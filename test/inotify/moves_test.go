@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/test/internal/shown"
 )
 
 // watchdog prints moves and closes as Python's library reports them.
@@ -97,21 +99,60 @@ func trees(p *pair) {
 	remote[0].awaitAll("CLOSE_WRITE,CLOSE ./copy/album/day/2", "CLOSE_WRITE,CLOSE ./copy/album/day/3")
 }
 
-func inbox(p *pair) {
+const manualsInbox = "/srv/colony/inbox"
+
+// manual returns the page on inotify, and its script for the pair's directory.
+func (p *pair) manual() (text, script string) {
 	page, err := os.ReadFile("../../doc/guides/inotify.md")
 	if os.IsNotExist(err) { // make inotify-kernel
 		page, err = os.ReadFile("doc/guides/inotify.md")
 	}
 	p.must(err)
-	_, script, _ := strings.Cut(string(page), "```sh\n")
+	_, script, _ = strings.Cut(string(page), "```sh\n")
 	script, _, _ = strings.Cut(script, "```")
+	return string(page), strings.ReplaceAll(script, manualsInbox, p.here)
+}
+
+// manualsRun types the page's commands. Those that show output are repeated until it has come.
+func manualsRun(p *pair) {
+	page, script := p.manual()
+	home, runs := p.TempDir(), shown.Runs(page)
+	p.must(os.WriteFile(filepath.Join(home, "watch-inbox"), []byte(script), 0o644))
+	if len(runs) == 0 {
+		p.Fatal("the page shows no run")
+	}
+	for _, r := range runs {
+		if r.Machine != 1 {
+			p.sh(home, strings.ReplaceAll(r.Command, manualsInbox, p.there))
+			continue
+		}
+		if strings.HasSuffix(r.Command, "&") {
+			o := p.run("sh", "-c", `cd "$0"; `+r.Command+" wait", home)
+			defer unix.Kill(-o.pid, unix.SIGKILL) // its pipeline
+			continue
+		}
+		for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+			printed := strings.ReplaceAll(p.sh(home, r.Command+" || true"), p.here, manualsInbox)
+			piece := r.Missing(printed)
+			if piece == "" {
+				break
+			}
+			if time.Since(began) > patience {
+				p.Fatalf("%s does not print %q, but:\n%s", r.Command, piece, printed)
+			}
+		}
+	}
+}
+
+func inbox(p *pair) {
+	_, script := p.manual()
 	p.sh(p.there, `mkdir -p "$0.new/album"`)
 	f, err := os.Create(filepath.Join(p.there, "slow.part"))
 	p.must(err)
 	defer f.Close()
 	self := p.run("inotifywait", "-m", "-e", "move_self", "--format", "%e", filepath.Join(p.here, "slow.part"))
 	third := p.run("inotifywait", "-m", "-e", "close_write", "--format", "%f", filepath.Join(p.c.Machines[2].Mount, filepath.Base(p.here)))
-	o := p.run("sh", "-c", strings.ReplaceAll(script, "/srv/colony/inbox", p.here))
+	o := p.run("sh", "-c", script)
 	defer unix.Kill(-o.pid, unix.SIGKILL) // its pipeline
 	for _, watcher := range []*output{self, third, o} {
 		watcher.await("Watches established.")

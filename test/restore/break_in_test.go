@@ -4,12 +4,14 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant/bucket"
 	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/test/internal/shown"
 )
 
 const (
@@ -41,20 +43,6 @@ until honeyant mount /srv/web1 2>/dev/null; do kill -0 $!; sleep 0.2; done`
 	stop      = `kill $(cat $1); flock $2/lock true`
 )
 
-// commandsOf returns the blocks of commands of a page.
-func commandsOf(t *testing.T, page string) (blocks []string) {
-	text, err := os.ReadFile("../../doc/guides/" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, block := range strings.Split(string(text), "```\n") {
-		if i%2 == 1 {
-			blocks = append(blocks, block)
-		}
-	}
-	return blocks
-}
-
 // The commands of the page undo what was done on a client, and then what was done with all keys.
 func TestThePageOnBreakIns(t *testing.T) {
 	if os.Getenv(programsEnv) == "" {
@@ -68,19 +56,19 @@ func TestThePageOnBreakIns(t *testing.T) {
 		"https://chat.example.com", "http://127.0.0.1:9", " root@10.0.0.2 root@10.0.0.3", "", "remove web1", "remove web1 --yes")
 	sh(bare+withFiles, "10.0.0.9")
 	want := sh(describeFiles)
-	token := regexp.MustCompile(`hat1-\S+`).FindString(sh(here.Replace(commandsOf(t, "disaster.md")[0])))
+	token := regexp.MustCompile(`hat1-\S+`).FindString(follow(t, sh, here, blocksOf(t, "disaster.md")[0]))
 	sh(`honeyant snapshot create /srv/colony --name "it's"`) // the schedule's may take an hour
 	sh(joinClient, token)
 	at := awaitKept(t, "/var/lib/honeyant", time.Time{})
-	page := strings.ReplaceAll(here.Replace(strings.Join(commandsOf(t, "break-in.md"), "")), "2027-03-01T18:00", at)
-	short, long, _ := strings.Cut(page, "make build\n")
+	page := blocksOf(t, "break-in.md", "2027-03-01T18:00", at)
+	newColony := slices.IndexFunc(page, func(b shown.Block) bool { return strings.HasPrefix(b.Script(), "make build\n") })
 
 	sh(overwrite, "/srv/web1")
 	if out := sh(`! honeyant --dir /var/lib/web1 backup extract / --at now --to taken`); !strings.Contains(out, "a client cannot") {
 		t.Error("a client is not told that it cannot extract")
 	}
 	sh(stop, "web1.pid", "/var/lib/web1")
-	sh(short)
+	follow(t, sh, here, page[:newColony]...)
 	sh(`cd /srv/colony; for dir in www shop; do diff -r $dir ".snapshots/it's/$dir"; done`)
 
 	advice := regexp.MustCompile(`(?s)find \.snapshots.*`).FindString(sh(`! honeyant restore "/srv/colony@it's" --yes`))
@@ -104,7 +92,7 @@ func TestThePageOnBreakIns(t *testing.T) {
 		return buckettest.Fault{Deny: writes}
 	})
 	sh(bare, "10.0.0.1")
-	sh("make build\n" + long)
+	follow(t, sh, here, page[newColony:]...)
 	if got := sh(describeFiles); got != want {
 		t.Errorf("the new colony has\n%s\nand the old one had\n%s", got, want)
 	}

@@ -55,7 +55,7 @@ honeyant snapshot schedule /srv/colony daily
 honeyant owner take /srv/colony/db
 mkdir -p /etc/systemd/system
 echo 'ExecStart=honeyant run --one /srv/colony/db -- true' >/etc/systemd/system/db.service`
-	shown = `
+	describeServed = `
 sha256sum /srv/colony/photo /etc/honeyant/gateway-users
 honeyant gateway list
 honeyant export ls | sed 's/10\.0\.0\.[19]\b/HOST/g'
@@ -117,14 +117,10 @@ func TestThePageOnDisasters(t *testing.T) {
 		runInNamespaces(t)
 		return
 	}
-	page, err := os.ReadFile("../../doc/guides/disaster.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	sh := pageShell(t)
 	anna := regexp.MustCompile(`password of anna is +(\S+)`).FindStringSubmatch(sh(bare+`cp programs/honeyant programs/honeyant-gateway /usr/local/bin
 honeyant init --name old; systemctl enable --now honeyant; honeyant mount /srv/colony`+served, "10.0.0.9"))
-	want := sh(shown)
+	want := sh(describeServed)
 
 	s3 := buckettest.New()
 	here := strings.NewReplacer("s3://archive", "s3://"+buckettest.Name, "far=archive", "far="+buckettest.Name, "s3.example.com", s3.Listen(t),
@@ -132,8 +128,8 @@ honeyant init --name old; systemctl enable --now honeyant; honeyant mount /srv/c
 		"honeyant daemon start", "systemctl enable --now honeyant", // what it runs where there is a systemd
 		"--confirm-incarnation", "--confirm-incarnation --yes")
 	said := ""
-	for i, block := range strings.Split(string(page), "```\n") {
-		if i == 3 { // the first block has prepared for this
+	for i, block := range blocksOf(t, "disaster.md") {
+		if i == 1 { // the first block has prepared for this
 			sh(`kill $(cat pid); while flock -n /var/lib/honeyant/lock true; [ $? != 0 ]; do sleep 0.1; done`)
 			sh(bare+"mkdir /etc/samba", "10.0.0.1")
 			restore := withoutChunks(s3)
@@ -142,16 +138,17 @@ honeyant init --name old; systemctl enable --now honeyant; honeyant mount /srv/c
 			}
 			restore()
 		}
-		for line := range strings.Lines(block) {
-			if i%2 == 0 {
-				break
-			}
+		if i > 0 {
+			said += follow(t, sh, here, block)
+			continue
+		}
+		for line := range strings.Lines(block.Script()) {
 			if said += sh(here.Replace(line)); strings.Contains(line, "far=") {
 				awaitFarCopy(t)
 			}
 		}
 	}
-	if got := sh(shown); got != want {
+	if got := sh(describeServed); got != want {
 		t.Errorf("the colony has\n%s\nand had\n%s", got, want)
 	}
 	if out := sh(login, anna[1]); !strings.HasSuffix(out, "401 207") {

@@ -86,7 +86,14 @@ func (n *nextVersion) postgres() {
 	n.says("stays at version 15", upgrade+" --yes")
 	n.awaits("rows=2 in 15", rows)
 	n.old.mustType("sed -i /^vacuum_defer/d /srv/colony/postgres/data/postgresql.conf")
-	n.says("runs version 17", upgrade+" --yes")
+	said := ""
+	for _, r := range shownRuns(document(n.old.t, "doc/guides/distributions.md")) {
+		said, _ = n.old.typed(r.command) // only the plan may end with another code than 0
+		r.compare(n.old.t, toPage.Replace(said))
+	}
+	if !strings.Contains(strings.Join(strings.Fields(said), " "), "runs version 17") {
+		n.old.t.Fatal(n.next.journal())
+	}
 	n.says("rows=2 in 17", rows)
 	n.says("has only PostgreSQL 15", "honeyant service ls")
 	n.says("has the data of the dump", `printf '%s\n' 'CREATE EXTENSION IF NOT EXISTS vector WITH SCHEMA public;' "create table t (v vector(1)); insert into t values ('[1]');" |

@@ -6,10 +6,11 @@ package systemd_test
 
 import (
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/honeyant/honeyant/test/internal/shown"
 )
 
 // djangoViews has a write that takes long enough for a deploy to begin meanwhile.
@@ -38,17 +39,17 @@ class Command(BaseCommand):
         time.sleep(3600)
 `
 
-func djangoRecipe(t *testing.T) (install, settings, procfile, deploy string) {
+func djangoRecipe(t *testing.T) (install, settings, procfile string, deploy []shownRun) {
 	t.Helper()
 	page, err := os.ReadFile("../../doc/guides/frameworks.md")
 	check(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## Django\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	blocks := regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(section, -1)
+	blocks := shown.Blocks(section)
 	if len(blocks) != 4 {
 		t.Fatalf("the recipe has %d blocks, and the test takes 4", len(blocks))
 	}
-	return blocks[0][1], blocks[1][1], blocks[2][1], blocks[3][1]
+	return blocks[0].Script(), blocks[1].Script(), blocks[2].Script(), shownRuns(string(blocks[3]))
 }
 
 func TestDeploysOfDjango(t *testing.T) {
@@ -63,7 +64,7 @@ func TestDeploysOfDjango(t *testing.T) {
 	c.useRepository(packages)
 	c.mustType("apt-get update; " + strings.Replace(install, "install", "install -y", 1))
 	s.shell("honeyant up --capacity 1GiB --allow sites,services " + s.hosts[0])
-	says := func(script string, wanted ...string) {
+	says := func(script string, wanted ...string) string {
 		t.Helper()
 		out, err := c.typed("cd /opt; " + script)
 		for _, want := range wanted {
@@ -71,6 +72,7 @@ func TestDeploysOfDjango(t *testing.T) {
 				t.Fatalf("%s: %v; want %q in:\n%s", script, err, want, out)
 			}
 		}
+		return out
 	}
 	const visit = "curl -sSk -m 70 --resolve shop.example.org:443:127.0.0.1 https://shop.example.org"
 
@@ -81,7 +83,8 @@ func TestDeploysOfDjango(t *testing.T) {
 	c.write("/opt/shop/Procfile", procfile)
 	c.write("/opt/shop/shop/management/commands/work.py", djangoWorker)
 	c.write("/opt/shop/shop/templates/front.html", "first page")
-	says(strings.TrimSpace(deploy)+" --internal", "Applying auth.0001_initial", "is live")
+	says(deploy[0].command)
+	deploy[1].compare(t, toPage.Replace(says(deploy[1].command+" --internal", "Applying auth.0001_initial", "is live")))
 	says(visit, "first page")
 	says(visit+"/static/admin/css/base.css", "font-family")
 	says("honeyant app exec shop -- python3 manage.py showmigrations", "[X] 0001_initial")

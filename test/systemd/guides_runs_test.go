@@ -12,26 +12,29 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/honeyant/honeyant/test/internal/shown"
 )
 
 const (
 	runsDir = "testdata/runs/"
 	// agreed ends a line in which the person answers a question.
 	agreed = "[y/N] y"
+	// interrupted is the last line of a command that runs until the person presses Ctrl-C.
+	interrupted = "^C"
 )
 
 var (
 	consoleBlock = regexp.MustCompile("(?ms)^```console\n(.*?)^```")
-	prompt       = regexp.MustCompile(`^(?:\$|web([1-3])#) (.*)`)
-	figures      = regexp.MustCompile(`(\d+([.,]\d+)*( ?([KMGT]i?B|B|ms|s|m|h|d|seconds?|minutes?)\b)?)+|\b(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)(uary|ruary|ch|il|e|y|ust|tember|ober|ember)?\b`)
 	terminalCode = regexp.MustCompile(`\x1b\[[0-9;]*[A-Za-z]`)
 
 	fromPage = strings.NewReplacer("10.0.0.", subnet+".", "example.org", domain, "web1", "box1", "web2", "box2", "web3", "box3",
 		"honeyant up ", "honeyant up --capacity 2GiB ") // their disks are memory
-	toPage = strings.NewReplacer(subnet+".", "10.0.0.", domain, "example.org", "box1", "web1", "box2", "web2", "box3", "web3", "\r", "")
+	toPage = strings.NewReplacer(subnet+".", "10.0.0.", domain, "example.org", "box1", "web1", "box2", "web2", "box3", "web3", "box4", "web4", "\r", "")
 )
 
 // shownRun is one command of a page, with its output.
@@ -42,44 +45,26 @@ type shownRun struct {
 }
 
 func shownRuns(page string) (all []shownRun) {
-	for _, block := range consoleBlock.FindAllStringSubmatch(page, -1) {
-		if !prompt.MatchString(block[1]) {
-			continue
-		}
-		for line := range strings.Lines(block[1]) {
-			line = strings.TrimRight(line, "\n")
-			found := prompt.FindStringSubmatch(line)
-			switch {
-			case found == nil:
-				last := &all[len(all)-1]
-				last.output = append(last.output, line)
-			case found[1] == "":
-				all = append(all, shownRun{command: found[2]})
-			default:
-				all = append(all, shownRun{machine: int(found[1][0] - '0'), command: found[2]})
-			}
-		}
+	for _, r := range shown.Runs(page) {
+		all = append(all, shownRun{r.Machine, r.Command, r.Output})
 	}
 	return all
 }
 
-func withoutFigures(text string) string {
-	return strings.Join(strings.Fields(figures.ReplaceAllString(text, "N")), " ")
-}
-
 // missing returns the first text of the page that the command has not printed, or "".
 func (r shownRun) missing(printed string) string {
-	rest := withoutFigures(printed)
-	for _, line := range r.output {
-		for piece := range strings.SplitSeq(strings.Replace(line, agreed, "[y/N]", 1), "...") {
-			_, after, found := strings.Cut(rest, withoutFigures(piece))
-			if !found {
-				return piece
-			}
-			rest = after
-		}
+	output := strings.NewReplacer(agreed, "[y/N]", interrupted, "").Replace(strings.Join(r.output, "\n"))
+	return shown.Run{Output: strings.Split(output, "\n")}.Missing(printed)
+}
+
+// compare fails the test unless the command has printed what the page shows.
+func (r shownRun) compare(t *testing.T, printed string) {
+	t.Helper()
+	if piece := r.missing(printed); piece != "" {
+		t.Errorf("%s does not print %q, but:\n%s", r.command, piece, printed)
+	} else {
+		t.Logf("%s\n%s", r.command, printed)
 	}
-	return ""
 }
 
 func TestARunMustPrintWhatItsPageShows(t *testing.T) {
@@ -110,10 +95,29 @@ func pagesWithRuns(t *testing.T) map[string]string {
 	return pages
 }
 
+// ownTests are the pages whose runs need more than the colony of TestGuideRuns, each with the test
+// that types them.
+var ownTests = map[string]string{
+	"break-in":      "TestThePageOnBreakIns",
+	"buckets":       "TestThePageOnBuckets",
+	"disaster":      "TestThePageOnDisasters",
+	"distributions": "TestDatabasesTakeTheNextVersion",
+	"failures":      "TestGuideToReplacingAMachine",
+	"far-copies":    "TestGuideToAFarBucket",
+	"frameworks":    "TestDeploysOfDjango",
+	"inotify":       "TestInotify",
+	"layouts":       "TestRecipesForLayouts",
+	"object-lock":   "TestThePageOnObjectLock",
+	"tutorial":      "TestTutorial",
+	"ways-back":     "TestThePageOnWaysBack",
+}
+
 // It needs no container, so a page cannot show output that nothing checks.
 func TestEachPageWithRunsIsPrepared(t *testing.T) {
 	pages := pagesWithRuns(t)
-	delete(pages, "tutorial") // TestTutorial runs that one
+	for name := range ownTests {
+		delete(pages, name)
+	}
 	scripts, _ := filepath.Glob(runsDir + "*.sh")
 	for _, script := range scripts {
 		name := strings.TrimSuffix(filepath.Base(script), ".sh")
@@ -130,12 +134,7 @@ func TestEachPageWithRunsIsPrepared(t *testing.T) {
 // typeRuns types a page's commands in a directory, and compares their output.
 func (f *fleet) typeRuns(t *testing.T, dir, page string) {
 	for _, r := range shownRuns(page) {
-		printed := f.typeRun(dir, r)
-		if piece := r.missing(printed); piece != "" {
-			t.Errorf("%s does not print %q, but:\n%s", r.command, piece, printed)
-		} else {
-			t.Logf("%s\n%s", r.command, printed)
-		}
+		r.compare(t, f.typeRun(dir, r))
 	}
 }
 
@@ -149,6 +148,9 @@ func (f *fleet) typeRun(dir string, r shownRun) string {
 	}
 	if strings.Contains(strings.Join(r.output, "\n"), agreed) {
 		line = "echo y | NO_COLOR=1 script -qec " + quoted(line) + " /dev/null"
+	}
+	if slices.Contains(r.output, interrupted) {
+		line = `(sleep 10; printf '\003') | NO_COLOR=1 script -qec ` + quoted(line) + " /dev/null"
 	}
 	line = "(" + line + ") </dev/null 2>&1"
 	if len(r.output) > 0 {

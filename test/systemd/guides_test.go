@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/test/internal/shown"
 )
 
 // guide returns the shell blocks of a page, for the machines of a fleet.
@@ -36,11 +37,18 @@ func readDriveGuide(t *testing.T) driveGuide {
 	return driveGuide{b[0], b[1], b[2]}
 }
 
-type farGuide struct{ up, bucket, machine, check, restore string }
+type farGuide struct {
+	up, bucket, machine, restore string
+	check                        shown.Block // its output is that for a bucket
+}
 
 func readFarGuide(t *testing.T) farGuide {
-	b := guide(t, "doc/guides/far-copies.md", 5)
-	return farGuide{b[0], b[1], b[2], b[3], b[4]}
+	const page = "doc/guides/far-copies.md"
+	b, runs := guide(t, page, 4), consoleBlock.FindAllString(document(t, page), -1)
+	if len(runs) != 1 {
+		t.Fatalf("%s has %d blocks with output, and the test runs 1", page, len(runs))
+	}
+	return farGuide{b[0], b[1], b[2], b[3], shown.Block(runs[0])}
 }
 
 func TestTheGuidesFitTheirTests(t *testing.T) {
@@ -142,12 +150,12 @@ func TestGuideToTheDrive(t *testing.T) {
 
 const sumOfPhoto = "sha256sum /srv/colony/photo"
 
-// loseTheNearMachines stores a file, checks the far copy as the page does, and cuts the power of
-// the first three machines. It returns the file's checksum.
-func (f *fleet) loseTheNearMachines(page farGuide) string {
+// loseTheNearMachines stores a file, checks the far copy, and cuts the power of the first three
+// machines. It returns the file's checksum.
+func (f *fleet) loseTheNearMachines(checkCopy func() (said string)) string {
 	f.t.Helper()
 	sum := f.machines[0].mustType("head -c 3000000 /dev/urandom >/srv/colony/photo; sync /srv/colony/photo; " + sumOfPhoto)
-	if said := f.shell(page.check); !strings.Contains(said, "is covered (100%)") {
+	if said := checkCopy(); !strings.Contains(said, "is covered (100%)") {
 		f.t.Error("the status does not say that all is covered")
 	}
 	for i := range 3 {
@@ -167,7 +175,7 @@ func (c *container) hasThePhoto(sum string) {
 func TestGuideToAFarMachine(t *testing.T) {
 	f, page := bareMachines(t), readFarGuide(t)
 	f.shell(page.up + page.machine)
-	sum := f.loseTheNearMachines(page)
+	sum := f.loseTheNearMachines(func() string { return f.shell(page.check.Script()) })
 	f.machines[3].sh(strings.NewReplacer("restore", "restore --yes", "--force", "--force --yes").Replace(page.restore))
 	f.machines[3].hasThePhoto(sum)
 }
@@ -181,8 +189,30 @@ func TestGuideToAFarBucket(t *testing.T) {
 		"honeyant store add", "ssh "+host(0)+" "+keys+"honeyant store add", "honeyant backup restore", keys+"honeyant backup restore --yes --capacity 1GiB",
 		"make build\n", "", "scp", "scp -F "+f.config, "bin/honeyant", `"$(command -v honeyant)"`, "10.0.0.1", host(3))
 	f.shell(page.up + here.Replace(page.bucket))
-	sum := f.loseTheNearMachines(page)
+	sum := f.loseTheNearMachines(func() (said string) {
+		for _, r := range shownRuns(strings.ReplaceAll(string(page.check), "archive", buckettest.Name)) {
+			said = f.shell(r.command)
+			r.compare(t, toPage.Replace(said))
+		}
+		return said
+	})
 	f.shell(here.Replace(recipe(t, "new machine")[0]))
 	f.machines[3].mustType("cd\n" + here.Replace(recipe(t, "restore")[0]))
 	f.machines[3].hasThePhoto(sum)
+}
+
+// The fourth machine takes the place of the third.
+func TestGuideToReplacingAMachine(t *testing.T) {
+	f := bareMachines(t)
+	f.shell("honeyant up --capacity 2GiB root@" + strings.Join(f.hosts[:3], " root@"))
+	sum := f.machines[2].mustType("head -c 3000000 /dev/urandom >/srv/colony/photo; sync /srv/colony/photo; " + sumOfPhoto)
+	f.machines[0].awaitSpareMachine()
+	f.cutPower(2)
+	f.machines[0].until(stepLimit, "the death to be noticed", func() bool {
+		out, _ := f.machines[0].try("honeyant", "node", "ls")
+		return strings.Contains(out, " down ")
+	})
+	f.typeRuns(t, t.TempDir(), document(t, "doc/guides/failures.md"))
+	f.machines[3].hasThePhoto(sum)
+	f.machines[3].awaitSpareMachine()
 }

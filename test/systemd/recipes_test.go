@@ -6,15 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/test/internal/shown"
 )
-
-var codeBlock = regexp.MustCompile("(?ms)^```\\w*\n(.*?)^```")
 
 // recipes are the sections of the manual that the tests run.
 var recipes = map[string]struct {
@@ -37,8 +35,8 @@ func recipe(t *testing.T, name string, replace ...string) (blocks []string) {
 	r := recipes[name]
 	_, section, _ := strings.Cut(document(t, r.page), "\n## "+r.heading+"\n")
 	section, _, _ = strings.Cut(section, "\n##")
-	for _, block := range codeBlock.FindAllStringSubmatch(section, -1) {
-		blocks = append(blocks, strings.NewReplacer(replace...).Replace(block[1]))
+	for _, block := range shown.Blocks(section) {
+		blocks = append(blocks, strings.NewReplacer(replace...).Replace(block.Script()))
 	}
 	if len(blocks) != r.blocks {
 		t.Fatalf("%q in %s has %d blocks, and the test runs %d", r.heading, r.page, len(blocks), r.blocks)
@@ -140,7 +138,12 @@ func TestRecipesForLayouts(t *testing.T) {
 	for range 4 {
 		f.add(true)
 	}
-	said := f.shell(recipe(t, "witness", "big1", f.hosts[0], "big2", f.hosts[1], "tiny", f.hosts[2])[0])
+	said := ""
+	for _, r := range shownRuns(document(t, recipes["witness"].page)) {
+		printed := toPage.Replace(f.shell(strings.ReplaceAll(r.command, "10.0.0.", subnet+".")))
+		r.compare(t, printed)
+		said += printed
+	}
 	if !strings.Contains(said, "Any one machine can fail") {
 		t.Error("up has not waited for the witness")
 	}
