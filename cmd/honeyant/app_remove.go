@@ -48,7 +48,7 @@ func appRemove(o *options) *cobra.Command {
 
 func stopApp(ctx context.Context, o *options, colony *rollout.Colony, name string) error {
 	return withRemovable(ctx, o, colony, name, func(a *rollout.Application) error {
-		if err := a.Remove(ctx); err != nil {
+		if err := rollout.Remove(ctx, a); err != nil {
 			return err
 		}
 		return o.done(command.Clean(fmt.Sprintf("%s has stopped. Its data stay in %s. To start it again: honeyant deploy %s --name %[1]s",

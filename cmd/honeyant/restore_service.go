@@ -25,8 +25,8 @@ import (
 	"github.com/honeyant/honeyant/trash"
 )
 
-// restoreStopped has the colony repeat a restore that an owner has refused, while the services there
-// are stopped. order says where the files come from, and w has their paths.
+// restoreStopped has the colony repeat a restore that an owner has refused, while the services
+// there are stopped. order says where the files come from, and w has their paths.
 func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order rollout.ServiceRestore, refused error) error {
 	call := o.client().Call
 	mount, found := placeRestore(ctx, call, w, &order)

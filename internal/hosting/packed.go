@@ -1,5 +1,5 @@
-// The order of a procedure has a definition for each host name, and those are nearly alike. Deflated,
-// the order for hundreds of names fits into one entry of the registry.
+// The order of a procedure has a definition for each host name, and those are nearly alike.
+// Deflated, the order for hundreds of names fits into one entry of the registry.
 //
 // Invariant: a small value is stored as it is.
 

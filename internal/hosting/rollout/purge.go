@@ -52,7 +52,7 @@ func (a *Application) Purge(ctx context.Context, heard *Belongings, databases Dr
 			order.Newest = s.Began
 		}
 	}
-	return a.remove(ctx, order, databases)
+	return remove(ctx, a, order, databases)
 }
 
 func (r *removal) purgeSteps() []changes.Step {

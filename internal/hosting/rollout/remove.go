@@ -29,10 +29,10 @@ type removeOrder struct {
 	Purge       *purgeOrder   `json:"purge,omitempty"`
 }
 
-// Remove stops the application, and keeps its data.
-func (a *Application) Remove(ctx context.Context) error { return a.remove(ctx, nil, nil) }
+// Remove stops an application, and keeps its data.
+func Remove(ctx context.Context, a *Application) error { return remove(ctx, a, nil, nil) }
 
-func (a *Application) remove(ctx context.Context, purge *purgeOrder, databases Dropper) error {
+func remove(ctx context.Context, a *Application, purge *purgeOrder, databases Dropper) error {
 	order := removeOrder{App: a.App.Name, Purge: purge}
 	for _, s := range a.Live.Sites {
 		order.Sites = append(order.Sites, s.Key())

@@ -33,7 +33,7 @@ func (r *rig) sendRemoval(purge bool) {
 	if purge {
 		err = a.Purge(ctx, heard, nil)
 	} else {
-		err = a.Remove(ctx)
+		err = Remove(ctx, a)
 	}
 	if !strings.Contains(fmt.Sprint(err), "The colony goes on") {
 		r.Fatal(err)
@@ -148,7 +148,7 @@ func TestARemovalNeedsNoRoomInTheRegistry(t *testing.T) {
 		a, err := r.Open(r.Context(), "shop")
 		r.ok(err)
 		defer a.Close()
-		r.ok(a.Remove(r.Context()))
+		r.ok(Remove(r.Context(), a))
 		r.runs(0, "api=1")
 	})
 }
