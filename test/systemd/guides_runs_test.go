@@ -98,18 +98,22 @@ func pagesWithRuns(t *testing.T) map[string]string {
 // ownTests are the pages whose runs need more than the colony of TestGuideRuns, each with the test
 // that types them.
 var ownTests = map[string]string{
-	"break-in":      "TestThePageOnBreakIns",
-	"buckets":       "TestThePageOnBuckets",
-	"disaster":      "TestThePageOnDisasters",
-	"distributions": "TestDatabasesTakeTheNextVersion",
-	"failures":      "TestGuideToReplacingAMachine",
-	"far-copies":    "TestGuideToAFarBucket",
-	"frameworks":    "TestDeploysOfDjango",
-	"inotify":       "TestInotify",
-	"layouts":       "TestRecipesForLayouts",
-	"object-lock":   "TestThePageOnObjectLock",
-	"tutorial":      "TestTutorial",
-	"ways-back":     "TestThePageOnWaysBack",
+	"app-containers": "TestGuideToCompose",
+	"break-in":       "TestThePageOnBreakIns",
+	"buckets":        "TestThePageOnBuckets",
+	"containers":     "TestImageFollowsItsPage",
+	"disaster":       "TestThePageOnDisasters",
+	"distributions":  "TestDatabasesTakeTheNextVersion",
+	"docker":         "TestDocker",
+	"failures":       "TestGuideToReplacingAMachine",
+	"far-copies":     "TestGuideToAFarBucket",
+	"frameworks":     "TestDeploysOfDjango",
+	"inotify":        "TestInotify",
+	"kubernetes":     "TestDaemonSet",
+	"layouts":        "TestRecipesForLayouts",
+	"object-lock":    "TestThePageOnObjectLock",
+	"tutorial":       "TestTutorial",
+	"ways-back":      "TestThePageOnWaysBack",
 }
 
 // It needs no container, so a page cannot show output that nothing checks.
