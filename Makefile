@@ -593,9 +593,10 @@ tutorial: build ## 12 min | the tutorial, with a visitor, while each machine is 
 
 # PAGES='trash|quotas' selects among the pages in test/systemd/testdata/runs.
 guides.needs = $(systemd.needs)
-guides.packages = $(systemd.packages) bind9 pebble rclone restic
+guides.packages = $(systemd.packages) $(docker.packages) bind9 pebble rclone restic
 guides: build ## minutes | the manual's commands and their output, on new colonies
-	HONEYANT_SYSTEMD=guides $(TEST) -count=1 -v -timeout 90m -run 'TestGuide$(PAGES:%=Runs/(%))' ./test/systemd
+	test/docker/unpack.sh $(DOCKER)
+	HONEYANT_SYSTEMD=guides HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 90m -run 'TestGuide$(PAGES:%=Runs/(%))' ./test/systemd
 
 # STEPS selects among upgrade, reboot-one, reboot-all, add, replace, quorum, restore and uninstall.
 lifetime.needs = $(mounting) git-history

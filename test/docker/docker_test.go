@@ -64,8 +64,8 @@ func TestDocker(t *testing.T) {
 	}
 	parts := []part{
 		{"unused", s.unused}, {"swarm", s.swarm}, // first: nobody may have used the driver of their engines
-		{"options", s.options}, {"mapping", s.mapping}, {"trash", s.trash}, {"compose", s.compose}, {"shared", s.shared},
-		{"service", s.service}, {"local writes", s.localWrites}, {"volumes move", s.volumesMove}, {"volumes of a release", s.volumesOfARelease},
+		{"options", s.options}, {"page", s.driverPage}, {"mapping", s.mapping}, {"trash", s.trash}, {"compose", s.compose},
+		{"shared", s.shared}, {"service", s.service}, {"local writes", s.localWrites}, {"volumes move", s.volumesMove}, {"volumes of a release", s.volumesOfARelease},
 		{"deployed", s.deployed}, {"tools", s.tools}, {"restore beside", s.restoreBeside}, {"backup", s.backup},
 		{"database", s.database}, {"one machine", s.oneMachine}, {"crash", s.crash}, {"cut", s.cut}, {"engine dies", s.engineDies},
 		{"restart", s.restart}, {"stopped", s.stopped}, {"engine first", s.engineFirst}, {"off", s.off}, {"released", s.released},

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/test/internal/shown"
 )
 
 // daemonSet is a cluster whose machines have nothing of Honeyant but its images.
@@ -89,8 +90,8 @@ func (k *daemonSet) awaitColony() {
 	}
 	encoded := k.kubectl("get", "secret", "-n", "honeyant", "colony", "-o", "jsonpath={.data.token}")
 	token, _ := base64.StdEncoding.DecodeString(encoded)
-	shown := k.run(k.n1, "", "sh", "-ec", "kubectl logs -n honeyant -l app --tail=-1; kubectl get -n honeyant -o yaml pods,events")
-	if len(token) == 0 || strings.Contains(shown, string(token)) || strings.Contains(shown, encoded) {
+	logged := k.run(k.n1, "", "sh", "-ec", "kubectl logs -n honeyant -l app --tail=-1; kubectl get -n honeyant -o yaml pods,events")
+	if len(token) == 0 || strings.Contains(logged, string(token)) || strings.Contains(logged, encoded) {
 		k.T.Errorf("the token of %d bytes is missing, or is shown", len(token))
 	}
 }
@@ -113,6 +114,7 @@ func (k *daemonSet) badSettings(t *testing.T) {
 func (k *daemonSet) install(t *testing.T) {
 	k.apply(k.manifest)
 	k.awaitColony()
+	k.typeThePage(t)
 	k.startClock()
 	k.kubectl("delete", "deployment/clock", "--cascade=foreground")
 	k.until("the volume to know its claim", func() bool {
@@ -123,6 +125,23 @@ func (k *daemonSet) install(t *testing.T) {
 	if t.Log(out); !strings.Contains(out, "so stores leave") {
 		t.Error("the daemon does not know the kubelet's disk")
 	}
+}
+
+// typeThePage compares the runs that the manual shows with real ones.
+func (k *daemonSet) typeThePage(t *testing.T) {
+	k.until("a node to spare", func() bool {
+		s, err := k.n1.Status()
+		return err == nil && s.Health == "ok" && s.CanLose > 0
+	})
+	k.write("example.yaml", k.clock())
+	shown.Type(t, "doc/access/kubernetes.md", func(r shown.Run) (printed string) {
+		k.until(r.Command, func() bool { // a pod that has just started may not have written yet
+			var err error
+			printed, err = k.try(k.n1, "", "sh", "-ec", `cd "$0"; `+r.Command, k.Dir)
+			return err == nil
+		})
+		return printed
+	})
 }
 
 // memory prints the figures of the manual, and holds each program to its request.

@@ -83,9 +83,13 @@ func (k *cluster) examples() (all []string) {
 	return all
 }
 
-// startClock runs the first example, on its node's network.
+// clock returns the first example, on its node's network.
+func (k *cluster) clock() string {
+	return strings.Replace(k.examples()[0], "      containers:", "      hostNetwork: true\n      terminationGracePeriodSeconds: 1\n      containers:", 1)
+}
+
 func (k *cluster) startClock() {
-	k.apply(strings.Replace(k.examples()[0], "      containers:", "      hostNetwork: true\n      terminationGracePeriodSeconds: 1\n      containers:", 1))
+	k.apply(k.clock())
 	k.kubectl("rollout", "status", "deployment/clock")
 	k.await("the example to write", "UTC", "exec", "deployment/clock", "--", "cat", "/data/times")
 }
