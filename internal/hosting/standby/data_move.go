@@ -116,7 +116,7 @@ func (s *Service) moveIn(ctx context.Context, root *os.Root, r *hosting.DataReco
 func (s *Service) checkMovable(item hosting.DataItem) error {
 	switch {
 	case item.Fixed || item.InLayer() || item.Volume != "" && s.line() == nil:
-		return errors.New("the service would not use the copy. See: honeyant help service-data#limits")
+		return errors.New("the service would not use the copy. See: honeyant help failover#data-that-cannot-be-moved")
 	case !exists(item.Path):
 		return fmt.Errorf("it does not exist. If it is listed, and gone for good: %s", s.step("--abandon", item.Key()))
 	case item.Volume != "":

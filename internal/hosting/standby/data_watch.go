@@ -235,7 +235,7 @@ func (s *Service) stepFor(items []hosting.DataItem) string {
 	if len(items) == 0 || slices.ContainsFunc(items, func(i hosting.DataItem) bool { return !i.Fixed }) {
 		return hosting.MoveDataStep(s.Dir)
 	}
-	return "They cannot be moved as they are. See: honeyant help service-data#limits"
+	return "They cannot be moved as they are. See: honeyant help failover#data-that-cannot-be-moved"
 }
 
 // Runs reports whether the machine has the service's processes.
