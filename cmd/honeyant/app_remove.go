@@ -19,6 +19,8 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
 )
 
+const isPurged = " is removed for good, and its name is free."
+
 func appRemove(o *options) *cobra.Command {
 	var purge, yes bool
 	c := &cobra.Command{
@@ -32,10 +34,13 @@ func appRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := colony.AwaitRemoval(ctx, name, databaseLink{o, colony.Mount}.client()); err != nil {
+			purged, err := colony.AwaitRemoval(ctx, name, databaseLink{o, colony.Mount}.client())
+			switch {
+			case err != nil:
 				return err
-			}
-			if purge {
+			case purged:
+				return o.done(name + isPurged)
+			case purge:
 				return purgeApp(ctx, o, colony, name, yes)
 			}
 			return stopApp(ctx, o, colony, name)
@@ -72,7 +77,7 @@ func purgeApp(ctx context.Context, o *options, colony *rollout.Colony, name stri
 		if err := a.Purge(ctx, b, databases); err != nil {
 			return err
 		}
-		return o.done(name + " is removed for good, and its name is free.")
+		return o.done(name + isPurged)
 	})
 }
 
@@ -86,7 +91,8 @@ func withRemovable(ctx context.Context, o *options, colony *rollout.Colony, name
 		return err
 	}
 	defer a.Close()
-	all, err := siteBook{call: colony.Call}.list(ctx)
+	book := siteBook{call: colony.Call}
+	all, err := book.list(ctx)
 	if err != nil {
 		return err
 	}
@@ -94,8 +100,11 @@ func withRemovable(ctx context.Context, o *options, colony *rollout.Colony, name
 	if err := askToUncover(all, rest); err != nil {
 		return err
 	}
-	warnOfUncovered(all, rest)
-	return remove(a)
+	err = remove(a)
+	if present, unread := book.list(context.WithoutCancel(ctx)); unread == nil {
+		warnOfUncovered(all, present)
+	}
+	return err
 }
 
 // noteRemoval is for `app ls`.

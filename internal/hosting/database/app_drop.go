@@ -46,14 +46,21 @@ func (c *Client) serverToDropFrom(ctx context.Context, db *hosting.AppDatabase) 
 	return server, false, err
 }
 
-// Drop removes a database, its user, and what its restores have left.
-func (c *Client) Drop(ctx context.Context, db *hosting.AppDatabase) error {
+// Drop removes a database, its user, and what its restores have left. The server may take minutes
+// to answer, so isWanted is asked after that.
+func (c *Client) Drop(ctx context.Context, db *hosting.AppDatabase, isWanted func() error) error {
 	server, isGone, err := c.serverToDropFrom(ctx, db)
 	if isGone || err != nil {
 		return err
 	}
 	r := &Restore{c, server, db, token()}
 	if err := r.removeCopies(); err != nil {
+		return err
+	}
+	if err := r.send(ctx, Discard); err != nil {
+		return fmt.Errorf("cannot drop the database %s: %w", db.Name, err)
+	}
+	if err := isWanted(); err != nil {
 		return err
 	}
 	if err := r.send(ctx, Drop); err != nil {

@@ -10,22 +10,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/release"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/ui/typed"
 )
 
 // Dropper removes an application's database and its user. See database.Client.
 type Dropper interface {
-	Drop(ctx context.Context, db *hosting.AppDatabase) error
+	// Drop waits for the server, and then asks isWanted before it changes the database.
+	Drop(ctx context.Context, db *hosting.AppDatabase, isWanted func() error) error
 }
 
 // scheduleRequest has the parameters of the daemon's command.
@@ -61,10 +59,12 @@ func (r *removal) purgeSteps() []changes.Step {
 		drop.Say = "Dropping its database..."
 	}
 	return []changes.Step{
-		{Do: r.onBelongings(r.removeJobs), Final: true},
+		{Do: r.onBelongings(r.removeJobs)},
 		drop,
 		{Do: r.onBelongings(r.removePast)},
-		{Say: "Deleting its files...", Do: r.onBelongings(r.removeFiles)},
+		{Say: "Deleting its files...", Do: r.bin.make},
+		{Do: r.onBelongings(r.bin.fill)},
+		{Do: r.bin.remove},
 		{Do: r.onBelongings(r.removeRecords)},
 	}
 }
@@ -116,7 +116,11 @@ func (r *removal) dropDatabase(ctx context.Context, b *Belongings) error {
 	if b.App.Database == nil {
 		return nil
 	}
-	if err := r.databases.Drop(ctx, b.App.Database); err != nil {
+	isWanted := func() error { // each call fails once the purge is given up
+		_, err := hosting.LoadApp(ctx, r.registry(), r.App)
+		return err
+	}
+	if err := r.databases.Drop(ctx, b.App.Database, isWanted); err != nil {
 		return err
 	}
 	_, err := hosting.UpdateApp(ctx, r.registry(), r.App, func(app *hosting.App) { app.Database, app.DatabaseMade = nil, false })
@@ -140,32 +144,10 @@ func (r *removal) removePast(ctx context.Context, b *Belongings) error {
 	return nil
 }
 
-func (r *removal) removeFiles(context.Context, *Belongings) error {
-	name := r.App
-	leaving := hosting.AppsDir + "/.removed." + name
-	if err := r.removeTree(leaving); err != nil {
-		return err
-	}
-	root, err := os.OpenRoot(r.Mount)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	apps, err := root.OpenRoot(hosting.AppsDir[1:])
-	if err != nil {
-		return err
-	}
-	defer apps.Close()
-	return release.Durably(apps, func() error { // the record must not go before them
-		err := root.Rename(hosting.AppDir(name)[1:], leaving[1:])
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return errors.Join(r.removeTree(leaving), r.removeTree(farDir(name)), r.removeTree(hosting.StoreDir(name)))
-	})
-}
-
 func (r *removal) removeRecords(ctx context.Context, b *Belongings) error {
+	if err := r.removeJobs(ctx, b); err != nil { // a person may have added one meanwhile
+		return err
+	}
 	for _, kept := range b.Releases {
 		if err := r.registry().Put(ctx, hosting.ReleaseKey(r.App, kept.Number), nil); err != nil {
 			return err

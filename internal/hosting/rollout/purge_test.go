@@ -17,7 +17,11 @@ import (
 	"github.com/honeyant/honeyant/snapshot"
 )
 
-func (d *databases) Drop(context.Context, *hosting.AppDatabase) error {
+func (d *databases) Drop(_ context.Context, _ *hosting.AppDatabase, isWanted func() error) error {
+	callOnce(&d.whileServerIsAway)
+	if err := isWanted(); err != nil {
+		return err
+	}
 	d.events = append(d.events, "drop")
 	return d.failure
 }

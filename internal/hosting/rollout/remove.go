@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/standby"
@@ -47,7 +48,7 @@ func remove(ctx context.Context, a *Application, purge *purgeOrder, databases Dr
 		return err
 	case errors.Is(err, changes.ErrStuck) && p.IsStored():
 		return fmt.Errorf("%w\n%s", err, StuckPurgeAdvice(order.App))
-	case p.Ended, p.Stuck != "":
+	case errors.Is(err, changes.ErrStuck):
 		return fmt.Errorf("%w\nThe removal of %s has not finished. To go on: honeyant app rm %[2]s --purge", err, order.App)
 	}
 	return err
@@ -58,6 +59,7 @@ type removal struct {
 	*Colony
 	removeOrder
 	databases Dropper
+	bin       purgeBin
 }
 
 // RemoveScript undoes nothing: an application that has begun to stop stays stopped.
@@ -70,8 +72,9 @@ func RemoveScript(databases Dropper) changes.Script {
 		if !hosting.IsAppName(r.App) || p.Dir != hosting.AppDir(r.App) {
 			return nil, fmt.Errorf("%q is no application's name", r.App)
 		}
+		r.bin = purgeBin{c.Mount, r.App, p.ID}
 		steps := []changes.Step{
-			{Say: "Stopping " + r.App + "...", Do: r.removeSites},
+			{Say: "Stopping " + r.App + "...", Do: r.removeSites, Final: r.Purge != nil},
 			{Do: r.awaitGateways},
 			{Do: r.removeService},
 			{Do: r.awaitService},
@@ -151,13 +154,18 @@ func (r *removal) awaitService(ctx context.Context) error {
 	return nil
 }
 
-// AwaitRemoval returns when the colony has got as far as it can with an earlier `app rm`.
-func (c *Colony) AwaitRemoval(ctx context.Context, name string, databases Dropper) error {
+// AwaitRemoval returns when the colony has got as far as it can with an earlier `app rm`. It
+// reports whether that has purged the application.
+func (c *Colony) AwaitRemoval(ctx context.Context, name string, databases Dropper) (purged bool, _ error) {
 	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
 	if p == nil || p.Kind != RemoveKind || p.Stuck != "" {
-		return err
+		return false, err
 	}
 	c.Say("Waiting for the end of an earlier removal...")
 	_ = c.Changes.Resume(ctx, p.Dir, map[string]changes.Script{RemoveKind: RemoveScript(databases)}) // its record tells what follows
-	return ctx.Err()
+	_, err = hosting.LoadApp(ctx, c.registry(), name)
+	if errors.Is(err, honeyant.NotExist) {
+		return true, nil
+	}
+	return false, err
 }

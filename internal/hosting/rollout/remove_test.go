@@ -11,8 +11,11 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/host/lockfile"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
@@ -105,7 +108,11 @@ func TestAStuckPurgeSparesALaterSnapshot(t *testing.T) {
 		}
 		r.refuses("index.php=3", served, "the server is down")
 		r.snapshots = append(r.snapshots, snapshot.Snapshot{Name: "rescue", Path: "/apps/shop", Began: time.Now()})
+		r.ok(hosting.AddJob(r.Context(), r.registry(), hosting.Job{ID: hosting.JobID{App: "shop", Name: "late"}, Schedule: "@daily", Command: []string{"true"}}))
 		r.ok(r.goOnRemoving(immortal, nil))
+		if jobs, _ := r.store.List(r.Context(), registry.Jobs); len(jobs) > 0 {
+			t.Error("the next application of that name gets a job")
+		}
 		if len(r.snapshots) != 1 || r.snapshots[0].Name != "rescue" {
 			t.Errorf("%+v", r.snapshots)
 		}
@@ -125,10 +132,83 @@ func TestAStuckPurgeCanBeGivenUp(t *testing.T) {
 	})
 }
 
+func (r *rig) loseRemovalsLock() {
+	p, err := changes.OpenProcedure(r.Context(), r.answer, "/apps/shop")
+	r.ok(err)
+	if p != nil {
+		r.ok(os.RemoveAll(p.File(r.Mount) + lockfile.Suffix))
+	}
+}
+
+func TestAMemberThatWakesLateSparesTheNextApplication(t *testing.T) {
+	for freezeAt, froze := 1, true; froze; freezeAt++ {
+		froze = false
+		play(t, func(r *rig) {
+			r.sendRemoval(true)
+			calls := 0
+			member := changes.Client{Mount: r.Mount}
+			member.Call = func(ctx context.Context, method string, params, result any) error {
+				err := r.answer(ctx, method, params, result)
+				if q, _ := params.(registry.Query); q.Prefix != registry.Services { // the last call before a step's work
+					return err
+				}
+				calls++
+				if calls == freezeAt {
+					froze = true
+					r.loseRemovalsLock()
+					r.ok(r.goOnRemoving(immortal, nil))
+					r.deploy("index.php=new", served)
+				}
+				return err
+			}
+			_ = member.Resume(r.Context(), "/apps/shop", map[string]changes.Script{RemoveKind: RemoveScript(&databases{rig: r})})
+			if froze {
+				r.runs(1, "index.php=new")
+			}
+		})
+	}
+}
+
+func TestAMemberThatWakesLateDropsNoDatabase(t *testing.T) {
+	play(t, func(r *rig) {
+		r.sendRemoval(true)
+		_ = r.goOnRemoving(immortal, errors.New("the server is down"))
+		r.events, r.Changes.Warn = nil, r.Say
+		r.whileServerIsAway = func() {
+			r.loseRemovalsLock()
+			r.ok(r.Abandon(r.Context(), "shop", nil))
+		}
+		if err := r.goOnRemoving(immortal, nil); err == nil || len(r.events) > 0 {
+			t.Errorf("%v after %q", err, r.events)
+		}
+	})
+}
+
+func TestAPurgeWaitsForASilentOwner(t *testing.T) {
+	play(t, func(r *rig) {
+		r.sendRemoval(true)
+		r.Call = func(ctx context.Context, method string, params, result any) error {
+			if method == "service.ls" {
+				*result.(*[]admin.ServiceStatus) = []admin.ServiceStatus{{Path: "/apps/shop", Node: "n2", Name: "web2", State: failover.Silent}}
+				return nil
+			}
+			return r.answer(ctx, method, params, result)
+		}
+		_ = r.goOnRemoving(immortal, nil)
+		r.refuses("index.php=3", served, "web2 does not answer")
+		r.runs(0, "index.php=2")
+		r.Call = r.answer
+		r.ok(r.goOnRemoving(immortal, nil))
+		r.runs(0, "index.php=")
+	})
+}
+
 func TestASecondRemovalWaitsForTheFirst(t *testing.T) {
 	play(t, func(r *rig) {
 		r.sendRemoval(false)
-		r.ok(r.AwaitRemoval(r.Context(), "shop", nil))
+		if purged, err := r.AwaitRemoval(r.Context(), "shop", nil); purged || err != nil {
+			t.Errorf("purged: %t, %v", purged, err)
+		}
 		r.runs(0, "index.php=2")
 		r.deploy("index.php=3", served)
 	})

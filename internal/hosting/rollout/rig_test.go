@@ -41,6 +41,8 @@ type rig struct {
 	said      string   // the same
 
 	deployer func(*Application, *hosting.ReleaseRecord) (Outcome, error) // instead of Try
+
+	whileServerIsAway func() // at the next drop of a database
 }
 
 func newRig(t *testing.T) *rig {

@@ -6,10 +6,13 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path"
 	"time"
 
@@ -45,7 +48,9 @@ type ServiceRestore struct {
 
 // ServiceRestored is what has come of it. Each result is nil unless the restore has got to its end.
 type ServiceRestored struct {
-	Stopped  bool               `json:"stopped"` // the services were
+	Stopped bool `json:"stopped"` // the services were
+	// Taker counts as Procedure.Takers does. That process has gone on from the stop to the restore.
+	Taker    int                `json:"taker,omitempty"`
 	Snapshot *snapshot.Restored `json:"snapshot,omitempty"`
 	Trash    *trash.Restored    `json:"trash,omitempty"`
 }
@@ -78,6 +83,7 @@ type serviceRestoration struct {
 	client    *changes.Client
 	procedure *changes.Procedure
 	undelete  Undelete
+	tried     bool // by this process
 }
 
 // ServiceRestoreScript returns the steps of ServiceRestoreKind.
@@ -90,7 +96,9 @@ func ServiceRestoreScript(undelete Undelete) changes.Script {
 		if len(r.Services) == 0 || len(r.Path) == 0 {
 			return nil, errors.New("the record of the restore is damaged")
 		}
-		return c.WhileStopped(p, r.Services, r.restore), nil
+		steps := c.WhileStopped(p, r.Services, r.restore)
+		steps[0].Do = r.noteStop(steps[0].Do)
+		return steps, nil
 	}
 }
 
@@ -102,24 +110,40 @@ func (r *serviceRestoration) local(inVolume []byte) string {
 	return r.client.Mount + path.Clean("/"+string(inVolume))
 }
 
+func (r *serviceRestoration) noteStop(stop func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		err := stop(ctx)
+		if err == nil {
+			r.procedure.Notes = ServiceRestored{Stopped: true, Taker: r.procedure.Takers}.encode()
+		}
+		return err
+	}
+}
+
 func (r *serviceRestoration) restore(ctx context.Context) (err error) {
-	out := ServiceRestored{Stopped: true}
+	var out ServiceRestored
+	_ = json.Unmarshal(r.procedure.Notes, &out) // noteStop has written them
+	repeats := r.tried || out.Taker != r.procedure.Takers
+	r.tried = true
 	if r.Deleted {
-		out.Trash, err = r.fromTrash(ctx)
+		out.Trash, err = r.fromTrash(ctx, repeats)
 	} else {
-		out.Snapshot, err = r.fromSnapshot(ctx)
+		out.Snapshot, err = r.fromSnapshot(ctx, repeats)
+	}
+	if r.procedure.IsStored() {
+		out.fit()
 	}
 	r.procedure.Notes = out.encode()
 	return err
 }
 
-func (r *serviceRestoration) fromSnapshot(ctx context.Context) (*snapshot.Restored, error) {
+func (r *serviceRestoration) fromSnapshot(ctx context.Context, repeats bool) (*snapshot.Restored, error) {
 	w := snapshot.Wanted{Path: r.local(r.Path), To: r.local(r.To), Name: r.Name, Before: r.Before, Replace: true}
 	restored, lost, err := restoreSnapshot(ctx, r.client.Call, w)
 	if err != nil && !errors.Is(err, errIncomplete) {
 		return nil, err
 	}
-	if lost > 0 || r.procedure.Takers > 1 { // this try may have replaced the result of another
+	if lost > 0 || repeats { // this try may have replaced the result of another
 		restored.Before = ""
 		r.procedure.Warn("A machine has failed, so the restore was repeated. The replaced version is in the first of its snapshots " +
 			"whose name has before-restore; see: honeyant snapshot ls")
@@ -127,8 +151,14 @@ func (r *serviceRestoration) fromSnapshot(ctx context.Context) (*snapshot.Restor
 	return &restored, err
 }
 
-func (r *serviceRestoration) fromTrash(ctx context.Context) (*trash.Restored, error) {
-	restored, err := r.undelete(ctx, trash.Wanted{Path: r.local(r.Path), To: r.local(r.To), Since: r.Since})
+// fromTrash does not repeat a try that has got far, since a second one takes earlier deletions.
+func (r *serviceRestoration) fromTrash(ctx context.Context, repeats bool) (*trash.Restored, error) {
+	w := trash.Wanted{Path: r.local(r.Path), To: r.local(r.To), Since: r.Since}
+	_, missing := os.Lstat(cmp.Or(w.To, w.Path))
+	if repeats && !errors.Is(missing, fs.ErrNotExist) {
+		return nil, fmt.Errorf("a machine has failed during the restore from the trash, so files may be missing; see: honeyant trash ls %s", hosting.ShellWord(w.Path))
+	}
+	restored, err := r.undelete(ctx, w)
 	if err != nil {
 		return nil, err
 	}
@@ -138,13 +168,18 @@ func (r *serviceRestoration) fromTrash(ctx context.Context) (*trash.Restored, er
 	return &restored, err
 }
 
-// encode shortens the lists until they fit. The counts stay.
 func (out ServiceRestored) encode() hosting.Packed {
+	text, _ := json.Marshal(out) // plain values
+	return text
+}
+
+// fit shortens the lists until a record has room for them. The counts stay.
+func (out ServiceRestored) fit() {
 	for {
-		text, _ := json.Marshal(out) // plain values
-		stored, _ := json.Marshal(hosting.Packed(text))
+		text := out.encode()
+		stored, _ := json.Marshal(text) // it is JSON
 		if len(text) <= hosting.MaxPacked && len(stored) <= maxResult || !out.shorten() {
-			return text
+			return
 		}
 	}
 }

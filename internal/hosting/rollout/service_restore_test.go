@@ -52,7 +52,8 @@ func TestAServiceIsRestoredWhoeverDies(t *testing.T) {
 				if _, err := r.RestoreService(ctx, order, nil); !strings.Contains(fmt.Sprint(err), "The colony goes on") {
 					t.Fatal(err)
 				}
-				undelete := func(context.Context, trash.Wanted) (trash.Restored, error) {
+				undelete := func(_ context.Context, w trash.Wanted) (trash.Restored, error) {
+					r.ok(os.Mkdir(w.Path, 0o700)) // a second try would bring earlier deletions back
 					r.events = append(r.events, "restore latest")
 					return trash.Restored{Files: 1}, nil
 				}
@@ -73,7 +74,7 @@ func TestAnIncompleteRestoreOfAServiceNamesWhatIsMissing(t *testing.T) {
 	for range result.Missing {
 		result.MissingFiles = append(result.MissingFiles, snapshot.MissingFile{Path: "/db/" + rand.Text()})
 	}
-	for _, level := range []uint32{feature.Apps, feature.Procedures} {
+	for level, named := range map[uint32]int{feature.Apps: 2000, feature.Procedures: 100} {
 		play(t, func(r *rig) {
 			r.Level = level
 			r.watchRestores(result, func(snapshot.Wanted) {})
@@ -81,7 +82,7 @@ func TestAnIncompleteRestoreOfAServiceNamesWhatIsMissing(t *testing.T) {
 			if !strings.Contains(fmt.Sprint(err), "cannot be restored whole") || out.Snapshot == nil {
 				t.Fatalf("level %d: %+v, %v", level, out, err)
 			}
-			if s := out.Snapshot; s.Missing != 2000 || len(s.MissingFiles) < 100 || s.Before != "before" || !slices.Contains(r.events, "resume") {
+			if s := out.Snapshot; s.Missing != 2000 || len(s.MissingFiles) < named || s.Before != "before" || !slices.Contains(r.events, "resume") {
 				t.Errorf("level %d: %d missing, %d named, after %q", level, s.Missing, len(s.MissingFiles), r.events)
 			}
 		})

@@ -1,6 +1,7 @@
 // An application has one procedure at a time, and that may get neither forward nor back.
 //
-// Invariant: no other change begins meanwhile, and `app rm` is always a way out.
+// Invariant: no other change begins meanwhile, and `app rm` gives up a rollback, a migration or
+// a purge that is stuck.
 
 package rollout
 
@@ -21,6 +22,8 @@ func (a *Application) checkNoProcedure(ctx context.Context) error {
 		return refusal("the removal of %s has not finished: %s\n%s", a.App.Name, p.Stuck, StuckPurgeAdvice(a.App.Name))
 	case p != nil && p.Kind == RemoveKind:
 		return refusal("%s is being removed; wait for the end of that, and try again. To watch: honeyant app ls", a.App.Name)
+	case p != nil && (p.Kind == ServiceRestoreKind || p.Kind == changes.CloseKind):
+		return refusal("%s is stopped for a change of its directory; wait for the end of that, and try again. See: honeyant status", a.App.Name)
 	case p != nil && p.Kind == hosting.MigrationKind && p.Stuck != "":
 		return refusal("a deploy with a migration has not finished: %s\n%s", p.Stuck, stuckAdvice(a.App.Name))
 	case p != nil && p.Kind == hosting.MigrationKind:
@@ -43,16 +46,23 @@ func (c *Colony) Abandon(ctx context.Context, name string, databases Databases) 
 	case RestoreKind, hosting.MigrationKind:
 		return c.abandonRestore(ctx, p, name, databases)
 	case RemoveKind:
-		return c.abandonPurge(ctx, p)
+		return c.abandonPurge(ctx, p, name)
 	}
 	return nil
 }
 
-func (c *Colony) abandonPurge(ctx context.Context, p *changes.Procedure) error {
+func (c *Colony) abandonPurge(ctx context.Context, p *changes.Procedure, name string) error {
 	c.Say("Giving up the earlier purge, once the colony's current attempt has ended. The wait can take some minutes...")
-	abandoned, err := c.Changes.Abandon(ctx, p, nil, func(context.Context) error { return nil })
+	var left []string
+	abandoned, err := c.Changes.Abandon(ctx, p, nil, func(context.Context) (err error) {
+		left, err = purgeBin{c.Mount, name, p.ID}.close()
+		return err
+	})
 	if abandoned {
 		c.Changes.Warn("The earlier purge is given up. It may have deleted the application's jobs, its database, its snapshots and its files.")
+	}
+	if len(left) > 0 {
+		c.Changes.Warn("The files that it has not deleted are in " + hosting.Listed(left) + ".")
 	}
 	return err
 }

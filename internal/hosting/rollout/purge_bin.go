@@ -1,0 +1,99 @@
+// A process that was frozen may wake when another has ended the purge, and a new application has
+// the name. So a purge first moves the files into a directory of its own, and deletes only that.
+//
+// Invariant: once that directory is gone, no step of this purge can touch an application's files.
+
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/host/lockfile"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/release"
+)
+
+// purgeBin is that directory. One lies beside each tree, since no rename crosses a quota's border.
+type purgeBin struct {
+	mount, app string
+	id         string // of the procedure
+}
+
+func (b purgeBin) prefix() string { return ".removed." + b.app + "." }
+func (b purgeBin) name() string   { return b.prefix() + b.id }
+
+// each calls work for each tree of the application that has a parent, and makes the result durable.
+func (b purgeBin) each(work func(parent *os.Root, tree string) error) error {
+	root, err := os.OpenRoot(b.mount)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	for _, tree := range []string{hosting.AppDir(b.app), farDir(b.app), hosting.StoreDir(b.app)} {
+		parent, err := root.OpenRoot(path.Dir(tree)[1:])
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		err = release.Durably(parent, func() error { return work(parent, path.Base(tree)) })
+		if err := errors.Join(err, parent.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b purgeBin) make(context.Context) error {
+	return b.each(func(parent *os.Root, _ string) error { return parent.MkdirAll(b.name(), 0o700) })
+}
+
+func (b purgeBin) fill(context.Context, *Belongings) error {
+	return b.each(func(parent *os.Root, tree string) error {
+		_, missing := parent.Lstat(tree)
+		_, unmoved := parent.Lstat(b.name() + "/" + tree)
+		if errors.Is(missing, fs.ErrNotExist) || unmoved == nil {
+			return nil
+		}
+		return parent.Rename(tree, b.name()+"/"+tree)
+	})
+}
+
+// remove also takes what purges that were given up have left, and the lock of a killed command.
+func (b purgeBin) remove(ctx context.Context) error {
+	once, cancel := context.WithCancel(ctx)
+	cancel()
+	unlock, held := lockfile.Take(once, b.mount+hosting.StoreDir(b.app))
+	if held == nil {
+		unlock()
+	}
+	return b.each(func(parent *os.Root, _ string) error {
+		entries, err := fs.ReadDir(parent.FS(), ".")
+		for _, e := range entries {
+			if strings.HasPrefix(e.Name(), b.prefix()) {
+				err = errors.Join(err, parent.RemoveAll(e.Name()))
+			}
+		}
+		return err
+	})
+}
+
+// close is for a purge that is given up. It deletes nothing, and returns where files are left.
+func (b purgeBin) close() (left []string, _ error) {
+	err := b.each(func(parent *os.Root, _ string) error {
+		err := parent.Remove(b.name())
+		if err == nil || errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		left = append(left, fmt.Sprintf("%s/%s.left", parent.Name(), b.name()))
+		return parent.Rename(b.name(), b.name()+".left")
+	})
+	return left, err
+}
