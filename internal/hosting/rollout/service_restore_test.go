@@ -52,8 +52,7 @@ func TestAServiceIsRestoredWhoeverDies(t *testing.T) {
 				if _, err := r.RestoreService(ctx, order, nil); !strings.Contains(fmt.Sprint(err), "The colony goes on") {
 					t.Fatal(err)
 				}
-				undelete := func(_ context.Context, w trash.Wanted) (trash.Restored, error) {
-					r.ok(os.Mkdir(w.Path, 0o700)) // a second try would bring earlier deletions back
+				undelete := func(_ context.Context, _ trash.Wanted) (trash.Restored, error) {
 					r.events = append(r.events, "restore latest")
 					return trash.Restored{Files: 1}, nil
 				}
@@ -67,6 +66,33 @@ func TestAServiceIsRestoredWhoeverDies(t *testing.T) {
 			ended = ended || os.Geteuid() != 0
 		}
 	}
+}
+
+func TestARestoreFromTheTrashTakesNoEarlierDeletions(t *testing.T) {
+	play(t, func(r *rig) {
+		r.Level = feature.Procedures
+		order := lastSnapshot
+		order.Deleted = true
+		r.watchRestores(snapshot.Restored{}, nil)
+		command, cancel := context.WithTimeout(r.Context(), time.Second)
+		defer cancel()
+		_, _ = r.RestoreService(command, order, nil) // it is interrupted
+		first, kill := context.WithCancel(r.Context())
+		defer kill()
+		undelete := func(_ context.Context, w trash.Wanted) (trash.Restored, error) {
+			r.events = append(r.events, "undelete")
+			kill()
+			return trash.Restored{Files: 1}, os.MkdirAll(w.Path, 0o700)
+		}
+		scripts := map[string]changes.Script{ServiceRestoreKind: ServiceRestoreScript(undelete)}
+		if r.Changes.Resume(first, "/db", scripts) == nil {
+			t.Fatal("the first member has lived")
+		}
+		r.ok(r.goOn("/db", immortal, scripts))
+		if got := strings.Join(r.events, ", "); got != "pause, undelete, resume" {
+			t.Error(got)
+		}
+	})
 }
 
 func TestAnIncompleteRestoreOfAServiceNamesWhatIsMissing(t *testing.T) {
