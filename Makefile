@@ -534,7 +534,7 @@ mixed: bin/honeyant ## minutes | a fleet of Debian, BusyBox with OpenRC, and emu
 
 recipes.needs = $(systemd.needs) minio
 recipes.packages = $(systemd.packages) acl attr glusterfs-server rclone rsync wireguard-go wireguard-tools
-recipes: bin/honeyant ## minutes | the commands of doc/guides/recipes.md
+recipes: bin/honeyant ## minutes | the manual's commands for clouds, tunnels, cloud-init and moving in
 	HONEYANT_SYSTEMD=recipes $(TEST) -count=1 -v -timeout 20m -run Recipes ./test/systemd
 
 databases.needs = $(systemd.needs)

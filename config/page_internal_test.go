@@ -12,7 +12,7 @@ func TestGeneratedPageIsCurrent(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Configuration\n\n" +
 		"The daemon reads `" + FileName + "` in its directory (`/var/lib/honeyant`, or `--dir`) at start, so restart\n" +
-		"it after a change. Every key is optional. Unknown keys are reported and ignored. Write [sizes](spellings.md#sizes) as\n" +
+		"it after a change. Every key is optional. Unknown keys are reported and ignored. Write [sizes](limits.md#sizes) as\n" +
 		"`\"20GiB\"` or `\"500MB\"`, and durations as `\"10s\"`, `\"5m\"` or `\"2d\"`.\n\n" +
 		"| key | default | meaning |\n|---|---|---|\n")
 	c := Default()

@@ -1,5 +1,5 @@
 // Package sftp serves a directory over SSH to the gateway's users, who need no account on the
-// machine. It offers the subsystem sftp and nothing else. doc/access/sftp.md has the promises and
+// machine. It offers the subsystem sftp and nothing else. doc/access/s3.md#sftp has the promises and
 // limits.
 package sftp
 

@@ -117,6 +117,18 @@ var edges = map[string][]edge{
 		{what: "unfinished uploads", untried: tooLarge},
 		{what: "presigned URL", untried: inMemory},
 		{what: "requests at a time", untried: inMemory},
+
+		// SFTP
+		{what: "a path", max: 4096, call: (*colony).sftpPath, says: "4096 bytes"},
+		{what: "a path", max: 256, call: (*colony).sftpDepth, says: "256 levels"},
+		{what: "a packet", untried: inMemory},
+		{what: "[memory]", untried: inMemory},
+		{what: "sessions", untried: inMemory},
+		{what: "connections", untried: inMemory},
+		{what: "logins", untried: inMemory},
+		{what: "open files", untried: inMemory},
+		{what: "time for", untried: inMemory},
+		{what: "silence", untried: inMemory},
 	},
 	"access/drive.md": {
 		{what: "a name", max: honeyant.MaxName, call: (*colony).davName, says: "255 bytes"},
@@ -129,18 +141,6 @@ var edges = map[string][]edge{
 		{what: "the same", untried: inMemory},
 		{what: "requests at a time", untried: inMemory},
 		{what: "locks", untried: inMemory},
-	},
-	"access/sftp.md": {
-		{what: "a path", max: 4096, call: (*colony).sftpPath, says: "4096 bytes"},
-		{what: "a path", max: 256, call: (*colony).sftpDepth, says: "256 levels"},
-		{what: "a packet", untried: inMemory},
-		{what: "[memory]", untried: inMemory},
-		{what: "sessions", untried: inMemory},
-		{what: "connections", untried: inMemory},
-		{what: "logins", untried: inMemory},
-		{what: "open files", untried: inMemory},
-		{what: "time for", untried: inMemory},
-		{what: "silence", untried: inMemory},
 	},
 	"access/nfs.md": {
 		{what: "exports", max: 256, untried: "it is the limit of one machine, above"},

@@ -19,10 +19,10 @@ var recipes = map[string]struct {
 	page, heading string
 	blocks        int
 }{
-	"clouds":      {"doc/guides/recipes.md", "Machines in different clouds", 1},
-	"wireguard":   {"doc/guides/recipes.md", "A colony inside WireGuard or Tailscale", 2},
-	"cloud-init":  {"doc/guides/recipes.md", "A machine that joins at its first boot, by cloud-init", 2},
-	"moving":      {"doc/guides/recipes.md", "Move in from NFS, GlusterFS or MinIO", 4},
+	"clouds":      {"doc/guides/layouts.md", "Machines in different clouds", 1},
+	"wireguard":   {"doc/guides/layouts.md", "A colony inside WireGuard or Tailscale", 2},
+	"cloud-init":  {"doc/guides/install.md", "A machine that joins at its first boot, by cloud-init", 2},
+	"moving":      {"doc/guides/files.md", "Move in from NFS, GlusterFS or MinIO", 4},
 	"witness":     {"doc/guides/layouts.md", "Two stores and a witness", 1},
 	"swarm":       {"doc/access/docker.md", "A database that survives its machine", 2},
 	"new machine": {"doc/guides/disaster.md", "1. Put the program on one new machine", 1},

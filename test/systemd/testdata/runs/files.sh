@@ -1,1 +1,3 @@
-# The page needs only the colony.
+mkdir scans
+seq 100000 >scans/one
+seq 200000 >scans/two

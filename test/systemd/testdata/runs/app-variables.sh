@@ -1,4 +1,0 @@
-mkdir kiosk
-echo '<?php echo "kiosk";' >kiosk/index.php
-honeyant deploy ./kiosk --site kiosk.example.org --php
-printf 'MAIL_FROM=kiosk@example.org\nSTRIPE_KEY=none\n' >production.env

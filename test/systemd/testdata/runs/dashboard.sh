@@ -1,2 +1,0 @@
-ssh root@10.0.0.1 'mkdir -p /srv/colony/home/anna /srv/colony/home/otto && cd /srv/colony/home &&
-  seq 1000000 >anna/thesis && seq 100000 >otto/notes && sync anna/thesis otto/notes'

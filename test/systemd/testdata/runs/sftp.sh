@@ -1,1 +1,0 @@
-# The page needs only the colony.
