@@ -1,6 +1,6 @@
 // Package sftp serves a directory over SSH to the gateway's users, who need no account on the
-// machine. It offers the subsystem sftp and nothing else. doc/access/s3.md#sftp has the promises and
-// limits.
+// machine. It offers the subsystem sftp and nothing else. doc/access/s3.md#sftp has the promises
+// and limits.
 package sftp
 
 import (
