@@ -26,7 +26,7 @@ func appRemove(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "rm NAME", Short: "Stop an application and keep its data, or remove it for good", Args: cobra.ExactArgs(1),
 		Long: "Removes the application's sites and service. Its files, database, environment, releases and jobs stay, and the next deploy starts it again.\n\n" +
-			"--purge also deletes all of these and the application's snapshots, and frees the name. The command first lists what it will delete, and asks for confirmation. Once a removal has begun, the colony finishes it, also if the command is interrupted.",
+			"--purge also deletes all of these and the application's snapshots, and frees the name. The command first lists what it will delete, and asks for confirmation. Once a removal has begun, the colony finishes it, also if the command is interrupted. To stop a purge and keep what is left, run the command without --purge.",
 		Example: "  honeyant app rm shop\n  honeyant app rm shop --purge",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, name := cmd.Context(), args[0]
@@ -34,7 +34,7 @@ func appRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			purged, err := colony.AwaitRemoval(ctx, name, databaseLink{o, colony.Mount}.client())
+			purged, err := colony.AwaitRemoval(ctx, name, purge, databaseLink{o, colony.Mount}.client())
 			switch {
 			case err != nil:
 				return err
@@ -62,7 +62,8 @@ func stopApp(ctx context.Context, o *options, colony *rollout.Colony, name strin
 }
 
 func purgeApp(ctx context.Context, o *options, colony *rollout.Colony, name string, yes bool) error {
-	databases := databaseLink{o, colony.Mount}.client()
+	link := databaseLink{o, colony.Mount}
+	databases := link.client()
 	b, err := colony.Belongings(ctx, name)
 	if err == nil && b.App.Database != nil {
 		err = databases.CheckDrop(ctx, b.App.Database)
@@ -72,6 +73,9 @@ func purgeApp(ctx context.Context, o *options, colony *rollout.Colony, name stri
 	}
 	if err := confirmLines(b.Lines(colony.Mount), yes); err != nil {
 		return err
+	}
+	if err := link.awaitServerOf(ctx, b.App.Database); err != nil {
+		return fmt.Errorf("%w\nNothing was removed", err)
 	}
 	return withRemovable(ctx, o, colony, name, func(a *rollout.Application) error {
 		if err := a.Purge(ctx, b, databases); err != nil {
@@ -109,9 +113,6 @@ func withRemovable(ctx context.Context, o *options, colony *rollout.Colony, name
 
 // noteRemoval is for `app ls`.
 func (l *listedApp) noteRemoval(ctx context.Context, call daemonCall) error {
-	if l.Release != 0 {
-		return nil
-	}
 	p, err := changes.OpenProcedure(ctx, call, hosting.AppDir(l.Name))
 	if p != nil && p.Kind == rollout.RemoveKind {
 		l.State, l.Stuck = "being removed", p.Stuck

@@ -91,6 +91,19 @@ func (l databaseLink) await(ctx context.Context, server hosting.Service) error {
 	return nil
 }
 
+// awaitServerOf returns at once if there is no database, or its server is gone.
+func (l databaseLink) awaitServerOf(ctx context.Context, db *hosting.AppDatabase) error {
+	if db == nil {
+		return nil
+	}
+	stored, err := l.client().Registry.Get(ctx, hosting.ServiceKey(db.Server))
+	var server hosting.Service
+	if json.Unmarshal(stored.Value, &server) != nil {
+		return err
+	}
+	return l.await(ctx, server)
+}
+
 // copy fails if a file is missing.
 func (l databaseLink) copy(ctx context.Context, source, from, to string) error {
 	w := rollout.FromSource(l.mount, source, from)

@@ -63,6 +63,11 @@ func newRestore(o *options) *cobra.Command {
 					return err
 				}
 			}
+			if yes {
+				if err := checkAtRest(cmd.Context(), o.client().Call, cmp.Or(w.To, w.Path)); err != nil {
+					return err
+				}
+			}
 			if yes || to == "" { // without --yes, the result suggests it
 				warnOfApps(cmd.Context(), o.client().Call, cmp.Or(w.To, w.Path), w.Name)
 			}

@@ -88,6 +88,16 @@ func placeRestore(ctx context.Context, call daemonCall, w snapshot.Wanted, order
 	return to.mount, len(order.Services) > 0
 }
 
+// checkAtRest takes a path of this machine.
+func checkAtRest(ctx context.Context, call daemonCall, target string) error {
+	mounts, _ := mountPoints(ctx, call) // the caller finds out what is wrong
+	at, found := placeOnMount(mounts, filepath.Join(changes.Actual("/", filepath.Dir(target)), filepath.Base(target)))
+	if !found {
+		return nil
+	}
+	return rollout.CheckAtRest(ctx, call, at.mount, at.path)
+}
+
 // undeleteForService is a rollout.Undelete.
 func (o *options) undeleteForService(ctx context.Context, w trash.Wanted) (trash.Restored, error) {
 	r, err := recovery.Undelete(ctx, o.console(), w)

@@ -8,6 +8,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -80,7 +81,8 @@ func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen [
 		named := func(w changes.Wall) bool { return w.Path == dir }
 		i := slices.IndexFunc(all, named)
 		if i < 0 {
-			return nil, nil, command.Usagef("%s is not the directory of a drive, PHP site or service; see: honeyant walls ls", typed)
+			unknown := command.Usagef("%s is not the directory of a drive, PHP site or service; see: honeyant walls ls", typed)
+			return nil, nil, cmp.Or(checkAtRest(ctx, b.call, abs), unknown) // a service that is paused has no wall
 		}
 		if !slices.ContainsFunc(chosen, named) {
 			chosen = append(chosen, all[i])

@@ -52,12 +52,8 @@ func (m *Member) Run(ctx context.Context) {
 }
 
 func (m *Member) read(ctx context.Context) error {
-	entries, err := m.Colony.List(ctx, procedurePrefix)
-	for _, e := range entries {
-		p := decode[Procedure](e.Value)
-		if !p.isOpen() {
-			continue
-		}
+	open, err := OpenProcedures(ctx, m.Colony.Call)
+	for _, p := range open {
 		_, known := m.offered.LoadOrStore(p.ID, true)
 		if !known {
 			m.offers.Go(func() { m.offer(ctx, &p) })

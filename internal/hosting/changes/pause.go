@@ -74,10 +74,9 @@ func (h *hearing) holdPause(ctx context.Context) error {
 
 // holder returns the open procedure to which a pause belongs, or nil.
 func (k *Coordinator) holder(ctx context.Context, pause string) (*Procedure, error) {
-	entries, err := k.colony.List(ctx, procedurePrefix)
-	for _, e := range entries {
-		p := decode[Procedure](e.Value)
-		if p.isOpen() && p.PauseID() == pause {
+	open, err := OpenProcedures(ctx, k.Call)
+	for _, p := range open {
+		if p.PauseID() == pause {
 			return &p, nil
 		}
 	}

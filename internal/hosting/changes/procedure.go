@@ -88,6 +88,17 @@ func OpenProcedure(ctx context.Context, call Call, dir string) (*Procedure, erro
 	return p, nil
 }
 
+// OpenProcedures returns all that are under way.
+func OpenProcedures(ctx context.Context, call Call) (open []Procedure, _ error) {
+	entries, err := registry.Client{Call: call}.List(ctx, procedurePrefix)
+	for _, e := range entries {
+		if p := decode[Procedure](e.Value); p.isOpen() {
+			open = append(open, p)
+		}
+	}
+	return open, err
+}
+
 func loadProcedure(ctx context.Context, call Call, dir string) (*Procedure, error) {
 	e, err := registry.Client{Call: call}.Get(ctx, procedureKey(dir))
 	p := decode[Procedure](e.Value)

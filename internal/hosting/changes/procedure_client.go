@@ -153,6 +153,22 @@ func (p *Procedure) forget(ctx context.Context, call Call) error {
 	return registry.Client{Call: call}.Swap(ctx, procedureKey(p.Dir), p.version, nil)
 }
 
+// Withdraw ends a procedure that holds no pause, at once: the next call of the process that works
+// on it fails. It returns the last state, or nil if the procedure has ended by itself.
+func (c *Client) Withdraw(ctx context.Context, p *Procedure) (*Procedure, error) {
+	call := Patient(c.Call)
+	for {
+		last, err := OpenProcedure(ctx, call, p.Dir)
+		if last == nil || last.ID != p.ID {
+			return nil, err
+		}
+		err = last.forget(ctx, call)
+		if !errors.Is(err, honeyant.Conflict) {
+			return last, err
+		}
+	}
+}
+
 // Abandon gives up a procedure that is stuck, and removes the definitions that it has paused. So
 // nothing starts on data that are half restored. It waits for the present try, and reports false if
 // that has got further. disarm withdraws what a process that has lost its lock could still use.
@@ -179,10 +195,8 @@ func (c *Client) Abandon(ctx context.Context, p *Procedure, keys []string, disar
 	if err := disarm(ctx); err != nil {
 		return false, err
 	}
-	if len(keys) > 0 {
-		if _, err := c.Try(ctx, Request{Drop: keys, Ends: p.PauseID(), Keep: true}); err != nil {
-			return false, err
-		}
+	if _, err := c.Try(ctx, Request{Drop: keys, Ends: p.PauseID(), Keep: true}); err != nil {
+		return false, err
 	}
 	err = now.forget(ctx, c.Call)
 	return err == nil, err

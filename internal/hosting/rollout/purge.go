@@ -53,6 +53,33 @@ func (a *Application) Purge(ctx context.Context, heard *Belongings, databases Dr
 	return remove(ctx, a, order, databases)
 }
 
+func isPurge(p *changes.Procedure) bool {
+	var order removeOrder
+	return p.Kind == RemoveKind && json.Unmarshal(p.Order, &order) == nil && order.Purge != nil
+}
+
+// The places of the steps that delete, among those of RemoveScript.
+const (
+	jobsStep = 4 + iota
+	databaseStep
+	snapshotsStep
+)
+
+// purgeProgress says what a purge has deleted that has come to a step.
+func purgeProgress(step int) string {
+	switch {
+	case step < jobsStep:
+		return "It has deleted nothing."
+	case step == jobsStep:
+		return "It has deleted nothing but jobs."
+	case step == databaseStep:
+		return "The application's jobs are deleted. Its files and snapshots stay, and so does its database, unless the server had just begun to drop it."
+	case step == snapshotsStep:
+		return "The application's jobs and database are deleted, and perhaps its snapshots. Its files stay."
+	}
+	return "The application's jobs, database and snapshots are deleted, and perhaps its files."
+}
+
 func (r *removal) purgeSteps() []changes.Step {
 	drop := changes.Step{Do: r.onBelongings(r.dropDatabase)}
 	if r.Purge.Database {

@@ -125,7 +125,7 @@ func TestAStuckPurgeCanBeGivenUp(t *testing.T) {
 		_ = r.goOnRemoving(immortal, errors.New("the server is down"))
 		r.Changes.Warn = r.Say
 		r.ok(r.Abandon(r.Context(), "shop", nil))
-		r.says("purge is given up")
+		r.says("purge is given up", "Its files and snapshots stay")
 		r.ok(r.goOnRemoving(immortal, nil))
 		r.runs(0, "index.php=2")
 		r.deploy("index.php=3", served)
@@ -169,19 +169,42 @@ func TestAMemberThatWakesLateSparesTheNextApplication(t *testing.T) {
 	}
 }
 
-func TestAMemberThatWakesLateDropsNoDatabase(t *testing.T) {
+func TestAPurgeThatWaitsForItsServerIsGivenUpAtOnce(t *testing.T) {
 	play(t, func(r *rig) {
 		r.sendRemoval(true)
-		_ = r.goOnRemoving(immortal, errors.New("the server is down"))
-		r.events, r.Changes.Warn = nil, r.Say
-		r.whileServerIsAway = func() {
-			r.loseRemovalsLock()
+		r.Changes.Warn = r.Say
+		r.whileServerIsAway = func() { // the first try has not failed yet
+			_, err := r.AwaitRemoval(r.Context(), "shop", false, nil)
+			r.ok(err)
 			r.ok(r.Abandon(r.Context(), "shop", nil))
 		}
 		if err := r.goOnRemoving(immortal, nil); err == nil || len(r.events) > 0 {
 			t.Errorf("%v after %q", err, r.events)
 		}
+		r.ok(r.goOnRemoving(immortal, nil))
+		r.runs(0, "index.php=2")
 	})
+}
+
+func TestAPurgeThatIsGivenUpSaysWhatItHasDeleted(t *testing.T) {
+	for life, ended := 1, false; !ended; life++ {
+		play(t, func(r *rig) {
+			r.sendRemoval(true)
+			ended = r.goOnRemoving(life, nil) == nil
+			r.Changes.Warn = r.Say
+			r.ok(r.Abandon(r.Context(), "shop", nil))
+			r.ok(r.goOnRemoving(immortal, nil))
+			says := func(text string) bool { return strings.Contains(r.said, text) }
+			if says("deleted nothing") || says(" stay") {
+				r.runs(r.live().Release.Number, "index.php=2")
+			}
+			dropped := slices.Contains(r.events, "drop")
+			if says("deleted nothing") && dropped || says("database are deleted") && !dropped || says("snapshots stay") && len(r.snapshots) != 2 {
+				t.Errorf("after %d calls and %q: %s", life, r.events, r.said)
+			}
+		})
+		ended = ended || os.Geteuid() != 0
+	}
 }
 
 func TestAPurgeWaitsForASilentOwner(t *testing.T) {
@@ -206,7 +229,7 @@ func TestAPurgeWaitsForASilentOwner(t *testing.T) {
 func TestASecondRemovalWaitsForTheFirst(t *testing.T) {
 	play(t, func(r *rig) {
 		r.sendRemoval(false)
-		if purged, err := r.AwaitRemoval(r.Context(), "shop", nil); purged || err != nil {
+		if purged, err := r.AwaitRemoval(r.Context(), "shop", false, nil); purged || err != nil {
 			t.Errorf("purged: %t, %v", purged, err)
 		}
 		r.runs(0, "index.php=2")

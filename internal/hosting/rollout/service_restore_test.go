@@ -95,6 +95,20 @@ func TestARestoreFromTheTrashTakesNoEarlierDeletions(t *testing.T) {
 	})
 }
 
+func TestNothingIsReplacedUnderARestoreOfServices(t *testing.T) {
+	play(t, func(r *rig) {
+		r.Level = feature.Procedures
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+		defer cancel()
+		_, _ = r.RestoreService(ctx, ServiceRestore{Services: []string{"/all/db", "/all/cache"}, Path: []byte("/all")}, nil) // it is interrupted
+		for path, refused := range map[string]bool{"/all": true, "/all/db": true, "/all/cache/dump": true, "/all/dbs": false, "/other": false} {
+			if err := CheckAtRest(r.Context(), r.Call, r.Mount, path); (err != nil) != refused {
+				t.Errorf("%s: %v", path, err)
+			}
+		}
+	})
+}
+
 func TestAnIncompleteRestoreOfAServiceNamesWhatIsMissing(t *testing.T) {
 	result := snapshot.Restored{Done: true, Missing: 2000, Before: "before"}
 	for range result.Missing {

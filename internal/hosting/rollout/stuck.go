@@ -1,7 +1,7 @@
 // An application has one procedure at a time, and that may get neither forward nor back.
 //
-// Invariant: no other change begins meanwhile, and `app rm` gives up a rollback, a migration or
-// a purge that is stuck.
+// Invariant: no other change begins meanwhile, and `app rm` gives up a purge, and a rollback
+// or a migration that is stuck.
 
 package rollout
 
@@ -36,35 +36,51 @@ func (a *Application) checkNoProcedure(ctx context.Context) error {
 	return err
 }
 
-// Abandon gives up a procedure of an application that is stuck. The application stays stopped.
+// Abandon gives up an application's purge, or its procedure that is stuck.
 func (c *Colony) Abandon(ctx context.Context, name string, databases Databases) error {
 	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
-	if p == nil || p.Stuck == "" {
-		return err
-	}
-	switch p.Kind {
-	case RestoreKind, hosting.MigrationKind:
-		return c.abandonRestore(ctx, p, name, databases)
-	case RemoveKind:
+	switch {
+	case p == nil:
+	case isPurge(p):
 		return c.abandonPurge(ctx, p, name)
+	case p.Stuck != "" && (p.Kind == RestoreKind || p.Kind == hosting.MigrationKind):
+		return c.abandonRestore(ctx, p, name, databases)
 	}
-	return nil
+	return err
 }
 
+// abandonPurge does not wait for the present try, which could delete all that is left.
 func (c *Colony) abandonPurge(ctx context.Context, p *changes.Procedure, name string) error {
-	c.Say("Giving up the earlier purge, once the colony's current attempt has ended. The wait can take some minutes...")
-	var left []string
-	abandoned, err := c.Changes.Abandon(ctx, p, nil, func(context.Context) (err error) {
-		left, err = purgeBin{c.Mount, name, p.ID}.close()
+	last, err := c.Changes.Withdraw(ctx, p)
+	if err != nil {
 		return err
-	})
-	if abandoned {
-		c.Changes.Warn("The earlier purge is given up. It may have deleted the application's jobs, its database, its snapshots and its files.")
 	}
+	if last != nil {
+		c.Changes.Warn("The earlier purge is given up. " + purgeProgress(last.Next))
+	}
+	left, err := purgeBin{c.Mount, name, p.ID}.close()
 	if len(left) > 0 {
 		c.Changes.Warn("The files that it has not deleted are in " + hosting.Listed(left) + ".")
 	}
 	return err
+}
+
+// CheckAtRest refuses to replace a path while a procedure works in or around it. The services there
+// are stopped then, so no owner refuses that, and the procedure would replace the result.
+func CheckAtRest(ctx context.Context, call changes.Call, mount, path string) error {
+	open, _ := changes.OpenProcedures(ctx, call) // a client may not ask, and an older leader has none
+	for _, p := range open {
+		var order ServiceRestore
+		if p.Kind == ServiceRestoreKind {
+			_ = json.Unmarshal(p.Order, &order) // then only its directory counts
+		}
+		for _, dir := range append(order.Services, p.Dir) {
+			if changes.Within(dir, path) || changes.Within(path, dir) {
+				return refusal("another change of %s is under way; wait for its end, and try again. See: honeyant status", mount+dir)
+			}
+		}
+	}
+	return nil
 }
 
 func (c *Colony) abandonRestore(ctx context.Context, p *changes.Procedure, name string, databases Databases) error {
