@@ -596,7 +596,7 @@ guides.needs = $(systemd.needs)
 guides.packages = $(systemd.packages) $(docker.packages) bind9 pebble rclone restic
 guides: build ## minutes | the manual's commands and their output, on new colonies
 	test/docker/unpack.sh $(DOCKER)
-	HONEYANT_SYSTEMD=guides HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 90m -run 'TestGuide$(PAGES:%=Runs/(%))' ./test/systemd
+	HONEYANT_SYSTEMD=guides HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 90m -run 'TestGuide$(if $(PAGES),Runs/($(PAGES)))' ./test/systemd
 
 # STEPS selects among upgrade, reboot-one, reboot-all, add, replace, quorum, restore and uninstall.
 lifetime.needs = $(mounting) git-history
