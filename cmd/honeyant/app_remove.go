@@ -7,8 +7,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -26,7 +29,7 @@ func appRemove(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "rm NAME", Short: "Stop an application and keep its data, or remove it for good", Args: cobra.ExactArgs(1),
 		Long: "Removes the application's sites and service. Its files, database, environment, releases and jobs stay, and the next deploy starts it again.\n\n" +
-			"--purge also deletes all of these and the application's snapshots, and frees the name. The command first lists what it will delete, and asks for confirmation. Once a removal has begun, the colony finishes it, also if the command is interrupted. To stop a purge and keep what is left, run the command without --purge.",
+			"--purge also deletes all of these and the application's snapshots, and frees the name. The command first lists what it will delete, and asks for confirmation. Once a removal has begun, the colony finishes it, also if the command is interrupted. To stop a purge that has not come to the files yet, run the command without --purge.",
 		Example: "  honeyant app rm shop\n  honeyant app rm shop --purge",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, name := cmd.Context(), args[0]
@@ -55,6 +58,9 @@ func stopApp(ctx context.Context, o *options, colony *rollout.Colony, name strin
 	return withRemovable(ctx, o, colony, name, func(a *rollout.Application) error {
 		if err := rollout.Remove(ctx, a); err != nil {
 			return err
+		}
+		if _, err := os.Lstat(a.Dir()); errors.Is(err, fs.ErrNotExist) { // as after a purge that was given up
+			return o.done(name + " has stopped, and its directory is gone.")
 		}
 		return o.done(command.Clean(fmt.Sprintf("%s has stopped. Its data stay in %s. To start it again: honeyant deploy %s --name %[1]s",
 			name, a.Dir(), hosting.ShellWord(a.App.Source))))

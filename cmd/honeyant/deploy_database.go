@@ -115,6 +115,11 @@ func (l databaseLink) send(ctx context.Context, server hosting.Service, r databa
 	if err := l.await(ctx, server); err != nil {
 		return err
 	}
+	if r.IsWanted != nil {
+		if err := r.IsWanted(); err != nil {
+			return err
+		}
+	}
 	text, err := json.Marshal(r)
 	if err != nil {
 		return err

@@ -154,12 +154,12 @@ func (p *Procedure) forget(ctx context.Context, call Call) error {
 }
 
 // Withdraw ends a procedure that holds no pause, at once: the next call of the process that works
-// on it fails. It returns the last state, or nil if the procedure has ended by itself.
-func (c *Client) Withdraw(ctx context.Context, p *Procedure) (*Procedure, error) {
+// on it fails. It returns the last state, or nil if the procedure is past the step until.
+func (c *Client) Withdraw(ctx context.Context, p *Procedure, until int) (*Procedure, error) {
 	call := Patient(c.Call)
 	for {
 		last, err := OpenProcedure(ctx, call, p.Dir)
-		if last == nil || last.ID != p.ID {
+		if last == nil || last.ID != p.ID || last.Next > until {
 			return nil, err
 		}
 		err = last.forget(ctx, call)
@@ -195,8 +195,10 @@ func (c *Client) Abandon(ctx context.Context, p *Procedure, keys []string, disar
 	if err := disarm(ctx); err != nil {
 		return false, err
 	}
-	if _, err := c.Try(ctx, Request{Drop: keys, Ends: p.PauseID(), Keep: true}); err != nil {
-		return false, err
+	if len(keys) > 0 {
+		if _, err := c.Try(ctx, Request{Drop: keys, Ends: p.PauseID(), Keep: true}); err != nil {
+			return false, err
+		}
 	}
 	err = now.forget(ctx, c.Call)
 	return err == nil, err

@@ -55,6 +55,8 @@ type Request struct {
 
 	In  io.Reader `json:"-"` // what follows the request on standard input
 	Out io.Writer `json:"-"`
+	// IsWanted may be nil. The sender asks it once the server answers, and an error stops the step.
+	IsWanted func() error `json:"-"`
 }
 
 // appEngine is what differs between the servers.

@@ -57,13 +57,9 @@ func (c *Client) Drop(ctx context.Context, db *hosting.AppDatabase, isWanted fun
 	if err := r.removeCopies(); err != nil {
 		return err
 	}
-	if err := r.send(ctx, Discard); err != nil {
-		return fmt.Errorf("cannot drop the database %s: %w", db.Name, err)
-	}
-	if err := isWanted(); err != nil {
-		return err
-	}
-	if err := r.send(ctx, Drop); err != nil {
+	drop := request(Drop, server, db, r.attempt)
+	drop.IsWanted = isWanted
+	if err := c.Send(ctx, server, drop); err != nil {
 		return fmt.Errorf("cannot drop the database %s: %w", db.Name, err)
 	}
 	return nil

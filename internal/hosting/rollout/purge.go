@@ -65,6 +65,9 @@ const (
 	snapshotsStep
 )
 
+// canBeStopped is true for a purge that has not come to the files.
+func canBeStopped(p *changes.Procedure) bool { return isPurge(p) && p.Next <= snapshotsStep }
+
 // purgeProgress says what a purge has deleted that has come to a step.
 func purgeProgress(step int) string {
 	switch {
@@ -143,8 +146,9 @@ func (r *removal) dropDatabase(ctx context.Context, b *Belongings) error {
 	if b.App.Database == nil {
 		return nil
 	}
-	isWanted := func() error { // each call fails once the purge is given up
-		_, err := hosting.LoadApp(ctx, r.registry(), r.App)
+	// This fails once the purge is given up. After a later end, a deploy may make a new database.
+	isWanted := func() error {
+		_, err := hosting.UpdateApp(ctx, r.registry(), r.App, func(app *hosting.App) { app.DatabaseMade = false })
 		return err
 	}
 	if err := r.databases.Drop(ctx, b.App.Database, isWanted); err != nil {

@@ -8,7 +8,6 @@ package rollout
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -18,6 +17,9 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/release"
 )
+
+// leftSuffix ends the name of such a directory once its purge is given up. No purge deletes that.
+const leftSuffix = ".left"
 
 // purgeBin is that directory. One lies beside each tree, since no rename crosses a quota's border.
 type purgeBin struct {
@@ -66,7 +68,7 @@ func (b purgeBin) fill(context.Context, *Belongings) error {
 	})
 }
 
-// remove also takes what purges that were given up have left, and the lock of a killed command.
+// remove also takes the directory and the lock that a killed command has left.
 func (b purgeBin) remove(ctx context.Context) error {
 	once, cancel := context.WithCancel(ctx)
 	cancel()
@@ -77,7 +79,7 @@ func (b purgeBin) remove(ctx context.Context) error {
 	return b.each(func(parent *os.Root, _ string) error {
 		entries, err := fs.ReadDir(parent.FS(), ".")
 		for _, e := range entries {
-			if strings.HasPrefix(e.Name(), b.prefix()) {
+			if strings.HasPrefix(e.Name(), b.prefix()) && !strings.HasSuffix(e.Name(), leftSuffix) {
 				err = errors.Join(err, parent.RemoveAll(e.Name()))
 			}
 		}
@@ -92,8 +94,8 @@ func (b purgeBin) close() (left []string, _ error) {
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
-		left = append(left, fmt.Sprintf("%s/%s.left", parent.Name(), b.name()))
-		return parent.Rename(b.name(), b.name()+".left")
+		left = append(left, path.Join(parent.Name(), b.name()+leftSuffix))
+		return parent.Rename(b.name(), b.name()+leftSuffix)
 	})
 	return left, err
 }

@@ -154,11 +154,11 @@ func (r *removal) awaitService(ctx context.Context) error {
 	return nil
 }
 
-// AwaitRemoval returns when the colony has got as far as it can with an earlier `app rm`. It waits
-// for a purge only if that is wanted again, and then reports whether the application is gone.
+// AwaitRemoval returns when the colony has got as far as it can with an earlier `app rm`. It does
+// not wait for a purge that the person wants to stop, and reports whether the application is gone.
 func (c *Colony) AwaitRemoval(ctx context.Context, name string, purge bool, databases Dropper) (purged bool, _ error) {
 	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
-	if p == nil || p.Kind != RemoveKind || p.Stuck != "" || isPurge(p) && !purge {
+	if p == nil || p.Kind != RemoveKind || p.Stuck != "" || canBeStopped(p) && !purge {
 		return false, err
 	}
 	c.Say("Waiting for the end of an earlier removal...")

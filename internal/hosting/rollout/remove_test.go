@@ -194,6 +194,9 @@ func TestAPurgeThatIsGivenUpSaysWhatItHasDeleted(t *testing.T) {
 			r.Changes.Warn = r.Say
 			r.ok(r.Abandon(r.Context(), "shop", nil))
 			r.ok(r.goOnRemoving(immortal, nil))
+			if !strings.Contains(r.said, "given up") { // it has come to the files
+				r.runs(0, "index.php=")
+			}
 			says := func(text string) bool { return strings.Contains(r.said, text) }
 			if says("deleted nothing") || says(" stay") {
 				r.runs(r.live().Release.Number, "index.php=2")
@@ -205,6 +208,19 @@ func TestAPurgeThatIsGivenUpSaysWhatItHasDeleted(t *testing.T) {
 		})
 		ended = ended || os.Geteuid() != 0
 	}
+}
+
+func TestNoPurgeDeletesWhatAnEarlierOneHasLeft(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deploy("index.php=1", php)
+		first, second := purgeBin{r.Mount, "shop", "first"}, purgeBin{r.Mount, "shop", "second"}
+		r.ok(errors.Join(first.make(r.Context()), first.fill(r.Context(), nil)))
+		left, err := first.close()
+		r.ok(errors.Join(err, second.make(r.Context()), second.remove(r.Context())))
+		if _, err := os.Stat(left[0] + "/shop/index.php"); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestAPurgeWaitsForASilentOwner(t *testing.T) {

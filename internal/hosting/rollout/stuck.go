@@ -41,7 +41,9 @@ func (c *Colony) Abandon(ctx context.Context, name string, databases Databases) 
 	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
 	switch {
 	case p == nil:
-	case isPurge(p):
+	case canBeStopped(p):
+		return c.stopPurge(ctx, p)
+	case p.Stuck != "" && isPurge(p):
 		return c.abandonPurge(ctx, p, name)
 	case p.Stuck != "" && (p.Kind == RestoreKind || p.Kind == hosting.MigrationKind):
 		return c.abandonRestore(ctx, p, name, databases)
@@ -49,18 +51,28 @@ func (c *Colony) Abandon(ctx context.Context, name string, databases Databases) 
 	return err
 }
 
-// abandonPurge does not wait for the present try, which could delete all that is left.
-func (c *Colony) abandonPurge(ctx context.Context, p *changes.Procedure, name string) error {
-	last, err := c.Changes.Withdraw(ctx, p)
-	if err != nil {
-		return err
-	}
-	if last != nil {
+// stopPurge does not wait for the present try, which could delete all that is left.
+func (c *Colony) stopPurge(ctx context.Context, p *changes.Procedure) error {
+	last, err := c.Changes.Withdraw(ctx, p, snapshotsStep)
+	if last != nil && err == nil {
 		c.Changes.Warn("The earlier purge is given up. " + purgeProgress(last.Next))
 	}
-	left, err := purgeBin{c.Mount, name, p.ID}.close()
+	return err
+}
+
+// abandonPurge waits for the present try, since nothing stops one that deletes files.
+func (c *Colony) abandonPurge(ctx context.Context, p *changes.Procedure, name string) error {
+	c.Say("Giving up the earlier purge, once the colony's current attempt has ended...")
+	var left []string
+	abandoned, err := c.Changes.Abandon(ctx, p, nil, func(context.Context) (err error) {
+		left, err = purgeBin{c.Mount, name, p.ID}.close()
+		return err
+	})
+	if abandoned {
+		c.Changes.Warn("The earlier purge is given up. " + purgeProgress(p.Next))
+	}
 	if len(left) > 0 {
-		c.Changes.Warn("The files that it has not deleted are in " + hosting.Listed(left) + ".")
+		c.Changes.Warn("The files that it has not deleted are in " + hosting.Listed(left) + ", until you delete them.")
 	}
 	return err
 }
@@ -75,7 +87,11 @@ func CheckAtRest(ctx context.Context, call changes.Call, mount, path string) err
 			_ = json.Unmarshal(p.Order, &order) // then only its directory counts
 		}
 		for _, dir := range append(order.Services, p.Dir) {
-			if changes.Within(dir, path) || changes.Within(path, dir) {
+			switch {
+			case !changes.Within(dir, path) && !changes.Within(path, dir):
+			case p.Stuck != "":
+				return refusal("a change of %s has not finished, and would replace the result: %s\nRestore to another place with --to. For an application, `honeyant app rm` gives that change up", mount+dir, p.Stuck)
+			default:
 				return refusal("another change of %s is under way; wait for its end, and try again. See: honeyant status", mount+dir)
 			}
 		}
