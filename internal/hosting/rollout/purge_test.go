@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/hosting"
@@ -29,9 +30,9 @@ func (d *databases) Drop(_ context.Context, _ *hosting.AppDatabase, isWanted fun
 // purge is a command that dies after so many calls.
 func (r *rig) purge(life int) error {
 	colony := r.Colony
+	var calls atomic.Int64 // a pause is renewed beside the steps
 	colony.Call = func(ctx context.Context, method string, params, result any) error {
-		life--
-		if life < 0 {
+		if calls.Add(1) > int64(life) {
 			return errors.New("killed")
 		}
 		return r.answer(ctx, method, params, result)
