@@ -608,7 +608,7 @@ lifetime: bin/honeyant ## 13 min | a colony under systemd, from its installation
 DOCKER = $(abspath bin/docker)
 docker.needs = $(mounting)
 docker.packages = attr curl docker-compose iproute2 libdevmapper1.02.1 libseccomp2 rsync sqlite3
-docker: bin/honeyant ## 40 s | the volume driver with three real engines, Compose and Swarm
+docker: bin/honeyant ## minutes | the volume driver with three real engines, Compose and Swarm
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_TEST_DOCKER=$(DOCKER) HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -v -timeout 15m ./test/docker
 
