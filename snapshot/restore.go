@@ -50,10 +50,6 @@ type Restored struct {
 	MissingFiles []MissingFile `json:"missing_files,omitempty"`
 }
 
-// restoringPrefix starts the temporary name of an incomplete restore. Anything with such a name may
-// be deleted.
-const restoringPrefix = ".honeyant-restoring-"
-
 // find chooses the snapshot to restore from. It also returns the wanted entry's attributes and its
 // parent directory in that snapshot.
 func (k *Keeper) find(ctx context.Context, w *Wanted) (f found, what honeyant.Attr, parent honeyant.Ino, err error) {
@@ -237,7 +233,7 @@ func (k *Keeper) bring(ctx context.Context, p *worker.Pace, b *bringing) (before
 	if err != nil {
 		return "", nil, err
 	}
-	part := restoringPrefix + path.Base(b.to)
+	part := filename.Restoring + path.Base(b.to)
 	if len(part) >= honeyant.MaxName {
 		part = strings.ToValidUTF8(part[:honeyant.MaxName-4], "")
 	}
@@ -320,7 +316,7 @@ func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, pa
 	if err != nil {
 		return "", err
 	}
-	old := filename.WithSuffix(name, ".before-restore-"+stamp)
+	old := filename.WithSuffix(name, filename.Replaced+stamp)
 	move.NewName = old
 	if _, err := meta.Do(ctx, k.o.Meta, move); err != nil {
 		return "", err

@@ -77,6 +77,7 @@ func (w *week) liveALife() {
 
 	l.cutDeploys()
 	l.cutRollbacks()
+	l.cutReplacement()
 	l.cutRemovals()
 }
 
@@ -184,6 +185,25 @@ func (l *life) cutRollbacks() {
 	}
 }
 
+// cutReplacement kills the leader while the replaced files lie beside the application's directory.
+// They stay there, for the purge to find.
+func (l *life) cutReplacement() {
+	l.update("earlier")
+	before := l.updateAndWrite("later")
+	said, _ := l.leader().typed(`daemon=$(systemctl show -p MainPID --value honeyant)
+		earlier=$(echo /srv/colony/apps/diary.*)
+		honeyant app rollback diary --data </dev/null 2>&1 & command=$!
+		while kill -0 $command 2>/dev/null; do
+			now=(/srv/colony/apps/diary.*)
+			[ "${now[*]}" = "$earlier" ] || { kill -9 $daemon; echo killed; break; }
+		done
+		wait`)
+	l.logf("$ honeyant app rollback diary --data\n%s", said)
+	l.watchUntilSettled(func() {})
+	l.entries = before
+	l.is("earlier", "hello")
+}
+
 // cutRemovals kills each command once the colony has its removal. No command follows up.
 func (l *life) cutRemovals() {
 	withLeader := l.dice.IntN(2) == 0
@@ -198,8 +218,10 @@ func (l *life) cutRemovals() {
 	l.cutAt("honeyant app rm diary --purge --yes", "Stopping diary", !withLeader)
 	l.watchUntilSettled(func() {})
 	left := l.desk().mustType("honeyant app ls; honeyant service ls; honeyant snapshot ls; ls -A /srv/colony/apps /srv/colony/apps/.releases")
-	if strings.Contains(left, "diary") {
-		l.t.Errorf("the purge has left something:\n%s", left)
+	for line := range strings.Lines(left) {
+		if strings.Contains(line, "diary") {
+			l.t.Errorf("the purge has left %q", line)
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/util/filename"
 	"github.com/honeyant/honeyant/internal/util/pagetrash"
 )
 
@@ -18,14 +19,13 @@ const (
 	OldTrash   = pagetrash.Dir       // the page's own
 	Deleted    = "Z.honeyant-"       // is in the names of the directories in the colony's trash
 
-	stateDir        = ".honeyant"            // holds the gateway's certificates and keys
-	restoringPrefix = ".honeyant-restoring-" // a restore under way
+	stateDir = ".honeyant" // holds the gateway's certificates and keys
 )
 
 // Own reports whether a path leads through one of Honeyant's own names.
 func Own(name string) bool {
 	for part := range strings.SplitSeq(name, "/") {
-		if isStaged(part) || part == stateDir || strings.HasPrefix(part, restoringPrefix) || strings.Contains(part, Deleted) {
+		if isStaged(part) || part == stateDir || strings.HasPrefix(part, filename.Restoring) || strings.Contains(part, Deleted) {
 			return true
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/util/filename"
 )
 
 // discardDeadline bounds the clearing up in the server. The next restore does it too.
@@ -167,7 +168,7 @@ func (c *Client) Prepare(ctx context.Context, db *hosting.AppDatabase, snapshot 
 		return nil, err
 	}
 	r := &Restore{c, server, db, token()}
-	err = r.removeCopies()
+	err = r.removeCopies("")
 	if err == nil {
 		err = c.Copy(ctx, snapshot, server.Path, scratchPrefix(server.Path, db.Name)+r.attempt)
 	}
@@ -198,15 +199,22 @@ func (c *Client) Discard(ctx context.Context, db *hosting.AppDatabase) error {
 		return err
 	}
 	r := &Restore{c, server, db, token()}
-	return errors.Join(r.removeCopies(), r.send(ctx, Discard))
+	return errors.Join(r.removeAllCopies(), r.send(ctx, Discard))
 }
 
 func (r *Restore) send(ctx context.Context, step Step) error {
 	return r.client.Send(ctx, r.server, request(step, r.server, r.db, r.attempt))
 }
 
-// removeCopies renames each first: a scratch server may still read it, and miss tables unawares.
-func (r *Restore) removeCopies() error {
+// removeAllCopies also removes the incomplete ones of a leader that has died. Prepare leaves those,
+// since the present leader may still be filling one for an earlier try.
+func (r *Restore) removeAllCopies() error {
+	return errors.Join(r.removeCopies(filename.Restoring), r.removeCopies(""))
+}
+
+// removeCopies removes those whose names begin with a mark. It renames each first: a scratch server
+// may still read it, and miss tables unawares.
+func (r *Restore) removeCopies(mark string) error {
 	parent, prefix := filepath.Split(scratchPrefix(strings.TrimPrefix(r.server.Path, "/"), r.db.Name))
 	root, err := os.OpenRoot(r.client.Mount)
 	if err != nil {
@@ -215,7 +223,7 @@ func (r *Restore) removeCopies() error {
 	defer root.Close()
 	entries, err := fs.ReadDir(root.FS(), filepath.Clean(parent))
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), prefix) {
+		if strings.HasPrefix(e.Name(), mark+prefix) {
 			gone := parent + prefix + token() + ".old"
 			err = errors.Join(err, root.Rename(parent+e.Name(), gone), root.RemoveAll(gone))
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/freeport"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/internal/util/filename"
 )
 
 const recipePassword = "of-the-recipe"
@@ -183,7 +184,8 @@ func (r *rig) isClean() {
 	r.t.Helper()
 	beside, _ := filepath.Glob(r.server.Dir + "?*")
 	within, _ := filepath.Glob(r.server.Dir + "/app_*")
-	if len(beside)+len(within) > 0 {
-		r.t.Fatalf("left: %q, %q", beside, within)
+	incomplete, _ := filepath.Glob(r.Mount + "/" + filename.Restoring + "*")
+	if len(beside)+len(within)+len(incomplete) > 0 {
+		r.t.Fatalf("left: %q, %q, %q", beside, within, incomplete)
 	}
 }

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/internal/util/filename"
 )
 
 func TestTheRecordComesFirstAndFollowsItsServer(t *testing.T) {
@@ -104,6 +106,8 @@ func (r *rig) story(rich, proof, want string) (shop *hosting.AppDatabase) {
 	refused(t, abandoned.Switch(ctx), "another restore")
 	bystander, forgotten := r.session(blog), r.session(shop)
 	check(t, restore.Switch(ctx))
+	incomplete := filename.Restoring + filepath.Base(scratchPrefix(r.server.Dir, shop.Name)) + "of-a-dead-leader"
+	check(t, os.MkdirAll(filepath.Join(r.Mount, incomplete, "base"), 0o700))
 	check(t, r.Discard(ctx, shop))
 	r.isClean()
 	if !bystander() || forgotten() {

@@ -28,6 +28,7 @@ type Belongings struct {
 	Data      *hosting.DataRecord
 	Snapshots []snapshot.Snapshot
 	Schedules []string // their directories
+	Leftovers []string // the directories that interrupted restores have left
 }
 
 // Belongings needs no lock, and changes nothing. Errors: NotExist.
@@ -37,18 +38,25 @@ func (c *Colony) Belongings(ctx context.Context, name string) (_ *Belongings, er
 	if err != nil {
 		return nil, err
 	}
-	var unread [6]error
+	var unread [7]error
 	b.Releases, unread[0] = registry.ListJSON[hosting.ReleaseRecord](ctx, colony, hosting.ReleasePrefix(name))
 	b.Jobs, unread[1] = registry.ListJSON[hosting.Job](ctx, colony, registry.Jobs+name+"/")
 	b.Data, unread[2] = hosting.LoadData(ctx, colony, hosting.AppDir(name))
-	unread[3] = b.findPast(ctx, changes.Patient(c.Call))
-	unread[4] = b.findDefinitions(ctx, c)
-	unread[5] = b.checkDatabase(ctx, colony)
+	b.Leftovers, unread[3] = c.leftovers(name)
+	unread[4] = b.findPast(ctx, changes.Patient(c.Call))
+	unread[5] = b.findDefinitions(ctx, c)
+	unread[6] = b.checkDatabase(ctx, colony)
 	return b, errors.Join(unread[:]...)
 }
 
+// trees returns the directories that go, from the volume's root.
+func (b *Belongings) trees() []string {
+	name := b.App.Name
+	return append([]string{hosting.AppDir(name), farDir(name), hosting.StoreDir(name)}, b.Leftovers...)
+}
+
 func (b *Belongings) has(path string) bool {
-	return changes.Within(path, hosting.AppDir(b.App.Name)) || changes.Within(path, hosting.StoreDir(b.App.Name))
+	return slices.ContainsFunc(b.trees(), func(tree string) bool { return changes.Within(path, tree) })
 }
 
 func (b *Belongings) findPast(ctx context.Context, call changes.Call) error {
@@ -139,6 +147,9 @@ func (b *Belongings) Lines(mount string) []string {
 	}
 	add("sites", siteNames(b.Live)...)
 	add("files", mount+hosting.AppDir(b.App.Name))
+	for _, dir := range b.Leftovers {
+		add("files", mount+dir+", which an interrupted restore has left")
+	}
 	add("releases", numbers...)
 	add("images", slices.Sorted(maps.Keys(b.Data.Images))...)
 	if db := b.App.Database; db != nil {

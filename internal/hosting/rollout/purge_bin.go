@@ -21,7 +21,7 @@ import (
 // leftSuffix ends the name of such a directory once its purge is given up. No purge deletes that.
 const leftSuffix = ".left"
 
-// purgeBin is that directory. One lies beside each tree, since no rename crosses a quota's border.
+// purgeBin is that directory. Each parent has one, since no rename crosses a quota's border.
 type purgeBin struct {
 	mount, app string
 	id         string // of the procedure
@@ -30,22 +30,22 @@ type purgeBin struct {
 func (b purgeBin) prefix() string { return ".removed." + b.app + "." }
 func (b purgeBin) name() string   { return b.prefix() + b.id }
 
-// each calls work for each tree of the application that has a parent, and makes the result durable.
-func (b purgeBin) each(work func(parent *os.Root, tree string) error) error {
+// each calls work for each parent of an application's trees, and makes the result durable.
+func (b purgeBin) each(work func(parent *os.Root, dir string) error) error {
 	root, err := os.OpenRoot(b.mount)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	for _, tree := range []string{hosting.AppDir(b.app), farDir(b.app), hosting.StoreDir(b.app)} {
-		parent, err := root.OpenRoot(path.Dir(tree)[1:])
+	for _, dir := range []string{hosting.AppsDir, path.Dir(hosting.StoreDir(b.app))} {
+		parent, err := root.OpenRoot(dir[1:])
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		err = release.Durably(parent, func() error { return work(parent, path.Base(tree)) })
+		err = release.Durably(parent, func() error { return work(parent, dir) })
 		if err := errors.Join(err, parent.Close()); err != nil {
 			return err
 		}
@@ -57,15 +57,24 @@ func (b purgeBin) make(context.Context) error {
 	return b.each(func(parent *os.Root, _ string) error { return parent.MkdirAll(b.name(), 0o700) })
 }
 
-func (b purgeBin) fill(context.Context, *Belongings) error {
-	return b.each(func(parent *os.Root, tree string) error {
-		_, missing := parent.Lstat(tree)
-		_, unmoved := parent.Lstat(b.name() + "/" + tree)
-		if errors.Is(missing, fs.ErrNotExist) || unmoved == nil {
-			return nil
+func (b purgeBin) fill(_ context.Context, all *Belongings) error {
+	return b.each(func(parent *os.Root, dir string) (err error) {
+		for _, tree := range all.trees() {
+			if path.Dir(tree) == dir {
+				err = errors.Join(err, b.take(parent, path.Base(tree)))
+			}
 		}
-		return parent.Rename(tree, b.name()+"/"+tree)
+		return err
 	})
+}
+
+func (b purgeBin) take(parent *os.Root, tree string) error {
+	_, missing := parent.Lstat(tree)
+	_, unmoved := parent.Lstat(b.name() + "/" + tree)
+	if errors.Is(missing, fs.ErrNotExist) || unmoved == nil {
+		return nil
+	}
+	return parent.Rename(tree, b.name()+"/"+tree)
 }
 
 // remove also takes the directory and the lock that a killed command has left.

@@ -214,7 +214,7 @@ func TestNoPurgeDeletesWhatAnEarlierOneHasLeft(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deploy("index.php=1", php)
 		first, second := purgeBin{r.Mount, "shop", "first"}, purgeBin{r.Mount, "shop", "second"}
-		r.ok(errors.Join(first.make(r.Context()), first.fill(r.Context(), nil)))
+		r.ok(errors.Join(first.make(r.Context()), first.fill(r.Context(), &Belongings{App: hosting.App{Name: "shop"}})))
 		left, err := first.close()
 		r.ok(errors.Join(err, second.make(r.Context()), second.remove(r.Context())))
 		if _, err := os.Stat(left[0] + "/shop/index.php"); err != nil {

@@ -264,5 +264,8 @@ func (r *restoration) start(ctx context.Context) error {
 	request.ID, request.Ends, request.Keep = r.procedure.ID, r.procedure.PauseID(), true
 	change, err := r.Changes.Try(ctx, request)
 	r.procedure.Change = change
+	if err == nil {
+		r.warnOfLeftovers()
+	}
 	return err
 }

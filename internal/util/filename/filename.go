@@ -10,6 +10,14 @@ import (
 
 const maxName = 255
 
+// A restore gives these names to entries beside its destination. They stay if its leader dies.
+const (
+	// Restoring precedes the name of an incomplete copy. Anything with such a name may be deleted.
+	Restoring = ".honeyant-restoring-"
+	// Replaced stands between the name and the time, until a snapshot has what was replaced.
+	Replaced = ".before-restore-"
+)
+
 // WithSuffix appends a suffix of up to 240 bytes to the last name of a path. If the name gets too
 // long, a checksum replaces its end, so that different names stay different.
 func WithSuffix(at, suffix string) string {
