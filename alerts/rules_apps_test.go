@@ -51,6 +51,19 @@ func TestAReleaseThatWasTakenBackIsToldAsSuch(t *testing.T) {
 	}
 }
 
+func TestAStuckPurgeIsToldUntilItEnds(t *testing.T) {
+	s := &alerts.Snapshot{Now: time.Now()}
+	s.Hosting.Purges = []hosting.StuckPurge{{ID: "x", App: "shop", Why: "the server is down"}}
+	f, _ := findingOf(s, "change/x")
+	if f.Level != alerts.Warning || f.Shown || !strings.HasSuffix(f.Cause, ": the server is down.") || !strings.HasSuffix(f.Do, "honeyant app rm shop") {
+		t.Errorf("%+v", f)
+	}
+	s.Hosting.Purges = nil
+	if f, _ := findingOf(s, "change/x", "change/x"); !f.Drop {
+		t.Errorf("after its end: %+v", f)
+	}
+}
+
 func TestAnUpgradeIsNotCalledARestore(t *testing.T) {
 	s := &alerts.Snapshot{Now: time.Now(), Trials: []hosting.Change{{ID: "x", State: hosting.Working, Pause: true, Upgrade: true, Keys: []string{"services/postgres"}}}}
 	if f, _ := findingOf(s, "change/x"); f.Title != "An upgrade has stopped the service in /postgres." {

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/availability"
@@ -49,7 +50,16 @@ func (v *hostingView) changes() {
 		}
 		all = append(all, f)
 	}
+	for _, p := range v.colony.Purges {
+		all = append(all, stuckPurge(p))
+	}
 	v.addSome(availability.ChangeAlert, "change", all)
+}
+
+func stuckPurge(p hosting.StuckPurge) Finding {
+	app := typed.Clean(p.App)
+	return Finding{Key: availability.ChangeAlert + "/" + p.ID, Level: Warning, Hold: time.Minute, Repeat: day, atOnce: true,
+		Title: "The removal of the application " + app + " has not finished.", Cause: "The last try has failed: " + sentence(p.Why), Do: hosting.StuckPurgeAdvice(app)}
 }
 
 func (v *hostingView) changedAgain(c *hosting.Change) bool {

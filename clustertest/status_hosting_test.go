@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/clustertest"
 	"github.com/honeyant/honeyant/internal/daemon/setup"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/node"
 )
@@ -213,5 +214,25 @@ func TestServicesRaiseAlertsInTimeAndNoneAtAHandOver(t *testing.T) {
 		s.runners[owner].dead.Store(false)
 		s.run(owner%3 + 1)
 		awaitMessage(c, box, "over runner//app")
+	})
+}
+
+func TestAStuckPurgeShowsInStatusAndRaisesAnAlert(t *testing.T) {
+	box := newInbox(t)
+	clustertest.Run(t, clustertest.Options{}, func(c *clustertest.Cluster) {
+		change(t, c, node.AlertChange{Set: []string{"webhook=" + box.URL}})
+		purge := changes.NewProcedure(hosting.RemoveKind, hosting.AppDir("shop"), nil)
+		purge.Stuck = "the server is down"
+		defineInRegistry(c, hosting.ProcedureKey(purge.Dir), purge)
+		isShown := func() bool {
+			_, s := c.LeaderStatus()
+			text, _ := json.Marshal(s)
+			return strings.Contains(string(text), "the server is down")
+		}
+		c.Eventually("status names the cause", 10*time.Second, isShown)
+		awaitMessage(c, box, "begins change/"+purge.ID)
+		purge.Stuck, purge.Ended = "", true
+		defineInRegistry(c, hosting.ProcedureKey(purge.Dir), purge)
+		c.Eventually("status forgets it", 2*time.Minute, func() bool { return !isShown() })
 	})
 }

@@ -120,7 +120,7 @@ func withRemovable(ctx context.Context, o *options, colony *rollout.Colony, name
 // noteRemoval is for `app ls`.
 func (l *listedApp) noteRemoval(ctx context.Context, call daemonCall) error {
 	p, err := changes.OpenProcedure(ctx, call, hosting.AppDir(l.Name))
-	if p != nil && p.Kind == rollout.RemoveKind {
+	if p != nil && p.Kind == hosting.RemoveKind {
 		l.State, l.Stuck = "being removed", p.Stuck
 	}
 	return err
@@ -130,6 +130,6 @@ func showStuck(w io.Writer, l *listedApp) {
 	if l.Stuck != "" {
 		fmt.Fprintln(w)
 		command.PrintText(w, command.Paint(w, command.Warn, "! "), l.Name+": "+l.Stuck)
-		fmt.Fprintln(w, " ", rollout.StuckPurgeAdvice(l.Name))
+		fmt.Fprintln(w, " ", hosting.StuckPurgeAdvice(l.Name))
 	}
 }

@@ -26,7 +26,7 @@ func newResumeChange(o *options) *cobra.Command {
 					rollout.RestoreKind:        rollout.RestoreScript(databaseLink{o, mount}),
 					hosting.MigrationKind:      rollout.MigrateScript(databaseLink{o, mount}),
 					rollout.UpgradeKind:        rollout.UpgradeScript(databaseLink{o, mount}.onMachine),
-					rollout.RemoveKind:         rollout.RemoveScript(databaseLink{o, mount}.client()),
+					hosting.RemoveKind:         rollout.RemoveScript(databaseLink{o, mount}.client()),
 					rollout.ServiceRestoreKind: rollout.ServiceRestoreScript(o.undeleteForService),
 					changes.EncloseKind:        changes.EncloseScript(openDirectory),
 					changes.CloseKind:          changes.CloseScript(openDirectory),

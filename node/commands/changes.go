@@ -9,6 +9,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/honeyant/honeyant/admin"
@@ -92,6 +93,17 @@ func changePropose(_ context.Context, r changes.Request) *act {
 		keys = append(keys[:most], fmt.Sprintf("and %d more", len(keys)-most))
 	}
 	return &act{text: "asked to " + verb + " " + strings.Join(keys, ", ")}
+}
+
+// addStuckPurges is needed since a purge, unlike the other procedures, holds no pause.
+func (hs *hostingSource) addStuckPurges(ctx context.Context, p *picture) error {
+	type procedure struct{ ID, Dir, Kind, Stuck string } // its order need not be inflated
+	c := &p.now.Hosting
+	return eachStored(ctx, hs.store, c, hosting.ProcedurePrefix, func(_ registry.Entry, one procedure) {
+		if one.Kind == hosting.RemoveKind && one.Stuck != "" {
+			c.Purges = append(c.Purges, hosting.StuckPurge{ID: one.ID, App: path.Base(one.Dir), Why: one.Stuck})
+		}
+	})
 }
 
 // addChanges adds the records of the changes to the picture.

@@ -75,6 +75,9 @@ func (hs *hostingSource) addTo(ctx context.Context, p *picture) error {
 	if err := hs.addChanges(ctx, p); err != nil {
 		return err
 	}
+	if err := hs.addStuckPurges(ctx, p); err != nil {
+		return err
+	}
 	if err := hs.addStored(ctx, p); err != nil {
 		return err
 	}

@@ -37,6 +37,7 @@ type Colony struct {
 	Sites    []Definition
 	Services []Run
 	Apps     []App
+	Purges   []hosting.StuckPurge
 	Settled  bool   // the leader has led for so long that all runners have reported
 	Damage   string // why definitions may be missing
 }

@@ -55,7 +55,7 @@ func (a *Application) Purge(ctx context.Context, heard *Belongings, databases Dr
 
 func isPurge(p *changes.Procedure) bool {
 	var order removeOrder
-	return p.Kind == RemoveKind && json.Unmarshal(p.Order, &order) == nil && order.Purge != nil
+	return p.Kind == hosting.RemoveKind && json.Unmarshal(p.Order, &order) == nil && order.Purge != nil
 }
 
 // The places of the steps that delete, among those of RemoveScript.
@@ -115,11 +115,6 @@ func (r *removal) onBelongings(work func(context.Context, *Belongings) error) fu
 		}
 		return work(ctx, b)
 	}
-}
-
-// StuckPurgeAdvice says what the colony does about a purge that is stuck, and what a person can do.
-func StuckPurgeAdvice(app string) string {
-	return fmt.Sprintf("The colony keeps trying to remove %s for good. To give up, and keep what is left: honeyant app rm %[1]s", app)
 }
 
 // removeJobs waits for their runs, which would write to the directory or the database.

@@ -18,9 +18,6 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/standby"
 )
 
-// RemoveKind names the procedure of RemoveScript.
-const RemoveKind = "remove"
-
 // removeOrder is what a removal has in the journal.
 type removeOrder struct {
 	App         string        `json:"app"`
@@ -41,13 +38,13 @@ func remove(ctx context.Context, a *Application, purge *purgeOrder, databases Dr
 	if s := a.Live.Service; s != nil {
 		order.Service, order.StopTimeout = true, s.StopTimeout
 	}
-	p := changes.NewProcedure(RemoveKind, hosting.AppDir(order.App), order)
+	p := changes.NewProcedure(hosting.RemoveKind, hosting.AppDir(order.App), order)
 	err := a.Changes.PerformAnyhow(ctx, a.Level, p, RemoveScript(databases), a.Say)
 	switch {
 	case err == nil, purge == nil:
 		return err
 	case errors.Is(err, changes.ErrStuck) && p.IsStored():
-		return fmt.Errorf("%w\n%s", err, StuckPurgeAdvice(order.App))
+		return fmt.Errorf("%w\n%s", err, hosting.StuckPurgeAdvice(order.App))
 	case errors.Is(err, changes.ErrStuck):
 		return fmt.Errorf("%w\nThe removal of %s has not finished. To go on: honeyant app rm %[2]s --purge", err, order.App)
 	}
@@ -158,11 +155,11 @@ func (r *removal) awaitService(ctx context.Context) error {
 // not wait for a purge that the person wants to stop, and reports whether the application is gone.
 func (c *Colony) AwaitRemoval(ctx context.Context, name string, purge bool, databases Dropper) (purged bool, _ error) {
 	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
-	if p == nil || p.Kind != RemoveKind || p.Stuck != "" || canBeStopped(p) && !purge {
+	if p == nil || p.Kind != hosting.RemoveKind || p.Stuck != "" || canBeStopped(p) && !purge {
 		return false, err
 	}
 	c.Say("Waiting for the end of an earlier removal...")
-	_ = c.Changes.Resume(ctx, p.Dir, map[string]changes.Script{RemoveKind: RemoveScript(databases)}) // its record tells what follows
+	_ = c.Changes.Resume(ctx, p.Dir, map[string]changes.Script{hosting.RemoveKind: RemoveScript(databases)}) // its record tells what follows
 	_, err = hosting.LoadApp(ctx, c.registry(), name)
 	if errors.Is(err, honeyant.NotExist) {
 		return true, nil

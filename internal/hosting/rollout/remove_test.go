@@ -66,7 +66,7 @@ func (r *rig) goOn(dir string, life int, scripts map[string]changes.Script) erro
 const immortal = -1
 
 func (r *rig) goOnRemoving(life int, server error) error {
-	return r.goOn("/apps/shop", life, map[string]changes.Script{RemoveKind: RemoveScript(&databases{r, server})})
+	return r.goOn("/apps/shop", life, map[string]changes.Script{hosting.RemoveKind: RemoveScript(&databases{r, server})})
 }
 
 func (r *rig) hasOpenProcedure(dir string) bool {
@@ -161,7 +161,7 @@ func TestAMemberThatWakesLateSparesTheNextApplication(t *testing.T) {
 				}
 				return err
 			}
-			_ = member.Resume(r.Context(), "/apps/shop", map[string]changes.Script{RemoveKind: RemoveScript(&databases{rig: r})})
+			_ = member.Resume(r.Context(), "/apps/shop", map[string]changes.Script{hosting.RemoveKind: RemoveScript(&databases{rig: r})})
 			if froze {
 				r.runs(1, "index.php=new")
 			}

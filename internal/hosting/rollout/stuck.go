@@ -18,9 +18,9 @@ import (
 func (a *Application) checkNoProcedure(ctx context.Context) error {
 	p, err := changes.OpenProcedure(ctx, a.Call, hosting.AppDir(a.App.Name))
 	switch {
-	case p != nil && p.Kind == RemoveKind && p.Stuck != "":
-		return refusal("the removal of %s has not finished: %s\n%s", a.App.Name, p.Stuck, StuckPurgeAdvice(a.App.Name))
-	case p != nil && p.Kind == RemoveKind:
+	case p != nil && p.Kind == hosting.RemoveKind && p.Stuck != "":
+		return refusal("the removal of %s has not finished: %s\n%s", a.App.Name, p.Stuck, hosting.StuckPurgeAdvice(a.App.Name))
+	case p != nil && p.Kind == hosting.RemoveKind:
 		return refusal("%s is being removed; wait for the end of that, and try again. To watch: honeyant app ls", a.App.Name)
 	case p != nil && (p.Kind == ServiceRestoreKind || p.Kind == changes.CloseKind):
 		return refusal("%s is stopped for a change of its directory; wait for the end of that, and try again. See: honeyant status", a.App.Name)
