@@ -29,7 +29,9 @@ func Take(ctx context.Context, path string) (release func(), err error) {
 		}
 		if err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err == nil && hasName(f) {
 			return func() {
-				_ = os.Remove(path) // one that stays does no harm
+				if hasName(f) { // else the name may be the next holder's
+					_ = os.Remove(path) // one that stays does no harm
+				}
 				f.Close()
 			}, nil
 		}

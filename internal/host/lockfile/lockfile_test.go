@@ -55,3 +55,20 @@ func TestOthersCannotOpenTheLock(t *testing.T) {
 		t.Errorf("a second Take: %v", err)
 	}
 }
+
+func TestAHolderWhoseFileWasDeletedSparesTheNextLock(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "f")
+	releaseFirst, err := Take(t.Context(), path)
+	if err := errors.Join(err, os.Remove(path+Suffix)); err != nil {
+		t.Fatal(err)
+	}
+	releaseSecond, err := Take(t.Context(), path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer releaseSecond()
+	releaseFirst()
+	if _, err := os.Stat(path + Suffix); err != nil {
+		t.Error(err)
+	}
+}
