@@ -157,11 +157,18 @@ func (p *Procedure) forget(ctx context.Context, call Call) error {
 // on it fails. It returns the last state, or nil if the procedure is past the step until.
 func (c *Client) Withdraw(ctx context.Context, p *Procedure, until int) (*Procedure, error) {
 	call := Patient(c.Call)
+	var last *Procedure
 	for {
-		last, err := OpenProcedure(ctx, call, p.Dir)
-		if last == nil || last.ID != p.ID || last.Next > until {
+		now, err := loadProcedure(ctx, call, p.Dir)
+		switch {
+		case err != nil:
 			return nil, err
+		case !now.IsStored(): // a repeated write conflicts with itself
+			return last, nil
+		case !now.isOpen() || now.ID != p.ID || now.Next > until:
+			return nil, nil
 		}
+		last = now
 		err = last.forget(ctx, call)
 		if !errors.Is(err, honeyant.Conflict) {
 			return last, err

@@ -14,10 +14,12 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/lockfile"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/snapshot"
 )
 
 // Dropper removes an application's database and its user. See database.Client.
@@ -37,6 +39,12 @@ type purgeOrder struct {
 	Database bool `json:"database,omitempty"`
 	// Newest is when the last snapshot on the person's list began. Later ones stay.
 	Newest time.Time `json:"newest,omitzero"`
+	// Making names those on the list that were not ready. Their time is set anew.
+	Making []string `json:"making,omitempty"`
+}
+
+func (o *purgeOrder) covers(s snapshot.Snapshot) bool {
+	return !s.Began.After(o.Newest) || slices.Contains(o.Making, s.Name)
 }
 
 // Purge stops the application, and deletes what a person has heard of.
@@ -48,6 +56,9 @@ func (a *Application) Purge(ctx context.Context, heard *Belongings, databases Dr
 	for _, s := range heard.Snapshots {
 		if s.Began.After(order.Newest) {
 			order.Newest = s.Began
+		}
+		if s.State == snapshot.Making {
+			order.Making = append(order.Making, s.Name)
 		}
 	}
 	return remove(ctx, a, order, databases)
@@ -93,7 +104,7 @@ func (r *removal) purgeSteps() []changes.Step {
 		drop,
 		{Do: r.onBelongings(r.removePast)},
 		{Say: "Deleting its files...", Do: r.bin.make},
-		{Do: r.onBelongings(r.bin.fill)},
+		{Do: r.onBelongings(r.fillBin)},
 		{Do: r.bin.remove},
 		{Do: r.onBelongings(r.removeRecords)},
 	}
@@ -161,13 +172,35 @@ func (r *removal) removePast(ctx context.Context, b *Belongings) error {
 		}
 	}
 	for _, s := range b.Snapshots {
-		if s.Began.After(r.Purge.Newest) {
+		if !r.Purge.covers(s) {
 			r.Changes.Warn(fmt.Sprintf("The snapshot %s was taken after you had agreed, so it stays.", s.Name))
-		} else if err := r.removeSnapshot(ctx, s.Name); err != nil {
+		} else if err := r.removeWhenMade(ctx, s.Name); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// removeWhenMade waits, since the leader removes no snapshot that it is making.
+func (r *removal) removeWhenMade(ctx context.Context, name string) error {
+	err := await(ctx, func() (bool, error) {
+		s, err := r.findSnapshot(ctx, name)
+		return s == nil || s.State != snapshot.Making, err
+	})
+	if err != nil {
+		return err
+	}
+	return r.removeSnapshot(ctx, name)
+}
+
+// fillBin also takes the application's lock, whose holder may have been killed. That needs a
+// record, which keeps other commands away instead.
+func (r *removal) fillBin(_ context.Context, b *Belongings) error {
+	paths := b.trees()
+	if r.hasRecord {
+		paths = append(paths, hosting.StoreDir(r.App)+lockfile.Suffix)
+	}
+	return r.bin.fill(paths)
 }
 
 func (r *removal) removeRecords(ctx context.Context, b *Belongings) error {

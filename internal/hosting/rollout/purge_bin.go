@@ -13,7 +13,6 @@ import (
 	"path"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/host/lockfile"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/release"
 )
@@ -57,9 +56,10 @@ func (b purgeBin) make(context.Context) error {
 	return b.each(func(parent *os.Root, _ string) error { return parent.MkdirAll(b.name(), 0o700) })
 }
 
-func (b purgeBin) fill(_ context.Context, all *Belongings) error {
+// fill takes paths from the volume's root.
+func (b purgeBin) fill(trees []string) error {
 	return b.each(func(parent *os.Root, dir string) (err error) {
-		for _, tree := range all.trees() {
+		for _, tree := range trees {
 			if path.Dir(tree) == dir {
 				err = errors.Join(err, b.take(parent, path.Base(tree)))
 			}
@@ -77,14 +77,8 @@ func (b purgeBin) take(parent *os.Root, tree string) error {
 	return parent.Rename(tree, b.name()+"/"+tree)
 }
 
-// remove also takes the directory and the lock that a killed command has left.
-func (b purgeBin) remove(ctx context.Context) error {
-	once, cancel := context.WithCancel(ctx)
-	cancel()
-	unlock, held := lockfile.Take(once, b.mount+hosting.StoreDir(b.app))
-	if held == nil {
-		unlock()
-	}
+// remove also takes the directory that a killed command has left.
+func (b purgeBin) remove(context.Context) error {
 	return b.each(func(parent *os.Root, _ string) error {
 		entries, err := fs.ReadDir(parent.FS(), ".")
 		for _, e := range entries {

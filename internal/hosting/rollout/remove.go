@@ -57,12 +57,13 @@ type removal struct {
 	removeOrder
 	databases Dropper
 	bin       purgeBin
+	hasRecord bool
 }
 
 // RemoveScript undoes nothing: an application that has begun to stop stays stopped.
 func RemoveScript(databases Dropper) changes.Script {
 	return func(c *changes.Client, p *changes.Procedure) ([]changes.Step, error) {
-		r := &removal{Colony: &Colony{Call: c.Call, Mount: c.Mount, Changes: c}, databases: databases}
+		r := &removal{Colony: &Colony{Call: c.Call, Mount: c.Mount, Changes: c}, databases: databases, hasRecord: p.IsStored()}
 		if err := json.Unmarshal(p.Order, &r.removeOrder); err != nil {
 			return nil, err
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -119,6 +120,54 @@ func TestAStuckPurgeSparesALaterSnapshot(t *testing.T) {
 	})
 }
 
+func TestAPurgeTakesAListedSnapshotThatWasStillBeingMade(t *testing.T) {
+	play(t, func(r *rig) {
+		r.snapshots = []snapshot.Snapshot{{Name: "slow", Path: "/apps/shop", State: snapshot.Making}}
+		r.sendRemoval(true)
+		r.snapshots[0].State, r.snapshots[0].Began = snapshot.Ready, time.Now()
+		r.ok(r.goOnRemoving(immortal, nil))
+		if len(r.snapshots) > 0 {
+			t.Errorf("%+v", r.snapshots)
+		}
+	})
+}
+
+func TestAPurgeLeavesNothingOfOtherCommands(t *testing.T) {
+	for life, ended := 1, false; !ended; life++ {
+		play(t, func(r *rig) {
+			r.sendRemoval(true)
+			unlock, err := lockfile.Take(r.Context(), r.Mount+hosting.StoreDir("shop")) // as by a command that is frozen
+			r.ok(err)
+			defer unlock()
+			ended = r.goOnRemoving(life, nil) == nil
+			if _, err := r.Open(r.Context(), "shop"); err == nil {
+				t.Fatal("a command begins during a purge")
+			}
+			r.ok(r.goOnRemoving(immortal, nil))
+			if left, _ := filepath.Glob(r.Mount + hosting.StoreDir("*")); len(left) > 0 {
+				t.Errorf("after %d calls: %q", life, left)
+			}
+		})
+		ended = ended || os.Geteuid() != 0
+	}
+}
+
+func TestAPurgeThatIsGivenUpTellsSoAfterALostAnswer(t *testing.T) {
+	play(t, func(r *rig) {
+		r.sendRemoval(true)
+		_ = r.goOnRemoving(immortal, errors.New("the server is down"))
+		r.Changes = &changes.Client{Mount: r.Mount, Warn: r.Say}
+		r.Changes.Call = func(ctx context.Context, method string, params, result any) error {
+			if method == "registry.put" {
+				r.ok(r.answer(ctx, method, params, result))
+			}
+			return r.answer(ctx, method, params, result)
+		}
+		r.ok(r.Abandon(r.Context(), "shop", nil))
+		r.says("purge is given up")
+	})
+}
+
 func TestAStuckPurgeCanBeGivenUp(t *testing.T) {
 	play(t, func(r *rig) {
 		r.sendRemoval(true)
@@ -214,7 +263,7 @@ func TestNoPurgeDeletesWhatAnEarlierOneHasLeft(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deploy("index.php=1", php)
 		first, second := purgeBin{r.Mount, "shop", "first"}, purgeBin{r.Mount, "shop", "second"}
-		r.ok(errors.Join(first.make(r.Context()), first.fill(r.Context(), &Belongings{App: hosting.App{Name: "shop"}})))
+		r.ok(errors.Join(first.make(r.Context()), first.fill([]string{"/apps/shop"})))
 		left, err := first.close()
 		r.ok(errors.Join(err, second.make(r.Context()), second.remove(r.Context())))
 		if _, err := os.Stat(left[0] + "/shop/index.php"); err != nil {

@@ -20,7 +20,7 @@ func (c *Colony) leftovers(app string) (paths []string, _ error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	replaced := regexp.MustCompile(`^` + regexp.QuoteMeta(app+filename.Replaced) + `[\d-]+$`)
+	replaced := regexp.MustCompile(`^` + regexp.QuoteMeta(app+filename.Replaced) + `\d{4}-\d\d-\d\d-\d{6}(-\d+)?$`)
 	for _, e := range entries {
 		if e.Name() == filename.Restoring+app || replaced.MatchString(e.Name()) {
 			paths = append(paths, hosting.AppsDir+"/"+e.Name())

@@ -23,7 +23,7 @@ func TestAPurgeTakesWhatInterruptedRestoresHaveLeft(t *testing.T) {
 		r.deploy("index.php=1", php)
 		r.ok(r.store.Put(r.Context(), r.live().Sites[0].Key(), nil))
 		left := []string{replacedShop, ".honeyant-restoring-shop"}
-		others := []string{".honeyant-restoring-shop-2", "my-" + replacedShop, "shop.before-restore-by-hand", "shop@night"}
+		others := []string{".honeyant-restoring-shop-2", "my-" + replacedShop, "shop.before-restore-2027-01-05", "shop@night"}
 		r.plantBesideShop(slices.Concat(left, others)...)
 		heard, err := r.Belongings(r.Context(), "shop")
 		r.ok(err)

@@ -75,6 +75,9 @@ func (c *Colony) Open(ctx context.Context, name string) (*Application, error) {
 		return nil, err
 	}
 	a := &Application{Colony: c, App: hosting.App{Name: name}}
+	if err := checkNoPurge(ctx, a); err != nil {
+		return nil, err
+	}
 	if err := a.lock(ctx); err != nil {
 		return nil, err
 	}

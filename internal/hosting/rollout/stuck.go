@@ -36,6 +36,15 @@ func (a *Application) checkNoProcedure(ctx context.Context) error {
 	return err
 }
 
+// checkNoPurge precedes the lock, which would make a directory again that the purge has deleted.
+func checkNoPurge(ctx context.Context, a *Application) error {
+	p, err := changes.OpenProcedure(ctx, a.Call, hosting.AppDir(a.App.Name))
+	if p == nil || !isPurge(p) {
+		return err
+	}
+	return a.checkNoProcedure(ctx)
+}
+
 // Abandon gives up an application's purge, or its procedure that is stuck.
 func (c *Colony) Abandon(ctx context.Context, name string, databases Databases) error {
 	p, err := changes.OpenProcedure(ctx, c.Call, hosting.AppDir(name))
