@@ -95,7 +95,7 @@ func changePropose(_ context.Context, r changes.Request) *act {
 	return &act{text: "asked to " + verb + " " + strings.Join(keys, ", ")}
 }
 
-// addStuckPurges is needed since a purge, unlike the other procedures, holds no pause.
+// addStuckPurges is needed since a purge holds no pause, whose change would tell of its trouble.
 func (hs *hostingSource) addStuckPurges(ctx context.Context, p *picture) error {
 	type procedure struct{ ID, Dir, Kind, Stuck string } // its order need not be inflated
 	c := &p.now.Hosting

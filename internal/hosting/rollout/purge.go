@@ -22,6 +22,9 @@ import (
 	"github.com/honeyant/honeyant/snapshot"
 )
 
+// makingDeadline is how long a purge waits for a snapshot, before it tells of that as its trouble.
+const makingDeadline = time.Minute
+
 // Dropper removes an application's database and its user. See database.Client.
 type Dropper interface {
 	// Drop waits for the server, and then asks isWanted before it changes the database.
@@ -39,7 +42,7 @@ type purgeOrder struct {
 	Database bool `json:"database,omitempty"`
 	// Newest is when the last snapshot on the person's list began. Later ones stay.
 	Newest time.Time `json:"newest,omitzero"`
-	// Making names those on the list that were not ready. Their time is set anew.
+	// Making names those on the list that were not ready. They go whatever their time: it changes.
 	Making []string `json:"making,omitempty"`
 }
 
@@ -183,9 +186,10 @@ func (r *removal) removePast(ctx context.Context, b *Belongings) error {
 
 // removeWhenMade waits, since the leader removes no snapshot that it is making.
 func (r *removal) removeWhenMade(ctx context.Context, name string) error {
+	began := time.Now()
 	err := await(ctx, func() (bool, error) {
 		s, err := r.findSnapshot(ctx, name)
-		return s == nil || s.State != snapshot.Making, err
+		return s == nil || s.State != snapshot.Making || time.Since(began) > makingDeadline, err
 	})
 	if err != nil {
 		return err

@@ -124,6 +124,10 @@ func TestAPurgeTakesAListedSnapshotThatWasStillBeingMade(t *testing.T) {
 	play(t, func(r *rig) {
 		r.snapshots = []snapshot.Snapshot{{Name: "slow", Path: "/apps/shop", State: snapshot.Making}}
 		r.sendRemoval(true)
+		began := time.Now()
+		if err := r.goOnRemoving(immortal, nil); !strings.Contains(fmt.Sprint(err), "being made") || time.Since(began) < makingDeadline {
+			t.Errorf("%v after %s", err, time.Since(began))
+		}
 		r.snapshots[0].State, r.snapshots[0].Began = snapshot.Ready, time.Now()
 		r.ok(r.goOnRemoving(immortal, nil))
 		if len(r.snapshots) > 0 {
@@ -165,6 +169,24 @@ func TestAPurgeThatIsGivenUpTellsSoAfterALostAnswer(t *testing.T) {
 		}
 		r.ok(r.Abandon(r.Context(), "shop", nil))
 		r.says("purge is given up")
+	})
+}
+
+func TestAPurgeThatHasEndedFirstIsNotSaidToBeGivenUp(t *testing.T) {
+	play(t, func(r *rig) {
+		r.sendRemoval(true)
+		hurried := r.Colony
+		hurried.Changes = &changes.Client{Mount: r.Mount, Warn: func(text string) { t.Error(text) }}
+		hurried.Changes.Call = func(ctx context.Context, method string, params, result any) error {
+			if method == "registry.put" {
+				r.ok(r.goOnRemoving(immortal, nil))
+				r.ok(r.store.Put(ctx, hosting.ProcedureKey("/apps/shop"), nil)) // as its command does
+			}
+			return r.answer(ctx, method, params, result)
+		}
+		if err := hurried.Abandon(r.Context(), "shop", nil); !errors.Is(err, honeyant.NotExist) {
+			t.Error(err)
+		}
 	})
 }
 

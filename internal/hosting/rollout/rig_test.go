@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -86,6 +87,11 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 	case "snapshot.ls":
 		reply = r.snapshots
 	case "snapshot.rm":
+		if slices.ContainsFunc(r.snapshots, func(s snapshot.Snapshot) bool {
+			return s.Name == params.(snapshotRequest).Name && s.State == snapshot.Making
+		}) {
+			return honeyant.E("", honeyant.Conflict, "", errors.New("it is being made"))
+		}
 		r.snapshots = slices.DeleteFunc(r.snapshots, func(s snapshot.Snapshot) bool { return s.Name == params.(snapshotRequest).Name })
 	case "snapshot.restore":
 		r.events = append(r.events, "restore "+params.(snapshot.Wanted).Name)

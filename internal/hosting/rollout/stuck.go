@@ -9,6 +9,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"path"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
@@ -63,10 +64,14 @@ func (c *Colony) Abandon(ctx context.Context, name string, databases Databases) 
 // stopPurge does not wait for the present try, which could delete all that is left.
 func (c *Colony) stopPurge(ctx context.Context, p *changes.Procedure) error {
 	last, err := c.Changes.Withdraw(ctx, p, snapshotsStep)
-	if last != nil && err == nil {
-		c.Changes.Warn("The earlier purge is given up. " + purgeProgress(last.Next))
+	if last == nil || err != nil {
+		return err
 	}
-	return err
+	if _, err := hosting.LoadApp(ctx, c.registry(), path.Base(p.Dir)); err != nil { // the purge may have been quicker
+		return err
+	}
+	c.Changes.Warn("The earlier purge is given up. " + purgeProgress(last.Next))
+	return nil
 }
 
 // abandonPurge waits for the present try, since nothing stops one that deletes files.
