@@ -42,7 +42,7 @@ func (c *Colony) Belongings(ctx context.Context, name string) (_ *Belongings, er
 	b.Releases, unread[0] = registry.ListJSON[hosting.ReleaseRecord](ctx, colony, hosting.ReleasePrefix(name))
 	b.Jobs, unread[1] = registry.ListJSON[hosting.Job](ctx, colony, registry.Jobs+name+"/")
 	b.Data, unread[2] = hosting.LoadData(ctx, colony, hosting.AppDir(name))
-	b.Leftovers, unread[3] = c.leftovers(name)
+	b.Leftovers, unread[3] = leftovers(c.Mount, hosting.AppDir(name))
 	unread[4] = b.findPast(ctx, changes.Patient(c.Call))
 	unread[5] = b.findDefinitions(ctx, c)
 	unread[6] = b.checkDatabase(ctx, colony)
@@ -167,5 +167,5 @@ func (b *Belongings) Lines(mount string) []string {
 	for _, item := range b.Data.Local {
 		lines = append(lines, fmt.Sprintf("The disk of %s keeps %s.", item.On.Name, item))
 	}
-	return append(lines, "The trash, far copies and snapshots of larger directories keep their copies until those expire.")
+	return append(lines, "The trash, far copies and snapshots of larger directories keep their copies until those expire, and each machine's journal keeps the log.")
 }

@@ -1,13 +1,18 @@
 package rollout
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/snapshot"
 )
 
 const replacedShop = "shop.before-restore-2027-01-05-115216-2"
@@ -55,5 +60,32 @@ func TestARollbackNamesAndKeepsWhatADeadLeaderHasLeft(t *testing.T) {
 		}
 		_, err = os.Stat(r.Mount + "/apps/" + replacedShop + "/uploads")
 		r.ok(err)
+	})
+}
+
+func TestARepeatedRestoreNamesTheReplacedVersion(t *testing.T) {
+	play(t, func(r *rig) {
+		replaced := func(name string) {
+			r.snapshots = append(r.snapshots, snapshot.Snapshot{Name: "db-before-restore-" + name, Path: "/db", Began: time.Now()})
+			time.Sleep(time.Second)
+		}
+		replaced("0-of-last-week")
+		const left = "/db.before-restore-2027-01-05-115216"
+		r.ok(os.Mkdir(r.Mount+left, 0o700))
+		tries := 0
+		r.Changes.Warn = r.Say
+		r.Changes.Call = func(ctx context.Context, method string, params, reply any) error {
+			if method == "snapshot.restore" {
+				tries++
+				replaced(fmt.Sprint(tries))
+			}
+			if method == "snapshot.restored" && tries == 1 {
+				return honeyant.NotExist // as a new leader answers
+			}
+			return r.answer(ctx, method, params, reply)
+		}
+		_, err := r.RestoreService(r.Context(), lastSnapshot, nil)
+		r.ok(err)
+		r.says("is in the snapshot db-before-restore-1 or in " + r.Mount + left)
 	})
 }

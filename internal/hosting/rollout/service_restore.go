@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -44,6 +45,8 @@ type ServiceRestore struct {
 	Before  time.Time `json:"before,omitzero"`
 	Deleted bool      `json:"deleted,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
+
+	Began time.Time `json:"began,omitzero"` // by the leader's clock; RestoreService sets it
 }
 
 // ServiceRestored is what has come of it. Each result is nil unless the restore has got to its end.
@@ -62,6 +65,7 @@ func (c *Colony) RestoreService(ctx context.Context, order ServiceRestore, undel
 	if err != nil {
 		return out, err
 	}
+	order.Began = now
 	if order.Before.After(now) { // a second try must not choose the snapshot that the first has taken
 		order.Before = now
 	}
@@ -110,6 +114,8 @@ func (r *serviceRestoration) local(inVolume []byte) string {
 	return r.client.Mount + path.Clean("/"+string(inVolume))
 }
 
+func (r *serviceRestoration) destination() string { return cmp.Or(r.local(r.To), r.local(r.Path)) }
+
 func (r *serviceRestoration) noteStop(stop func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		err := stop(ctx)
@@ -145,8 +151,8 @@ func (r *serviceRestoration) fromSnapshot(ctx context.Context, repeats bool) (*s
 	}
 	if lost > 0 || repeats { // this try may have replaced the result of another
 		restored.Before = ""
-		r.procedure.Warn("A machine has failed, so the restore was repeated. The replaced version is in the first of its snapshots " +
-			"whose name has before-restore; see: honeyant snapshot ls")
+		where := cmp.Or(strings.Join(r.findReplaced(ctx), " or in "), "a snapshot whose name has before-restore; see: honeyant snapshot ls")
+		r.procedure.Warn("A machine has failed, so the restore was repeated. The replaced version is in " + where)
 	}
 	return &restored, err
 }
@@ -154,7 +160,7 @@ func (r *serviceRestoration) fromSnapshot(ctx context.Context, repeats bool) (*s
 // fromTrash does not repeat a try that has got far, since a second one takes earlier deletions.
 func (r *serviceRestoration) fromTrash(ctx context.Context, repeats bool) (*trash.Restored, error) {
 	w := trash.Wanted{Path: r.local(r.Path), To: r.local(r.To), Since: r.Since}
-	_, missing := os.Lstat(cmp.Or(w.To, w.Path))
+	_, missing := os.Lstat(r.destination())
 	if repeats && !errors.Is(missing, fs.ErrNotExist) {
 		return nil, fmt.Errorf("a machine has failed during the restore from the trash, so files may be missing; see: honeyant trash ls %s", hosting.ShellWord(w.Path))
 	}

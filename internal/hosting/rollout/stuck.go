@@ -21,6 +21,8 @@ func (a *Application) checkNoProcedure(ctx context.Context) error {
 	switch {
 	case p != nil && p.Kind == hosting.RemoveKind && p.Stuck != "":
 		return refusal("the removal of %s has not finished: %s\n%s", a.App.Name, p.Stuck, hosting.StuckPurgeAdvice(a.App.Name))
+	case p != nil && canBeStopped(p):
+		return refusal("%s is being removed for good; wait for the end of that, and try again. To give that up, and keep what is left: honeyant app rm %[1]s", a.App.Name)
 	case p != nil && p.Kind == hosting.RemoveKind:
 		return refusal("%s is being removed; wait for the end of that, and try again. To watch: honeyant app ls", a.App.Name)
 	case p != nil && (p.Kind == ServiceRestoreKind || p.Kind == changes.CloseKind):
