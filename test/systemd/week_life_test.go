@@ -170,18 +170,23 @@ func (l *life) cutRollbacks() {
 			l.update("earlier")
 			before := l.updateAndWrite("later")
 			l.cutOff("honeyant app rollback diary --data", lines, withLeader)
-			l.watchUntilSettled(func() {
-				if page, ok := l.fetch("diary.test/entries"); ok && page != l.listed(before) && page != l.listed(l.entries) {
-					l.t.Errorf("the application runs on half of the earlier data: %s", page)
-				}
-			})
-			if strings.HasPrefix(l.page("diary.test/"), "earlier") {
-				l.entries = before
-				l.is("earlier", "hello")
-			} else {
-				l.is("later", "hello")
-			}
+			l.endsOnOneMoment(before)
 		}
+	}
+}
+
+// endsOnOneMoment follows a rollback to the entries before, which may also be undone.
+func (l *life) endsOnOneMoment(before []string) {
+	l.watchUntilSettled(func() {
+		if page, ok := l.fetch("diary.test/entries"); ok && page != l.listed(before) && page != l.listed(l.entries) {
+			l.t.Errorf("the application runs on half of the earlier data: %s", page)
+		}
+	})
+	if strings.HasPrefix(l.page("diary.test/"), "earlier") {
+		l.entries = before
+		l.is("earlier", "hello")
+	} else {
+		l.is("later", "hello")
 	}
 }
 
@@ -199,9 +204,7 @@ func (l *life) cutReplacement() {
 		done
 		wait`)
 	l.logf("$ honeyant app rollback diary --data\n%s", said)
-	l.watchUntilSettled(func() {})
-	l.entries = before
-	l.is("earlier", "hello")
+	l.endsOnOneMoment(before)
 }
 
 // cutRemovals kills each command once the colony has its removal. No command follows up.
