@@ -172,6 +172,21 @@ func TestAPurgeThatIsGivenUpTellsSoAfterALostAnswer(t *testing.T) {
 	})
 }
 
+func TestAPurgeThatIsGivenUpTellsSoIfTheLeaderThenFails(t *testing.T) {
+	play(t, func(r *rig) {
+		r.sendRemoval(true)
+		r.Changes.Warn = r.Say
+		r.Call = func(ctx context.Context, method string, params, result any) error {
+			if q, _ := params.(registry.Query); q.Key == hosting.AppKey("shop") {
+				return errors.New("no leader")
+			}
+			return r.answer(ctx, method, params, result)
+		}
+		_ = r.Abandon(r.Context(), "shop", nil)
+		r.says("purge is given up")
+	})
+}
+
 func TestAPurgeThatHasEndedFirstIsNotSaidToBeGivenUp(t *testing.T) {
 	play(t, func(r *rig) {
 		r.sendRemoval(true)

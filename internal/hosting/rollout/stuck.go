@@ -8,9 +8,11 @@ package rollout
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 )
@@ -69,7 +71,8 @@ func (c *Colony) stopPurge(ctx context.Context, p *changes.Procedure) error {
 	if last == nil || err != nil {
 		return err
 	}
-	if _, err := hosting.LoadApp(ctx, c.registry(), path.Base(p.Dir)); err != nil { // the purge may have been quicker
+	_, err = hosting.LoadApp(ctx, c.registry(), path.Base(p.Dir))
+	if errors.Is(err, honeyant.NotExist) { // the purge was quicker
 		return err
 	}
 	c.Changes.Warn("The earlier purge is given up. " + purgeProgress(last.Next))
