@@ -11,7 +11,6 @@ import (
 	"os"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/hosting"
@@ -41,28 +40,24 @@ var restoreStamp = regexp.MustCompile(`^\d{4}-\d\d-\d\d-\d{6}(-\d+)?$`)
 func (r *restoration) warnOfLeftovers() {
 	paths, _ := leftovers(r.Mount, hosting.AppDir(r.order.App)) // a warning is no reason to undo the restore
 	for _, left := range paths {
-		r.procedure.Warn("An interrupted restore has left a copy of the files in " + r.Mount + left + ". Delete that directory when you no longer need it.")
+		r.procedure.Warn("An interrupted restore has left a copy of the files in " + r.Mount + left + ". Look into that directory before you delete it, since it can be the only copy.")
 	}
 }
 
-// findReplaced returns where the version may be that a repeated restore has replaced. Each later
-// try has only replaced the result of the one before.
+// findReplaced returns each place that may have the version which a repeated restore has replaced.
+// A later try has only replaced the result of the one before, but nothing tells the tries apart.
 func (r *serviceRestoration) findReplaced(ctx context.Context) (places []string) {
 	restored := strings.TrimPrefix(r.destination(), r.client.Mount)
-	var all []snapshot.Snapshot
-	_ = r.client.Call(ctx, "snapshot.ls", nil, &all) // the warning then names no snapshot
-	var names []string
-	for _, s := range all {
-		if s.Path == restored && strings.Contains(s.Name, "before-restore-") && !s.Began.Before(r.Began) {
-			names = append(names, s.Name)
-		}
-	}
-	if len(names) > 0 { // a name has the time of its try, while a new leader sets Began anew
-		places = append(places, "the snapshot "+slices.Min(names))
-	}
-	paths, _ := leftovers(r.client.Mount, restored) // as above
+	paths, _ := leftovers(r.client.Mount, restored) // the warning then names fewer places
 	for _, left := range paths {
 		places = append(places, r.client.Mount+left)
+	}
+	var all []snapshot.Snapshot
+	_ = r.client.Call(ctx, "snapshot.ls", nil, &all) // as above
+	for _, s := range all {
+		if s.Path == restored && strings.Contains(s.Name, "before-restore-") && !s.Began.Before(r.Began) {
+			places = append(places, "the snapshot "+s.Name)
+		}
 	}
 	return places
 }

@@ -86,6 +86,6 @@ func TestARepeatedRestoreNamesTheReplacedVersion(t *testing.T) {
 		}
 		_, err := r.RestoreService(r.Context(), lastSnapshot, nil)
 		r.ok(err)
-		r.says("is in the snapshot db-before-restore-1 or in " + r.Mount + left)
+		r.says("may be in " + r.Mount + left + " or in the snapshot db-before-restore-1 or in the snapshot db-before-restore-2. Compare")
 	})
 }

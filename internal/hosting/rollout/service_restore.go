@@ -151,8 +151,9 @@ func (r *serviceRestoration) fromSnapshot(ctx context.Context, repeats bool) (*s
 	}
 	if lost > 0 || repeats { // this try may have replaced the result of another
 		restored.Before = ""
-		where := cmp.Or(strings.Join(r.findReplaced(ctx), " or in "), "a snapshot whose name has before-restore; see: honeyant snapshot ls")
-		r.procedure.Warn("A machine has failed, so the restore was repeated. The replaced version is in " + where)
+		where := cmp.Or(strings.Join(r.findReplaced(ctx), " or in "), "a snapshot whose name has before-restore")
+		r.procedure.Warn("A machine has failed, so the restore was repeated. If it has replaced anything, that may be in " + where +
+			". Compare the copies before you delete one; see: honeyant snapshot ls")
 	}
 	return &restored, err
 }
