@@ -62,6 +62,18 @@ func (m member) try(r changes.Request, works bool, why string) {
 	}
 }
 
+// visit returns the page and its status, or the error.
+func (m member) visit(url string) string {
+	client := &http.Client{Transport: &http.Transport{DialContext: testcolony.Dialer{From: m.Machine}.DialContext, DisableKeepAlives: true}}
+	resp, err := client.Get(url)
+	if err != nil {
+		return err.Error()
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(resp.Body)
+	return fmt.Sprintf("%s %d", bytes.TrimSpace(body), resp.StatusCode)
+}
+
 // visitors ask both gateways until seen is called, which waits for a last answer from each.
 func visitors(t *testing.T, url string, gateways ...member) (seen func(last string) map[string]bool) {
 	var mu sync.Mutex
@@ -70,16 +82,9 @@ func visitors(t *testing.T, url string, gateways ...member) (seen func(last stri
 	var asking sync.WaitGroup
 	t.Cleanup(asking.Wait)
 	for _, m := range gateways {
-		client := &http.Client{Transport: &http.Transport{DialContext: testcolony.Dialer{From: m.Machine}.DialContext, DisableKeepAlives: true}}
 		asking.Go(func() {
 			for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-				resp, err := client.Get(url)
-				answer := fmt.Sprint(err)
-				if err == nil {
-					body, _ := io.ReadAll(resp.Body)
-					answer = fmt.Sprintf("%s %d", bytes.TrimSpace(body), resp.StatusCode)
-					resp.Body.Close()
-				}
+				answer := m.visit(url)
 				mu.Lock()
 				all[answer], latest[m.Name] = true, answer
 				mu.Unlock()
@@ -113,6 +118,9 @@ func onlyAnswers(t *testing.T, seen map[string]bool, want ...string) {
 const releasedServer = `import http.server, sys, time
 class Page(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
+        if self.path == '/slow':
+            open('slow has begun', 'w').close()
+            time.sleep(8)
         time.sleep(0.2)
         self.send_response(200); self.end_headers(); self.wfile.write(open('name', 'rb').read())
     def do_HEAD(self):
@@ -194,8 +202,18 @@ func TestReleasesOfAColony(t *testing.T) {
 		a.Spawn(a.Command(context.Background(), "sh", "-c", supervisor, "sh", a.Program, "--dir", a.Dir, "service", "run", a.Mount+"/apps/api"), a.Log+".api")
 		a.try(first, true, "")
 		seen := visitors(t, "http://127.0.0.1:8082/", a, b)
+		// This request runs for longer than the daemons take to hear of the new port.
+		slow := make(chan string, 1)
+		go func() { slow <- b.visit("http://127.0.0.1:8082/slow") }()
+		a.Colony.Until(time.Minute, "the slow request", func() bool {
+			_, err := os.Stat(a.Mount + "/apps/api/slow has begun")
+			return err == nil
+		})
 		a.try(deploy(2, 7002), true, "")
 		onlyAnswers(t, seen("api 2 200"), "api 1 200", "api 2 200")
+		if answer := <-slow; answer != "api 1 200" {
+			t.Errorf("the request that ran during the deploy got %q", answer)
+		}
 	})
 	run("without a certificate", func(t *testing.T, a member) {
 		deploy := func(app, host, page string) changes.Request {

@@ -10,17 +10,11 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/wait"
 )
-
-// gatePatience is how long the Coordinator waits for the gates to leave a release.
-// No other change is made meanwhile, so the wait must end.
-const gatePatience = 30 * time.Second
 
 func (d definition) release() hosting.Release { return cmp.Or(d.site.Release, d.service.Release) }
 func (d definition) app() string              { return d.release().App }
@@ -28,63 +22,6 @@ func (d definition) app() string              { return d.release().App }
 // deploys reports whether the plan stores a definition of that application.
 func (p *plan) deploys(app string) bool {
 	return app != "" && slices.ContainsFunc(p.Steps, func(s step) bool { return define(s.Key, s.After).app() == app })
-}
-
-func splitDropped(steps []step) (dropped, others []step) {
-	for _, s := range steps {
-		if s.dropsSite() {
-			dropped = append(dropped, s)
-		} else {
-			others = append(others, s)
-		}
-	}
-	return dropped, others
-}
-
-// awaitGates delays a dropped site's return while a gate is still open on the failed release. After
-// gatePatience the site returns all the same: one machine must not keep it from all the others.
-func (k *Coordinator) awaitGates(ctx context.Context, t *trial) {
-	isOpen := func(m hosting.Machine) bool {
-		g := m.Report.Gate(t.App)
-		return m.Up && g.State == hosting.GateOpen && g.Release.Number == t.Release
-	}
-	k.awaitMachines(ctx, func(machines []hosting.Machine) bool { return !slices.ContainsFunc(machines, isOpen) })
-}
-
-// inOrder returns the steps as they are stored. A pause holds its sites before its service goes.
-func (t *trial) inOrder() []step {
-	if !t.Pause {
-		dropped, others := splitDropped(t.Steps)
-		return append(dropped, others...)
-	}
-	sites := slices.DeleteFunc(slices.Clone(t.Steps), step.isService)
-	services := slices.DeleteFunc(slices.Clone(t.Steps), func(s step) bool { return !s.isService() })
-	return append(sites, services...)
-}
-
-// awaitDrain delays the removal of a paused service while requests still run. Without its
-// definition a service loses its units and its address at once, which would cut those off.
-func (k *Coordinator) awaitDrain(ctx context.Context, t *trial) {
-	for _, s := range t.Steps {
-		held := decode[hosting.Site](s.After).Release
-		if s.isSite() && held.Paused { // all sites of an application have one gate
-			k.awaitMachines(ctx, func(machines []hosting.Machine) bool { return len(hosting.Undrained(machines, held)) == 0 })
-			return
-		}
-	}
-}
-
-func (k *Coordinator) awaitMachines(ctx context.Context, done func([]hosting.Machine) bool) {
-	ctx, cancel := context.WithTimeout(ctx, gatePatience)
-	defer cancel()
-	for ctx.Err() == nil {
-		var machines []hosting.Machine
-		err := k.Call(ctx, "hosting.machines", nil, &machines)
-		if err == nil && done(machines) {
-			return
-		}
-		_ = wait.For(ctx, quickPace) // the loop sees the end
-	}
 }
 
 // noteWorked records the release from which an application goes on after its removal.

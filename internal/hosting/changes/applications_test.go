@@ -2,6 +2,7 @@ package changes
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -88,6 +89,88 @@ func TestAPauseKeepsTheServiceWhileRequestsRun(t *testing.T) {
 			})
 		}
 	}
+}
+
+func shopAt(number, port int, command string) Request {
+	r := shopService(number, command)
+	r.Services[0].Port, r.Sites[0].Follow = port, fmt.Sprint("/apps/shop:", port)
+	return r
+}
+
+// keepsPortWhileRequestsRun begins once the site names the next release.
+func (c *colony) keepsPortWhileRequestsRun(port int, drains bool) {
+	c.Helper()
+	current := func() int { return decode[hosting.Service](c.entry("services/apps/shop").Value).Port }
+	time.Sleep(gatePatience / 2)
+	if current() != port {
+		c.Errorf("the service has left port %d while a request may run", port)
+	}
+	if drains {
+		c.set("b stays open on 2", false)
+		time.Sleep(time.Second)
+	} else {
+		time.Sleep(gatePatience)
+	}
+	if current() == port {
+		c.Errorf("the service still has port %d; drained: %t", port, drains)
+	}
+	c.set("b stays open on 2", false)
+}
+
+func (c *colony) awaitSite(number int) {
+	c.Helper()
+	for range 600 {
+		if decode[hosting.Site](c.entry("sites/shop.test").Value).Release.Number == number {
+			return
+		}
+		time.Sleep(time.Second)
+	}
+	c.Fatalf("the site never names release %d", number)
+}
+
+func TestAServiceKeepsItsPortWhileRequestsRun(t *testing.T) {
+	for _, drains := range []bool{true, false} {
+		for diesAfter := range 6 {
+			play(t, func(c *colony) {
+				c.works(shopAt(2, 80, "good"))
+				time.Sleep(2 * Watch)
+				c.set("b stays open on 2", true)
+				c.locked(func() { c.diesAt = c.writes + diesAfter })
+				go func() { _, _ = c.client().Try(c.Context(), shopAt(3, 81, "better")) }() // the entries show the outcome
+				c.awaitSite(3)
+				c.keepsPortWhileRequestsRun(80, drains)
+				c.settles("better, shop.test --follow /apps/shop:81")
+			})
+		}
+	}
+}
+
+func TestAReleaseThatIsTakenBackKeepsItsPortWhileRequestsRun(t *testing.T) {
+	for _, drains := range []bool{true, false} {
+		for diesAfter := range 6 {
+			play(t, func(c *colony) {
+				c.works(shopAt(1, 80, "good"))
+				time.Sleep(2 * Watch)
+				c.works(shopAt(2, 81, "worse"))
+				c.set("b stays open on 2", true)
+				c.locked(func() { c.diesAt = c.writes + diesAfter })
+				c.set("2 errs", true)
+				c.awaitSite(1)
+				c.keepsPortWhileRequestsRun(81, drains)
+				c.settles("good, shop.test --follow /apps/shop:80")
+			})
+		}
+	}
+}
+
+func TestTheLeaderAwaitsNoGateIfThePortStays(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(shopService(2, "good"))
+		time.Sleep(2 * Watch)
+		c.set("b stays open on 2", true)
+		c.abandon(shopService(3, "better"))
+		c.runsRelease(3)
+	})
 }
 
 func moved(number int) Request {

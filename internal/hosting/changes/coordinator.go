@@ -217,12 +217,12 @@ func (k *Coordinator) write(ctx context.Context, b *books, key string, value []b
 }
 
 func (k *Coordinator) store(ctx context.Context, b *books, t *trial) error {
-	for _, s := range t.inOrder() {
+	for _, s := range b.inOrder(t) {
 		if !s.Write || b.entries[s.Key].Version != s.From {
 			continue
 		}
-		if t.Pause && s.isService() {
-			k.awaitDrain(ctx, t)
+		if t.Pause && s.isService() || b.movesPort(s, s.After) {
+			k.awaitDrain(ctx, b, t)
 		}
 		err := k.write(ctx, b, s.Key, s.After)
 		if errors.Is(err, honeyant.Invalid) || errors.Is(err, honeyant.Unsupported) { // it is full, or too old
@@ -267,13 +267,13 @@ func (k *Coordinator) undo(ctx context.Context, b *books, t *trial) error {
 	}
 	steps, _ := b.live(t)
 	dropped, others := splitDropped(steps)
-	if err := k.putBack(ctx, b, append(b.oldNames(t, others), others...)); err != nil {
+	if err := k.putBack(ctx, b, t, append(b.oldNames(t, others), others...)); err != nil {
 		return err
 	}
 	if len(dropped) > 0 {
 		k.awaitGates(ctx, t)
 	}
-	if err := k.putBack(ctx, b, dropped); err != nil {
+	if err := k.putBack(ctx, b, t, dropped); err != nil {
 		return err
 	}
 	if len(t.Why) > 0 {
@@ -282,10 +282,13 @@ func (k *Coordinator) undo(ctx context.Context, b *books, t *trial) error {
 	return k.journal.set(ctx, t, hosting.TakenBack)
 }
 
-func (k *Coordinator) putBack(ctx context.Context, b *books, steps []step) error {
-	for _, s := range steps {
+func (k *Coordinator) putBack(ctx context.Context, b *books, t *trial, steps []step) error {
+	for _, s := range b.inOrderBack(steps) {
 		if !s.reversible() {
 			continue
+		}
+		if b.movesPort(s, s.Before) {
+			k.awaitDrain(ctx, b, t)
 		}
 		if err := k.write(ctx, b, s.Key, s.Before); err != nil {
 			return err
