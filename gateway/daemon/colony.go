@@ -240,6 +240,7 @@ func (f *follower) fetch(ctx context.Context, limit time.Duration) error {
 	if now.Mount == was.Mount && slices.EqualFunc(now.Entries, was.Entries, same) && slices.Equal(services, was.Services) {
 		return nil
 	}
+	awaitClosing(ctx, f.d.Colony, was.Entries, now.Entries)
 	defer wait.Wake(f.wake)
 	stored := f.listed.CompareAndSwap(was, now)
 	if !stored {

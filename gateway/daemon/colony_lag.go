@@ -1,0 +1,46 @@
+// The gateway and the daemon each follow the sites, so either may be the first to read of a release.
+// Requests that still pass the gate are for the release before, and need its port and directory.
+//
+// Invariant: a site of another release is loaded once the gate has closed, or after gateLag.
+
+package daemon
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+// gateLag is how long the gateway waits for its daemon to close a gate.
+const gateLag = 5 * time.Second
+
+// awaitClosing returns when no site that has changed leads to a gate that is open on another release.
+func awaitClosing(ctx context.Context, nodeDir string, before, now []registry.Entry) {
+	ctx, cancel := context.WithTimeout(ctx, gateLag)
+	defer cancel()
+	known := map[string][]byte{}
+	for _, e := range before {
+		known[e.Key] = e.Value
+	}
+	for _, e := range now {
+		var s hosting.Site
+		if bytes.Equal(known[e.Key], e.Value) || json.Unmarshal(e.Value, &s) != nil || s.Release.App == "" {
+			continue
+		}
+		gate := hosting.GateOf(nodeDir, s.Release.App)
+		for ctx.Err() == nil && opensOnAnother(gate, s.Release) {
+			_ = wait.For(ctx, closedPace) // the loop sees the end
+		}
+	}
+}
+
+func opensOnAnother(gate hosting.Gate, r hosting.Release) bool {
+	var open hosting.Release
+	since := gate.Opened(&open)
+	return !since.IsZero() && open != r
+}
