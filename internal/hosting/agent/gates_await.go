@@ -21,6 +21,10 @@ const (
 	slowPace  = 2 * time.Second
 )
 
+// leftPortLimit replaces othersLimit for a service that loses its port. The leader has waited for
+// the gates before it stored that, and the daemons now cut the connections within some heartbeats.
+const leftPortLimit = 3 * time.Second
+
 // await returns when done is true, or ctx has ended.
 func await(ctx context.Context, done func(context.Context) bool) {
 	for began := time.Now(); ctx.Err() == nil; {
@@ -45,9 +49,15 @@ func awaitMachines(ctx context.Context, colony registry.Client, done func([]host
 
 // AwaitDrain returns when the service of a release may stop, because its definition is now next.
 // The Call of colony must also reach hosting.machines.
-func AwaitDrain(ctx context.Context, colony registry.Client, old hosting.Release, next registry.Entry) {
+func AwaitDrain(ctx context.Context, colony registry.Client, running *hosting.Service, next registry.Entry) {
+	old := running.Release
 	if old.App == "" || releaseOf(next) == old { // no gate closes
 		return
+	}
+	if portOf(next) != running.Port {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, leftPortLimit)
+		defer cancel()
 	}
 	serves := func(m hosting.Machine) bool {
 		g := m.Report.Gate(old.App)
@@ -64,4 +74,11 @@ func releaseOf(e registry.Entry) hosting.Release {
 	}
 	_ = json.Unmarshal(e.Value, &def) // see above
 	return def.Release
+}
+
+// portOf returns 0 for a service that is absent or damaged.
+func portOf(e registry.Entry) int {
+	var def hosting.Service
+	_ = json.Unmarshal(e.Value, &def) // see above
+	return def.Port
 }

@@ -256,10 +256,10 @@ func TestAServiceStopsAfterTheDrainAndOpensTheGatesByAnswering(t *testing.T) {
 		runs(first, failover.Running)
 		c.after(time.Second, "files 0, 1/, 1/")
 		began, running := time.Now(), c.b.request()
-		AwaitDrain(c.Context(), c.a.Colony, numbered(1), first) // a plain restart
+		AwaitDrain(c.Context(), c.a.Colony, &hosting.Service{Release: numbered(1)}, first) // a plain restart
 		time.AfterFunc(5*time.Second, func() { running.Close() })
 		second := deploy(2)
-		AwaitDrain(c.Context(), c.a.Colony, numbered(1), second)
+		AwaitDrain(c.Context(), c.a.Colony, &hosting.Service{Release: numbered(1)}, second)
 		if took := time.Since(began); took < 5*time.Second || took > 6*time.Second {
 			c.Errorf("the service has stopped after %s", took)
 		}
@@ -269,6 +269,23 @@ func TestAServiceStopsAfterTheDrainAndOpensTheGatesByAnswering(t *testing.T) {
 		runs(second, failover.Running)
 		c.after(2*slowPace, "files 0, 2/, 2/")
 	})
+}
+
+// Visitors wait at the other gates for a minute at most, and the leader has used half of that.
+func TestAServiceThatLosesItsPortAwaitsNoGateAgain(t *testing.T) {
+	for port, want := range map[int]time.Duration{80: othersLimit, 81: leftPortLimit, 0: leftPortLimit} {
+		play(t, func(c *colony) {
+			running := hosting.Service{Path: "/apps/shop", Port: 80, Release: numbered(1)}
+			c.put("sites/shop.test", hosting.Site{Name: "shop.test", Root: "/apps/shop", Release: numbered(1)})
+			c.after(time.Second, "files 1, 1/, 1/") // these gates never close
+			next := c.put("services/apps/shop", hosting.Service{Path: "/apps/shop", Port: port, Release: numbered(2)})
+			began := time.Now()
+			AwaitDrain(c.Context(), c.a.Colony, &running, next)
+			if took := time.Since(began); took != want {
+				c.Errorf("with port %d, the service has stopped after %s, want %s", port, took, want)
+			}
+		})
+	}
 }
 
 func TestAGateStaysClosedWhileItsGatewayServesADroppedName(t *testing.T) {

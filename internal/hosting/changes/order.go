@@ -1,7 +1,7 @@
 // The definitions of a change are stored one by one, and the machines act on each at once. A
 // service that is removed or gets another port loses its address then, which cuts its connections.
 //
-// Invariant: such a service is stored after its sites, and after their gates have drained.
+// Invariant: such a service is stored after the sites that stay, once their gates have drained.
 
 package changes
 

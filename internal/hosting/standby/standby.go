@@ -79,7 +79,7 @@ func (s *Standby) Run(ctx context.Context, serve func(context.Context, *hosting.
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	go s.watchDefinition(ctx, def.Release, version, stop)
+	go s.watchDefinition(ctx, def, version, stop)
 	go s.watchConsent(ctx, stop)
 	able, looked := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -136,12 +136,12 @@ func (s *Standby) load(ctx context.Context) (*hosting.Service, uint64, error) {
 }
 
 // watchDefinition stops nothing while the colony does not answer. The runner decides that.
-func (s *Standby) watchDefinition(ctx context.Context, release hosting.Release, version uint64, stop func(error)) {
+func (s *Standby) watchDefinition(ctx context.Context, def *hosting.Service, version uint64, stop func(error)) {
 	key := hosting.ServiceKey(s.Path)
 	s.Registry.Follow(ctx, key, func(ctx context.Context) error {
 		e, err := s.Registry.Get(ctx, key)
 		if err == nil && e.Version != version {
-			agent.AwaitDrain(ctx, s.Registry, release, e)
+			agent.AwaitDrain(ctx, s.Registry, def, e)
 			s.noteNext(e)
 			stop(ErrChanged)
 		}
