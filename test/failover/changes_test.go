@@ -79,6 +79,10 @@ func TestAServiceIsChangedRestartedAndRestored(t *testing.T) {
 	})
 	lost.Signal(syscall.SIGKILL)
 	c.Until(2*deadline, "the restore without its command", func() bool { return runs("one") })
+	c.Until(deadline, "the end of that restore", func() bool {
+		p, err := changes.OpenProcedure(t.Context(), admin.NewClient(m.Dir).Call, "/app")
+		return p == nil && err == nil
+	})
 
 	c.Must(config.WriteFile(dir+"/late", []byte("in no snapshot"), 0o644))
 	c.Must(errors.Join(os.Remove(dir+"/late"), config.SyncDir(dir)))

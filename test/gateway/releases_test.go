@@ -202,6 +202,7 @@ func TestReleasesOfAColony(t *testing.T) {
 		a.Spawn(a.Command(context.Background(), "sh", "-c", supervisor, "sh", a.Program, "--dir", a.Dir, "service", "run", a.Mount+"/apps/api"), a.Log+".api")
 		a.try(first, true, "")
 		seen := visitors(t, "http://127.0.0.1:8082/", a, b)
+		second := deploy(2, 7002)
 		// This request runs for longer than the daemons take to hear of the new port.
 		slow := make(chan string, 1)
 		go func() { slow <- b.visit("http://127.0.0.1:8082/slow") }()
@@ -209,7 +210,7 @@ func TestReleasesOfAColony(t *testing.T) {
 			_, err := os.Stat(a.Mount + "/apps/api/slow has begun")
 			return err == nil
 		})
-		a.try(deploy(2, 7002), true, "")
+		a.try(second, true, "")
 		onlyAnswers(t, seen("api 2 200"), "api 1 200", "api 2 200")
 		if answer := <-slow; answer != "api 1 200" {
 			t.Errorf("the request that ran during the deploy got %q", answer)

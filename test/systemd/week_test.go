@@ -27,6 +27,7 @@ var weekSteps = flag.Int("steps", 3, "how many steps of chance each round of Tes
 type week struct {
 	*survival
 	dice     *rand.Rand
+	visits   int // their number depends on timing, so they take turns and draw no dice
 	programs string
 	home     string // the developer's
 }
@@ -109,7 +110,8 @@ func (w *week) save(name, text string) {
 func (w *week) fetch(address string) (page string, ok bool) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), stepLimit)
 	defer cancel()
-	out, err := w.person.Command(ctx, "curl", "-fsk", "--connect-to", "::"+w.hosts[w.dice.IntN(3)]+":", "https://"+address).Output()
+	w.visits++
+	out, err := w.person.Command(ctx, "curl", "-fsk", "--connect-to", "::"+w.hosts[w.visits%3]+":", "https://"+address).Output()
 	return string(out), err == nil
 }
 
