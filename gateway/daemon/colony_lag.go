@@ -1,7 +1,7 @@
 // The gateway and the daemon each follow the sites, so either may be the first to read of a release.
 // Requests that still pass the gate are for the release before, and need its port and directory.
 //
-// Invariant: a site of another release is loaded once the gate has closed, or after gateLag.
+// Invariant: a site of another release waits until the gate holds requests, for gateLag at most.
 
 package daemon
 

@@ -21,8 +21,8 @@ const (
 	slowPace  = 2 * time.Second
 )
 
-// leftPortLimit replaces othersLimit for a service that loses its port. The leader has waited for
-// the gates before it stored that, and the daemons now cut the connections within some heartbeats.
+// leftPortLimit replaces othersLimit for a service that loses its port. The daemons cut its
+// connections within some heartbeats, so a longer wait saves no request.
 const leftPortLimit = 3 * time.Second
 
 // await returns when done is true, or ctx has ended.
