@@ -1,4 +1,4 @@
-// The gateway and the daemon each follow the sites, so either may be the first to read of a release.
+// The gateway and the daemon each follow the sites, so either may learn of a release first.
 // Requests that still pass the gate are for the release before, and need its port and directory.
 //
 // Invariant: a site of another release waits until the gate holds requests, for gateLag at most.
@@ -19,7 +19,7 @@ import (
 // gateLag is how long the gateway waits for its daemon to close a gate.
 const gateLag = 5 * time.Second
 
-// awaitClosing returns when no site that has changed leads to a gate that is open on another release.
+// awaitClosing returns when no changed site leads to a gate that is open on another release.
 func awaitClosing(ctx context.Context, nodeDir string, before, now []registry.Entry) {
 	ctx, cancel := context.WithTimeout(ctx, gateLag)
 	defer cancel()
