@@ -35,7 +35,7 @@ var layers = []struct {
 // hostingOrder lists the packages of internal/hosting. Each may import only those before it.
 var hostingOrder = []string{
 	"", "availability", "source", "envelope", "compose", "database", "forward", "failover", "remote", "release",
-	"changes", "agent", "standby", "rollout",
+	"changes", "agent", "standby", "rollout", "convert",
 }
 
 // sharedHosting lies in layer 4, below the rest: the gateway and the program for a Mac import it.

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/envelope"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 func (n builder) keepServices() {
@@ -46,8 +47,21 @@ func (n builder) keepServices() {
 			return err
 		}
 		n.start((&changes.Member{Colony: colony, Consent: n.hosting.Consent, Resume: resume, Log: n.log}).Run)
+		n.startConverter(colony, children)
 	}
 	if !n.options.Quiet {
 		n.start(func(ctx context.Context) { n.units.Run(ctx, n.commands.Registry()) })
 	}
+}
+
+func (n builder) startConverter(colony registry.Client, children agent.Children) {
+	ready := func() bool {
+		consent, _ := n.hosting.Consent()
+		return (consent.Sites || consent.Services) && n.agent.Level() >= feature.Conversion && children.Mount() != ""
+	}
+	convert := func(ctx context.Context) error {
+		_, err := children.Run(ctx, changes.ConvertArgument, "closes what older releases have left open", struct{}{})
+		return err
+	}
+	n.start((&changes.Converter{Colony: colony, Ready: ready, Convert: convert, Log: n.log}).Run)
 }

@@ -3,14 +3,11 @@
 package main
 
 import (
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
 	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/node/commands"
 )
 
 // newSeal bridges an upgrade from, or a rollback to, version 0.1.0, whose mounts end with it.
@@ -53,15 +50,8 @@ func addCommands(root *cobra.Command, o *options) {
 		command.Group{Title: "Measure and pay", Commands: []*cobra.Command{bench, newPrice(o), newPlan(o), newVM(o)}},
 		command.Group{Title: "More", Commands: []*cobra.Command{newDemo(o), command.NewVersion("honeyant", "honeyant", &o.json)}},
 	)
-	root.AddCommand(newHold(o), newContainer(o), newStandIn(o), newEcho(), newInstallRelease(o), newResumeChange(o), newGuard(), newStartRecipe(), newRunJob(o), newInEnvelope(), newDatabaseStep(), newStartService(), explainOutage(newReceive(o)), newSeal(o), newProbe(), newPackages(o), newRefresh())
+	root.AddCommand(newHold(o), newContainer(o), newStandIn(o), newEcho(), newInstallRelease(o), newResumeChange(o), newConvert(o), newGuard(), newStartRecipe(), newRunJob(o), newInEnvelope(), newDatabaseStep(), newStartService(), explainOutage(newReceive(o)), newSeal(o), newProbe(), newPackages(o), newRefresh())
 	price, _, _ := root.Find([]string{"price"})
 	price.AddCommand(priceSet(o))
 	complete(root, o)
-}
-
-func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) error {
-	req := commands.UpgradeRequest{Hold: hold, Finish: finish}
-	return printAnswer(cmd.Context(), o, "upgrade", req, func(r commands.UpgradeReply) {
-		fmt.Println(r.Text())
-	})
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/honeyant/honeyant/doctor"
 	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/convert"
 )
 
 const (
@@ -138,6 +139,8 @@ func (o *options) warnOfOldModes(ctx context.Context, mount, restored string) {
 // openStatus is what status adds to the daemon's answer.
 type openStatus struct {
 	Open []changes.Gap `json:"open,omitempty"`
+	// Conversion is set until that is done.
+	Conversion *convert.Progress `json:"conversion,omitempty"`
 
 	mount string
 	late  bool
@@ -150,12 +153,14 @@ func findOpen(ctx context.Context, call daemonCall, s *admin.Status) (found open
 	if len(s.Mounts) > 0 {
 		found.mount = s.Mounts[0].Path
 	}
+	found.Conversion = pendingConversion(ctx, call)
 	all, err := glance(ctx, call, found.mount)
 	found.Open, found.late = changes.Gaps(all), errors.Is(err, context.DeadlineExceeded)
 	return found
 }
 
 func (s openStatus) show(w io.Writer) {
+	showPending(w, s.Conversion)
 	for _, gap := range s.Open[:min(len(s.Open), statusGaps)] {
 		console.Line(w, "open", "%s", command.Clean(gap.Sentence(s.mount)))
 	}

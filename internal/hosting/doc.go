@@ -23,6 +23,7 @@
 // envelope says how all those processes run.
 // A restore, a migration, a removal or a change of user also touches files. Each is a
 // changes.Procedure, whose steps a member takes to their end or undoes.
+// After an upgrade, convert closes what older releases have left open.
 //
 // # Imports
 //
@@ -30,7 +31,8 @@
 //
 //	hosting, availability, source,
 //	envelope,
-//	compose, database, forward, failover, remote, release, changes, agent, standby, rollout
+//	compose, database, forward, failover, remote, release, changes, agent, standby, rollout,
+//	convert
 //
 // The first three are also part of the gateway or of the program for a Mac, so they must not need
 // Linux or the daemon.

@@ -38,6 +38,7 @@ var kinds = []Kind{
 	{Prefix: Machines},
 	{Prefix: Starts},
 	{Prefix: Migrations},
+	{Prefix: Conversion},
 	{Prefix: Locks},
 	{Prefix: "changes/"},
 	{Prefix: "data/"},

@@ -154,4 +154,6 @@ const (
 	Nightly       = 9 // snapshots of each night are on by default, and give way to new data
 
 	MigrationReports = 9 // the colony stores what has become of a migration and its data
+
+	Conversion = 9 // the colony closes what older releases have left open
 )

@@ -1,0 +1,174 @@
+//go:build linux && !desk
+
+// An upgrade closes what older releases have left open. `upgrade` lists that beforehand, and tells
+// what was done.
+//
+// Invariant: only the daemon's child converts. The other commands read.
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/cli/console"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/agent"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/convert"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/node/commands"
+)
+
+func newConvert(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: changes.ConvertArgument, Short: "Close what older releases have left open; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
+		Example: "  honeyant " + changes.ConvertArgument,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return agent.ServeChild(os.Stdin, func(string, struct{}) error {
+				colony, err := openColony(cmd.Context(), o)
+				if err != nil {
+					return err
+				}
+				colony.Say, colony.Changes.Warn = func(string) {}, func(string) {} // its output is its error
+				return convert.Run(cmd.Context(), convert.Patient(colony), convert.Steps())
+			})
+		},
+	}
+}
+
+// upgradeReport is what `upgrade` prints.
+type upgradeReport struct {
+	commands.UpgradeReply
+	Closes     []convert.Item    `json:"closes,omitempty"`
+	Conversion *convert.Progress `json:"conversion,omitempty"`
+}
+
+func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) {
+	ctx, call := cmd.Context(), o.client().Call
+	var r upgradeReport
+	if err := call(ctx, "upgrade", commands.UpgradeRequest{Hold: hold, Finish: finish}, &r.UpgradeReply); err != nil {
+		return err
+	}
+	switch {
+	case finish && r.Next >= feature.Conversion:
+		r.Conversion, err = awaitConversion(ctx, call, &r.UpgradeReply)
+	case r.Level >= feature.Conversion:
+		r.Conversion = pendingConversion(ctx, call)
+	case !hold && !finish && !o.json:
+		r.Closes = listCloses(ctx, o)
+	}
+	if err != nil {
+		return err
+	}
+	if o.json {
+		err = command.PrintJSON(os.Stdout, r)
+	} else {
+		r.show(os.Stdout)
+	}
+	if err == nil && finish && r.Conversion != nil && len(r.Conversion.Failures) > 0 {
+		return command.Silent(command.Failed)
+	}
+	return err
+}
+
+// awaitConversion brings the reply up to date, since the level may rise only meanwhile.
+func awaitConversion(ctx context.Context, call daemonCall, r *commands.UpgradeReply) (*convert.Progress, error) {
+	if !mayReadRegistry(ctx, call) {
+		return nil, nil
+	}
+	p, err := convert.Await(ctx, call)
+	if err == nil && r.Level < r.Next {
+		note := r.Note
+		err = call(ctx, "upgrade", commands.UpgradeRequest{}, r)
+		r.Note = note
+	}
+	return &p, err
+}
+
+// mayReadRegistry is false on a client, and below the level that has a registry.
+func mayReadRegistry(ctx context.Context, call daemonCall) bool {
+	_, err := hosting.LoadConversion(ctx, registry.Client{Call: changes.Patient(call)})
+	return err == nil
+}
+
+// pendingConversion returns nil if it is done, or cannot be read in time.
+func pendingConversion(ctx context.Context, call daemonCall) *convert.Progress {
+	ctx, cancel := context.WithTimeout(ctx, glanceDeadline)
+	defer cancel()
+	colony := registry.Client{Call: call}
+	state, err := hosting.LoadConversion(ctx, colony)
+	if err != nil || state.Done || needLevel(ctx, call, feature.Conversion, "") != nil {
+		return nil
+	}
+	p, err := convert.ReadProgress(ctx, colony)
+	if err != nil || p.Done {
+		return nil
+	}
+	return &p
+}
+
+// listCloses also works with the daemon of an older release.
+func listCloses(ctx context.Context, o *options) []convert.Item {
+	hosts, err := hosting.HostsAnything(ctx, registry.Client{Call: o.client().Call})
+	if err != nil || !hosts { // a client cannot tell, and an early release has no registry
+		return nil
+	}
+	colony, err := openColony(ctx, o)
+	var items []convert.Item
+	if colony != nil { // also below the level of applications
+		items, err = convert.List(ctx, convert.Colony{Colony: colony}, convert.Steps())
+	}
+	if err != nil {
+		printWarning("The upgrade may close more than is listed: " + err.Error())
+	}
+	return items
+}
+
+func showCloses(w io.Writer, items []convert.Item) {
+	if len(items) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "The upgrade closes what older releases have left open. To keep one open, run its command after the finish:")
+	for _, item := range items {
+		fmt.Fprintln(w, "*", command.Clean(item.Text))
+		if item.Keep != "" {
+			fmt.Fprintln(w, "   ", command.Clean(item.Keep))
+		}
+	}
+}
+
+func (r *upgradeReport) show(w io.Writer) {
+	showCloses(w, r.Closes)
+	p := r.Conversion
+	if p != nil {
+		for _, text := range p.Outcomes {
+			fmt.Fprintln(w, "*", command.Clean(text))
+		}
+	}
+	if p == nil || p.Done {
+		fmt.Fprintln(w, r.Text())
+		return
+	}
+	fmt.Fprintln(w, "The colony uses the new formats.")
+	showPending(w, p)
+}
+
+// showPending is also a part of status.
+func showPending(w io.Writer, p *convert.Progress) {
+	if p == nil {
+		return
+	}
+	if len(p.Failures) == 0 {
+		console.Line(w, "upgrade", "still closes what older releases have left open; that needs a mounted machine that allows sites or services")
+	}
+	for _, text := range p.Failures {
+		console.Line(w, "upgrade", "could not convert this, and tries again: %s", command.Clean(text))
+	}
+}

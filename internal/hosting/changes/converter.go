@@ -1,0 +1,72 @@
+// The conversion after an upgrade needs a mount, which the leader may lack. So each member that
+// hosts something offers to run it, and a lock decides.
+//
+// Invariant: a member goes on offering until the registry says that the conversion is done.
+
+package changes
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/util/wait"
+)
+
+const (
+	// ConvertArgument is the command of this program that calls convert.Run.
+	ConvertArgument = "convert"
+	// readyPace is how often a member checks whether it may convert. That needs no call.
+	readyPace = 500 * time.Millisecond
+	// firstConversionRetry is long, since a try may restart a program.
+	firstConversionRetry = 10 * time.Second
+	// longestConversionRetry is the most time between two tries.
+	longestConversionRetry = time.Hour
+)
+
+// Converter is one machine's part in the conversion.
+type Converter struct {
+	Colony registry.Client
+	// Ready reports whether the formats are in force, and the machine is mounted and hosts anything.
+	Ready func() bool
+	// Convert has convert.Run called.
+	Convert func(context.Context) error
+	Log     *slog.Logger
+}
+
+// Run returns when the conversion is done, or ctx ends.
+func (c *Converter) Run(ctx context.Context) {
+	for failures := 0; ; {
+		pause := readyPace
+		if c.Ready() {
+			err := c.offer(ctx)
+			if err == nil || ctx.Err() != nil {
+				return
+			}
+			c.Log.Warn("the conversion after the upgrade is not finished", "error", err)
+			pause = wait.Nth(failures, firstConversionRetry, longestConversionRetry)
+			failures++
+		}
+		if wait.For(ctx, pause) != nil {
+			return
+		}
+	}
+}
+
+func (c *Converter) offer(ctx context.Context) error {
+	colony := registry.Client{Call: Patient(c.Colony.Call)}
+	state, err := hosting.LoadConversion(ctx, colony)
+	if err != nil || state.Done {
+		return err
+	}
+	hosts, err := hosting.HostsAnything(ctx, colony)
+	if err != nil {
+		return err
+	}
+	if !hosts {
+		return hosting.Conversion{Done: true}.Save(ctx, colony)
+	}
+	return c.Convert(ctx)
+}

@@ -1,0 +1,14 @@
+// Each file of this package beside the frame has the steps of one subject.
+//
+// Invariant: steps that change only the registry come first, so no restart delays them.
+
+package convert
+
+// Steps returns all, in their order.
+func Steps() []Step {
+	return []Step{
+		// Those that need no restart.
+
+		// Those that may restart a program.
+	}
+}
