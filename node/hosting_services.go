@@ -36,6 +36,8 @@ func (n builder) keepServices() {
 		own := agent.NewPools(systemd)
 		pools = own
 		n.start(func(ctx context.Context) { own.Run(ctx, n.hosting, n.commands.Registry(), n.log) })
+	} else {
+		n.hosting.SetNoPools()
 	}
 	if n.options.Daemon {
 		children := agent.Children{NodeDir: n.path, Mount: func() string { return mounts.Follow()() }, Scope: systemd != nil, Log: n.log}

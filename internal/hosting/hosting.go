@@ -20,6 +20,9 @@ type Report struct {
 	GatewayProblem *Problem       `json:"gateway_problem,omitempty"`
 	GatewayLost    bool           `json:"gateway_lost,omitempty"` // one has reported to this daemon before
 
+	// NoPools says that systemd does not run its daemon, so PHP cannot have an own user there.
+	NoPools bool `json:"no_pools,omitempty"`
+
 	Gates []GateReport `json:"gates,omitempty"` // of the applications that have a site
 
 	Services []ServiceReport `json:"services,omitempty"`

@@ -5,6 +5,7 @@
 package hosting
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,16 @@ func (s Service) HasOwnUser() bool { return IsOwnUser(s.UID) && s.User == OwnUse
 // SetOwnUser lets it run as such a user.
 func (s *Service) SetOwnUser(id uint32) { s.User, s.UID, s.GID = OwnUserName(id), id, id }
 
+// UserName returns the user as whom it runs.
+func (s Service) UserName() string { return cmp.Or(s.User, "root") }
+
 func (s Site) checkOwnUser() error {
+	if s.PHPUser != "" && s.PHP != "" && s.UID == 0 && s.Home == "" {
+		return CheckPHPUser(s.PHPUser)
+	}
+	if s.PHPUser != "" && s.UID == 0 {
+		return errors.New("the user of the machine's PHP-FPM is for --php, without --home")
+	}
 	if s.UID == 0 && s.Home == "" || IsOwnUser(s.UID) && s.PHP != "" && len(s.Home) > 1 {
 		return nil
 	}
@@ -46,7 +56,7 @@ func TakeID(ctx context.Context, colony registry.Client, had uint32) (id uint32,
 				return fmt.Append(nil, id), nil
 			}
 		}
-		return nil, fmt.Errorf("the colony has handed out all IDs up to %d; leave --own-user out", LastOwnUser)
+		return nil, fmt.Errorf("the colony has handed out all IDs up to %d; name a user with --user", LastOwnUser)
 	})
 	return id, err
 }

@@ -71,6 +71,13 @@ func (r *Reporter) SetGatewayProblem(p *Problem) {
 	r.report.GatewayProblem = p
 }
 
+// SetNoPools says that the machine starts no FPM.
+func (r *Reporter) SetNoPools() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.NoPools = true
+}
+
 // SetServices replaces the reports of the services.
 func (r *Reporter) SetServices(all []ServiceReport) {
 	r.mu.Lock()

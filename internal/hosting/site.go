@@ -33,6 +33,9 @@ type Site struct {
 	// UID is a PHP site's own user, or 0. Home is the directory that belongs to it.
 	UID  uint32 `json:"uid,omitempty"`
 	Home string `json:"home,omitempty"`
+	// PHPUser says that a site without an own user is meant to run in the machine's FPM, and names
+	// the user of that. It needs level 9.
+	PHPUser string `json:"php_user,omitempty"`
 
 	SFTP       string `json:"sftp,omitempty"`
 	SFTPListen string `json:"sftp_listen,omitempty"`
@@ -254,8 +257,8 @@ func (s Site) FlagsWith(users string) string {
 			words = append(words, "--"+f[0], ShellWord(f[1]))
 		}
 	}
-	if s.UID != 0 {
-		words = append(words, "--own-user")
+	if s.PHPUser != "" && s.UID == 0 {
+		words = append(words, "--user", ShellWord(s.PHPUser))
 	}
 	if s.UID != 0 && s.Home != s.PHP {
 		words = append(words, "--home", ShellWord(s.Home))
