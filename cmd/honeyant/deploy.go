@@ -63,7 +63,7 @@ func newDeploy(o *options) *cobra.Command {
 			if err := d.supply(cmd); err != nil {
 				return err
 			}
-			return sendParcel(cmd, o, &d.Request)
+			return d.sendOrAsk(cmd, o)
 		},
 	}
 	f := c.Flags()
@@ -72,6 +72,8 @@ func newDeploy(o *options) *cobra.Command {
 	f.IntVar(&d.Port, "port", 0, "port on which the application listens, if it ignores the environment variable PORT (default: a free one, or the one in compose.yaml)")
 	f.BoolVar(&d.openPort, "open-port", false, "let other machines connect to the application's port, bypassing the site's login and HTTPS")
 	f.BoolVar(&d.PHP, "php", false, "run the application with each machine's PHP-FPM")
+	f.BoolVar(&d.UseProcfile, "procfile", false, "run the program in DIR's Procfile (default: if nothing else in DIR says how it runs)")
+	f.BoolVar(&d.UseCompose, "compose", false, "run DIR's Compose project (default: if nothing else in DIR says how it runs)")
 	f.StringVar(&d.Public, "public", "", "the part of DIR that is served, for static files and --php")
 	f.StringVar(&d.Database, "db", "", "give the application its own database: postgres or mariadb")
 	f.BoolVar(&d.install, installFlag, false, "install the packages that the application needs on the machines (default: ask on a terminal)")
@@ -102,8 +104,8 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		return errors.New("name the application's directory: honeyant deploy ./shop --site shop.example.org")
 	case len(args) > 1 && cmd.ArgsLenAtDash() != 1:
 		return errors.New("name one directory, and put -- before the command: honeyant deploy ./api --port 8080 -- ./api")
-	case len(args) > 1 && d.PHP:
-		return errors.New("give either --php or a command")
+	case d.countWays(args[1:]) > 1:
+		return errors.New("give either --php, --procfile, --compose or a command")
 	case given("port") && (d.Port < 1 || d.Port > hosting.MaxServicePort):
 		return fmt.Errorf("--port %d: want 1 to %d", d.Port, hosting.MaxServicePort)
 	case given("db") && d.Database != "postgres" && d.Database != "mariadb":

@@ -44,7 +44,8 @@ func (d *deployFlags) needs() []string {
 	switch {
 	case d.PHP:
 		kind = hosting.PHPApp
-	case len(d.Command) == 0 && d.Public == "" && len(d.Compose) > 0 && (len(d.Sites) > 0 || d.install):
+	case len(d.Command) > 0 || d.Public != "" || len(d.Compose) == 0:
+	case d.UseCompose, d.install, len(d.Sites) > 0 && len(d.Ways()) == 1:
 		kind = hosting.ComposeApp
 	}
 	return hosting.AppNeeds(kind, d.Command, d.Database)

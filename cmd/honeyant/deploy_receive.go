@@ -7,6 +7,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -70,6 +71,10 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 		return err
 	}
 	a, next, err := colony.Begin(ctx, r)
+	if undecided, ok := errors.AsType[*source.Undecided](err); ok && r.MayChoose {
+		in.TellWays(undecided.Ways)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

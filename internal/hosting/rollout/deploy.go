@@ -75,6 +75,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	offered := *r
 	offered.Manifest = &source.Manifest{Entries: a.offered}
 	before := a.present()
+	if err := chooseWay(a, &before, &offered); err != nil {
+		return nil, err
+	}
 	if err := readProcfile(a, &before, &offered); err != nil {
 		return nil, err
 	}
@@ -180,7 +183,7 @@ func (a *Application) settle(ctx context.Context, kind hosting.AppKind, r *sourc
 		return err
 	}
 	a.App, err = hosting.UpdateApp(ctx, a.registry(), a.App.Name, func(app *hosting.App) {
-		if app.Source == "" && a.Level >= feature.Envelopes {
+		if (app.Source == "" || a.wasStatic) && a.Level >= feature.Envelopes {
 			app.OwnTmp = uid != 0
 		}
 		app.UID, app.Source = uid, r.Source
@@ -190,6 +193,9 @@ func (a *Application) settle(ctx context.Context, kind hosting.AppKind, r *sourc
 	})
 	if err != nil {
 		return err
+	}
+	if a.wasStatic && needsUser(kind) {
+		return giveFiles(ctx, a.Dir(), uid)
 	}
 	if _, err := os.Lstat(a.Dir()); err == nil && a.Current != nil {
 		return nil

@@ -115,6 +115,9 @@ func (a wayBack) question(code string, rest ...string) []string {
 
 // returnTo returns the next release, which is like an earlier one.
 func (a wayBack) returnTo(ctx context.Context, target *hosting.ReleaseRecord) (*hosting.ReleaseRecord, error) {
+	if now := a.Current.Spec.Kind; target.Spec.Kind != now {
+		return nil, refusal("release %d was %s, and the application is %s since; choose a later release", target.Number, kindNames[target.Spec.Kind], kindNames[now])
+	}
 	next := &hosting.ReleaseRecord{Note: fmt.Sprint(hosting.BackNote, target.Number), Files: target.Files, Spec: a.present(), Env: target.Env}
 	next.Spec.Public, next.Spec.Command = target.Spec.Public, target.Spec.Command
 	next.Spec.Workers = target.Spec.Workers

@@ -67,8 +67,9 @@ type Application struct {
 	choices
 	unlock func()
 
-	goesBack bool // the next release is a rollback
-	printed  printedProject
+	wasStatic bool // the next release is the first of another kind
+	goesBack  bool // the next release is a rollback
+	printed   printedProject
 }
 
 // Open returns an application that exists. Errors: NotExist.

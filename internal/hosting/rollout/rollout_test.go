@@ -109,7 +109,8 @@ func TestARefusalLeavesNothingBehind(t *testing.T) {
 	play(t, func(r *rig) {
 		site := source.Request{Sites: php.Sites}
 		r.refuses("package.json=1 secrets.js=1", site, "no index.html")
-		r.refuses("index.php=1 index.html=1", site, "add --php")
+		r.refuses("index.php=1 index.html=1", site, "--php")
+		r.refuses("index.php=1", site, "add --php")
 		r.refuses("index.html=1", again, "name the site")
 		r.refuses("index.html=1", source.Request{Sites: php.Sites, Public: "../other"}, "no such directory")
 		r.refuses("api=1", source.Request{Sites: php.Sites, Command: []string{"./api"}}, "chmod +x")

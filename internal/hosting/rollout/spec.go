@@ -57,11 +57,9 @@ func completeSpec(s hosting.AppSpec, r *source.Request) (hosting.AppSpec, error)
 }
 
 func kindOf(before hosting.AppKind, r *source.Request) hosting.AppKind {
-	switch {
-	case len(r.Command) > 0:
-		return hosting.CommandApp
-	case r.PHP:
-		return hosting.PHPApp
+	switch named := namedKind(r); {
+	case named != "":
+		return named
 	case before != "":
 		return before
 	case len(r.Compose) > 0 && r.Public == "":

@@ -1,7 +1,6 @@
 // An application's workers come from --worker, or with its command from a Procfile.
 //
-// Invariant: a Procfile counts only where 0.7.0 would have refused the deploy. A directory that it
-// took for static files, PHP or a Compose project keeps that meaning.
+// Invariant: a fault in a Procfile stops no deploy that does not use the file.
 
 package rollout
 
@@ -23,14 +22,7 @@ const (
 
 // usesProcfile reports whether that file says how the next release runs.
 func usesProcfile(before *hosting.AppSpec, r *source.Request) bool {
-	switch {
-	case len(r.Command) > 0, r.PHP:
-		return false
-	case before.Kind != "":
-		return before.Procfile
-	}
-	otherKind := len(r.Compose) > 0 || r.Public != "" || has(r.Manifest, "index.html") || has(r.Manifest, "index.php")
-	return has(r.Manifest, source.Procfile) && !otherKind
+	return r.UseProcfile || before.Procfile && namedKind(r) == ""
 }
 
 // readProcfile gives a request the flags that its Procfile stands for, if that counts.
@@ -38,13 +30,15 @@ func readProcfile(a *Application, before *hosting.AppSpec, r *source.Request) er
 	before.Procfile = usesProcfile(before, r)
 	present := has(r.Manifest, source.Procfile)
 	if !before.Procfile {
-		if present && before.Kind == "" && len(r.Command)+len(r.Workers)+len(r.Compose) == 0 {
-			a.notice("The Procfile is not read, because the application is PHP or static files. Give PHP its workers with --worker NAME=COMMAND. For a program, give its command after --.")
+		if present && before.Kind == "" && r.PHP && len(r.Workers) == 0 {
+			a.notice("The Procfile is not read, because the application is PHP. Give it its workers with --worker NAME=COMMAND.")
 		}
 		return nil
 	}
 	p, err := source.ParseProcfile(checkout(r).Procfile)
 	switch {
+	case !present && r.UseProcfile:
+		return refusal("%s has no Procfile; write one, or give the command after --", r.Source)
 	case !present:
 		return refusal("%s has no Procfile any more; bring it back, or give the command after --", r.Source)
 	case r.Checkout == nil:

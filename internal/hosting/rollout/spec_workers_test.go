@@ -50,7 +50,7 @@ func TestWorkersAreRememberedRemovedAndRolledBack(t *testing.T) {
 	})
 }
 
-func TestAProcfileChangesNoReleasedMeaning(t *testing.T) {
+func TestALaterProcfileChangesNoKind(t *testing.T) {
 	for _, c := range []struct {
 		files   string
 		request source.Request

@@ -54,6 +54,11 @@ type Request struct {
 	Command  []string `json:"command,omitempty"`
 	Database string   `json:"database,omitempty"`
 
+	UseProcfile bool `json:"use_procfile,omitempty"`
+	UseCompose  bool `json:"use_compose,omitempty"`
+	// MayChoose says that the sender can ask a person how the directory runs. See Way.
+	MayChoose bool `json:"may_choose,omitempty"`
+
 	// OpenPort says whether other machines may reach the port.
 	OpenPort *bool `json:"open_port,omitempty"`
 

@@ -34,6 +34,8 @@ type Checkout struct {
 	DotEnvError string `json:"dot_env_error,omitempty"`
 
 	Procfile []byte `json:"procfile,omitempty"`
+	// Start is the start script of its PackageFile, if that starts a program.
+	Start string `json:"start,omitempty"`
 }
 
 func (c *Checkout) readIgnoreFile(dir string) error {

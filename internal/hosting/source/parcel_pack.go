@@ -36,7 +36,7 @@ func (r *Request) Pack(ctx context.Context, dir string) (left []string, err erro
 	if len(r.Command) > 0 {
 		return left, r.checkScript()
 	}
-	if r.PHP || FindCompose(r.Source) == "" {
+	if r.PHP || r.UseProcfile || FindCompose(r.Source) == "" {
 		return left, nil
 	}
 	return left, r.packProject()
@@ -63,7 +63,7 @@ func (r *Request) scan(ctx context.Context) (left []string, _ error) {
 	if !slices.Concat(c.Excluded, flags).Match(EnvFile, false) {
 		c.readDotEnv(r.Source)
 	}
-	c.readProcfile(r.Source)
+	c.readPrograms(r.Source)
 	c.Git = ReadGit(ctx, r.Source, r.Manifest)
 	return left, nil
 }

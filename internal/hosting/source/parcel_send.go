@@ -38,6 +38,8 @@ type Sender struct {
 
 	// Entrances are those that the receiver has named, once Run has returned.
 	Entrances []Entrance
+	// Ways are those among which the person must choose, if the receiver has ended for that.
+	Ways []Way
 
 	sent, total int64
 }
@@ -90,6 +92,9 @@ func (s *Sender) send(lines *bufio.Reader) error {
 func (s *Sender) greet(lines *bufio.Reader) (*Request, error) {
 	knows, found := s.await(lines, greeting)
 	s.Request.WantsEntrances = strings.Contains(knows, namesEntrances)
+	if !strings.Contains(knows, namesWays) {
+		s.Request.omitWays()
+	}
 	switch {
 	case !found:
 		return nil, ErrNoGreeting
@@ -108,7 +113,9 @@ func (s *Sender) await(lines *bufio.Reader, prefix string) (rest string, found b
 		if _, rest, found := strings.Cut(line, prefix); found {
 			return rest, true
 		}
-		fmt.Fprint(s.Output, line)
+		if !s.takeWays(line) {
+			fmt.Fprint(s.Output, line)
+		}
 		if err != nil {
 			return "", false
 		}

@@ -26,21 +26,27 @@ type Processes struct {
 	Workers      map[string]string
 }
 
-// readProcfile leaves the text empty if the file cannot be read.
-func (c *Checkout) readProcfile(dir string) {
-	name := filepath.Join(dir, Procfile)
+// readPrograms notes what the directory says about its programs.
+func (c *Checkout) readPrograms(dir string) {
+	c.Procfile = readAtMost(filepath.Join(dir, Procfile), maxProcfile+1)
+	c.Start = startScript(readAtMost(filepath.Join(dir, PackageFile), maxPackageFile))
+}
+
+// readAtMost returns nil if the file cannot be read.
+func readAtMost(name string, limit int64) []byte {
 	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
-		return
+		return nil
 	}
 	f, err := os.Open(name)
 	if err != nil {
-		return
+		return nil
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxProcfile+1))
-	if err == nil {
-		c.Procfile = text
+	text, err := io.ReadAll(io.LimitReader(f, limit))
+	if err != nil {
+		return nil
 	}
+	return text
 }
 
 // ParseProcfile turns a name such as Mail_Queue into mail-queue.

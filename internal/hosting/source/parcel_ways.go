@@ -1,0 +1,38 @@
+// A directory may fit several ways to run it. Only the receiver knows whether the application is
+// new, and only the sender has the person's terminal.
+//
+// Invariant: a receiver that names the ways has changed nothing, so the sender begins anew.
+
+package source
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+)
+
+const (
+	// namesWays follows the greeting of a receiver that knows Request.MayChoose and Checkout.Start.
+	namesWays  = " ways"
+	waysPrefix = "honeyant-parcel ways "
+)
+
+// TellWays is the receiver's last word to a sender that may choose.
+func (r *Receiver) TellWays(ways []Way) {
+	list, _ := json.Marshal(ways) // texts cannot fail
+	fmt.Fprintf(r.to, "%s%s\n", waysPrefix, list)
+}
+
+// takeWays reports whether a line of the receiver is that of TellWays.
+func (s *Sender) takeWays(line string) bool {
+	list, found := strings.CutPrefix(line, waysPrefix)
+	return found && json.Unmarshal([]byte(list), &s.Ways) == nil
+}
+
+// omitWays leaves out what an older receiver would refuse, although no person has asked for it.
+func (r *Request) omitWays() {
+	r.MayChoose = false
+	if r.Checkout != nil {
+		r.Checkout.Start = ""
+	}
+}
