@@ -38,8 +38,10 @@ type AppSpec struct {
 	Internal bool     `json:"internal,omitempty"`
 	// AskedPort is --port of a Compose project. Port follows from it and the project's files.
 	AskedPort int `json:"asked_port,omitempty"`
-	// PortAccess is that of its service.
+	// These three are those of its service.
 	PortAccess PortAccess `json:"port_access,omitempty"`
+	OpenPorts  PortList   `json:"open_ports,omitempty"`
+	AllowFrom  []string   `json:"allow_from,omitempty"`
 	// Private is "hide" or "publish". An application from before level 8 has neither.
 	Private string `json:"private,omitempty"`
 	// DotEnv makes the .env a file of each release.

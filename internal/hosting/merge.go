@@ -244,6 +244,7 @@ func MergeSites(typed []Site, named Named, find func(name string) (Site, bool)) 
 
 func (s *Service) flagValues() flagValues {
 	return flagValues{
+		"open-port": &s.PortAccess, "allow-from": &s.AllowFrom,
 		"port": &s.Port, "user": &s.User, "up": &s.Up, "down": &s.Down,
 		"stop-signal": &s.StopSignal, "stop-timeout": &s.StopTimeout, "timeout": &s.Timeout,
 	}
@@ -263,6 +264,9 @@ func (s Service) Merge(before Service, named Named) Service {
 	}
 	if !named.Has("user") {
 		s.UID, s.GID = before.UID, before.GID
+	}
+	if !named.Has("open-port") {
+		s.OpenPorts = before.OpenPorts
 	}
 	s.flagValues().keep(before.flagValues(), named)
 	return s

@@ -34,7 +34,11 @@ type Service struct {
 	Port    int      `json:"port,omitempty"` // on which it listens at 127.0.0.1; 0: none
 	Command []string `json:"command"`        // empty for a recipe
 
-	PortAccess PortAccess `json:"port_access,omitempty"` // only of an application
+	// PortAccess and OpenPorts are --open-port. See Opening.
+	PortAccess PortAccess `json:"port_access,omitempty"`
+	OpenPorts  PortList   `json:"open_ports,omitempty"`
+	// AllowFrom names who else may connect. See CleanCallers. It needs level 9, as OpenPorts does.
+	AllowFrom []string `json:"allow_from,omitempty"`
 
 	Recipe   string `json:"recipe,omitempty"`
 	Verifier string `json:"verifier,omitempty"` // the hash of the recipe's password
@@ -55,16 +59,6 @@ type Service struct {
 
 	Release Release `json:"release,omitzero"`
 }
-
-// PortAccess says who may use an application's port. One from before level 8 has none: its port is
-// open, and nobody has chosen that.
-type PortAccess string
-
-// The choices.
-const (
-	PortClosed PortAccess = "closed" // to other machines, and to another server in its place
-	PortOpened PortAccess = "open"
-)
 
 // ServiceKey is where the registry has the definition for a directory.
 func ServiceKey(path string) string { return registry.Services + strings.TrimPrefix(path, "/") }

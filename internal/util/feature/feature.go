@@ -153,6 +153,8 @@ const (
 	InheritedKeys = 9 // a policy inherits each key that it does not name
 	Nightly       = 9 // snapshots of each night are on by default, and give way to new data
 
+	NamedPorts = 9 // a service may name its open ports and its callers
+
 	ChosenUsers = 9 // a PHP site may name the machine's FPM, and a static application has a user
 
 	MigrationReports = 9 // the colony stores what has become of a migration and its data
