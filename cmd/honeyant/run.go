@@ -110,6 +110,9 @@ func (f *runFlags) check(args []string) (s failover.GuardSpec, err error) {
 		if s.User, s.UserEnv, err = credential(f.user); err != nil {
 			return s, command.Usagef("--user: %w", err)
 		}
+		if id := os.Geteuid(); id != 0 && id == int(s.User.Uid) && os.Getegid() == int(s.User.Gid) {
+			s.User = nil // only root may set the groups
+		}
 	}
 	return s, nil
 }

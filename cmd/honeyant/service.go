@@ -78,12 +78,16 @@ func (o *options) showServices(all []rollout.ListedService, none string) error {
 func showServiceTable(w io.Writer, all []rollout.ListedService) {
 	header := []string{"directory", "state", "machine", "standing by"}
 	if slices.ContainsFunc(all, func(s rollout.ListedService) bool { return s.Definition != nil }) {
-		header = append(header, "address", "runs")
+		header = append(header, "address", "user", "runs")
 	}
 	var rows [][]string
 	for _, s := range all {
 		what := cmp.Or(s.Recipe, strings.Join(s.Command, " "), "(honeyant run)")
-		row := []string{s.Path, serviceState(&s.ServiceStatus), cmp.Or(s.Name, "none"), cmp.Or(standbyText(&s.ServiceStatus), command.Paint(w, command.Bad, "none")), cmp.Or(s.Address, "-"), what}
+		user := "-"
+		if s.Definition != nil {
+			user = s.Definition.UserName()
+		}
+		row := []string{s.Path, serviceState(&s.ServiceStatus), cmp.Or(s.Name, "none"), cmp.Or(standbyText(&s.ServiceStatus), command.Paint(w, command.Bad, "none")), cmp.Or(s.Address, "-"), user, what}
 		rows = append(rows, row[:len(header)])
 	}
 	command.PrintWideTable(w, header, rows, "runs")

@@ -38,7 +38,8 @@ type serviceAddition struct {
 	at   servicePlace
 	def  hosting.Service
 
-	ownUser   bool
+	ownUser   bool // --own-user, which also takes the files of other users
+	dropsUser bool // --user is empty
 	keepsUser bool // with its IDs, since this machine may lack the user
 	inPassing bool // for another command, whose output it must leave alone
 
@@ -59,12 +60,12 @@ func serviceAdd(o *options) *cobra.Command {
 		Long: "Stores the service in the colony, creates DIR for its data, and waits until it answers. Each machine that allows services and can run it stands by, " +
 			"also one that joins later. Applications on every machine reach it at 127.0.0.7, at its port plus 10000.\n\n" +
 			"A recipe makes a user, a database and a password; you install only the package. A command starts in DIR, must stay in the foreground, " +
-			"and listens at 127.0.0.1.\n\n" +
+			"and listens at 127.0.0.1. It runs as a user of its own, and DIR is closed to others. Only Docker, --up and --down run as root unasked.\n\n" +
 			"To change a service, add it again. A flag or a command that is left out keeps its value; --port 0 and --up '' remove one. " +
 			"If it then keeps exiting, does not answer or makes a site fail, the colony takes the change back, " +
 			"also if this command has ended. To add the same again changes nothing; to run new code, use honeyant service restart.",
 		Example: "  honeyant service add /srv/colony/db --recipe mariadb\n" +
-			"  honeyant service add /srv/colony/app --port 8080 --own-user -- /usr/local/bin/app --data .\n" +
+			"  honeyant service add /srv/colony/app --port 8080 -- /usr/local/bin/app --data .\n" +
 			"  honeyant service add /srv/colony/wiki --port 3000 -- docker compose up",
 		DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -79,10 +80,11 @@ func serviceAdd(o *options) *cobra.Command {
 	f.StringVar(&s.Recipe, "recipe", "", "run a database: "+strings.Join(database.RecipeNames(), ", "))
 	f.StringVar(&a.password, "password", "", "the recipe's password, or - to read it from standard input (default: the one that it had, or a random one)")
 	f.IntVar(&s.Port, "port", 0, "port on which it listens at 127.0.0.1 (default: none, or the recipe's)")
-	f.StringVar(&s.User, "user", "", "run it as USER or USER:GROUP, by name or number (default: root, or the recipe's)")
-	f.BoolVar(&a.ownUser, "own-user", false, "run it as a user that the colony makes; the files in DIR go to that user, and are closed to others")
-	f.StringVar(&s.Up, "up", "", "shell command to run before it starts")
-	f.StringVar(&s.Down, "down", "", "shell command to run after it has ended or was killed")
+	f.StringVar(&s.User, "user", "", "run it as USER or USER:GROUP, by name or number, such as root (default: a user that the colony makes, who gets the files in DIR)")
+	f.BoolVar(&a.ownUser, "own-user", false, "the default; also takes the files of other users")
+	f.Lookup("own-user").Hidden = true
+	f.StringVar(&s.Up, "up", "", "shell command that root runs before it starts")
+	f.StringVar(&s.Down, "down", "", "shell command that root runs after it has ended or was killed")
 	f.StringVar(&s.StopSignal, "stop-signal", "TERM", "signal that stops it; a recipe has its own")
 	command.DurationVar(f, &s.StopTimeout, "stop-timeout", failover.DefaultStopTimeout, "time that it gets to stop before it is killed; 5m for a recipe")
 	command.DurationVar(f, &s.Timeout, "timeout", failover.DefaultTimeout, "silence after which another machine takes over; honeyant patience may raise it")
@@ -173,12 +175,13 @@ func (a *serviceAddition) run(ctx context.Context, o *options, typed string) (er
 	if err := o.checkRecipeSettings(ctx, a.at, a.old); err != nil {
 		return err
 	}
-	if err := a.takeOwnUser(ctx); err != nil {
+	if err := a.takeOwnUser(ctx, before.Defined); err != nil {
 		return err
 	}
 	if err := a.makeDirectory(); err != nil {
 		return err
 	}
+	a.closeDirectory(ctx)
 	var place failover.Place
 	if err := a.call(ctx, "service.find", admin.OwnerRequest{Path: a.at.local()}, &place); err != nil {
 		return err

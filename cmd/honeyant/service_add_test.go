@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -25,6 +26,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 // serviceRig is a daemon whose machines a and b follow each definition at once. Neither has the
@@ -53,6 +55,8 @@ func newServiceRig(t *testing.T) *serviceRig {
 	maps.Copy(methods, admin.Methods{
 		"service.list":     answer(func() any { return r.leadersBoard() }),
 		"status":           answer(func() any { r.asked.Add(1); return r.status() }),
+		"upgrade.state":    answer(func() any { return map[string]int{"level": feature.OwnUsers} }), // the command takes the steps
+		"walls.list":       admin.Typed(r.walls),
 		"mounts":           answer(func() any { return admin.MountsStatus{Mounted: []string{mount}} }),
 		"service.find":     answer(func() any { return failover.Place{} }),
 		"service.ls":       answer(func() any { board, _ := r.state(); return board }),
@@ -73,6 +77,18 @@ func newServiceRig(t *testing.T) *serviceRig {
 	t.Cleanup(func() { s.Close() })
 	go leader.Run(t.Context())
 	return r
+}
+
+// walls gives each service one, with those of the query first.
+func (r *serviceRig) walls(ctx context.Context, q changes.WallQuery) (all []changes.Wall, _ error) {
+	stored, err := registry.ListJSON[hosting.Service](ctx, r.colony, registry.Services)
+	for _, s := range append(q.Services, stored...) {
+		if info, err := os.Stat(r.mount + s.Path); err == nil {
+			one := changes.WalledService{Path: s.Path, UID: s.UID, Own: s.HasOwnUser()}
+			all = append(all, changes.Wall{Path: s.Path, Owner: hosting.OwnerOf(info), Services: []changes.WalledService{one}})
+		}
+	}
+	return all, err
 }
 
 func (r *serviceRig) leadersBoard() []admin.ServiceStatus {
@@ -187,6 +203,7 @@ func TestServiceAddRefusesMistakes(t *testing.T) {
 	r.denied.Store(true)
 	r.says("add ~/x -- app", command.Refused, "node allow services")
 	stored, _ := r.colony.List(t.Context(), "")
+	stored = slices.DeleteFunc(stored, func(e registry.Entry) bool { return e.Key == hosting.LastIDKey })
 	made, _ := filepath.Glob(r.mount + "/*")
 	beyond, _ := os.ReadDir(outside)
 	if len(stored) != 1 || len(made) != 2 || len(beyond) != 0 {
@@ -203,7 +220,7 @@ func TestServiceAddTakesABadChangeBack(t *testing.T) {
 	if out := r.says("ls", command.Done, "127.0.0.7:10080"); strings.Contains(out, "cannot") {
 		t.Errorf("a machine that allows nothing is a problem:\n%s", out)
 	}
-	r.says("rm ~/app", command.Done, "data stay", "honeyant service add ~/app --port 80 --stop-signal QUIT -- app --data '~/app;'")
+	r.says("rm ~/app", command.Done, "data stay", "honeyant service add ~/app --port 80 ", " --stop-signal QUIT -- app --data '~/app;'")
 }
 
 func TestServiceAddChangesOnlyWhatItNames(t *testing.T) {
@@ -212,7 +229,7 @@ func TestServiceAddChangesOnlyWhatItNames(t *testing.T) {
 	r.says("add ~/app -- next", command.Done, "127.0.0.7:10080")
 	r.says("add ~/app --password long-enough", command.Refused, "for a recipe")
 	r.says("add ~/app --down=", command.Done)
-	r.says("rm ~/app", command.Done, "service add ~/app --port 80 --up start --stop-signal INT -- next")
+	r.says("rm ~/app", command.Done, "service add ~/app --port 80 ", " --up start --stop-signal INT -- next")
 	r.says("add ~/app --port 80 -- app", command.Done)
 	if out := r.says("add ~/app --port 0", command.Done); strings.Contains(out, "10080") {
 		t.Errorf("it has kept its port:\n%s", out)
@@ -297,15 +314,16 @@ func TestServiceAddPromisesNothingUnderAnOlderLeader(t *testing.T) {
 }
 
 func TestAnOwnUserTakesNoDataFromAService(t *testing.T) {
-	r := newServiceRig(t)
+	r := newRootsRig(t)
 	r.says("add ~/wiki --own-user -- env A=1 docker compose up", command.Refused, "Docker needs root")
 	for record, want := range map[string]string{
 		`{"moved":["/var/lib/app","/root/.app"]}`:                       "~/app/.service/paths/%2Froot%2F.app to ~/app/.app",
+		`{"local":[{"machine":{"name":"b"},"path":"/var/lib/app"}]}`:    "its former user in /var/lib/app of b",
 		`{"local":[{"machine":{"name":"b"},"path":"/home/app/.a/db"}]}`: "/home/app/.a/db of b to ~/app/.a/db",
 	} {
 		if err := r.colony.Put(t.Context(), "data/app", []byte(record)); err != nil {
 			t.Fatal(err)
 		}
-		r.says("add ~/app --own-user -- app", command.Refused, want)
+		r.says("add ~/app -- app", command.Refused, want)
 	}
 }

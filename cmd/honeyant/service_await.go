@@ -209,6 +209,10 @@ func (a *serviceAddition) showNoStart(w io.Writer, change hosting.Change) {
 			fmt.Fprintln(w, " ", command.Clean(p.Do)) // a command must stay on one line
 		}
 	}
+	if advice := a.userAdvice(); advice != "" {
+		fmt.Fprintln(w)
+		command.PrintText(w, "", advice)
+	}
 	if change.State == hosting.Failed {
 		command.Printf(w, "\nThe service is stored, and starts once a machine can run it. The same command then waits for it, or changes it.\n")
 	}

@@ -48,7 +48,11 @@ func (a *serviceAddition) makeDirectory() error {
 			return err
 		}
 	}
-	if !empty || s.User == "" || owner == s.UID && (a.recipe == nil || info.Mode().Perm() == 0o700) {
+	if !empty && s.UID != 0 && owner != s.UID && hosting.IsOwnUser(owner) && info.Mode()&0o011 == 0 {
+		return command.Usagef("%s belongs to %s, and is closed to %s. To give it away, remove any service there, and run: chown -R %d:%d %s",
+			dir, hosting.OwnUserName(owner), s.User, s.UID, s.GID, hosting.ShellWord(dir))
+	}
+	if !empty || s.UID == 0 || owner == s.UID && (a.recipe == nil || info.Mode().Perm() == 0o700) {
 		return nil
 	}
 	err = d.Chown(int(s.UID), int(s.GID))

@@ -41,6 +41,7 @@ func (a *serviceAddition) merge(ctx context.Context, dir string, named hosting.N
 			s.Mount = old.Mount
 		}
 	}
+	a.dropsUser = named.Has("user") && s.User == ""
 	switch {
 	case s.Recipe == "" && len(s.Command) == 0:
 		return errRecipeOrCommand()
@@ -48,7 +49,7 @@ func (a *serviceAddition) merge(ctx context.Context, dir string, named hosting.N
 		return errPasswordWithoutRecipe
 	case s.Recipe != "" && s.Port == 0 && named.Has("port"):
 		return command.Usagef("a database needs a port; name one, or leave --port out")
-	case old.HasOwnUser() && named.Has("own-user") && !a.ownUser && s.User == "":
+	case named.Has("own-user") && !a.ownUser && s.User == "" && (s.Recipe == "" || old.HasOwnUser()):
 		return command.Usagef("name the user that the service is to have instead of its own, such as --user root")
 	case s.Recipe != "":
 		a.recipe, err = database.RecipeNamed(s.Recipe)

@@ -1,6 +1,6 @@
 //go:build linux && !desk
 
-// `service add --own-user` gives the service's directory to a user that the colony makes.
+// `service add` gives the service's directory to a user that the colony makes.
 //
 // Invariant: no file changes its owner under a running service, and a forgotten flag does not turn
 // such a service into one of root.
@@ -10,10 +10,13 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting"
@@ -22,25 +25,38 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/standby"
 )
 
-func (a *serviceAddition) takeOwnUser(ctx context.Context) error {
+const rootFlag = "--user root"
+
+func (a *serviceAddition) runsDocker() bool {
+	return a.recipe == nil && compose.Of(a.at.local(), a.def.Command).Docker
+}
+
+// takeOwnUser leaves the user empty only for a service that has none now, for Docker, and for a
+// recipe, which then gets its usual one.
+func (a *serviceAddition) takeOwnUser(ctx context.Context, defined []hosting.Service) error {
 	var old hosting.Service
-	_ = json.Unmarshal(a.old.Value, &old) // there may be none
+	exists := json.Unmarshal(a.old.Value, &old) == nil
 	switch {
 	case a.ownUser && a.def.User != "":
 		return command.Usagef("give either --user or --own-user")
-	case old.HasOwnUser() && a.def.User == "":
+	case a.def.User != "":
+		return nil
+	case old.HasOwnUser():
 		a.def.SetOwnUser(old.UID)
 		return nil
-	case !a.ownUser:
+	case a.ownUser && a.runsDocker():
+		return command.Usagef("Docker needs root, and its containers have their own users. Leave --own-user out")
+	case !a.ownUser && !a.needsOwnUser(exists, defined):
 		return nil
-	case a.recipe == nil && compose.Of(a.at.local(), a.def.Command).Docker:
-		return command.Usagef("Docker needs root, and its containers have their own users. Leave --own-user out, and close the directory with: %s", changes.CloseWallsCommand)
-	case old.Recipe != "":
+	case a.recipe != nil && old.Recipe != "":
 		return errDatabaseHasUser
 	case a.old.Version != 0:
 		return command.Usagef("the service must stop before its files get another owner. Run this, and then add it again: honeyant service rm %s", hosting.ShellWord(a.at.local()))
+	case os.Geteuid() != 0: // it can give no file away, and other machines may run services as root
+		a.def.User = fmt.Sprint(os.Geteuid(), ":", os.Getegid())
+		return nil
 	}
-	if err := a.checkFormerHome(ctx); err != nil {
+	if err := a.checkFormerData(ctx); err != nil {
 		return err
 	}
 	if err := needOwnUsers(ctx, a.call); err != nil {
@@ -52,11 +68,22 @@ func (a *serviceAddition) takeOwnUser(ctx context.Context) error {
 	return a.giveDirectory(ctx)
 }
 
+// needsOwnUser judges a service for which no flag names a user. The first database of a recipe has
+// the recipe's user to itself, and one that has data keeps their owner.
+func (a *serviceAddition) needsOwnUser(exists bool, defined []hosting.Service) bool {
+	if a.recipe == nil {
+		return !a.runsDocker() && (!exists || a.dropsUser)
+	}
+	files, _ := os.ReadDir(a.at.local()) // it may be missing
+	return a.old.Version == 0 && len(files) == 0 && slices.ContainsFunc(defined, func(s hosting.Service) bool { return s.User == a.recipe.User })
+}
+
 // inHome finds the part of a path below a user's home.
 var inHome = regexp.MustCompile(`^(?:/root|/home/[^/]+)/(.+)`)
 
-// checkFormerHome keeps a program from starting empty, since an own user has another $HOME.
-func (a *serviceAddition) checkFormerHome(ctx context.Context) error {
+// checkFormerData keeps a program from starting empty: an own user has another $HOME, and cannot
+// change what the former user has left on a local disk.
+func (a *serviceAddition) checkFormerData(ctx context.Context) error {
 	r, err := hosting.LoadData(ctx, a.registry(), a.at.path)
 	if err != nil {
 		return err
@@ -66,7 +93,13 @@ func (a *serviceAddition) checkFormerHome(ctx context.Context) error {
 	for _, key := range r.Moved {
 		places[key] = data.Place(key)
 	}
+	top, err := os.Stat(data.Dir)
+	hadOwnUser := err == nil && hosting.IsOwnUser(hosting.OwnerOf(top))
 	for _, item := range r.Local {
+		if !hadOwnUser && !a.ownUser && !inHome.MatchString(item.Key()) {
+			return command.Usagef("the service has data of its former user in %s of %s. Name that user, such as %s. After `honeyant service data %s --move-in` it can have its own",
+				item.Path, item.On.Name, rootFlag, hosting.ShellWord(data.Dir))
+		}
 		places[item.Key()] = item.Path + " of " + item.On.Name
 	}
 	for key, place := range places {
@@ -76,7 +109,7 @@ func (a *serviceAddition) checkFormerHome(ctx context.Context) error {
 		}
 		to := path.Join(data.Dir, found[1])
 		if _, err := os.Lstat(to); err != nil {
-			return command.Usagef("the service has data in its former home, and would start without them. First copy %s to %s, or leave --own-user out", place, to)
+			return command.Usagef("the service has data in its former home, and would start without them. First copy %s to %s, or name its former user, such as %s", place, to, rootFlag)
 		}
 	}
 	return nil
@@ -111,8 +144,14 @@ func (a *serviceAddition) chooseOwnID(ctx context.Context, top *os.File) (uint32
 	if err != nil {
 		return 0, err
 	}
-	if slices.ContainsFunc(w.Sites, func(s hosting.Site) bool { return s.UID == 0 }) {
-		return 0, command.Usagef("a PHP site without its own user uses %s too. %s", a.at.mount+w.Path, sharedAdvice)
+	if slices.ContainsFunc(w.Sites, func(s hosting.Site) bool { return s.UID == 0 || s.UID != w.KeptID(all) }) {
+		return 0, command.Usagef("a PHP site with another user uses %s too. Add %s, or the site's user. %s", a.at.mount+w.Path, rootFlag, sharedAdvice)
+	}
+	if len(w.Drives)+len(w.Sites) > 0 && !hosting.IsOwnUser(w.Owner) && !a.ownUser {
+		return 0, command.Usagef("%s holds a drive or a PHP site, whose files would go to the service's user. Choose another directory, or name a user with --user. %s", a.at.mount+w.Path, sharedAdvice)
+	}
+	if err := a.checkGift(ctx, w.KeptID(all)); err != nil {
+		return 0, err
 	}
 	id, err := ownID(ctx, a.call, w, all)
 	names, _ := top.Readdirnames(1) // Give reports a failure
@@ -120,4 +159,65 @@ func (a *serviceAddition) chooseOwnID(ctx context.Context, top *os.File) (uint32
 		return 0, errDatabaseHasUser
 	}
 	return id, err
+}
+
+// checkGift refuses what an own user would take from others, or could not run. id is 0 for a new
+// user.
+func (a *serviceAddition) checkGift(ctx context.Context, id uint32) error {
+	if err := checkWayIn(a.at.mount, a.at.path, id, rootFlag); err != nil || a.ownUser {
+		return err
+	}
+	for _, word := range a.def.Command {
+		if closed := a.closedPart(word[strings.IndexByte(word, '=')+1:], id); closed != "" {
+			return command.Usagef("the command names %s, and %s is closed to the service's own user. Move it into %s, or add %s", word, closed, a.at.local(), rootFlag)
+		}
+	}
+	return checkOwners(ctx, a.at.local(), hosting.IsOwnUser, "--user with that user, or "+rootFlag)
+}
+
+// closedPart returns what keeps a user from a path of this machine, or "". Other words have none.
+func (a *serviceAddition) closedPart(word string, id uint32) string {
+	name, err := filepath.EvalSymlinks(word)
+	if err != nil || !path.IsAbs(word) || changes.Within(name, changes.Actual(a.at.mount, a.at.path)) {
+		return ""
+	}
+	if info, err := os.Stat(name); err == nil && !admits(info, id, 0o007) {
+		return name
+	}
+	return closedAbove(changes.Actual(a.at.mount, "/"), name, id)
+}
+
+// closeDirectory closes that of a new service which has got no own user, unless it is shared. It
+// changes no owner.
+func (a *serviceAddition) closeDirectory(ctx context.Context) {
+	if a.old.Version != 0 || a.def.HasOwnUser() || a.recipe != nil {
+		return
+	}
+	w, _, err := wallAround(ctx, a.call, a.at.path, changes.WallQuery{Mount: a.at.mount, Services: []hosting.Service{a.def}})
+	if err == nil && w.Path == a.at.path && len(w.Sites) == 0 && (a.def.UID == 0 || a.def.UID == a.owner()) {
+		closeToOthers(a.at.mount, a.at.path)
+	}
+}
+
+// owner returns the owner of the directory, or 0.
+func (a *serviceAddition) owner() uint32 {
+	info, err := os.Stat(a.at.local())
+	if err != nil {
+		return 0
+	}
+	return hosting.OwnerOf(info)
+}
+
+// userAdvice is for a service that does not start, and is "" if its user cannot be the cause.
+func (a *serviceAddition) userAdvice() string {
+	dir := hosting.ShellWord(a.at.local())
+	switch {
+	case a.recipe != nil:
+		return ""
+	case a.def.HasOwnUser():
+		return fmt.Sprintf("It runs as its own user, %s, who has only the files in %s, and no port below 1024 but that of --port. If it needs root, add %s.", a.def.User, dir, rootFlag)
+	case a.def.UID == 0 && a.old.Version == 0:
+		return fmt.Sprintf("If a container or a process of another user needs the whole directory, give it to that user: chown ID %s", dir)
+	}
+	return ""
 }

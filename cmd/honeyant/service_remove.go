@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/config"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/database"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
@@ -105,7 +106,9 @@ func addLine(dir string, s *hosting.Service) string {
 	words := []string{"honeyant", "service", "add", dir}
 	if s.HasOwnUser() {
 		usual.User = s.User
-		words = append(words, "--own-user")
+	}
+	if s.User == "" && len(s.Command) > 0 && !compose.Of(dir, s.Command).Docker {
+		words = append(words, "--user", "root")
 	}
 	for _, flag := range flags(s) {
 		if !slices.Contains(flags(&usual), flag) {

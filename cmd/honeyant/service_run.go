@@ -142,6 +142,9 @@ func (o *options) clearRemains(ctx context.Context, data *standby.DataWatch, s *
 // program by default, and only those can connect from the forwarder's address.
 const trustedProxies = "FORWARDED_ALLOW_IPS"
 
+// firstOpenPort is the lowest one at which every user may listen.
+const firstOpenPort = 1024
+
 // flagsOf returns the flags of `honeyant run` for a definition.
 func flagsOf(dir string, s *hosting.Service) runFlags {
 	return runFlags{one: dir, user: s.User, up: s.Up, down: s.Down, stopSignal: s.StopSignal, timeout: s.Timeout, stopTimeout: s.StopTimeout,
@@ -169,6 +172,7 @@ func (o *options) runStored(ctx context.Context, data *standby.DataWatch, s *hos
 	}
 	if s.HasOwnUser() {
 		spec.UserEnv = append(spec.UserEnv, "HOME="+dir)
+		spec.LowPort = s.Port != 0 && s.Port < firstOpenPort && s.Release.App == ""
 	}
 	if _, chosen := os.LookupEnv(trustedProxies); !chosen && s.Recipe == "" {
 		spec.UserEnv = append(spec.UserEnv, trustedProxies+"=127.0.0.1,::1,"+forward.Source)

@@ -82,7 +82,11 @@ func (l databaseLink) onMachine(ctx context.Context, machine, dir string, r data
 	if err != nil {
 		return nil, err
 	}
+	step := remote.Command{Target: remote.Target{Path: dir}, Recipe: r.Database.Recipe, Machine: machine}
+	if info, err := os.Stat(l.mount + dir); err == nil && hosting.IsOwnUser(hosting.OwnerOf(info)) {
+		step.OwnUser = hosting.OwnerOf(info)
+	}
 	var out bytes.Buffer
-	err = l.run(ctx, remote.Command{Target: remote.Target{Path: dir}, Recipe: r.Database.Recipe, Machine: machine}, bytes.NewReader(text), &out)
+	err = l.run(ctx, step, bytes.NewReader(text), &out)
 	return out.Bytes(), err
 }

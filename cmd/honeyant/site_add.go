@@ -43,7 +43,7 @@ func siteAdd(o *options) *cobra.Command {
 			"If a gateway cannot load the site, or a site that was served then fails, the colony takes the change back. To add the same again changes nothing.\n\n" +
 			"To change a site, add --replace. " + siteflags.KeepHelp + " A new name gets the flags of the site that is named beside it.\n\n" +
 			"NAME is a host name, with a port if it is not 443; or :8080 for plain HTTP on a port; or sftp. Directories must lie in the colony. To adjust a site, see: honeyant help site-options",
-		Example: "  honeyant site add example.org www.example.org --php /srv/colony/www --own-user\n  honeyant site add docs.example.org --root /srv/colony/docs\n" +
+		Example: "  honeyant site add example.org www.example.org --php /srv/colony/www\n  honeyant site add docs.example.org --root /srv/colony/docs\n" +
 			"  honeyant site add files.example.org --dav /srv/colony/files --admin anna\n  honeyant site add sftp --sftp /srv/colony/files\n" +
 			"  honeyant site add app.example.org --follow /srv/colony/app\n  honeyant site add www.example.org --redirect example.org",
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -60,16 +60,17 @@ func siteAdd(o *options) *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVar(&s.Root, "root", "", "directory of static files")
-	f.StringVar(&s.PHP, "php", "", "directory of a PHP site, which each machine's PHP-FPM runs")
-	f.BoolVar(&s.own.wanted, "own-user", false, "give a PHP site its own user and workers; its files go to that user, and are closed to others")
-	f.StringVar(&s.own.home, "home", "", "for --own-user: the directory of the whole application, if --php is only a part")
+	f.StringVar(&s.PHP, "php", "", "directory of a PHP site; its files go to a user that the colony makes, and are closed to others")
+	f.BoolVar(&s.own.forced, "own-user", false, "the default for --php; also takes the files of other users")
+	f.Lookup("own-user").Hidden = true
+	f.StringVar(&s.own.home, "home", "", "the directory of the whole application, if --php is only a part")
 	f.StringSliceVar(&s.To, "to", nil, "origin to pass requests to, such as http://127.0.0.1:8080; may be repeated")
 	f.StringVar(&s.Follow, "follow", "", "pass requests to a service, wherever it runs: its directory, with :PORT unless service add has one")
 	f.StringVar(&s.Dav, "dav", "", "directory that people open in a browser or as a network drive (WebDAV)")
 	f.StringVar(&s.S3, "s3", "", "directory whose directories are S3 buckets; can share a site with --dav")
 	f.StringVar(&s.SFTP, "sftp", "", "directory to serve over SFTP")
 	f.StringVar(&s.SFTPListen, "sftp-listen", "", "address for SFTP (default :2022)")
-	f.StringSliceVar(&s.user, "user", nil, "a user of the colony; one without a password or key gets it now; may be repeated")
+	f.StringSliceVar(&s.user, "user", nil, "a user of the colony; one without a password or key gets it now; may be repeated. For --php: www-data, to run in the machine's own PHP-FPM")
 	f.StringSliceVar(&s.Admins, "admin", nil, "like --user, and may open the dashboard and its terminal")
 	f.StringVar(&s.Anonymous, "anonymous", "", "what people may do in the drive without a password: read or write (default nothing)")
 	f.StringVar(&s.Dashboard, "dashboard", "", "off: the drive has no /.dashboard/")
@@ -184,6 +185,10 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []hostin
 	made := b.makeDoors(flags.Site)
 	r := onTrial(flags.trial)
 	r.Sites, r.Replace = slices.Clone(sites), flags.replace // add rewrites their paths
+	earlier, err := b.list(ctx)
+	if err != nil {
+		return err
+	}
 	added, err := b.add(ctx, r, flags.own)
 	if err != nil {
 		if added == nil {
@@ -195,6 +200,7 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []hostin
 	}
 	warnOfFiles(ctx, added[0].site.At(b.mount()))
 	tellOfPrivate(ctx, added[0].site.At(b.mount()))
+	b.closeNewDrives(ctx, earlier, added)
 	b.warnIfOpen(ctx, sites[0].Name)
 	gateways, err := b.await(ctx, readyPatience, added, isSettled)
 	if err != nil {
@@ -238,7 +244,7 @@ func (b siteBook) add(ctx context.Context, r changes.Request, own ownUserFlags) 
 			return nil, command.Usage(err)
 		}
 	}
-	if r.Sites[0].PHP != "" && r.Sites[len(r.Sites)-1].PHP != "" {
+	if slices.ContainsFunc(r.Sites, func(s hosting.Site) bool { return s.PHP != "" }) {
 		return b.tryPHP(ctx, r, own)
 	}
 	return b.try(ctx, r)

@@ -59,7 +59,7 @@ func siteImport(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "import", Short: "Move this machine's sites and users into the colony", Args: cobra.NoArgs,
 		Long: "Moves the sites that `honeyant gateway add` has added on this machine into the colony, with their users, certificates and host keys. " +
-			"The sites are served throughout. Sites of the Caddyfile stay on this machine, and so do sites with a directory outside the colony.",
+			"The sites are served throughout, but a PHP site may fail for some seconds while it gets its own user. Sites of the Caddyfile stay on this machine, and so do sites with a directory outside the colony.",
 		Example: "  honeyant node allow sites\n  honeyant site import",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return o.importSites(cmd.Context(), config, replace)
@@ -92,6 +92,9 @@ func (o *options) importSites(ctx context.Context, config string, replace bool) 
 		if move.notes, err = o.importLogins(ctx, move.users, move.hosts, slices.Contains(move.names, hosting.SFTP)); err != nil {
 			return err
 		}
+		if err := b.keepUsers(ctx, move.sites); err != nil {
+			return err
+		}
 		moved, err = b.try(ctx, changes.Request{Sites: move.sites, Replace: replace, Import: true})
 		if err != nil {
 			return err
@@ -112,6 +115,7 @@ func (o *options) importSites(ctx context.Context, config string, replace bool) 
 	for _, c := range moved {
 		states = append(states, stateOf(c.site, c.version, gateways))
 	}
+	move.notes = append(move.notes, b.encloseImported(ctx, moved, gateways)...)
 	if o.json {
 		return command.PrintJSON(os.Stdout, map[string]any{"moved": states, "kept": append([]keptSite{}, move.kept...), "notes": append([]string{}, move.notes...)})
 	}
@@ -121,6 +125,7 @@ func (o *options) importSites(ctx context.Context, config string, replace bool) 
 
 func (b siteBook) planMove(ctx context.Context, added []addition, replace bool) (move siteMove) {
 	colony := b.changes()
+	stored, _ := b.list(ctx) // the checks below report a failure
 	for _, a := range added {
 		if a.Dashboard != "off" { // a socket of this machine
 			a.Dashboard = ""
@@ -131,6 +136,7 @@ func (b siteBook) planMove(ctx context.Context, added []addition, replace bool) 
 		a.Users = cmp.Or(a.Users, users.DefaultFile(os.Geteuid(), os.Getenv))
 		for _, name := range a.Names {
 			site, err := b.named(a.Site, name)
+			site, _ = withKnownUser(site, stored)
 			if err == nil {
 				err = colony.Check(ctx, changes.Request{Sites: append(slices.Clone(move.sites), site), Replace: replace})
 			}

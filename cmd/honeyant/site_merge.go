@@ -12,7 +12,6 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
 )
 
 // merge takes and returns sites with this machine's paths.
@@ -39,10 +38,6 @@ func (b siteBook) merge(ctx context.Context, flags *siteFlags, typed []hosting.S
 		return nil, command.Usage(err)
 	}
 	for i, s := range sites {
-		before, _ := find(s.Name)
-		if err := b.keepOwnUser(flags, s, before); err != nil {
-			return nil, command.Usage(err)
-		}
 		err := s.CheckFlags()
 		if err != nil && s.Flags() != typed[i].Flags() {
 			err = fmt.Errorf("%w\nWith the flags that it keeps, %s would have: %s\nTo remove a flag, give it an empty value, as in --login ''", err, s.Name, s.Flags())
@@ -51,33 +46,16 @@ func (b siteBook) merge(ctx context.Context, flags *siteFlags, typed []hosting.S
 			return nil, command.Usage(err)
 		}
 	}
+	if err := flags.readPHPUser(sites); err != nil {
+		return nil, command.Usage(err)
+	}
 	for _, s := range sites {
-		if err := flags.own.check(s); err != nil {
-			return nil, command.Usage(err)
-		}
 		before, _ := find(s.Name)
 		if text := before.LockedOut(s.SiteOptions); text != "" && flags.replace {
 			printWarning(s.Name + ": " + text)
 		}
 	}
 	return sites, nil
-}
-
-// keepOwnUser asks for an own user where a PHP site that has one gets another directory. Within
-// that user's home, the site keeps the user anyway.
-func (b siteBook) keepOwnUser(flags *siteFlags, s, before hosting.Site) error {
-	if before.UID == 0 || s.PHP == "" {
-		return nil
-	}
-	dir, _ := b.inVolume(s.PHP) // the change reports a failure
-	stays := b.mount()+dir == before.PHP || changes.Within(b.mount()+dir, before.Home)
-	switch {
-	case !flags.named.Has("own-user"):
-		flags.own.wanted = flags.own.wanted || !stays || flags.own.home != ""
-	case stays && !flags.own.wanted:
-		return fmt.Errorf("only the own user of %s can read %s, so the site keeps that user; leave --own-user=false out", s.Name, before.Home)
-	}
-	return nil
 }
 
 // usersOfSites returns the doors that the sites have between them, without any names.

@@ -1,6 +1,6 @@
 //go:build linux && !desk
 
-// `site add --own-user` finds the directory that is to go to the site's user.
+// `site add --php` finds the directory that is to go to the site's user.
 //
 // Invariant: it gives away no directory that another site or service uses.
 
@@ -25,57 +25,47 @@ import (
 
 const sharedAdvice = "See: honeyant help walls#directories-that-are-shared"
 
-// ownUserFlags are --own-user and --home of `site add`.
-type ownUserFlags struct {
-	wanted bool
-	home   string
-}
-
-func (f ownUserFlags) check(s hosting.Site) error {
-	switch {
-	case f.wanted && (s.PHP == "" || s.SFTP != ""):
-		return errors.New("--own-user is for --php; other sites run no code")
-	case f.home != "" && !f.wanted:
-		return errors.New("--home is for --own-user")
-	}
-	return nil
-}
-
-// tryPHP is try for the names of one PHP site.
-func (b siteBook) tryPHP(ctx context.Context, r changes.Request, f ownUserFlags) ([]siteChange, error) {
-	stored, err := b.list(ctx)
+// planOwnUser returns the wall that is to go to the user of some names of one PHP site, and all
+// walls. It changes nothing.
+func (b siteBook) planOwnUser(ctx context.Context, sites []hosting.Site, f ownUserFlags) (*changes.Wall, []changes.Wall, error) {
+	sites = slices.Clone(sites)
+	first := sites[0]
+	unable, err := b.withoutPools(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	r.Sites = hosting.Respell(r.Sites, namesOfSites(stored))
-	var like hosting.Site // nobody but its user could run a site in its directory
-	php := r.Sites[0].PHP
-	for _, s := range stored {
-		if s.UID != 0 && (s.PHP == php || changes.Within(php, s.Home)) {
-			like = s.Site
-		}
+	if len(unable) > 0 && first.UID == 0 && !f.forced {
+		return nil, nil, command.Usagef("PHP cannot have an own user on %s, where systemd does not run the daemon. To use the machine's PHP-FPM, in which all sites can read each other, add %s",
+			listed(unable), sharedUserFlag)
 	}
-	if f.wanted {
-		like.Home, err = b.homeOf(php, like.Home, f.home)
-	}
+	home, err := b.homeOf(first.PHP, first.Home, f.home)
 	if err != nil {
-		return nil, command.Usage(err)
+		return nil, nil, command.Usage(err)
 	}
-	for i := range r.Sites {
-		r.Sites[i].Home, r.Sites[i].UID = like.Home, like.UID
+	for i := range sites {
+		sites[i].Home = home
 	}
-	if !f.wanted {
-		return b.try(ctx, r)
-	}
-	w, all, err := wallAround(ctx, b.call, like.Home, changes.WallQuery{Mount: b.mount(), Sites: r.Sites})
+	w, all, err := wallAround(ctx, b.call, home, changes.WallQuery{Mount: b.mount(), Sites: sites})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	foreign := slices.ContainsFunc(w.Services, func(s changes.WalledService) bool { return !s.Own })
-	if w.Path != like.Home || foreign || len(w.Drives) > 0 || w.Applications() > 1 && f.home == "" && like.UID == 0 {
-		return nil, command.Usagef("another site or service uses %s too. %s", b.mount()+w.Path, sharedAdvice)
+	unnamed := f.home == "" && first.UID == 0
+	if w.Path != home || foreign || len(w.Drives) > 0 || unnamed && w.Applications() > 1 || unnamed && holdsOtherService(w, f) {
+		return nil, nil, command.Usagef("another site or service uses %s too. %s", b.mount()+w.Path, sharedAdvice)
 	}
-	return b.enclose(ctx, w, all, r)
+	err = checkWayIn(b.mount(), home, w.KeptID(all), "--home with that directory")
+	if err == nil && !f.forced {
+		familiar := func(owner uint32) bool { return hosting.IsWebUser(owner) || hosting.IsOwnUser(owner) }
+		err = checkOwners(ctx, b.mount()+home, familiar, sharedUserFlag)
+	}
+	return w, all, err
+}
+
+// holdsOtherService reports whether the site would get the user of a service that it was not told
+// to trust.
+func holdsOtherService(w *changes.Wall, f ownUserFlags) bool {
+	return !f.forced && slices.ContainsFunc(w.Services, func(s changes.WalledService) bool { return s.Path != w.Path })
 }
 
 // homeOf guesses nothing: all files in the result are given away.
@@ -141,7 +131,7 @@ func (b siteBook) enclose(ctx context.Context, w *changes.Wall, all []changes.Wa
 	}
 	for _, sites := range [][]hosting.Site{r.Sites, w.Sites} { // only the named ones need --replace
 		for i := range sites {
-			sites[i].UID, sites[i].Home = id, w.Path
+			sites[i].UID, sites[i].Home, sites[i].PHPUser = id, w.Path, ""
 		}
 		r.Sites = sites
 		if len(sites) > 0 {

@@ -36,6 +36,7 @@ type GuardSpec struct {
 	Args     []string // with its name
 	Dir      string   // in which it starts; default: the caller's
 	User     *syscall.Credential
+	LowPort  bool     // User may listen below 1024; only a service of the colony gets that
 	UserEnv  []string // added to the command's environment
 	Env      []string // added to that of the command and the hooks
 	Up, Down string   // shell commands that run before and after it, as the caller's user

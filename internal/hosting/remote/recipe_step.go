@@ -2,7 +2,8 @@
 
 // A server is upgraded while it is stopped, and so has neither a definition nor a machine.
 //
-// Invariant: such a request can start only database.Serve, and only as the user of a recipe.
+// Invariant: such a request can start only database.Serve, and only as the user of a recipe, or
+// as one that the colony has made.
 
 package remote
 
@@ -37,6 +38,11 @@ func (h *Host) recipeEntrance(ctx context.Context, c Command) (*entrance, error)
 	e := &entrance{mount: h.Mount(), path: c.Path, args: []string{"honeyant", database.StepArgument}, env: map[string]string{}}
 	if e.mount == "" || path.Clean("/"+c.Path) != c.Path {
 		return nil, failure(honeyant.NotExist, "%s is not mounted there", c.Path)
+	}
+	if hosting.IsOwnUser(c.OwnUser) {
+		var server hosting.Service
+		server.SetOwnUser(c.OwnUser)
+		return e, e.become(ctx, &server)
 	}
 	account, err := user.Lookup(r.User)
 	if err != nil || account.Uid != fmt.Sprint(r.UID) {

@@ -37,7 +37,8 @@ type Command struct {
 	Terminal  *Window  `json:"terminal,omitempty"`  // nil: pipes
 	// Recipe runs a step of an upgrade on Machine, in the place of all above but Path.
 	Recipe  string `json:"recipe,omitempty"`
-	Machine string `json:"-"` // its name
+	Machine string `json:"-"`                  // its name
+	OwnUser uint32 `json:"own_user,omitempty"` // of that database, unless it has the recipe's
 	// Mark is a NAME=VALUE by which Marked finds its processes in a container. Default: a new one.
 	Mark string `json:"-"`
 }

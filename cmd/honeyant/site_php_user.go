@@ -1,0 +1,221 @@
+//go:build linux && !desk
+
+// A PHP site gets its own user, unless --user names that of the machine's FPM.
+//
+// Invariant: a site keeps its user until a flag names another. Where all gateways can start pools,
+// no two applications are added to the machine's FPM, in which each could read the other.
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/util/feature"
+)
+
+const sharedUserFlag = "--user www-data"
+
+// ownUserFlags say what `site add` was told about the user of a PHP site.
+type ownUserFlags struct {
+	forced bool   // --own-user, which also takes the files of other users
+	wanted bool   // also for a site that runs in the machine's FPM
+	placed bool   // the command names the directory
+	home   string // as typed
+	shared string // the user of the machine's FPM
+}
+
+func (f ownUserFlags) asked() bool { return f.forced || f.wanted || f.home != "" }
+
+// readPHPUser takes --user for the user of PHP, if the sites have no drive that it could be for.
+func (s *siteFlags) readPHPUser(sites []hosting.Site) error {
+	own := &s.own
+	own.placed = s.PHP != ""
+	allPHP := !slices.ContainsFunc(sites, func(site hosting.Site) bool { return site.PHP == "" })
+	switch {
+	case own.asked() && !allPHP:
+		return errors.New("--home and --own-user are for --php; other sites run no code")
+	case s.named.Has("own-user") && !own.forced && allPHP && len(s.user) == 0:
+		return errors.New("name the user that the site is to have instead of its own: " + sharedUserFlag)
+	case !allPHP || !s.named.Has("user"):
+		return nil
+	case len(s.user) == 0:
+		own.wanted = true
+		return nil
+	case own.asked():
+		return errors.New("--home and --own-user are for a site with its own user; leave them or --user out")
+	}
+	err := hosting.CheckPHPUser(s.user...)
+	own.shared, s.user = s.user[0], nil
+	return err
+}
+
+// withKnownUser gives a PHP site the user that runs its directory already. Nobody else could run a
+// site there. A site of the machine's FPM also stays there when it gets another directory.
+func withKnownUser(site hosting.Site, stored []storedSite) (_ hosting.Site, known bool) {
+	site.UID, site.Home, site.PHPUser = 0, "", ""
+	for _, s := range stored {
+		switch {
+		case site.PHP == "" || s.PHP == "":
+		case s.UID != 0 && (s.PHP == site.PHP || changes.Within(site.PHP, s.Home)):
+			site.UID, site.Home, site.PHPUser = s.UID, s.Home, ""
+			return site, true
+		case s.UID == 0 && (s.PHP == site.PHP || s.Key() == site.Key()):
+			site.PHPUser, known = cmp.Or(site.PHPUser, s.PHPUser), true
+		}
+	}
+	return site, known
+}
+
+// tryPHP is try for sites of which some run PHP.
+func (b siteBook) tryPHP(ctx context.Context, r changes.Request, f ownUserFlags) ([]siteChange, error) {
+	stored, err := b.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.Sites = hosting.Respell(r.Sites, namesOfSites(stored))
+	isNew, isOne := false, true
+	for i, s := range r.Sites {
+		var known bool
+		r.Sites[i], known = withKnownUser(s, stored)
+		isNew = isNew || s.PHP != "" && !known
+		isOne = isOne && s.PHP == r.Sites[0].PHP
+	}
+	must := isNew || f.asked()
+	switch {
+	case !isOne && (must || f.shared != ""):
+		return nil, command.Usagef("a PHP site has a user, so add it apart from sites that serve something else")
+	case f.shared != "":
+		return b.tryShared(ctx, r, f.shared, stored)
+	case !must && (!isOne || !f.placed || r.Sites[0].UID == 0):
+		return b.try(ctx, r)
+	}
+	w, all, err := b.planOwnUser(ctx, r.Sites, f)
+	switch {
+	case err == nil:
+		return b.enclose(ctx, w, all, r)
+	case must:
+		return nil, err
+	}
+	printWarning("The site keeps its user, but new files were not given to it: " + honeyant.Plain(err))
+	return b.try(ctx, r)
+}
+
+// withoutPools returns the gateways that cannot run PHP as an own user.
+func (b siteBook) withoutPools(ctx context.Context) (names []string, _ error) {
+	gateways, err := b.gateways(ctx)
+	for _, m := range gateways {
+		if m.Report.NoPools {
+			names = append(names, m.Label())
+		}
+	}
+	return names, err
+}
+
+// tryShared lets sites run in the machine's FPM. It changes no owner.
+func (b siteBook) tryShared(ctx context.Context, r changes.Request, user string, stored []storedSite) ([]siteChange, error) {
+	if err := needLevel(ctx, b.call, feature.ChosenUsers, "PHP sites with --user"); err != nil {
+		return nil, err
+	}
+	for i := range r.Sites {
+		r.Sites[i].UID, r.Sites[i].Home, r.Sites[i].PHPUser = 0, "", user
+	}
+	all, err := changes.ListWalls(ctx, b.call, changes.WallQuery{Mount: b.mount(), Sites: r.Sites, Snapshots: 1})
+	if err != nil {
+		return nil, err
+	}
+	var w changes.Wall // it has none if the leader does not know the directory yet
+	for _, one := range all {
+		if hosting.FindSite(namesOfWall(one), r.Sites[0].Name) >= 0 {
+			w = one
+		}
+	}
+	if hosting.IsOwnUser(w.Owner) && w.Mode&0o001 == 0 {
+		return nil, command.Usagef("%s is closed to %s. To give it to that user, first run: chown -R %[2]s: %s", b.mount()+w.Path, user, hosting.ShellWord(b.mount()+w.Path))
+	}
+	if err := b.checkAloneInFPM(ctx, r.Sites[0], w, stored); err != nil {
+		return nil, err
+	}
+	added, err := b.try(ctx, r)
+	if err == nil && hosting.IsWebUser(w.Owner) && w.Path != "/" && len(w.Drives)+len(w.Services) == 0 {
+		closeToOthers(b.mount(), w.Path)
+	}
+	return added, err
+}
+
+func namesOfWall(w changes.Wall) (names []string) {
+	for _, s := range w.Sites {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+func (b siteBook) checkAloneInFPM(ctx context.Context, site hosting.Site, w changes.Wall, stored []storedSite) error {
+	if before, known := withKnownUser(site, stored); known && before.UID == 0 {
+		return nil
+	}
+	i := slices.IndexFunc(stored, func(s storedSite) bool {
+		return s.UID == 0 && s.PHPUser != "" && hosting.FindSite(namesOfWall(w), s.Name) < 0
+	})
+	if i < 0 {
+		return nil
+	}
+	unable, err := b.withoutPools(ctx)
+	if err != nil || len(unable) > 0 {
+		return err
+	}
+	return command.Usagef("%s runs as %s already, so each site could read the other's passwords. Leave --user out, or first give that site its own user: honeyant site add %s --replace --user ''",
+		stored[i].Name, stored[i].PHPUser, hosting.ShellWord(stored[i].Name))
+}
+
+// keepUsers gives the PHP sites of an import the user that they have now, so that they are served
+// throughout.
+func (b siteBook) keepUsers(ctx context.Context, sites []hosting.Site) error {
+	stored, err := b.list(ctx)
+	if err != nil {
+		return err
+	}
+	level, err := formatLevel(ctx, b.call)
+	for i, s := range sites {
+		var known bool
+		sites[i], known = withKnownUser(s, stored)
+		if s.PHP != "" && !known && level >= feature.ChosenUsers {
+			sites[i].PHPUser = hosting.WebUser(0)
+		}
+	}
+	return err
+}
+
+// encloseImported then gives them their own users, and returns notes on those that have got none.
+// A machine that still serves its own site of that name would be locked out.
+func (b siteBook) encloseImported(ctx context.Context, moved []siteChange, gateways []hosting.Machine) (notes []string) {
+	tried := map[string]bool{"": true}
+	for _, c := range moved {
+		s := c.site
+		if s.UID != 0 || tried[s.PHP] {
+			continue
+		}
+		tried[s.PHP] = true
+		var err error
+		for _, m := range gateways {
+			if r := m.SiteReport(s.Key()); r != nil && r.Shadowed {
+				err = fmt.Errorf("%s still serves its own site of that name. Run there: honeyant site import", m.Label())
+			}
+		}
+		if err == nil {
+			_, err = b.tryPHP(ctx, changes.Request{Sites: []hosting.Site{s}, Replace: true}, ownUserFlags{wanted: true})
+		}
+		if err != nil {
+			notes = append(notes, fmt.Sprintf("%s still runs in the machine's PHP-FPM: %s\nTo try again: honeyant site add %s --replace --user ''",
+				s.Name, honeyant.Plain(err), hosting.ShellWord(s.Name)))
+		}
+	}
+	return notes
+}
