@@ -34,7 +34,8 @@ type listedApp struct {
 	Sites     []string               `json:"sites"`
 	Machines  []string               `json:"machines"` // that of its service, or else its gateways
 	Database  string                 `json:"database,omitempty"`
-	Releases  []listedRelease        `json:"releases"` // the newest first
+	Loose     []string               `json:"loose,omitempty"` // see hosting.LooseFlags
+	Releases  []listedRelease        `json:"releases"`        // the newest first
 	Jobs      []hosting.ListedJob    `json:"jobs,omitempty"`
 	Workers   []hosting.WorkerStatus `json:"workers,omitempty"` // of the live release
 
@@ -196,6 +197,9 @@ func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []stored
 	stayed := cmp.Or(l.Release, a.Worked) // the newest that has, among those still to be listed
 	for _, r := range slices.Backward(releases) {
 		l.Kind = r.Spec.Kind
+		if r.Number == cmp.Or(l.Release, a.Worked) {
+			l.Loose = hosting.LooseFlags(&a, &r.Spec)
+		}
 		l.Releases = append(l.Releases, listedRelease{r.Number, r.Time, r.Note, r.Number > stayed})
 		if r.Number <= stayed {
 			stayed = r.Previous
@@ -231,6 +235,9 @@ func showApp(l *listedApp) {
 	command.Printf(os.Stdout, "\nIts files are in %s.\n", l.Directory)
 	if l.Database != "" {
 		command.Printf(os.Stdout, "It has a database of %s.\n", l.Database)
+	}
+	if len(l.Loose) > 0 {
+		command.Printf(os.Stdout, "It runs with %s. To end that, deploy with %s=false.\n", hosting.Listed(l.Loose), strings.Join(l.Loose, "=false "))
 	}
 	for _, w := range l.Workers {
 		if w.Why.Text != "" {

@@ -82,6 +82,9 @@ func newDeploy(o *options) *cobra.Command {
 	f.StringArrayVar(&d.workers, "worker", nil, "NAME=COMMAND: a program that keeps running beside the application, once in the colony; NAME= removes the worker; may be repeated")
 	f.StringVar(&d.EnvFile, "env-file", "", "add the environment variables in this .env file; - is standard input")
 	f.BoolVar(&d.dotEnv, "dotenv", false, "deploy DIR's .env as a file that only the application can read (default: for a Compose project)")
+	f.Bool("all-variables", false, "give each container of a Compose project all of the application's variables, whatever its file says")
+	f.Bool("in-place", false, "let Compose read the project in the colony's directory, where a container may be able to change it; implies --all-variables")
+	f.Bool("shared-tmp", false, "give the application the machine's /tmp instead of its own")
 	f.StringArrayVar(&d.Data, "data", nil, "a path in DIR that holds data: copied only if the application lacks the path, and then left alone; may be repeated")
 	f.StringArrayVar(&d.Code, "code", nil, "a path that each deploy replaces or removes to match DIR, such as a read-only database; may be repeated")
 	f.StringArrayVar(&d.Exclude, "exclude", nil, "leave out what this pattern matches, written as in .gitignore; may be repeated")
@@ -131,6 +134,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	if given("migrate") {
 		d.Migrate = &d.migrate
 	}
+	d.AllVariables, d.InPlace, d.SharedTmp = givenBool(cmd, "all-variables"), givenBool(cmd, "in-place"), givenBool(cmd, "shared-tmp")
 	if given("dotenv") {
 		d.KeepDotEnv = &d.dotEnv
 	}
@@ -153,6 +157,15 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		d.Env, err = source.ReadEnv(d.EnvFile)
 	}
 	return err
+}
+
+// givenBool returns nil for a flag that was left out.
+func givenBool(cmd *cobra.Command, flag string) *bool {
+	value, err := cmd.Flags().GetBool(flag)
+	if err != nil || !cmd.Flags().Changed(flag) {
+		return nil
+	}
+	return &value
 }
 
 func (d *deployFlags) readWorkers() error {

@@ -30,8 +30,8 @@ type App struct {
 	Roles   PathRoles `json:"roles,omitzero"`
 	Exclude []string  `json:"exclude,omitempty"` // lines as in a .gitignore
 
-	// OwnTmp gives its processes their own /tmp. One from before level 8 may rely on the machine's.
-	OwnTmp bool `json:"own_tmp,omitempty"`
+	// SharedTmp gives its processes the machine's /tmp. See app_stored.go.
+	SharedTmp bool `json:"-"`
 
 	Database *AppDatabase `json:"database,omitempty"`
 	// DatabaseMade is set once its server has had the database. From then on, none is made anew.

@@ -46,8 +46,10 @@ type AppSpec struct {
 	Private string `json:"private,omitempty"`
 	// DotEnv makes the .env a file of each release.
 	DotEnv bool `json:"dot_env,omitempty"`
-	// OwnVariables gives containers only what their Compose file does, and those of the database.
-	OwnVariables bool `json:"own_variables,omitempty"`
+	// AllVariables gives each container all variables, whatever its Compose file says. InPlace also
+	// lets Compose read the application's directory instead of the release. See app_stored.go.
+	AllVariables bool `json:"-"`
+	InPlace      bool `json:"-"`
 	// KeepChanged leaves the files that the application has changed, without a question.
 	KeepChanged bool `json:"keep_changed,omitempty"`
 

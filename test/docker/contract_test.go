@@ -30,7 +30,7 @@ func TestDockersContract(t *testing.T) {
 	d := s.newDeployedApp()
 	release := func(project, code string) hosting.Release {
 		build := "FROM box\nRUN mkdir -p /app /root /etc && echo node:x:1000:1000::/:/bin/sh >>/etc/passwd && head -c 99999 /dev/urandom >/base\nRUN echo " + code + " >/app/code\n"
-		return d.releaseOf(project, build, hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, OwnVariables: true},
+		return d.releaseOf(project, build, hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp},
 			Env: map[string]string{"KEY": "a$b", "MODE": "colony"}})
 	}
 	define := func(project, code string) { d.define(release(project, code)) }

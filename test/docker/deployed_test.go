@@ -58,7 +58,7 @@ func (d *deployedApp) put(key string, record any) {
 
 func (d *deployedApp) release(project, edition, greeting string) hosting.Release {
 	build := "FROM box\nCOPY . /context\nRUN " + edition + " >/edition && cat /proc/sys/kernel/random/uuid >/id\n"
-	return d.releaseOf(project, build, hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, Sites: []string{"shop.test"}, Port: 8090},
+	return d.releaseOf(project, build, hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, AllVariables: true, InPlace: true, Sites: []string{"shop.test"}, Port: 8090},
 		Env: map[string]string{"GREETING": greeting, "NEEDED": "file", "OWN": "colony", "ODD": oddValue, "NUMBER": "1e3", "PATH": "/nowhere"}})
 }
 

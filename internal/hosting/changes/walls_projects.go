@@ -1,4 +1,4 @@
-// Compose reads a project from before level 8 in the directory that its containers may bind.
+// With --in-place, Compose reads a project in the directory that its containers may bind.
 //
 // Invariant: such a project never counts as closed.
 
@@ -22,7 +22,7 @@ func ProjectsReadInPlace(ctx context.Context, colony registry.Client, services [
 		if err != nil {
 			return nil, err
 		}
-		if r.Spec.Kind == hosting.ComposeApp && !r.Spec.OwnVariables {
+		if r.Spec.InPlace {
 			paths = append(paths, def.Path)
 		}
 	}
@@ -30,9 +30,6 @@ func ProjectsReadInPlace(ctx context.Context, colony registry.Client, services [
 }
 
 func (s *survey) noteReadInPlace(w *Wall) {
-	do := "Deploy it once with --dotenv. Compose then reads the stored release."
-	if s.OpenPorts {
-		do = "Upgrade all machines, and run honeyant upgrade --finish. " + do
-	}
+	const do = "Deploy it with --in-place=false. Compose then reads the stored release."
 	w.note(ByHand, "has Compose files that a container can change, if it binds this directory", do)
 }

@@ -37,29 +37,27 @@ type App struct {
 	Name string
 	Env  map[string]string
 	Port int // of its sites; 0 if it has none
-	// Own is nil for a project of 0.7.0, whose containers get all of Env.
-	Own *OwnVariables
+
+	Shared    []string            // the names in Env that each container gets
+	Translate func(string) string // makes a value fit for a container; may be nil
+	// These are as in hosting.AppSpec.
+	AllVariables, InPlace bool
+
 	// Logs is nil unless the containers are about to start.
 	Logs *Logs
-}
-
-// OwnVariables leaves it to a project's files which container gets what.
-type OwnVariables struct {
-	Shared    []string            // the names in Env that each container gets
-	Translate func(string) string // makes a value fit for a container
 }
 
 // AppLine is `docker compose up` for the files of an App.
 type AppLine struct {
 	Line
 	app     App
-	older   *source.ComposeProject // the files of a project of 0.7.0
-	envFile []byte                 // of any other
+	skimmed *source.ComposeProject // its files, with AllVariables
+	envFile []byte                 // unless it is read in place
 	seen    map[string]string      // the variables that Compose sees
 }
 
 // Line finds the Compose that this machine has. dir is an outline or a copy of the release, whose
-// .env it replaces. That of a project of 0.7.0 may be the application's, and is only read.
+// .env it replaces. With InPlace it may be the application's, and is only read.
 func (a App) Line(ctx context.Context, dir string) (*AppLine, error) {
 	program, err := findProgram(ctx)
 	if err != nil {
@@ -73,11 +71,12 @@ func (a App) line(dir string, program []string) (*AppLine, error) {
 	maps.DeleteFunc(a.Env, func(name, _ string) bool { return machineVariable.MatchString(name) || !plainName.MatchString(name) })
 	l := &AppLine{Line: Line{Dir: dir, program: program, flags: []string{"-p", source.ComposeName(a.Name)}}, app: a}
 	var err error
-	if a.Own == nil {
-		l.seen = a.Env
-		l.older, err = source.SkimCompose(dir, l.seen)
-	} else {
+	l.seen = a.Env
+	if !a.InPlace {
 		err = l.provideEnvFile()
+	}
+	if err == nil && a.AllVariables {
+		l.skimmed, err = source.SkimCompose(dir, l.seen)
 	}
 	if err != nil {
 		return nil, err
@@ -162,14 +161,14 @@ func (l *AppLine) Read(ctx context.Context, root string) (*Config, []byte, error
 }
 
 // From stores the result of Read in files whose names begin with stem. It returns a line that runs
-// the project in dir. It reads no file there, except for the .env of a project of 0.7.0.
+// the project in dir. It reads no file there, except for the .env with InPlace.
 func (l *AppLine) From(dir, stem string, text []byte) (*Line, error) {
 	file, envFile := stem+".yaml", stem+".env"
 	whole := l.Line
 	whole.Dir = dir
 	whole.flags = []string{"-p", source.ComposeName(l.app.Name), "--project-directory", filepath.Clean(dir), "-f", file}
 	whole.up = []string{"--remove-orphans"} // a release may have dropped a service
-	if l.older != nil {
+	if l.app.InPlace {
 		return &whole, writeSecret(file, text)
 	}
 	whole.flags = append(whole.flags, "--env-file", envFile)
@@ -199,7 +198,7 @@ func (l *AppLine) adapt(text []byte) ([]byte, error) {
 		set(service, "pull_policy", nil) // the images are pinned
 		set(service, "env_file", nil)    // its values are in the environment by now
 		l.app.Logs.limit(name, service)
-		if l.app.Own == nil {
+		if l.app.AllVariables {
 			l.addVariables(service)
 		} else {
 			l.addSharedVariables(service)
@@ -217,7 +216,7 @@ func (l *AppLine) addVariables(service *yaml.Node) {
 		return
 	}
 	env := copyOf(field(service, "environment"))
-	settings := l.older.Settings()
+	settings := l.skimmed.Settings()
 	for _, name := range slices.Sorted(maps.Keys(l.app.Env)) {
 		if field(env, name).Kind == 0 && !strings.HasPrefix(name, "COMPOSE_") && !slices.Contains(settings, name) {
 			set(env, name, quoted(strings.ReplaceAll(l.app.Env[name], "$", "$$")))
@@ -230,13 +229,13 @@ func (l *AppLine) addVariables(service *yaml.Node) {
 func (l *AppLine) addSharedVariables(service *yaml.Node) {
 	env := copyOf(field(service, "environment"))
 	for entry := range slices.Chunk(env.Content, 2) {
-		if text := l.app.Own.Translate(entry[1].Value); text != entry[1].Value {
-			entry[1] = quoted(text)
+		if translate := l.app.Translate; translate != nil && translate(entry[1].Value) != entry[1].Value {
+			entry[1] = quoted(translate(entry[1].Value))
 		}
 	}
 	isServer := serverImage.MatchString(field(service, "image").Value)
 	for _, variable := range slices.Sorted(maps.Keys(l.app.Env)) {
-		isShared := slices.Contains(l.app.Own.Shared, variable) && !isServer && field(env, variable).Kind == 0
+		isShared := slices.Contains(l.app.Shared, variable) && !isServer && field(env, variable).Kind == 0
 		if isShared {
 			set(env, variable, quoted(strings.ReplaceAll(l.app.Env[variable], "$", "$$")))
 		}

@@ -33,7 +33,7 @@ const printedApp = `services:
 
 func TestAnAppGetsItsVariablesAndItsPort(t *testing.T) {
 	env := map[string]string{"OWN": "x", "KEY": "a$b\n", "PORT": "80", "PATH": "/x", "COMPOSE_PROFILES": "", "no name": ""}
-	l := appLine(t, t.TempDir(), `services: {web: {ports: ["$PORT:8080"]}}`, App{Name: "shop", Env: env, Port: 8090})
+	l := appLine(t, t.TempDir(), `services: {web: {ports: ["$PORT:8080"]}}`, App{Name: "shop", Env: env, Port: 8090, AllVariables: true})
 	if got := fmt.Sprintf("%q", l.Env); got != `["COMPOSE_PROFILES=" "KEY=a$b\n" "OWN=x" "PORT=80"]` {
 		t.Errorf("Compose gets %s", got)
 	}
@@ -83,7 +83,7 @@ func TestAnEnvFileGetsNoValuesAndLeavesTheStoreAlone(t *testing.T) {
 	dir, stored := t.TempDir(), t.TempDir()+"/sum"
 	must(t, os.WriteFile(stored, []byte("OWN=1"), 0o600))
 	must(t, os.Symlink(stored, dir+"/.env"))
-	appLine(t, dir, "services: {a: {env_file: .env}}", App{Env: map[string]string{"A": "secret"}, Own: &OwnVariables{}})
+	appLine(t, dir, "services: {a: {env_file: .env}}", App{Env: map[string]string{"A": "secret"}})
 	for file, want := range map[string]string{dir + "/.env": "OWN=1\nA\n", stored: "OWN=1"} {
 		if text, _ := os.ReadFile(file); string(text) != want {
 			t.Errorf("%s has %q", file, text)
@@ -126,8 +126,8 @@ func TestContainersGetWhatTheirFileGivesThem(t *testing.T) {
   sandbox: {}
   db: {image: postgres}
 `
-	own := &OwnVariables{Shared: []string{"DB_HOST"}, Translate: strings.NewReplacer("here", "there").Replace}
-	l := appLine(t, t.TempDir(), project, App{Env: map[string]string{"MODE": "all", "KEY": "a$b", "DB_HOST": "colony"}, Own: own})
+	env := map[string]string{"MODE": "all", "KEY": "a$b", "DB_HOST": "colony"}
+	l := appLine(t, t.TempDir(), project, App{Env: env, Shared: []string{"DB_HOST"}, Translate: strings.NewReplacer("here", "there").Replace})
 	text, err := l.adapt([]byte(printed))
 	if err != nil {
 		t.Fatal(err)

@@ -10,5 +10,6 @@ func Steps() []Step {
 		// Those that need no restart.
 
 		// Those that may restart a program.
+		projects,
 	}
 }

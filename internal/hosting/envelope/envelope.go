@@ -43,7 +43,7 @@ type Envelope struct {
 // Of returns the envelope of an application, on a machine that has the colony at mount.
 func Of(app *hosting.App, mount string) Envelope {
 	hidden := hosting.KeyWithin(mount, tmpDirs...)
-	return Envelope{UID: app.UID, OwnTmp: app.UID != 0 && app.OwnTmp && !hidden}
+	return Envelope{UID: app.UID, OwnTmp: app.UID != 0 && !app.SharedTmp && !hidden}
 }
 
 // Slice names the slice of a user. id may be a specifier of systemd.

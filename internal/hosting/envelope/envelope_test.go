@@ -59,8 +59,8 @@ func TestASmallProcessIsRankedByItsApplication(t *testing.T) {
 }
 
 func TestOnlyANewApplicationLosesSightOfTheMachinesTmp(t *testing.T) {
-	fresh := &hosting.App{UID: 70001, OwnTmp: true}
-	if !Of(fresh, "/srv/colony").OwnTmp || Of(fresh, "/tmp/colony").OwnTmp || Of(&hosting.App{UID: 70001}, "/srv/colony").OwnTmp {
+	fresh := &hosting.App{UID: 70001}
+	if !Of(fresh, "/srv/colony").OwnTmp || Of(fresh, "/tmp/colony").OwnTmp || Of(&hosting.App{UID: 70001, SharedTmp: true}, "/srv/colony").OwnTmp {
 		t.Error("want a /tmp for a new application alone, unless that hides the colony")
 	}
 }

@@ -183,8 +183,11 @@ func (a *Application) settle(ctx context.Context, kind hosting.AppKind, r *sourc
 		return err
 	}
 	a.App, err = hosting.UpdateApp(ctx, a.registry(), a.App.Name, func(app *hosting.App) {
-		if (app.Source == "" || a.wasStatic) && a.Level >= feature.Envelopes {
-			app.OwnTmp = uid != 0
+		if app.UID == 0 {
+			app.SharedTmp = uid != 0 && a.Level < feature.Envelopes // that level cannot store the own one
+		}
+		if r.SharedTmp != nil {
+			app.SharedTmp = *r.SharedTmp
 		}
 		app.UID, app.Source = uid, r.Source
 		if a.Level >= feature.AppData {

@@ -6,8 +6,6 @@ package rollout
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -19,19 +17,17 @@ import (
 
 // chooseDotEnv decides whether the .env is a file of the release.
 func (a *Application) chooseDotEnv(s *hosting.AppSpec, r *source.Request) error {
-	if s.Kind == hosting.ComposeApp && a.Current == nil && a.Level >= feature.AppData && r.Checkout != nil {
-		s.OwnVariables = true
+	if err := chooseLoose(a, s, r); err != nil {
+		return err
+	}
+	if s.Kind == hosting.ComposeApp && a.Current == nil && !s.AllVariables {
 		s.DotEnv = r.Env == nil // as with Compose's own --env-file
 	}
 	if r.KeepDotEnv != nil {
 		if err := a.needLevel(feature.AppData, "--dotenv"); err != nil {
 			return err
 		}
-		if err := a.checkAddedByHand(s, r); err != nil {
-			return err
-		}
 		s.DotEnv = *r.KeepDotEnv
-		s.OwnVariables = s.OwnVariables || s.DotEnv && s.Kind == hosting.ComposeApp
 	}
 	c := checkout(r)
 	switch {
@@ -51,28 +47,6 @@ func (a *Application) chooseDotEnv(s *hosting.AppSpec, r *source.Request) error 
 		a.notice("Your .env is not deployed, because your honeyant is older than the colony's. Install the newer one.")
 	}
 	return nil
-}
-
-// checkAddedByHand is for --dotenv, after which Compose reads a project of 0.7.0 from its release.
-func (a *Application) checkAddedByHand(s *hosting.AppSpec, r *source.Request) error {
-	if s.Kind != hosting.ComposeApp || s.OwnVariables || !*r.KeepDotEnv || a.Current == nil {
-		return nil
-	}
-	var added []string
-	if name := source.FindOverride(a.Dir()); name != "" {
-		if _, isDeployed := r.Manifest.Find(name); !isDeployed {
-			added = append(added, name)
-		}
-	}
-	text, _ := os.ReadFile(filepath.Join(a.Dir(), source.EnvFile)) // it is optional
-	if len(text) > 0 && !strings.HasPrefix(string(text), source.EnvFileHead) && !checkout(r).HasDotEnv {
-		added = append(added, source.EnvFile)
-	}
-	if len(added) == 0 {
-		return nil
-	}
-	return refusal("with --dotenv, Compose reads only what you deploy, so it would miss %s in %s. Copy each such file into your project, or remove it from the colony",
-		hosting.Listed(added), a.Dir())
 }
 
 // tellOfDotEnv names what the application will not see of the directory's .env.

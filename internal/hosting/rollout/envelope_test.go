@@ -18,7 +18,7 @@ func TestAReleasedApplicationKeepsTheMachinesTmp(t *testing.T) {
 		for range 2 {
 			r.ok(a.settle(t.Context(), hosting.CommandApp, &source.Request{Source: r.source}))
 		}
-		if a.App.OwnTmp != want {
+		if a.App.SharedTmp == want {
 			t.Errorf("%s: %+v", name, a.App)
 		}
 	}

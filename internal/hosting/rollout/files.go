@@ -64,6 +64,9 @@ func (a *Application) Receive(ctx context.Context, next *hosting.ReleaseRecord, 
 	if next.Note == "" && !sameSpec(a.present(), next.Spec) {
 		next.Note = "sites" // a name returns after `site rm`
 	}
+	if next.Note == "" && r.SharedTmp != nil {
+		next.Note = "flags" // the programs must start again
+	}
 	if next.Note == "" && a.IsLive() && a.lacksRelease(tree) {
 		next.Note = "all files again" // the machines install only for a new definition
 	}

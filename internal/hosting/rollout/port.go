@@ -70,7 +70,7 @@ func (v *variables) tellOfFixed(project *source.ComposeProject) {
 // tellOfUnused leaves out what the colony itself gives to the containers.
 func (v *variables) tellOfUnused(names []string) {
 	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(hosting.DatabaseVariables, name) && v.hasDatabase })
-	if v.spec.OwnVariables && len(names) > 0 {
+	if !v.spec.AllVariables && len(names) > 0 {
 		v.notice("No container gets %s in its environment. To pass a variable on, list it in the service of the Compose file, as in: environment: [%s]",
 			hosting.Listed(names), names[0])
 	}

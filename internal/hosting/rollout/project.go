@@ -40,7 +40,7 @@ func readProject(ctx context.Context, a *Application, next *hosting.ReleaseRecor
 	if err := unpack(dir, r, dotEnv); err != nil {
 		return nil, err
 	}
-	app := compose.App{Name: a.App.Name, Env: a.App.Database.Variables(), Own: &compose.OwnVariables{}}
+	app := compose.App{Name: a.App.Name, Env: a.App.Database.Variables()}
 	for _, name := range hosting.DatabaseVariables {
 		if r.Database != "" && a.App.Database == nil {
 			app.Env[name] = standIn

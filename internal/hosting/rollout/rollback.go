@@ -123,7 +123,7 @@ func (a wayBack) returnTo(ctx context.Context, target *hosting.ReleaseRecord) (*
 	next.Spec.Workers = target.Spec.Workers
 	next.Spec.Checks = target.Spec.Checks
 	if next.Spec.Kind == hosting.ComposeApp { // its variables belong to the way in which they are passed on
-		next.Spec.DotEnv, next.Spec.OwnVariables = target.Spec.DotEnv, target.Spec.OwnVariables
+		returnLoose(a.Application, &next.Spec, target)
 	}
 	a.keepHidden(&next.Spec, target)
 	if target.Spec.Port != 0 {

@@ -15,7 +15,7 @@ import (
 )
 
 // passesAlike is false if only one of two releases hands all variables to each container.
-func passesAlike(a, b *hosting.ReleaseRecord) bool { return a.Spec.OwnVariables == b.Spec.OwnVariables }
+func passesAlike(a, b *hosting.ReleaseRecord) bool { return a.Spec.AllVariables == b.Spec.AllVariables }
 
 // keepVariables gives the live variables to a release that has earlier ones. It returns a line for
 // the question.

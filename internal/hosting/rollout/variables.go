@@ -70,9 +70,9 @@ func (v *variables) choose(r *source.Request) (map[string]string, error) {
 	return env, v.check(env)
 }
 
-// given returns those of --env-file. A project of 0.7.0 takes its .env while it has none.
+// given returns those of --env-file. With --all-variables, the .env stands in while there are none.
 func (v *variables) given(r *source.Request, hasNone bool) (map[string]string, error) {
-	if r.Env != nil || v.spec.Kind != hosting.ComposeApp || v.spec.OwnVariables || !hasNone {
+	if r.Env != nil || v.spec.Kind != hosting.ComposeApp || !v.spec.AllVariables || v.spec.DotEnv || !hasNone {
 		return r.Env, nil
 	}
 	if r.Checkout == nil {

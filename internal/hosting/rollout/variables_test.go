@@ -36,7 +36,7 @@ func envOf(t *testing.T, text string) map[string]string {
 func TestAProjectsEnvFileIsItsOwn(t *testing.T) {
 	playNew(t, func(r *rig) {
 		const first = `.env=BASE=80;PORT=${BASE}82;HASH=$$2y;BARE;OTHER=${UNSET}`
-		if got := r.project(first, again); got.Spec.Port != 8082 || len(got.Env) > 0 || !got.Spec.OwnVariables {
+		if got := r.project(first, again); got.Spec.Port != 8082 || len(got.Env) > 0 || got.Spec.AllVariables {
 			t.Errorf("%+v", got)
 		}
 		r.runs(1, first)
@@ -91,7 +91,7 @@ func TestAnOlderProjectKeepsItsVariablesAndHearsOfAnEdit(t *testing.T) {
 		r.Level = feature.AppData
 		r.project(".env=TAG=1 code=1", again)
 		r.says("!.env")
-		if got := r.project(".env=TAG=2 code=2", again); got.Env["TAG"] != "1" || got.Spec.OwnVariables {
+		if got := r.project(".env=TAG=2 code=2", again); got.Env["TAG"] != "1" || !got.Spec.AllVariables {
 			t.Errorf("%+v", got)
 		}
 		r.says("Left out: .env. The application keeps its own TAG.")
@@ -107,7 +107,7 @@ func TestAnOlderProjectLosesNoFileThatAPersonHasAdded(t *testing.T) {
 		r.Level = feature.AppData
 		r.write(r.Mount+"/apps/shop", override+" .env=KEY=a")
 		r.refuses(project+"code=1", source.Request{Name: "shop", KeepDotEnv: &yes}, "would miss compose.override.yaml and .env")
-		if got := r.project(override+" .env=KEY=a", source.Request{KeepDotEnv: &yes}); !got.Spec.OwnVariables {
+		if got := r.project(override+" .env=KEY=a", source.Request{KeepDotEnv: &yes}); got.Spec.AllVariables {
 			t.Errorf("%+v", got)
 		}
 	})

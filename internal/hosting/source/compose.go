@@ -1,7 +1,7 @@
 // A site needs a project's port, and a person its warnings. Both come from what Compose prints.
 //
 // Invariant: this file only reads. It looks into a project's own files only where no Compose is at
-// hand, and for the variables of a project of 0.7.0.
+// hand, and for a project with --all-variables.
 
 package source
 
@@ -45,6 +45,9 @@ func firstIn(dir, names string) string {
 
 // FindOverride returns the name of the file that Compose adds to that one, or "".
 func FindOverride(dir string) (file string) { return firstIn(dir, overrides) }
+
+// IsOverride reports whether Compose adds a file of that name by itself.
+func IsOverride(name string) bool { return slices.Contains(strings.Fields(overrides), name) }
 
 // ComposeFiles returns those that Compose is to read in a directory. env has its variables.
 func ComposeFiles(dir string, env map[string]string) ([]string, error) {
@@ -142,7 +145,10 @@ func (p *ComposeProject) expand(value any) string {
 }
 
 // NamesEnvFile reports whether any service has the project's .env as its env_file.
-func (p *ComposeProject) NamesEnvFile() (found bool) {
+func (p *ComposeProject) NamesEnvFile() bool { return slices.Contains(p.EnvFiles(), EnvFile) }
+
+// EnvFiles returns each env_file of the services.
+func (p *ComposeProject) EnvFiles() (names []string) {
 	for _, s := range slices.Concat(slices.Collect(maps.Values(p.services))...) {
 		files, isList := s.EnvFile.([]any)
 		if !isList {
@@ -152,10 +158,12 @@ func (p *ComposeProject) NamesEnvFile() (found bool) {
 			if long, ok := file.(map[string]any); ok {
 				file = long["path"]
 			}
-			found = found || path.Clean(p.expand(file)) == EnvFile
+			if file != nil {
+				names = append(names, path.Clean(p.expand(file)))
+			}
 		}
 	}
-	return found
+	return names
 }
 
 // environment returns what a service lists under that key. A bare name has a nil value.

@@ -81,6 +81,11 @@ type Request struct {
 	// KeepDotEnv says whether the .env is to be a file of the release.
 	KeepDotEnv *bool `json:"keep_dot_env,omitempty"`
 
+	// These change the settings of the same names, unless they are nil.
+	SharedTmp    *bool `json:"shared_tmp,omitempty"`
+	AllVariables *bool `json:"all_variables,omitempty"`
+	InPlace      *bool `json:"in_place,omitempty"`
+
 	Data    []string `json:"data,omitempty"` // see hosting.PathRoles
 	Code    []string `json:"code,omitempty"`
 	Exclude []string `json:"exclude,omitempty"` // lines as in a .gitignore

@@ -49,9 +49,8 @@ func loadApp(ctx context.Context, s *Service, named hosting.Release) (compose.Ap
 	if len(r.Spec.Sites) > 0 {
 		app.Port = r.Spec.Port
 	}
-	if r.Spec.OwnVariables {
-		app.Own = &compose.OwnVariables{Shared: hosting.DatabaseVariables, Translate: forContainers}
-	}
+	app.Shared, app.Translate = hosting.DatabaseVariables, forContainers
+	app.AllVariables, app.InPlace = r.Spec.AllVariables, r.Spec.InPlace
 	app.Env, err = hosting.ReleaseEnvironment(ctx, colony, named)
 	for name, value := range app.Env {
 		app.Env[name] = forContainers(value)
@@ -67,22 +66,22 @@ type storedProject struct {
 	line   *compose.AppLine
 	config *compose.Config
 	text   []byte
-	files  *source.Manifest // nil for a project of 0.7.0
+	files  *source.Manifest // nil if it is read in place
 }
 
 // readApp reads the project of the service's release. reader is starting or checking.
 func readApp(ctx context.Context, s *Service, app compose.App, reader string) (storedProject, error) {
-	if app.Own == nil {
+	if app.InPlace {
 		return readDirectory(ctx, s.Dir, app, reader == starting)
 	}
 	return readRelease(ctx, s, app, reader)
 }
 
-// readDirectory also takes files that no release has. A project of 0.7.0 may depend on them.
+// readDirectory also takes files that no release has.
 func readDirectory(ctx context.Context, dir string, app compose.App, mayWrite bool) (p storedProject, err error) {
 	p.line, err = app.Line(ctx, dir)
 	if err == nil && mayWrite {
-		err = p.line.ProvideOlderEnvFile()
+		err = p.line.ProvideEnvFileInPlace()
 	}
 	if err != nil {
 		return p, err
@@ -215,10 +214,10 @@ func (k *DataWatch) checkApp(ctx context.Context) (verdict, error) {
 	return v, err
 }
 
-// readStarted returns nil while a project of 0.7.0 has the files of another release.
+// readStarted returns nil while a project that is read in place has the files of another release.
 func (k *DataWatch) readStarted(ctx context.Context) (*compose.Config, error) {
 	app, err := loadApp(ctx, &k.Service, k.Release)
-	if err != nil || app.Own == nil && !k.installed() {
+	if err != nil || app.InPlace && !k.installed() {
 		return nil, err
 	}
 	p, err := readApp(ctx, &k.Service, app, checking)

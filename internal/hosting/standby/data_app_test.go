@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
-func TestAnOlderProjectKeepsTheFilesThatAPersonHasAdded(t *testing.T) {
+func TestAProjectInPlaceKeepsTheFilesThatAPersonHasAdded(t *testing.T) {
 	if _, err := exec.LookPath("docker-compose"); err != nil {
 		t.Skip("needs docker-compose")
 	}
@@ -24,7 +24,7 @@ func TestAnOlderProjectKeepsTheFilesThatAPersonHasAdded(t *testing.T) {
 		check(t, os.WriteFile(s.Dir+"/"+name, []byte(text), 0o600))
 	}
 	for _, reader := range []string{starting, checking} {
-		p, err := readApp(t.Context(), s, compose.App{Name: "shop", Env: map[string]string{"MODE": "of-the-colony"}}, reader)
+		p, err := readApp(t.Context(), s, compose.App{Name: "shop", AllVariables: true, InPlace: true, Env: map[string]string{"MODE": "of-the-colony"}}, reader)
 		check(t, err)
 		for _, want := range []string{"PASSWORD: by-hand", "of-the-file", "beside-it", s.Dir + "/real"} {
 			if !strings.Contains(string(p.text), want) {

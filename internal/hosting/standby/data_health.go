@@ -19,7 +19,7 @@ const eagerPace, eagerSpan = time.Second, 30 * time.Second
 
 func (r *run) watchHealth(ctx context.Context) {
 	health := r.keeper.project().Health(r.started)
-	health.IgnoresChecks = r.known().Older // 0.7.0 let a wrong one pass
+	health.IgnoresChecks = r.known().InPlace
 	began := time.Now()
 	for pace := eagerPace; wait.For(ctx, pace) == nil; {
 		found, err := health.Look(ctx)

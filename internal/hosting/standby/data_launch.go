@@ -44,7 +44,7 @@ type launch struct {
 	Program string
 	Args    []string
 
-	files *source.Manifest // of a Compose application, unless it is one of 0.7.0
+	files *source.Manifest // of a Compose application, unless it is read in place
 }
 
 // launched is the answer. The descriptors of markMounts come with it.
@@ -52,7 +52,7 @@ type launched struct {
 	Failure   string
 	Unwatched string            // why there are none
 	Tags      map[string]string // the names of the images, by their keys in the record
-	Older     bool              // it is the Compose project of an application of 0.7.0
+	InPlace   bool              `json:"Older"` // a runner of the release before reads this too
 }
 
 // Launch becomes the service's command, or returns why it cannot.

@@ -67,7 +67,7 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if err != nil {
 		return err
 	}
-	if l.files != nil { // 0.7.0 gave nothing away, and Compose reads the directory of its projects
+	if l.files != nil { // else a container's user could get the files that Compose reads
 		err = l.prepareBinds(ctx, root, config)
 	}
 	if err != nil {
@@ -90,7 +90,7 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if l.Release.Paused { // the container of a migration is removed, so its layer must not be watched
 		return nil
 	}
-	return launched{Tags: images.tags, Older: l.isApp() && l.files == nil}.send(nil)
+	return launched{Tags: images.tags, InPlace: l.isApp() && l.files == nil}.send(nil)
 }
 
 // implyVolumes keeps each anonymous volume that has data, also if neither file nor image names it.

@@ -1,7 +1,6 @@
-// 0.7.0 read a project in the application's directory, where a person may have put a .env or an
-// override. Without those, the project could start with an empty password or another volume.
+// With --in-place, Compose reads the application's directory, and needs each env_file there.
 //
-// Invariant: a project of 0.7.0 finds its .env as that release would have left it.
+// Invariant: a .env that somebody else has put there is never changed.
 
 package compose
 
@@ -15,11 +14,11 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/source"
 )
 
-// ProvideOlderEnvFile writes a .env if such a project needs one, unless it has its own. The file
+// ProvideEnvFileInPlace writes a .env if such a project needs one, unless it has its own. The file
 // has only names, whose values Compose takes from its environment.
-func (l *AppLine) ProvideOlderEnvFile() error {
+func (l *AppLine) ProvideEnvFileInPlace() error {
 	const name = source.EnvFile
-	if l.older == nil {
+	if !l.app.InPlace {
 		return nil
 	}
 	root, err := os.OpenRoot(l.Dir)
@@ -38,9 +37,9 @@ func (l *AppLine) ProvideOlderEnvFile() error {
 	ours := strings.HasPrefix(string(old), source.EnvFileHead)
 	text := source.EnvFileHead + strings.Join(slices.Sorted(maps.Keys(l.app.Env)), "\n") + "\n"
 	switch {
-	case ours && !l.older.NamesEnvFile():
+	case ours && !l.skimmed.NamesEnvFile():
 		return root.Remove(name)
-	case info != nil && !ours, !l.older.NamesEnvFile(), string(old) == text:
+	case info != nil && !ours, !l.skimmed.NamesEnvFile(), string(old) == text:
 		return nil
 	}
 	const next = name + ".honeyant" // an empty file would look like the application's

@@ -10,7 +10,7 @@ import (
 func TestAnEnvFileHasNoValuesAndReplacesNone(t *testing.T) {
 	dir := t.TempDir()
 	provided := func(project, name string) string {
-		if err := appLine(t, dir, project, App{Env: map[string]string{name: "secret"}}).ProvideOlderEnvFile(); err != nil {
+		if err := appLine(t, dir, project, App{Env: map[string]string{name: "secret"}, AllVariables: true, InPlace: true}).ProvideEnvFileInPlace(); err != nil {
 			t.Fatal(err)
 		}
 		text, _ := os.ReadFile(dir + "/.env")
