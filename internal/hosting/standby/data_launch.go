@@ -43,6 +43,7 @@ type launch struct {
 	Service
 	Program string
 	Args    []string
+	LowPort bool
 
 	files *source.Manifest // of a Compose application, unless it is read in place
 }
@@ -104,7 +105,7 @@ func (l *launch) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(become(l.User), unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(syscall.SIGKILL), 0, 0, 0), ctx.Err()); err != nil {
+	if err := errors.Join(l.becomeUser(), unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(syscall.SIGKILL), 0, 0, 0), ctx.Err()); err != nil {
 		return err
 	}
 	for _, setting := range l.UserEnv {

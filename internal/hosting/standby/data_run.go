@@ -90,7 +90,7 @@ func (r *run) known() facts {
 
 // Start is failover.StartGuard, by way of Launch, for a version of the definition.
 func (k *DataWatch) Start(version uint64, spec failover.GuardSpec, lock *failover.Lock, d time.Duration) (failover.Process, error) {
-	l := launch{Service: k.Service, Program: spec.Path, Args: spec.Args}
+	l := launch{Service: k.Service, Program: spec.Path, Args: spec.Args, LowPort: spec.LowPort}
 	l.Version, l.User, l.UserEnv = version, spec.User, spec.UserEnv
 	text, err := json.Marshal(l)
 	if err != nil {
