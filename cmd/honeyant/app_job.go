@@ -143,6 +143,7 @@ func appJobList(o *options) *cobra.Command {
 				return nil
 			}
 			showJobs(os.Stdout, all)
+			showRootsJobs(cmd.Context(), colony, all)
 			if app != "" {
 				showRuns(os.Stdout, all)
 			}
@@ -165,6 +166,22 @@ func showJobs(w io.Writer, all []hosting.ListedJob) {
 		rows = append(rows, []string{j.App, j.Name, j.Schedule, j.Summary(), next, strings.Join(words, " ")})
 	}
 	command.PrintWideTable(w, []string{"app", "job", "schedule", "state", "next", "command"}, rows, "command", "next")
+}
+
+// showRootsJobs names the static applications that have kept root for their jobs.
+func showRootsJobs(ctx context.Context, colony registry.Client, jobs []hosting.ListedJob) {
+	all, _ := hosting.ListLiveApps(ctx, colony) // the list of jobs is complete without it
+	for _, j := range jobs {
+		live, found := all[j.App]
+		delete(all, j.App)
+		if !found || live.Service != nil {
+			continue
+		}
+		if app, err := hosting.LoadApp(ctx, colony, j.App); err == nil && app.UID == 0 {
+			fmt.Println()
+			command.PrintText(os.Stdout, "", "The jobs of "+j.App+" run as root. To give them a user, remove them, deploy it again, and add them back.")
+		}
+	}
 }
 
 func showRuns(w io.Writer, all []hosting.ListedJob) {

@@ -103,6 +103,7 @@ func TestScheduledJobs(t *testing.T) {
 	s.says(0, "-02-29 00:00 UTC", "app", "job", "add", "shop", "mail", "--schedule", "0 0 29 feb *", "--", "sh", "-c", "test -e mended || exit 7")
 	s.says(1, "exited with code 7", "app", "job", "run", "shop", "mail")
 	s.says(0, "mail failed", "app", "job", "ls", "shop")
+	s.says(0, "The jobs of shop run as root", "app", "job", "ls")
 	s.says(0, "The job mail of shop has failed.", "status")
 	shown := s.m.OK("status", "--json").Out
 	if !strings.Contains(shown, shopRelease.Note) || strings.Contains(shown, "ecret") || strings.Contains(shown, "mended") {

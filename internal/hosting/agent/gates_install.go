@@ -7,6 +7,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,6 +78,7 @@ func (o order) install(ctx context.Context, colony registry.Client, mount string
 	}
 	tree.Roles = app.Roles
 	tree.Roles.Static = o.UID == 0
+	tree.UID = cmp.Or(o.UID, app.UID) // a static site names none
 	kept, err := tree.Install(ctx, o.Release.Files)
 	for _, name := range kept {
 		fmt.Fprintln(os.Stdout, name)

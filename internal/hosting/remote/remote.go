@@ -7,6 +7,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -114,7 +115,7 @@ func (t Target) define(ctx context.Context, colony registry.Client) (d definitio
 	}
 	d.Path = hosting.AppDir(t.App)
 	d.Release = live.Release
-	if id := live.Sites[0].UID; id != 0 {
+	if id := cmp.Or(live.Sites[0].UID, app.UID); id != 0 { // a static site names none
 		d.SetOwnUser(id)
 	}
 	return d, live.Release.Check()

@@ -9,7 +9,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"syscall"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
@@ -99,7 +98,9 @@ func (a wayBack) checkNamesake(past *release.Past, o origin, releases []hosting.
 	if err != nil {
 		return err
 	}
-	otherUser := a.App.UID != 0 && info.Sys().(*syscall.Stat_t).Uid != a.App.UID
+	owner := hosting.OwnerOf(info)
+	beforeItsUser := owner == 0 && releases[0].Spec.Kind == hosting.StaticApp
+	otherUser := a.App.UID != 0 && owner != a.App.UID && !beforeItsUser
 	tooEarly := releases[0].Number == 1 && o.time.Before(releases[0].Time)
 	if otherUser || tooEarly {
 		return refusal("%s is from before the first release of %s, so its files may be those of an earlier application of that name. Choose a later moment", o.title, a.App.Name)
