@@ -78,5 +78,5 @@ func (w *world) startFPM(m *testcolony.Machine) {
 // servePHP is an application's serve, if it needs nothing but PHP.
 func servePHP(w *world, apache, colony *side) {
 	w.startApache(apache, apacheForPHP)
-	w.addSite(colony, "--php", colony.root)
+	w.addSite(colony, "--php", colony.root, "--user", webUser)
 }

@@ -29,7 +29,7 @@ func serveNetwork(w *world, apache, colony *side) {
 	}
 	w.startMariaDB(apache, colony)
 	w.startApache(apache, apacheForPHP)
-	w.addSite(colony, "--php", colony.root, "--caddy", string(lines[1]))
+	w.addSite(colony, "--php", colony.root, "--user", webUser, "--caddy", string(lines[1]))
 }
 
 func networkLife(v *visitor) {

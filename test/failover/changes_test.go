@@ -30,7 +30,7 @@ func TestAServiceIsChangedRestartedAndRestored(t *testing.T) {
 	const supervisor = `while :; do "$@"; sleep 0.5; done`
 	m.Spawn(m.Command(context.Background(), "sh", "-c", supervisor, "sh", m.Program, "--dir", m.Dir, "service", "run", dir), m.Log)
 	add := func(script string) []string {
-		return []string{"service", "add", dir, "--timeout", "5m", "--", "sh", "-c", script}
+		return []string{"service", "add", dir, "--user", "root", "--timeout", "5m", "--", "sh", "-c", script}
 	}
 	runs := func(code string) bool {
 		text, _ := os.ReadFile(dir + "/running")

@@ -59,7 +59,7 @@ func TestPHPSitesOfAColony(t *testing.T) {
 	a.save("/shop/1/data/.htaccess", "Require all denied\nHeader set A b")
 	a.save("/shop/1/data/page.txt", "secret")
 	check(t, os.Symlink("1", a.Mount+"/shop/current"))
-	a.says(0, "data/.htaccess have no effect: Header (line 2)", "site", "add", "shop.test:8443", "--internal", "--php", a.Mount+"/shop/current")
+	a.says(0, "data/.htaccess have no effect: Header (line 2)", "site", "add", "shop.test:8443", "--internal", "--php", a.Mount+"/shop/current", "--user", "www-data")
 
 	// curl names no host in a handshake with an address.
 	nameless := func(m member, path string) string {
@@ -96,7 +96,8 @@ func TestAdjustedSitesOfAColony(t *testing.T) {
 	a.save("/files/note", "private")
 	a.says(0, "Added", "site", "add", ":8081", "--dav", a.Mount+"/files")
 	add := []string{"site", "add", ":8080", "--php", a.Mount + "/www", "--login", "otto", "--replace"}
-	added := a.OK(append(add, "--caddy", "respond /own own")...)
+	a.says(2, "where systemd does not run the daemon", add...)
+	added := a.OK(append(add, "--user", "www-data", "--caddy", "respond /own own")...)
 	password := regexp.MustCompile(`password of otto is\s+(\S+)`).FindStringSubmatch(added.Out + added.Errs)
 	if password == nil {
 		t.Fatal("no password was printed")

@@ -38,7 +38,7 @@ func TestAnUploadByPHPSurvivesItsMachine(t *testing.T) {
 		m.Spawn(m.Command(t.Context(), programs[0], "-n", "-F", "-R", "-y", dir+"/conf"), m.Log+".fpm")
 		m.serve()
 	}
-	a.says(0, "served by n1 and n2", "site", "add", ":8080", "--php", a.Mount+"/www")
+	a.says(0, "served by n1 and n2", "site", "add", ":8080", "--php", a.Mount+"/www", "--user", "www-data")
 	visit := func(m member, flags ...string) string {
 		flags = append(flags, "-s", "--noproxy", "*", "-m", "40", "-b", "PHPSESSID=abc", "http://127.0.0.1:8080/")
 		out, _ := m.Command(t.Context(), "curl", flags...).Output()

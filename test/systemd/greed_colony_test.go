@@ -64,7 +64,7 @@ func newGreed(t *testing.T) *greed {
 	g.must(`honeyant node allow services
 		honeyant service add $C/db --recipe mariadb
 		honeyant service add $C/cache --recipe redis
-		honeyant service add $C/careless -- sh /opt/obedient
+		honeyant service add $C/careless --user root -- sh /opt/obedient
 		for user in anna otto paul; do honeyant user add $user --password-stdin <<<a-long-password; done
 		honeyant site add files.test --dav $C/files --admin anna --internal
 		honeyant user folder everybody "$C/files/{user}"
@@ -85,7 +85,7 @@ func (g *greed) addSite(name string, pages map[string]string) {
 	for page, text := range pages {
 		g.here.write("/srv/colony/"+name+"/"+page+".php", text)
 	}
-	g.must(fmt.Sprintf("honeyant site add %s.test --php $C/%[1]s --own-user --internal", name))
+	g.must(fmt.Sprintf("honeyant site add %s.test --php $C/%[1]s --internal", name))
 }
 
 func (g *greed) tryOn(c *container, script string) (string, error) {

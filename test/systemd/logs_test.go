@@ -32,7 +32,7 @@ func TestLogsAndShells(t *testing.T) {
 	}
 	const app = "/srv/colony/app"
 	one.do("honeyant", "node", "allow", "services")
-	says(`honeyant service add `+app+` --own-user -- sh -c 'while sleep 0.2; do [ -e say ] && cat say && rm say; [ -e crash ] && rm crash && echo last words >&2 && exit 3; done'`, "runs on")
+	says(`honeyant service add `+app+` -- sh -c 'while sleep 0.2; do [ -e say ] && cat say && rm say; [ -e crash ] && rm crash && echo last words >&2 && exit 3; done'`, "runs on")
 
 	out := says("honeyant app exec "+app+" -- sh -c 'id; pwd; cat /proc/self/cgroup; echo score $(cat /proc/self/oom_score_adj) >/dev/stdout; echo $0' '${HOME}'",
 		"uid=70001(colony-70001) gid=70001(colony-70001) groups=70001(colony-70001)\n"+app+"\n", "honeyant-exec-", "score 0", "${HOME}")

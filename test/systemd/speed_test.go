@@ -119,7 +119,7 @@ func startContenders(t *testing.T) (plain, owner, other *contender) {
 		honeyant service handover /srv/colony/db --to box1
 		honeyant service handover /srv/colony/pg --to box1
 		tar -C /srv/colony -xf /root/wordpress.tar
-		honeyant site add ` + blogHost + ` --php /srv/colony/wordpress --own-user --internal --trial 0`)
+		honeyant site add ` + blogHost + ` --php /srv/colony/wordpress --internal --trial 0`)
 	password := strings.TrimSpace(first.mustType("honeyant service password /srv/colony/db"))
 
 	plain = f.contender(3, alone)

@@ -95,10 +95,10 @@ func (w *walled) writeSite(dir string) {
 func (w *walled) addSites() {
 	w.writeSite("wordpress")
 	w.writeSite("shop/public")
-	w.enter("mkdir /srv/colony/wordpress/uploads; honeyant site add " + domain + " --php /srv/colony/wordpress --own-user")
+	w.enter("mkdir /srv/colony/wordpress/uploads; honeyant site add " + domain + " --php /srv/colony/wordpress")
 	shop := "honeyant site add " + shopName + " --php /srv/colony/shop/public"
-	w.holds(shop + " --own-user 2>&1 | grep -e --home")
-	w.enter(shop + " --own-user --home /srv/colony/shop")
+	w.holds(shop + " 2>&1 | grep -e --home")
+	w.enter(shop + " --home /srv/colony/shop")
 	w.holds(shop + " --replace | grep 'there already'")
 	added := w.desk().mustType("honeyant site add " + driveName + " --dav /srv/colony/files --admin anna --user otto")
 	for _, name := range []string{"anna", "otto"} {
@@ -115,9 +115,8 @@ func (w *walled) addServices() {
 	w.desk().write("/srv/colony/compose/docker-compose.yml", fmt.Sprintf(boundCompose, w.image))
 	w.enter("mkdir /srv/colony/compose/data; honeyant node allow services")
 	w.enter("honeyant service add /srv/colony/db --recipe mariadb --own-user")
-	w.enter("honeyant service add /srv/colony/app --port 8081 --own-user -- busybox httpd -f -p 127.0.0.1:8081 -h /opt/jobs")
+	w.enter("honeyant service add /srv/colony/app --port 8081 -- busybox httpd -f -p 127.0.0.1:8081 -h /opt/jobs")
 	w.enter("honeyant service add /srv/colony/compose --port 8082 -- docker-compose up")
-	w.enter("honeyant walls close /srv/colony/compose --yes")
 }
 
 func (w *walled) login(name string) string { return "login=-u" + name + ":" + w.passwords[name] + "\n" }
@@ -190,10 +189,12 @@ func (w *walled) closeWhatWasReleased() {
 	w.enter(`cd /srv/colony; mkdir -m 755 archive notes; chown app notes
 		for dir in old archive notes; do echo diary >$dir/file; done
 		echo '<?php require "/etc/old.php"; echo "welcome";' >old/public/index.php; chown -R www-data: old
-		honeyant site add ` + oldName + ` --php /srv/colony/old/public
+		honeyant site add ` + oldName + ` --php /srv/colony/old/public --user www-data
 		honeyant site add archive.` + domain + ` --dav /srv/colony/archive --user anna
+		chmod 755 old archive
 		honeyant user folder anna /srv/colony/archive; honeyant snapshot create /srv/colony --name before`)
 	w.enter(adding("notes", 8083, "exec "+serving(8083, "file")))
+	w.machines[w.owner("notes")].mustType("chmod 755 /srv/colony/notes; sync /srv/colony/notes")
 	if w.owner("notes") == 0 {
 		w.enter("honeyant service handover /srv/colony/notes")
 	}
@@ -229,7 +230,9 @@ func (w *walled) closeWhatWasReleased() {
 	w.holds("! honeyant status | grep '^open '")
 
 	w.enter("honeyant service rm /srv/colony/notes")
-	w.enter(strings.Replace(adding("notes", 8083, "id -un >>~/ran; exec "+serving(8083, "file")), "--user app", "--own-user", 1))
+	w.holds("honeyant service add /srv/colony/notes -- sleep 9 2>&1 | grep 'chown -R root:'")
+	w.enter("chown -R root: /srv/colony/notes")
+	w.enter(strings.Replace(adding("notes", 8083, "id -un >>~/ran; exec "+serving(8083, "file")), "--user app", "", 1))
 	w.enter("honeyant service handover /srv/colony/notes")
 	w.eventually(w.desk(), "uniq -d /srv/colony/notes/ran | grep colony-")
 }
