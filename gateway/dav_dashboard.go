@@ -76,7 +76,11 @@ func (m *davModule) isDashboard(r *http.Request) bool {
 // mayLook reports whether somebody sees the dashboard.
 func (m *davModule) mayLook(name string, ownLogin bool) bool {
 	_, acts := m.administrator(name, ownLogin)
-	return name != "" && (acts || slices.Contains(m.Admins, name) || m.terminal.Admits(name))
+	return name != "" && (acts || m.hasTerminal(name) || slices.Contains(m.Admins, name) && m.users.IsMeantAt(name, m.Sites))
+}
+
+func (m *davModule) hasTerminal(name string) bool {
+	return m.terminal.Admits(name) && m.users.IsMeantAt(name, m.Sites)
 }
 
 // administrator finds one of the colony's. Another handler's login may give the name to anybody.
@@ -114,10 +118,12 @@ func (m *davModule) serveDashboard(w http.ResponseWriter, r *http.Request, ownLo
 		http.Error(w, "The dashboard is for administrators. Name them with --admin NAME, or with `admins NAME` in the dav block; "+
 			"on a site of the colony, with: honeyant user admin NAME", http.StatusForbidden)
 	case !isTerminal && acts:
-		admin.From, admin.Address, admin.Terminal = clientOf(r).String(), driveAddress(r, secure), secure && m.terminal.Admits(admin.Name)
+		admin.From, admin.Address, admin.Terminal = clientOf(r).String(), driveAddress(r, secure), secure && m.hasTerminal(admin.Name)
 		m.dashboard.ServeAdministrator(w, r, admin)
 	case !isTerminal:
-		m.dashboard.Serve(w, r, secure && m.terminal.Admits(userOf(r)))
+		m.dashboard.Serve(w, r, secure && m.hasTerminal(userOf(r)))
+	case !m.users.IsMeantAt(userOf(r), m.Sites):
+		http.Error(w, "The terminal is not for this user; see: honeyant gateway help terminal", http.StatusForbidden)
 	case secure:
 		m.terminal.Serve(w, r, userOf(r))
 	default:

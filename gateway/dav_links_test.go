@@ -41,7 +41,7 @@ type sharer struct {
 func newSharer(t *testing.T, h *house) *sharer {
 	s := &sharer{T: t, house: h, store: links.Store{Registry: registrytest.New()}}
 	for _, name := range []string{anna, boss} {
-		check(t, accounts.Store(s.store).Add(t.Context(), name, ""))
+		check(t, accounts.Store(s.store).Add(t.Context(), name, "", "/"))
 	}
 	member.Register(h.users, registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
 		if s.cutOff.Load() {
@@ -216,7 +216,7 @@ func TestLinksThatHaveEndedLookLikeGuessedOnes(t *testing.T) {
 			return errors.Join(rename(dir, dir+"b"), os.Symlink("../handbook", s.at(dir)))
 		}},
 		{"a later user", "", func(links.Link, string) error {
-			return errors.Join(accounts.Store(s.store).Remove(ctx, anna), accounts.Store(s.store).Add(ctx, anna, ""))
+			return errors.Join(accounts.Store(s.store).Remove(ctx, anna), accounts.Store(s.store).Add(ctx, anna, "", "/"))
 		}},
 		{"a lost folder", "/f", func(links.Link, string) error {
 			_, err := users.RemoveFolder(s.users, users.Everybody, s.at("team"))

@@ -39,6 +39,7 @@ type davModule struct {
 	Dashboard string          `json:"dashboard,omitempty"` // the daemon's socket, or off; DefaultSocket
 	Admins    []string        `json:"admins,omitempty"`    // who sees the dashboard
 	Terminal  *terminalConfig `json:"terminal,omitempty"`
+	Sites     []string        `json:"sites,omitempty"` // see users.File.IsMeantAt
 
 	shared    *shared
 	dir       *dav.Dir
@@ -279,7 +280,7 @@ func looks(method string) bool {
 }
 
 // parseDav reads `dav DIRECTORY { users FILE; anonymous read|write; dashboard SOCKET|off;
-// admins NAME...; terminal ACCOUNT {...} }`.
+// admins NAME...; site ID...; terminal ACCOUNT {...} }`.
 func parseDav(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 	h.Next()
 	var match caddy.ModuleMap
@@ -301,6 +302,10 @@ func parseDav(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 		name := h.Val()
 		if name == "admins" && h.CountRemainingArgs() > 0 {
 			m.Admins = append(m.Admins, h.RemainingArgs()...)
+			continue
+		}
+		if name == "site" {
+			m.Sites = append(m.Sites, h.RemainingArgs()...)
 			continue
 		}
 		var value string

@@ -22,6 +22,7 @@ import (
 type loginModule struct {
 	Names []string `json:"names"`
 	Users string   `json:"users,omitempty"` // file of names and hashes; users.DefaultFile
+	Sites []string `json:"sites,omitempty"` // see users.File.IsMeantAt
 
 	users *users.File
 }
@@ -54,7 +55,7 @@ func (m *loginModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(m.Names, name) {
+	if !slices.Contains(m.Names, name) || !m.users.IsMeantAt(name, m.Sites) {
 		w.Header().Set("WWW-Authenticate", `Basic realm="site", charset="UTF-8"`)
 		return caddyhttp.Error(http.StatusUnauthorized, errors.New("no name and password, or not those of this site"))
 	}
@@ -109,12 +110,16 @@ func (w *onlyStatus) Write(p []byte) (int, error) {
 
 func (w *onlyStatus) Flush() { w.WriteHeader(http.StatusOK) }
 
-// parseLogin reads `login NAME... { users FILE }`.
+// parseLogin reads `login NAME... { users FILE; site ID... }`.
 func parseLogin(h httpcaddyfile.Helper) (caddyhttp.MiddlewareHandler, error) {
 	h.Next()
 	m := &loginModule{Names: h.RemainingArgs()}
 	ok := len(m.Names) > 0 && !slices.Contains(m.Names, "")
 	for ok && h.NextBlock(0) {
+		if h.Val() == "site" {
+			m.Sites = append(m.Sites, h.RemainingArgs()...)
+			continue
+		}
 		ok = h.Val() == "users" && h.AllArgs(&m.Users)
 	}
 	if !ok {

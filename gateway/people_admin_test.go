@@ -255,7 +255,7 @@ func TestAnAdministratorManagesUsersInABrowser(t *testing.T) {
 		t.Errorf("the quotas are %v", quotas)
 	}
 
-	h.must(h.Add(t.Context(), name, ""))
+	h.must(h.Add(t.Context(), name, "", "/drive"))
 	press("#users", "Withdraw invitation")
 	finish("Withdraw")
 	shows("zoe home/zoe, films (read-only) has no password")

@@ -49,6 +49,8 @@ func (h *household) answerDaemon(method string, params, result any) error {
 	switch {
 	case method == "audit.act":
 		h.logged += string(raw)
+	case method == "upgrade.state":
+		return json.Unmarshal([]byte(`{"level":9}`), result)
 	case method == "quota.set" && !h.failQuotas.Load():
 		var q commands.QuotaRequest
 		if err := json.Unmarshal(raw, &q); err != nil || !q.InVolume {
@@ -97,7 +99,7 @@ func newHousehold(t *testing.T) *household {
 		}
 		return errors.Join(err, follow(ctx))
 	}}
-	h.must(os.Mkdir(h.mount+"/drive", 0o755), h.Add(t.Context(), "anna", "secret"))
+	h.must(os.Mkdir(h.mount+"/drive", 0o755), h.Add(t.Context(), "anna", "secret", "/drive"))
 	member.Register(who, h.Registry, h.mount)
 	t.Cleanup(func() { member.Unregister(who) })
 	h.drive = "http://" + load(t, fmt.Sprintf("ADDR {\n\thandle_path /files/* {\n\t\tdav %s/drive {\n\t\t\tusers %s\n\t\t\tdashboard %s\n\t\t}\n\t}\n}\n", h.mount, who, h.socket)) + "/files"
@@ -112,7 +114,7 @@ func (h *household) must(errs ...error) {
 }
 
 func (h *household) invite(name string) (link string) {
-	token, _, err := h.AddInvited(h.Context(), name, nil)
+	token, _, err := h.AddInvited(h.Context(), name, "/drive", nil)
 	h.must(err)
 	return h.drive + accounts.InvitationPath + token
 }
@@ -165,7 +167,7 @@ func TestAUserChangesHerPassword(t *testing.T) {
 	h.answers("200", "anna:secret", "POST", change, "old=secret&password=long+enough")
 	h.answers("403", "anna:secret", "POST", change, "old=secret&password=by+an+old+copy")
 	h.frozen.Store(false)
-	h.must(h.Add(t.Context(), "otto", ""))
+	h.must(h.Add(t.Context(), "otto", "", "/drive"))
 	h.answers("401", "anna:secret", "GET", h.drive+"/?drive=list", "")
 	h.answers("200", "anna:long enough", "GET", h.drive+"/?drive=list", "")
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +20,7 @@ const configHelp = "the gateway's Caddyfile, which need not exist (default " + d
 
 func newAdd(o *options) *cobra.Command {
 	var source sourceFlags
-	var replace bool
+	var replace, restored bool
 	c := &cobra.Command{
 		Use: "add", Short: "Add a site, a drive, S3 or SFTP, and keep it across reboots", Args: cobra.NoArgs,
 		Long: "Adds to what the gateway of this machine serves, and starts and enables its service if need be. " +
@@ -51,18 +52,29 @@ func newAdd(o *options) *cobra.Command {
 					return err
 				}
 			}
+			record := recordAdded
+			if restored { // the users file says who has what, also of the sites that are still to come
+				record = func(string, []daemon.Addition, time.Time) error { return nil }
+				invitations = slices.DeleteFunc(invitations, func(one *sourceFlags) bool { return exists(usersFile(one.Users)) })
+			}
 			state, err := ch.make(cmd.Context(), func(all []daemon.Addition) (_ []daemon.Addition, err error) {
 				ch.adds, err = source.Merge(all, named) // another command may have come between
 				if err != nil {
 					return nil, command.Usage(err)
+				}
+				if err := record(ch.config, slices.Concat(all, ch.adds), time.Time{}); err != nil {
+					return nil, command.Usagef("%w\nNothing was changed", err)
 				}
 				return with(all, ch.adds, replace)
 			})
 			if err != nil {
 				return err
 			}
+			if err := record(ch.config, ch.adds, time.Now()); err != nil {
+				return fmt.Errorf("it was added, but no user was given it: %w. Run the command again", err)
+			}
 			for _, one := range invitations { // only now: a refused addition makes no user
-				if err := one.invite(); err != nil {
+				if err := one.invite(ch.adds...); err != nil {
 					return fmt.Errorf("it was added, but a user was not: %w. Run the command again", err)
 				}
 			}
@@ -80,7 +92,8 @@ func newAdd(o *options) *cobra.Command {
 	}
 	source.add(c)
 	c.Flags().Lookup("config").Usage = configHelp
-	c.Flags().Lookup("adapter").Hidden = true
+	c.Flags().BoolVar(&restored, "restored", false, "the site comes from a backup, with its users file")
+	c.Flags().Lookup("adapter").Hidden, c.Flags().Lookup("restored").Hidden = true, true
 	c.Flags().BoolVar(&replace, "replace", false, "change what was added under the same name; flags that are left out keep their values")
 	return c
 }
@@ -183,6 +196,7 @@ func newRemove(o *options) *cobra.Command {
 					}
 					rest = daemon.Without(rest, name)
 				}
+				_ = recordAdded(ch.config, all, time.Time{}) // a removal must work with a broken users file
 				return rest, nil
 			})
 			if err != nil {

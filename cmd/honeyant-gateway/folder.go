@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +21,7 @@ func newFolder(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "folder [NAME DIRECTORY]", Short: "Give users private and shared folders", Args: cobra.MaximumNArgs(2),
 		Long: "Lets NAME reach DIRECTORY by WebDAV, the page, S3 and SFTP. From the first folder on, users reach only their folders.\n" +
-			"NAME is a user, everybody (who logs in) or anonymous. {user} in DIRECTORY stands for each user's name.\n" +
+			"NAME is a user, everybody (who has the drive) or anonymous. {user} in DIRECTORY stands for each user's name.\n" +
 			"Changes count at once. Without arguments it lists the folders.",
 		Example: "  honeyant gateway folder everybody '/srv/colony/home/{user}'\n  honeyant gateway folder everybody /srv/colony/handbook --read-only\n" +
 			"  honeyant gateway folder anna /srv/colony/accounts\n  honeyant gateway folder anna /srv/colony/accounts --remove",
@@ -39,7 +40,7 @@ func newFolder(o *options) *cobra.Command {
 			if remove {
 				return removeFolder(path, args[0], dir)
 			}
-			return addFolder(path, users.Folder{User: args[0], Path: dir, ReadOnly: readOnly})
+			return addFolder(path, users.Folder{User: args[0], Path: dir, ReadOnly: readOnly, Since: time.Now()})
 		},
 	}
 	c.Flags().StringVar(&file, "users", "", "file of users and keys (default "+usersFile("")+")")
@@ -112,7 +113,7 @@ func listFolders(path string, asJSON bool) error {
 	case asJSON:
 		return command.PrintJSON(os.Stdout, map[string]any{"limited": limited, "folders": folders})
 	case !limited:
-		fmt.Printf("No folders in %s: every user reaches all that is served.\n", path)
+		fmt.Printf("No folders in %s: users reach all files of their drives.\n", path)
 		return nil
 	}
 	var rows [][]string

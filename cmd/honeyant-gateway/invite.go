@@ -4,21 +4,28 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/gateway/daemon"
 	"github.com/honeyant/honeyant/gateway/life"
 	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 func (s *sourceFlags) hasUsers() bool { return s.Dav+s.S3+s.SFTP != "" || len(s.Login) > 0 }
 
+// names returns all users whom the flags name.
+func (s *sourceFlags) names() []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.user, s.Admins, s.Login))))
+}
+
 // checkUsers finds what invite would refuse, and changes nothing.
 func (s *sourceFlags) checkUsers() error {
-	s.user = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.user, s.Admins, s.Login))))
 	if !s.hasUsers() {
-		if len(s.user) > 0 {
+		if len(s.names()) > 0 {
 			return command.Usagef("--user is for --dav, --s3 and --sftp; other sites have --login")
 		}
 		return nil
@@ -27,20 +34,21 @@ func (s *sourceFlags) checkUsers() error {
 		return nil
 	}
 	names, err := users.Names(usersFile(s.Users))
-	for _, name := range s.user {
+	for _, name := range s.names() {
 		if err := users.Valid(name); err != nil && !slices.Contains(names, name) {
 			return command.Usage(err)
 		}
 	}
 	keys, keysErr := users.Keys(usersFile(s.Users))
-	if err = cmp.Or(err, keysErr); err == nil && len(names)+len(keys)+len(s.user) == 0 && s.Anonymous != "write" {
+	if err = cmp.Or(err, keysErr); err == nil && len(names)+len(keys)+len(s.names()) == 0 && s.Anonymous != "write" {
 		return command.Usagef("nobody could log in: say --user NAME")
 	}
 	return err
 }
 
-// invite gives those of --user the passwords and keys that they lack.
-func (s *sourceFlags) invite() error {
+// invite gives those of --user their drives, and the passwords and keys that they lack.
+// added is what `add` has made of the flags.
+func (s *sourceFlags) invite(added ...daemon.Addition) error {
 	if err := s.checkUsers(); err != nil || !s.hasUsers() {
 		return err
 	}
@@ -54,7 +62,7 @@ func (s *sourceFlags) invite() error {
 	if err := cmp.Or(err, keysErr, removedErr, warnOfFolders(path)); err != nil {
 		return err
 	}
-	for _, name := range s.user {
+	for _, name := range s.names() {
 		lacks := func(kind string) bool {
 			return !slices.ContainsFunc(keys, func(k users.Key) bool { return k.User == name && k.Kind == kind })
 		}
@@ -62,6 +70,9 @@ func (s *sourceFlags) invite() error {
 		if (needsPassword || needsKey) && slices.Contains(removed, name) {
 			fmt.Fprintf(os.Stderr, "A password or key of %s was removed, so --user makes no new one. For that use: honeyant gateway password %[1]s, or key %[1]s\n", name)
 			continue
+		}
+		if err := s.grant(path, name, added); err != nil {
+			return err
 		}
 		if needsPassword {
 			if err := newLogin(path, name, false); err != nil {
@@ -80,6 +91,27 @@ func (s *sourceFlags) invite() error {
 		s.announceDrive()
 	}
 	return nil
+}
+
+// grant records what the flags give a user. Those of `run` may be a unit's, and older than the
+// user, so only `add` lets --admin and --login stand for a later user of a name.
+func (s *sourceFlags) grant(path, name string, added []daemon.Addition) error {
+	var dirs, sites []string
+	for _, a := range append(slices.Clone(added), daemon.Addition(s.Source)) {
+		for _, dir := range []string{a.Dav, a.S3, a.SFTP} {
+			abs, err := filepath.Abs(dir)
+			if dir != "" && err == nil && a.Users == s.Users && slices.Contains(slices.Concat(s.user, s.Admins), name) {
+				dirs = append(dirs, abs)
+			}
+		}
+	}
+	if err := users.Grant(path, name, dirs); err != nil || len(added) == 0 || !slices.Contains(slices.Concat(s.Admins, s.Login), name) {
+		return err
+	}
+	for _, site := range s.Site {
+		sites = append(sites, hosting.SiteID(site))
+	}
+	return users.NameAt(path, name, sites)
 }
 
 func (s *sourceFlags) announceDrive() {

@@ -52,7 +52,12 @@ func newKey(o *options) *cobra.Command {
 			if adding {
 				add = func(path, name string) (users.Key, error) { return addSSHKey(path, name, public) }
 			}
-			switch key, err := add(path, name); {
+			var key users.Key
+			err := withOnlyDrive(file, name, func() (err error) {
+				key, err = add(path, name)
+				return err
+			})
+			switch {
 			case err != nil:
 				return err
 			case o.json:

@@ -43,7 +43,8 @@ func newPassword(o *options) *cobra.Command {
 				return warn(path)
 			}
 			if !remove {
-				if err := newLogin(path, args[0], true); err != nil {
+				err := withOnlyDrive(file, args[0], func() error { return newLogin(path, args[0], true) })
+				if err != nil {
 					return err
 				}
 				return warnOfFolders(path)
@@ -52,7 +53,7 @@ func newPassword(o *options) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&file, "users", "", "file of names and password hashes (default "+usersFile("")+")")
-	c.Flags().BoolVar(&remove, "remove", false, "remove the user with all keys and folders, and end their sessions")
+	c.Flags().BoolVar(&remove, "remove", false, "remove the user with all keys, drives and folders, and end their sessions")
 	return c
 }
 

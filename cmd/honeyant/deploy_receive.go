@@ -108,6 +108,7 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 	})
 	if err == nil {
 		in.TellEntrances(findEntrances(ctx, a))
+		err = o.nameAtSites(ctx, r.Options.Visitors(), next.Spec.Sites)
 	}
 	return err
 }

@@ -102,7 +102,7 @@ func TestAFolderNamesTheSitesThatItCloses(t *testing.T) {
 		}
 		return reach{mount, accounts.All{Limited: folders != "", Accounts: []accounts.Account{a}}}
 	}
-	openS3 := "site s3 any more. To open it to all: honeyant user folder everybody " + mount + "/buckets"
+	openS3 := "site s3 any more. To open it to its users: honeyant user folder everybody " + mount + "/buckets"
 	for _, c := range []struct {
 		before, after, given string
 		want                 []string

@@ -40,12 +40,13 @@ type addition struct {
 
 // siteMove is what an import is about to do.
 type siteMove struct {
-	sites []hosting.Site
-	names []string // as the machine has them
-	users []string // their file, if any has logins
-	hosts []string // that have certificates
-	kept  []keptSite
-	notes []string // on users and keys
+	sites  []hosting.Site
+	names  []string // as the machine has them
+	users  []string // their file, if any has logins
+	drives []string // the sites' directories
+	hosts  []string // that have certificates
+	kept   []keptSite
+	notes  []string // on users and keys
 }
 
 type keptSite struct {
@@ -89,7 +90,7 @@ func (o *options) importSites(ctx context.Context, config string, replace bool) 
 	move := b.planMove(ctx, added, replace)
 	var moved []siteChange
 	if len(move.sites) > 0 {
-		if move.notes, err = o.importLogins(ctx, move.users, move.hosts, slices.Contains(move.names, hosting.SFTP)); err != nil {
+		if move.notes, err = o.importLogins(ctx, move.users, move.drives, move.hosts, slices.Contains(move.names, hosting.SFTP)); err != nil {
 			return err
 		}
 		if err := b.keepUsers(ctx, move.sites); err != nil {
@@ -144,7 +145,7 @@ func (b siteBook) planMove(ctx context.Context, added []addition, replace bool) 
 				err = b.checkGuards(ctx, site)
 			}
 			if err == nil && a.NeedsUsers() && len(move.users) > 0 && move.users[0] != a.Users {
-				err = fmt.Errorf("its users are in %s, and not in %s. In the colony, all users reach all sites unless they have folders. "+
+				err = fmt.Errorf("its users are in %s, and not in %s. In the colony, users of the same name are one person. "+
 					"To merge them, run the command again", a.Users, move.users[0])
 			}
 			if err != nil {
@@ -152,6 +153,7 @@ func (b siteBook) planMove(ctx context.Context, added []addition, replace bool) 
 				continue
 			}
 			move.sites, move.names = append(move.sites, site), append(move.names, name)
+			move.drives = append(move.drives, loginDirs(site)...)
 			if site.TLS() {
 				move.hosts = append(move.hosts, site.ASCIIHost())
 			}

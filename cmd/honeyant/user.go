@@ -54,11 +54,13 @@ const passwordStdinHelp = "read the password from standard input"
 
 func userAdd(o *options) *cobra.Command {
 	var piped, none, reuse bool
+	var sites []string
 	c := &cobra.Command{
 		Use: "add NAME", Short: "Add a user", Args: cobra.ExactArgs(1),
 		Long: "Asks for a password. If you type none, or there is no terminal, it makes one and prints it. " +
+			"The user gets the colony's drive; if there are several, name theirs with --site.\n\n" +
 			"It refuses a name whose {user} folder has files already, or is somebody's folder.",
-		Example: "  honeyant user add anna\n  honeyant user add otto --password-stdin < secret.txt\n  honeyant user add backup --no-password",
+		Example: "  honeyant user add anna\n  honeyant user add otto --password-stdin < secret.txt\n  honeyant user add backup --no-password --site s3.example.org",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			ctx, login := cmd.Context(), accounts.Login{Name: args[0]}
 			if piped && none {
@@ -80,16 +82,21 @@ func userAdd(o *options) *cobra.Command {
 			if err := o.checkNewUser(ctx, all, login.Name, reuse); err != nil {
 				return err
 			}
+			drives, err := o.drivesOfNewUser(ctx, sites)
+			if err != nil {
+				return err
+			}
 			var password string
 			if !none {
 				if password, err = choosePassword(&login, piped); err != nil {
 					return err
 				}
 			}
-			if err := o.accounts().Add(ctx, login.Name, password); err != nil {
+			o.sendDeletions(ctx, drives)
+			if err := o.accounts().Add(ctx, login.Name, password, drives...); err != nil {
 				return err
 			}
-			defer o.warnOfSiteName(ctx, login.Name, "so this user may open")
+			defer o.tellOfSiteNames(ctx, login.Name)
 			if o.json {
 				return command.PrintJSON(os.Stdout, login)
 			}
@@ -105,6 +112,7 @@ func userAdd(o *options) *cobra.Command {
 	}
 	c.Flags().BoolVar(&piped, "password-stdin", false, passwordStdinHelp)
 	c.Flags().BoolVar(&none, "no-password", false, "for a program that logs in only with keys, or a person whom you invite")
+	c.Flags().StringArrayVar(&sites, "site", nil, "give them this site's drive; may be repeated; '' gives none (default the only drive)")
 	c.Flags().BoolVar(&reuse, "reuse-folder", false, "give them the {user} folder of their name even if it is in use")
 	return c
 }
@@ -187,14 +195,13 @@ func showLogin(l accounts.Login) {
 func userRemove(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "rm NAME", Short: "Remove a user, and end their sessions", Args: cobra.ExactArgs(1),
-		Long:    "Removes the password, keys, folders and invitation of NAME. Running transfers end on every gateway. The files stay.",
+		Long:    "Removes the password, keys, drives, folders, links and invitation of NAME. A later user of that name gets none of their rights. Running transfers end on every gateway. The files stay.",
 		Example: "  honeyant user rm otto",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.accounts().Remove(cmd.Context(), args[0]); err != nil {
 				return err
 			}
 			err := o.done("Removed " + command.Clean(args[0]) + ". Their sessions end within seconds, and their files stay.")
-			o.warnOfSiteName(cmd.Context(), args[0], "so a later user of that name may open")
 			o.warnOfGateways(cmd.Context())
 			return err
 		},
@@ -205,6 +212,11 @@ func userRemove(o *options) *cobra.Command {
 // made already, so a failure is not worth a word.
 func (o *options) warnOfFolders(ctx context.Context, names ...string) {
 	all, _ := o.accounts().List(ctx)
+	for _, name := range names {
+		if a := all.Named(name); a.ID != "" && len(a.Drives())+len(a.Folders) == 0 {
+			command.Printf(os.Stderr, "%s has no drive. Give one with: honeyant user sites %[1]s SITE\n", name)
+		}
+	}
 	for _, name := range all.WithoutFolder() {
 		if len(names) == 0 || slices.Contains(names, name) {
 			command.Printf(os.Stderr, "%s has no folder, and reaches nothing. Give one with: honeyant user folder %[1]s DIRECTORY\n", name)

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
 // There are two kinds of administrator. The colony's is a mark on the user, and ends with them. A
-// site's --admin is only a name, so whoever adds or removes a user of that name is told.
+// site's --admin is a name, which does not stand for a later user until it is typed again.
 
 package main
 
@@ -35,7 +35,7 @@ func userAdmin(o *options) *cobra.Command {
 				return o.done(command.Clean(name) + " is an administrator. The drive's page leads them to the dashboard.")
 			}
 			err := o.done(command.Clean(name) + " is no administrator of the colony now.")
-			o.warnOfSiteAdmin(ctx, name, "so they may still open")
+			o.warnOfSiteAdmin(ctx, name)
 			return err
 		},
 	}
@@ -50,22 +50,46 @@ func (o *options) warnOfInvitation(ctx context.Context, name string) {
 	}
 }
 
-// warnOfSiteName names the sites that let in whoever has a name.
-func (o *options) warnOfSiteName(ctx context.Context, name, consequence string) {
-	o.warnOfSiteAdmin(ctx, name, consequence)
+// tellOfSiteNames says what the sites that have a new user's name in their flags do with them.
+func (o *options) tellOfSiteNames(ctx context.Context, name string) {
+	o.warnOfSiteAdmin(ctx, name)
 	sites, _ := siteBook{call: o.client().Call}.list(ctx) // the change is made already
+	a, _ := o.accounts().Get(ctx, name)
 	for _, s := range sites {
-		if slices.Contains(s.Login, name) {
-			command.Printf(os.Stderr, "The site %s has --login %s, %s it.\n", s.Name, name, consequence)
+		flag, names := "--admin", s.Admins
+		if len(s.Login) > 0 {
+			flag, names = "--login", s.Login
+		}
+		switch {
+		case !slices.Contains(names, name):
+		case a.Successor:
+			command.Printf(os.Stderr, "The %s of %s meant an earlier %s. To let this one in, give the site that flag again.\n", flag, s.Name, name)
+		case len(s.Login) > 0:
+			command.Printf(os.Stderr, "The site %s has --login %s, so they may open it.\n", s.Name, name)
 		}
 	}
 }
 
+// nameAtSites lets the names of a typed --admin or --login stand for their present users.
+func (o *options) nameAtSites(ctx context.Context, names, sites []string) error {
+	var ids []string
+	for _, site := range sites {
+		ids = append(ids, hosting.SiteID(site))
+	}
+	for _, name := range names {
+		if err := o.accounts().NameAt(ctx, name, ids); err != nil {
+			return fmt.Errorf("the site was changed, but %s may not get in; run the command again: %w", name, err)
+		}
+	}
+	return nil
+}
+
 // warnOfSiteAdmin names the sites whose --admin is name, with the command that takes it out.
-func (o *options) warnOfSiteAdmin(ctx context.Context, name, consequence string) {
+func (o *options) warnOfSiteAdmin(ctx context.Context, name string) {
 	sites, _ := siteBook{call: o.client().Call}.list(ctx) // the change is made already
+	a, _ := o.accounts().Get(ctx, name)
 	for _, s := range sites {
-		if !slices.Contains(s.Admins, name) || s.Dashboard != "" {
+		if !slices.Contains(s.Admins, name) || !a.IsMeantAt(hosting.SiteID(s.Name)) || s.Dashboard != "" {
 			continue
 		}
 		what := "its dashboard"
@@ -79,7 +103,7 @@ func (o *options) warnOfSiteAdmin(ctx context.Context, name, consequence string)
 		} else if s.Terminal != "" { // it needs an administrator
 			flags += " --terminal ''"
 		}
-		command.Printf(os.Stderr, "The site %s has --admin %s, %s %s. To take the name out:\n", s.Name, name, consequence, what)
+		command.Printf(os.Stderr, "The site %s has --admin %s, so they may open %s. To take the name out:\n", s.Name, name, what)
 		fmt.Fprintf(os.Stderr, "  honeyant site add %s %s --replace\n", command.Clean(hosting.ShellWord(s.Name)), command.Clean(flags))
 	}
 }

@@ -23,7 +23,7 @@ func userFolder(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "folder NAME DIRECTORY", Short: "Give users private and shared folders", Args: cobra.ExactArgs(2),
 		Long: "Lets NAME reach DIRECTORY by the drive, its page, S3 and SFTP, and makes it if need be. From the first folder on, users reach only their folders.\n\n" +
-			"NAME is a user, everybody (who logs in) or anonymous. {user} in DIRECTORY stands for each user's name.",
+			"NAME is a user, everybody (who has the drive) or anonymous. {user} in DIRECTORY stands for each user's name.",
 		Example: "  honeyant user folder everybody '/srv/colony/drive/{user}'\n  honeyant user folder everybody /srv/colony/drive/handbook --read-only\n" +
 			"  honeyant user folder anna /srv/colony/drive/accounts\n  honeyant user folder anna /srv/colony/drive/accounts --remove",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -91,6 +91,7 @@ func (o *options) giveFolder(ctx context.Context, name, mount string, f accounts
 	if err := makeFolder(mount, fixed); err != nil {
 		return err
 	}
+	accounts.SendDeletions(mount, path.Join(mount, fixed))
 	if err := o.accounts().SetFolder(ctx, name, f); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ package main
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +21,7 @@ import (
 type invitationLinks struct {
 	Name    string    `json:"name"`
 	Expires time.Time `json:"expires"`
-	Links   []string  `json:"links"` // one for each drive
+	Links   []string  `json:"links"` // one for each of the user's drives
 }
 
 func userInvite(o *options) *cobra.Command {
@@ -50,9 +51,15 @@ func (o *options) invite(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	all, err := o.accounts().List(ctx)
+	if err != nil {
+		return err
+	}
+	sites = slices.DeleteFunc(sites, func(s storedSite) bool { return s.Dav == "" })
+	own := reachedSites(all, name, sites)
 	var drives []string
 	for _, s := range sites {
-		if s.Dav != "" {
+		if len(own) == 0 || slices.Contains(own, s.Name) { // the page only sets a password, so any will do
 			drives = append(drives, book.addressOf(ctx, s.Site))
 		}
 	}

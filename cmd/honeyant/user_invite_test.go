@@ -64,7 +64,7 @@ func TestUserCommandsNameTheSitesWhoseAdminHasTheName(t *testing.T) {
 	storeUsersSite(t, o, hosting.Site{Name: "b.example.org", Dav: "/b", Admins: []string{"anna", "otto"}})
 	storeUsersSite(t, o, hosting.Site{Name: "c.example.org", Dav: "/c", Admins: []string{"anna"}})
 	defer func(was *os.File) { os.Stderr = was }(os.Stderr)
-	for _, args := range [][]string{{"add", "otto", "--no-password", "--json"}, {"admin", "otto", "--remove"}, {"rm", "otto"}} {
+	for _, args := range [][]string{{"add", "otto", "--no-password", "--site", "", "--json"}, {"admin", "otto", "--remove"}} {
 		stderr, err := os.Create(t.TempDir() + "/stderr")
 		if err != nil {
 			t.Fatal(err)
@@ -78,5 +78,17 @@ func TestUserCommandsNameTheSitesWhoseAdminHasTheName(t *testing.T) {
 			!strings.Contains(said, "honeyant site add b.example.org --admin anna --replace") {
 			t.Errorf("%q: %s", args, raw)
 		}
+	}
+	userCommand(t, command.Done, "rm", "otto")
+	said := complaints(t, command.Done, "user", "add", "otto", "--no-password", "--site", "")
+	if !strings.Contains(said, "The --admin of a.example.org meant an earlier otto") || strings.Contains(said, "a shell") {
+		t.Error(said)
+	}
+	if err := o.nameAtSites(t.Context(), []string{"otto"}, []string{"b.example.org"}); err != nil {
+		t.Fatal(err)
+	}
+	said = complaints(t, command.Done, "user", "admin", "otto", "--remove")
+	if !strings.Contains(said, "b.example.org") || strings.Contains(said, "a.example.org") {
+		t.Error(said)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -28,10 +27,10 @@ type listedUser struct {
 	Folders  []accounts.Folder `json:"folders"` // paths from the volume's root
 	Admin    bool              `json:"admin,omitempty"`
 	NoLinks  bool              `json:"no_links,omitempty"`
-	Only     []string          `json:"only,omitempty"` // the directories of the user's sites
+	Only     []string          `json:"only,omitempty"` // the directories of the user's drives
 	Invited  time.Time         `json:"invited_until,omitzero"`
 
-	reach []accounts.Folder // with Only
+	reach []accounts.Folder
 }
 
 type listedUsers struct {
@@ -49,9 +48,7 @@ func listUsers(all accounts.All, only []string) listedUsers {
 			continue
 		}
 		u := listedUser{Name: a.Name, Password: a.Hash != "", Keys: append([]accounts.Key{}, a.Keys...), Folders: append([]accounts.Folder{}, a.Folders...), Admin: a.Admin, NoLinks: a.NoLinks}
-		if len(a.Only) > 0 {
-			u.Only, u.reach = a.Only, all.Reach(a)
-		}
+		u.Only, u.reach = a.Drives(), all.Reach(a)
 		if a.Invitation.Open() {
 			u.Invited = a.Invitation.Expires
 		}
@@ -92,39 +89,15 @@ func userList(o *options) *cobra.Command {
 
 func (l listedUsers) show(w io.Writer, mount string, withKeys bool) {
 	var rows, keys [][]string
-	var private []accounts.Folder
-	shared := false
 	for _, u := range l.Users {
-		for _, f := range u.Folders {
-			shared = shared || accounts.IsGroup(u.Name) && !f.IsPrivate()
-			if u.Name == accounts.Everybody && f.IsPrivate() {
-				private = append(private, f)
-			}
-		}
-	}
-	for _, u := range l.Users {
-		own := u.Folders
-		if len(u.Only) > 0 {
-			own = u.reach
-		} else if !accounts.IsGroup(u.Name) {
-			own = accounts.Resolve(u.Name, slices.Concat(private, own))
-		}
 		var folders []string
-		for _, f := range own {
+		for _, f := range u.reach {
 			folders = append(folders, path.Join(mount, f.Path)+map[bool]string{true: " (read-only)"}[f.ReadOnly])
 		}
-		switch {
-		case !l.Limited && len(u.Only) == 0:
-			folders = []string{"all that is served"}
-		case len(folders) == 0 && shared && len(u.Only) == 0:
-			folders = []string{"only the shared folders"}
-		case len(folders) == 0:
+		if len(folders) == 0 {
 			folders = []string{"nothing"}
 		}
 		marks := map[bool]string{true: " (administrator)"}[u.Admin] + map[bool]string{true: " (links off)"}[u.NoLinks]
-		if len(u.Only) > 0 {
-			marks += " (some sites)"
-		}
 		rows = append(rows, []string{u.Name + marks, u.logins(), folders[0]})
 		for _, folder := range folders[1:] {
 			rows = append(rows, []string{"", "", folder})

@@ -66,7 +66,7 @@ func lostNote(s hosting.Site, dir string, before, after reach) string {
 		if dir == s.Dav && s.Anonymous == "read" {
 			do += " --read-only"
 		}
-		return fmt.Sprintf("No folder reaches the site %s any more. To open it to all: %s", s.Name, do)
+		return fmt.Sprintf("No folder reaches the site %s any more. To open it to its users: %s", s.Name, do)
 	case !before.Limited && !after.any(func(folder string) bool { return covers(after.mount, folder, dir) }):
 		return fmt.Sprintf("The site %s now hides the files in %s that lie in no folder. To share them, move them into one.", s.Name, local)
 	}

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/gateway/users"
@@ -70,18 +71,19 @@ func (o *options) checkVisitors(ctx context.Context, names []string) error {
 	return o.checkSiteUsers(ctx, siteUsers{Names: names, Dav: true})
 }
 
-// inviteSiteUsers makes the users, passwords and keys that are missing. It prints them, unless the
-// caller prints JSON.
+// inviteSiteUsers gives the users the sites' drives, and makes the passwords and keys that are
+// missing. It prints those, unless the caller prints JSON.
 func (o *options) inviteSiteUsers(ctx context.Context, s siteUsers, added []siteChange) (made []accounts.Login, err error) {
 	if !s.Dav && !s.S3 && !s.SFTP {
 		return nil, nil
 	}
-	doors, err := o.doorsOf(ctx, s, added)
-	if err != nil {
-		return nil, fmt.Errorf("the site was added, but no user; run the command again: %w", err)
+	sites := asStored(added)
+	doors := accounts.Doors{Dav: s.Dav, S3: s.S3, SFTP: s.SFTP, Dirs: drivesOf(sites)}
+	if len(s.Names) > 0 {
+		o.sendDeletions(ctx, doors.Dirs)
 	}
 	for _, name := range s.Names {
-		login, err := o.accounts().Invite(ctx, name, doors.Doors)
+		login, err := o.accounts().Invite(ctx, name, doors)
 		if err != nil {
 			return made, fmt.Errorf("the site was added, but the user %s was not: %w", name, err)
 		}
@@ -93,14 +95,20 @@ func (o *options) inviteSiteUsers(ctx context.Context, s siteUsers, added []site
 		}
 	}
 	all, err := o.accounts().List(ctx)
-	if err == nil && !s.Anonymous && !slices.ContainsFunc(all.Accounts, accounts.Account.CanLogIn) {
-		fmt.Fprintln(os.Stderr, "Nobody can log in yet. Add somebody with: honeyant user add NAME")
+	if err != nil {
+		return made, nil // the change is made already
 	}
-	for _, note := range doors.notes(all, s.Names) {
+	for _, note := range notesOnUsers(all, s, sites) {
 		command.Printf(os.Stderr, "%s\n", note)
 	}
-	o.warnOfFolders(ctx)
 	return made, nil
+}
+
+func asStored(added []siteChange) (sites []storedSite) {
+	for _, c := range added {
+		sites = append(sites, storedSite{Site: c.site})
+	}
+	return sites
 }
 
 // inviteVisitors makes the users and passwords that --login lacks. A new one reaches no files.
@@ -121,10 +129,10 @@ func (o *options) inviteVisitors(ctx context.Context, names []string) (made []ac
 }
 
 // importLogins copies this machine's users, and the keys of the hosts and of SFTP, into the colony.
-// An empty name stands for the default users file.
-func (o *options) importLogins(ctx context.Context, usersFiles, hosts []string, sftp bool) (notes []string, err error) {
+// An empty name stands for the default users file. Users whom it gives every door get drives.
+func (o *options) importLogins(ctx context.Context, usersFiles, drives, hosts []string, sftp bool) (notes []string, err error) {
 	for _, file := range slices.Compact(slices.Sorted(slices.Values(usersFiles))) {
-		more, err := o.importUsers(ctx, cmp.Or(file, users.DefaultFile(os.Geteuid(), os.Getenv)))
+		more, err := o.importUsers(ctx, cmp.Or(file, users.DefaultFile(os.Geteuid(), os.Getenv)), drives)
 		if err != nil {
 			return nil, err
 		}
@@ -166,7 +174,7 @@ func (o *options) gatewayHomes() []string {
 	return dirs
 }
 
-func (o *options) importUsers(ctx context.Context, file string) (notes []string, err error) {
+func (o *options) importUsers(ctx context.Context, file string, drives []string) (notes []string, err error) {
 	all, err := users.Accounts(file)
 	if err != nil {
 		return nil, err
@@ -179,7 +187,8 @@ func (o *options) importUsers(ctx context.Context, file string) (notes []string,
 		return nil, err
 	}
 	for i, a := range all.Accounts {
-		all.Accounts[i].Folders = nil
+		all.Accounts[i].Only, all.Accounts[i].DriveDates = importedDrives(a, drives, mounts)
+		all.Accounts[i].Folders, all.Accounts[i].FolderDates = nil, map[string]time.Time{}
 		for _, f := range a.Folders {
 			dir, inside := folderInVolume(f.Path, mounts)
 			if !inside {
@@ -187,6 +196,7 @@ func (o *options) importUsers(ctx context.Context, file string) (notes []string,
 				continue
 			}
 			all.Accounts[i].Folders = append(all.Accounts[i].Folders, accounts.Folder{Path: dir, ReadOnly: f.ReadOnly})
+			all.Accounts[i].FolderDates[dir] = a.FolderDates[f.Path]
 		}
 	}
 	more, err := o.accounts().Import(ctx, all)
@@ -198,6 +208,20 @@ func (o *options) importUsers(ctx context.Context, file string) (notes []string,
 		more = append(more, fmt.Sprintf("%s has no folder, and reaches nothing. Give one with: honeyant user folder %[1]s DIRECTORY", name))
 	}
 	return append(notes, more...), err
+}
+
+// importedDrives returns those of a machine's user that lie in the colony, with their dates.
+func importedDrives(a accounts.Account, every, mounts []string) (dirs []string, dates map[string]time.Time) {
+	if len(a.Only) == 0 && a.CanLogIn() {
+		return slices.Clone(every), nil
+	}
+	dates = map[string]time.Time{}
+	for _, local := range a.Drives() {
+		if dir, inside := folderInVolume(local, mounts); inside {
+			dirs, dates[dir] = append(dirs, dir), a.DriveDates[local]
+		}
+	}
+	return dirs, dates
 }
 
 // folderInVolume returns the path from the volume's root of a clean path of this machine.

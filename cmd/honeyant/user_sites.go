@@ -1,20 +1,19 @@
 //go:build linux && !desk
 
-// The colony has one list of users, though `site add --user` reads as if each site had its own.
-// Invariant: that command takes nothing from a user, and says what else he reaches.
+// People name a drive by one of its sites, and the colony records its directory.
+// Invariant: no command gives a drive that was not named, unless it is the only one.
 
 package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/accounts"
@@ -23,22 +22,22 @@ import (
 func userSites(o *options) *cobra.Command {
 	var every bool
 	c := &cobra.Command{
-		Use: "sites NAME [SITE...]", Short: "Keep a user to some sites", Args: cobra.MinimumNArgs(1),
-		Long: "Limits NAME to the directories of the named sites, within what all users can reach. Folders that were given to NAME stay.\n\n" +
-			"Without a site, shows which sites NAME reaches.",
+		Use: "sites NAME [SITE...]", Short: "Choose a user's drives", Args: cobra.MinimumNArgs(1),
+		Long: "Gives NAME the drives of the named sites, by every door to their directories, and takes all others. '' takes all. " +
+			"Folders that were given to NAME stay.\n\nWithout a site, shows which sites NAME reaches.",
 		Example: "  honeyant user sites otto work.example.org\n  honeyant user sites otto --all",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if every && len(args) > 1 {
 				return command.Usagef("give either sites or --all")
 			}
-			return o.keepToSites(cmd.Context(), args[0], args[1:], every)
+			return o.chooseDrives(cmd.Context(), args[0], args[1:], every)
 		},
 	}
-	c.Flags().BoolVar(&every, "all", false, "let NAME use every site, also later ones")
+	c.Flags().BoolVar(&every, "all", false, "give NAME all present drives")
 	return c
 }
 
-func (o *options) keepToSites(ctx context.Context, name string, chosen []string, every bool) error {
+func (o *options) chooseDrives(ctx context.Context, name string, chosen []string, every bool) error {
 	if err := accounts.ValidUser(name); err != nil {
 		return err
 	}
@@ -46,19 +45,16 @@ func (o *options) keepToSites(ctx context.Context, name string, chosen []string,
 	if err != nil {
 		return err
 	}
-	var dirs []string
-	for _, one := range chosen {
-		i := hosting.FindSite(namesOfSites(sites), one)
-		if i < 0 {
-			return noSuchSite(one, sites)
-		}
-		if !sites[i].HasLogins() {
-			return command.Usagef("%s has no logins; name a drive, S3 or sftp", one)
-		}
-		dirs = append(dirs, loginDirs(sites[i].Site)...)
+	dirs, err := namedDrives(sites, chosen)
+	if err != nil {
+		return err
 	}
-	if every || len(dirs) > 0 {
-		err = o.accounts().SetOnly(ctx, name, dirs)
+	if every {
+		dirs = drivesOf(sites)
+	}
+	if every || len(chosen) > 0 {
+		o.sendDeletions(ctx, dirs)
+		err = o.accounts().SetDrives(ctx, name, dirs)
 		if err != nil {
 			return err
 		}
@@ -72,7 +68,7 @@ func (o *options) keepToSites(ctx context.Context, name string, chosen []string,
 	if err != nil {
 		return err
 	}
-	reached := reachedSites(all, a, sites)
+	reached := reachedSites(all, a.Name, sites)
 	if o.json {
 		return command.PrintJSON(os.Stdout, map[string][]string{"sites": reached})
 	}
@@ -83,12 +79,64 @@ func (o *options) keepToSites(ctx context.Context, name string, chosen []string,
 	return nil
 }
 
+// namedDrives returns the directories of some sites. An empty name stands for none.
+func namedDrives(sites []storedSite, chosen []string) (dirs []string, _ error) {
+	if slices.Equal(chosen, []string{""}) {
+		return nil, nil
+	}
+	for _, one := range chosen {
+		i := hosting.FindSite(namesOfSites(sites), one)
+		if i < 0 {
+			return nil, noSuchSite(one, sites)
+		}
+		if !sites[i].HasLogins() {
+			return nil, command.Usagef("%s has no logins; name a drive, S3 or sftp", one)
+		}
+		dirs = append(dirs, loginDirs(sites[i].Site)...)
+	}
+	return dirs, nil
+}
+
+// drivesOfNewUser returns the chosen drives, or else the only one.
+func (o *options) drivesOfNewUser(ctx context.Context, chosen []string) ([]string, error) {
+	sites, err := siteBook{call: o.client().Call}.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(chosen) > 0 {
+		return namedDrives(sites, chosen)
+	}
+	dirs := drivesOf(sites)
+	if len(dirs) > 1 {
+		sites = slices.DeleteFunc(sites, func(s storedSite) bool { return !s.HasLogins() })
+		return nil, command.Usagef("the colony has several drives, at %s. Name the user's with --site SITE, or give --site '' for none", listed(namesOfSites(sites)))
+	}
+	return dirs, nil
+}
+
+// sendDeletions makes what this machine has just deleted older than a grant that follows.
+func (o *options) sendDeletions(ctx context.Context, dirs []string) {
+	mounts, _ := mountPoints(ctx, o.client().Call) // without a mount it has deleted nothing
+	for _, mount := range mounts {
+		for _, dir := range dirs {
+			accounts.SendDeletions(mount, path.Join(mount, dir))
+		}
+	}
+}
+
 func loginDirs(s hosting.Site) []string {
 	return slices.DeleteFunc(s.Writable(), func(dir string) bool { return dir == "" })
 }
 
-func reachedSites(all accounts.All, a accounts.Account, sites []storedSite) []string {
-	names := []string{}
+func drivesOf(sites []storedSite) (dirs []string) {
+	for _, s := range sites {
+		dirs = append(dirs, loginDirs(s.Site)...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(dirs)))
+}
+
+func reachedSites(all accounts.All, name string, sites []storedSite) []string {
+	names, a := []string{}, all.Named(name)
 	for _, s := range sites {
 		if slices.ContainsFunc(loginDirs(s.Site), func(dir string) bool { return all.Reaches(a, dir) }) {
 			names = append(names, s.Name)
@@ -97,63 +145,48 @@ func reachedSites(all accounts.All, a accounts.Account, sites []storedSite) []st
 	return names
 }
 
-// newDoors are the sites that a command has added, beside those with other files.
-type newDoors struct {
-	accounts.Doors
-	added, others []storedSite
-}
-
-// doorsOf keeps new users to the added sites if there are others. Those of the first site are the
-// colony's.
-func (o *options) doorsOf(ctx context.Context, s siteUsers, added []siteChange) (newDoors, error) {
-	d := newDoors{Doors: accounts.Doors{Dav: s.Dav, S3: s.S3, SFTP: s.SFTP}}
-	for _, c := range added {
-		d.added = append(d.added, storedSite{Site: c.site})
-		d.Dirs = append(d.Dirs, loginDirs(c.site)...)
-	}
-	sites, err := siteBook{call: o.client().Call}.list(ctx)
-	for _, other := range sites {
-		if slices.ContainsFunc(loginDirs(other.Site), func(dir string) bool { return !slices.Contains(d.Dirs, dir) }) {
-			d.others = append(d.others, other)
-		}
-	}
-	if err != nil || len(d.others) == 0 {
-		return d, err
-	}
-	err = o.accounts().CheckOnly(ctx)
-	d.Alone = err == nil
-	if errors.Is(err, honeyant.Unsupported) {
-		return d, nil
-	}
-	return d, err
-}
-
-// notes say who reaches more, or less, than the flags suggest.
-func (d newDoors) notes(all accounts.All, named []string) (notes []string) {
-	if len(d.others) == 0 {
+// prepareDrives sees to it that the sites which are about to be added give nobody anything. made
+// has the directories that were created for them.
+func (b siteBook) prepareDrives(ctx context.Context, s siteUsers, made []string) error {
+	if !s.Dav && !s.S3 && !s.SFTP {
 		return nil
 	}
+	store := accounts.Store{Registry: b.registry()}
+	if err := store.Convert(ctx); err != nil || len(made) == 0 {
+		return err
+	}
+	sites, err := b.list(ctx)
+	if err != nil {
+		return err
+	}
+	var fresh []string
+	for _, local := range made {
+		dir, inside := b.below(local)
+		if inside && !slices.Contains(drivesOf(sites), dir) { // else a drive has lost its directory
+			fresh = append(fresh, dir)
+		}
+	}
+	return store.ForgetDrives(ctx, fresh)
+}
+
+// notesOnUsers say who reaches more, or less, of the added sites than the flags suggest.
+func notesOnUsers(all accounts.All, s siteUsers, added []storedSite) (notes []string) {
 	const mostNames = 10
 	var unnamed []string
 	for _, a := range all.Accounts {
-		here, word := len(reachedSites(all, a, d.added)) > 0, hosting.ShellWord(a.Name)
-		if !slices.Contains(named, a.Name) {
-			if here && (a.CanLogIn() || a.Invitation.Open()) {
-				unnamed = append(unnamed, a.Name)
-			}
-			continue
-		}
-		if also := reachedSites(all, a, d.others); len(also) > 0 {
-			notes = append(notes, fmt.Sprintf("%s also reaches files of %s. To choose: honeyant user sites %s SITE...", a.Name, listed(also), word))
-		} else if len(a.Only) > 0 {
-			notes = append(notes, fmt.Sprintf("%s reaches no other site. To change that: honeyant user sites %s --all", a.Name, word))
-		}
-		if !here {
-			notes = append(notes, fmt.Sprintf("%s has no folder in this site. Give one with: honeyant user folder %s DIRECTORY", a.Name, word))
+		here := len(reachedSites(all, a.Name, added)) > 0
+		switch named := slices.Contains(s.Names, a.Name); {
+		case named && !here:
+			notes = append(notes, fmt.Sprintf("%s has no folder in this site. Give one with: honeyant user folder %s DIRECTORY", a.Name, hosting.ShellWord(a.Name)))
+		case !named && here && (a.CanLogIn() || a.Invitation.Open()):
+			unnamed = append(unnamed, a.Name)
 		}
 	}
-	if len(unnamed) > 0 {
-		notes = append(notes, fmt.Sprintf("This site is also open to %s. To keep somebody out: honeyant user sites NAME OTHER-SITE...", listed(atMost(mostNames, unnamed))))
+	switch {
+	case len(unnamed) > 0:
+		notes = append(notes, fmt.Sprintf("This site is also open to %s, who had its files already.", listed(atMost(mostNames, unnamed))))
+	case len(s.Names) == 0 && !s.Anonymous:
+		notes = append(notes, fmt.Sprintf("Nobody has this drive yet. Give it with: honeyant site add %s --user NAME", hosting.ShellWord(added[0].Name)))
 	}
 	return notes
 }

@@ -8,18 +8,21 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/accounts"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
@@ -36,16 +39,20 @@ func passOn[P any](r registry.Client, method string) func(context.Context, json.
 }
 
 // colonyOfUsers is a daemon with a registry and a mount.
-func colonyOfUsers(t *testing.T) (o *options, mount string) {
+func colonyOfUsers(t *testing.T) (o *options, mount string) { return colonyOfUsersWith(t, nil) }
+
+func colonyOfUsersWith(t *testing.T, more admin.Methods) (o *options, mount string) {
 	r, mount := registrytest.New(), t.TempDir()
 	o = &options{dir: alone(t)}
-	s, err := admin.Listen(o.dir, admin.Methods{
+	methods := admin.Methods{
 		"registry.get": passOn[registry.Query](r, "registry.get"), "registry.list": passOn[registry.Query](r, "registry.list"),
 		"registry.put": passOn[registry.Change](r, "registry.put"),
 		"mounts": func(context.Context, json.RawMessage) (any, error) {
 			return admin.MountsStatus{Mounted: []string{mount}}, nil
 		},
-	}, slog.New(slog.DiscardHandler))
+	}
+	maps.Copy(methods, more)
+	s, err := admin.Listen(o.dir, methods, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,6 +150,7 @@ func TestUserKeys(t *testing.T) {
 
 func TestUserFolders(t *testing.T) {
 	o, mount := colonyOfUsers(t)
+	putDrive(t, o, hosting.Site{Name: "a.org", Dav: "/drive"})
 	userCommand(t, command.Done, "add", "anna", "--no-password")
 	if err := os.Symlink("drive", mount+"/planted"); err != nil {
 		t.Fatal(err)
@@ -154,6 +162,12 @@ func TestUserFolders(t *testing.T) {
 		userCommand(t, command.Refused, "folder", "anna", dir)
 	}
 	folders, limited, _ := usersOfAGateway(t, o).Folders("anna")
+	for i, f := range folders {
+		if f.Since.IsZero() {
+			t.Errorf("%s has no date", f.Path)
+		}
+		folders[i].Since = time.Time{}
+	}
 	want := []users.Folder{{User: "anna", Path: "/mnt", ReadOnly: true}, {User: "everybody", Path: "/mnt/drive/anna", Private: true}}
 	if made, _ := os.ReadDir(mount); !limited || !slices.Equal(folders, want) || len(made) != 2 {
 		t.Errorf("%+v, %v", folders, made)
@@ -170,7 +184,7 @@ func TestUsersOfAMachineAreImported(t *testing.T) {
 	file := t.TempDir() + "/users"
 	err := errors.Join(users.Set(file, "anna", "secret"), users.Set(file, "otto", "secret"),
 		users.SetFolder(file, users.Folder{User: "anna", Path: mount + "/a"}), users.SetFolder(file, users.Folder{User: "otto", Path: "/home/otto"}))
-	notes, importErr := o.importLogins(t.Context(), []string{file, file}, nil, false)
+	notes, importErr := o.importLogins(t.Context(), []string{file, file}, []string{"/a"}, nil, false)
 	if err := errors.Join(err, importErr); err != nil {
 		t.Fatal(err)
 	}

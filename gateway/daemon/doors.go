@@ -9,6 +9,7 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 
 	"github.com/honeyant/honeyant/gateway"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // validateDoors checks what the drive, S3 and SFTP need of this machine.
@@ -72,6 +73,14 @@ func (s Source) domains() (lines string) {
 	return lines
 }
 
+// siteIDs returns the lines that tell a directive with users' names which site it guards.
+func (s Source) siteIDs() (lines string) {
+	for _, site := range s.Site {
+		lines += option("site", hosting.SiteID(site))
+	}
+	return lines
+}
+
 // siteDoors returns the directives of S3 and the drive, which can share a site.
 func (s Source) siteDoors() string {
 	if s.Dav == "" {
@@ -83,6 +92,9 @@ func (s Source) siteDoors() string {
 	}
 	if s.Terminal != "" {
 		admins = fmt.Sprintf("\t\tterminal %s {\n\t%s\t\t}\n", quote(s.Terminal), admins)
+	}
+	if admins != "" {
+		admins += s.siteIDs()
 	}
 	return s.door("s3", s.S3, s.domains(), "\t\tpass_unsigned\n") + s.door("dav", s.Dav, option("anonymous", s.Anonymous), option("dashboard", s.Dashboard), admins)
 }

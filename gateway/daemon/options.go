@@ -35,7 +35,7 @@ func (s Source) options() string {
 		for _, name := range s.Login {
 			b.WriteString(" " + quote(name))
 		}
-		b.WriteString(" {\n" + option("users", s.Users) + "\t}\n")
+		b.WriteString(" {\n" + option("users", s.Users) + s.siteIDs() + "\t}\n")
 	}
 	if s.Deadline != 0 {
 		silence := fmt.Sprint(s.Deadline, "s")

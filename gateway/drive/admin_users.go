@@ -1,6 +1,6 @@
 // An administrator manages users in the dashboard, and sees each invitation's link. So he could log
 // in as whoever he invites. Invariant: no link from here opens another administrator's account or a
-// terminal, and no new user reaches everything unless the page has said so.
+// terminal, and no new user reaches the whole drive unless the page has said so.
 
 package drive
 
@@ -53,12 +53,12 @@ func (c *adminCall) allowLinks(u userLinks) (any, error) {
 
 type newUser struct {
 	userFolders
-	Everything bool `json:"everything"` // the page has said that the user will reach everything
+	Everything bool `json:"everything"` // the page has said that the user will reach the whole drive
 }
 
 func (u newUser) describe() string {
 	if u.Everything {
-		return "add the user " + u.Name + ", who reaches everything" + u.details()
+		return "add the user " + u.Name + ", who reaches the whole drive" + u.details()
 	}
 	return "add the user " + u.Name + u.details()
 }
@@ -68,7 +68,7 @@ type shownUser struct {
 	Name     string            `json:"name"`
 	Admin    bool              `json:"admin"`
 	NoLinks  bool              `json:"no_links,omitempty"`
-	Only     []string          `json:"only,omitempty"`
+	Only     []string          `json:"only"` // their drives
 	Password bool              `json:"password"`
 	Keys     int               `json:"keys"`
 	Invited  time.Time         `json:"invited_until,omitzero"`
@@ -114,7 +114,7 @@ func (c *adminCall) listUsers() (any, error) {
 	}
 	shown := userOverview{Users: []shownUser{}, Damaged: all.Damaged, Open: all.Open(), Drive: c.colony.Dir}
 	for _, a := range all.Accounts {
-		u := shownUser{Name: a.Name, Admin: a.Admin, NoLinks: a.NoLinks, Only: a.Only, Password: a.Hash != "", Keys: len(a.Keys), Folders: append([]accounts.Folder{}, a.Folders...)}
+		u := shownUser{Name: a.Name, Admin: a.Admin, NoLinks: a.NoLinks, Only: append([]string{}, a.Drives()...), Password: a.Hash != "", Keys: len(a.Keys), Folders: append([]accounts.Folder{}, a.Folders...)}
 		if a.Invitation.Open() {
 			u.Invited = a.Invitation.Expires
 		}
@@ -163,7 +163,7 @@ func (c *adminCall) addUser(u newUser) (any, error) {
 	if err := c.prepareFolders(all, u.userFolders); err != nil {
 		return nil, err
 	}
-	return c.invitation(c.accounts().AddInvited(c.ctx, u.Name, u.Give))
+	return c.invitation(c.accounts().AddInvited(c.ctx, u.Name, c.colony.Dir, u.Give))
 }
 
 // checkNewUser gives up at the act's deadline, since a mount can wait for much longer.

@@ -32,7 +32,7 @@ func newShareRig(t *testing.T) *shareRig {
 	colony := &member.Colony{Registry: registrytest.New(), Mount: t.TempDir(), Dir: "/drive"}
 	g := &shareRig{T: t, colony: colony, path: colony.Mount + "/drive", dir: dav.New(colony.Mount + "/drive")}
 	write(g.path+"/Trip/a.txt", "a")
-	must(0, cmp.Or(g.users().Add(t.Context(), "anna", ""), g.users().Add(t.Context(), "otto", "")))
+	must(0, cmp.Or(g.users().Add(t.Context(), "anna", "", "/"), g.users().Add(t.Context(), "otto", "", "/")))
 	return g
 }
 
@@ -93,7 +93,7 @@ func TestAUserSeesAndRevokesOnlyHisLinks(t *testing.T) {
 	if left := g.stored(); len(left) != 1 || left[0].Kind != links.Collect {
 		t.Errorf("%+v", left)
 	}
-	must(0, cmp.Or(g.users().Remove(t.Context(), "anna"), g.users().Add(t.Context(), "anna", "")))
+	must(0, cmp.Or(g.users().Remove(t.Context(), "anna"), g.users().Add(t.Context(), "anna", "", "/")))
 	g.want(`{"links":[]}`, "anna", "/?drive=links", "")
 }
 

@@ -2,7 +2,8 @@ package s3
 
 // boto3 and version 1 of the AWS CLI presign URLs with signature version 2 unless they are told
 // otherwise. That signature covers only a list of parameters. So a URL is accepted only if it
-// covers all that selects the operation, the object and S3's own headers. It cannot cover the host.
+// covers all that selects the operation, the object and S3's own headers. It cannot cover the host,
+// so the URL is refused wherever it could have been meant for another site.
 
 import (
 	"crypto/hmac"
@@ -19,6 +20,7 @@ import (
 	"github.com/rclone/gofakes3"
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/users"
 )
 
@@ -28,8 +30,15 @@ var (
 
 	errListV2 = refuse(gofakes3.ErrInvalidRequest, "Signature version 2 does not cover a list's prefix, so this URL would show all keys. "+
 		"Please use AWS4-HMAC-SHA256; in boto3: Config(signature_version='s3v4').")
+	errLifeV2 = refuse(gofakes3.ErrInvalidRequest, "A presigned URL may be valid for 7 days at most.")
+	errSiteV2 = refuse(gofakes3.ErrInvalidRequest, "Signature version 2 does not cover the host, and this key can reach a bucket of this name at another site. "+
+		"Please use AWS4-HMAC-SHA256; in boto3: Config(signature_version='s3v4').")
 	errUnknownID = &failure{http.StatusForbidden, "InvalidAccessKeyId", "There is no such key."}
 )
+
+// maxLifeV2 is counted from now, since the URL does not tell when it was made. It allows for a
+// signer whose clock is ahead.
+const maxLifeV2 = 7*24*time.Hour + 15*time.Minute
 
 // lists are the operations that parameters outside the signature narrow.
 var lists = []string{"GET /", "GET bucket", "GET bucket versions", "GET bucket uploads"}
@@ -62,8 +71,22 @@ func (q *request) verifyV2() (users.Key, error) {
 		return users.Key{}, &failure{http.StatusForbidden, wrongSignature, "The request is not the one that was signed. Check the secret, the method and the headers."}
 	case time.Now().Unix() > expires:
 		return users.Key{}, denied("Request has expired")
+	case time.Now().Add(maxLifeV2).Unix() < expires:
+		return users.Key{}, errLifeV2
 	}
-	return key, nil
+	return key, q.checkSiteV2(key)
+}
+
+// checkSiteV2 refuses a URL that would also work at a site with other files.
+func (q *request) checkSiteV2(key users.Key) error {
+	elsewhere, err := access.BucketElsewhere(q.dir.Path(), key, q.bucket, q.operation() == "PUT bucket")
+	if err != nil {
+		return unavailable(err)
+	}
+	if elsewhere {
+		return errSiteV2
+	}
+	return nil
 }
 
 func signedV2(secret, text, signature string) bool {

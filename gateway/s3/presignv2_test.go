@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/users"
 )
 
@@ -30,7 +32,8 @@ func TestLinksOfVersion2(t *testing.T) {
 		return s.do(s.request("GET "+path+"?"+linkV2(key, life, "GET\n\n\n@\n"+path), ""))
 	}
 	s.same(get(s.key, time.Hour), "200 honey")
-	s.same(get(s.key, 365*24*time.Hour), "200 honey")
+	s.same(get(s.key, 7*24*time.Hour), "200 honey")
+	s.same(get(s.key, 7*24*time.Hour+time.Hour), "InvalidRequest")
 	s.same(get(s.key, -2*time.Second), "AccessDenied")
 	s.same(get(users.Key{ID: s.key.ID, Secret: "other"}, time.Hour), wrongSignature)
 	s.same(get(users.Key{ID: "none"}, time.Hour), "InvalidAccessKeyId")
@@ -102,4 +105,22 @@ func TestALinkOfVersion2HasOnlyTheRightsOfItsKey(t *testing.T) {
 	s.same(try(reader, "PUT", "/pot/home/otto/own"), "AccessDenied")
 	s.same(try(must(users.AddS3Key(s.users, "otto", users.Scope{})), "PUT", "/pot/home/anna/diary"), "AccessDenied")
 	s.same(try(must(users.AddS3Key(s.users, "otto", users.Scope{Buckets: []string{"zoo"}})), "GET", "/pot/home/otto/own"), "AccessDenied")
+}
+
+func TestALinkOfVersion2WorksOnlyWhereItMustBeMeant(t *testing.T) {
+	s := serve(t)
+	s.put("a", "honey")
+	try := func(method, path, signed string) string {
+		return s.do(s.request(method+" "+path+"?"+linkV2(s.key, time.Hour, method+"\n\n\n@\n"+signed), ""))
+	}
+	own, other := s.path(".."), t.TempDir()
+	for _, dir := range []string{own, other} {
+		access.Announce(t.Context(), access.Door{Dir: dir, Visitor: access.Visitor{Users: users.Open(s.users)}, Buckets: true})
+	}
+	s.same(try("GET", "/pot/a", "/pot/a"), "200 honey")
+	s.same(try("PUT", "/new", "/new/"), "InvalidRequest")
+	must(0, os.Mkdir(other+"/pot", 0o755))
+	s.same(try("GET", "/pot/a", "/pot/a"), "InvalidRequest")
+	must(0, users.Record(s.users, users.Drives{Dirs: []string{own}}, time.Time{}))
+	s.same(try("GET", "/pot/a", "/pot/a"), "200 honey")
 }

@@ -244,5 +244,8 @@ func (d *Dir) Leave(root *os.Root) {
 	<-d.places
 }
 
+// Path returns the directory as it was configured.
+func (d *Dir) Path() string { return d.path }
+
 // Requests returns how many have entered and not left.
 func (d *Dir) Requests() int { return len(d.places) }

@@ -30,7 +30,7 @@ func (f *File) Administrator(name string) (hash string, is bool) {
 
 // Format returns the colony's users as a users file of a machine that has the volume at mount.
 func Format(all accounts.All, mount string) []byte {
-	text := []byte(accounts.CopyHeader)
+	text := []byte(accounts.CopyHeader + DefaultMark + accounts.Nowhere + "\n")
 	if all.Limited {
 		text = append(text, noFolder+"\n"...)
 	}
@@ -54,8 +54,8 @@ func Format(all accounts.All, mount string) []byte {
 	return text
 }
 
-// Accounts returns what the file at path gives, with its secrets. Folders are paths of this
-// machine.
+// Accounts returns what the file at path gives, with its secrets. Drives and folders are paths of
+// this machine. A user has no Only if the file gives them every door that names it.
 func Accounts(path string) (accounts.All, error) {
 	lines, err := read(path)
 	byName := map[string]*accounts.Account{}
@@ -81,9 +81,13 @@ func Accounts(path string) (accounts.All, error) {
 		}
 	}
 	all := accounts.All{Limited: hasLimits(lines)}
+	marks := marksOf(lines)
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		a := *byName[name]
 		a.Removed = a.Revoked && !a.CanLogIn() && len(a.Folders) == 0
+		if !a.Removed {
+			marks.describe(&a)
+		}
 		all.Accounts = append(all.Accounts, a)
 	}
 	return all, err

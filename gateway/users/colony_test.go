@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"reflect"
 	"testing"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
@@ -16,8 +17,10 @@ func TestAccountsSurviveTheirFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	given := time.Date(2027, 1, 2, 3, 4, 5, 6, time.UTC)
 	all := accounts.All{Limited: true, Accounts: []accounts.Account{
-		{Name: "anna", Hash: stranger, Keys: []accounts.Key{key, accounts.NewS3Key([]string{"a", "b c"}, true)}, Folders: []accounts.Folder{{Path: "/a b", ReadOnly: true}}},
+		{Name: "anna", Hash: stranger, Only: []string{"/home"}, DriveDates: map[string]time.Time{"/home": given}, FolderDates: map[string]time.Time{"/a b": given},
+			Successor: true, NamedAt: []string{":8080"}, Keys: []accounts.Key{key, accounts.NewS3Key([]string{"a", "b c"}, true)}, Folders: []accounts.Folder{{Path: "/a b", ReadOnly: true}}},
 		{Name: Everybody, Folders: []accounts.Folder{{Path: "/home/{user}"}}},
 	}}
 	file := fileWith(t, string(Format(all, "/"))+removedMark+"otto\n")
@@ -27,8 +30,8 @@ func TestAccountsSurviveTheirFile(t *testing.T) {
 	if err != nil || faults != nil || !reflect.DeepEqual(got, all) {
 		t.Errorf("%+v, %q, %v", got, faults, err)
 	}
-	folders, limited, err := Open(fileWith(t, string(Format(all, "/srv/colony")))).Folders("otto")
-	if err != nil || !limited || len(folders) != 1 || folders[0].Path != "/srv/colony/home/otto" {
+	folders, limited, err := Open(fileWith(t, string(Format(all, "/srv/colony")))).Folders("anna")
+	if err != nil || !limited || len(folders) != 2 || folders[1].Path != "/srv/colony/home/anna" {
 		t.Errorf("%+v, %t, %v", folders, limited, err)
 	}
 }

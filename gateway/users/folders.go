@@ -3,6 +3,7 @@ package users
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant/internal/records/accounts"
 )
@@ -25,6 +26,9 @@ type Folder struct {
 	Path     string `json:"path"` // on this machine
 	ReadOnly bool   `json:"read_only,omitempty"`
 	Private  bool   `json:"-"` // Path had EachUser in it
+	Whole    bool   `json:"-"` // it is a drive, and the file has no folders
+
+	Since time.Time `json:"-"` // when it was given; zero if that is not known
 }
 
 // Validate refuses what the file cannot hold.
@@ -44,6 +48,9 @@ func SetFolder(path string, f Folder) error {
 		return err
 	}
 	return change(path, func(all []line) []line {
+		if !slices.ContainsFunc(all, func(l line) bool { return l.folder == Folder{User: f.User, Path: f.Path} }) {
+			all = dated(all, grant{folderGrant, f.User, f.Path}, f.Since)
+		}
 		return append(slices.DeleteFunc(all, func(l line) bool { return l.text == noFolder || l.folder.User == f.User && l.folder.Path == f.Path }), f.line())
 	})
 }
@@ -76,21 +83,27 @@ func hasLimits(all []line) bool {
 // Folders returns those of a user, or of a visitor without a login if name is "". limited is false
 // if everybody reaches everything.
 func (f *File) Folders(name string) (folders []Folder, limited bool, err error) {
+	return f.FoldersAt(name, func(dir string) string { return dir })
+}
+
+// FoldersAt is Folders for a door that knows the real path of a drive whose name is a symlink.
+func (f *File) FoldersAt(name string, resolve func(dir string) string) (folders []Folder, limited bool, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err := f.refresh(); err != nil {
 		return nil, true, err
 	}
 	if !f.limited && len(f.marks.only[name]) > 0 {
-		return f.marks.clip(name, Folder{User: Everybody, Path: "/"}), true, nil
+		return f.marks.clip(name, Folder{User: Everybody, Path: "/", Whole: true}, resolve), true, nil
 	}
 	// Another login of the site can give any name.
 	isPart := name != "." && name != ".." && !strings.Contains(name, "/")
 	for _, folder := range f.folders {
 		folder.Private = strings.Contains(folder.Path, EachUser)
 		if folder.User == Anonymous || name != "" && (folder.User == name || folder.User == Everybody) && (isPart || !folder.Private) {
+			folder.Since = f.marks.dates[grant{folderGrant, folder.User, folder.Path}]
 			folder.Path = strings.ReplaceAll(folder.Path, EachUser, name)
-			folders = append(folders, f.marks.clip(name, folder)...)
+			folders = append(folders, f.marks.clip(name, folder, resolve)...)
 		}
 	}
 	return folders, f.limited, nil

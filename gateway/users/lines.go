@@ -170,12 +170,19 @@ func Set(path, name, password string) error {
 	})
 }
 
-// Remove takes name with its keys and folders out of the file at path. It reports whether it was
-// there.
+// Remove takes name with its keys, drives and folders out of the file at path. It reports whether
+// it was there.
 func Remove(path, name string) (was bool, err error) {
-	return remove(path, func(l line) bool {
-		return name != "" && (l.name == name || l.key.User == name || l.folder.User == name)
+	err = change(path, func(all []line) []line {
+		all, was = removed(all, func(l line) bool {
+			return name != "" && (l.name == name || l.key.User == name || l.folder.User == name)
+		})
+		if !was {
+			return all
+		}
+		return append(withoutMarks(all, name), line{text: namedMark + name + ":"})
 	})
+	return was, err
 }
 
 // removedMark begins a comment that remembers whose password or key was removed.
@@ -202,15 +209,20 @@ func MarkRemoved(path, name string) error {
 
 func remove(path string, match func(line) bool) (was bool, err error) {
 	err = change(path, func(all []line) []line {
-		limited := hasLimits(all)
-		rest := slices.DeleteFunc(all, match)
-		was = len(rest) < len(all)
-		if limited && !hasLimits(rest) {
-			return append(rest, line{text: noFolder})
-		}
-		return rest
+		all, was = removed(all, match)
+		return all
 	})
 	return was, err
+}
+
+func removed(all []line, match func(line) bool) (rest []line, was bool) {
+	limited := hasLimits(all)
+	rest = slices.DeleteFunc(all, match)
+	was = len(rest) < len(all)
+	if limited && !hasLimits(rest) {
+		rest = append(rest, line{text: noFolder})
+	}
+	return rest, was
 }
 
 func without(all []line, name string) []line {

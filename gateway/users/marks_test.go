@@ -18,7 +18,7 @@ func TestAUserOfOneSiteGetsNoOther(t *testing.T) {
 		}
 	}
 	invite := func(name, dir string) {
-		_, err := s.Invite(ctx, name, accounts.Doors{S3: true, Dirs: []string{dir}, Alone: true})
+		_, err := s.Invite(ctx, name, accounts.Doors{S3: true, Dirs: []string{dir}})
 		ok(err)
 	}
 	reaches := func(name, want string) {
@@ -40,15 +40,16 @@ func TestAUserOfOneSiteGetsNoOther(t *testing.T) {
 		}
 	}
 	ok(s.Registry.Put(ctx, "users/anna", []byte(`{"name":"anna"}`))) // of an older release
-	invite("anna", "/work")
+	ok(s.Registry.Put(ctx, "sites/a.org", []byte(`{"name":"a.org","dav":"/files"}`)))
+	reaches("anna", "/")
 	invite("guest", "/work")
-	reaches("anna", "all")
+	reaches("anna", "/c/files")
 	reaches("guest", "/c/work")
 	if !file.Since("anna").IsZero() || file.Since("guest").IsZero() {
 		t.Errorf("users since %v and %v", file.Since("anna"), file.Since("guest"))
 	}
 	ok(s.Limit(ctx))
-	reaches("anna", "/c")
+	reaches("anna", "/c/files")
 	ok(s.SetFolder(ctx, Everybody, accounts.Folder{Path: "/files/{user}"}))
 	reaches("guest", "/c/work")
 	invite("guest", "/files")

@@ -82,7 +82,7 @@ func TestAFileKeepsWhatPeopleWroteIntoIt(t *testing.T) {
 		t.Errorf("%v, %v", was, err)
 	}
 	text, err := os.ReadFile(path)
-	if lines := strings.Split(string(text), "\n"); err != nil || len(lines) != 6 || lines[0] != "# the family" || lines[2] != "#eva:away until May" || !strings.HasPrefix(lines[4], "otto:$2") {
+	if lines := strings.Split(string(text), "\n"); err != nil || len(lines) != 7 || lines[5] != "# named at: old:" || lines[0] != "# the family" || lines[2] != "#eva:away until May" || !strings.HasPrefix(lines[4], "otto:$2") {
 		t.Errorf("%q, %v", text, err)
 	}
 }

@@ -66,7 +66,7 @@ func newGreed(t *testing.T) *greed {
 		honeyant service add $C/cache --recipe redis
 		honeyant service add $C/careless --user root -- sh /opt/obedient
 		for user in anna otto paul; do honeyant user add $user --password-stdin <<<a-long-password; done
-		honeyant site add files.test --dav $C/files --admin anna --internal
+		honeyant site add files.test --dav $C/files --admin anna --user otto,paul --internal
 		honeyant user folder everybody "$C/files/{user}"
 		honeyant quota set "$C/files/{user}" 60MB
 		mkdir -m 700 $C/files/paul

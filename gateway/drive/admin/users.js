@@ -22,11 +22,20 @@
     return `/${whole.split("/").filter(Boolean).join("/")}`;
   };
 
-  /** @param {{name: string, folders: Folder[]}} u @returns {Folder[]} with the private ones, if the name can be that of a directory */
-  const ownFolders = (u) => [...foldersOf("everybody").filter(isPrivate), ...u.folders].filter((f) => !isPrivate(f) || !/^\.\.?$|\//.test(u.name))
-    .map((f) => ({ ...f, path: f.path.replaceAll("{user}", () => u.name) }));
+  /** @param {string} name @param {Folder[]} folders @returns {Folder[]} with the private ones, if the name can be that of a directory */
+  const resolved = (name, folders) => folders.filter((f) => !isPrivate(f) || !/^\.\.?$|\//.test(name))
+    .map((f) => ({ ...f, path: f.path.replaceAll("{user}", () => name) }));
 
-  const reach = (u) => u.only ? [`kept to ${u.only.join(" and ")}`, ...u.folders.map(described)].join(", ") : colony.open ? "" : ownFolders(u).map(described).join(", ") || (sharedFolders().some((f) => !isPrivate(f)) ? "only the shared folders" : "no folder, so reaches nothing");
+  const holds = (outer, inner) => `${inner}/`.startsWith(outer.replace(/\/?$/, "/"));
+
+  /** @param {{name: string, only: string[], folders: Folder[]}} u @returns {string} */
+  const reach = (u) => {
+    if (colony.open) return u.only.map(place).join(", ") || "no drive";
+    const given = (f) => u.only.some((drive) => holds(drive, f.path) || holds(f.path, drive));
+    const all = [...resolved(u.name, foldersOf("everybody").filter(isPrivate)).filter(given), ...resolved(u.name, u.folders)];
+    const shared = [...foldersOf("everybody").filter(given), ...foldersOf("anonymous")].some((f) => !isPrivate(f));
+    return all.map(described).join(", ") || (shared ? "only the shared folders" : "no folder, so reaches nothing");
+  };
 
   const userRow = (u) => el("div", "row", heading(u.name, u.admin ? "administrator" : "", "muted small"), aside(reach(u)),
     aside(u.invited_until ? `invited until ${when(u.invited_until)}` : !u.password && (u.keys ? "logs in only with keys" : "has no password")),
@@ -46,7 +55,7 @@
     const rows = colony.users.filter((u) => !groups.includes(u.name)).map(userRow), more = rows.slice(shownUsers);
     list("users", "Users", rows.slice(0, shownUsers),
       more.length > 0 && el("details", "", el("summary", "", count(more.length, "more user")), more),
-      colony.open ? aside("Every user reaches everything that the colony's drives, S3 and SFTP serve, unless kept to some sites.") : groupRows(),
+      colony.open ? aside("Users read and change all files of the drives that they were given.") : groupRows(),
       (colony.damaged ?? []).map((name) => el("p", "small critical", `The entry of ${name} is damaged: `, commandLine("honeyant", "user", "rm", "--", name))),
       el("p", "acts", button("Add a user", "addUser"), colony.open && button("Start using folders", "limitUsers")));
   };
@@ -125,8 +134,8 @@
   };
 
   const sharedNote = () => {
-    const others = sharedFolders().filter((f) => !privateFolders().includes(f));
-    return others.length > 0 && aside(`Like all users, they also reach: ${others.map(described).join(", ")}.`);
+    const others = sharedFolders().filter((f) => !privateFolders().includes(f) && (inDrive(f.path) || holds(f.path, colony.drive)));
+    return others.length > 0 && aside(`Like all users of this drive, they also reach: ${others.map(described).join(", ")}.`);
   };
 
   const invitation = (name, made) => [
@@ -136,7 +145,7 @@
 
   actions.addUser = () => {
     const everything = colony.open, editor = folderEditor(privateFolders().map((f) => privateFolderRow(f)));
-    const warning = el("p", "degraded", "This user will read and change everything that the colony's drives, S3 and SFTP serve. ",
+    const warning = el("p", "degraded", "This user will read and change everything in this drive. ",
       "To give them only some folders, cancel, and choose “Start using folders” first.");
     openForm({
       title: "Add a user", confirm: "Add and invite",
@@ -174,7 +183,7 @@
 
   actions.limitUsers = () => openForm({
     title: "Start using folders", confirm: "Start",
-    body: [el("p", "", "Users whom you add from now on reach only the folders that you give them, on all sites. Each present user gets the whole colony as a folder, and so loses nothing."),
+    body: [el("p", "", "Users whom you add from now on reach only the folders that you give them, on all sites. Each present user gets their drives as folders, and so loses nothing."),
       ...(colony.public ?? []).map(closing)],
     run: async () => { await act("users.limit", {}); },
   });

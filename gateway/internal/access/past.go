@@ -110,15 +110,19 @@ func (p *Past) HasVolume() bool { return p.volume != nil }
 // Admits reports whether the visitor may see the past of a name that lies in the folder.
 func (p *Past) Admits(name string) bool { return p.view.whole(path.Join(p.view.dir, name)) >= change }
 
-// WasOwn reports whether the visitor may see what a name held at a time. A folder that he has by
-// his name was somebody else's before he had that name.
+// WasOwn reports whether the visitor may see what a name held at a time. A drive or folder shows
+// nothing from before it was given. One that he has by his name was somebody else's before he had
+// that name.
 func (v *View) WasOwn(name string, at time.Time) bool {
-	if !v.limited || !at.Before(v.since) {
+	if !v.limited && len(v.folders) == 0 {
 		return true
 	}
 	return slices.ContainsFunc(v.folders, func(f users.Folder) bool {
 		private := f.Private || f.User == v.user && strings.EqualFold(path.Base(f.Path), v.user)
-		return !private && folderRight(f, path.Join(v.dir, name)) >= change
+		if at.Before(f.Since) || private && at.Before(v.since) {
+			return false
+		}
+		return folderRight(f, path.Join(v.dir, name)) >= change
 	})
 }
 

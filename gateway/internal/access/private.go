@@ -16,6 +16,7 @@ type Door struct {
 	Visitor Visitor  // without a name
 	Public  bool     // no login is needed
 	Writes  bool     // not even for a change
+	Buckets bool     // it serves S3
 	Logins  []string // of the site, beside those of the users file
 }
 

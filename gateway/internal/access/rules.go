@@ -119,7 +119,7 @@ func newRules(ctx context.Context, top, alias string, who Visitor, s *secrets) (
 	r.app = appAround(ctx, top)
 	if who.Users != nil {
 		var err error
-		if r.folders, r.limited, err = who.Users.Folders(who.Name); err != nil {
+		if r.folders, r.limited, err = who.Users.FoldersAt(who.Name, r.unalias); err != nil {
 			return nil, err
 		}
 		r.user, r.since = who.Name, who.Users.Since(who.Name)
@@ -140,6 +140,10 @@ func newRules(ctx context.Context, top, alias string, who Visitor, s *secrets) (
 				list[i].Path = s.unmount(list[i].Path)
 			}
 		}
+	}
+	// Whoever has the whole drive also gets what its site exposes beyond the directory.
+	if slices.ContainsFunc(r.folders, func(f users.Folder) bool { return f.Whole && within(top, f.Path) }) {
+		r.limited = false
 	}
 	return r, nil
 }

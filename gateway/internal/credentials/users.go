@@ -131,8 +131,8 @@ func (u *usersCopy) write(ctx context.Context) error {
 	return errors.Join(err, os.Remove(u.path))
 }
 
-// onlyAdds reports whether the new users file takes nothing away: no line has gone, and no first
-// folder has come, nor a limit to some sites.
+// onlyAdds reports whether the new users file takes nothing away: no line has gone, no first
+// folder has come, and the old file had no user without recorded drives.
 func onlyAdds(old, now string) bool {
 	lines := map[string]bool{}
 	for line := range strings.Lines(now) {
@@ -144,5 +144,5 @@ func onlyAdds(old, now string) bool {
 		}
 	}
 	const limits = " reads:"
-	return strings.Contains(old, limits) == strings.Contains(now, limits) && strings.Count(old, accounts.OnlyMark) == strings.Count(now, accounts.OnlyMark)
+	return strings.Contains(old, limits) == strings.Contains(now, limits) && strings.Contains(old, users.DefaultMark)
 }

@@ -195,6 +195,7 @@ func (r *Restorer) sites(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		flags = append([]string{"--restored"}, flags...) // nobody gains or loses a drive by this
 		said := ""
 		if err = refusal; err == nil {
 			said, err = r.Gateway(ctx, append([]string{"add"}, flags...)...)

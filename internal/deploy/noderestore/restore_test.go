@@ -41,7 +41,7 @@ func TestARestoreOverwritesNothingAndListsTheRest(t *testing.T) {
 	}
 	for i, want := range []string{
 		"refused; honeyant export '/srv/colony/a b' --listen=:2050 --read-only --to=10.0.0.0/24", "in another way; honeyant export /srv/colony/taken",
-		"gateway/gateway-users", "honeyant gateway add '--dav=/srv/colony/$x' --site=a.example",
+		"gateway/gateway-users", "honeyant gateway add --restored '--dav=/srv/colony/$x' --site=a.example",
 	} {
 		if got := r.Missing[i].What + "; " + r.Missing[i].Command; !strings.HasSuffix(got, want) {
 			t.Errorf("%s\nlacks %s", got, want)

@@ -26,9 +26,6 @@ const Prefix = registry.Users
 // CopyHeader begins the users file that a gateway makes of the accounts.
 const CopyHeader = "# The gateway rewrites this file. Change the colony's users with: honeyant user\n"
 
-// OnlyMark begins a line of that file with NAME:DIRECTORY, for each of Account.Only.
-const OnlyMark = "# only in: "
-
 // limitKey keeps users in their folders after the last folder is gone. No name has a colon.
 const limitKey = Prefix + ":limited"
 
@@ -48,8 +45,16 @@ type Account struct {
 
 	NoLinks bool `json:"no_links,omitempty"` // may make none, and those that exist do not work
 
-	// Only has the directories of the user's sites, or none for all sites. See Clip.
+	// Only has the directories of the user's drives, or Nowhere. Read it with Drives.
 	Only []string `json:"only,omitempty"`
+	// These say when a directory was given. The user sees nothing that was deleted before.
+	DriveDates  map[string]time.Time `json:"drive_dates,omitempty"`
+	FolderDates map[string]time.Time `json:"folder_dates,omitempty"`
+
+	// A Successor has the name of a removed user. Only the sites in NamedAt mean them by it.
+	Successor bool     `json:"successor,omitempty"`
+	NamedAt   []string `json:"named_at,omitempty"`
+
 	// Since is when the name became this person's. Their private folders have no earlier past.
 	Since time.Time `json:"since,omitzero"`
 
@@ -94,14 +99,14 @@ type All struct {
 	Accounts []Account // by name, with those that were removed
 	Limited  bool      // users reach only their folders
 	Damaged  []string  // names whose entries cannot be read; they let nobody in
+
+	Unconverted []string // users who have all drives until Convert has run
 }
 
-// WithoutFolder lists the users who can log in or are invited, but reach nothing.
+// WithoutFolder lists the users who have a drive and a way to log in, but no folder.
 func (all All) WithoutFolder() (names []string) {
-	shared := slices.ContainsFunc(all.Accounts, func(a Account) bool { return a.Name == Everybody && len(a.Folders) > 0 })
 	for _, a := range all.Accounts {
-		none := !shared || len(a.Only) > 0 && len(all.Reach(a)) == 0
-		if all.Limited && none && (a.CanLogIn() || a.Invitation.Open()) && len(a.Folders) == 0 {
+		if len(a.Drives()) > 0 && (a.CanLogIn() || a.Invitation.Open()) && len(all.Reach(a))+len(a.Folders) == 0 {
 			names = append(names, a.Name)
 		}
 	}
@@ -128,9 +133,14 @@ func (s Store) List(ctx context.Context) (All, error) {
 		return All{}, err
 	}
 	var all All
+	granted := false
 	for _, e := range entries {
 		if e.Key == limitKey {
 			all.Limited = true
+			continue
+		}
+		if e.Key == grantedKey {
+			granted = true
 			continue
 		}
 		name, _ := url.QueryUnescape(strings.TrimPrefix(e.Key, Prefix)) // decode refuses ""
@@ -143,6 +153,9 @@ func (s Store) List(ctx context.Context) (All, error) {
 		all.Limited = all.Limited || len(a.Folders) > 0
 	}
 	slices.SortFunc(all.Accounts, func(a, b Account) int { return strings.Compare(a.Name, b.Name) })
+	if !granted {
+		all.implyDrives()
+	}
 	return all, nil
 }
 
@@ -177,6 +190,7 @@ func (s Store) change(ctx context.Context, name string, edit func(a *Account, ex
 		if err == nil {
 			err = edit(&a, exists)
 		}
+		a.pruneDates()
 		if a.ID == "" && !a.Removed && !IsGroup(name) {
 			a.ID = rand.Text()
 		}

@@ -23,7 +23,7 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-// listed returns everybody without the random IDs, which only users may have.
+// listed returns everybody without dates, and without the random IDs, which only users may have.
 func listed(t *testing.T, s Store) All {
 	t.Helper()
 	all, err := s.List(t.Context())
@@ -33,7 +33,10 @@ func listed(t *testing.T, s Store) All {
 			t.Errorf("%s has the ID %q", a.Name, a.ID)
 		}
 		all.Accounts[i].ID = ""
-		all.Accounts[i].Since = time.Time{}
+		all.Accounts[i].Since, all.Accounts[i].DriveDates, all.Accounts[i].FolderDates = time.Time{}, nil, nil
+		if len(a.Drives()) == 0 {
+			all.Accounts[i].Only = nil
+		}
 	}
 	return all
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// Add makes a user. With an empty password, only keys let them in.
-func (s Store) Add(ctx context.Context, name, password string) (err error) {
+// Add makes a user who has these drives. With an empty password, only keys let them in.
+func (s Store) Add(ctx context.Context, name, password string, drives ...string) (err error) {
 	if err := ValidUser(name); err != nil {
 		return err
 	}
@@ -26,8 +26,8 @@ func (s Store) Add(ctx context.Context, name, password string) (err error) {
 		if exists {
 			return Taken(name)
 		}
-		a.Hash, a.Removed = hash, false
-		a.Since = time.Now().UTC()
+		a.Hash = hash
+		a.begin(drives)
 		return nil
 	})
 }
@@ -128,8 +128,12 @@ func (s Store) ChangeFolders(ctx context.Context, name string, give []Folder, ta
 	})
 }
 
+// give dates a folder unless the user could write it already: readers see nothing of the past.
 func (a *Account) give(folders []Folder) {
 	for _, folder := range folders {
+		if !slices.Contains(a.Folders, Folder{Path: folder.Path}) {
+			a.FolderDates = withDate(a.FolderDates, folder.Path, time.Now().UTC())
+		}
 		a.Folders = append(slices.DeleteFunc(a.Folders, func(f Folder) bool { return f.Path == folder.Path }), folder)
 	}
 }
@@ -154,8 +158,7 @@ func (s Store) keepLimits(ctx context.Context) error {
 type Doors struct {
 	Dav, S3, SFTP bool
 	Dirs          []string // that they serve
-	Alone         bool     // a new user is kept to those
-	Visitor       bool     // the site only asks for a password, so a new user gets no files
+	Visitor       bool     // the site only asks for a password, and gives no files
 }
 
 // Login is what was made for a user. Only now is the password known.
@@ -165,11 +168,16 @@ type Login struct {
 	Key      *Key   `json:"key,omitempty"`
 }
 
-// Invite makes the user, the password and the S3 key that name lacks for the doors. It does not
-// bring back who was removed: an old script may still name them.
+// Invite makes the user, the password and the S3 key that name lacks for the doors, and gives them
+// the directories. It does not bring back who was removed: an old script may still name them.
 func (s Store) Invite(ctx context.Context, name string, doors Doors) (made Login, err error) {
 	if err := ValidUser(name); err != nil {
 		return made, err
+	}
+	if len(doors.Dirs) > 0 {
+		if err := s.Convert(ctx); err != nil { // or they would lose their other drives
+			return made, err
+		}
 	}
 	err = s.change(ctx, name, func(a *Account, exists bool) (err error) {
 		made = Login{Name: name}
@@ -177,13 +185,9 @@ func (s Store) Invite(ctx context.Context, name string, doors Doors) (made Login
 			return WasRemoved(name)
 		}
 		if !exists {
-			a.Since = time.Now().UTC()
-		}
-		if len(a.Only) > 0 || !exists && doors.Alone {
+			a.begin(doors.Dirs)
+		} else if len(doors.Dirs) > 0 {
 			a.admit(doors.Dirs)
-		}
-		if !exists && doors.Visitor {
-			a.admit([]string{nowhere})
 		}
 		if doors.S3 && !a.HasKey(S3) {
 			made.Key = new(NewS3Key(nil, false))

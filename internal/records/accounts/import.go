@@ -6,12 +6,16 @@ package accounts
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 )
 
 // Import merges the users of one machine into the colony. The notes say what it left out. To repeat
 // it changes nothing.
 func (s Store) Import(ctx context.Context, from All) (notes []string, err error) {
+	if err := s.Convert(ctx); err != nil {
+		return nil, err
+	}
 	if from.Limited { // first, or its users would reach everything for a moment
 		if err := s.keepLimits(ctx); err != nil {
 			return nil, err
@@ -45,6 +49,10 @@ func (a *Account) merge(theirs Account, exists bool) (notes []string) {
 		return notes
 	case !exists:
 		*a = theirs
+		a.DriveDates, a.FolderDates = maps.Clone(a.DriveDates), maps.Clone(a.FolderDates)
+		if a.namesNoDrive() {
+			a.setDrives(nil)
+		}
 		return nil
 	case theirs.Removed:
 		note("%s was removed on this machine, but is a user of the colony. To remove them there: honeyant user rm %[1]s")
@@ -63,11 +71,19 @@ func (a *Account) merge(theirs Account, exists bool) (notes []string) {
 	folders := slices.DeleteFunc(slices.Clone(theirs.Folders), func(f Folder) bool {
 		return slices.ContainsFunc(a.Folders, func(own Folder) bool { return own.Path == f.Path })
 	})
-	if a.Revoked && len(keys)+len(folders) > 0 {
-		note("A key or folder of %s was removed, so those of this machine were not imported. See what is left: honeyant user ls %[1]s")
+	drives := slices.DeleteFunc(theirs.Drives(), func(dir string) bool { return slices.Contains(a.Only, dir) })
+	if a.Revoked && len(keys)+len(folders)+len(drives) > 0 {
+		note("A key, drive or folder of %s was removed, so those of this machine were not imported. See what is left: honeyant user ls %[1]s")
 		return notes
 	}
 	a.Keys, a.Folders = append(a.Keys, keys...), append(a.Folders, folders...)
+	for _, f := range folders {
+		a.FolderDates = withDate(a.FolderDates, f.Path, theirs.FolderDates[f.Path])
+	}
+	for _, dir := range drives {
+		a.setDrives(append(a.Drives(), dir))
+		a.DriveDates = withDate(a.DriveDates, dir, theirs.DriveDates[dir])
+	}
 	a.Revoked = a.Revoked || theirs.Revoked
 	return notes
 }

@@ -58,8 +58,8 @@ func invitee(token string) (name string, ok bool) {
 	return string(raw), err == nil && ValidUser(string(raw)) == nil
 }
 
-// AddInvited makes a user who has folders and an invitation, but no password yet.
-func (s Store) AddInvited(ctx context.Context, name string, folders []Folder) (token string, expires time.Time, err error) {
+// AddInvited makes a user who has a drive, folders and an invitation, but no password yet.
+func (s Store) AddInvited(ctx context.Context, name, drive string, folders []Folder) (token string, expires time.Time, err error) {
 	if err := ValidUser(name); err != nil {
 		return "", time.Time{}, err
 	}
@@ -69,8 +69,8 @@ func (s Store) AddInvited(ctx context.Context, name string, folders []Folder) (t
 			return Taken(name)
 		}
 		a.give(folders)
-		a.Invitation, a.Removed = invitation, false
-		a.Since = time.Now().UTC()
+		a.Invitation = invitation
+		a.begin([]string{drive})
 		return nil
 	})
 	return token, invitation.Expires, err

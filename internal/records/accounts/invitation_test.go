@@ -28,7 +28,7 @@ func hasPassword(t *testing.T, s Store, name, password string) bool {
 func TestAnInvitationWorksOnce(t *testing.T) {
 	const name = "蜜?>>~" // its base64 has a hyphen
 	ctx, s := t.Context(), Store{registrytest.New()}
-	token, _, err := s.AddInvited(ctx, name, []Folder{{Path: "/a"}})
+	token, _, err := s.AddInvited(ctx, name, "/", []Folder{{Path: "/a"}})
 	entry, getErr := s.Registry.Get(ctx, keyOf(name))
 	must(t, err, getErr)
 	if strings.Count(token, "-") < 2 || strings.Contains(string(entry.Value), token[len(token)-26:]) {
@@ -91,8 +91,8 @@ func TestWhatEndsAnInvitation(t *testing.T) {
 
 func TestATokenInvitesNobodyElse(t *testing.T) {
 	ctx, s := t.Context(), Store{registrytest.New()}
-	token, _, err := s.AddInvited(ctx, "anna", nil)
-	_, _, ottoErr := s.AddInvited(ctx, "otto", nil)
+	token, _, err := s.AddInvited(ctx, "anna", "/", nil)
+	_, _, ottoErr := s.AddInvited(ctx, "otto", "/", nil)
 	must(t, err, ottoErr, s.Add(ctx, "eve", ""))
 	name, secret, _ := strings.Cut(token, "-")
 	for _, guess := range []string{"", "-", name, name + "-", secret, token[:len(token)-1], token + "A", "b3R0bw-" + secret, "ZXZl-", "bm8-" + secret, "OmxpbWl0ZWQ-"} {
@@ -122,7 +122,7 @@ func TestAChangeNeedsThePasswordThatTheColonyHas(t *testing.T) {
 func TestLimitLocksNobodyOutWhereverItDies(t *testing.T) {
 	for allowed, finished := 0, false; !finished; allowed++ {
 		ctx, s := t.Context(), Store{registrytest.New()}
-		must(t, s.Add(ctx, "anna", ""), s.Add(ctx, "otto", ""), s.Add(ctx, "gone", ""), s.Remove(ctx, "gone"))
+		must(t, s.Add(ctx, "anna", "", "/a"), s.Add(ctx, "otto", "", "/o"), s.Add(ctx, "gone", "", "/a"), s.Remove(ctx, "gone"))
 		calls := 0
 		dying := Store{registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
 			calls++
@@ -133,12 +133,12 @@ func TestLimitLocksNobodyOutWhereverItDies(t *testing.T) {
 		}}}
 		finished = dying.Limit(ctx) == nil
 		keep := func(all All) bool {
-			return slices.Contains(all.FoldersOf("anna"), wholeVolume) && slices.Contains(all.FoldersOf("otto"), wholeVolume)
+			return slices.Equal(all.FoldersOf("anna"), []Folder{{Path: "/a"}}) && slices.Equal(all.FoldersOf("otto"), []Folder{{Path: "/o"}})
 		}
 		if all := listed(t, s); !all.Open() && !keep(all) {
 			t.Fatalf("after %d calls: %+v", allowed, all)
 		}
-		must(t, s.Limit(ctx), s.Add(ctx, "later", ""), s.Limit(ctx))
+		must(t, s.Limit(ctx), s.Add(ctx, "later", "", "/a"), s.Limit(ctx))
 		if all := listed(t, s); all.Open() || !keep(all) || len(all.FoldersOf("later"))+len(all.FoldersOf("gone")) > 0 {
 			t.Fatalf("repeated after %d calls: %+v", allowed, all)
 		}

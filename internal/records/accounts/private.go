@@ -88,7 +88,7 @@ func contentAt(mount, dir string) string {
 		return "may have files (this machine has no mount of the colony to look at)"
 	}
 	local := path.Join(mount, dir)
-	settle(mount, local)
+	SendDeletions(mount, local)
 	info, err := os.Lstat(local)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -107,9 +107,9 @@ func contentAt(mount, dir string) string {
 	return fmt.Sprintf("may have files (%v)", err)
 }
 
-// settle brings this machine's last deletions to the leader. That dates them when they arrive, and
-// they must be older than the new user.
-func settle(mount, dir string) {
+// SendDeletions brings this machine's last deletions in a directory to the leader. That dates them
+// when they arrive, and they must be older than a new user or grant.
+func SendDeletions(mount, dir string) {
 	for ; len(dir) >= len(mount) && len(dir) > 1; dir = path.Dir(dir) {
 		f, err := os.Open(dir + "/.")
 		if err == nil {

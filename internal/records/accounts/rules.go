@@ -94,7 +94,7 @@ func (a Account) validate() error {
 		}
 		texts = append(texts, k.ID, k.Secret, k.Public)
 	}
-	texts = append(texts, a.Only...)
+	texts = slices.Concat(texts, a.Only, a.NamedAt)
 	for _, f := range a.Folders {
 		err = cmp.Or(err, ValidFolder(a.Name, f.Path))
 	}

@@ -31,7 +31,7 @@ func newRig(t *testing.T) *rig {
 	for _, name := range []string{"drive/anna/a", "drive/anna/\xff", "drive/otto/o", "drive/.honeyant/key", "driver/x"} {
 		r.must(os.MkdirAll(path.Dir(r.at(name)), 0o755), os.WriteFile(r.at(name), nil, 0o644))
 	}
-	r.must(r.users.Add(t.Context(), "anna", ""))
+	r.must(r.users.Add(t.Context(), "anna", "", "/"))
 	return r
 }
 
@@ -141,7 +141,7 @@ func TestStatesSayWhyALinkHasEnded(t *testing.T) {
 	r.expect(l, Replaced)
 	r.must(r.users.SetFolder(ctx, "anna", accounts.Folder{Path: "/drive/otto"}))
 	r.expect(l, NoRight)
-	r.must(r.users.Remove(ctx, "anna"), r.users.Add(ctx, "anna", ""))
+	r.must(r.users.Remove(ctx, "anna"), r.users.Add(ctx, "anna", "", "/"))
 	r.expect(l, NoUser)
 	_, err := r.Confirm(ctx, l.ID())
 	if !errors.Is(err, honeyant.NotExist) {

@@ -1,0 +1,67 @@
+package gateway_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/internal/records/accounts"
+	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+)
+
+func TestOnlyAGrantOpensADriveOrASite(t *testing.T) {
+	ctx, store, mount, file := t.Context(), accounts.Store{Registry: registrytest.New()}, t.TempDir(), t.TempDir()+"/users"
+	h := &household{T: t}
+	follow := func(errs ...error) {
+		t.Helper()
+		all, err := store.List(ctx)
+		h.must(errors.Join(errs...), err, os.WriteFile(file+".new", users.Format(all, mount), 0o600), os.Rename(file+".new", file))
+	}
+	follow(os.Mkdir(mount+"/family", 0o755), os.Mkdir(mount+"/work", 0o755), store.Add(ctx, "anna", "secret", "/family"), store.Add(ctx, "otto", "secret", "/work"))
+	at := "http://" + load(t, fmt.Sprintf(`ADDR {
+	handle_path /work/* {
+		dav %s/work {
+			users %s
+			admins otto
+			site work.test
+		}
+	}
+	handle /wiki {
+		login otto {
+			users %[2]s
+			site wiki.test
+		}
+		respond wiki
+	}
+}`, mount, file))
+	const anna, otto = "anna:secret", "otto:secret"
+	h.answers("201", otto, "PUT", at+"/work/contract", "terms")
+	h.answers("201", otto, "PUT", at+"/work/draft", "terms")
+	h.answers("404", anna, "GET", at+"/work/contract", "")
+	h.answers("403", anna, "DELETE", at+"/work/contract", "")
+	h.answers("200 terms", otto, "GET", at+"/work/contract", "")
+
+	h.answers("200", otto, "POST", at+"/work/draft?drive=delete", "")
+	time.Sleep(2 * time.Millisecond) // the trash counts in milliseconds
+	_, err := store.Invite(ctx, "anna", accounts.Doors{Dav: true, Dirs: []string{"/work"}})
+	follow(err)
+	h.answers("200 terms", anna, "GET", at+"/work/contract", "")
+	h.answers("draft", otto, "POST", at+"/work/?drive=trash", "")
+	if list := h.answers("200", anna, "POST", at+"/work/?drive=trash", ""); strings.Contains(list, "draft") {
+		t.Errorf("her trash has what was deleted before she came: %s", list)
+	}
+
+	h.answers("200", otto, "GET", at+"/work/.dashboard/", "")
+	h.answers("200 wiki", otto, "GET", at+"/wiki", "")
+	follow(store.Remove(ctx, "otto"), store.Add(ctx, "otto", "secret"))
+	h.answers("404", otto, "GET", at+"/work/contract", "")
+	h.answers("403", otto, "GET", at+"/work/.dashboard/", "")
+	h.answers("401", otto, "GET", at+"/wiki", "")
+	follow(store.NameAt(ctx, "otto", []string{"wiki.test"}))
+	h.answers("200 wiki", otto, "GET", at+"/wiki", "")
+	h.answers("403", otto, "GET", at+"/work/.dashboard/", "")
+}
