@@ -229,7 +229,7 @@ func (f *follower) fetch(ctx context.Context, limit time.Duration) error {
 	if err != nil {
 		return err
 	}
-	services, err := f.fetchServices(ctx, was.Services)
+	services, err := hosting.ServiceClaims(ctx, f.registry, was.Services)
 	if err != nil {
 		return err
 	}

@@ -4,40 +4,13 @@
 package daemon
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
 )
-
-// fetchServices returns the services' directories. A removed one leaves its data, and a restore
-// takes a definition away for a time, so the records that outlast it count too.
-func (f *follower) fetchServices(ctx context.Context, last []hosting.Claim) (all []hosting.Claim, _ error) {
-	for _, prefix := range []string{registry.Services, hosting.DataKey(""), hosting.PasswordKey("")} {
-		entries, err := f.registry.List(ctx, prefix)
-		if errors.Is(err, honeyant.Corrupt) { // it must not keep the sites from changing
-			all = append(all, last...)
-		} else if err != nil {
-			return nil, err
-		}
-		for _, e := range entries {
-			var s hosting.Service
-			if prefix == registry.Services {
-				_ = json.Unmarshal(e.Value, &s) // the key of a damaged one still has the path
-			}
-			s.Path = "/" + strings.TrimPrefix(e.Key, prefix)
-			all = append(all, s.Claim())
-		}
-	}
-	slices.SortStableFunc(all, func(a, b hosting.Claim) int { return strings.Compare(a.Dir, b.Dir) })
-	return slices.CompactFunc(all, func(a, b hosting.Claim) bool { return a.Dir == b.Dir }), nil
-}
 
 // setClaims tells the doors of all in a list, and of the definitions that are still served.
 func setClaims(list *siteList, served []colonySite) {

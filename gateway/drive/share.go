@@ -18,6 +18,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/gateway/internal/collecting"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/accounts"
 	"github.com/honeyant/honeyant/internal/records/links"
 )
@@ -145,11 +146,16 @@ func (c *shareCall) add() error {
 	l, err := c.store.Add(c.ctx, links.Request{
 		Site: c.site(), Drive: c.Colony.Dir, Mount: c.Colony.Mount, File: f, User: c.User, ByName: o.ByName,
 		For: time.Duration(o.Days) * 24 * time.Hour, Password: o.Password, Collect: o.Collect, Size: o.Size, Files: o.Files,
+		Publisher: c.publisher,
 	})
 	if err != nil {
 		return shareFailure(err)
 	}
 	return c.reply(newOwnLink(l, links.Working))
+}
+
+func (c *shareCall) publisher(folder string) (string, error) {
+	return hosting.Publisher(c.ctx, c.Colony.Registry, c.Colony.Mount, folder)
 }
 
 // mine lists the user's links on all of the colony's drives.
@@ -174,6 +180,11 @@ func (c *shareCall) mine() error {
 	}
 	shown := make([]ownLink, len(made))
 	for i, l := range made {
+		if states[i] == links.Working && l.Kind == links.Collect && !l.Exposed {
+			if site, _ := c.publisher(l.Path); site != "" { // the user must still be able to revoke it
+				states[i] = links.Served
+			}
+		}
 		shown[i] = newOwnLink(l, states[i])
 		shown[i].Room = c.room(l)
 		if err := c.Step(); err != nil {

@@ -47,6 +47,8 @@
     "link-gone": ["Ended: deleted or moved", "Beendet: gelöscht oder verschoben", "終了: 削除または移動されました"],
     "link-replaced": ["Ended: another file has the name", "Beendet: eine andere Datei hat den Namen", "終了: 別のファイルがその名前を使っています"],
     "link-off": ["Ended: an administrator has turned your links off", "Beendet: Ihre Links wurden abgeschaltet", "終了: 管理者がリンクを無効にしました"],
+    "link-private": ["Ended: moved into a private folder", "Beendet: in einen privaten Ordner verschoben", "終了: 個人フォルダに移動されました"],
+    "link-served": ["Ended: a website publishes the folder", "Beendet: eine Website veröffentlicht den Ordner", "終了: ウェブサイトがこのフォルダを公開しています"],
     "link-no-right": ["Ended: you no longer have the folder", "Beendet: Sie haben den Ordner nicht mehr", "終了: フォルダの権限がなくなりました"],
   });
 

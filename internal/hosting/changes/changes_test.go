@@ -201,7 +201,7 @@ func TestTheWholeSetIsChecked(t *testing.T) {
 		c.refuses(service("/a/../b", 0, "x"), "no directory")
 		c.refuses(app(strings.Repeat("x", registry.MaxValue)), "at most 32 KiB")
 		c.works(service("/data/cache", 6379, "redis"))
-		for dir, want := range map[string]string{"/": "a.org hides", "/data": "a.org hides", "/link": "a.org hides", "/data/cache": "only .service is hidden"} {
+		for dir, want := range map[string]string{"/": "a.org hides", "/data": "a.org hides", "/link": "a.org hides"} {
 			c.refuses(sites(hosting.Site{Name: "a.org", Dav: dir}), "would give away")
 			c.warnings = nil
 			c.works(sites(hosting.Site{Name: "a.org", Root: dir}))
@@ -210,6 +210,14 @@ func TestTheWholeSetIsChecked(t *testing.T) {
 			}
 			_ = c.store.Put(c.Context(), "sites/a.org", nil)
 		}
+		generated := hosting.Site{Name: "a.org", Root: "/link/cache"}
+		c.refuses(sites(generated), "--expose others")
+		c.refuses(sites(hosting.Site{Name: "a.org", Root: "/blog"}, drive), "would publish all files of drive.org")
+		generated.Expose = []string{hosting.ExposeOthers}
+		c.works(sites(generated))
+		_ = c.store.Put(c.Context(), "sites/a.org", []byte(`{"name":"a.org","root":"/made"}`))
+		c.refuses(service("/made", 0, "generate"), "add a.org with --expose others")
+		_ = c.store.Put(c.Context(), "sites/a.org", nil)
 		for _, dir := range []string{"/data/cache/.service", "/data/cache/.service/volumes"} {
 			c.refuses(sites(hosting.Site{Name: "a.org", Root: dir}), "would give away")
 		}

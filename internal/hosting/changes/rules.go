@@ -1,7 +1,8 @@
 // The gateway reads and writes as root, so modes protect nothing from a site.
 //
 // Invariant: in whichever order they are added, no site covers a recipe's directory, no drive lets
-// its users change code, and no two services share a directory or a port. Gateways hide the rest.
+// its users change code, no site publishes a whole drive or service unasked, and no two services
+// share a directory or a port. Gateways hide the rest.
 
 package changes
 
@@ -65,6 +66,7 @@ func (r *rules) conflict(fresh, other *definition) error {
 	return cmp.Or(
 		r.siteAndService(&fresh.site, &other.service), r.siteAndService(&other.site, &fresh.service),
 		r.driveAndPHP(&fresh.site, &other.site), r.driveAndPHP(&other.site, &fresh.site),
+		r.sameDirectory(&fresh.site, other), r.sameDirectory(&other.site, fresh),
 		r.serviceAndApp(&fresh.service, &other.site), r.serviceAndApp(&other.service, &fresh.site),
 		r.services(&fresh.service, &other.service), redirects(&fresh.site, &other.site))
 }
@@ -88,6 +90,35 @@ func (r *rules) siteAndService(s *hosting.Site, service *hosting.Service) error 
 			return refusal("%s serves %s, and would give away the data of the service. Name only what is public, such as %s/.service/volumes/media",
 				s.Name, path.Join(r.mount, dir), r.mount+service.Path)
 		}
+	}
+	return nil
+}
+
+// claims returns the definition's directories, and its name for people.
+func (d *definition) claims() (_ []hosting.Claim, whose string) {
+	if d.service.Path != "" {
+		return []hosting.Claim{d.service.Claim()}, "a service"
+	}
+	return d.site.Claims(), d.site.Name
+}
+
+// sameDirectory refuses a static or PHP site at the very directory of a drive or a service.
+func (r *rules) sameDirectory(s *hosting.Site, other *definition) error {
+	if s.Root+s.PHP == "" || s.Release.App != "" && s.Release.App == other.app() {
+		return nil
+	}
+	own := s.Claims()[0]
+	theirs, whose := other.claims()
+	for _, c := range theirs {
+		if !own.GivesAway(c.Use) || !r.covers(own.Dir, c.Dir) || !r.covers(c.Dir, own.Dir) {
+			continue
+		}
+		dir := path.Join(r.mount, c.Dir)
+		advice := fmt.Sprintf("Serve a subdirectory, such as %s/public, or add %s with --expose others", dir, s.Name)
+		if own.Deployed {
+			advice = "Choose another directory for " + whose
+		}
+		return refusal("%s would publish all files of %s in %s. %s", s.Name, whose, dir, advice)
 	}
 	return nil
 }
@@ -151,15 +182,13 @@ func (r *rules) wholeColony(s *hosting.Site) []string {
 	return []string{fmt.Sprintf("Users of %s can read and change all files in the colony, so it can have no service or PHP site. Serve a subdirectory, such as %s/files.", s.Name, r.mount)}
 }
 
-// overlaps says what a site without logins hides or publishes of another definition.
+// overlaps says what a site without logins hides of another definition.
 func (r *rules) overlaps(s *hosting.Site, other *definition) (warnings []string) {
 	if s.Root+s.PHP == "" {
 		return nil
 	}
-	own, theirs, whose := s.Claims()[0], other.site.Claims(), other.site.Name
-	if other.service.Path != "" {
-		theirs, whose = []hosting.Claim{other.service.Claim()}, "a service"
-	}
+	own := s.Claims()[0]
+	theirs, whose := other.claims()
 	for _, c := range theirs {
 		if c.Use == hosting.ForPages || c.Use == hosting.ForOpenDrive || !r.covers(own.Dir, c.Dir) {
 			continue
@@ -174,10 +203,6 @@ func (r *rules) overlaps(s *hosting.Site, other *definition) (warnings []string)
 		case c.Use == hosting.ForPHP:
 		case !own.Others && !Within(c.Dir, own.Dir) && r.resolve(own.Dir) != path.Join(r.resolve("/"), own.Dir):
 			warnings = append(warnings, fmt.Sprintf("A symlink leads %s to %s, the directory of %s. It is served only with --expose others.", s.Name, dir, whose))
-		case c.Use.IsService():
-			warnings = append(warnings, fmt.Sprintf("Visitors of %s can download the files of the service %s; only .service is hidden. If some are private, serve a subdirectory, such as %[2]s/public.", s.Name, dir))
-		default:
-			warnings = append(warnings, fmt.Sprintf("Visitors of %s can download the files of %s in %s without a login; only users' folders below it are hidden.", s.Name, whose, dir))
 		}
 	}
 	return warnings

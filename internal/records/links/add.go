@@ -48,6 +48,9 @@ type Request struct {
 	Collect bool
 	Size    int64
 	Files   int
+	Exposed bool // as in Link
+	// Publisher returns a site that serves a folder, or "". See hosting.Publisher. It may be nil.
+	Publisher func(folder string) (string, error)
 }
 
 // adding lets one Add of this process count at a time. So the limits are exceeded by less than the
@@ -61,6 +64,9 @@ func (s Store) Add(ctx context.Context, r Request) (Link, error) {
 	}
 	l, err := r.link()
 	if err != nil {
+		return Link{}, err
+	}
+	if err := r.checkUnpublished(l); err != nil {
 		return Link{}, err
 	}
 	if err := s.anchor(ctx, &l, r.File); err != nil {
@@ -117,9 +123,21 @@ func (r Request) check() error {
 	return nil
 }
 
+func (r Request) checkUnpublished(l Link) error {
+	if l.Kind != Collect || l.Exposed || r.Publisher == nil {
+		return nil
+	}
+	site, err := r.Publisher(l.Path)
+	if site != "" {
+		return refuse(honeyant.Invalid, "the site %s would publish whatever strangers send to this folder. "+
+			"Choose another folder, or make the link with: honeyant share add --collect --expose", site)
+	}
+	return err
+}
+
 // link returns what the request and its file say of the new link.
 func (r Request) link() (l Link, err error) {
-	l = Link{Token: strings.ToLower(rand.Text()), Site: r.Site, Drive: r.Drive, User: r.User, ByName: r.ByName}
+	l = Link{Token: strings.ToLower(rand.Text()), Site: r.Site, Drive: r.Drive, User: r.User, ByName: r.ByName, Exposed: r.Exposed}
 	info, err := r.File.Stat()
 	if err != nil {
 		return l, err

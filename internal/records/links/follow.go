@@ -60,6 +60,11 @@ func openFolderOf(f *os.File) (*os.File, error) {
 	return root.OpenFile(".", os.O_RDONLY|syscall.O_DIRECTORY, 0)
 }
 
+// HasEntered reports whether the link's folder was moved into a private one, where it does not work.
+func (l Link) HasEntered(p *accounts.Privacy) bool {
+	return l.MovedFrom != "" && p.Enters(l.MovedFrom, l.Path)
+}
+
 // follow corrects the paths of the links whose folders have moved.
 func (s Store) follow(ctx context.Context, list []Link) error {
 	var anchored []*Link

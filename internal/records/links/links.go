@@ -50,6 +50,9 @@ type Link struct {
 	// ByName makes it a link to whatever file has its name in Dir.
 	ByName bool `json:"by_name,omitempty"`
 
+	// Exposed lets it collect files in a folder that a site publishes. It needs level 9.
+	Exposed bool `json:"exposed,omitempty"`
+
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires"`
 	Hash    string    `json:"hash,omitempty"` // bcrypt; "" without a password

@@ -28,6 +28,8 @@ const (
 	NoRight  State = "no-right"
 	Off      State = "off"
 	NoDrive  State = "no-drive" // States does not look for that
+	Private  State = "private"
+	Served   State = "served" // nor for that
 	Unknown  State = "unknown"
 )
 
@@ -46,6 +48,10 @@ func (s State) Text() string {
 		return "ended: links are turned off for its maker"
 	case NoDrive:
 		return "ended: its drive was removed"
+	case Private:
+		return "ended: it was moved into a private folder"
+	case Served:
+		return "ended: a site publishes its folder"
 	case Unknown:
 		return "its file cannot be checked from here"
 	}
@@ -58,12 +64,15 @@ func (s Store) States(ctx context.Context, mount string, list []Link) ([]State, 
 	if err != nil {
 		return nil, err
 	}
-	states := make([]State, len(list))
+	states, privacy := make([]State, len(list)), users.Privacy()
 	for i, l := range list {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
 		states[i] = l.makerState(users)
+		if states[i] == Working && l.HasEntered(privacy) {
+			states[i] = Private
+		}
 		if states[i] == Working {
 			states[i] = l.fileState(mount)
 		}
