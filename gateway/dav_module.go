@@ -155,7 +155,7 @@ func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 	who := access.Visitor{Name: name, Users: m.users, ReadOnly: name == "" && m.Anonymous != anonymousWrite}
 	r = r.WithContext(access.WithVisitor(r.Context(), who))
 	if r.URL.Query().Get("drive") != "password" { // that call would end itself before its answer
-		defer who.Watch(r.Context(), m.users.Unchanged(name))()
+		defer who.Watch(r.Context(), m.Root, m.users.Unchanged(name))()
 	}
 	asked, prefix := asAsked(r)
 	var err error

@@ -144,7 +144,7 @@ func (c *call) serve() (err error) {
 		return refusal
 	}
 	who := access.Visitor{Name: c.login.User, Users: c.users, ReadOnly: c.anonymous()}
-	defer who.Watch(c.r.Context(), c.keepsKey)()
+	defer who.Watch(c.r.Context(), c.dir.Path(), c.keepsKey)()
 	if c.top, err = c.dir.View(c.r.Context(), who); err != nil {
 		return unavailable(err)
 	}

@@ -186,7 +186,7 @@ func (s *Server) serveConn(conn net.Conn) {
 		return
 	}
 	log.Info("SFTP login")
-	loggedIn, keepsFolders := client.Permissions.ExtraData[stillValid{}].(func() bool), s.users.KeepsFolders(userOf(client))
+	loggedIn, keepsFolders := client.Permissions.ExtraData[stillValid{}].(func() bool), s.users.KeepsFolders(userOf(client), s.dir.Path())
 	valid := func() bool { return loggedIn() && keepsFolders() }
 	defer users.Watch(valid, func() {
 		log.Info("SFTP login ended: its password, key or folder was changed or removed")

@@ -118,13 +118,15 @@ func (f *File) AllFolders() []Folder {
 }
 
 // KeepsFolders returns a function that reports whether name may still reach all that it may now.
-func (f *File) KeepsFolders(name string) func() bool {
+// Whoever keeps all of a door's directory has lost nothing there, as when drives are recorded.
+func (f *File) KeepsFolders(name, door string) func() bool {
 	had, wasLimited, _ := f.Folders(name)
 	return func() bool {
 		has, limited, err := f.Folders(name)
 		lost := slices.ContainsFunc(had, func(old Folder) bool {
 			return !slices.ContainsFunc(has, func(now Folder) bool { return now.Path == old.Path && (old.ReadOnly || !now.ReadOnly) })
 		})
-		return err == nil && (!limited || wasLimited && !lost)
+		hasDoor := slices.ContainsFunc(has, func(now Folder) bool { return !now.ReadOnly && now.Path == door })
+		return err == nil && (!limited || hasDoor || wasLimited && !lost)
 	}
 }

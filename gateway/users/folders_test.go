@@ -90,7 +90,7 @@ func TestOddLinesAreNamed(t *testing.T) {
 func TestRemovingTheLastFolderOpensNothing(t *testing.T) {
 	path := fileWith(t, "anna writes:/srv/anna\n")
 	f := Open(path)
-	keeps := f.KeepsFolders("anna")
+	keeps := f.KeepsFolders("anna", "/srv")
 	if err := SetFolder(path, Folder{User: "anna", Path: "/srv/more"}); err != nil || !keeps() {
 		t.Errorf("one more folder ends sessions: %v", err)
 	}
@@ -99,6 +99,15 @@ func TestRemovingTheLastFolderOpensNothing(t *testing.T) {
 	}
 	if folders, limited, err := f.Folders("otto"); len(folders) > 0 || !limited || err != nil {
 		t.Error(folders, limited, err)
+	}
+}
+
+func TestRecordingTheDrivesEndsOnlySessionsAtOthers(t *testing.T) {
+	path := fileWith(t, "anna:"+stranger+"\n")
+	f := Open(path)
+	own, other := f.KeepsFolders("anna", "/family"), f.KeepsFolders("anna", "/work")
+	if err := Record(path, Drives{Dirs: []string{"/family"}}, time.Time{}); err != nil || !own() || other() {
+		t.Error(err, own(), other())
 	}
 }
 

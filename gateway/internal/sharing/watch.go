@@ -31,7 +31,7 @@ func (v *visit) watch() (stop func()) {
 	}
 	keepsFolders := func() bool { return true }
 	if v.link.User != "" {
-		keepsFolders = v.Users.KeepsFolders(v.link.User)
+		keepsFolders = v.Users.KeepsFolders(v.link.User, v.Dir.Files().Path())
 	}
 	confirmed, leave := watchers.join(v.store(), v.link)
 	stopWatch := users.Watch(func() bool { return confirmed.Err() == nil && keepsFolders() }, func() {
