@@ -342,6 +342,10 @@ func actHoneyant(args []string) int {
 		if m.has("first version") && !isNew(own) {
 			return refuse(2, "unknown command")
 		}
+		if slices.Contains(args, "--"+ListFlag) {
+			fmt.Print(m.read("closes"))
+			return 0
+		}
 		return print(map[string]any{"level": 1 + len(m.read("level")), "next": 2})
 	case "node allow":
 		return m.actAllow(args[2:])

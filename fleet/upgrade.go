@@ -18,7 +18,16 @@ import (
 type Change struct {
 	Back   bool // to the program that ran before the last upgrade
 	Finish bool // use the new formats at the end; then there is no way back
+	// Agree gets the list of what the upgrade will close, before a machine changes. An error stops
+	// the upgrade. The text is untrusted. It may be nil.
+	Agree func(list string) error
 }
+
+// ListFlag makes `honeyant upgrade` print only that list.
+const ListFlag = "list-closes"
+
+// conversionTime bounds the wait until the colony has closed all of that.
+const conversionTime = 3 * time.Hour
 
 // wholeTime bounds the wait until the colony can spare a machine, which may include healing.
 const wholeTime = 15 * time.Minute
@@ -64,6 +73,10 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		f.unstage(ctx)
 		return "", err
 	}
+	if err := tellOfCloses(ctx, left, change); err != nil {
+		f.unstage(ctx)
+		return "", err
+	}
 	if change.Back { // first: the daemon's way back deletes the older programs
 		if err := f.replaceGateways(ctx, true); err != nil {
 			return "", err
@@ -92,16 +105,47 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	if !known || change.Back || err != nil {
 		return "", err
 	}
-	one = administrator(ctx, f.hosts, one)
+	text, err := conclude(ctx, administrator(ctx, f.hosts, one), change, before)
+	return nameMachine(text, o), err
+}
+
+// tellOfCloses asks the new program, which waits beside the old one. A client cannot tell.
+func tellOfCloses(ctx context.Context, staged []*host, change Change) error {
+	if change.Back || change.Agree == nil || len(staged) == 0 {
+		return nil
+	}
+	h := administrator(ctx, staged, staged[0])
+	list, err := h.do(ctx, call{words: []string{"staged", "upgrade", "--" + ListFlag}, limit: wholeTime})
+	if err != nil {
+		list = "What the upgrade closes could not be listed: " + honeyant.Plain(err)
+	}
+	if strings.TrimSpace(list) == "" || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return change.Agree(list)
+}
+
+// conclude finishes the upgrade if that is wanted, and returns what the colony says then.
+func conclude(ctx context.Context, one *host, change Change, before formats) (text string, err error) {
 	now, _ := one.formats(ctx, "")
-	if change.Finish || !before.Held && len(now.Waits) == 0 && now.Next == now.Level { // there is nothing to hold back
+	last := call{words: []string{"present", "upgrade"}, limit: wholeTime}
+	switch {
+	case change.Finish:
+		last = call{words: []string{"present", "upgrade", "--finish"}, limit: conversionTime}
+	case !before.Held && len(now.Waits) == 0 && now.Next == now.Level: // there is nothing to hold back
 		one.formats(ctx, "--finish")
 	}
-	text, err := one.do(ctx, call{words: []string{"present", "upgrade"}})
+	err = one.until(ctx, joinTime, func() error {
+		text, err = one.do(ctx, last)
+		if err != nil && text != "" { // it has said which step fails
+			return final{errors.New("the upgrade has not closed everything yet; see: honeyant status")}
+		}
+		return err
+	})
 	if !strings.Contains(text, now.Note) { // the level has risen meanwhile
 		text = strings.TrimSpace(text) + "\n" + now.Note
 	}
-	return nameMachine(text, o), err
+	return text, err
 }
 
 // nameMachine makes the advice to finish fit this machine, which may know no colony, or another.

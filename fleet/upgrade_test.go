@@ -171,3 +171,17 @@ func TestDaemonStartedByHandIsFound(t *testing.T) {
 		<-ended
 	}
 }
+
+func TestAnUpgradeListsWhatItClosesBeforeAMachineChanges(t *testing.T) {
+	_, machines := newMachines(t, "one")
+	o := options(t, machines)
+	if _, err := Up(t.Context(), o, Plan{Mount: "/srv/colony"}); err != nil {
+		t.Fatal(err)
+	}
+	machines[0].write("closes", "* The port 6379 closes.")
+	o.Program = newerProgram(t, o)
+	_, err := Upgrade(t.Context(), o, Change{Agree: func(list string) error { return errors.New("no to " + list) }})
+	if got := versions(t, machines); err == nil || !strings.Contains(err.Error(), "no to * The port 6379") || got != "old " {
+		t.Errorf("%v, and it runs the %s version", err, got)
+	}
+}

@@ -57,13 +57,11 @@ func (n builder) keepServices() {
 }
 
 func (n builder) startConverter(colony registry.Client, children agent.Children) {
-	ready := func() bool {
-		consent, _ := n.hosting.Consent()
-		return (consent.Sites || consent.Services) && n.agent.Level() >= feature.Conversion && children.Mount() != ""
-	}
+	isInForce := func() bool { return n.agent.Level() >= feature.Conversion }
+	isMounted := func() bool { return children.Mount() != "" }
 	convert := func(ctx context.Context) error {
 		_, err := children.Run(ctx, changes.ConvertArgument, "closes what older releases have left open", struct{}{})
 		return err
 	}
-	n.start((&changes.Converter{Colony: colony, Ready: ready, Convert: convert, Log: n.log}).Run)
+	n.start((&changes.Converter{Colony: colony, Consent: n.hosting.Consent, IsInForce: isInForce, IsMounted: isMounted, Convert: convert, Log: n.log}).Run)
 }

@@ -39,6 +39,8 @@ type Options struct {
 	Gone func(*meta.ChunkInfo) bool
 	// InUse keeps a scheduled snapshot from expiring for now. It may be nil.
 	InUse func(ctx context.Context, name string) bool
+	// Walls returns the directories that a restore must not open. It may be nil.
+	Walls func(context.Context) []string
 	// Room tells nightly snapshots when to give way. If it is nil, none are scheduled by default.
 	Room func() (Room, error)
 	// Level is the format level in force. Default: the newest.

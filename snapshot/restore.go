@@ -295,6 +295,9 @@ func (k *Keeper) finishClone(ctx context.Context, b *bringing, dir honeyant.Ino,
 	if err == nil {
 		err = k.apply(ctx, b.settings, b.from, next.Ino)
 	}
+	if err == nil && next.IsDir() {
+		err = keepWalls(ctx, k, b.from, next.Ino)
+	}
 	var replaced honeyant.Ino
 	if err == nil && b.replace {
 		replaced, err = subdirectory(ctx, k, dir, path.Base(b.to))

@@ -39,6 +39,7 @@ type rig struct {
 	state  kv.Reader    // nil: snapshots are made of clones
 	gone   func(*meta.ChunkInfo) bool
 	inUse  func(context.Context, string) bool
+	walls  []string
 	room   func() (snapshot.Room, error)
 }
 
@@ -78,7 +79,8 @@ func (r *rig) lead(m meta.Doer) {
 	if r.group != nil {
 		r.group.Close()
 	}
-	r.keeper = snapshot.New(snapshot.Options{Meta: m, Volume: honeyant.MainVolume, Now: r.now, MaxInodes: r.most, State: r.state, Gone: r.gone, InUse: r.inUse, Room: r.room})
+	r.keeper = snapshot.New(snapshot.Options{Meta: m, Volume: honeyant.MainVolume, Now: r.now, MaxInodes: r.most, State: r.state, Gone: r.gone, InUse: r.inUse, Room: r.room,
+		Walls: func(context.Context) []string { return r.walls }})
 	r.group = new(worker.Group)
 	if err := r.keeper.Start(context.Background(), r.group); err != nil {
 		r.t.Fatal(err)

@@ -144,13 +144,11 @@ func (o *options) followRestore(ctx context.Context, r *node.RestoreReply) error
 }
 
 func (o *options) showRestored(ctx context.Context, r *node.RestoreReply, w snapshot.Wanted) error {
+	o.mendRestored(ctx, r.Root, r.Path, r.Before == "")
 	if o.json {
 		return errors.Join(command.PrintJSON(os.Stdout, r), recovery.Incomplete(r.Missing, 0))
 	}
 	printRestored(r, w.Path)
-	if w.Replace {
-		o.warnOfOldModes(ctx, r.Root, r.Path)
-	}
 	return recovery.Incomplete(r.Missing, 0)
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,7 +13,7 @@ import (
 )
 
 func newUpgrade(o *options) *cobra.Command {
-	var hold, finish bool
+	var hold, finish, yes bool
 	var flags fleetFlags
 	back := false
 	c := &cobra.Command{
@@ -22,6 +23,8 @@ func newUpgrade(o *options) *cobra.Command {
 			"previous version on all of them. Installed gateways get the honeyant-gateway that lies beside this program.\n\n" +
 			"Old and new versions can run together. New data formats stay disabled until you run " +
 			"--finish. After that, no machine can be rolled back.\n\n" +
+			"An upgrade also closes the files, ports and directories that older releases have left open. The command lists them first, each with the command that keeps it open, " +
+			"and asks if it has a terminal. --finish waits until they are closed.\n\n" +
 			"Without arguments, shows the progress of a manual upgrade. In a manual upgrade, new formats " +
 			"are enabled a minute after the last machine is upgraded, unless you run --hold first.",
 		Example: "  honeyant upgrade root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant upgrade --back root@10.0.0.1 root@10.0.0.2 root@10.0.0.3\n  honeyant upgrade --finish root@10.0.0.1\n  honeyant upgrade --hold\n  honeyant upgrade",
@@ -30,7 +33,7 @@ func newUpgrade(o *options) *cobra.Command {
 				return command.Usagef("use only one of --hold, --finish and --back")
 			}
 			if len(args) > 0 {
-				return upgradeFleet(cmd.Context(), &flags, args, fleet.Change{Back: back, Finish: finish})
+				return upgradeFleet(cmd.Context(), &flags, args, fleet.Change{Back: back, Finish: finish, Agree: agreeToCloses(yes)})
 			}
 			if back {
 				return command.Usagef("name the machines to roll back: honeyant upgrade --back USER@HOST...")
@@ -41,8 +44,24 @@ func newUpgrade(o *options) *cobra.Command {
 	c.Flags().BoolVar(&hold, "hold", false, "keep new formats disabled, so that machines can be rolled back")
 	c.Flags().BoolVar(&finish, "finish", false, "enable new formats once all machines support them")
 	c.Flags().BoolVar(&back, "back", false, "roll the machines back to their previous version")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask after the list of what will close")
+	c.Flags().Bool(fleet.ListFlag, false, "only list what the upgrade will close")
+	c.Flags().Lookup(fleet.ListFlag).Hidden = true
 	flags.add(c.Flags())
 	return c
+}
+
+// agreeToCloses lets a script go on, since it may be older than this question.
+func agreeToCloses(yes bool) func(list string) error {
+	return func(list string) error {
+		for line := range strings.Lines(list) {
+			fmt.Fprintln(os.Stderr, command.Clean(strings.TrimRight(line, "\n")))
+		}
+		if yes || !command.IsTerminal(os.Stdin) || agrees() {
+			return nil
+		}
+		return command.Usagef("nothing was changed")
+	}
 }
 
 func upgradeFleet(ctx context.Context, flags *fleetFlags, hosts []string, change fleet.Change) error {

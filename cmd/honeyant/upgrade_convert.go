@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/fleet"
 	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/agent"
@@ -46,13 +47,19 @@ func newConvert(o *options) *cobra.Command {
 // upgradeReport is what `upgrade` prints.
 type upgradeReport struct {
 	commands.UpgradeReply
-	Closes     []convert.Item    `json:"closes,omitempty"`
+	Closes     []convert.Item    `json:"-"`
 	Conversion *convert.Progress `json:"conversion,omitempty"`
 }
 
 func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) {
 	ctx, call := cmd.Context(), o.client().Call
 	var r upgradeReport
+	if only, _ := cmd.Flags().GetBool(fleet.ListFlag); only { // upgrade.go defines it
+		if level, err := formatLevel(ctx, call); err == nil && level < feature.Conversion {
+			showCloses(os.Stdout, listCloses(ctx, o))
+		}
+		return nil
+	}
 	if err := call(ctx, "upgrade", commands.UpgradeRequest{Hold: hold, Finish: finish}, &r.UpgradeReply); err != nil {
 		return err
 	}
@@ -126,7 +133,7 @@ func listCloses(ctx context.Context, o *options) []convert.Item {
 		items, err = convert.List(ctx, convert.Colony{Colony: colony}, convert.Steps())
 	}
 	if err != nil {
-		printWarning("The upgrade may close more than is listed: " + err.Error())
+		items = append(items, convert.Item{Text: "Perhaps more, which could not be listed: " + err.Error()})
 	}
 	return items
 }

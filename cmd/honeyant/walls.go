@@ -1,6 +1,6 @@
 //go:build linux && !desk
 
-// What an older release has set up is open, and works. `walls`, `status` and `doctor` name that.
+// A person or an upgrade may keep a directory open. `walls`, `status` and `doctor` name that.
 //
 // Invariant: an open directory changes neither the colony's health nor an exit code of those.
 
@@ -26,6 +26,7 @@ import (
 	"github.com/honeyant/honeyant/internal/cli/console"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
 	"github.com/honeyant/honeyant/internal/hosting/convert"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 const (
@@ -37,7 +38,7 @@ const (
 
 func newWalls(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "walls", Short: "Keep drives, PHP sites and services out of each other's files"}
-	c.AddCommand(wallsList(o), wallsClose(o), wallsOpenSnapshots(o))
+	c.AddCommand(wallsList(o), wallsClose(o), wallsOpen(o), wallsOpenSnapshots(o))
 	return c
 }
 
@@ -97,7 +98,7 @@ func (o *options) showWalls(mount string, all []changes.Wall) error {
 func wallsOpenSnapshots(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "open-snapshots", Short: "Let ordinary users enter .snapshots again", Args: cobra.NoArgs,
-		Long:    "A snapshot keeps the permissions that its files had when it was taken. So use this command only after the snapshots from before walls close are gone.",
+		Long:    "A snapshot keeps the permissions that its files had when it was taken. So use this command only after the snapshots in which a closed directory is open are gone.",
 		Example: "  honeyant walls open-snapshots",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			call := o.client().Call
@@ -129,8 +130,19 @@ func warnOfGaps(ctx context.Context, call daemonCall, mount string, counts func(
 	}
 }
 
-// warnOfOldModes follows a restore, which brings the owners and modes of its snapshot back.
-func (o *options) warnOfOldModes(ctx context.Context, mount, restored string) {
+// mendRestored follows a restore, which brings the owners of its snapshot back.
+func (o *options) mendRestored(ctx context.Context, mount, restored string, wasGone bool) {
+	b := siteBook{call: o.client().Call, mounts: []string{mount}}
+	if all, _ := glance(ctx, b.call, mount); len(all) == 0 { // as on a client
+		return
+	}
+	c, err := wallColony(ctx, b)
+	if err == nil && c.Level >= feature.Conversion {
+		err = convert.MendRestored(ctx, c, path.Join("/", restored), wasGone)
+	}
+	if err != nil {
+		printWarning("The restored files may have the wrong owner: " + err.Error())
+	}
 	warnOfGaps(ctx, o.client().Call, mount, func(w changes.Wall, g changes.Gap) bool {
 		return (g.Step == changes.GiveUser || g.Step == changes.CloseTop) && changes.Within(w.Path, path.Join("/", restored))
 	})

@@ -1,9 +1,9 @@
 //go:build linux && !desk
 
-// `walls close` changes modes and owners on which something else may rely.
+// `walls close` and `walls open` change modes and owners on which something else may rely.
 //
-// Invariant: it first says what it will change, with the old values. It may be repeated, and it
-// succeeds only if a new look finds nothing open.
+// Invariant: closing first says what it will change, with the old values. It may be repeated, and
+// it succeeds only if a new look finds nothing open.
 
 package main
 
@@ -14,27 +14,74 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/convert"
 	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 func wallsClose(o *options) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
-		Use: "close [DIR...]", Short: "Close their directories and ports, and give each PHP site its own user", Args: cobra.ArbitraryArgs,
-		Long: "Closes what honeyant walls ls names, or only the given directories. It shows its steps, and asks first. " +
-			"A PHP site may fail for some seconds; if it does not come back, its change is undone. A service may be restarted.\n\n" +
+		Use: "close [DIR...]", Short: "Close directories that were opened, or kept open for another program", Args: cobra.ArbitraryArgs,
+		Long: "Closes the directories that honeyant walls ls shows as open, or only the given ones. It shows its steps, and asks first. A service may be restarted.\n\n" +
 			"Exits with 1 if something stays open.",
-		Example: "  honeyant walls close\n  honeyant walls close /srv/colony/files --yes",
+		Example: "  honeyant walls close /srv/colony/files --yes",
 		RunE:    func(cmd *cobra.Command, dirs []string) error { return o.closeWalls(cmd.Context(), dirs, yes) },
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	return c
+}
+
+func wallsOpen(o *options) *cobra.Command {
+	var typed string
+	c := &cobra.Command{
+		Use: "open DIR", Short: "Let other users into the directory of a drive, site or service", Args: cobra.ExactArgs(1),
+		Long:    "Sets the mode of the directory itself, from any machine. All local users, services and PHP pages then reach what the modes inside it allow. A service may be restarted.",
+		Example: "  honeyant walls open /srv/colony/files",
+		RunE: func(cmd *cobra.Command, dirs []string) error {
+			mode, err := strconv.ParseUint(typed, 8, 9)
+			if err != nil || mode&0o700 != 0o700 {
+				return command.Usagef("--mode %q: write one from 0700 to 0777", typed)
+			}
+			return o.openWall(cmd.Context(), dirs[0], uint32(mode))
+		},
+	}
+	c.Flags().StringVar(&typed, "mode", "0755", "the directory's new mode")
+	return c
+}
+
+// wallColony also works below the level of applications.
+func wallColony(ctx context.Context, b siteBook) (convert.Colony, error) {
+	level, err := formatLevel(ctx, b.call)
+	return convert.Colony{Colony: &rollout.Colony{Call: b.call, Mount: b.mount(), Level: level, Changes: b.changes(), Say: sayProgress}}, err
+}
+
+func (o *options) openWall(ctx context.Context, dir string, mode uint32) error {
+	b, err := o.siteBook(ctx)
+	if err != nil {
+		return err
+	}
+	_, chosen, err := b.chooseWalls(ctx, []string{dir})
+	if err != nil {
+		return err
+	}
+	c, err := wallColony(ctx, b)
+	if err = cmp.Or(err, checkLevel(c.Level, feature.Conversion, "chosen modes")); err != nil {
+		return err
+	}
+	w := &chosen[0]
+	top := changes.Top{Owner: w.Owner, Mode: w.Mode&^0o777 | mode}
+	if err := c.Changes.SetTop(ctx, c.Level, w, top, openDirectory, sayProgress); err != nil {
+		return err
+	}
+	return o.done(command.Clean(fmt.Sprintf("%s has the mode %04o.", b.mount()+w.Path, top.Mode)))
 }
 
 func (o *options) closeWalls(ctx context.Context, dirs []string, yes bool) error {
@@ -46,13 +93,17 @@ func (o *options) closeWalls(ctx context.Context, dirs []string, yes bool) error
 	if err != nil {
 		return err
 	}
-	if plan := b.closingPlan(chosen); plan != "" {
-		if err := confirm(plan+b.leftovers(ctx, chosen, all), yes); err != nil {
+	c, err := wallColony(ctx, b)
+	if err != nil {
+		return err
+	}
+	if plan := b.closingPlan(ctx, chosen, all); plan != "" {
+		if err := confirm(plan, yes); err != nil {
 			return err
 		}
 	}
 	for _, w := range chosen {
-		err := b.closeWall(ctx, o, &w, all)
+		err := convert.CloseWall(ctx, c, &w, all)
 		if err != nil {
 			printWarning(fmt.Sprintf("%s stays open: %v", b.mount()+w.Path, err))
 		}
@@ -91,72 +142,22 @@ func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen [
 	return all, chosen, nil
 }
 
-func (b siteBook) closingPlan(chosen []changes.Wall) string {
+func (b siteBook) closingPlan(ctx context.Context, chosen, all []changes.Wall) string {
 	var lines, last []string
 	for _, w := range chosen {
 		dir := command.Clean(fmt.Sprintf("%s (owner %d, mode %04o)", path.Join(b.mount(), w.Path), w.Owner, w.Mode))
 		for _, gap := range w.Gaps {
 			switch {
 			case gap.Step == changes.GiveUser:
-				lines = append(lines, dir+" gets mode 0700. All files in it go to the site's own user.")
+				lines = append(lines, dir+" gets mode 0700. All files in it go to the site's own user."+command.Clean(convert.Leftovers(ctx, b.mount(), all)))
 			case gap.Step == changes.CloseTop && len(w.Services) > 0:
 				lines = append(lines, dir+" gets mode 0700, for the service's user alone. The service may be restarted.")
 			case gap.Step == changes.CloseTop:
 				lines = append(lines, dir+" gets mode 0700, for root alone. Local users, services, SMB and NFS lose it.")
-			case gap.Step == changes.ClosePort:
-				lines = append(lines, fmt.Sprintf("The application %s restarts with a closed port. Other machines then reach it only by its site or its service address.", path.Base(w.Path)))
 			case gap.Step == changes.HideSnapshots:
 				last = []string{"Only root and the drive will reach .snapshots, until: honeyant walls open-snapshots"}
 			}
 		}
 	}
 	return strings.Join(append(lines, last...), "\n")
-}
-
-// leftovers names what a site may lose with its present user.
-func (b siteBook) leftovers(ctx context.Context, chosen, all []changes.Wall) (text string) {
-	changesUser := func(w changes.Wall) bool {
-		return w.SharesUser() && slices.ContainsFunc(w.Gaps, func(g changes.Gap) bool { return g.Step == changes.GiveUser })
-	}
-	if !slices.ContainsFunc(chosen, changesUser) {
-		return ""
-	}
-	found, whole := changes.Leftovers(ctx, b.mount(), all)
-	for _, name := range found {
-		text += "\n" + command.Clean(b.mount()+name) + " also belongs to the web server's user. A site with its own user may lose access to it."
-	}
-	if !whole {
-		text += "\nThe web server's user may own more; the search has not covered the whole colony."
-	}
-	if text != "" {
-		text += "\nIf a site needs such a path, run afterwards: chown -R --reference=SITE_DIRECTORY PATH; chmod go= PATH"
-	}
-	return text
-}
-
-func (b siteBook) closeWall(ctx context.Context, o *options, w *changes.Wall, all []changes.Wall) (err error) {
-	for _, gap := range w.Gaps {
-		switch gap.Step {
-		case changes.GiveUser:
-			_, err = b.enclose(ctx, w, all, changes.Request{Replace: true})
-		case changes.CloseTop:
-			err = b.closeTop(ctx, w)
-		case changes.ClosePort:
-			err = withApp(ctx, o, path.Base(w.Path), func(a *rollout.Application) error { return rollout.ClosePort(ctx, a) })
-		case changes.HideSnapshots:
-			err = b.call(ctx, "snapshot.close", nil, nil)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (b siteBook) closeTop(ctx context.Context, w *changes.Wall) error {
-	level, err := formatLevel(ctx, b.call)
-	if err != nil {
-		return err
-	}
-	return b.changes().Close(ctx, level, w, openDirectory, sayProgress)
 }

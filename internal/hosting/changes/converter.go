@@ -28,9 +28,10 @@ const (
 
 // Converter is one machine's part in the conversion.
 type Converter struct {
-	Colony registry.Client
-	// Ready reports whether the formats are in force, and the machine is mounted and hosts anything.
-	Ready func() bool
+	Colony  registry.Client
+	Consent func() (_ hosting.Consent, changed <-chan struct{})
+	// IsInForce reports whether the colony has the level of the conversion.
+	IsInForce, IsMounted func() bool
 	// Convert has convert.Run called.
 	Convert func(context.Context) error
 	Log     *slog.Logger
@@ -38,24 +39,38 @@ type Converter struct {
 
 // Run returns when the conversion is done, or ctx ends.
 func (c *Converter) Run(ctx context.Context) {
-	for failures := 0; ; {
-		pause := readyPace
-		if c.Ready() {
-			err := c.offer(ctx)
-			if err == nil || ctx.Err() != nil {
-				return
+	for failures := 0; ctx.Err() == nil; {
+		consent, changed := c.Consent()
+		if !consent.Sites && !consent.Services {
+			select {
+			case <-changed:
+			case <-ctx.Done():
 			}
-			c.Log.Warn("the conversion after the upgrade is not finished", "error", err)
-			pause = wait.Nth(failures, firstConversionRetry, longestConversionRetry)
-			failures++
+			continue
 		}
-		if wait.For(ctx, pause) != nil {
+		err := c.offer(ctx)
+		if err == nil || ctx.Err() != nil {
 			return
 		}
+		c.Log.Warn("the conversion after the upgrade is not finished", "error", err)
+		_ = wait.For(ctx, wait.Nth(failures, firstConversionRetry, longestConversionRetry)) // the loop sees the end
+		failures++
 	}
 }
 
+func awaitTrue(ctx context.Context, holds func() bool) error {
+	for !holds() {
+		if err := wait.For(ctx, readyPace); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (c *Converter) offer(ctx context.Context) error {
+	if err := awaitTrue(ctx, c.IsInForce); err != nil {
+		return err
+	}
 	colony := registry.Client{Call: Patient(c.Colony.Call)}
 	state, err := hosting.LoadConversion(ctx, colony)
 	if err != nil || state.Done {
@@ -67,6 +82,9 @@ func (c *Converter) offer(ctx context.Context) error {
 	}
 	if !hosts {
 		return hosting.Conversion{Done: true}.Save(ctx, colony)
+	}
+	if err := awaitTrue(ctx, c.IsMounted); err != nil {
+		return err
 	}
 	return c.Convert(ctx)
 }

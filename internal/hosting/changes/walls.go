@@ -1,8 +1,8 @@
-// A survey finds out to whom the directories of drives, PHP sites and services are open, and a
-// person closes them. A wall is one directory of mode 0700. What lies in it may have any mode, so
-// neither an upload nor an installer can open it by mistake.
+// A survey finds out to whom the directories of drives, PHP sites and services are open, and an
+// upgrade or a person closes them. A wall is one directory of mode 0700. What lies in it may have
+// any mode, so neither an upload nor an installer can open it by mistake.
 //
-// Invariant: looking changes nothing. Only a person's command changes a mode or an owner.
+// Invariant: looking changes nothing.
 
 package changes
 
@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"path"
+	"slices"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 )
@@ -91,6 +92,11 @@ func Gaps(all []Wall) (gaps []Gap) {
 
 // Sentence says what is open to whom.
 func (g Gap) Sentence(mount string) string { return path.Join(mount, g.Path) + " " + g.Text }
+
+// Needs reports whether a step would close one of its gaps.
+func (w *Wall) Needs(step GapStep) bool {
+	return slices.ContainsFunc(w.Gaps, func(g Gap) bool { return g.Step == step })
+}
 
 // OwnID returns the own user of a site or service in it, or 0.
 func (w *Wall) OwnID() (id uint32) {

@@ -133,6 +133,10 @@ func (w *Wall) note(step GapStep, text, do string) {
 
 func (s *survey) judge(w *Wall) {
 	at := s.lstat(w.Path)
+	if len(w.Sites) > 0 && !slices.ContainsFunc(w.Sites, func(site hosting.Site) bool { return site.UID != 0 || site.PHPUser == "" }) {
+		s.judgeSharedPool(w, at)
+		return
+	}
 	whom, step := at.openTo(), CloseTop
 	owner := w.RightOwner(s.Root)
 	if len(w.Sites) > 0 {
@@ -168,6 +172,22 @@ func (s *survey) judge(w *Wall) {
 	}
 }
 
+// judgeSharedPool is for sites that run in the machine's FPM on purpose.
+func (s *survey) judgeSharedPool(w *Wall, at place) {
+	whom := at.openTo()
+	if whom == "" && slices.ContainsFunc(s.walls, func(other Wall) bool { return other.Path != w.Path && other.SharesUser() }) {
+		whom = "the other PHP sites without their own user"
+	}
+	if whom == "" {
+		s.judgeSnapshots(w, w.Owner)
+	} else {
+		w.note(ByHand, "is open to "+whom, cmp.Or(s.obstacle(w), fmt.Sprintf("Give the site its own user: honeyant site add %s --replace --user ''", hosting.ShellWord(w.Sites[0].Name))))
+	}
+	for i := range w.Services {
+		s.judgePort(w, &w.Services[i])
+	}
+}
+
 // locksOut reports whether the directory is closed to the user of a site in it.
 func (w *Wall) locksOut(site hosting.Site) bool {
 	return w.Mode&0o077 == 0 && site.UID != w.Owner && (site.UID != 0 || hosting.IsOwnUser(w.Owner))
@@ -184,11 +204,11 @@ func (s *survey) obstacle(w *Wall) string {
 		len(w.Sites) > 0 && (len(w.Drives) > 0 || foreign), w.Applications() > 1 && own == 0:
 		return "Several sites or services share it. See: honeyant help walls#directories-that-are-shared"
 	case len(w.Sites) > 0 && s.OldFormat:
-		return "Upgrade all machines, and run honeyant upgrade --finish. Then: " + CloseWallsCommand
+		return "Upgrade all machines, and run honeyant upgrade --finish."
 	}
 	for _, site := range w.Sites {
 		if _, sure := s.home(site); !sure || !Within(s.stat(site.PHP).path, w.Path) {
-			return fmt.Sprintf("Name the directory of the whole application: honeyant site add %s --replace --own-user --home DIRECTORY", hosting.ShellWord(site.Name))
+			return fmt.Sprintf("Name the directory of the whole application: honeyant site add %s --replace --home DIRECTORY", hosting.ShellWord(site.Name))
 		}
 	}
 	return ""
@@ -197,18 +217,16 @@ func (s *survey) obstacle(w *Wall) string {
 // judgeUsers finds the services that no mode keeps apart from others.
 func (s *survey) judgeUsers(w *Wall) {
 	for _, one := range w.Services {
-		do := "Unless it needs its user, as Docker needs root: remove it with honeyant service rm, and add it again with --own-user."
+		do := "Unless it needs that user: remove it with honeyant service rm, and add it again without --user."
 		if one.recipe {
-			do = "Dump it, and load that into a new database with --own-user."
+			do = "Dump it, and load that into a new database, which gets its own user."
 		}
 		twin := w.twin(s.walls, one.UID)
 		switch {
 		case one.containers && (slices.Contains(webServers, w.Owner) || w.twin(s.walls, w.Owner) != ""):
 			w.note(ByHand, fmt.Sprintf("is open to the other sites or services that run as its owner, the user %d", w.Owner),
 				"They could change the project, and so become root. Give the directory itself another owner.")
-		case one.containers:
-		case one.UID == 0:
-			w.note(ByHand, "has a service that runs as root, to which all files are open", do)
+		case one.containers, one.UID == 0: // root was asked for, and `service ls` shows it
 		case twin != "":
 			w.note(ByHand, "is open to what runs in "+s.mount+twin+", which has the same user", do)
 		case slices.Contains(webServers, one.UID):

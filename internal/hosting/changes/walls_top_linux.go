@@ -6,6 +6,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,20 +21,25 @@ const CloseKind = "close"
 // Opener opens a directory without following a symlink.
 type Opener = func(dir string) (*os.File, error)
 
-// closeOrder is what the closing of a directory has in the journal.
-type closeOrder struct {
+// Top is the owner and mode that a directory is to get. The journal has it too.
+type Top struct {
 	Owner uint32 `json:"owner"`
+	Mode  uint32 `json:"mode,omitempty"` // 0 is WallMode; any other needs level 9
 }
 
 // Close gives the top directory of a wall to its right owner alone.
 func (c *Client) Close(ctx context.Context, level uint32, w *Wall, open Opener, say func(string)) error {
-	order := closeOrder{Owner: w.RightOwner(uint32(os.Geteuid()))}
-	err := c.closeTop(w.Path, order.Owner, open)
+	return c.SetTop(ctx, level, w, Top{Owner: w.RightOwner(uint32(os.Geteuid()))}, open, say)
+}
+
+// SetTop changes the top directory of a wall. It warns if a service does not come back.
+func (c *Client) SetTop(ctx context.Context, level uint32, w *Wall, order Top, open Opener, say func(string)) error {
+	err := c.setTop(w.Path, order, open)
 	if !errors.Is(err, syscall.EROFS) || len(w.Services) == 0 {
 		return err
 	}
 	p := NewProcedure(CloseKind, w.Path, order)
-	p.Advice = "The directory is still open. Mend that cause, and repeat: " + CloseWallsCommand
+	p.Advice = "The directory has kept its mode. Mend that cause, and see: honeyant walls ls"
 	if err := c.PerformAnyhow(ctx, level, p, CloseScript(open), say); err != nil {
 		return err
 	}
@@ -47,23 +53,23 @@ func (c *Client) Close(ctx context.Context, level uint32, w *Wall, open Opener, 
 // CloseScript returns the steps of CloseKind.
 func CloseScript(open Opener) Script {
 	return func(c *Client, p *Procedure) ([]Step, error) {
-		var order closeOrder
+		var order Top
 		if err := json.Unmarshal(p.Order, &order); err != nil {
 			return nil, err
 		}
-		work := func(context.Context) error { return c.closeTop(p.Dir, order.Owner, open) }
+		work := func(context.Context) error { return c.setTop(p.Dir, order, open) }
 		return c.WhileStopped(p, []string{p.Dir}, work), nil
 	}
 }
 
-func (c *Client) closeTop(dir string, owner uint32, open Opener) error {
+func (c *Client) setTop(dir string, order Top, open Opener) error {
 	top, err := open(Actual(c.Mount, "/") + dir)
 	if err != nil {
 		return err
 	}
 	defer top.Close()
-	if err := top.Chown(int(owner), -1); err != nil {
+	if err := top.Chown(int(order.Owner), -1); err != nil {
 		return err
 	}
-	return errors.Join(top.Chmod(WallMode), top.Sync())
+	return errors.Join(again(func() error { return syscall.Fchmod(int(top.Fd()), cmp.Or(order.Mode, WallMode)) }), top.Sync())
 }
