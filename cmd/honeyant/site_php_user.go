@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/command"
@@ -193,6 +194,9 @@ func (b siteBook) keepUsers(ctx context.Context, sites []hosting.Site) error {
 	return err
 }
 
+// oneLine joins the lines of an error into a note.
+var oneLine = strings.NewReplacer(".\n", ". ", "\n", ". ")
+
 // encloseImported then gives them their own users, and returns notes on those that have got none.
 // A machine that still serves its own site of that name would be locked out.
 func (b siteBook) encloseImported(ctx context.Context, moved []siteChange, gateways []hosting.Machine) (notes []string) {
@@ -213,8 +217,8 @@ func (b siteBook) encloseImported(ctx context.Context, moved []siteChange, gatew
 			_, err = b.tryPHP(ctx, changes.Request{Sites: []hosting.Site{s}, Replace: true}, ownUserFlags{wanted: true})
 		}
 		if err != nil {
-			notes = append(notes, fmt.Sprintf("%s still runs in the machine's PHP-FPM: %s\nTo try again: honeyant site add %s --replace --user ''",
-				s.Name, honeyant.Plain(err), hosting.ShellWord(s.Name)))
+			notes = append(notes, fmt.Sprintf("%s still runs in the machine's PHP-FPM: %s. To try again: honeyant site add %s --replace --user ''",
+				s.Name, oneLine.Replace(honeyant.Plain(err)), hosting.ShellWord(s.Name)))
 		}
 	}
 	return notes
