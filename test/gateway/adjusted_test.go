@@ -115,7 +115,7 @@ func TestAdjustedSitesOfAColony(t *testing.T) {
 		b.gets(otto+"8080/own", "own 200")
 	}
 	a.says(2, "would lose these lines", append(add, "--caddy", "redir /a /b")...)
-	a.says(0, ":8084 has: --php "+a.Mount+"/www --login otto", "site", "add", ":8080", ":8084", "--deadline", "2m", "--replace")
+	a.says(0, ":8084 has: --php "+a.Mount+"/www --user www-data --login otto", "site", "add", ":8080", ":8084", "--deadline", "2m", "--replace")
 	a.Colony.Until(time.Minute, "the second name", func() bool { return b.get(otto+"8084/own") == "own 200" })
 	b.gets("http://127.0.0.1:8080/", " 401")
 	b.gets("http://127.0.0.1:8084/", " 401")
