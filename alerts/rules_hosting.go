@@ -82,7 +82,6 @@ func (v *hostingView) judge(standing []string) {
 	v.sites()
 	v.certificates()
 	v.names()
-	v.privateFiles()
 	v.dnsProvider()
 	v.shortages()
 	v.runners()

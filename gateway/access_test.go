@@ -133,6 +133,7 @@ func newHouse(t *testing.T, folders, expose string) *house {
 	http://STATIC {
 		EXPOSE
 		root * TOP
+		publish .
 		file_server browse
 	}`))
 	check(t, err)
@@ -354,6 +355,7 @@ func TestKeyFilesOfTheConfigurationAreNotServed(t *testing.T) {
 	_, err := adapt(fmt.Sprintf("example.org {\n\ttls %s/site.crt %[1]s/site.key\n}", dir))
 	check(t, err)
 	site := "http://" + load(t, fmt.Sprintf(`ADDR {
+		publish .
 		file_server {
 			root /nowhere
 			pass_thru

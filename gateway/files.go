@@ -74,6 +74,13 @@ func (m *filesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 	if err := access.Mounted(site.Root); err != nil { // 404 would tell caches that the site is gone
 		return caddyhttp.Error(http.StatusServiceUnavailable, err)
 	}
+	rules := &denials{top: site.Root, request: r}
+	if site.Files == nil && r.Context().Value(judgedKey{}) == nil {
+		site.Denies = rules.denies
+		if rules.denies(sitePath(r)) {
+			return rules.refusal
+		}
+	}
 	steady := &steadyFiles{FS: site}
 	defer steady.close()
 	stat := func(path string) (fs.FileInfo, error) {
@@ -98,6 +105,9 @@ func (m *filesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 	err := serveFiles(w, r, m.systems, steady, next)
 	if steady.failed.Load() {
 		panic(http.ErrAbortHandler) // a compressed response has no length and would look complete
+	}
+	if err != nil && rules.refusal != nil {
+		return rules.refusal
 	}
 	if fault := cmp.Or(steady.fault, site.NotOwn); err != nil && fault != nil { // it says 400, or 404 for an index
 		return caddyhttp.Error(http.StatusServiceUnavailable, fault)

@@ -24,7 +24,7 @@ func TestTypesOfFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	addr := load(t, "ADDR {\n\troot "+root+"\n\tencode\n\thandle /own/* {\n\t\turi strip_prefix /own\n\t\theader Content-Type text/x-mine\n\t\tfile_server\n\t}\n\thandle {\n\t\tfile_server\n\t}\n}\n")
+	addr := load(t, "ADDR {\n\troot "+root+"\n\tpublish .\n\tencode\n\thandle /own/* {\n\t\turi strip_prefix /own\n\t\theader Content-Type text/x-mine\n\t\tfile_server\n\t}\n\thandle {\n\t\tfile_server\n\t}\n}\n")
 	for path, want := range map[string]string{"film.ts": "video/mp2t", "code.ts": "text/plain; charset=utf-8", "a.tgz": "application/gzip", "old.html": "text/html", "new.html": "text/html; charset=utf-8",
 		"x.php": "application/pdf", "": "text/html; charset=utf-8", "LICENSE": "text/plain; charset=utf-8", "odd.qqq": "application/octet-stream", "own/new.html": "text/x-mine"} {
 		for _, ask := range [][]string{{"GET"}, {"HEAD"}, {"GET", "Range", "bytes=600-700"}, {"GET", "Accept-Encoding", "gzip"}} {
@@ -51,7 +51,7 @@ func TestRedirectsKeepNames(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	addr := load(t, "ADDR {\n\thandle_path /drive/* {\n\t\tdav "+root+" {\n\t\t\tanonymous read\n\t\t}\n\t}\n\thandle {\n\t\troot "+root+"\n\t\tfile_server\n\t}\n}\n")
+	addr := load(t, "ADDR {\n\thandle_path /drive/* {\n\t\tdav "+root+" {\n\t\t\tanonymous read\n\t\t}\n\t}\n\thandle {\n\t\troot "+root+"\n\t\tpublish .\n\t\tfile_server\n\t}\n}\n")
 	for _, dir := range []string{"/h%23y", "/q%3Fx=1", "/p%2541", "/%E6%97%A5%E6%9C%AC%20%C3%BC", "/%3Ci%3Edir&"} {
 		for _, place := range []string{"", "/drive"} {
 			resp := get(t, "GET", "http://"+addr+place+dir+"?a=b")

@@ -94,7 +94,8 @@ func (m *phpModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 		return err
 	case s.file == "":
 		view.Close() // a long download needs no place in the directory
-		return next.ServeHTTP(w, r.WithContext(access.HidePHP(r.Context(), access.Application)))
+		judged := context.WithValue(r.Context(), judgedKey{}, true)
+		return next.ServeHTTP(w, r.WithContext(access.HidePHP(judged, access.Application)))
 	case s.needsSlash && isSafe(r.Method):
 		to := url.URL{Path: strings.TrimSuffix(s.name, indexScript), RawQuery: r.URL.RawQuery}
 		http.Redirect(w, r, to.String(), http.StatusPermanentRedirect)
@@ -216,7 +217,9 @@ func parsePHP(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 }
 
 // hidePHPModule keeps the file server behind it from serving PHP source.
-type hidePHPModule struct{}
+type hidePHPModule struct {
+	Application bool `json:"application,omitempty"` // the site runs that source
+}
 
 // CaddyModule implements caddy.Module.
 func (hidePHPModule) CaddyModule() caddy.ModuleInfo {
@@ -224,15 +227,20 @@ func (hidePHPModule) CaddyModule() caddy.ModuleInfo {
 }
 
 // ServeHTTP marks the request.
-func (hidePHPModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
-	return next.ServeHTTP(w, r.WithContext(access.HidePHP(r.Context(), access.Static)))
+func (m hidePHPModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
+	kind := access.Static
+	if m.Application {
+		kind = access.Application
+	}
+	return next.ServeHTTP(w, r.WithContext(access.HidePHP(r.Context(), kind)))
 }
 
-// parseHidePHP reads `hide_php`.
+// parseHidePHP reads `hide_php [application]`.
 func parseHidePHP(h httpcaddyfile.Helper) (caddyhttp.MiddlewareHandler, error) {
 	h.Next()
-	if h.NextArg() {
+	words := h.RemainingArgs()
+	if len(words) > 1 || len(words) == 1 && words[0] != "application" {
 		return nil, h.ArgErr()
 	}
-	return hidePHPModule{}, nil
+	return hidePHPModule{Application: len(words) == 1}, nil
 }

@@ -120,10 +120,7 @@ func isPlaceholder(view *access.View, s script) bool {
 // allowed returns what a request gets by .htaccess: what it has found, an application in place of
 // that, or a refusal. Both the path and what it leads to are judged.
 func allowed(r *http.Request, view *access.View, s script) (script, error) {
-	asked := path.Clean("/" + r.URL.Path)
-	if strings.HasSuffix(r.URL.Path, "/") && asked != "/" {
-		asked += "/"
-	}
+	asked := sitePath(r)
 	check := func(path string) error {
 		return htaccess.Check(view.Name(), htaccess.Request{Path: path, Method: r.Method, Client: clientOf(r)})
 	}

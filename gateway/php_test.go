@@ -109,6 +109,7 @@ func TestPHPSourceIsNeverServed(t *testing.T) {
 	dir := phpFiles(t, phpFiles(t, filepath.Join(t.TempDir(), "site.php.d"), files), public)
 	t.Setenv(phpfpm.Variable, dir+"/no-socket")
 	for _, s := range []daemon.Source{{Root: dir}, {PHP: dir}} {
+		s.Publish = []string{"."}
 		url := loadFlags(t, s)
 		for name := range files {
 			for _, end := range []string{"", "/", "/.", "%00", "%20", "?a"} {
@@ -141,6 +142,7 @@ func TestRootServesDownloadsAndPHPOnPurpose(t *testing.T) {
 		{daemon.Source{Root: dir, Expose: []string{"php"}}, true, true},
 		{daemon.Source{Root: dir, Expose: []string{"php", "symlinks"}}, true, true},
 	} {
+		c.flags.Publish = []string{"."}
 		url := loadFlags(t, c.flags)
 		want := func(name, text string, served bool) {
 			if got := answer(http.Get(url + "/" + name)); (got == text) != served {
@@ -156,6 +158,8 @@ func TestRootServesDownloadsAndPHPOnPurpose(t *testing.T) {
 		want(".env", "made up", false)
 	}
 	words := []string{"php"}
+	exposed := daemon.Source{Root: dir, Expose: words}
+	answers(t, exposed, loadFlags(t, exposed), "lib.php", "<?php")
 	for _, s := range []daemon.Source{{Root: dir}, {PHP: dir}, {Dav: dir}} {
 		s.Site, s.Expose = []string{"a.test"}, words
 		site := hosting.Site{Name: "a.test", Root: s.Root, PHP: s.PHP, Dav: s.Dav, Expose: words}

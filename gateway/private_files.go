@@ -1,12 +1,14 @@
-// The directive `hide_private` keeps private files from visitors. `app_dir` lets the symlinks of an
-// application lead anywhere in its directory.
+// The directive `publish` lets visitors have files that a site would hide. `app_dir` lets the
+// symlinks of an application lead anywhere in its directory.
 //
 // Invariant: both only mark a request. Package access decides, for every file server behind them.
 
 package gateway
 
 import (
+	"io/fs"
 	"net/http"
+	"slices"
 
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
@@ -15,6 +17,31 @@ import (
 	"github.com/honeyant/honeyant/gateway/internal/access"
 )
 
+type publishModule struct {
+	Paths []string `json:"paths"` // in the site
+}
+
+// CaddyModule implements caddy.Module.
+func (m *publishModule) CaddyModule() caddy.ModuleInfo {
+	return caddy.ModuleInfo{ID: "http.handlers.honeyant_publish", New: func() caddy.Module { return new(publishModule) }}
+}
+
+// ServeHTTP marks the request.
+func (m *publishModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
+	return next.ServeHTTP(w, r.WithContext(access.Publish(r.Context(), m.Paths)))
+}
+
+// parsePublish reads `publish PATH...`. To Caddy, a leading slash would begin a matcher.
+func parsePublish(h httpcaddyfile.Helper) (caddyhttp.MiddlewareHandler, error) {
+	h.Next()
+	paths := h.RemainingArgs()
+	if len(paths) == 0 || slices.ContainsFunc(paths, func(p string) bool { return !fs.ValidPath(p) }) {
+		return nil, h.Err("write paths in the site without a slash at either end, such as: publish downloads")
+	}
+	return &publishModule{Paths: paths}, nil
+}
+
+// hidePrivateModule asks for the default. Configurations that were written for 0.8.0 have it.
 type hidePrivateModule struct{}
 
 // CaddyModule implements caddy.Module.
@@ -22,9 +49,9 @@ func (hidePrivateModule) CaddyModule() caddy.ModuleInfo {
 	return caddy.ModuleInfo{ID: "http.handlers.honeyant_hide_private", New: func() caddy.Module { return new(hidePrivateModule) }}
 }
 
-// ServeHTTP marks the request.
+// ServeHTTP passes the request on.
 func (hidePrivateModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
-	return next.ServeHTTP(w, r.WithContext(access.HidePrivate(r.Context())))
+	return next.ServeHTTP(w, r)
 }
 
 // parseHidePrivate reads `hide_private`.

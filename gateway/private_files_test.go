@@ -2,6 +2,7 @@ package gateway_test
 
 import (
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/daemon"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/source"
 )
 
 const madeUpDump = "--\n-- PostgreSQL database dump\n-- made up"
@@ -22,37 +24,103 @@ func answers(t *testing.T, s daemon.Source, url, names, want string) {
 	}
 }
 
-func TestOneRuleHidesPrivateFilesOfStaticAndPHPSites(t *testing.T) {
+func TestOneRuleHidesTheFilesOfStaticAndPHPSites(t *testing.T) {
 	dir := phpFiles(t, filepath.Join(t.TempDir(), ".output"), map[string]string{
 		".npmrc": madeUpDump, ".vscode/sftp.json": madeUpDump, ".env": madeUpDump, "production.env": madeUpDump, "shop.db-wal": madeUpDump,
-		"alias.html": "->shop.db-wal", "tools": "->.vscode", "alias.sql": "->app.tar.gz",
-		"app.tar.gz": "public", ".well-known/security.txt": "public", "notes.db/index.html": "public",
+		"site.zip": madeUpDump, "config/database.yml": madeUpDump, "uploads/a.gz": madeUpDump,
+		"alias.html": "->site.zip", "tools": "->.vscode", "alias.sql": "->a.css", "uploads/link.zip": "->../site.zip",
+		"a.css": "public", "uploads/a.zip": "public", ".well-known/security.txt": "public", "notes.db/index.html": "public",
 	})
 	t.Setenv(phpfpm.Variable, dir+"/no-socket")
-	const hidden, public = "production.env shop.db-wal alias.html tools/sftp.json later", "app.tar.gz .well-known/security.txt notes.db/"
-	for _, s := range []daemon.Source{{Root: dir}, {PHP: dir}} {
-		s.Private = hosting.HidePrivate
+	const hidden = "production.env shop.db-wal site.zip config/database.yml uploads/a.gz uploads/link.zip alias.html tools/sftp.json later.txt"
+	const public = "a.css uploads/a.zip .well-known/security.txt notes.db/"
+	ownServer := siteOptions{Caddy: []string{"route {", "file_server", "}"}}
+	for _, s := range []daemon.Source{{Root: dir}, {PHP: dir}, {Root: dir, SiteOptions: ownServer}} {
+		for _, s.Private = range []string{"", hosting.HidePrivate} {
+			url := loadFlags(t, s)
+			phpFiles(t, dir, map[string]string{"later.txt": "public"})
+			answers(t, s, url, public+" later.txt", "public")
+			phpFiles(t, dir, map[string]string{"later.txt": madeUpDump})
+			answers(t, s, url, hidden+" alias.sql .npmrc .vscode/sftp.json .env", "404")
+		}
+		s.Private = hosting.PublishPrivate
 		url := loadFlags(t, s)
-		phpFiles(t, dir, map[string]string{"later": "public"})
-		answers(t, s, url, public+" later", "public")
-		phpFiles(t, dir, map[string]string{"later": madeUpDump})
-		answers(t, s, url, hidden+" alias.sql .npmrc .vscode/sftp.json .env", "404")
-		for _, s.Private = range []string{"", hosting.PublishPrivate} {
-			url = loadFlags(t, s)
-			answers(t, s, url, hidden, madeUpDump)
-			answers(t, s, url, ".env", "404")
-			answers(t, s, url, ".npmrc", map[bool]string{true: madeUpDump, false: "404"}[s.Root != ""])
+		answers(t, s, url, hidden, madeUpDump)
+		answers(t, s, url, ".env", "404")
+		answers(t, s, url, ".npmrc", map[bool]string{true: madeUpDump, false: "404"}[s.Root != ""])
+	}
+	written := "http://" + load(t, "ADDR {\nroot "+dir+"\nhide_private\npublish config\nfile_server\n}\n")
+	answers(t, daemon.Source{}, written, "site.zip .env production.env", "404")
+	answers(t, daemon.Source{}, written, "config/database.yml", madeUpDump)
+}
+
+func TestASymlinkIsPublishedOnlyByItsOwnName(t *testing.T) {
+	dir := phpFiles(t, t.TempDir(), map[string]string{
+		"site.zip": "secret", "builds/a.zip": "public", "latest.zip": "->builds/a.zip", "get/a.zip": "public", "get/b.zip": "->../site.zip",
+	})
+	s := daemon.Source{Root: dir, SiteOptions: siteOptions{Publish: []string{"get", "latest.zip"}}}
+	url := loadFlags(t, s)
+	answers(t, s, url, "get/a.zip latest.zip", "public")
+	answers(t, s, url, "get/b.zip site.zip get/%2e%2e/site.zip builds/a.zip", "404")
+}
+
+func TestAListingLeavesHiddenFilesOut(t *testing.T) {
+	dir := phpFiles(t, t.TempDir(), map[string]string{".npmrc": "", "dump.sql": "", "app.zip": "", "site.zip": "", "a.pdf": ""})
+	url := adjusted(t, daemon.Source{Root: dir}, siteOptions{Publish: []string{"app.zip"}, Caddy: []string{"route {", "file_server browse", "}"}})
+	list := said(t, get(t, "GET", url+"/", "Accept", "application/json"))
+	for name, want := range map[string]bool{"app.zip": true, "a.pdf": true, "npmrc": false, "dump.sql": false, "site.zip": false} {
+		if strings.Contains(list, name) != want {
+			t.Errorf("%s is listed: %v", name, !want)
 		}
 	}
 }
 
-func TestAListingLeavesPrivateFilesOut(t *testing.T) {
-	dir := phpFiles(t, t.TempDir(), map[string]string{".npmrc": "", "dump.sql": "", "app.zip": ""})
-	url := adjusted(t, daemon.Source{Root: dir, Private: hosting.HidePrivate}, siteOptions{Caddy: []string{"route {", "file_server browse", "}"}})
-	list := said(t, get(t, "GET", url+"/", "Accept", "application/json"))
-	if !strings.Contains(list, "app.zip") || strings.Contains(list, "npmrc") || strings.Contains(list, "dump.sql") {
-		t.Error(list)
+func TestAStaticSiteObeysADenial(t *testing.T) {
+	dir := phpFiles(t, t.TempDir(), map[string]string{
+		"index.html": "public", "members/.htaccess": "AuthType Basic\nRequire valid-user", "members/a.html": "secret", "members/a.png": "secret",
+		"club": "->members", "news/index.html": "secret", "news/a.html": "secret", "news/b.css": "public",
+		"news/.htaccess": "<Files *.html>\nDeny from all\n</Files>",
+	})
+	for _, o := range []siteOptions{{}, {SPA: true, Publish: []string{"."}}, {Caddy: []string{"route {", "file_server browse", "}"}}} {
+		s := daemon.Source{Root: dir, SiteOptions: o}
+		url := loadFlags(t, s)
+		answers(t, s, url, "index.html news/b.css", "public")
+		answers(t, s, url, "members/ members/a.html members/a.png members/none club/a.html news/a.html", "403")
+		if got := answer(http.Get(url + "/news/")); strings.Contains(got, "secret") {
+			t.Errorf("%+v: a denied index is served", o)
+		}
 	}
+	s := daemon.Source{Root: dir, SiteOptions: siteOptions{CleanURLs: true}}
+	answers(t, s, loadFlags(t, s), "news/a news/", "403")
+}
+
+func TestAnApplicationServesItsUploadsButNotWhatWasDeployed(t *testing.T) {
+	mount, err := filepath.EvalSymlinks(t.TempDir())
+	check(t, err)
+	store := mount + hosting.StoreDir("shop")
+	dir := phpFiles(t, mount+hosting.AppDir("shop"), map[string]string{
+		"www/docs/live.zip": "secret", "www/docs/left.zip": "secret", "www/docs/new.zip": "public", "www/uploads/moved.zip": "public",
+		"www/site.zip": "secret", "www/docs/new.gz": madeUpDump,
+	})
+	var note hosting.GateNote
+	note.App, note.Files = "shop", storeRelease(t, store, "www/docs/live.zip www/uploads/moved.zip")
+	gate := hosting.GateOf(t.TempDir(), "shop")
+	check(t, gate.Open(note))
+	t.Setenv(phpfpm.Variable, mount+"/no-socket")
+	s := daemon.Source{PHP: dir + "/www", Gate: string(gate), AppDir: dir}
+	url := loadFlags(t, s)
+	answers(t, s, url, "docs/new.zip", "404") // without the list, it may have been deployed
+
+	var earlier source.Brought
+	earlier.Add("www/docs/left.zip")
+	check(t, os.WriteFile(filepath.Join(store, source.BroughtFile), earlier.Encode(), 0o600))
+	answers(t, s, url, "docs/new.zip uploads/moved.zip", "public")
+	answers(t, s, url, "docs/live.zip docs/left.zip site.zip docs/new.gz", "404")
+
+	note.Number, note.Files = 2, storeRelease(t, store, "www/docs/new.zip")
+	check(t, gate.Close(t.Context()))
+	check(t, gate.Open(note))
+	answers(t, s, url, "docs/new.zip", "404")
 }
 
 func TestASymlinkMayLeadAnywhereInItsApplication(t *testing.T) {

@@ -17,7 +17,7 @@ func BenchmarkQUICDownload(b *testing.B) {
 	const size = 64 << 20
 	bare, followed, line, dir := free(b), free(b), certificate(b), bigFile(b, size)
 	site := func(addr string) string {
-		return "https://" + addr + " {\n\t" + line + "\n\troot " + dir + "\n\tfile_server\n}\n"
+		return "https://" + addr + " {\n\t" + line + "\n\troot " + dir + "\n\tpublish .\n\tfile_server\n}\n"
 	}
 	text := fmt.Sprintf("{\n\tadmin off\n\tlog {\n\t\toutput discard\n\t}\n\tauto_https off\n\tgrace_period 1s\n\tstorage file_system %s\n\tservers %s {\n\t\tpacket_conn_wrappers {\n\t\t\thoneyant\n\t\t}\n\t}\n}\n%s%s",
 		b.TempDir(), followed, site(bare), site(followed))

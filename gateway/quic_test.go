@@ -173,7 +173,7 @@ func read(t *testing.T, resp *http.Response) {
 // A download over HTTP/3 is in the ledger with its connection, whose bytes are counted, and
 // which is idle afterwards and ends when nothing is asked for too long.
 func TestQUICConnectionsAreInTheLedger(t *testing.T) {
-	s := load3(t, "", "client_idle 2s", "\thandle /big {\n\t\troot "+bigFile(t, 1<<20)+"\n\t\tfile_server\n\t}\n\trespond ok")
+	s := load3(t, "", "client_idle 2s", "\thandle /big {\n\t\troot "+bigFile(t, 1<<20)+"\n\t\tpublish big\n\t\tfile_server\n\t}\n\trespond ok")
 	c := s.client()
 	resp := s.get(c, "/big")
 	if resp.ProtoMajor != 3 {

@@ -60,7 +60,7 @@ func (m *releaseModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next c
 	}
 	held := &heldWriter{ResponseWriterWrapper: caddyhttp.ResponseWriterWrapper{ResponseWriter: w}, pass: pass, early: r.Method == http.MethodConnect}
 	ctx := access.WithEarlier(context.WithValue(r.Context(), heldKey{}, held), held.findEarlier)
-	return next.ServeHTTP(held, r.WithContext(ctx))
+	return next.ServeHTTP(held, r.WithContext(access.WithUploads(ctx, held.isNew)))
 }
 
 var noRoute = caddyhttp.HandlerFunc(func(http.ResponseWriter, *http.Request) error {

@@ -19,15 +19,24 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 )
 
-// findEarlier goes by the note of the gate that the request has passed.
-func (w *heldWriter) findEarlier(appDir, name string) string {
-	var note hosting.GateNote
+// note returns that of the gate which the request has passed, and the application's store.
+func (w *heldWriter) note(appDir string) (note hosting.GateNote, store string, known bool) {
 	err := json.NewDecoder(io.NewSectionReader(w.pass, 0, math.MaxInt64)).Decode(&note)
 	mount, isApp := strings.CutSuffix(appDir, hosting.AppDir(note.App))
-	if err != nil || !isApp || note.Earlier == "" {
+	return note, filepath.Join(mount, hosting.StoreDir(note.App)), err == nil && isApp
+}
+
+func (w *heldWriter) findEarlier(appDir, name string) string {
+	note, store, known := w.note(appDir)
+	if !known || note.Earlier == "" {
 		return ""
 	}
-	return assets.Step{Store: filepath.Join(mount, hosting.StoreDir(note.App)), Before: note.Earlier, Live: note.Files}.Find(name)
+	return assets.Step{Store: store, Before: note.Earlier, Live: note.Files}.Find(name)
+}
+
+func (w *heldWriter) isNew(appDir, name string) bool {
+	note, store, known := w.note(appDir)
+	return known && assets.IsNew(store, note.Release, name)
 }
 
 // revalidate makes a browser ask before it reuses a page, or a script whose address has no version.

@@ -56,8 +56,8 @@ func TestAReturningVisitorsPageStillWorks(t *testing.T) {
 		answers(t, s, url, removed, "404")
 		if s.PHP != "" {
 			phpFiles(t, dir, map[string]string{"index.php": "<?php echo 1;"})
-			answers(t, s, url, "denied/cart-B3xk91Qa.js", "403")
 		}
+		answers(t, s, url, "denied/cart-B3xk91Qa.js", "403")
 		for name := range strings.FieldsSeq(replaced) {
 			answers(t, s, url, name, name)
 		}

@@ -24,11 +24,16 @@ func warnOfAdded(ctx context.Context, adds []daemon.Addition, config string) {
 	lines := warnings(adds, all, mounts)
 	for _, a := range adds {
 		if a.Root+a.PHP != "" {
-			lines = append(lines, htaccess.Warnings(ctx, a.Root+a.PHP, a.PHP != "")...)
+			lines = append(lines, htaccess.Warnings(ctx, a.Root+a.PHP)...)
 		}
 	}
 	for _, line := range lines {
 		fmt.Fprintln(os.Stderr, "Warning: "+command.Clean(line))
+	}
+	for _, a := range adds {
+		if text := a.HiddenNote(ctx); text != "" {
+			command.PrintText(os.Stderr, "", command.Clean(text))
+		}
 	}
 }
 

@@ -90,7 +90,7 @@ func newDeploy(o *options) *cobra.Command {
 	f.StringArrayVar(&d.Exclude, "exclude", nil, "leave out what this pattern matches, written as in .gitignore; may be repeated")
 	f.BoolVar(&d.DryRun, "dry-run", false, "only say what the deploy would add, change, remove and keep")
 	f.StringVar(&d.Changed, "changed", "", "what to do with files that both the application and the release have changed: keep or replace (default: refuse)")
-	f.StringVar(&d.Private, "private", "", "keys, dumps, databases and names with a dot, for static files and --php: hide or publish (default: hide)")
+	siteflags.DefinePrivate(f, &d.Private)
 	f.BoolVar(&d.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
 	f.StringArrayVar(&d.Checks, "check", nil, "a path for the health check besides the front page, such as /login; may be repeated, and '' removes all such paths")
 	command.DurationVar(f, &d.trial, "trial", usualTrial, "time for which the release may fail before it is taken back; 0 keeps it in any case")

@@ -181,13 +181,13 @@ func (r *releaseReport) tellOfFiles(ctx context.Context, a *rollout.Application,
 		return
 	}
 	site, isNew := r.Sites[0].At(a.Mount), r.hasNewSite(a)
-	if !isNew && a.Current != nil && a.Current.Files == live.Files && a.Current.Spec.Private == live.Spec.Private {
+	if !isNew && a.Current != nil && a.Current.Files == live.Files && slices.Equal(a.Live.Sites[0].Rule().Published, site.Rule().Published) {
 		return
 	}
 	if isNew || a.ChangesAccessRules(live) {
 		warnOfFiles(ctx, site)
 	}
-	tellOfPrivate(ctx, site)
+	tellOfHidden(ctx, r.Sites[0].Site, a.Mount)
 	if mark := a.ProjectMark(live); mark != "" {
 		printWarning("The site's directory has a " + mark + ", so visitors can download a project's source. " +
 			"Name the directory with the pages, such as --public dist. If all is meant for visitors, give --public .")

@@ -76,7 +76,7 @@ func siteAdd(o *options) *cobra.Command {
 	f.StringVar(&s.Dashboard, "dashboard", "", "off: the drive has no /.dashboard/")
 	f.StringVar(&s.Terminal, "terminal", "", "add a terminal to the dashboard, with the shell of this system user")
 	f.StringSliceVar(&s.Expose, "expose", nil, "also serve snapshots, or what symlinks reach elsewhere in the colony: snapshots, symlinks; php lets --root serve PHP source; others serves the drives, PHP sites and services below it")
-	f.StringVar(&s.Private, "private", "", "keys, dumps, databases and names with a dot, for --root and --php: hide or publish (default: serve them)")
+	siteflags.DefinePrivate(f, &s.Private)
 	f.BoolVar(&s.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
 	siteflags.Define(f, &s.SiteOptions)
 	f.BoolVar(&s.replace, "replace", false, "change the site of the same name; flags that are left out keep their values")
@@ -199,7 +199,7 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []hostin
 		return err
 	}
 	warnOfFiles(ctx, added[0].site.At(b.mount()))
-	tellOfPrivate(ctx, added[0].site.At(b.mount()))
+	tellOfHidden(ctx, added[0].site, b.mount())
 	b.closeNewDrives(ctx, earlier, added)
 	b.warnIfOpen(ctx, sites[0].Name)
 	gateways, err := b.await(ctx, readyPatience, added, isSettled)

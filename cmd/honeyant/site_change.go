@@ -69,6 +69,11 @@ func (b siteBook) tryWith(ctx context.Context, r changes.Request, send func(cont
 			return nil, err
 		}
 	}
+	if slices.ContainsFunc(r.Sites, func(s hosting.Site) bool { return len(s.Publish) > 0 }) {
+		if err := needLevel(ctx, b.call, feature.Published, "sites with --publish"); err != nil {
+			return nil, err
+		}
+	}
 	before, err := b.versions(ctx)
 	if err != nil {
 		return nil, err

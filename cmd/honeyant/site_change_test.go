@@ -112,7 +112,7 @@ func TestAnImportTakesNoLoginAway(t *testing.T) {
 	}
 	own := addition{Site: hosting.Site{Root: mount}, Names: []string{"a.test"}}
 	move := b.planMove(t.Context(), []addition{own}, true)
-	const lost = "would lose --private hide --internal --login anna --caddy 'respond /x 403'."
+	const lost = "would lose --internal --login anna --caddy 'respond /x 403'."
 	if len(move.sites) > 0 || len(move.kept) != 1 || !strings.Contains(move.kept[0].Reason, lost) {
 		t.Errorf("%+v", move)
 	}

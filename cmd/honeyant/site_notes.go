@@ -40,7 +40,7 @@ func warnOfFiles(ctx context.Context, s hosting.Site) {
 	case s.PHP != "" && s.MaxUpload != 0 && s.UID == 0:
 		printWarning("PHP keeps its own limit on uploads, since other sites share its workers. To raise it, see: honeyant help php#uploads")
 	}
-	for _, line := range htaccess.Warnings(ctx, s.Root+s.PHP, s.PHP != "") {
+	for _, line := range htaccess.Warnings(ctx, s.Root+s.PHP) {
 		printWarning(line)
 	}
 }

@@ -30,6 +30,7 @@ func TestASiteWithoutAMountKeepsTheSameRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	published := access.Publish(t.Context(), []string{"."})
 	for _, c := range []struct {
 		root, name      string
 		exposed, served bool
@@ -38,12 +39,12 @@ func TestASiteWithoutAMountKeepsTheSameRules(t *testing.T) {
 		{"www", "www/key", true, false}, {"www", "www/pki/key", true, false},
 		{".", "www/out", false, true}, {".", "www/key", false, false}, {".", ".honeyant/gateway/key", false, false},
 	} {
-		site := &access.Site{Context: access.WithExpose(t.Context(), access.Expose{Symlinks: c.exposed}), Root: c.root, Files: &colony.FS{Client: client}}
+		site := &access.Site{Context: access.WithExpose(published, access.Expose{Symlinks: c.exposed}), Root: c.root, Files: &colony.FS{Client: client}}
 		if _, err := fs.ReadFile(site, c.name); (err == nil) != c.served {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
-	if list, err := fs.ReadDir(&access.Site{Context: t.Context(), Root: ".", Files: &colony.FS{Client: client}}, "."); err != nil || len(list) != 3 {
+	if list, err := fs.ReadDir(&access.Site{Context: published, Root: ".", Files: &colony.FS{Client: client}}, "."); err != nil || len(list) != 3 {
 		t.Error(list, err)
 	}
 }

@@ -19,7 +19,7 @@ func TestTheHomeOfASiteIsHiddenWhoeverOwnsItsPages(t *testing.T) {
 		{Value: []byte(`{"name":"shop.org","php":"/shop/public","uid":70001,"home":"/shop"}`)},
 		{Value: []byte(`{"name":"above.org","root":"/"}`)}}}, nil)
 	defer setClaims(&siteList{}, nil)
-	above := &access.Site{Context: t.Context(), Root: mount}
+	above := &access.Site{Context: access.Publish(t.Context(), []string{"."}), Root: mount}
 	defer above.Close()
 	if _, err := fs.ReadFile(above, mount+"/shop/orders"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the site above gets %v", err)

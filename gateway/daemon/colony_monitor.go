@@ -41,7 +41,6 @@ type monitor struct {
 	targets      atomic.Pointer[[]target]
 	parts        atomic.Pointer[parts]
 	wake         chan struct{}
-	private      privateSearch
 
 	contact  *contact
 	refuse   func(ports []int)
@@ -175,9 +174,6 @@ func (m *monitor) look(ctx context.Context, before map[string]*health, heard boo
 		if t.add.Gate != "" { // the daemon keeps that gate closed while a dropped name leads to it
 			r.Release.App = filepath.Base(t.add.Gate)
 			r.RefusesFront, r.Unanswered = h.refusesFront, h.trying && (h.fault == errNoAnswer || h.selfHeld)
-		}
-		if h.probed && h.fault == nil && open {
-			r.PrivateFiles = m.private.servedBy(ctx, t, m)
 		}
 		if !r.Refused {
 			r.Problem, r.Since = problemOf(h.fault), h.since

@@ -190,20 +190,6 @@ func (t target) advice(status int) string {
 	return "Read the gateway's log there."
 }
 
-// statusOf asks inside the gateway whether a path is served. It returns 0 without an answer.
-func (t target) statusOf(ctx context.Context, path, agent string) int {
-	req, err := t.request(ctx, http.MethodHead, (&url.URL{Path: path}).EscapedPath(), agent)
-	if err != nil {
-		return 0
-	}
-	resp, err := t.sender(false)(req)
-	if err != nil {
-		return 0
-	}
-	defer resp.Body.Close()
-	return resp.StatusCode
-}
-
 func (t target) serverName() string { return strings.Replace(t.host, "*", "honeyant-probe", 1) }
 
 // request has the address that a visitor would type. The path is escaped, and may have a query.

@@ -55,7 +55,7 @@ func option(name, first string, more ...string) string {
 
 // expose returns the line for --expose, or "".
 func (s Source) expose() string {
-	words := s.exposeWords()
+	words := s.Expose
 	if len(words) == 0 {
 		return ""
 	}

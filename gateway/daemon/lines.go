@@ -26,7 +26,7 @@ var (
 		"root": "give --root or --php", "fs": "give --root or --php", "php": "give --php", "php_fastcgi": "give --php",
 		"dav": "give --dav", "s3": "give --s3", "expose": "give --expose", "login": "give --login", "templates": "generate the pages",
 		"acme_server": "use a machine's Caddyfile", "import": "write those lines out", "invoke": "write those lines out",
-		"release": "use honeyant deploy", "app_dir": "use honeyant deploy",
+		"release": "use honeyant deploy", "app_dir": "use honeyant deploy", "publish": "give --publish",
 	}
 	// refusedAtTop would change ports, certificates or a machine's files. Blocks have other uses
 	// for these words.
@@ -39,7 +39,7 @@ func (s Source) ownLines() string {
 	}
 	lines := "\t" + strings.Join(s.Caddy, "\n\t") + "\n"
 	if s.PHP != "" { // a file_server among them would come before `php`
-		lines += "\thide_php\n"
+		lines += "\thide_php application\n"
 	}
 	return lines
 }

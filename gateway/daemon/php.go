@@ -3,36 +3,34 @@ package daemon
 // The directives behind --root and --php. Only --root with --expose php serves PHP source.
 
 import (
+	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/internal/host/private"
-	"github.com/honeyant/honeyant/internal/hosting"
 )
 
-// exposePHP is the word of --expose that leaves hide_php out. A Caddyfile has no need of it.
-const exposePHP = "php"
-
-// filesBlock takes a directory and a directive that hides PHP.
-var filesBlock = `	root * %s
-	encode
-	%s
-	file_server {
-		hide ` + strings.Join(private.Always, " ") + `
-	}
-`
+// filesBlock takes a directory, and a directive that runs or hides PHP.
+const filesBlock = "\troot * %s\n\tencode\n\t%s\n\tfile_server\n"
 
 // fileRules returns the lines that hold for every file server of the site.
 func (s Source) fileRules() (lines string) {
-	if s.Private == hosting.HidePrivate {
-		lines += "\thide_private\n"
+	for _, published := range s.asSite("").Rule().Published {
+		lines += "\tpublish * " + quote(published) + "\n"
 	}
 	if s.AppDir != "" {
 		lines += "\tapp_dir * " + quote(s.AppDir) + "\n"
 	}
 	return lines
+}
+
+// HiddenNote names some of the files that a site hides, or is "".
+func (a Addition) HiddenNote(ctx context.Context) string {
+	if a.Root+a.PHP == "" {
+		return ""
+	}
+	return private.Note(private.SurveyDir(ctx, a.Root+a.PHP, Source(a).asSite("").Rule()))
 }
 
 func (s Source) files() string {
@@ -46,17 +44,12 @@ func (s Source) files() string {
 	if s.PHP != "" {
 		return fmt.Sprintf(filesBlock, quote(s.PHP), "php "+quote(s.PHP))
 	}
-	if slices.Contains(s.Expose, exposePHP) {
+	if slices.Contains(s.Expose, "php") {
 		return fmt.Sprintf(filesBlock, quote(s.Root), "# PHP source is served")
 	}
 	return fmt.Sprintf(filesBlock, quote(s.Root), "hide_php")
 }
 
-// exposeWords returns the words of --expose that the directive takes.
-func (s Source) exposeWords() []string {
-	return slices.DeleteFunc(slices.Clone(s.Expose), func(word string) bool { return word == exposePHP })
-}
-
 func (s Source) validateExpose() error {
-	return new(access.Expose).Add(s.exposeWords()...)
+	return new(access.Expose).Add(s.Expose...)
 }

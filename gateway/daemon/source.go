@@ -55,7 +55,7 @@ func (s Source) Validate() error {
 	case len(s.Expose) > 0 && s.Root+s.PHP+s.Dav+s.S3+s.SFTP == "":
 		return errors.New("--expose is for --root, --php, --dav, --s3 and --sftp; in a Caddyfile write `expose` in the site")
 	case s.Private != "" && s.Root+s.PHP == "":
-		return errors.New("--private is for --root and --php; in a Caddyfile write `hide_private` in the site")
+		return errors.New("--private is for --root and --php; in a Caddyfile write `publish` in the site")
 	case s.File != "":
 		return nil
 	case len(s.Site) == 0 && s.asSite("").Kinds() == 0 && !s.IsAdjusted(): // SFTP alone

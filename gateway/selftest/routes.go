@@ -97,6 +97,7 @@ func routes(o ConfigOptions, text string) string {
 
 const caddyFiles = `	handle_path PREFIX/files/* {
 		root * ROOT
+		publish .
 		file_server {
 			precompressed gzip
 		}

@@ -14,9 +14,6 @@ type GatewayReport struct {
 	DNS *DNSReport `json:"dns,omitempty"` // nil unless the colony has a DNS provider
 }
 
-// MostPrivateFiles bounds SiteReport.PrivateFiles.
-const MostPrivateFiles = 5
-
 // SiteReport is the state of one name of a site on one gateway.
 type SiteReport struct {
 	Name  string `json:"name"`
@@ -41,9 +38,6 @@ type SiteReport struct {
 	// or an error after a request has given up there.
 	RefusesFront bool `json:"refuses_front,omitempty"`
 	Unanswered   bool `json:"unanswered,omitempty"`
-
-	// PrivateFiles are some that it serves, if nobody has chosen to hide or publish them.
-	PrivateFiles []string `json:"private_files,omitempty"`
 
 	NeedsCertificate bool      `json:"needs_certificate,omitempty"`
 	CertificateFrom  time.Time `json:"certificate_from,omitzero"`

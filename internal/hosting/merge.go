@@ -5,6 +5,7 @@
 package hosting
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"reflect"
@@ -49,7 +50,7 @@ func (s *Site) flagValues() flagValues {
 		"root": &s.Root, "php": &s.PHP, "to": &s.To, "follow": &s.Follow, "redirect": &s.Redirect, "dav": &s.Dav, "s3": &s.S3,
 		"sftp": &s.SFTP, "sftp-listen": &s.SFTPListen,
 		"anonymous": &s.Anonymous, "dashboard": &s.Dashboard, "terminal": &s.Terminal, "admin": &s.Admins,
-		"expose": &s.Expose, "private": &s.Private, "internal": &s.Internal,
+		"expose": &s.Expose, "private": &s.Private, "publish": &s.Publish, "internal": &s.Internal,
 		"spa": &s.SPA, "clean-urls": &s.CleanURLs, "not-found": &s.NotFound,
 		"header": &s.Headers, "login": &s.Login, "deadline": &s.Deadline, "max-upload": &s.MaxUpload, "caddy": &s.Caddy,
 	}
@@ -64,6 +65,10 @@ func (s Site) Merge(before Site, named Named) (_ Site, err error) {
 		return s, err
 	}
 	s.Headers = mergeHeaders(s.Headers, before.Headers)
+	if slices.Contains(s.Publish, "") && before.Private == PublishPrivate {
+		before.Private = HidePrivate
+	}
+	s.Publish = mergePublished(s.Publish, before.Publish, cmp.Or(s.Root+s.PHP, before.Root+before.PHP))
 	s.Login = s.Visitors()
 	stored := before
 	before = before.withoutAlternatives(s)
@@ -82,6 +87,9 @@ func (s Site) checkOpenings(before Site, named Named) error {
 	}
 	if s.Anonymous != "" && !named.Has("anonymous") && !isAmong(s.Dav, before.Dav) {
 		return refuse("anonymous", s.Anonymous, s.Dav)
+	}
+	if dir := s.Root + s.PHP; len(s.Publish) > 0 && dir != "" && !named.Has("publish") && !isAmong(dir, before.Root, before.PHP) {
+		return refuse("publish", ShellWord(s.Publish[0]), dir)
 	}
 	for _, dir := range s.Directories() {
 		if len(s.Expose) > 0 && !named.Has("expose") && !isAmong(dir, before.Directories()...) {
@@ -102,9 +110,6 @@ func (s Site) LostGuards(next Site) string {
 	var lost Site
 	if len(next.Login) == 0 {
 		lost.Login = s.Login
-	}
-	if s.Private == HidePrivate && next.Private == "" && next.Root+next.PHP != "" {
-		lost.Private = s.Private
 	}
 	lost.Internal = s.Internal && !next.Internal
 	lost.Caddy = missingLines(s.Caddy, next.Caddy)
@@ -146,7 +151,7 @@ func (s Site) fitting(next Site) Site {
 		s.Expose = slices.DeleteFunc(slices.Clone(s.Expose), func(word string) bool { return word == "php" })
 	}
 	if next.Root+next.PHP == "" {
-		s.Private = ""
+		s.Private, s.Publish = "", nil
 	}
 	if next.Root+next.PHP+next.Dav+next.S3+next.SFTP == "" {
 		s.Expose = nil

@@ -14,7 +14,7 @@ func TestASiteKeepsTheFlagsThatAreLeftOut(t *testing.T) {
 	drive := Site{Dav: "/files", Admins: []string{"anna"}, Terminal: "root", Expose: []string{"snapshots"}}
 	const lines = " --caddy 'respond /x 403'"
 	const guards = " --header 'A: 1' --header 'B: 2' --login anna" + lines
-	const static = "--root /www --private hide --internal --spa"
+	const static = "--root /www --internal --spa"
 	options := func(o SiteOptions) Site { return Site{SiteOptions: o} }
 	for _, c := range []struct {
 		before, typed Site
@@ -22,12 +22,12 @@ func TestASiteKeepsTheFlagsThatAreLeftOut(t *testing.T) {
 		want          string
 	}{
 		{closed, Site{}, nil, static + guards},
-		{closed, Site{Root: "/new"}, nil, "--root /new --private hide --internal --spa" + guards},
-		{closed, Site{PHP: "/www"}, nil, "--php /www --private hide --internal" + guards},
+		{closed, Site{Root: "/new"}, nil, "--root /new --internal --spa" + guards},
+		{closed, Site{PHP: "/www"}, nil, "--php /www --internal" + guards},
 		{closed, Site{To: []string{"http://a"}}, nil, "--to http://a --internal" + guards},
 		{closed, Site{Dav: "/www"}, nil, "--dav /www --internal" + guards}, // the check refuses its login
 		{closed, Site{}, Named{"internal", "spa", "private"}, "--root /www" + guards},
-		{closed, options(SiteOptions{NotFound: "/404"}), nil, "--root /www --private hide --internal --not-found /404" + guards},
+		{closed, options(SiteOptions{NotFound: "/404"}), nil, "--root /www --internal --not-found /404" + guards},
 		{closed, options(SiteOptions{Login: []string{""}}), nil, static + " --header 'A: 1' --header 'B: 2'" + lines},
 		{closed, options(SiteOptions{Login: []string{"otto"}, Headers: []string{"C:", "a: 3"}}), nil,
 			static + " --header 'a: 3' --header 'B: 2' --header C: --login otto" + lines},

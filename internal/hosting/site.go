@@ -47,19 +47,13 @@ type Site struct {
 	Expose    []string `json:"expose,omitempty"`
 	Internal  bool     `json:"internal,omitempty"`
 
-	// Private needs level 8. Without it, private files are served, and `status` names them.
+	// Private needs level 8. Only PublishPrivate has an effect: it publishes the whole site.
 	Private string `json:"private,omitempty"`
 
 	Release Release `json:"release,omitzero"`
 
 	SiteOptions
 }
-
-// The values of Site.Private.
-const (
-	HidePrivate    = "hide"
-	PublishPrivate = "publish"
-)
 
 // LoadSite returns a stored definition with the paths of a machine that has mounted the volume at
 // mount. After an error, only the name counts.
@@ -251,7 +245,6 @@ func (s Site) FlagsWith(users string) string {
 		{"root", s.Root}, {"php", s.PHP}, {"to", strings.Join(s.To, ",")}, {"follow", s.Follow}, {"dav", s.Dav}, {"s3", s.S3},
 		{"sftp", s.SFTP}, {"sftp-listen", s.SFTPListen}, {"users", users}, {"anonymous", s.Anonymous}, {"dashboard", s.Dashboard},
 		{"terminal", s.Terminal}, {"admin", strings.Join(s.Admins, ",")}, {"expose", strings.Join(s.Expose, ",")},
-		{"private", s.Private},
 	} {
 		if f[1] != "" {
 			words = append(words, "--"+f[0], ShellWord(f[1]))
@@ -262,6 +255,9 @@ func (s Site) FlagsWith(users string) string {
 	}
 	if s.UID != 0 && s.Home != s.PHP {
 		words = append(words, "--home", ShellWord(s.Home))
+	}
+	if s.Private == PublishPrivate {
+		words = append(words, "--private", PublishPrivate)
 	}
 	if s.Internal {
 		words = append(words, "--internal")

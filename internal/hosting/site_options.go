@@ -5,6 +5,7 @@
 package hosting
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -37,6 +38,9 @@ type SiteOptions struct {
 	Deadline  int      `json:"deadline_seconds,omitempty"`
 	MaxUpload int64    `json:"max_upload_bytes,omitempty"`
 	Caddy     []string `json:"caddy,omitempty"` // lines
+
+	// Publish has paths in the site that are served whatever they hold. It needs level 9.
+	Publish []string `json:"publish,omitempty"`
 }
 
 // IsAdjusted reports whether any option is set.
@@ -63,7 +67,7 @@ func (s Site) checkOptions() error {
 	case (s.Deadline != 0 || s.MaxUpload != 0) && !runsCode:
 		return errors.New("--deadline and --max-upload are for --php, --to and --follow; a drive has quotas")
 	}
-	return s.SiteOptions.check()
+	return cmp.Or(s.checkPublished(), s.SiteOptions.check())
 }
 
 func (o SiteOptions) check() error {
@@ -79,6 +83,8 @@ func (o SiteOptions) check() error {
 	switch {
 	case len(lines) > maxOptions:
 		return fmt.Errorf("--header and --caddy take %d KiB together, not %d bytes; let a pattern stand for similar lines", maxOptions>>10, len(lines))
+	case len(strings.Join(o.Publish, "")) > maxOptions:
+		return fmt.Errorf("the paths of --publish take %d KiB together; name whole directories", maxOptions>>10)
 	case !utf8.ValidString(lines) || strings.ContainsFunc(lines, unicode.IsControl):
 		return errors.New("--caddy takes UTF-8 without control characters")
 	case o.Deadline < 0 || o.Deadline > int(24*time.Hour/time.Second):
@@ -160,6 +166,7 @@ func (o SiteOptions) words() (all []string) {
 		all = append(all, "--clean-urls")
 	}
 	add("not-found", o.NotFound)
+	add("publish", o.Publish...)
 	add("header", o.Headers...)
 	add("login", strings.Join(o.Login, ","))
 	if o.Deadline != 0 {

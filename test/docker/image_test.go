@@ -144,7 +144,7 @@ func (b *boxes) alone() {
 	b.fails(b.one, "curl -fsS localhost:8080/photos/a", "401")
 	b.want("whether the program is unlocked", b.sh(b.one, inside+"doctor | grep -c IPC_LOCK || true"), "0")
 	b.want("what doctor misses", b.sh(b.one, inside+"doctor | grep container:"), "note  container: /sys is read-only, so the kernel reads ahead only 128 KiB")
-	b.sh(b.one, inside+"gateway add --site :8081 --root /srv/colony/photos")
+	b.sh(b.one, inside+"gateway add --site :8081 --root /srv/colony/photos --publish .")
 }
 
 func (b *boxes) join() {

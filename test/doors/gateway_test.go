@@ -85,6 +85,7 @@ func startCapped(b *testing.B, top string) *capped {
 	}
 	http://%[5]s {
 		root * %[1]s
+		publish bucket
 		file_server
 	}`, top, dir, g.sftp, g.web, g.static), 0o600))
 	cmd := exec.Command("sh", "-c", `echo $$ >"$0" && exec "$@"`, newGroup(b), program, "run", "--config", dir+"/Caddyfile", "--control", dir+"/control")

@@ -26,7 +26,7 @@ func TestACutOffGatewaySendsItsVisitorsAway(t *testing.T) {
 	check(t, os.Mkdir(www, 0o755))
 	check(t, os.WriteFile(www+"/index.html", []byte("honey"), 0o644))
 	const alone, beside, besideOwn, proxied = "http://www.test:8080", "http://www.test:8081", "http://www.test:9000", "http://app.test:8081"
-	// A search for private files would cache the directory, which then knows a missing name.
+	// A search for hidden files would cache the directory, which then knows a missing name.
 	a.OK("site", "add", alone, beside, besideOwn, "--root", www, "--private", "publish")
 	a.OK("site", "add", proxied, "--to", "http://127.0.0.1:9000")
 	ask := func(url string) string {

@@ -30,7 +30,7 @@ func served(t *testing.T) (g *gateway, host, port string) {
 			t.Fatal(err)
 		}
 	}
-	g = start(t, "\troot "+www+"\n\tfile_server\n\theader Strict-Transport-Security max-age=63072000\n\tlog {\n\t\toutput discard\n\t}")
+	g = start(t, "\troot "+www+"\n\tpublish big.bin\n\tfile_server\n\theader Strict-Transport-Security max-age=63072000\n\tlog {\n\t\toutput discard\n\t}")
 	host, port, _ = strings.Cut(g.address, ":")
 	return g, host, port
 }

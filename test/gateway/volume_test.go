@@ -118,7 +118,7 @@ func TestAPageOnAVolumeInABrowser(t *testing.T) {
 	c := testcolony.Start(t, testcolony.Options{Machines: 1, MountFlags: []string{"--once"}}).Machines[0]
 	big, sums := fill(t, c.Mount)
 	g := startWith(t, "{\n\tadmin off\n\tpersist_config off\n\tskip_install_trust\n\tauto_https disable_redirects\n\tfilesystem volume honeyant / {\n\t\tsocket "+
-		filepath.Join(c.Dir, "honeyant.sock")+"\n\t}\n}\n", "\tfs volume\n\tfile_server")
+		filepath.Join(c.Dir, "honeyant.sock")+"\n\t}\n}\n", "\tfs volume\n\tpublish .\n\tfile_server")
 	url := "https://" + g.address + "/"
 
 	t.Run("browser", func(t *testing.T) { inBrowser(t, url, sums) })

@@ -88,7 +88,7 @@ func publish(t *testing.T, c *colony, group memoryGroup, root string) (site stri
 	check(t, testcolony.Run("go", "build", "-o", gateway, "github.com/honeyant/honeyant/cmd/honeyant-gateway"))
 	at := freeport.For(t, "127.0.0.1")
 	_, port, _ := net.SplitHostPort(at)
-	line := append(group.enter(), gateway, "run", "--site", ":"+port, "--root", root, "--control", filepath.Join(c.Dir, "control"))
+	line := append(group.enter(), gateway, "run", "--site", ":"+port, "--root", root, "--publish", "page", "--control", filepath.Join(c.Dir, "control"))
 	cmd := exec.Command(line[0], line[1:]...)
 	log := filepath.Join(c.Dir, "gateway.log")
 	p := c.Machines[0].Spawn(cmd, log)

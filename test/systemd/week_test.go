@@ -197,6 +197,7 @@ func (w *week) plantSecrets() {
 	secrets := map[string]string{
 		".npmrc": "_authToken=planted", ".vscode/sftp.json": "planted", "production.env": "KEY=planted", "dump.sql": "planted",
 		"keys/server.pem": "-----BEGIN PRIVATE KEY-----\nplanted\n", "content": "SQLite format 3\x00planted", ".env": "KEY=planted",
+		"site.zip": "planted", "config/database.yml": "planted", "customers.csv": "planted",
 	}
 	for name, text := range secrets {
 		w.save("blog/"+name, text)

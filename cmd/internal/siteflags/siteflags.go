@@ -56,6 +56,13 @@ func Define(f *pflag.FlagSet, o *hosting.SiteOptions) {
 	f.Func("not-found", "for static files: the site's `page` for a missing path, such as 404.html", orNone(&o.NotFound, func(text string) (string, error) {
 		return path.Join("/", text), nil
 	}))
+	f.Func("publish", "for static files and PHP: also serve this `path` of the site, such as a directory of downloads; may be repeated, and '' drops the earlier ones", func(text string) error {
+		if text != "" {
+			text = path.Clean(text)
+		}
+		o.Publish = append(o.Publish, text)
+		return nil
+	})
 	f.StringArrayVar(&o.Headers, "header", nil, "set a header of each answer, as in 'X-Frame-Options: DENY'; without a value, remove it; may be repeated, and '' drops the earlier ones")
 	f.Func("login", "ask for the password of this `user`, who gets one if need be; may be repeated, and '' removes the login", func(text string) error {
 		for name := range strings.SplitSeq(text, ",") { // an empty one beside others is refused later
@@ -84,6 +91,12 @@ func Define(f *pflag.FlagSet, o *hosting.SiteOptions) {
 		o.Caddy = append(o.Caddy, more...)
 		return nil
 	})
+}
+
+// DefinePrivate adds --private. Its value hide is the default, and publish means `--publish .`.
+func DefinePrivate(f *pflag.FlagSet, value *string) {
+	f.StringVar(value, "private", "", "publish: serve all files, as --publish . does; hide: undo that")
+	f.Lookup("private").Hidden = true
 }
 
 // target completes a bare host. Text that is no URL stays, and is refused later.

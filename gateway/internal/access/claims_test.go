@@ -25,7 +25,7 @@ func neighbours(t *testing.T, site hosting.Claim, more ...string) string {
 }
 
 func fetch(t *testing.T, root, name string, others ...*users.File) error {
-	site := &Site{Context: WithExpose(t.Context(), Expose{Snapshots: true, Symlinks: true}), Root: root, Visitor: Visitor{Others: others}}
+	site := &Site{Context: WithExpose(Publish(t.Context(), []string{"."}), Expose{Snapshots: true, Symlinks: true}), Root: root, Visitor: Visitor{Others: others}}
 	defer site.Close()
 	_, err := fs.ReadFile(site, path.Join(root, name))
 	return err

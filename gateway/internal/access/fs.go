@@ -14,7 +14,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/volume/fileapi"
 )
@@ -26,6 +25,8 @@ type Site struct {
 	Root    string
 	Files   fs.FS // nil for those of this machine
 	Visitor Visitor
+	// Denies may refuse a regular file by its path in the site. It may be nil.
+	Denies func(path string) bool
 
 	LedOut error // why a symlink was refused
 	NotOwn error // why the root was
@@ -100,7 +101,10 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 	if !info.Mode().IsRegular() {
 		return f, nil
 	}
-	hidden, err := s.view.isPrivateFile(name, f.Name(), f)
+	if s.Denies != nil && s.Denies(path.Join("/", name)) {
+		return unlessHidden(f, true, nil)
+	}
+	hidden, err := s.view.hidesFile(name, f.Name(), f)
 	if kind, hides := s.Context.Value(hidePHPKey{}).(SiteKind); hides && !hidden && err == nil {
 		hidden, err = isPHP(name, f, kind)
 	}
@@ -159,7 +163,8 @@ func (s *Site) openOther(name string) (fs.File, error) {
 	case isDir && info.IsDir():
 		return listing{dir, p, s.rules}, nil
 	default:
-		hidden, err := s.rules.isPrivateFile(name, p, f)
+		contents, _ := f.(io.ReaderAt)
+		hidden, err := s.rules.hidesFile(name, p, contents)
 		return unlessHidden(f, hidden, err)
 	}
 	f.Close()
@@ -183,10 +188,17 @@ type listing struct {
 	rules *rules
 }
 
-// omits opens nothing, so a file that is private only by its contents is listed, and gives 404.
+// omits opens nothing, so a file that is secret only by its contents is listed, and gives 404.
 func (l listing) omits(e fs.DirEntry) bool {
 	p := join(l.path, e.Name())
-	return l.rules.step(p, false) < pass || !e.IsDir() && l.rules.guards(p) && private.ByName(p)
+	if l.rules.step(p, false) < pass {
+		return true
+	}
+	if e.IsDir() || e.Type() == fs.ModeSymlink && path.Ext(p) == "" { // it may lead to a directory
+		return false
+	}
+	hidden, _ := l.rules.hidesFile(l.rules.inSite(p), p, nil) // only a read can fail
+	return hidden
 }
 
 // ReadDir fills the page, since the file server asks only once.

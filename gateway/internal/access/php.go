@@ -11,6 +11,8 @@ import (
 	"os"
 	"path"
 	"regexp"
+
+	"github.com/honeyant/honeyant/internal/host/private"
 )
 
 type hidePHPKey struct{}
@@ -29,9 +31,10 @@ func HidePHP(ctx context.Context, kind SiteKind) context.Context {
 	return context.WithValue(ctx, hidePHPKey{}, kind)
 }
 
+// RunsPHP reports whether a request is for a PHP site.
+func RunsPHP(ctx context.Context) bool { return ctx.Value(hidePHPKey{}) == Application }
+
 var (
-	// phpName also matches a.php~, a.php.bak, a.php.gz and .a.php.swp.
-	phpName = regexp.MustCompile(`(?i)\.(php\d*|phps|phtml|pht)($|[^a-z0-9])`)
 	// assetName matches what pages are made of. A mirror of a PHP site has index.php.html.
 	assetName = regexp.MustCompile(`(?i)\.(html?|css|m?js|json|png|jpe?g|gif|webp|avif|svg|ico|woff2?|mp[34]|webm|pdf)$`)
 	// downloadName matches archives, packages, checksums and signatures, but not a.php.gz: that is
@@ -46,7 +49,7 @@ func isPHP(name string, f *os.File, kind SiteKind) (bool, error) {
 	case assetName.MatchString(actual):
 		return false, nil
 	case kind == Static && downloadName.MatchString(actual): // its bytes decide
-	case phpName.MatchString(asked), phpName.MatchString(actual):
+	case private.IsPHPName(asked), private.IsPHPName(actual):
 		return true, nil
 	}
 	var first [64]byte

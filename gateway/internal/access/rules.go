@@ -21,6 +21,7 @@ import (
 type Expose struct {
 	Snapshots bool `json:"snapshots,omitempty"`
 	Symlinks  bool `json:"symlinks,omitempty"` // those that lead out, for reading
+	PHP       bool `json:"php,omitempty"`      // its source, by a file server
 }
 
 // Add switches on what the words name.
@@ -31,8 +32,10 @@ func (e *Expose) Add(words ...string) error {
 			e.Snapshots = true
 		case "symlinks":
 			e.Symlinks = true
+		case "php":
+			e.PHP = true
 		default:
-			return fmt.Errorf("expose takes snapshots and symlinks, not %q", word)
+			return fmt.Errorf("expose takes php, snapshots and symlinks, not %q", word)
 		}
 	}
 	return nil
@@ -109,14 +112,14 @@ type rules struct {
 	pages    bool    // see Visitor
 	tenant   *tenant // nil for a site of this machine
 
-	hidesPrivate bool
-	app          string // the application's directory, which has top; "" none
+	site private.Rule // for pages
+	app  string       // the application's directory, which has top; "" none
 }
 
 func newRules(ctx context.Context, top, alias string, who Visitor, s *secrets) (*rules, error) {
 	r := &rules{Expose: Exposed(ctx), top: top, alias: alias, readOnly: who.ReadOnly, secrets: s, pages: who.pages}
-	r.hidesPrivate = who.pages && ctx.Value(hidePrivateKey{}) != nil
 	r.app = appAround(ctx, top)
+	r.site = r.siteRule(ctx)
 	if who.Users != nil {
 		var err error
 		if r.folders, r.limited, err = who.Users.FoldersAt(who.Name, r.unalias); err != nil {
@@ -164,7 +167,7 @@ func (r *rules) step(p string, staged bool) right {
 		return max(pass, r.granted(p))
 	case Own(name) && !(staged && isStaged(name)), r.secrets.hides(p), !r.Snapshots && r.isSnapshots(p), r.isOthers(p):
 		return hidden
-	case private.HasDot(name) && r.guards(p):
+	case private.HasDot(name) && r.hidesDot(p):
 		return hidden
 	}
 	return r.granted(p)

@@ -59,7 +59,7 @@ func TestSymlinksAreJudgedByWhereTheyLead(t *testing.T) {
 	top := tree(t, "a/f", "../outside", ".honeyant/key", ".honeyant-dav-x", "d/.snapshots/mine", ".snapshots/s/f",
 		"a/up -> ../a/f", "whole -> $/a/f", "round -> ../top/a/f", "dir -> a/", "out -> ../outside", "nowhere -> ../nothing",
 		"key -> .honeyant/key", "temp -> .honeyant-dav-x", "old -> .snapshots/s", "loop -> loop", "above -> ..")
-	plain, exposing := view(t, top, Visitor{}, Expose{}).Staging(), view(t, top, Visitor{}, Expose{true, true})
+	plain, exposing := view(t, top, Visitor{}, Expose{}).Staging(), view(t, top, Visitor{}, Expose{Snapshots: true, Symlinks: true})
 	for name, want := range map[string][2]error{
 		"a/up": {}, "whole": {}, "round": {}, "dir/f": {}, "dir/../a/f": {}, "above/top/a/f": {}, "d/.snapshots/mine": {},
 		"out": {ErrLeadsOut, nil}, "above/outside": {ErrLeadsOut, nil}, "nowhere": {ErrLeadsOut, unix.ENOENT},

@@ -1,5 +1,5 @@
-// Package htaccess tells what a PHP application has marked private. Such applications keep their
-// data beside their scripts, and rely on Apache to obey the .htaccess files among them.
+// Package htaccess tells what a site has marked private. Many sites and PHP applications keep their
+// data beside their pages, and rely on Apache to obey the .htaccess files among them.
 //
 // Invariant: a rule can only take away from what a site serves. One that is not followed is named
 // by Warnings, and a file that cannot be judged gives an error, never access.

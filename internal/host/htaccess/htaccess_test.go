@@ -145,16 +145,15 @@ func TestWarningsNameWhatIsNotFollowed(t *testing.T) {
 		"in/" + Name:   "AuthType Basic; Require valid-user",
 		"old/" + Name:  "Header set A b; Header set C d; RewriteRule a b; RewriteCond %{HTTP_HOST} x; RewriteRule . - [F]; <If true>; Deny from all; </If>; <FilesMatch (>",
 	})
-	got := strings.ReplaceAll(fmt.Sprintf("%q", Warnings(t.Context(), top, true)), top, "")
+	got := strings.ReplaceAll(fmt.Sprintf("%q", Warnings(t.Context(), top)), top, "")
 	want := `["/in/.htaccess has Require valid-user (line 2), which no visitor can meet here. For a password, remove it and give --login." ` +
 		`"These rules of /old/.htaccess have no effect: Header (line 1), RewriteRule (line 3), a denial by RewriteRule (line 5), <If> (line 6), <FilesMatch> (line 9). ` +
 		`See: honeyant help php#private-files"]`
 	if got != want {
-		t.Errorf("for PHP:\n%s\nwant\n%s", got, want)
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	static := Warnings(t.Context(), top, false)
-	if len(static) != 2 || !strings.Contains(static[0], "data/.htaccess denies access") {
-		t.Errorf("for static files: %q", static)
+	if got := fmt.Sprint(Denying(t.Context(), top)); got != "[data/.htaccess in/.htaccess]" {
+		t.Errorf("these deny something: %s", got)
 	}
 }
 
@@ -197,7 +196,7 @@ func TestARuleThatLeadsIntoAPublicDirectoryHidesTheRest(t *testing.T) {
 			t.Errorf("%s gives %d, want %d", request, got, want)
 		}
 	}
-	if said := strings.Join(Warnings(t.Context(), top, true), "\n"); !strings.Contains(said, "--public webroot") {
+	if said := strings.Join(Warnings(t.Context(), top), "\n"); !strings.Contains(said, "--public webroot") {
 		t.Errorf("the warnings are %q", said)
 	}
 }

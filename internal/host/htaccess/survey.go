@@ -136,40 +136,50 @@ func (f *found) ignore(d *directive, kind string) {
 // mostNamed is how many files, and how many rules of each, Warnings names.
 const mostNamed = 8
 
-// Warnings says what a person should know of a site's files. runsPHP tells --php from --root.
-func Warnings(ctx context.Context, top string, runsPHP bool) (lines []string) {
+// Warnings says what a person should know of a site's files.
+func Warnings(ctx context.Context, top string) (lines []string) {
 	ctx, cancel := context.WithTimeout(ctx, surveyDeadline)
 	defer cancel()
 	all, whole := survey(ctx, top)
 	for _, f := range all {
 		file := path.Join(top, f.path)
 		switch {
-		case !runsPHP && f.denies:
-			lines = append(lines, file+" denies access, but only --php follows such files. Move what is private out of the site.")
-		case !runsPHP:
 		case f.err != nil:
 			lines = append(lines, fmt.Sprintf("Requests below %s fail: %v.", path.Dir(file), f.err))
 		case len(f.closed) > 0:
 			lines = append(lines, fmt.Sprintf("%s has %s, which no visitor can meet here. For a password, remove it and give --login.", file, some(f.closed)))
 		}
-		if runsPHP && f.public != "" {
+		if f.public != "" {
 			lines = append(lines, fmt.Sprintf("%s leads all paths into %s/, but here it only hides the files outside. Serve that directory instead, as `deploy --public %s` does.",
 				file, f.public, path.Join(path.Dir(f.path), f.public)))
 		}
-		if runsPHP && len(f.ignored) > 0 {
+		if len(f.ignored) > 0 {
 			lines = append(lines, fmt.Sprintf("These rules of %s have no effect: %s.", file, some(f.ignored)))
 		}
 	}
 	if more := len(lines) - mostNamed; more > 0 {
 		lines = append(lines[:mostNamed], fmt.Sprintf("There are %d more such notes on %s files.", more, Name))
 	}
-	if runsPHP && !whole {
+	if !whole && len(all) > 0 {
 		lines = append(lines, fmt.Sprintf("Not all of %s was searched for %s files. Their denials hold in any case.", top, Name))
 	}
-	if runsPHP && len(lines) > 0 {
+	if len(lines) > 0 {
 		lines[len(lines)-1] += " See: honeyant help php#private-files"
 	}
 	return lines
+}
+
+// Denying returns the paths of a site's files that deny something, as far as it finds them in time.
+func Denying(ctx context.Context, top string) (files []string) {
+	ctx, cancel := context.WithTimeout(ctx, surveyDeadline)
+	defer cancel()
+	all, _ := survey(ctx, top)
+	for _, f := range all {
+		if f.denies {
+			files = append(files, f.path)
+		}
+	}
+	return files
 }
 
 func some(all []string) string {

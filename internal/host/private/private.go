@@ -1,5 +1,6 @@
-// Package private says which files of a site no visitor should get: names with a dot, files of
-// variables, keys, dumps and databases. The gateway hides by this rule, and commands name by it.
+// Package private says which files of a site no visitor should get. The gateway hides by its Rule,
+// and commands name by it. This file knows the names with a dot, and those of files of variables,
+// keys, dumps and databases.
 //
 // Invariant: what pages are made of is judged by its name alone, so it costs a request no read.
 package private
@@ -15,12 +16,12 @@ import (
 // Dir is the directory at an application's top that is never served, whatever its flags.
 const Dir = ".private"
 
-// Always has patterns of the names that a site hides even if it publishes its private files.
-var Always = []string{".git", ".hg", ".svn", ".env", ".env.*", ".htpasswd", ".user.ini"}
+// Always has patterns of the names that a site hides even if they are published.
+var Always = []string{".git", ".hg", ".svn", ".env", ".env.*", ".htpasswd", ".user.ini", Dir}
 
 // IsAlwaysHidden reports whether a name of a path matches Always.
 func IsAlwaysHidden(p string) bool {
-	return slices.ContainsFunc(strings.Split(p, "/"), func(name string) bool {
+	return slices.ContainsFunc(strings.Split(strings.ToLower(p), "/"), func(name string) bool {
 		return slices.ContainsFunc(Always, func(pattern string) bool {
 			matches, _ := path.Match(pattern, name) // the patterns are valid
 			return matches
@@ -31,7 +32,7 @@ func IsAlwaysHidden(p string) bool {
 // HasDot reports whether a name of a path begins with a dot. RFC 8615's directory is public.
 func HasDot(p string) bool {
 	for name := range strings.SplitSeq(p, "/") {
-		if strings.HasPrefix(name, ".") && name != "." && name != ".well-known" {
+		if strings.HasPrefix(name, ".") && name != "." && name != ".." && name != ".well-known" {
 			return true
 		}
 	}
@@ -47,8 +48,6 @@ func set(words string) map[string]bool {
 }
 
 var (
-	// assets are what pages are made of. JSON is missing, since a cloud's keys come in it.
-	assets = set(".html .htm .css .js .mjs .map .wasm .png .jpg .jpeg .gif .webp .avif .svg .ico .woff .woff2 .ttf .otf .mp3 .mp4 .m4s .webm .pdf")
 	// packings and copies may follow the extension that tells what a file is.
 	packings = set(".gz .bz2 .xz .zst .br .lz4 .zip .7z .rar .tar .tgz")
 	copies   = set(".bak .backup .old .orig .save .tmp")

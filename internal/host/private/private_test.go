@@ -132,14 +132,14 @@ func (c *counting) Open(name string) (fs.File, error) {
 func TestASurveyIsBoundedAndBeginsAtTheTop(t *testing.T) {
 	files := fstest.MapFS{".ssh/id": {}, "index.html": {}, "z/out.gz": {Data: []byte(gzipped(pgDump))}, "dump.sql": {}}
 	want := []string{"dump.sql", "z/out.gz", ".ssh/"}
-	if found, whole := Survey(t.Context(), files); !whole || !slices.Equal(found, want) {
+	if found, whole := Survey(t.Context(), files, Rule{}); !whole || !slices.Equal(found, want) {
 		t.Errorf("%v, %v", found, whole)
 	}
 	for i := range 3 * maxOpens {
-		files[fmt.Sprintf("a/%d/file", i)] = &fstest.MapFile{}
+		files[fmt.Sprintf("a/%d/file.txt", i)] = &fstest.MapFile{}
 	}
 	counted := &counting{FS: files}
-	if found, whole := Survey(t.Context(), counted); whole || !slices.Equal(found, want) || counted.opens > 2*maxOpens {
+	if found, whole := Survey(t.Context(), counted, Rule{}); whole || !slices.Equal(found, want) || counted.opens > 2*maxOpens {
 		t.Errorf("%v, %v, after %d opens", found, whole, counted.opens)
 	}
 }

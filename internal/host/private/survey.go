@@ -1,4 +1,4 @@
-// A person must learn which files of a site are private, and a site may have a million files.
+// A person must learn which files a site hides, and a site may have a million files.
 //
 // Invariant: a survey does a bounded amount of work, and spends it on the upper directories first.
 
@@ -6,11 +6,14 @@ package private
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path"
 	"slices"
 	"strings"
+	"time"
 )
 
 const (
@@ -19,19 +22,60 @@ const (
 	maxOfOne = 5_000
 	// maxOpens bounds the files whose first bytes are read, and also the directories.
 	maxOpens = 500
+
+	surveyDeadline = 3 * time.Second
+	// mostNamed is how many paths a message lists.
+	mostNamed = 8
 )
+
+// unsurprising has the names that nobody expects to be served, and the folders of libraries.
+var unsurprising = set(".htaccess .gitignore .gitattributes .gitkeep .honeyant .honeyantignore .release .release.new .release.next .releases .service .snapshots node_modules vendor")
 
 type survey struct {
 	files          fs.FS
+	rule           Rule
 	found, dirs    []string
 	entries, opens int
 	whole          bool
 }
 
-// Survey returns private paths of a site, those with a dot last. A directory ends with a slash.
-// It follows no symlink to a directory. whole is false if a limit, ctx or an error has ended it.
-func Survey(ctx context.Context, files fs.FS) (found []string, whole bool) {
-	s := &survey{files: files, dirs: []string{"."}, whole: true}
+// SurveyDir is Survey for a directory of this machine, with a deadline.
+func SurveyDir(ctx context.Context, dir string, r Rule) (found []string, whole bool) {
+	top, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, false
+	}
+	defer top.Close()
+	ctx, cancel := context.WithTimeout(ctx, surveyDeadline)
+	defer cancel()
+	return Survey(ctx, top.FS(), r)
+}
+
+// Some lists the first paths of a survey for a message.
+func Some(found []string, whole bool) string {
+	names := strings.Join(found[:min(len(found), mostNamed)], ", ")
+	if more := len(found) - mostNamed; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	if !whole {
+		names += " (only a part of the site was searched)"
+	}
+	return names
+}
+
+// Note returns what a command says of a survey, or "".
+func Note(found []string, whole bool) string {
+	if len(found) == 0 {
+		return ""
+	}
+	return "Hidden from visitors: " + Some(found, whole) + ". To serve a file or a directory, add --publish PATH. " +
+		"See: honeyant help site-options#what-a-site-serves"
+}
+
+// Survey returns the paths that --publish would open, those with a dot last. A directory ends with
+// a slash. It follows no symlink. whole is false if a limit, ctx or an error has ended it.
+func Survey(ctx context.Context, files fs.FS, r Rule) (found []string, whole bool) {
+	s := &survey{files: files, rule: r, dirs: []string{"."}, whole: true}
 	for i := 0; i < len(s.dirs); i++ {
 		if i == maxOpens || s.entries >= maxEntries || ctx.Err() != nil {
 			s.whole = false
@@ -66,38 +110,48 @@ func (s *survey) list(dir string) []fs.DirEntry {
 }
 
 func (s *survey) judge(ctx context.Context, p string, kind fs.FileMode) {
-	n := parse(p)
+	name := path.Base(p)
 	switch {
-	case kind.IsDir() && HasDot(p):
+	case unsurprising[name], IsAlwaysHidden(name), s.rule.Publishes(p), s.rule.RunsPHP && HasDot(name):
+	case kind.IsDir() && s.rule.HidesName(p):
 		s.found = append(s.found, p+"/")
 	case kind.IsDir():
 		s.dirs = append(s.dirs, p)
-	case HasDot(p), n.isPrivate() && n.ext != ".env":
-		s.found = append(s.found, p)
-	case assets[n.ext], n.ext == ".php": // source has a rule of its own
-	case kind.IsRegular() && s.opens < maxOpens && ctx.Err() == nil:
-		s.opens++
-		if s.isPrivate(p) {
+	case !kind.IsRegular(), IsPHPName(name), isAsset(p) && !HasDot(p): // source has a rule of its own
+	default:
+		contents := &lazyFile{survey: s, name: p, mayOpen: s.opens < maxOpens && ctx.Err() == nil}
+		hidden, err := s.rule.Hides(p, contents)
+		contents.close()
+		s.whole = s.whole && err == nil
+		if hidden && err == nil {
 			s.found = append(s.found, p)
 		}
-	case n.isPrivate():
-		s.found = append(s.found, p)
-	case kind.IsRegular():
-		s.whole = false
 	}
 }
 
-func (s *survey) isPrivate(p string) bool {
-	f, err := s.files.Open(p)
-	if err != nil { // then no visitor gets it either
-		return false
+// lazyFile is opened only if the name cannot tell.
+type lazyFile struct {
+	*survey
+	name    string
+	mayOpen bool
+	file    fs.File
+}
+
+// ReadAt implements io.ReaderAt.
+func (l *lazyFile) ReadAt(p []byte, at int64) (_ int, err error) {
+	if l.file == nil && l.mayOpen {
+		l.opens++
+		l.file, err = l.files.Open(l.name)
 	}
-	defer f.Close()
-	contents, ok := f.(io.ReaderAt)
-	if !ok {
-		return ByName(p)
+	contents, readable := l.file.(io.ReaderAt)
+	if err != nil || !readable {
+		return 0, fs.ErrInvalid
 	}
-	found, err := IsFile(p, contents)
-	s.whole = s.whole && err == nil
-	return found
+	return contents.ReadAt(p, at)
+}
+
+func (l *lazyFile) close() {
+	if l.file != nil {
+		l.file.Close()
+	}
 }

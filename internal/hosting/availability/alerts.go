@@ -18,7 +18,6 @@ const (
 	SiteAlert        = "site"
 	CertificateAlert = "certificate"
 	NameAlert        = "name"
-	PrivateAlert     = "private"
 	DNSAlert         = "dns"
 	DatabaseAlert    = "database" // with its application
 	RunnerAlert      = "runner"
@@ -33,7 +32,7 @@ const (
 )
 
 var kinds = []string{GatewayAlert, ForwardingAlert, SitesAlert, SiteAlert, CertificateAlert, NameAlert, DNSAlert, RunnerAlert, StandbyAlert,
-	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, PrivateAlert, FaultAlert, ShortageAlert, WorkerAlert, ShareAlert, DatabaseAlert}
+	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, FaultAlert, ShortageAlert, WorkerAlert, ShareAlert, DatabaseAlert}
 
 // IsAlert reports whether a finding's key is of one of those kinds.
 func IsAlert(key string) bool {

@@ -40,7 +40,6 @@ type Site struct {
 	Points string   `json:"points,omitempty"`          // empty if that is not known
 	Others []string `json:"other_addresses,omitempty"` // of the name, which none of its gateways has
 
-	PrivateFiles []string `json:"-"` // see hosting.SiteReport; not everybody may learn them
 }
 
 // Gateway is a site on one machine.
@@ -163,9 +162,6 @@ func (e *expectation) assess(heard reports) Site {
 	for _, m := range e.machines {
 		r := heard[m][e.Name]
 		s.Gateways = append(s.Gateways, m.gateway(r))
-		if r != nil && len(s.PrivateFiles) == 0 {
-			s.PrivateFiles = r.PrivateFiles
-		}
 		if r != nil && r.Resolved {
 			answers = append(answers, r.PointsTo)
 		}

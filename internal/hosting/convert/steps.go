@@ -8,6 +8,7 @@ package convert
 func Steps() []Step {
 	return []Step{
 		// Those that need no restart.
+		hiddenFiles, staticDenials, deployedFiles,
 
 		// Those that may restart a program.
 		projects,

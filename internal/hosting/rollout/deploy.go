@@ -92,7 +92,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := chooseWorkers(a, &spec, &offered); err != nil {
 		return nil, err
 	}
-	if err := a.choosePrivate(&spec, r); err != nil {
+	if err := cmp.Or(a.choosePrivate(&spec, r), choosePublished(a, &spec, r)); err != nil {
 		return nil, err
 	}
 	if err := (ports{a}).choose(ctx, &spec, r); err != nil {

@@ -42,6 +42,11 @@ func (a *Application) Receive(ctx context.Context, next *hosting.ReleaseRecord, 
 	if err != nil {
 		return err
 	}
+	if !hasService(next.Spec.Kind) {
+		if err := noteBrought(tree, m, releases); err != nil {
+			return err
+		}
+	}
 	stored := storedFiles(tree.Store, releases, a.usedBy(m, conflicts))
 	err = release.Durably(tree.Store.Root, func() error {
 		if err := a.saveReplaced(tree, m, conflicts, stored); err != nil {

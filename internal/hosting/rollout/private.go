@@ -1,6 +1,6 @@
 // A project's folder has files that no visitor should get.
 //
-// Invariant: a new application hides them, and an older one changes only when a person asks.
+// Invariant: a folder that needs a build is not published by a guess.
 
 package rollout
 
@@ -28,7 +28,7 @@ func (a *Application) choosePrivate(s *hosting.AppSpec, r *source.Request) error
 	case r.Private != "":
 		s.Private = r.Private
 		return a.needLevel(feature.PrivateFiles, "--private")
-	case a.Current == nil && a.Level >= feature.PrivateFiles:
+	case a.Current == nil && a.Level >= feature.PrivateFiles: // a gateway of 0.8.0 hides only on request
 		s.Private = source.Hide
 	}
 	return nil
@@ -79,15 +79,6 @@ func (a *Application) entriesOf(r *hosting.ReleaseRecord) *source.Manifest {
 		return &source.Manifest{}
 	}
 	return m
-}
-
-// keepHidden lets a rollback hide private files if either release does. The earlier one may bring
-// back files that were never meant for visitors.
-func (a *Application) keepHidden(s *hosting.AppSpec, target *hosting.ReleaseRecord) {
-	if target.Spec.Private == source.Hide && s.Private != source.Hide {
-		s.Private = source.Hide
-		a.Say("Private files are hidden again, as they were in that release.")
-	}
 }
 
 // MakePrivateDir makes the directory that is never served. Only its own machine may change the

@@ -17,7 +17,7 @@ func (r *rig) hasPrivate(want string) {
 	}
 }
 
-func TestOnlyANewApplicationHidesPrivateFilesUnasked(t *testing.T) {
+func TestANewApplicationTellsOlderGatewaysToHide(t *testing.T) {
 	for level, want := range map[uint32]string{feature.PrivateFiles - 1: "", feature.PrivateFiles: source.Hide} {
 		play(t, func(r *rig) {
 			r.Level = level

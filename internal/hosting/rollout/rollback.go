@@ -125,7 +125,7 @@ func (a wayBack) returnTo(ctx context.Context, target *hosting.ReleaseRecord) (*
 	if next.Spec.Kind == hosting.ComposeApp { // its variables belong to the way in which they are passed on
 		returnLoose(a.Application, &next.Spec, target)
 	}
-	a.keepHidden(&next.Spec, target)
+	keepHidden(a.Application, &next.Spec, target)
 	if target.Spec.Port != 0 {
 		next.Spec.Port, next.Spec.AskedPort = target.Spec.Port, target.Spec.AskedPort
 	}

@@ -157,6 +157,8 @@ const (
 
 	ChosenUsers = 9 // a PHP site may name the machine's FPM, and a static application has a user
 
+	Published = 9 // a site may name the paths that it serves besides its pages
+
 	MigrationReports = 9 // the colony stores what has become of a migration and its data
 
 	Conversion = 9 // the colony closes what older releases have left open

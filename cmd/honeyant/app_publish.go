@@ -1,0 +1,33 @@
+//go:build linux && !desk
+
+// `app publish` opens a path of an application's site without the directory that was deployed.
+// Invariant: it makes the release that `deploy --publish` would make of the same files.
+
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
+)
+
+func appPublish(o *options) *cobra.Command {
+	return &cobra.Command{
+		Use: "publish NAME PATH...", Short: "Let a static or PHP application serve a file or directory that it hides", Args: cobra.MinimumNArgs(2),
+		Long: "Does what deploy --publish does, without a deploy. PATH is a path in the site, and '' drops the earlier ones. " +
+			"See: honeyant help site-options#what-a-site-serves",
+		Example: "  honeyant app publish shop downloads\n  honeyant app publish shop ''",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx := cmd.Context()
+			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
+				next, err := rollout.WithPublished(ctx, a, args[1:])
+				if err != nil {
+					return err
+				}
+				showNotices(a)
+				return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Try(ctx, next, changes.Request{}) })
+			})
+		},
+	}
+}
