@@ -58,7 +58,10 @@ func (a *Application) begin(ctx context.Context, r *source.Request) (*hosting.Re
 	if err != nil {
 		return nil, err
 	}
-	return next, a.settle(ctx, next.Spec.Kind, r)
+	if err := a.settle(ctx, next.Spec.Kind, r); err != nil || next.Spec.Kind != hosting.StaticApp {
+		return next, err
+	}
+	return next, a.giveStaticUser(ctx)
 }
 
 func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.ReleaseRecord, error) {
@@ -175,7 +178,10 @@ func (a *Application) checkDefinitions(ctx context.Context, spec *hosting.AppSpe
 
 // settle gives the application its record, its user and its directory.
 func (a *Application) settle(ctx context.Context, kind hosting.AppKind, r *source.Request) (err error) {
-	uid := a.App.UID
+	uid, hadUser := a.App.UID, a.App.UID != 0
+	if kind == hosting.ComposeApp && a.wasStatic { // its containers have their own users
+		uid = 0
+	}
 	if uid == 0 && needsUser(kind) {
 		uid, err = hosting.TakeID(ctx, a.registry(), 0)
 	}
@@ -197,7 +203,7 @@ func (a *Application) settle(ctx context.Context, kind hosting.AppKind, r *sourc
 	if err != nil {
 		return err
 	}
-	if a.wasStatic && needsUser(kind) {
+	if a.wasStatic && (needsUser(kind) || hadUser) {
 		return giveFiles(ctx, a.Dir(), uid)
 	}
 	if _, err := os.Lstat(a.Dir()); err == nil && a.Current != nil {
