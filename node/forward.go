@@ -9,6 +9,7 @@ import (
 	"path"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/forward"
 )
 
@@ -18,11 +19,12 @@ func (n builder) newForwarder() *forward.Forwarder {
 	return forward.New(forward.Options{
 		Self: n.identity.Self(), Network: n.net, Resolve: n.colony.resolve, Loopback: n.parts.Loopback, Log: n.log,
 		Most: int(n.cfg.MemoryBytes() / 2 / forward.Bytes), Problems: n.hosting.SetForwarding, Unreached: n.hosting.SetUnreached,
+		Endpoints: compose.AllEndpoints, Locate: n.mounts.Locate,
 		Owner: func(ctx context.Context, dir string) (owner honeyant.NodeID, err error) {
 			err = n.commands.AskLeader(ctx, "service.owner", dir, &owner)
 			return owner, err
 		},
-		Routes: func(ctx context.Context) (routes []forward.Route, err error) {
+		Routes: func(ctx context.Context) (routes []forward.Listing, err error) {
 			err = n.commands.AskLeader(ctx, "service.routes", nil, &routes)
 			return routes, err
 		},

@@ -32,7 +32,7 @@ type deployFlags struct {
 	workers  []string
 	trial    time.Duration
 	dotEnv   bool
-	openPort bool
+	openPort openPortFlag
 	install  bool
 	migrate  string
 }
@@ -70,7 +70,7 @@ func newDeploy(o *options) *cobra.Command {
 	f.StringVar(&d.Name, "name", "", "the application's name (default: that of DIR)")
 	f.StringSliceVar(&d.Sites, "site", nil, "add a host name at which visitors reach the application; may be repeated, and honeyant site rm removes one")
 	f.IntVar(&d.Port, "port", 0, "port on which the application listens, if it ignores the environment variable PORT (default: a free one, or the one in compose.yaml)")
-	f.BoolVar(&d.openPort, "open-port", false, "let other machines connect to the application's port, bypassing the site's login and HTTPS")
+	definePortFlags(f, &d.openPort, &d.AllowFrom)
 	f.BoolVar(&d.PHP, "php", false, "run the application with each machine's PHP-FPM")
 	f.BoolVar(&d.UseProcfile, "procfile", false, "run the program in DIR's Procfile (default: if nothing else in DIR says how it runs)")
 	f.BoolVar(&d.UseCompose, "compose", false, "run DIR's Compose project (default: if nothing else in DIR says how it runs)")
@@ -102,6 +102,9 @@ func newDeploy(o *options) *cobra.Command {
 // read checks what was typed.
 func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	given := cmd.Flags().Changed
+	if err := d.openPort.checkPortList(beforeDash(cmd.Flags())); err != nil {
+		return err
+	}
 	switch {
 	case len(args) == 0 || cmd.ArgsLenAtDash() == 0:
 		return errors.New("name the application's directory: honeyant deploy ./shop --site shop.example.org")
@@ -129,7 +132,10 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		d.Public = path.Clean(d.Public)
 	}
 	if given("open-port") {
-		d.OpenPort = &d.openPort
+		d.OpenPort, d.OpenPorts = new(d.openPort.Flag() != ""), d.openPort.Ports
+	}
+	if given("allow-from") && len(d.AllowFrom) == 0 {
+		d.AllowFrom = []string{""}
 	}
 	if given("migrate") {
 		d.Migrate = &d.migrate

@@ -8,7 +8,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
@@ -133,7 +132,7 @@ func showNotices(a *rollout.Application) {
 
 func warnOfRelease(a *rollout.Application) {
 	showNotices(a)
-	for _, port := range a.Exposed {
-		printWarning(fmt.Sprintf("Docker opens the port %s to the world, past the machine's firewall. To keep the port private, publish it at 127.0.0.1.", port))
+	if line := a.Ports.ClosedLine(); line != "" {
+		command.PrintText(os.Stderr, "", line)
 	}
 }

@@ -91,6 +91,7 @@ func showServiceTable(w io.Writer, all []rollout.ListedService) {
 		rows = append(rows, row[:len(header)])
 	}
 	command.PrintWideTable(w, header, rows, "runs")
+	showOpenings(w, all)
 	for _, s := range all {
 		showDenial(w, s.Path, s.Verdict)
 		showProblems(w, &s.ServiceStatus)

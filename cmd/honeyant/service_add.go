@@ -38,6 +38,8 @@ type serviceAddition struct {
 	at   servicePlace
 	def  hosting.Service
 
+	openPort openPortFlag
+
 	ownUser   bool // --own-user, which also takes the files of other users
 	dropsUser bool // --user is empty
 	keepsUser bool // with its IDs, since this machine may lack the user
@@ -58,7 +60,8 @@ func serviceAdd(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "add DIR [flags] (--recipe NAME | -- COMMAND [ARGUMENT...])", Short: "Run a database or a command on one machine, and on another if that fails",
 		Long: "Stores the service in the colony, creates DIR for its data, and waits until it answers. Each machine that allows services and can run it stands by, " +
-			"also one that joins later. Applications on every machine reach it at 127.0.0.7, at its port plus 10000.\n\n" +
+			"also one that joins later. On every machine, it has the address 127.0.0.7, with its port plus 10000. " +
+			"A database admits each caller with its password. A command admits its sites, root, and the applications of --allow-from.\n\n" +
 			"A recipe makes a user, a database and a password; you install only the package. A command starts in DIR, must stay in the foreground, " +
 			"and listens at 127.0.0.1. It runs as a user of its own, and DIR is closed to others. Only Docker, --up and --down run as root unasked.\n\n" +
 			"To change a service, add it again. A flag or a command that is left out keeps its value; --port 0 and --up '' remove one. " +
@@ -83,6 +86,7 @@ func serviceAdd(o *options) *cobra.Command {
 	f.StringVar(&s.User, "user", "", "run it as USER or USER:GROUP, by name or number, such as root (default: a user that the colony makes, who gets the files in DIR)")
 	f.BoolVar(&a.ownUser, "own-user", false, "the default; also takes the files of other users")
 	f.Lookup("own-user").Hidden = true
+	definePortFlags(f, &a.openPort, &s.AllowFrom)
 	f.StringVar(&s.Up, "up", "", "shell command that root runs before it starts")
 	f.StringVar(&s.Down, "down", "", "shell command that root runs after it has ended or was killed")
 	f.StringVar(&s.StopSignal, "stop-signal", "TERM", "signal that stops it; a recipe has its own")
@@ -96,6 +100,9 @@ func serviceAdd(o *options) *cobra.Command {
 // read checks what was typed, and completes it from the service that is there.
 func (a *serviceAddition) read(cmd *cobra.Command, args []string) (err error) {
 	s, given := &a.def, cmd.Flags().Changed
+	if err := a.openPort.checkPortList(beforeDash(cmd.Flags())); err != nil {
+		return command.Usage(err)
+	}
 	switch {
 	case len(args) == 0 || cmd.ArgsLenAtDash() == 0:
 		return command.Usagef("name the service's directory: honeyant service add /srv/colony/db --recipe mariadb")
@@ -124,7 +131,14 @@ func (a *serviceAddition) read(cmd *cobra.Command, args []string) (err error) {
 			return command.Usage(err)
 		}
 	}
-	if err := a.merge(cmd.Context(), args[0], siteflags.Named(cmd.Flags())); err != nil {
+	if err := a.readAccess(cmd.Context(), args[0]); err != nil {
+		return err
+	}
+	named := siteflags.Named(cmd.Flags())
+	if err := a.merge(cmd.Context(), args[0], named); err != nil {
+		return err
+	}
+	if err := a.checkAccess(cmd.Context(), named); err != nil {
 		return err
 	}
 	s.StopSignal = strings.TrimPrefix(strings.ToUpper(s.StopSignal), "SIG")

@@ -235,6 +235,7 @@ func (a *serviceAddition) showStarted(w io.Writer, s *rollout.ListedService) {
 		fmt.Fprint(w, "\nApplications on every machine of the colony connect to:\n")
 		row("address", s.Address)
 	}
+	a.showAccess(w)
 	if r := a.recipe; r != nil {
 		row("database", r.Login)
 		row("user", r.Login)

@@ -115,6 +115,7 @@ func addLine(dir string, s *hosting.Service) string {
 			words = append(words, flag[:]...)
 		}
 	}
+	words = append(words, s.AccessFlags(strings.TrimSuffix(dir, s.Path))...)
 	if len(s.Command) > 0 {
 		words = slices.Concat(words, []string{"--"}, s.Command)
 	}

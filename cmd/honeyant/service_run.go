@@ -80,7 +80,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 		Clear:  func(ctx context.Context, s *hosting.Service) { o.clearRemains(ctx, data, s) }}
 	defer host.Close()
 	var work standby.Work
-	var wall standby.PortWall
+	wall := standby.PortWall{Colony: registry.Client{Call: daemon.Call}, Dir: at.local(), NodeDir: nodeDir, Runs: data.Runs, Say: say}
 	defer wall.Close()
 	shares := &database.Keeper{Colony: registry.Client{Call: daemon.Call}, Mount: at.mount, Program: proc.Self.Program(), Say: say}
 	var latest atomic.Pointer[hosting.ServiceReport] // a report precedes the runner
@@ -106,7 +106,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 			}
 		})
 		defer cancel()
-		wall.Raise(def, say)
+		wall.Raise(def)
 		go work.Watch(able, at.local(), def)
 		go shares.Run(able, def, func() bool { return latest.Load().Answers })
 		return o.runStored(able, data, def, func() hosting.ServiceReport { return *latest.Load() })

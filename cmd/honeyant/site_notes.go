@@ -50,7 +50,7 @@ func (b siteBook) warnOfVisitors(ctx context.Context, s hosting.Site) {
 	if len(s.Login) > 0 && !s.TLS() {
 		printWarning(s.Name + " is plain HTTP, so visitors cannot log in. Give it a host name, with --internal on a private network.")
 	}
-	if s.Follow == "" {
+	if s.Follow == "" && len(s.To) == 0 {
 		return
 	}
 	services, _ := registry.ListJSON[hosting.Service](ctx, b.registry(), registry.Services) // only for a warning
@@ -60,6 +60,7 @@ func (b siteBook) warnOfVisitors(ctx context.Context, s hosting.Site) {
 		if same && one.Port != 0 && port != strconv.Itoa(one.Port) {
 			printWarning(fmt.Sprintf("That service was added with the port %d, not %s.", one.Port, port))
 		}
+		warnOfAccess(s, one, hosting.ShellWord(b.mount()+one.Path))
 	}
 }
 
@@ -76,4 +77,16 @@ func (b siteBook) tellWhomToTrust(ctx context.Context, s hosting.Site) {
 		advice = fmt.Sprintf("Let the application trust them from %s, or in a container from its network. Outside containers, Gunicorn and Uvicorn do.", forward.Source)
 	}
 	command.PrintText(os.Stdout, "", headers+advice+" See: honeyant help site-options#behind-the-gateway")
+}
+
+// warnOfAccess names a service that the site cannot reach, or whose callers skip the site's login.
+func warnOfAccess(s hosting.Site, service hosting.Service, dir string) {
+	switch {
+	case service.Port == 0 || service.Recipe != "":
+	case s.DialsPort(hosting.PortList{strconv.Itoa(service.Port)}) && !service.Opening().Has(service.Port):
+		printWarning(fmt.Sprintf("If --to means the service in %s, its port is closed to other machines. Use --follow %[1]s instead.", dir))
+	case len(s.Login) > 0 && strings.HasPrefix(s.Follow, service.Path+":") && service.AdmitsAll():
+		printWarning(fmt.Sprintf("The service has %s, so others can skip this login. To end that, give it --open-port=false --allow-from ''",
+			strings.Join(service.AccessFlags(""), " ")))
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"path"
 	"regexp"
 	"slices"
@@ -67,13 +68,13 @@ func TypedCallers(stored []string, mount string) (all []string) {
 	return all
 }
 
-// AccessFlags returns the flags that open the service, as a shell takes them.
+// AccessFlags returns the flags that open the service.
 func (s Service) AccessFlags(mount string) (words []string) {
 	if flag := s.Opening().Flag(); flag != "" {
 		words = append(words, flag)
 	}
 	if len(s.AllowFrom) > 0 {
-		words = append(words, "--allow-from", ShellWord(strings.Join(TypedCallers(s.AllowFrom, mount), ",")))
+		words = append(words, "--allow-from", strings.Join(TypedCallers(s.AllowFrom, mount), ","))
 	}
 	return words
 }
@@ -213,4 +214,16 @@ func (s Site) LeadsTo(service Service) bool {
 		return service.Port != 0 && (strings.HasSuffix(to, fmt.Sprint(":", service.Port)) || strings.HasSuffix(to, service.LocalAddress()))
 	}
 	return strings.HasPrefix(s.Follow, service.Path+":") || slices.ContainsFunc(s.To, hasPort)
+}
+
+// DialsPort reports whether --to names one of the ports on another machine than the gateway's own.
+func (s Site) DialsPort(ports PortList) bool {
+	return slices.ContainsFunc(s.To, func(to string) bool {
+		if _, rest, hasScheme := strings.Cut(to, "://"); hasScheme {
+			to = rest
+		}
+		host, port, _ := net.SplitHostPort(strings.TrimSuffix(to, "/")) // then it names none
+		r, ok := ParsePortRange(port)
+		return ok && host != "localhost" && !net.ParseIP(host).IsLoopback() && Opening{Ports: ports}.Covers(r)
+	})
 }

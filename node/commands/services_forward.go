@@ -1,13 +1,12 @@
 // The forwarder needs the services' ports from the leader, and the offers of its own runners.
 //
-// Invariant: a route has no more than a path and a port, since clients get it. A port is offered
-// for as long as the leader's order lets the command run.
+// Invariant: a route has only a path, a port and the callers, since clients get it. A port is
+// offered for as long as the leader's order lets the command run.
 
 package commands
 
 import (
 	"context"
-	"encoding/json"
 	"path"
 	"time"
 
@@ -26,20 +25,27 @@ import (
 // routeList answers on the leader.
 type routeList struct{ store *registrar.Store }
 
-func (rl routeList) routes(ctx context.Context, _ admin.None) ([]forward.Route, error) {
-	all := []forward.Route{}
-	for q := (registry.Query{Prefix: registry.Services}); ; {
+func (rl routeList) routes(ctx context.Context, _ admin.None) ([]forward.Listing, error) {
+	n, err := hosting.LoadNeighbours(ctx, rl.list)
+	if err != nil {
+		return nil, err
+	}
+	all := []forward.Listing{}
+	for _, s := range n.Services {
+		if s.Port != 0 {
+			all = append(all, forward.Listing{Route: routeOf(s.Path, s.Port), Callers: n.Callers(s)})
+		}
+	}
+	return all, nil
+}
+
+func (rl routeList) list(ctx context.Context, prefix string) (all []registry.Entry, _ error) {
+	for q := (registry.Query{Prefix: prefix}); ; q.After = all[len(all)-1].Key {
 		page, err := rl.store.List(ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		for _, e := range page.Entries {
-			var s hosting.Service
-			if json.Unmarshal(e.Value, &s) == nil && s.Port != 0 { // one bad entry stops no other
-				all = append(all, routeOf(s.Path, s.Port))
-			}
-			q.After = e.Key
-		}
+		all = append(all, page.Entries...)
 		if !page.More {
 			return all, nil
 		}

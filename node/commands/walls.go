@@ -38,12 +38,11 @@ func (lw *leaderWalls) list(ctx context.Context, q changes.WallQuery) ([]changes
 	}
 	c := changes.WallSurvey{State: lw.store.View(), Root: uint32(os.Geteuid()), Sites: sites, Services: services}
 	c.OldFormat = lw.store.Level() < feature.OwnUsers
-	c.OpenPorts = lw.store.Level() < feature.ClosedPorts
 	c.InPlace, err = changes.ProjectsReadInPlace(ctx, lw.registry, services)
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(services, func(s hosting.Service) bool { return s.PortAccess == hosting.PortClosed }) {
+	if slices.ContainsFunc(services, func(s hosting.Service) bool { return s.Recipe == "" }) {
 		c.Machines, err = lw.reports.machines(ctx, admin.None{})
 	}
 	if err != nil {

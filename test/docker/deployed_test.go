@@ -112,7 +112,7 @@ func (s *site) newDeployedApp() *deployedApp {
 
 // deployed takes an application through its releases.
 func (s *site) deployed() {
-	server := s.newApp(hosting.Service{Path: "/server", Port: 8081, Command: strings.Fields("python3 -m http.server -b 127.0.0.1 8081")}, "echo answer >index.html")
+	server := s.newApp(hosting.Service{Path: "/server", Port: 8081, AllowFrom: []string{"shop"}, Command: strings.Fields("python3 -m http.server -b 127.0.0.1 8081")}, "echo answer >index.html")
 	server.run(s.two, s.two.Program)
 	d := s.newDeployedApp()
 	shows := func(edition, greeting string, starts int) {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/testing/testcolony"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
@@ -47,6 +49,8 @@ func newSite(t *testing.T) *site {
 		}
 	})
 	c.Found()
+	store := registry.Client{Call: admin.NewClient(all[0].Dir).Call}
+	c.Must(hosting.Conversion{Done: true}.Save(t.Context(), store)) // or its services would count as older ones
 	image := engine.Image(t, root, "mkdir seed; echo from the image >seed/file; chown -R 999 seed"+sqlite)
 	for _, m := range all {
 		m.awaitEngine()

@@ -43,7 +43,7 @@ func BenchmarkForwarding(b *testing.B) {
 	}
 	c := testcolony.Start(b, testcolony.Options{Namespaces: true, Sessions: true})
 	app, owner := c.Machines[1], c.Machines[2]
-	s := hosting.Service{Path: "/redis", Port: 6379, Command: []string{"redis-server", "--save", "", "--protected-mode", "no"}}
+	s := hosting.Service{Path: "/redis", Port: 6379, PortAccess: hosting.PortOpened, Command: []string{"redis-server", "--save", "", "--protected-mode", "no"}}
 	define(c, s)
 	standBy(owner, s.Path)
 	host, settings, certificate := strings.Split(owner.Address, ":")[0], c.Dir+"/haproxy.cfg", c.Dir+"/haproxy.pem"

@@ -27,7 +27,9 @@ func define(c *testcolony.Colony, s hosting.Service) {
 	value, err := json.Marshal(s)
 	c.Must(err)
 	c.Must(testcolony.Run("mkdir", "-m", "755", m.Mount+s.Path))
-	c.Must(registry.Client{Call: admin.NewClient(m.Dir).Call}.Put(context.Background(), hosting.ServiceKey(s.Path), value))
+	store := registry.Client{Call: admin.NewClient(m.Dir).Call}
+	c.Must(hosting.Conversion{Done: true}.Save(context.Background(), store)) // or the service would count as an older one
+	c.Must(store.Put(context.Background(), hosting.ServiceKey(s.Path), value))
 }
 
 // standBy returns when a machine runs the service, or stands by for it.

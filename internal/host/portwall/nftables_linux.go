@@ -8,6 +8,7 @@ package portwall
 import (
 	"encoding/binary"
 	"errors"
+	"net/netip"
 	"os"
 	"slices"
 	"syscall"
@@ -22,6 +23,7 @@ const (
 	drop, accept = 0, 1
 
 	sourcePort, destinationPort, tcpFlags = 0, 2, 13 // offsets in TCP's header
+	destination4, destination6            = 16, 24   // in those of IP
 	syn, ack                              = 0x02, 0x10
 )
 
@@ -55,12 +57,12 @@ func newTable(name string) message {
 	return message{unix.NFT_MSG_NEWTABLE, slices.Concat(text(unix.NFTA_TABLE_NAME, name), number(unix.NFTA_TABLE_FLAGS, ownedTable))}
 }
 
-func newChain(table, name string, hook uint32) message {
+func newChain(table, name string, hook uint32, priority int32) message {
 	return message{unix.NFT_MSG_NEWCHAIN, slices.Concat(
 		text(unix.NFTA_CHAIN_TABLE, table),
 		text(unix.NFTA_CHAIN_NAME, name),
 		text(unix.NFTA_CHAIN_TYPE, "filter"),
-		nest(unix.NFTA_CHAIN_HOOK, number(unix.NFTA_HOOK_HOOKNUM, hook), number(unix.NFTA_HOOK_PRIORITY, 0)),
+		nest(unix.NFTA_CHAIN_HOOK, number(unix.NFTA_HOOK_HOOKNUM, hook), number(unix.NFTA_HOOK_PRIORITY, uint32(priority))),
 	)}
 }
 
@@ -82,8 +84,12 @@ func loadMeta(key uint32) []byte {
 }
 
 func loadHeader(offset, size uint32) []byte {
+	return loadPayload(unix.NFT_PAYLOAD_TRANSPORT_HEADER, offset, size)
+}
+
+func loadPayload(base, offset, size uint32) []byte {
 	return expression("payload",
-		number(unix.NFTA_PAYLOAD_DREG, unix.NFT_REG_1), number(unix.NFTA_PAYLOAD_BASE, unix.NFT_PAYLOAD_TRANSPORT_HEADER),
+		number(unix.NFTA_PAYLOAD_DREG, unix.NFT_REG_1), number(unix.NFTA_PAYLOAD_BASE, base),
 		number(unix.NFTA_PAYLOAD_OFFSET, offset), number(unix.NFTA_PAYLOAD_LEN, size))
 }
 
@@ -91,8 +97,39 @@ func compare(how uint32, with ...byte) []byte {
 	return expression("cmp", number(unix.NFTA_CMP_SREG, unix.NFT_REG_1), number(unix.NFTA_CMP_OP, how), data(unix.NFTA_CMP_DATA, with...))
 }
 
-func isTCP() []byte {
-	return slices.Concat(loadMeta(unix.NFT_META_L4PROTO), compare(unix.NFT_CMP_EQ, unix.IPPROTO_TCP))
+func isTCP() []byte { return isProtocol(unix.IPPROTO_TCP) }
+
+func isProtocol(protocol byte) []byte {
+	return slices.Concat(loadMeta(unix.NFT_META_L4PROTO), compare(unix.NFT_CMP_EQ, protocol))
+}
+
+func goesTo(address netip.Addr) []byte {
+	family, offset := byte(unix.NFPROTO_IPV6), uint32(destination6)
+	if address.Is4() {
+		family, offset = unix.NFPROTO_IPV4, destination4
+	}
+	raw := address.AsSlice()
+	return slices.Concat(loadMeta(unix.NFT_META_NFPROTO), compare(unix.NFT_CMP_EQ, family),
+		loadPayload(unix.NFT_PAYLOAD_NETWORK_HEADER, offset, uint32(len(raw))), compare(unix.NFT_CMP_EQ, raw...))
+}
+
+// isUnasked matches a packet that answers none of this machine.
+func isUnasked() []byte {
+	const stateNew = 1 << 3 // NF_CT_STATE_BIT(IP_CT_NEW)
+	load := expression("ct", number(unix.NFTA_CT_DREG, unix.NFT_REG_1), number(unix.NFTA_CT_KEY, unix.NFT_CT_STATE))
+	return slices.Concat(load, compare(unix.NFT_CMP_EQ, binary.NativeEndian.AppendUint32(nil, stateNew)...))
+}
+
+func isForThisMachine() []byte {
+	load := expression("fib", number(unix.NFTA_FIB_DREG, unix.NFT_REG_1),
+		number(unix.NFTA_FIB_RESULT, unix.NFT_FIB_RESULT_ADDRTYPE), number(unix.NFTA_FIB_FLAGS, unix.NFTA_FIB_F_DADDR))
+	return slices.Concat(load, compare(unix.NFT_CMP_EQ, binary.NativeEndian.AppendUint32(nil, unix.RTN_LOCAL)...))
+}
+
+func hasPortIn(offset uint32, ports Ports) []byte {
+	return slices.Concat(loadHeader(offset, 2),
+		compare(unix.NFT_CMP_GTE, binary.BigEndian.AppendUint16(nil, ports.First)...),
+		compare(unix.NFT_CMP_LTE, binary.BigEndian.AppendUint16(nil, ports.Last)...))
 }
 
 func hasPort(offset uint32, port uint16) []byte {
@@ -107,8 +144,8 @@ func hasFlags(flags byte) []byte {
 	return slices.Concat(loadHeader(tcpFlags, 1), mask, compare(unix.NFT_CMP_EQ, flags))
 }
 
-func isLoopback(device, how uint32) []byte {
-	return slices.Concat(loadMeta(device), compare(how, binary.NativeEndian.AppendUint32(nil, loopbackIndex)...))
+func isLoopback(device uint32) []byte {
+	return slices.Concat(loadMeta(device), compare(unix.NFT_CMP_EQ, binary.NativeEndian.AppendUint32(nil, loopbackIndex)...))
 }
 
 // isOf turns the socket's user to the network's order, since the kernel compares byte by byte.
@@ -124,6 +161,11 @@ func isOf(users Users) []byte {
 func verdict(code uint32) []byte {
 	return expression("immediate", number(unix.NFTA_IMMEDIATE_DREG, unix.NFT_REG_VERDICT),
 		nest(unix.NFTA_IMMEDIATE_DATA, nest(unix.NFTA_DATA_VERDICT, number(unix.NFTA_VERDICT_CODE, code))))
+}
+
+// reset refuses a connection as if nothing listened.
+func reset() []byte {
+	return expression("reject", number(unix.NFTA_REJECT_TYPE, unix.NFT_REJECT_TCP_RST))
 }
 
 func appendMessage(b []byte, kind, flags uint16, family byte, attributes []byte) []byte {
@@ -145,6 +187,9 @@ func commit(batch []message) (*os.File, error) {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_NETFILTER)
 	if err != nil {
 		return nil, err
+	}
+	for _, buffer := range []int{unix.SO_SNDBUFFORCE, unix.SO_RCVBUFFORCE} { // for a range of a thousand ports
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, buffer, (len(batch)+100)<<11) // a usual batch fits without
 	}
 	err = unix.Sendto(fd, raw, 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK})
 	for i := 0; i < len(batch) && err == nil; i++ { // a failure of the whole comes first

@@ -1,10 +1,10 @@
-// Package portwall keeps a TCP port to this machine and to its rightful server. Most programs
-// listen on all addresses, and any user may listen at a port that is free for a moment.
+// Package portwall keeps a server's ports to this machine, and to the users who may call it. Most
+// programs listen on all addresses, and any user may listen at a port that is free for a moment.
 //
 // A wall is a table of nftables that belongs to a netlink socket. The kernel removes the table with
 // that socket, and lets nobody else change it, not even by `nft flush ruleset`.
 //
-// Invariant: a wall only drops the first packets of connections to its port. So it opens nothing
+// Invariant: a wall only stops the first packets of connections to the server. So it opens nothing
 // that a firewall has closed, and the server's own connections to others pass.
 package portwall
 
@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -20,35 +21,139 @@ import (
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
+// beforeNAT lets a chain see the address that a caller has named. Docker changes it at -100.
+const beforeNAT = -150
+
 // Users is a range of IDs, with both ends.
 type Users struct{ First, Last uint32 }
 
-// Raise closes a port to other machines and to containers, on IPv4 and IPv6. Local programs reach
-// it only if one of the servers has opened the listening socket. The wall stands until it is
-// closed, or this process ends.
-func Raise(port uint16, servers ...Users) (io.Closer, error) {
+// Ports is a range, with both ends.
+type Ports struct{ First, Last uint16 }
+
+// Wall says what is closed, on IPv4 and IPv6. Its zero value closes nothing.
+type Wall struct {
+	// Port is closed to other machines and to containers. Local programs reach it only if one of the
+	// Servers has opened the listening socket.
+	Port    uint16
+	Servers []Users
+
+	// TCP and UDP are further ports that other machines and containers cannot reach.
+	TCP, UDP []uint16
+	// Translated ports are closed to them for both, before Docker leads them to a container.
+	Translated []uint16
+
+	// All TCP ports of Owner but the Open ones are closed in that way too, unless it is root.
+	Owner uint32
+	Open  []Ports
+
+	// Of the local users, only the Callers can connect to the Guarded addresses. An unspecified
+	// address stands for all of this machine, and the port 0 for all ports.
+	Guarded []netip.AddrPort
+	Callers []uint32
+}
+
+// IsEmpty reports whether the wall closes nothing.
+func (w Wall) IsEmpty() bool {
+	return w.Port == 0 && w.Owner == 0 && len(w.TCP)+len(w.UDP)+len(w.Translated)+len(w.Guarded) == 0
+}
+
+// Raise puts the wall up. It stands until it is closed, or this process ends.
+func (w Wall) Raise() (io.Closer, error) {
 	// The kernel's answer with a cookie names no socket, so the wall would drop each one.
 	if proc.Sysctl("net/ipv4/tcp_syncookies") == "2" {
 		return nil, errors.New("net.ipv4.tcp_syncookies is 2 instead of 1")
 	}
-	table := fmt.Sprintf("honeyant-port-%d-%.6s", port, rand.Text())
-	knock := slices.Concat(isTCP(), hasPort(destinationPort, port), hasFlags(syn))
-	answer := slices.Concat(isTCP(), hasPort(sourcePort, port), hasFlags(syn|ack))
-	batch := []message{
-		newTable(table),
-		newChain(table, "in", unix.NF_INET_LOCAL_IN),
-		newRule(table, "in", knock, isLoopback(unix.NFT_META_IIF, unix.NFT_CMP_NEQ), verdict(drop)),
-		newChain(table, "out", unix.NF_INET_LOCAL_OUT),
+	table := fmt.Sprintf("honeyant-port-%d-%.6s", w.Port, rand.Text())
+	rules := slices.Concat([]message{newTable(table)}, w.arriving(table), w.incoming(table), w.answers(table))
+	owner, err := commit(slices.Concat(rules, w.calls(table, reset())))
+	if errors.Is(err, unix.ENOENT) { // the kernel lacks nft_reject, so a refused caller waits instead
+		owner, err = commit(slices.Concat(rules, w.calls(table, verdict(drop))))
 	}
-	for _, users := range servers {
-		batch = append(batch, newRule(table, "out", answer, isLoopback(unix.NFT_META_OIF, unix.NFT_CMP_EQ), isOf(users), verdict(accept)))
-	}
-	batch = append(batch, newRule(table, "out", answer, verdict(drop)))
-	owner, err := commit(batch)
 	if err != nil {
 		return nil, explain(err)
 	}
 	return owner, nil
+}
+
+// arriving spares the packets that the machine only routes, such as those of its containers.
+func (w Wall) arriving(table string) []message {
+	if len(w.Translated) == 0 {
+		return nil
+	}
+	const chain = "arriving"
+	all := []message{
+		newChain(table, chain, unix.NF_INET_PRE_ROUTING, beforeNAT),
+		newRule(table, chain, isLoopback(unix.NFT_META_IIF), verdict(accept)),
+	}
+	for _, port := range w.Translated {
+		for _, protocol := range []byte{unix.IPPROTO_TCP, unix.IPPROTO_UDP} {
+			all = append(all, newRule(table, chain, isProtocol(protocol), hasPort(destinationPort, port), isUnasked(), isForThisMachine(), verdict(drop)))
+		}
+	}
+	return all
+}
+
+// incoming drops what other machines and containers send to the closed ports.
+func (w Wall) incoming(table string) []message {
+	const chain = "in"
+	all := []message{
+		newChain(table, chain, unix.NF_INET_LOCAL_IN, 0),
+		newRule(table, chain, isLoopback(unix.NFT_META_IIF), verdict(accept)),
+	}
+	for _, port := range slices.Concat([]uint16{w.Port}, w.TCP) {
+		if port != 0 {
+			all = append(all, newRule(table, chain, isTCP(), hasPort(destinationPort, port), hasFlags(syn), verdict(drop)))
+		}
+	}
+	for _, port := range w.UDP {
+		all = append(all, newRule(table, chain, isProtocol(unix.IPPROTO_UDP), hasPort(destinationPort, port), isUnasked(), verdict(drop)))
+	}
+	return all
+}
+
+// answers goes by a server's first packet, since only an outgoing one names a socket and its user.
+func (w Wall) answers(table string) []message {
+	const chain = "out"
+	answer, isLocal := slices.Concat(isTCP(), hasFlags(syn|ack)), isLoopback(unix.NFT_META_OIF)
+	all := []message{newChain(table, chain, unix.NF_INET_LOCAL_OUT, 0)}
+	if w.Port != 0 {
+		for _, users := range w.Servers {
+			all = append(all, newRule(table, chain, answer, hasPort(sourcePort, w.Port), isLocal, isOf(users), verdict(accept)))
+		}
+		all = append(all, newRule(table, chain, answer, hasPort(sourcePort, w.Port), verdict(drop)))
+	}
+	if w.Owner == 0 {
+		return all
+	}
+	all = append(all, newRule(table, chain, isLocal, verdict(accept)))
+	for _, ports := range w.Open {
+		all = append(all, newRule(table, chain, answer, hasPortIn(sourcePort, ports), verdict(accept)))
+	}
+	return append(all, newRule(table, chain, answer, isOf(Users{w.Owner, w.Owner}), verdict(drop)))
+}
+
+// calls refuses the local users who are no Callers.
+func (w Wall) calls(table string, refusal []byte) []message {
+	if len(w.Guarded) == 0 {
+		return nil
+	}
+	const chain = "calls"
+	knock := slices.Concat(isTCP(), hasFlags(syn))
+	all := []message{newChain(table, chain, unix.NF_INET_LOCAL_OUT, beforeNAT)}
+	for _, id := range w.Callers {
+		all = append(all, newRule(table, chain, isOf(Users{id, id}), verdict(accept)))
+	}
+	for _, to := range w.Guarded {
+		match := isLoopback(unix.NFT_META_OIF)
+		if !to.Addr().IsUnspecified() {
+			match = goesTo(to.Addr())
+		}
+		if to.Port() != 0 {
+			match = slices.Concat(match, hasPort(destinationPort, to.Port()))
+		}
+		all = append(all, newRule(table, chain, knock, match, refusal))
+	}
+	return all
 }
 
 func explain(err error) error {

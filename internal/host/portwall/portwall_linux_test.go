@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"runtime"
@@ -66,23 +67,31 @@ func wantReach(t *testing.T, want bool, hosts ...string) {
 	}
 }
 
-func TestOnlyThisMachineReachesTheRightfulServer(t *testing.T) {
+// twoNetworks leaves the test on the machine, which is 10.0.0.1. The stranger is 10.0.0.2.
+func twoNetworks(t *testing.T) (asMachine, asStranger func()) {
 	if _, err := exec.LookPath("ip"); err != nil {
 		t.Skip("needs iproute2")
 	}
 	runtime.LockOSThread() // for good, so the thread ends with the test
 	outside, asStranger := newNetwork(t)
-	_, asMachine := newNetwork(t)
+	_, asMachine = newNetwork(t)
 	ip(t, "link set lo up", "link add name in0 type veth peer name out0 netns "+outside,
 		"address add 10.0.0.1/24 dev in0", "address add fd00::1/64 dev in0 nodad", "link set in0 up")
-	server := listenAs(t, owner)
 	asStranger()
 	ip(t, "link set lo up", "address add 10.0.0.2/24 dev out0", "address add fd00::2/64 dev out0 nodad", "link set out0 up")
 	listenAs(t, 0)
+	asMachine()
+	return asMachine, asStranger
+}
+
+func TestOnlyThisMachineReachesTheRightfulServer(t *testing.T) {
+	asMachine, asStranger := twoNetworks(t)
+	server := listenAs(t, owner)
+	asStranger()
 	wantReach(t, true, "10.0.0.1", "fd00::1")
 
 	asMachine()
-	wall, err := Raise(port, Users{5, 6}, Users{owner, owner})
+	wall, err := Wall{Port: port, Servers: []Users{{5, 6}, {owner, owner}}}.Raise()
 	must(t, err)
 	wantReach(t, true, "127.0.0.1", "::1", "10.0.0.2", "fd00::2")
 	_ = exec.Command("nft", "flush", "ruleset").Run() // in the test's own network, if nft is installed
@@ -97,4 +106,77 @@ func TestOnlyThisMachineReachesTheRightfulServer(t *testing.T) {
 	wantReach(t, true, "127.0.0.1")
 	asStranger()
 	wantReach(t, true, "10.0.0.1", "fd00::1")
+}
+
+func TestOnlyTheCallersReachAGuardedAddress(t *testing.T) {
+	twoNetworks(t)
+	listenAs(t, owner)
+	guarded := []netip.AddrPort{netip.MustParseAddrPort("0.0.0.0:8080"), netip.MustParseAddrPort("[fd00::2]:0")}
+	for n := range uint16(1000) { // as for a published range
+		guarded = append(guarded, netip.AddrPortFrom(netip.MustParseAddr("10.0.0.2"), 9000+n))
+	}
+	wall, err := Wall{Guarded: guarded, Callers: []uint32{0, owner}}.Raise()
+	must(t, err)
+	defer wall.Close()
+	for _, user := range []int{0, owner} {
+		must(t, unix.Setfsuid(user))
+		wantReach(t, true, "127.0.0.1", "::1", "10.0.0.1", "fd00::2")
+	}
+	must(t, unix.Setfsuid(neighbour))
+	wantReach(t, false, "127.0.0.1", "127.0.0.9", "::1", "10.0.0.1", "fd00::2")
+	wantReach(t, true, "10.0.0.2")
+	_, err = net.DialTimeout("tcp", "127.0.0.1:8080", 20*time.Second)
+	if !errors.Is(err, unix.ECONNREFUSED) {
+		t.Errorf("a neighbour gets %v", err)
+	}
+}
+
+func TestFurtherPortsAreClosedUntilTheyAreNamed(t *testing.T) {
+	asMachine, asStranger := twoNetworks(t)
+	listenAs(t, owner)
+	for _, c := range []struct {
+		wall    Wall
+		reached bool
+	}{
+		{Wall{Owner: owner, Open: []Ports{{25, 25}}}, false},
+		{Wall{Owner: owner, Open: []Ports{{8000, 8100}}}, true},
+		{Wall{Owner: neighbour}, true},
+		{Wall{TCP: []uint16{port}}, false},
+		{Wall{Translated: []uint16{port}}, false},
+		{Wall{Translated: []uint16{25}}, true},
+	} {
+		asMachine()
+		wall, err := c.wall.Raise()
+		must(t, err)
+		wantReach(t, true, "127.0.0.1", "10.0.0.2")
+		asStranger()
+		wantReach(t, c.reached, "10.0.0.1", "fd00::1")
+		must(t, wall.Close())
+	}
+}
+
+func TestAClosedPortOfUDPStillGetsItsAnswers(t *testing.T) {
+	_, asStranger := twoNetworks(t)
+	near, err := net.ListenPacket("udp4", "10.0.0.1:8080")
+	must(t, err)
+	defer near.Close()
+	wall, err := Wall{UDP: []uint16{port}}.Raise()
+	must(t, err)
+	defer wall.Close()
+	asStranger()
+	far, err := net.ListenPacket("udp4", "10.0.0.2:8080")
+	must(t, err)
+	defer far.Close()
+	arrives := func(from, to net.PacketConn, patience time.Duration) bool {
+		_, err := from.WriteTo([]byte("x"), to.LocalAddr())
+		must(t, errors.Join(err, to.SetReadDeadline(time.Now().Add(patience))))
+		_, _, err = to.ReadFrom(make([]byte, 1))
+		return err == nil
+	}
+	if arrives(far, near, 200*time.Millisecond) {
+		t.Error("a stranger reaches the port")
+	}
+	if !arrives(near, far, 20*time.Second) || !arrives(far, near, 20*time.Second) {
+		t.Error("the server gets no answer to its own question")
+	}
 }

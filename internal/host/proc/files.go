@@ -112,23 +112,14 @@ func (p Process) watchesOf(fd int, yield func(Watch) bool) (more bool) {
 
 // Listeners returns the sockets that listen on a TCP port, by the paths that Files gives them.
 func Listeners(port uint16) (map[string]netip.AddrPort, error) {
-	const local, state, inode, listen = 1, 3, 9, "0A"
+	sockets, err := Sockets("tcp")
+	if err != nil {
+		return nil, err
+	}
 	all := map[string]netip.AddrPort{}
-	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		raw, err := os.ReadFile(table)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a machine may lack IPv6
-			return nil, err
-		}
-		for line := range strings.Lines(string(raw)) {
-			f := strings.Fields(line)
-			if len(f) <= inode || f[state] != listen || f[inode] == "0" {
-				continue
-			}
-			if addr, err := parseHexAddress(f[local]); err != nil {
-				return nil, fmt.Errorf("%s: %w", table, err)
-			} else if addr.Port() == port {
-				all["socket:["+f[inode]+"]"] = addr
-			}
+	for _, s := range sockets {
+		if s.Listens && s.Local.Port() == port {
+			all[s.Name] = s.Local
 		}
 	}
 	return all, nil

@@ -69,7 +69,6 @@ const (
 	GiveUser      GapStep = "own-user"
 	CloseTop      GapStep = "mode"
 	HideSnapshots GapStep = "snapshots"
-	ClosePort     GapStep = "port"
 	ByHand        GapStep = "by-hand"
 )
 

@@ -19,10 +19,7 @@ func TestAPortCountsAsClosedOnlyIfEachMachineClosesIt(t *testing.T) {
 	wantSteps(t, survey(hosting.PortClosed, ""), "")
 	wantSteps(t, survey(hosting.PortOpened, ""), "")
 	wantSteps(t, survey(hosting.PortClosed, "the kernel is old"), "/a by-hand")
-	released := survey("", "")
-	wantSteps(t, released, "/a port")
-	released.OpenPorts = true
-	wantSteps(t, released, "/a by-hand")
+	wantSteps(t, survey("", ""), "")
 }
 
 func TestAProjectThatIsReadInPlaceIsNotClosed(t *testing.T) {

@@ -35,7 +35,6 @@ type WallSurvey struct {
 	InPlace   []string          // see ProjectsReadInPlace
 	Snapshots []string          // the oldest first
 	OldFormat bool              // has no own users yet
-	OpenPorts bool              // the format cannot close any yet
 }
 
 type survey struct {

@@ -20,6 +20,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
 )
@@ -34,9 +35,10 @@ var (
 
 // App is a release of an application.
 type App struct {
-	Name string
-	Env  map[string]string
-	Port int // of its sites; 0 if it has none
+	Name    string
+	Env     map[string]string
+	Port    int // of its sites; 0 if it has none
+	Opening hosting.Opening
 
 	Shared    []string            // the names in Env that each container gets
 	Translate func(string) string // makes a value fit for a container; may be nil
@@ -206,6 +208,7 @@ func (l *AppLine) adapt(text []byte) ([]byte, error) {
 		if l.app.Port != 0 {
 			l.publish(printed, name, service, web)
 		}
+		closePorts(printed, service, l.app.Opening)
 	}
 	return yaml.Marshal(&file)
 }
@@ -243,8 +246,8 @@ func (l *AppLine) addSharedVariables(service *yaml.Node) {
 	set(service, "environment", env)
 }
 
-// publish opens the site's port only to this machine, since Docker's rules come before those of a
-// firewall. It also leaves the gateway its ports.
+// publish gives the site its port, which is open to others only if a person has named its number.
+// It also leaves the gateway its ports.
 func (l *AppLine) publish(printed *source.ComposeProject, name string, service *yaml.Node, web source.ComposePort) {
 	ports := &yaml.Node{Kind: yaml.SequenceNode}
 	for _, n := range field(service, "ports").Content {
@@ -256,7 +259,11 @@ func (l *AppLine) publish(printed *source.ComposeProject, name string, service *
 		}
 	}
 	if name == web.Service {
-		ports.Content = append(ports.Content, quoted(fmt.Sprintf("127.0.0.1:%d:%d", l.app.Port, web.Target)))
+		entry := fmt.Sprint(l.app.Port, ":", web.Target)
+		if named := (hosting.Opening{Ports: l.app.Opening.Ports}); !named.Has(l.app.Port) {
+			entry = source.Loopback + ":" + entry
+		}
+		ports.Content = append(ports.Content, quoted(entry))
 	}
 	if len(ports.Content) == 0 {
 		ports = nil

@@ -51,7 +51,7 @@ func TestAnAppGetsItsVariablesAndItsPort(t *testing.T) {
 		t.Fatalf("%v:\n%s", err, text)
 	}
 	for name, want := range map[string]string{
-		"web":    "{map[KEY:a$$b\n OWN:1e3] [map[published:222 target:22] 127.0.0.1:8090:8080]}",
+		"web":    "{map[KEY:a$$b\n OWN:1e3] [127.0.0.1:222:22/tcp 127.0.0.1:8090:8080]}",
 		"worker": "{map[KEY:a$$b\n OWN:1e3] []}",
 		"db":     "{map[] []}",
 	} {

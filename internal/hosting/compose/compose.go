@@ -89,7 +89,8 @@ func (p Project) has(labels map[string]string) bool {
 	firstFile, _, _ := strings.Cut(labels[filesLabel], ",")
 	return strings.HasPrefix(labels[dirLabel]+"/", p.Dir+"/") ||
 		p.Name != "" && labels[nameLabel] == p.Name ||
-		p.File != "" && firstFile == p.File
+		p.File != "" && firstFile == p.File ||
+		firstFile == closedFile(p.Dir)
 }
 
 // Remove kills and removes the containers. Stopped ones would come back with the engine, if their

@@ -180,13 +180,22 @@ func (l *Line) Args() []string { return slices.Concat(l.program, l.flags, []stri
 func (l *Line) With(c *Config, override string) []string {
 	args := slices.Concat(l.program, l.flags)
 	files := l.impliedFiles(c.First)
-	if len(files) > 0 && l.home(files[0]) != l.home("") && len(values(l.flags, "--env-file")) == 0 {
-		for _, env := range firstIn(l.home(""), ".env") { // Compose would now look beside the file
-			args = append(args, "--env-file", env)
-		}
+	if len(files) > 0 {
+		args = append(args, l.keptEnvFile(files[0])...)
 	}
 	for _, file := range append(files, override) {
 		args = append(args, "-f", file)
 	}
 	return slices.Concat(args, []string{"up"}, l.up)
+}
+
+// keptEnvFile returns the flag that keeps the .env once the first of the implied files is named.
+// Compose would then look beside that file.
+func (l *Line) keptEnvFile(first string) (flag []string) {
+	if l.home(first) != l.home("") && len(values(l.flags, "--env-file")) == 0 {
+		for _, env := range firstIn(l.home(""), ".env") {
+			flag = append(flag, "--env-file", env)
+		}
+	}
+	return flag
 }

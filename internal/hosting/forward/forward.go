@@ -16,13 +16,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/rpc"
 )
 
 // Bytes is the memory that a connection takes without a loan: its window, a buffer and two stacks.
 const Bytes = window + 4*frameBytes
 
-// Route is all that other machines, including clients, learn of a service.
+// Route names the port of a service.
 type Route struct {
 	Path string `json:"path"` // from the volume's root
 	Port int    `json:"port"`
@@ -36,12 +37,16 @@ type Options struct {
 	Network   rpc.Network
 	Resolve   rpc.Resolver
 	Loopback  Loopback
-	Routes    func(context.Context) ([]Route, error)
+	Routes    func(context.Context) ([]Listing, error)
 	Owner     func(ctx context.Context, path string) (honeyant.NodeID, error) // 0: nobody
 	Most      int                                                             // connections at once
 	Problems  func([]string)                                                  // gets all at each change
 	Unreached func([]hosting.Unreached)                                       // the same
 	Log       *slog.Logger
+
+	// Endpoints is compose.AllEndpoints. Locate turns a path on a mount into one in the volume.
+	Endpoints func(context.Context) ([]compose.Endpoint, error)
+	Locate    func(local string) (string, error)
 }
 
 // Forwarder is one daemon's end of all forwarded connections. Safe for concurrent use.
@@ -54,6 +59,9 @@ type Forwarder struct {
 
 	waiting slots // connections
 	fund    fund
+
+	explaining slots // refused connections
+	endpoints  endpoints
 
 	mu        sync.Mutex // guards all below
 	listeners map[Route]*listener
@@ -71,7 +79,7 @@ func New(o Options) *Forwarder {
 	return &Forwarder{o: o, wake: make(chan struct{}, 1), carried: map[Route]int{}, waiting: make(slots, mostWaiting),
 		listeners: map[Route]*listener{}, offers: map[Route]*offer{}, out: map[honeyant.NodeID]*dial{},
 		in: map[honeyant.NodeID]*link{}, problems: map[string]string{}, unreached: map[*listener]hosting.Unreached{},
-		fund: fund{free: o.Most * Bytes / fundShare}}
+		explaining: make(slots, mostExplained), fund: fund{free: o.Most * Bytes / fundShare}}
 }
 
 // Run forwards until ctx ends. Without services it has no timer and sends nothing.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/forward"
 	"github.com/honeyant/honeyant/internal/hosting/forward/forwardtest"
 	"github.com/honeyant/honeyant/rpc"
@@ -37,7 +39,7 @@ type colony struct {
 	world    *memnet.World
 	machines [4]*machine // by ID
 	owner    atomic.Uint32
-	routes   atomic.Pointer[[]forward.Route]
+	routes   atomic.Pointer[[]forward.Listing]
 	asked    atomic.Int32 // questions to the leader
 	frames   atomic.Int32 // writes on the network
 }
@@ -74,7 +76,9 @@ func withColonyOf(t *testing.T, places int, test func(c *colony)) {
 				Resolve:   func(id honeyant.NodeID) (string, bool) { return id.String(), true },
 				Problems:  func(all []string) { m.problems.Store(all) },
 				Unreached: m.report.SetUnreached,
-				Routes:    func(context.Context) ([]forward.Route, error) { c.asked.Add(1); return *c.routes.Load(), nil },
+				Endpoints: func(context.Context) ([]compose.Endpoint, error) { return containers, nil },
+				Locate:    func(local string) (string, error) { return filepath.Rel("/mnt", local) },
+				Routes:    func(context.Context) ([]forward.Listing, error) { c.asked.Add(1); return *c.routes.Load(), nil },
 				Owner: func(context.Context, string) (honeyant.NodeID, error) {
 					c.asked.Add(1)
 					return honeyant.NodeID(c.owner.Load()), nil
@@ -90,6 +94,14 @@ func withColonyOf(t *testing.T, places int, test func(c *colony)) {
 }
 
 func (c *colony) define(routes ...forward.Route) {
+	var all []forward.Listing
+	for _, r := range routes {
+		all = append(all, forward.Listing{Route: r})
+	}
+	c.list(all...)
+}
+
+func (c *colony) list(routes ...forward.Listing) {
 	c.routes.Store(&routes)
 	for _, m := range c.machines[1:] {
 		m.Hear(uint64(time.Now().UnixNano()))

@@ -48,6 +48,8 @@ type Conn interface {
 	TryWrite(p []byte) int
 	// HungUp reports whether the program has closed its side, even if unread bytes come first.
 	HungUp() bool
+	// Caller returns who has made a connection that a Listener has accepted.
+	Caller() (Caller, error)
 }
 
 // TCP is the real Loopback.
@@ -125,26 +127,35 @@ func addLocalRoute(address string) error {
 		device: unix.RtAttr{Len: unix.SizeofRtAttr + 4, Type: unix.RTA_OIF}, index: loopbackIndex,
 	}
 	request.header.Len = uint32(binary.Size(request))
+	_, err := askKernel(unix.NETLINK_ROUTE, request)
+	return err
+}
+
+// askKernel sends one netlink message, and returns the answer.
+func askKernel(protocol int, request any) ([]byte, error) {
 	raw, err := binary.Append(nil, binary.NativeEndian, request)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer unix.Close(fd)
 	if err := unix.Sendto(fd, raw, 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
-		return err
+		return nil, err
 	}
 	reply := make([]byte, 1<<10)
-	if _, _, err := unix.Recvfrom(fd, reply, unix.MSG_DONTWAIT); err != nil { // the kernel has answered already
-		return err
+	n, _, err := unix.Recvfrom(fd, reply, unix.MSG_DONTWAIT) // the kernel has answered already
+	if err != nil {
+		return nil, err
 	}
-	if code := int32(binary.NativeEndian.Uint32(reply[unix.SizeofNlMsghdr:])); code != 0 {
-		return syscall.Errno(-code)
+	const kindOffset = 4
+	code := int32(binary.NativeEndian.Uint32(reply[unix.SizeofNlMsghdr:]))
+	if binary.NativeEndian.Uint16(reply[kindOffset:]) == unix.NLMSG_ERROR && code != 0 {
+		return nil, syscall.Errno(-code)
 	}
-	return nil
+	return reply[:n], nil
 }
 
 type tcpConn struct {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/rpc"
 )
@@ -52,15 +53,18 @@ type listener struct {
 	open   atomic.Bool   // it has the port
 	closed chan struct{} // it has given the port up
 
+	callers atomic.Pointer[hosting.Callers] // nil: everybody
+
 	waiting  slots       // its own
 	watching atomic.Bool // watchReach runs
 
-	mu     sync.Mutex // guards all below
-	owner  honeyant.NodeID
-	asked  time.Time
-	looked chan struct{} // closed when the question under way is answered; nil if there is none
-	warned time.Time
-	missed time.Time // when a connection last waited in vain; zero after one has arrived
+	mu      sync.Mutex // guards all below
+	owner   honeyant.NodeID
+	asked   time.Time
+	looked  chan struct{} // closed when the question under way is answered; nil if there is none
+	warned  time.Time
+	refused time.Time // when a refusal was last logged
+	missed  time.Time // when a connection last waited in vain; zero after one has arrived
 }
 
 // A path is a connection that a server has accepted.
@@ -72,6 +76,11 @@ type path interface {
 
 // serve is called with one of the slots for waiting.
 func (l *listener) serve(conn Conn, leave func()) {
+	if who := l.check(conn); who != nil {
+		leave()
+		l.refuse(conn, who)
+		return
+	}
 	p, err := l.await(conn)
 	leave()
 	if err != nil {

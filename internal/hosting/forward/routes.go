@@ -51,18 +51,18 @@ func (f *Forwarder) followRoutes(ctx context.Context) {
 	}
 }
 
-func (f *Forwarder) askRoutes(ctx context.Context) ([]Route, error) {
+func (f *Forwarder) askRoutes(ctx context.Context) ([]Listing, error) {
 	ctx, cancel := context.WithTimeout(ctx, askDeadline)
 	defer cancel()
 	return f.o.Routes(ctx)
 }
 
 // setRoutes closes first, since a new route may have the port of an old one.
-func (f *Forwarder) setRoutes(ctx context.Context, routes []Route) {
+func (f *Forwarder) setRoutes(ctx context.Context, routes []Listing) {
 	var gone []*listener
 	f.mu.Lock()
 	for r, l := range f.listeners {
-		if !slices.Contains(routes, r) {
+		if !slices.ContainsFunc(routes, func(listed Listing) bool { return listed.Route == r }) {
 			gone = append(gone, l)
 			delete(f.listeners, r)
 		}
@@ -75,12 +75,15 @@ func (f *Forwarder) setRoutes(ctx context.Context, routes []Route) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range routes {
-		if f.listeners[r] == nil {
-			l := &listener{Route: r, f: f, waiting: make(slots, ownWaiting), closed: make(chan struct{})}
-			l.ctx, l.cancel = context.WithCancel(ctx)
-			f.listeners[r] = l
-			f.work.Go(l.run)
+		if known := f.listeners[r.Route]; known != nil {
+			known.callers.Store(r.Callers)
+			continue
 		}
+		l := &listener{Route: r.Route, f: f, waiting: make(slots, ownWaiting), closed: make(chan struct{})}
+		l.callers.Store(r.Callers)
+		l.ctx, l.cancel = context.WithCancel(ctx)
+		f.listeners[r.Route] = l
+		f.work.Go(l.run)
 	}
 }
 

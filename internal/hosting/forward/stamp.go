@@ -11,13 +11,14 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant/internal/daemon/registrar"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/wait"
 	"github.com/honeyant/honeyant/kv"
 	"github.com/honeyant/honeyant/meta"
 )
 
-// Stamper keeps a number that changes with the services' definitions, and is 0 without any.
+// Stamper keeps a number that changes with the services and their callers, and is 0 without any.
 type Stamper struct {
 	applied func() uint64 // the index of the state
 	view    func() kv.Reader
@@ -41,23 +42,34 @@ func (s *Stamper) Stamp() uint64 {
 
 // Run returns when ctx ends.
 func (s *Stamper) Run(ctx context.Context) {
-	prefix := meta.SettingKey(registrar.SettingPrefix + registry.Services)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.wake:
 		}
-		index, hash := s.applied(), fnv.New64a()
-		var stamp uint64
-		err := s.view().Scan(prefix, kv.PrefixEnd(prefix), func(_, sealed []byte) bool {
-			hash.Write(sealed)
-			stamp = hash.Sum64() | 1
-			return true
-		})
+		index := s.applied()
+		stamp, err := stampOf(s.view())
 		if err == nil { // else the next heartbeat tries again
 			s.stamp.Store(stamp)
 			s.read.Store(index)
 		}
 	}
+}
+
+func stampOf(state kv.Reader) (uint64, error) {
+	hash := fnv.New64a()
+	var hasServices bool
+	for _, name := range hosting.NeighbourPrefixes {
+		prefix := meta.SettingKey(registrar.SettingPrefix + name)
+		err := state.Scan(prefix, kv.PrefixEnd(prefix), func(_, sealed []byte) bool {
+			hash.Write(sealed)
+			hasServices = hasServices || name == registry.Services
+			return true
+		})
+		if err != nil || name == registry.Services && !hasServices {
+			return 0, err
+		}
+	}
+	return hash.Sum64() | 1, nil
 }

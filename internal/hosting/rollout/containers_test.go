@@ -81,7 +81,7 @@ func TestComposeTellsThePortsOfAnIncludedFile(t *testing.T) {
 		r.ok(err)
 		a, next, err := r.Begin(r.Context(), &request)
 		r.ok(err)
-		if got := fmt.Sprint(next.Spec.Port, a.Exposed, a.Notices); got != "81 [5432] []" {
+		if got := fmt.Sprint(next.Spec.Port, a.Ports.Closed, a.Notices); got != "81 5432 []" {
 			t.Error(got)
 		}
 	})

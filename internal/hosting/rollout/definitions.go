@@ -76,7 +76,7 @@ func site(named hosting.Release, spec *hosting.AppSpec, uid uint32) hosting.Site
 func service(named hosting.Release, spec *hosting.AppSpec, uid uint32) hosting.Service {
 	s := hosting.Service{
 		Path: hosting.AppDir(named.App), Port: spec.Port, Command: spec.Command, Release: named,
-		PortAccess: spec.PortAccess,
+		PortAccess: spec.PortAccess, OpenPorts: spec.OpenPorts, AllowFrom: spec.AllowFrom,
 		StopSignal: "TERM", StopTimeout: failover.DefaultStopTimeout, Timeout: failover.DefaultTimeout,
 	}
 	if spec.Kind == hosting.ComposeApp {

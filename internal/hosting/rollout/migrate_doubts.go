@@ -14,19 +14,24 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 func (m *migration) doubt(why string) { m.Doubt = cmp.Or(m.Doubt, fmt.Sprintf("%.600s", why)) }
 
 // waysIn returns how others can write past the gate: while the migration runs, and after it.
 func waysIn(a *Application, next *hosting.ReleaseRecord) (open, reachable string) {
-	if len(a.Exposed) > 0 {
-		open = "the port " + a.Exposed[0] + " was open to others"
+	if len(a.Ports.Open) > 0 {
+		open = "the port " + a.Ports.Open[0] + " was open to others"
 	}
 	switch s := next.Spec; {
 	case len(s.Sites) == 0:
 		reachable = "the release has run, and has no site whose gate would hold its work back"
-	case s.PortAccess == hosting.PortOpened, s.Kind == hosting.CommandApp && s.PortAccess != hosting.PortClosed:
+	case s.Opening().Has(s.Port):
+		reachable = fmt.Sprintf("its port %d was open to other machines", s.Port)
+	case len(s.OpenPorts) > 0:
+		reachable = fmt.Sprintf("its port %s was open to other machines", s.OpenPorts[0])
+	case s.Kind == hosting.CommandApp && s.PortAccess == "" && a.Level < feature.NamedPorts: // a runner of 0.8.0 leaves it open
 		reachable = fmt.Sprintf("its port %d was open to other machines", s.Port)
 	}
 	return open, reachable

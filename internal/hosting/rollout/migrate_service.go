@@ -32,7 +32,8 @@ const (
 // migrationService has the application's command only so that a machine without it stays out.
 func migrationService(r *hosting.ReleaseRecord, uid uint32) hosting.Service {
 	spec, named := r.Spec, r.Named()
-	spec.Port, spec.PortAccess, named.Paused = 0, "", true
+	spec.Port, named.Paused = 0, true
+	spec.PortAccess, spec.OpenPorts, spec.AllowFrom = "", nil, nil
 	if spec.Kind == hosting.PHPApp {
 		spec.Command = []string{"php"}
 	}

@@ -21,18 +21,17 @@ func (a *Application) findPort(ctx context.Context, next *hosting.ReleaseRecord,
 	if err != nil {
 		return err
 	}
+	published := project.Entries()
 	switch {
 	case len(s.Sites) > 0:
-		s.Port, a.Exposed, err = project.PublishedPort(a.App.Name, s.AskedPort)
+		s.Port, published, err = project.PublishedPort(a.App.Name, s.AskedPort)
 	case s.AskedPort != 0:
 		s.Port, err = project.PortWithoutSite(s.AskedPort)
-	}
-	if len(s.Sites) == 0 { // then all ports stay as the file has them
-		a.Exposed = project.OpenPorts()
 	}
 	if err != nil {
 		return refusal("%w", err)
 	}
+	a.Ports = surveyProject(project, published, s.Opening())
 	v := a.variables(s, r.Database)
 	v.tellOfFixed(project)
 	v.tellOfUnused(project.Unused(r.Compose, a.projectDotEnv(s)))

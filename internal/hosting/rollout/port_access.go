@@ -1,13 +1,13 @@
 // A command that reads PORT needs no number from a person, and no stranger should reach that port.
 //
-// Invariant: a new port is closed, and one of an older release changes only when a person asks.
+// Invariant: a port is open, and a caller admitted, only because a person has asked for that.
 
 package rollout
 
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"hash/crc32"
 	"slices"
 
@@ -35,31 +35,81 @@ func (p ports) choose(ctx context.Context, s *hosting.AppSpec, r *source.Request
 		}
 		a.notice("The command must listen on the port in the variable PORT, which is %d. If the command uses a fixed port, add --port.", s.Port)
 	}
-	closable := s.Kind == hosting.CommandApp && s.Port != 0 || s.Kind == hosting.ComposeApp && len(s.Sites) > 0
-	isNew := a.Current == nil || a.Current.Spec.Port == 0
-	switch {
-	case !closable && r.OpenPort != nil:
-		return refusal("--open-port is for a command with --site or --port, or a Compose project with --site")
-	case !closable:
-		s.PortAccess = ""
-	case r.OpenPort != nil:
-		s.PortAccess = hosting.PortClosed
-		if *r.OpenPort {
-			s.PortAccess = hosting.PortOpened
-		}
-		return a.needLevel(feature.ClosedPorts, "--open-port")
-	case isNew && a.Level >= feature.ClosedPorts:
-		s.PortAccess = hosting.PortClosed
-		p.tellOfClosed(s)
+	if !hasService(s.Kind) && (r.OpenPort != nil || len(r.AllowFrom) > 0) {
+		return refusal("--open-port and --allow-from are for a command or a Compose project")
+	}
+	if err := cmp.Or(p.chooseOpening(s, r), p.chooseCallers(ctx, s, r)); err != nil {
+		return err
+	}
+	a.Ports = PortSurvey{}
+	if s.Kind == hosting.CommandApp && len(s.Sites) == 0 {
+		a.Ports = a.Ports.withPort(s.Port, s.Opening())
 	}
 	return nil
 }
 
-func (p ports) tellOfClosed(s *hosting.AppSpec) {
-	if len(s.Sites) == 0 {
-		address := hosting.Service{Port: s.Port}.LocalAddress()
-		p.app.notice("The colony's machines reach the port %d at %s. To let others connect to it, add --open-port.", s.Port, address)
+func (p ports) chooseOpening(s *hosting.AppSpec, r *source.Request) error {
+	a := p.app
+	isNew := a.Current == nil || a.Current.Spec.Port == 0
+	hasPort := s.Kind == hosting.CommandApp && s.Port != 0 || s.Kind == hosting.ComposeApp && len(s.Sites) > 0
+	switch {
+	case r.OpenPort == nil && isNew && hasPort && a.Level >= feature.ClosedPorts:
+		s.PortAccess = cmp.Or(s.PortAccess, hosting.PortClosed)
+	case r.OpenPort == nil:
+	case len(r.OpenPorts) > 0:
+		named, err := hosting.ParsePortList(r.OpenPorts.String())
+		if err != nil {
+			return refusal("--open-port: %w", err)
+		}
+		s.PortAccess, s.OpenPorts = hosting.PortClosed, named
+		return a.needLevel(feature.NamedPorts, "--open-port with a list")
+	case *r.OpenPort:
+		s.PortAccess, s.OpenPorts = hosting.PortOpened, nil
+		return a.needLevel(feature.ClosedPorts, "--open-port")
+	case s.Opening().Flag() != "":
+		s.PortAccess, s.OpenPorts = hosting.PortClosed, nil
 	}
+	return nil
+}
+
+// chooseCallers lets a new login hold against neighbours, which the upgrade may have admitted.
+func (p ports) chooseCallers(ctx context.Context, s *hosting.AppSpec, r *source.Request) error {
+	a, before := p.app, s.AllowFrom
+	if len(r.AllowFrom) == 0 {
+		isNewLogin := len(s.Options.Login) > 0 && a.Current != nil && len(a.Current.Spec.Options.Login) == 0
+		if isNewLogin && slices.Contains(before, hosting.AllCallers) {
+			s.AllowFrom = nil
+			a.notice("The login ends --allow-from all, with which other applications would skip it. To admit one, add --allow-from APP.")
+		}
+		return nil
+	}
+	named, err := hosting.CleanCallers(r.AllowFrom, a.Mount)
+	if err != nil {
+		return refusal("%w", err)
+	}
+	if err := a.needLevel(feature.NamedPorts, "--allow-from"); err != nil {
+		return err
+	}
+	s.AllowFrom = named
+	notes, err := CheckCallers(ctx, a.registry(), before, named)
+	a.Notices = append(a.Notices, notes...)
+	return err
+}
+
+// CheckCallers returns warnings about a new value of --allow-from. A caller may come later.
+func CheckCallers(ctx context.Context, colony registry.Client, before, named []string) (notes []string, _ error) {
+	n, err := hosting.LoadNeighbours(ctx, colony.List)
+	if err != nil {
+		return nil, err
+	}
+	if unknown := slices.DeleteFunc(slices.Clone(named), n.Knows); len(unknown) > 0 {
+		notes = append(notes, fmt.Sprintf("--allow-from names %s, which the colony does not have yet.", hosting.Listed(unknown)))
+	}
+	stays := func(name string) bool { return name == hosting.AllCallers || slices.Contains(named, name) }
+	if lost := slices.DeleteFunc(slices.Clone(before), stays); len(lost) > 0 && len(named) > 0 && named[0] != hosting.AllCallers {
+		notes = append(notes, fmt.Sprintf("--allow-from replaces the whole list, so it drops %s.", hosting.Listed(lost)))
+	}
+	return notes, nil
 }
 
 // free begins at a place that the name decides, so two deploys at once rarely choose the same.
@@ -78,16 +128,18 @@ func (p ports) free(ctx context.Context) (int, error) {
 	return 0, refusal("the colony has found no free port; name one with --port")
 }
 
-// ClosePort makes a release live that differs from the present one only in its closed port.
-func ClosePort(ctx context.Context, a *Application) error {
-	if err := cmp.Or(a.needLive(), a.needLevel(feature.ClosedPorts, "a closed port")); err != nil {
-		return err
+// RestartWithCallers stores the callers in the live release, and restarts that. A new release would
+// become the step that the next rollback undoes. The change stays even if the restart fails.
+func RestartWithCallers(ctx context.Context, a *Application, callers []string) (hosting.Change, error) {
+	if err := a.needLive(); err != nil {
+		return hosting.Change{}, err
 	}
-	next := &hosting.ReleaseRecord{Note: "closed port", Files: a.Current.Files, Spec: a.present(), Env: a.Current.Env}
-	next.Spec.PortAccess = hosting.PortClosed
-	out, err := a.Try(ctx, next, changes.Request{})
-	if err == nil && !changes.Works(out.Change) {
-		return errors.New(changes.Explain(out.Change))
+	a.Current.Spec.AllowFrom = callers
+	if err := a.store(ctx, a.Current); err != nil {
+		return hosting.Change{}, err
 	}
-	return err
+	named := a.Live.Release
+	named.Restarts++
+	out, err := a.run(ctx, a.Current, named, changes.Request{Keep: true})
+	return out.Change, err
 }

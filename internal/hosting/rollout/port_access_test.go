@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/hosting"
@@ -20,7 +21,7 @@ func (r *rig) hasAccess(want hosting.PortAccess) {
 func TestANewPortIsClosedUntilAPersonOpensIt(t *testing.T) {
 	play(t, func(r *rig) {
 		r.Level = feature.ClosedPorts
-		r.refuses("index.php=1", source.Request{Sites: php.Sites, PHP: true, OpenPort: new(true)}, "--open-port is for")
+		r.refuses("index.php=1", source.Request{Sites: php.Sites, PHP: true, OpenPort: new(true)}, "--open-port and --allow-from are for")
 		r.deploy("api=1", served)
 		r.hasAccess(hosting.PortClosed)
 		r.deploy("api=2", source.Request{OpenPort: new(true)})
@@ -33,21 +34,58 @@ func TestANewPortIsClosedUntilAPersonOpensIt(t *testing.T) {
 	})
 }
 
-func TestAReleasedPortStaysOpenUntilAPersonClosesIt(t *testing.T) {
+func (r *rig) hasFlags(want string) {
+	r.Helper()
+	if got := strings.Join(r.live().Service.AccessFlags("/mnt"), " "); got != want {
+		r.Errorf("the service has %q, want %q", got, want)
+	}
+}
+
+func TestNamedPortsAndCallersStayUntilTheyAreNamedAgain(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.ClosedPorts - 1
+		r.Level = feature.NamedPorts - 1
 		r.deploy("api=1", served)
-		r.refuses("api=1", source.Request{OpenPort: new(false)}, "format level")
-		r.Level = feature.ClosedPorts
-		r.deploy("api=2", again)
-		r.hasAccess("")
+		named := source.Request{OpenPort: new(true), OpenPorts: hosting.PortList{"465", "25"}, AllowFrom: []string{"blog", r.Mount + "/wiki/"}}
+		r.refuses("api=1", named, "format level")
+		r.refuses("api=1", source.Request{AllowFrom: []string{"all"}}, "format level")
+		r.Level = feature.NamedPorts
+		r.refuses("api=1", source.Request{AllowFrom: []string{"../blog"}}, "name an application")
+		r.deploy("api=2", named)
+		r.deploy("api=3", again)
+		r.hasFlags("--open-port=25,465 --allow-from /mnt/wiki,blog")
+		r.deploy("api=4", source.Request{OpenPort: new(false), AllowFrom: []string{""}})
+		_, err := r.rollback(Way{To: 3})
+		r.ok(err)
+		r.hasFlags("")
+	})
+}
+
+func TestTheUpgradesCallersStayUntilALoginComes(t *testing.T) {
+	play(t, func(r *rig) {
+		r.Level = feature.NamedPorts
+		r.deploy("api=1", served)
 		a, err := r.Open(r.Context(), "shop")
 		r.ok(err)
-		defer a.Close()
-		r.ok(ClosePort(r.Context(), a))
-		r.hasAccess(hosting.PortClosed)
-		r.runs(3, "api=2")
+		_, err = RestartWithCallers(r.Context(), a, []string{hosting.AllCallers})
+		a.Close()
+		r.ok(err)
+		r.runs(1, "api=1")
+		r.deploy("api=2", again)
+		r.hasFlags("--allow-from all")
+		r.deploy("api=2", source.Request{Options: hosting.SiteOptions{Login: []string{"anna"}}, Named: hosting.Named{"login"}})
+		r.hasFlags("")
 	})
+}
+
+func TestOneLineNamesTheClosedPorts(t *testing.T) {
+	project, err := source.ParseCompose([]byte(`services: {mail: {ports: ["25:25", "465:465", "53:53/udp", "5432", "127.0.0.1:1:1", "7000-7002:7000-7002"]}}`), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := surveyProject(project, project.Entries(), hosting.Opening{Ports: hosting.PortList{"25"}}).ClosedLine()
+	if got != "Closed to other machines: 53, 465, 5432 and 7000-7002. To open one: --open-port=25,PORT" {
+		t.Error(got)
+	}
 }
 
 func TestTheColonyChoosesAFreePortOnce(t *testing.T) {

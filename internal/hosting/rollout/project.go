@@ -59,7 +59,7 @@ func readProject(ctx context.Context, a *Application, next *hosting.ReleaseRecor
 		return nil, refusal("%w", err)
 	}
 	if project.Partial {
-		a.notice("Ports under include or extends are not known, and may be open to the world, because Compose has not read the project on this member: %v.", unread)
+		a.notice("Ports under include or extends are not known, because Compose has not read the project on this member: %v.", unread)
 	}
 	return project, nil
 }

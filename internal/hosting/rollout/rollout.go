@@ -56,8 +56,8 @@ type Application struct {
 	Live hosting.LiveApp
 	// Current is the live release, or else the last good one. It is nil before the first.
 	Current *hosting.ReleaseRecord
-	// Exposed are the ports of the next release that Docker will open to the world.
-	Exposed []string
+	// Ports are those of the next release.
+	Ports PortSurvey
 
 	// Notices say which of two sources wins in the next release, and what is left out of it.
 	Notices []string

@@ -445,13 +445,13 @@ func TestAProjectIsNamedApartFromThoseOfPeople(t *testing.T) {
 	}
 }
 
-func TestAProjectWithoutASiteNamesItsOpenPorts(t *testing.T) {
+func TestAProjectWithoutASiteNamesItsClosedPorts(t *testing.T) {
 	const project = `services: {db: {ports: ["5432:5432", "127.0.0.1:81:81"]}}`
 	for _, asked := range []int{0, 5432} {
 		a, next := &Application{Colony: &Colony{}}, &hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, AskedPort: asked}}
 		err := a.findPort(t.Context(), next, &source.Request{Manifest: &source.Manifest{}, Compose: map[string][]byte{"compose.yaml": []byte(project)}})
-		if err != nil || next.Spec.Port != asked || !slices.Equal(a.Exposed, []string{"5432"}) {
-			t.Errorf("--port %d: the port %d, and open %v: %v", asked, next.Spec.Port, a.Exposed, err)
+		if err != nil || next.Spec.Port != asked || !slices.Equal(a.Ports.Closed, []string{"5432"}) {
+			t.Errorf("--port %d: the port %d, and closed %v: %v", asked, next.Spec.Port, a.Ports.Closed, err)
 		}
 	}
 }

@@ -9,10 +9,16 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/hosting"
 )
+
+// Loopback is the address at which a closed port is published.
+const Loopback = "127.0.0.1"
 
 // An application whose file leaves it no port of the machine gets one of these. They are
 // forwarded from ports below those that the kernel hands out.
@@ -30,27 +36,40 @@ type ComposePort struct {
 	Host      string // the address on the machine; "" means all
 	Published int    // 0 unless the file names one
 	Target    int    // 0 for a range
-	UDP       bool
+	UDP       bool   // or any other protocol than TCP
 
-	words string // what a warning calls it
+	published, target, protocol string // as the file has them
 }
 
 // OfGateway reports whether it takes a port that the gateway needs.
 func (p ComposePort) OfGateway() bool { return p.Published == 80 || p.Published == 443 }
 
-func (p ComposePort) isOpen() bool { return slices.Contains([]string{"", "0.0.0.0", "::"}, p.Host) }
+// IsLocal reports whether only the machine itself can reach it.
+func (p ComposePort) IsLocal() bool { return net.ParseIP(p.Host).IsLoopback() }
+
+// Outside returns the numbers by which --open-port names it. If Docker chooses the machine's port,
+// those are the container's.
+func (p ComposePort) Outside() (_ hosting.PortRange, known bool) {
+	return hosting.ParsePortRange(cmp.Or(p.published, p.target))
+}
+
+// IsNamedIn reports whether a person has opened all of it.
+func (p ComposePort) IsNamedIn(open hosting.Opening) bool {
+	r, known := p.Outside()
+	return open.All || known && open.Covers(r)
+}
+
+// Entry returns it in the short form, at an address. Only that form has an address in Compose 1.
+func (p ComposePort) Entry(host string) string {
+	return fmt.Sprintf("%s:%s:%s/%s", host, p.published, p.target, p.protocol)
+}
 
 func newPort(service, host, published, target, protocol string) ComposePort {
-	p := ComposePort{service, host, number(published), number(target), protocol == "udp", published}
-	var remark string
-	if published == "" || published == "0" {
-		p.words, remark = target, " of "+service+", under a number of its choice,"
+	if published == "0" {
+		published = ""
 	}
-	if p.UDP {
-		p.words += "/udp"
-	}
-	p.words += remark
-	return p
+	protocol = cmp.Or(strings.ToLower(protocol), "tcp")
+	return ComposePort{service, host, number(published), number(target), protocol != "tcp", published, target, protocol}
 }
 
 func number(text string) int {
@@ -140,14 +159,14 @@ func obvious(ports []ComposePort) (ComposePort, error) {
 }
 
 // PublishedPort returns the port of an application's service, for its sites. asked is that of
-// --port, or 0. It also returns the other ports that Docker will open to the world.
-func (p *ComposeProject) PublishedPort(app string, asked int) (port int, open []string, _ error) {
+// --port, or 0. It also returns the entries that belong neither to the sites nor to the gateway.
+func (p *ComposeProject) PublishedPort(app string, asked int) (port int, others []ComposePort, _ error) {
 	web, err := p.Web(app, asked)
 	published, exposed, _ := p.ports()
 	if err != nil && (asked == 0 || len(published)+len(exposed) > 0) { // else they may be in an included file
 		return 0, nil, err
 	}
-	open = p.open(func(other ComposePort) bool {
+	others = only(p.Entries(), func(other ComposePort) bool {
 		isWeb := other.Service == web.Service && other.Target == web.Target && !other.UDP
 		return !isWeb && !other.OfGateway()
 	})
@@ -158,26 +177,17 @@ func (p *ComposeProject) PublishedPort(app string, asked int) (port int, open []
 	if web != (ComposePort{}) && (ComposePort{Published: port}).OfGateway() {
 		port = spare(app)
 	}
-	return port, open, nil
+	return port, others, nil
 }
 
-// OpenPorts returns those that Docker will open to the world, for a project without a site.
-func (p *ComposeProject) OpenPorts() []string {
-	return p.open(func(ComposePort) bool { return true })
+// UsesHostNetwork reports whether a container listens on the machine's own network.
+func (p *ComposeProject) UsesHostNetwork() bool {
+	_, _, hostNetwork := p.ports()
+	return hostNetwork
 }
 
-// open names the ports that are open to the world, among those that stay as the file has them.
-func (p *ComposeProject) open(stays func(ComposePort) bool) (names []string) {
-	for _, port := range only(p.entries(), stays) {
-		if port.isOpen() && !slices.Contains(names, port.words) {
-			names = append(names, port.words)
-		}
-	}
-	return names
-}
-
-// entries returns all that is published, also ranges and UDP.
-func (p *ComposeProject) entries() (all []ComposePort) {
+// Entries returns all that is published, also ranges and UDP.
+func (p *ComposeProject) Entries() (all []ComposePort) {
 	p.each(func(name string, s service) {
 		for _, entry := range s.Ports {
 			all = append(all, p.Port(name, entry))
@@ -186,10 +196,10 @@ func (p *ComposeProject) entries() (all []ComposePort) {
 	return all
 }
 
-// PortWithoutSite is PublishedPort for a project whose ports all stay as the file has them.
+// PortWithoutSite is PublishedPort for a project whose ports all keep their numbers.
 func (p *ComposeProject) PortWithoutSite(asked int) (int, error) {
 	_, exposed, hostNetwork := p.ports()
-	all := p.entries()
+	all := p.Entries()
 	outside := only(all, func(p ComposePort) bool { return !p.UDP && (p.Published == asked || p.Target == 0) }) // a range may have it
 	inside := only(all, func(p ComposePort) bool { return !p.UDP && p.Target == asked && p.Published != 0 })
 	switch {
@@ -199,6 +209,6 @@ func (p *ComposeProject) PortWithoutSite(asked int) (int, error) {
 		port, err := obvious(inside)
 		return port.Published, err
 	}
-	return 0, fmt.Errorf(`--port %d: the Compose file does not publish it, and without a site its ports stay as they are. `+
+	return 0, fmt.Errorf(`--port %d: the Compose file does not publish it, and without a site its ports keep their numbers. `+
 		`Name one that it publishes, or add a line such as: ports: ["127.0.0.1:%[1]d:3000"]`, asked)
 }

@@ -24,7 +24,14 @@ func publishedPort(dir string, env map[string]string, asked int) (int, []string,
 	if err != nil {
 		return 0, nil, err
 	}
-	return p.PublishedPort("shop", asked)
+	port, others, err := p.PublishedPort("shop", asked)
+	var outer []string
+	for _, other := range others {
+		if r, _ := other.Outside(); !other.IsLocal() {
+			outer = append(outer, r.String())
+		}
+	}
+	return port, outer, err
 }
 
 func TestALargeComposeFileIsRefusedUnread(t *testing.T) {
@@ -54,8 +61,8 @@ func TestTheSiteGetsTheObviousPort(t *testing.T) {
 		want     string
 	}{
 		{`{git: {ports: ["3000:3000", "222:22"]}, db: {ports: ["127.0.0.1:5432:5432"]}}`, 0, "3000 [222]"},
-		{`{a: {ports: ["${PORT}:80", "53:53/udp", "7000-7002:7000-7002"]}}`, 0, "8123 [53/udp 7000-7002]"},
-		{`{a: {ports: ["81:80", "82:80", "81:80/udp"]}, db: {ports: ["5432", "127.0.0.1::6379"]}}`, 0, "81 [81/udp 5432 of db, under a number of its choice,]"},
+		{`{a: {ports: ["${PORT}:80", "53:53/udp", "7000-7002:7000-7002"]}}`, 0, "8123 [53 7000-7002]"},
+		{`{a: {ports: ["81:80", "82:80", "81:80/udp"]}, db: {ports: ["5432", "127.0.0.1::6379"]}}`, 0, "81 [81 5432]"},
 		{`{a: {ports: ["81:80"]}, db: {ports: ["127.0.0.1:5432:5432", {target: 5432, published: 5433}]}}`, 0, "81 [5433]"},
 		{`{a: {ports: ["[::1]:${EMPTY:-9000}:80"]}}`, 0, "9000 []"},
 		{`{a: {ports: [{target: 80, published: "${UNSET-9001}"}]}}`, 0, "9001 []"},

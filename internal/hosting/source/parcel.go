@@ -59,8 +59,10 @@ type Request struct {
 	// MayChoose says that the sender can ask a person how the directory runs. See Way.
 	MayChoose bool `json:"may_choose,omitempty"`
 
-	// OpenPort says whether other machines may reach the port.
-	OpenPort *bool `json:"open_port,omitempty"`
+	// OpenPort says whether other machines may reach the ports: the OpenPorts, or else all.
+	OpenPort  *bool            `json:"open_port,omitempty"`
+	OpenPorts hosting.PortList `json:"open_ports,omitempty"`
+	AllowFrom []string         `json:"allow_from,omitempty"` // as typed; an empty name stands for none
 
 	Checks []string `json:"checks,omitempty"` // an empty path stands for none
 

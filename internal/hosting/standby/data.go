@@ -45,6 +45,7 @@ type Service struct {
 	User    *syscall.Credential
 	UserEnv []string
 	Release hosting.Release
+	Opening hosting.Opening
 }
 
 // call outlasts a change of leader.

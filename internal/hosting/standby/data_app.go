@@ -46,6 +46,7 @@ func loadApp(ctx context.Context, s *Service, named hosting.Release) (compose.Ap
 	if err != nil {
 		return app, err
 	}
+	app.Opening = r.Spec.Opening()
 	if len(r.Spec.Sites) > 0 {
 		app.Port = r.Spec.Port
 	}
@@ -136,10 +137,21 @@ func outline(s *Service, root string, files *source.Manifest) error {
 // readProject also gives an application the machine's Compose, and the variables of containers.
 func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Config, error) {
 	if !l.isApp() {
-		config, err := l.line().Read(ctx)
-		return l.line(), config, err
+		open, err := l.published(ctx, l.Opening)
+		if err != nil {
+			return nil, nil, err
+		}
+		line, config, err := l.line().Closed(ctx, open)
+		if err == nil {
+			l.Args = line.Args()
+		}
+		return line, config, err
 	}
 	app, err := loadApp(ctx, &l.Service, l.Release)
+	if err != nil {
+		return nil, nil, err
+	}
+	app.Opening, err = l.published(ctx, app.Opening)
 	if err != nil {
 		return nil, nil, err
 	}

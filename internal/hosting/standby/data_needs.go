@@ -37,6 +37,7 @@ var packageFile = regexp.MustCompile(strings.Join([]string{
 // StartNote names this machine's file on how a definition has started here.
 func (k *DataWatch) StartNote(def hosting.Service) string {
 	def.Release.Restarts = 0
+	def.OpenPorts, def.AllowFrom = nil, nil // they ask nothing of a machine
 	return k.noteOn(def)
 }
 
@@ -76,6 +77,7 @@ type needs struct {
 
 func needsOf(def hosting.Service, files []source.Entry, env map[string]string) needs {
 	def.Release = hosting.Release{App: def.Release.App}
+	def.OpenPorts, def.AllowFrom = nil, nil
 	files = slices.DeleteFunc(slices.Clone(files), func(e source.Entry) bool {
 		isProgram := e.Sum != "" && e.Mode&0o111 != 0
 		return !isProgram && !filepath.IsAbs(e.Target) && !packageFile.MatchString(e.Path)

@@ -71,7 +71,7 @@ func unexamined(err error) verdict {
 
 // open learns who this machine is, and begins to follow the record.
 func (k *DataWatch) open(ctx context.Context, def *hosting.Service) (err error) {
-	k.Command, k.Release = def.Command, def.Release
+	k.Command, k.Release, k.Opening = def.Command, def.Release, def.Opening()
 	if def.User != "" && k.line() != nil {
 		k.User, k.UserEnv, err = k.Credential(def.User)
 		if err != nil {

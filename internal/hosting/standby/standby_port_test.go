@@ -1,10 +1,13 @@
 package standby
 
 import (
+	"fmt"
 	"net"
+	"net/netip"
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
 )
 
 func TestNoWallRisesBeforeAnotherProgramsAddress(t *testing.T) {
@@ -12,11 +15,11 @@ func TestNoWallRisesBeforeAnotherProgramsAddress(t *testing.T) {
 	check(t, err)
 	defer other.Close()
 	var h Host
-	s := &hosting.Service{Port: other.Addr().(*net.TCPAddr).Port}
+	s := &hosting.Service{Port: other.Addr().(*net.TCPAddr).Port, PortAccess: hosting.PortOpened}
 	if lack := h.checkPort(s); lack != nil {
 		t.Errorf("without a wall both can listen: %v", lack)
 	}
-	s.PortAccess = hosting.PortClosed
+	s.PortAccess = ""
 	if h.checkPort(s) == nil {
 		t.Error("the wall would cut the other program off")
 	}
@@ -26,5 +29,24 @@ func TestNoWallRisesBeforeAnotherProgramsAddress(t *testing.T) {
 	s.Port = conn.LocalAddr().(*net.TCPAddr).Port
 	if wallWouldCutOff(s) {
 		t.Error("an outgoing connection passes the wall")
+	}
+}
+
+func TestAWallLeavesOnlyWhatIsNamed(t *testing.T) {
+	at := netip.MustParseAddrPort
+	seen := containerPorts{addresses: []netip.AddrPort{at("172.18.0.2:0")},
+		published: []compose.Published{{At: at("127.0.0.1:6379"), TCP: true}, {At: at("0.0.0.0:25"), TCP: true}, {At: at("[::]:69")}, {At: at("0.0.0.0:40000"), Target: 25}},
+		tcp:       []netip.AddrPort{at("[::]:465"), at("0.0.0.0:9000"), at("127.0.0.1:9001")}, udp: []netip.AddrPort{at("0.0.0.0:53")}, users: []uint32{33, 70009}}
+	s := &hosting.Service{Port: 8080, OpenPorts: hosting.PortList{"25", "465"}}
+	plan := planWall(s, &hosting.Callers{Users: []uint32{70002}}, seen, 999)
+	const want = "8080 [69] [9000] [53] [0.0.0.0:8080 0.0.0.0:9000 127.0.0.1:6379 127.0.0.1:9001 172.18.0.2:0] [0 33 999 70002]"
+	if got := fmt.Sprint(plan.Port, plan.Translated, plan.TCP, plan.UDP, plan.Guarded, plan.Callers); got != want {
+		t.Errorf("the wall is %s", got)
+	}
+	s.SetOwnUser(70001)
+	s.Port = 25
+	plan = planWall(s, nil, containerPorts{}, 0)
+	if got := fmt.Sprint(plan.Port, plan.Owner, plan.Open, plan.Guarded); got != "0 70001 [{25 25} {465 465}] []" {
+		t.Errorf("the wall of an open port is %s", got)
 	}
 }

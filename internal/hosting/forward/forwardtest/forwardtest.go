@@ -58,15 +58,20 @@ func (l *Loopback) Dial(ctx context.Context, port int) (forward.Conn, error) {
 	return l.Connect(ctx, fmt.Sprint("127.0.0.1:", port))
 }
 
-// Connect is an application's Dial.
+// Connect is the Dial of a program of root.
 func (l *Loopback) Connect(ctx context.Context, address string) (forward.Conn, error) {
+	return l.ConnectAs(ctx, forward.Caller{}, address)
+}
+
+// ConnectAs is the Dial of any program.
+func (l *Loopback) ConnectAs(ctx context.Context, who forward.Caller, address string) (forward.Conn, error) {
 	found, ok := l.ports.Load(address)
 	if !ok {
 		return nil, syscall.ECONNREFUSED
 	}
 	p := found.(*port)
 	changed := sync.NewCond(new(sync.Mutex))
-	near, far := &conn{changed: changed}, &conn{changed: changed}
+	near, far := &conn{changed: changed}, &conn{changed: changed, caller: who}
 	near.other, far.other = far, near
 	select {
 	case p.conns <- far:
@@ -82,6 +87,7 @@ type conn struct {
 	net.Conn            // nil: addresses and deadlines are not there
 	changed  *sync.Cond // guards both ends
 	other    *conn
+	caller   forward.Caller
 
 	unread                 []byte
 	ended, closed, aborted bool
@@ -144,6 +150,8 @@ func (c *conn) Write(p []byte) (n int, err error) {
 	}
 	return n, err
 }
+
+func (c *conn) Caller() (forward.Caller, error) { return c.caller, nil }
 
 func (c *conn) HungUp() (gone bool) {
 	c.change(func() { gone = c.other.ended })

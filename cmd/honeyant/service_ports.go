@@ -1,0 +1,89 @@
+//go:build linux && !desk
+
+// `service add` and `service ls` say who can reach a service.
+// Invariant: a flag that the leader would drop is refused.
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/internal/util/feature"
+)
+
+// readAccess puts the typed flags into the definition, before that is merged.
+func (a *serviceAddition) readAccess(ctx context.Context, dir string) error {
+	s := &a.def
+	s.OpenPorts = a.openPort.Ports
+	if a.openPort.All {
+		s.PortAccess = hosting.PortOpened
+		if err := needLevel(ctx, a.call, feature.ClosedPorts, "open ports"); err != nil {
+			return err
+		}
+	}
+	if len(s.OpenPorts)+len(s.AllowFrom) == 0 {
+		return nil
+	}
+	at, err := placeService(ctx, a.call, dir)
+	if err != nil {
+		return err
+	}
+	s.AllowFrom, err = hosting.CleanCallers(s.AllowFrom, at.mount)
+	if err != nil {
+		return command.Usage(err)
+	}
+	return needLevel(ctx, a.call, feature.NamedPorts, "--allow-from and a list of ports")
+}
+
+// checkAccess judges the merged definition.
+func (a *serviceAddition) checkAccess(ctx context.Context, named hosting.Named) error {
+	s := &a.def
+	if s.Recipe != "" && (named.Has("open-port") || named.Has("allow-from")) && len(s.AccessFlags("")) > 0 {
+		return command.Usagef("a database listens only at 127.0.0.1, and each program on the colony's machines reaches it with its password. " +
+			"Leave --open-port and --allow-from out; from elsewhere, use ssh -L")
+	}
+	if s.Recipe != "" {
+		s.PortAccess, s.OpenPorts, s.AllowFrom = "", nil, nil
+	}
+	if !named.Has("allow-from") {
+		return nil
+	}
+	notes, err := rollout.CheckCallers(ctx, a.registry(), nil, s.AllowFrom)
+	for _, text := range notes {
+		printWarning(text)
+	}
+	return err
+}
+
+// showAccess follows the service's address.
+func (a *serviceAddition) showAccess(w io.Writer) {
+	s := &a.def
+	if s.Recipe != "" {
+		return
+	}
+	if s.Port != 0 && !s.AdmitsAll() {
+		who := append([]string{"its sites", "root"}, hosting.TypedCallers(s.AllowFrom, a.at.mount)...)
+		command.Printf(w, "It admits only %s. To admit an application, add --allow-from APP.\n", hosting.Listed(who))
+	}
+	if line := rollout.ServicePorts(a.at.local(), s).ClosedLine(); line != "" {
+		command.PrintText(w, "", line)
+	}
+}
+
+// showOpenings follows the table of services.
+func showOpenings(w io.Writer, all []rollout.ListedService) {
+	for _, s := range all {
+		if s.Definition == nil {
+			continue
+		}
+		if flags := s.Definition.AccessFlags(strings.TrimSuffix(s.Path, s.Definition.Path)); len(flags) > 0 {
+			fmt.Fprintln(w, command.Clean(s.Path+" has "+strings.Join(flags, " ")))
+		}
+	}
+}
