@@ -224,7 +224,7 @@ func TestAnAdministratorManagesUsersInABrowser(t *testing.T) {
 	shows("lose pub.example.org, until you run: honeyant user folder anonymous /srv/colony/pub --read-only")
 	fits("limit")
 	finish("Start")
-	shows("otto the whole colony invited until")
+	shows("otto the whole drive invited until")
 	press("#users", "Folders") // of all users
 	fill("home/{user}", "write", "")
 	finish("Save")

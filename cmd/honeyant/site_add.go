@@ -70,7 +70,7 @@ func siteAdd(o *options) *cobra.Command {
 	f.StringVar(&s.S3, "s3", "", "directory whose directories are S3 buckets; can share a site with --dav")
 	f.StringVar(&s.SFTP, "sftp", "", "directory to serve over SFTP")
 	f.StringVar(&s.SFTPListen, "sftp-listen", "", "address for SFTP (default :2022)")
-	f.StringSliceVar(&s.user, "user", nil, "a user of the colony; one without a password or key gets it now; may be repeated. For --php: www-data, to run in the machine's own PHP-FPM")
+	f.StringSliceVar(&s.user, "user", nil, "give a user the drive; one without a password or key gets it now; may be repeated. For --php: www-data, to run in the machine's own PHP-FPM")
 	f.StringSliceVar(&s.Admins, "admin", nil, "like --user, and may open the dashboard and its terminal")
 	f.StringVar(&s.Anonymous, "anonymous", "", "what people may do in the drive without a password: read or write (default nothing)")
 	f.StringVar(&s.Dashboard, "dashboard", "", "off: the drive has no /.dashboard/")
@@ -189,7 +189,11 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []hostin
 	if err != nil {
 		return err
 	}
-	added, err := b.add(ctx, r, flags.own)
+	var added []siteChange
+	err = b.prepareDrives(ctx, users, made)
+	if err == nil {
+		added, err = b.add(ctx, r, flags.own)
+	}
 	if err != nil {
 		if added == nil {
 			for _, dir := range made {
@@ -226,6 +230,9 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []hostin
 		var more []accounts.Login
 		more, err = o.inviteVisitors(ctx, flags.Visitors())
 		logins = append(logins, more...)
+	}
+	if err == nil {
+		err = o.nameAtSites(ctx, slices.Concat(flags.Admins, flags.Visitors()), namesOfSites(asStored(added)))
 	}
 	if o.json && (err == nil || len(logins) > 0) { // a new password is shown only once
 		err = errors.Join(err, command.PrintJSON(os.Stdout, map[string]any{"sites": states, "logins": append([]accounts.Login{}, logins...)}))

@@ -82,7 +82,7 @@ func userAdd(o *options) *cobra.Command {
 			if err := o.checkNewUser(ctx, all, login.Name, reuse); err != nil {
 				return err
 			}
-			drives, err := o.drivesOfNewUser(ctx, sites)
+			drives, err := drivesOfNewUser(ctx, o, sites)
 			if err != nil {
 				return err
 			}
@@ -92,11 +92,11 @@ func userAdd(o *options) *cobra.Command {
 					return err
 				}
 			}
-			o.sendDeletions(ctx, drives)
+			sendDeletions(ctx, o, drives)
 			if err := o.accounts().Add(ctx, login.Name, password, drives...); err != nil {
 				return err
 			}
-			defer o.tellOfSiteNames(ctx, login.Name)
+			defer tellOfSiteNames(ctx, o, login.Name)
 			if o.json {
 				return command.PrintJSON(os.Stdout, login)
 			}

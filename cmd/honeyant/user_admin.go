@@ -51,7 +51,7 @@ func (o *options) warnOfInvitation(ctx context.Context, name string) {
 }
 
 // tellOfSiteNames says what the sites that have a new user's name in their flags do with them.
-func (o *options) tellOfSiteNames(ctx context.Context, name string) {
+func tellOfSiteNames(ctx context.Context, o *options, name string) {
 	o.warnOfSiteAdmin(ctx, name)
 	sites, _ := siteBook{call: o.client().Call}.list(ctx) // the change is made already
 	a, _ := o.accounts().Get(ctx, name)

@@ -80,7 +80,7 @@ func (o *options) inviteSiteUsers(ctx context.Context, s siteUsers, added []site
 	sites := asStored(added)
 	doors := accounts.Doors{Dav: s.Dav, S3: s.S3, SFTP: s.SFTP, Dirs: drivesOf(sites)}
 	if len(s.Names) > 0 {
-		o.sendDeletions(ctx, doors.Dirs)
+		sendDeletions(ctx, o, doors.Dirs)
 	}
 	for _, name := range s.Names {
 		login, err := o.accounts().Invite(ctx, name, doors)
@@ -217,7 +217,11 @@ func importedDrives(a accounts.Account, every, mounts []string) (dirs []string, 
 	}
 	dates = map[string]time.Time{}
 	for _, local := range a.Drives() {
-		if dir, inside := folderInVolume(local, mounts); inside {
+		dir, inside := folderInVolume(local, mounts)
+		if target, err := filepath.EvalSymlinks(local); !inside && err == nil { // as the site's is stored
+			dir, inside = folderInVolume(target, mounts)
+		}
+		if inside {
 			dirs, dates[dir] = append(dirs, dir), a.DriveDates[local]
 		}
 	}

@@ -30,14 +30,14 @@ func userSites(o *options) *cobra.Command {
 			if every && len(args) > 1 {
 				return command.Usagef("give either sites or --all")
 			}
-			return o.chooseDrives(cmd.Context(), args[0], args[1:], every)
+			return chooseDrives(cmd.Context(), o, args[0], args[1:], every)
 		},
 	}
 	c.Flags().BoolVar(&every, "all", false, "give NAME all present drives")
 	return c
 }
 
-func (o *options) chooseDrives(ctx context.Context, name string, chosen []string, every bool) error {
+func chooseDrives(ctx context.Context, o *options, name string, chosen []string, every bool) error {
 	if err := accounts.ValidUser(name); err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (o *options) chooseDrives(ctx context.Context, name string, chosen []string
 		dirs = drivesOf(sites)
 	}
 	if every || len(chosen) > 0 {
-		o.sendDeletions(ctx, dirs)
+		sendDeletions(ctx, o, dirs)
 		err = o.accounts().SetDrives(ctx, name, dirs)
 		if err != nil {
 			return err
@@ -98,7 +98,7 @@ func namedDrives(sites []storedSite, chosen []string) (dirs []string, _ error) {
 }
 
 // drivesOfNewUser returns the chosen drives, or else the only one.
-func (o *options) drivesOfNewUser(ctx context.Context, chosen []string) ([]string, error) {
+func drivesOfNewUser(ctx context.Context, o *options, chosen []string) ([]string, error) {
 	sites, err := siteBook{call: o.client().Call}.list(ctx)
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (o *options) drivesOfNewUser(ctx context.Context, chosen []string) ([]strin
 }
 
 // sendDeletions makes what this machine has just deleted older than a grant that follows.
-func (o *options) sendDeletions(ctx context.Context, dirs []string) {
+func sendDeletions(ctx context.Context, o *options, dirs []string) {
 	mounts, _ := mountPoints(ctx, o.client().Call) // without a mount it has deleted nothing
 	for _, mount := range mounts {
 		for _, dir := range dirs {
