@@ -17,6 +17,8 @@ import (
 	"github.com/honeyant/honeyant/cmd/command"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/convert"
+	"github.com/honeyant/honeyant/internal/hosting/rollout"
 )
 
 // ownerSearchDeadline bounds the search for other users' files in a new drive.
@@ -90,6 +92,29 @@ func (b siteBook) closeNewDrives(ctx context.Context, earlier []storedSite, adde
 				closeToOthers(b.mount(), dir)
 			}
 			known[dir] = true
+		}
+	}
+	b.closeNewStaticSites(ctx, earlier, added)
+}
+
+// closeNewStaticSites keeps the neighbours from the files that visitors do not get.
+func (b siteBook) closeNewStaticSites(ctx context.Context, earlier []storedSite, added []siteChange) {
+	known := map[string]bool{"": true}
+	for _, s := range earlier {
+		known[s.Root] = true
+	}
+	for _, c := range added {
+		dir := c.site.Root
+		isDue := !known[dir] && c.site.Withholds(ctx, b.mount()+dir)
+		known[dir] = true
+		if !isDue {
+			continue
+		}
+		said, err := convert.CloseSiteFolder(ctx, convert.Colony{Colony: &rollout.Colony{Call: b.call, Mount: b.mount()}}, dir)
+		if err != nil {
+			printWarning(fmt.Sprintf("%s stays open to other users: %v", b.mount()+dir, err))
+		} else if said != "" {
+			sayProgress(said)
 		}
 	}
 }

@@ -1,0 +1,86 @@
+package convert
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+)
+
+// withAdditions lets a machine have sites of its own, and counts the closings of the snapshots.
+func (c *walledColony) withAdditions(added *string) (closings *int) {
+	closings, others := new(int), c.Call
+	c.Call = func(ctx context.Context, method string, params, result any) error {
+		var reply any
+		switch method {
+		case "setup.ls":
+			reply = []map[string]string{{"id": "n1"}}
+		case "setup.get":
+			text := strings.ReplaceAll(*added, "DIR", c.Mount+"/www")
+			reply = map[string]any{"files": map[string][]byte{"gateway/Caddyfile.added": []byte(text)}}
+		case "snapshot.close":
+			*closings++
+			return nil
+		default:
+			return others(ctx, method, params, result)
+		}
+		text, _ := json.Marshal(reply)
+		return json.Unmarshal(text, result)
+	}
+	return closings
+}
+
+func TestASitesFolderClosesIfItHasSecretsAndNoOtherUser(t *testing.T) {
+	const static, drive, php = `[{"site":["a.test"],"root":"DIR"}]`, `[{"dav":"DIR"}]`, `[{"php":"DIR"}]`
+	dump := func(c *walledColony) { c.write("/www/dump.sql", "", 0) }
+	and := func(more func(*walledColony)) func(*walledColony) {
+		return func(c *walledColony) { dump(c); more(c) }
+	}
+	for name, one := range map[string]struct {
+		added   string // by the machine; without it, the colony has a static site there
+		arrange func(*walledColony)
+		closes  bool
+	}{
+		"only pages":       {"", func(*walledColony) {}, false},
+		"dump":             {"", dump, true},
+		"variables":        {"", func(c *walledColony) { c.write("/www/.env", "", 0) }, true},
+		"denial":           {"", func(c *walledColony) { c.write("/www/club/.htaccess", "Require all denied", 0) }, true},
+		"another's file":   {"", and(func(c *walledColony) { c.write("/www/his.html", "", 7) }), false},
+		"others write":     {"", and(func(c *walledColony) { c.ok(os.Chmod(c.Mount+"/www", 0o775)) }), false},
+		"a program's":      {"", and(func(c *walledColony) { c.serve("/b", 7, "index "+c.Mount+"/www") }), false},
+		"exported":         {"", and(func(c *walledColony) { c.exports = []admin.Export{{Protocol: "smb", Path: c.Mount}} }), false},
+		"drive inside":     {"", and(func(c *walledColony) { c.wall = changes.Wall{Path: "/www/files"} }), true},
+		"service inside":   {"", and(func(c *walledColony) { c.wall.Path = "/www/app"; c.serve("/www/app", 7, "run") }), false},
+		"machine's site":   {static, dump, true},
+		"machine's drive":  {drive, func(*walledColony) {}, true},
+		"PHP of root":      {php, dump, false},
+		"PHP of www-data":  {php, func(c *walledColony) { c.ok(os.Chown(c.Mount+"/www", 33, 33)) }, true},
+		"PHP inside":       {`[{"root":"DIR"},{"php":"DIR/blog"}]`, dump, false},
+		"on the own disks": {`[{"dav":"/www"}]`, dump, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newWalledColony(t)
+			closings := c.withAdditions(&one.added)
+			c.write("/www/index.html", "", 0)
+			c.write("/.snapshots/monday/www/index.html", "", 0)
+			if one.added == "" {
+				c.put(hosting.Site{Name: "a.test"}.Key(), hosting.Site{Name: "a.test", Root: "/www"})
+			}
+			one.arrange(c)
+			listed, err := List(t.Context(), c.Colony, []Step{siteFolders})
+			c.ok(err)
+			_, err = convertSiteFolder(t.Context(), c.Colony, "/www")
+			c.ok(err)
+			info, err := os.Stat(c.Mount + "/www")
+			c.ok(err)
+			if isClosed := info.Mode().Perm() == 0o700; isClosed != one.closes || len(listed) != *closings || isClosed != (len(listed) == 1) {
+				t.Errorf("the mode is %v, the list has %v, and the snapshots were closed %d times", info.Mode(), listed, *closings)
+			}
+		})
+	}
+}
