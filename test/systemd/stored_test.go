@@ -81,7 +81,8 @@ func TestStoredApplications(t *testing.T) {
 func checkStoredApplications(s *survival) {
 	s.serves("diary.test/entries", "first second|first second")
 	s.serves("stack.test/cgi-bin/index.cgi", "7 confirmed")
-	s.enter("honeyant upgrade --finish")
+	s.enter("honeyant upgrade --finish --json | grep '\"done\": *true'")
+	s.serves("stack.test/cgi-bin/index.cgi", "7 confirmed")
 
 	s.enter("echo three >/root/diary/release; honeyant deploy /root/diary")
 	s.serves("diary.test/entries", "first second|first second")
@@ -114,6 +115,16 @@ func TestMakeStoredApplications(t *testing.T) {
 	s.enter("printf two >/root/diary/release; honeyant deploy /root/diary")
 	s.serves("diary.test/add/second", "two own-user hello -")
 
+	deployStack(s)
+
+	s.enter("honeyant backup now; honeyant upgrade --hold")
+	c.halt()
+	run(t, "tar", "-C", c.root, "--sparse", "-czf", "testdata/applications-"+level+".tar.gz", "var/lib/honeyant", "root/diary", "root/stack")
+}
+
+// deployStack deploys a Compose project, and writes to its volumes.
+func deployStack(s *survival) {
+	c := s.desk()
 	c.write("/root/stack/compose.yaml", storedCompose)
 	c.write("/root/stack/Dockerfile", storedDockerfile)
 	c.writeNotebook("/root/stack/image/www", fileNotebook)
@@ -121,8 +132,4 @@ func TestMakeStoredApplications(t *testing.T) {
 	c.write("/root/stack/.env", "NOTES=/named/notes /declared/notes\n")
 	s.enter("honeyant deploy /root/stack --site stack.test --internal")
 	s.serves("stack.test/cgi-bin/index.cgi?7", "confirmed")
-
-	s.enter("honeyant backup now; honeyant upgrade --hold")
-	c.halt()
-	run(t, "tar", "-C", c.root, "--sparse", "-czf", "testdata/applications-"+level+".tar.gz", "var/lib/honeyant", "root/diary", "root/stack")
 }
