@@ -73,6 +73,7 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		f.unstage(ctx)
 		return "", err
 	}
+	isListed := len(left) > 0
 	if err := tellOfCloses(ctx, left, change); err != nil {
 		f.unstage(ctx)
 		return "", err
@@ -105,7 +106,7 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	if !known || change.Back || err != nil {
 		return "", err
 	}
-	text, err := conclude(ctx, administrator(ctx, f.hosts, one), change, before)
+	text, err := conclude(ctx, administrator(ctx, f.hosts, one), change, before, isListed)
 	return nameMachine(text, o), err
 }
 
@@ -126,7 +127,7 @@ func tellOfCloses(ctx context.Context, staged []*host, change Change) error {
 }
 
 // conclude finishes the upgrade if that is wanted, and returns what the colony says then.
-func conclude(ctx context.Context, one *host, change Change, before formats) (text string, err error) {
+func conclude(ctx context.Context, one *host, change Change, before formats, isListed bool) (text string, err error) {
 	now, _ := one.formats(ctx, "")
 	last := call{words: []string{"present", "upgrade"}, limit: wholeTime}
 	switch {
@@ -134,6 +135,8 @@ func conclude(ctx context.Context, one *host, change Change, before formats) (te
 		last = call{words: []string{"present", "upgrade", "--finish"}, limit: conversionTime}
 	case !before.Held && len(now.Waits) == 0 && now.Next == now.Level: // there is nothing to hold back
 		one.formats(ctx, "--finish")
+	case isListed && now.Held: // this flag changes nothing then, and leaves the list out
+		last.words = append(last.words, "--hold")
 	}
 	err = one.until(ctx, joinTime, func() error {
 		text, err = one.do(ctx, last)

@@ -154,7 +154,8 @@ func showCloses(w io.Writer, items []convert.Item) {
 func (r *upgradeReport) show(w io.Writer) {
 	showCloses(w, r.Closes)
 	p := r.Conversion
-	if p != nil {
+	if p != nil && len(p.Outcomes) > 0 {
+		fmt.Fprintln(w, "What the upgrade has done:")
 		for _, text := range p.Outcomes {
 			fmt.Fprintln(w, "*", command.Clean(text))
 		}

@@ -23,7 +23,7 @@ const (
 	// firstConversionRetry is long, since a try may restart a program.
 	firstConversionRetry = 10 * time.Second
 	// longestConversionRetry is the most time between two tries.
-	longestConversionRetry = time.Hour
+	longestConversionRetry = 10 * time.Minute
 )
 
 // Converter is one machine's part in the conversion.

@@ -111,6 +111,8 @@ func nameUser(ctx context.Context, c Colony, key, user string) error {
 // unfit says that a site cannot have its own user, and is as it was.
 type unfit struct{ error }
 
+func (u unfit) Unwrap() error { return u.error }
+
 // giveUser gives one user to all PHP sites behind a wall, with all files.
 func giveUser(ctx context.Context, c Colony, w *changes.Wall, all []changes.Wall) (uint32, error) {
 	id, err := hosting.TakeID(ctx, c.Registry(), w.KeptID(all))
