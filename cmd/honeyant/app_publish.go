@@ -15,7 +15,7 @@ import (
 func appPublish(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "publish NAME PATH...", Short: "Let a static or PHP application serve a file or directory that it hides", Args: cobra.MinimumNArgs(2),
-		Long: "Does what deploy --publish does, without a deploy. PATH is a path in the site, and '' drops the earlier ones. " +
+		Long: "Does what honeyant deploy --publish does, without the source directory. PATH is a path in the site, and '' drops the earlier ones. " +
 			"See: honeyant help site-options#what-a-site-serves",
 		Example: "  honeyant app publish shop downloads\n  honeyant app publish shop ''",
 		RunE: func(cmd *cobra.Command, args []string) error {

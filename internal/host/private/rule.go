@@ -63,10 +63,10 @@ func (r Rule) serves(p string, f io.ReaderAt) (bool, error) {
 		inside = inside[len("../"):]
 	}
 	switch {
-	case IsPHPName(path.Base(p)) && r.ServesSource:
-		return true, nil
+	case IsPHPName(path.Base(p)):
+		return r.ServesSource, nil
 	case InUploadFolder(inside):
-		return !IsPHPName(path.Ext(strings.TrimRight(p, "~"))), nil
+		return true, nil
 	}
 	served, err := isContent(inside, f, r.RunsPHP)
 	if served || err != nil {

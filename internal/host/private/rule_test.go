@@ -33,7 +33,7 @@ func TestASiteServesOnlyWhatSitesAreMadeOf(t *testing.T) {
 		})
 		hides(t, r, true, `site.zip SITE.ZIP customers.csv customers.csv.gz prices.xlsx config/database.yml docker-compose.yml composer.json
 			assets/package.json Dockerfile credentials assets/credentials.json passwords.txt secrets/a.txt requirements.txt phpunit.xml
-			src/main.ts index.html.bak index.html~ index.html.zip big.bin a.php .npmrc .idea/a.html .well-known/dump.sql assets/config.json.gz
+			src/main.ts index.html.bak index.html~ index.html.zip big.bin a.php a.php.txt .npmrc .idea/a.html .well-known/dump.sql assets/config.json.gz
 			downloads/app.zip`, texts{
 			"assets/config.json":       `{"db": {"Password": "made up"}}`,
 			"assets/settings.dev.json": `{"url": "postgres://anna:madeup@db/shop"}`,
@@ -59,7 +59,7 @@ func TestAnAssetIsNotRead(t *testing.T) {
 
 func TestUploadsAreServedButNoSecretsAmongThem(t *testing.T) {
 	const byPlace = "wp-content/uploads/2027/01/a.zip uploads/a.csv sites/default/files/a.xlsx ../storage/app/public/a.zip images/3/3f/a.zip"
-	const never = `uploads/dump.sql uploads/backup.zip uploads/a.db uploads/a.php uploads/.a uploads/backups/site.zip uploads/wc-logs/a.log
+	const never = `uploads/dump.sql uploads/backup.zip uploads/a.db uploads/a.php.bak uploads/.a uploads/backups/site.zip uploads/wc-logs/a.log
 		uploads.zip site.zip ../site.zip backup/site.zip user/accounts/admin.yaml data/users.json var/sess_1 docs/dump.sql docs/brought.zip`
 	app := Rule{RunsPHP: true, IsNew: func(p string) bool { return p != "docs/brought.zip" }}
 	for _, r := range []Rule{{RunsPHP: true}, app} {
