@@ -29,7 +29,7 @@ func (exposeModule) CaddyModule() caddy.ModuleInfo {
 // ServeHTTP adds to what the request's route exposes.
 func (m exposeModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
 	e := access.Exposed(r.Context())
-	e = access.Expose{Snapshots: e.Snapshots || m.Snapshots, Symlinks: e.Symlinks || m.Symlinks, PHP: e.PHP || m.PHP}
+	e = access.Expose{Snapshots: e.Snapshots || m.Snapshots, Symlinks: e.Symlinks || m.Symlinks, Others: e.Others || m.Others, PHP: e.PHP || m.PHP}
 	return next.ServeHTTP(w, r.WithContext(access.WithExpose(r.Context(), e)))
 }
 

@@ -78,7 +78,7 @@ func newAdd(o *options) *cobra.Command {
 					return fmt.Errorf("it was added, but a user was not: %w. Run the command again", err)
 				}
 			}
-			warnOfAdded(cmd.Context(), ch.adds, ch.config)
+			warnOfAdded(cmd.Context(), ch.adds)
 			if o.json {
 				return command.PrintJSON(os.Stdout, ch.adds)
 			}

@@ -44,6 +44,10 @@ func (c *change) make(ctx context.Context, edit func([]daemon.Addition) ([]daemo
 	if c.pid, err = c.running(ctx); err != nil {
 		return "", err
 	}
+	if err := checkOverlaps(file.Stored, next); err != nil {
+		return "", err
+	}
+	markPrivate(file.Stored, nil) // those of an older release have no mark yet
 	if err := file.Propose(ctx, next); err != nil {
 		return "", needsRoot(err)
 	}
@@ -59,6 +63,7 @@ func (c *change) make(ctx context.Context, edit func([]daemon.Addition) ([]daemo
 		}
 		return "", command.Usagef("%w\nNothing was changed", err)
 	}
+	markPrivate(next, next)
 	return c.settle(ctx, next)
 }
 

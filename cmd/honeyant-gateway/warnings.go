@@ -18,10 +18,9 @@ import (
 )
 
 // warnOfAdded prints the warnings on stored additions. What it cannot read, it leaves out.
-func warnOfAdded(ctx context.Context, adds []daemon.Addition, config string) {
-	all, _ := daemon.Added(config)
+func warnOfAdded(ctx context.Context, adds []daemon.Addition) {
 	mounts, _ := proc.Mounts()
-	lines := warnings(adds, all, mounts)
+	lines := warnings(adds, mounts)
 	for _, a := range adds {
 		if a.Root+a.PHP != "" {
 			lines = append(lines, htaccess.Warnings(ctx, a.Root+a.PHP)...)
@@ -37,8 +36,8 @@ func warnOfAdded(ctx context.Context, adds []daemon.Addition, config string) {
 	}
 }
 
-// warnings judges new additions among all that a gateway has.
-func warnings(adds, all []daemon.Addition, mounts []proc.Mount) (lines []string) {
+// warnings judges new additions.
+func warnings(adds []daemon.Addition, mounts []proc.Mount) (lines []string) {
 	for _, a := range adds {
 		switch {
 		case a.Root == "" || !exists(filepath.Join(a.Root, "index.php")):
@@ -51,22 +50,11 @@ func warnings(adds, all []daemon.Addition, mounts []proc.Mount) (lines []string)
 			lines = append(lines, err.Error())
 		}
 	}
-	for _, a := range all {
-		added := slices.ContainsFunc(adds, func(b daemon.Addition) bool { return b.Has(a.Names()[0]) })
+	for _, a := range adds {
 		for _, dir := range slices.Compact([]string{a.Dav, a.S3, a.SFTP}) {
-			if dir == "" {
-				continue
-			}
-			dir = realPath(dir)
-			overlaps := func(b daemon.Addition) bool {
-				return b.PHP != "" && (within(realPath(b.PHP), dir) || within(dir, realPath(b.PHP)))
-			}
-			whole := slices.ContainsFunc(mounts, func(m proc.Mount) bool { return m.Type == "fuse.honeyant" && within(m.Point, dir) })
-			switch {
-			case added && whole:
+			holdsColony := func(m proc.Mount) bool { return m.Type == "fuse.honeyant" && within(m.Point, realPath(dir)) }
+			if dir != "" && slices.ContainsFunc(mounts, holdsColony) {
 				lines = append(lines, fmt.Sprintf("Users of %s can read and change all files in the colony, also those of databases and sites. Serve a subdirectory, such as %s.", a.Names()[0], filepath.Join(dir, "files")))
-			case slices.ContainsFunc(adds, overlaps), added && slices.ContainsFunc(all, overlaps):
-				lines = append(lines, fmt.Sprintf("Users of %s can change files of a PHP site, and so run their own code on this machine. Serve another directory than %s.", a.Names()[0], dir))
 			}
 		}
 	}

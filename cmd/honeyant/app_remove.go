@@ -12,7 +12,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -101,20 +100,7 @@ func withRemovable(ctx context.Context, o *options, colony *rollout.Colony, name
 		return err
 	}
 	defer a.Close()
-	book := siteBook{call: colony.Call}
-	all, err := book.list(ctx)
-	if err != nil {
-		return err
-	}
-	rest := slices.DeleteFunc(slices.Clone(all), func(s storedSite) bool { return s.Release.App == name })
-	if err := askToUncover(all, rest); err != nil {
-		return err
-	}
-	err = remove(a)
-	if present, unread := book.list(context.WithoutCancel(ctx)); unread == nil {
-		warnOfUncovered(all, present)
-	}
-	return err
+	return remove(a)
 }
 
 // noteRemoval is for `app ls`.

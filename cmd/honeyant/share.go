@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/links"
 	"github.com/honeyant/honeyant/internal/ui/human"
 )
@@ -109,6 +110,11 @@ func (b siteBook) listLinks(ctx context.Context, mount string) ([]listedLink, er
 	for i, l := range all {
 		if !slices.ContainsFunc(sites, func(s storedSite) bool { return s.Dav == l.Drive }) {
 			states[i] = links.NoDrive
+		}
+		if states[i] == links.Working && l.Kind == links.Collect && !l.Exposed {
+			if site, _ := hosting.Publisher(ctx, b.registry(), mount, l.Path); site != "" { // gateways judge each request
+				states[i] = links.Served
+			}
 		}
 		list = append(list, newListedLink(l, states[i]))
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting/availability"
 	"github.com/honeyant/honeyant/internal/records/accounts"
 	"github.com/honeyant/honeyant/internal/records/links"
+	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
 type shareFlags struct {
@@ -39,7 +40,7 @@ func shareAdd(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "add PATH", Short: "Print a new link to a file or folder", Args: cobra.ExactArgs(1),
 		Long: "PATH must lie in a drive of the colony. The link survives a save of its file and a move of its folder. It ends when the file is deleted or renamed. " +
-			"Without --user, a link to a folder also shows the users' folders in it.",
+			"A link to a folder leaves out the private folders below it.",
 		Example: "  honeyant share add /srv/colony/files/report.pdf\n  honeyant share add /srv/colony/files/photos --for 30d --password\n" +
 			"  honeyant share add /srv/colony/files/inbox --collect --size 5G --files 200",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -50,7 +51,7 @@ func shareAdd(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			defer o.warnOfFoldersIn(cmd.Context(), l, f.Mount)
+			defer o.tellOfFoldersIn(cmd.Context(), l, f.Mount)
 			if o.json {
 				return command.PrintJSON(os.Stdout, l)
 			}
@@ -70,6 +71,7 @@ func shareAdd(o *options) *cobra.Command {
 	flags.BoolVar(&f.Collect, "collect", false, "let visitors add files to the folder, and see none")
 	flags.StringVar(&f.size, "size", "", "with --collect: the size of all files together (default 1 GiB)")
 	flags.IntVar(&f.Files, "files", 0, "with --collect: their number (default 100)")
+	flags.BoolVar(&f.Exposed, "expose", false, "with --collect: allow a folder that a site publishes")
 	flags.StringVar(&f.site, "site", "", "the drive's name, if several serve PATH")
 	flags.StringVar(&f.User, "user", "", "make it that user's link: it gives no more than the user has, and ends with the user")
 	return c
@@ -86,6 +88,8 @@ func (f *shareFlags) check(cmd *cobra.Command) (err error) {
 		return command.Usage(err)
 	case (given("size") || given("files")) && !f.Collect:
 		return command.Usagef("--size and --files are for --collect")
+	case f.Exposed && !f.Collect:
+		return command.Usagef("--expose is for --collect")
 	case f.life.fromNow() <= 0, given("size") && f.Size <= 0, given("files") && f.Files <= 0:
 		return command.Usagef("--for, --size and --files must be more than 0")
 	case given("user") && f.User == "":
@@ -100,6 +104,12 @@ func (o *options) addLink(ctx context.Context, typed string, f *shareFlags) (non
 	if err != nil {
 		return none, err
 	}
+	if f.Exposed {
+		if err := needLevel(ctx, b.call, feature.ExposedLinks, "links with --expose"); err != nil {
+			return none, err
+		}
+	}
+	f.Publisher = func(folder string) (string, error) { return hosting.Publisher(ctx, b.registry(), f.Mount, folder) }
 	f.File, f.Mount, err = b.openShared(typed)
 	if err != nil {
 		return none, err

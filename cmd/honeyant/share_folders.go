@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// A link to a directory shows all below it, also the folders that keep users apart. Invariant:
-// whoever makes such a link is told which folders it opens, and how to take it back.
+// A link to a directory leaves out the folders that keep users apart. Invariant: whoever makes such
+// a link is told which ones its visitors will miss.
 
 package main
 
@@ -11,26 +11,21 @@ import (
 	"path"
 
 	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/records/accounts"
 	"github.com/honeyant/honeyant/internal/records/links"
 )
 
 const foldersNamed = 5
 
-func (o *options) warnOfFoldersIn(ctx context.Context, l listedLink, mount string) {
-	if l.Kind == links.Collect {
+func (o *options) tellOfFoldersIn(ctx context.Context, l listedLink, mount string) {
+	if l.Kind != links.Folder {
 		return
 	}
-	all, err := o.accounts().List(ctx)
-	if err != nil {
-		command.Printf(os.Stderr, "Warning: the link may include users' folders, which cannot be listed now: %v\n", err)
-		return
-	}
+	all, _ := o.accounts().List(ctx) // the gateways leave them out in any case
 	var names []string
-	for _, dir := range accounts.FoldersBelow(all, l.Path, l.User) {
+	for _, dir := range all.PrivateBelow(l.Path, l.User) {
 		names = append(names, path.Join(mount, dir))
 	}
 	if len(names) > 0 {
-		command.Printf(os.Stderr, "Warning: the link includes users' folders: %s.\nTo take it back: honeyant share rm %s\n", listed(atMost(foldersNamed, names)), l.ID)
+		command.Printf(os.Stderr, "The link leaves out private folders: %s. Each needs a link of its own.\n", listed(atMost(foldersNamed, names)))
 	}
 }

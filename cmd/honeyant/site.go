@@ -100,16 +100,11 @@ func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late 
 			keys = append(keys, all[i].entry.Key)
 		}
 	}
-	rest := slices.DeleteFunc(slices.Clone(all), func(s storedSite) bool { return slices.Contains(keys, s.entry.Key) })
-	if err := askToUncover(all, rest); err != nil {
-		return nil, nil, err
-	}
 	for _, key := range keys { // a removal needs no trial, and must work when the registry is full
 		if err := b.registry().Put(ctx, key, nil); err != nil {
 			return nil, nil, err
 		}
 	}
-	warnOfUncovered(all, rest)
 	late, err = changes.AwaitDropped(ctx, b.call, keys)
 	return names, late, err
 }

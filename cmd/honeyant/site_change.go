@@ -80,6 +80,9 @@ func (b siteBook) tryWith(ctx context.Context, r changes.Request, send func(cont
 	}
 	earlier, _ := b.list(ctx) // without it, the leader refuses another spelling
 	r.Sites = hosting.Respell(r.Sites, namesOfSites(earlier))
+	if err := b.checkMarks(r.Sites, earlier); err != nil {
+		return nil, err
+	}
 	change, err := send(ctx, r)
 	if change.ID == "" {
 		return nil, err
@@ -95,9 +98,24 @@ func (b siteBook) tryWith(ctx context.Context, r changes.Request, send func(cont
 	case change.State == hosting.Replaced:
 		return sites, command.Usagef("%s; see `honeyant site ls`, and try again", changes.Explain(change))
 	}
-	present, _ := b.list(ctx) // only for a warning
-	warnOfUncovered(earlier, present)
 	return sites, cmp.Or(err, unread)
+}
+
+// checkMarks refuses new static files at the directory of a removed drive or service. The leader
+// judges those that exist.
+func (b siteBook) checkMarks(sites []hosting.Site, stored []storedSite) error {
+	for _, s := range sites {
+		isKnown := func(old storedSite) bool {
+			return old.Root == s.Root && old.Name == s.Name || slices.Contains(old.Writable(), s.Root)
+		}
+		if len(b.mounts) == 0 || slices.ContainsFunc(stored, isKnown) {
+			continue
+		}
+		if err := s.At(b.mounts[0]).CheckMark(); err != nil {
+			return command.Usage(err)
+		}
+	}
+	return nil
 }
 
 func errTakenBack(c hosting.Change) error {

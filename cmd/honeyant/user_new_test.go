@@ -99,14 +99,14 @@ func TestALinkNamesTheUsersFoldersInIt(t *testing.T) {
 	userCommand(t, command.Done, "folder", "boss", files)
 	for _, flags := range [][]string{nil, {"--json"}, {"--user", "boss"}} {
 		said := complaints(t, command.Done, append([]string{"share", "add", files}, flags...)...)
-		for _, want := range []string{"includes users' folders", files + "/{user}", files + "/accounts", "honeyant share rm "} {
+		for _, want := range []string{"leaves out private folders", files + "/{user}", files + "/accounts"} {
 			if !strings.Contains(said, want) {
 				t.Errorf("%q: %q lacks %q", flags, said, want)
 			}
 		}
 	}
 	for _, args := range [][]string{{files + "/a b"}, {files + "/accounts"}, {files, "--collect"}, {files, "--user", "otto"}} {
-		if said := complaints(t, command.Done, append([]string{"share", "add"}, args...)...); strings.Contains(said, "users' folders") {
+		if said := complaints(t, command.Done, append([]string{"share", "add"}, args...)...); strings.Contains(said, "private folders") {
 			t.Errorf("%q: %s", args, said)
 		}
 	}

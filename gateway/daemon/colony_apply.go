@@ -72,7 +72,6 @@ func (f *follower) resolve(list siteList) []colonySite {
 			Expose: s.site.Expose, Dashboard: s.site.Dashboard, Terminal: s.site.Terminal, Admins: s.site.Admins,
 			Private: s.site.Private, SiteOptions: s.site.SiteOptions,
 		}
-		s.add.Expose = slices.DeleteFunc(slices.Clone(s.add.Expose), func(word string) bool { return word == hosting.ExposeOthers })
 		s.add.FPM = phpfpm.PoolSocket(s.site.UID)
 		if app := s.site.Release.App; app != "" {
 			s.add.Gate = string(hosting.GateOf(f.d.Colony, app))

@@ -11,15 +11,19 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/gateway"
+	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // filesHandler stands before each file server of a complete configuration.
 const filesHandler = "honeyant_files"
 
-// needsFolders reports whether a static site shares files with a door that is left out.
+// needsFolders reports whether a static site may share files with a door that is left out.
 func needsFolders(served, wanted []colonySite) bool {
 	holds := func(outer, inner string) bool {
 		return outer != "" && inner != "" && strings.HasPrefix(inner+"/", outer+"/")
+	}
+	if slices.ContainsFunc(served, func(s colonySite) bool { return slices.Contains(s.site.Expose, hosting.ExposeOthers) }) {
+		return true // the last drive may be gone
 	}
 	loaded := byKey(served)
 	for _, door := range wanted {

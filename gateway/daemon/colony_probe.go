@@ -149,6 +149,9 @@ func (t target) probe(ctx context.Context, agent string, ready bool) (refusesFro
 
 // checkMachine finds the faults that a request would not explain.
 func (t target) checkMachine(ctx context.Context) error {
+	if err := t.checkOwnDir(ctx); err != nil {
+		return err
+	}
 	for _, dir := range []string{t.add.Root, t.add.PHP, t.add.Dav, t.add.S3, t.add.SFTP} {
 		if dir == "" {
 			continue

@@ -219,6 +219,7 @@ func (d *Daemon) load(next *prepared) error {
 		return err
 	}
 	d.running = next
+	go keepMarked(caddy.ActiveContext(), privateDirs(next))
 	d.mu.Lock()
 	d.loaded, d.names, d.open = time.Now(), hostNames(next.config), openAt(next.config)
 	d.mu.Unlock()

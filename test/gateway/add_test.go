@@ -73,7 +73,7 @@ func TestAdditions(t *testing.T) {
 	static, drive, sftp := "http://"+free(t), free(t), free(t)
 
 	var both sync.WaitGroup // neither may lose the other's
-	both.Go(func() { g.change(0, "add", "--site", static, "--root", dir) })
+	both.Go(func() { g.change(0, "add", "--site", static, "--root", dir, "--expose", "others") })
 	out := g.change(0, "add", "--site", "http://"+drive, "--dav", dir, "--s3", dir, "--sftp", dir, "--sftp-listen", sftp, "--users", users, "--user", "anna")
 	both.Wait()
 	_, password, _ := strings.Cut(out, "The password of anna is  ")
@@ -93,12 +93,13 @@ func TestAdditions(t *testing.T) {
 	}
 
 	before := g.stored()
-	g.change(0, "add", "--site", static, "--root", dir)
+	g.change(0, "add", "--site", static, "--root", dir, "--expose", "others")
 	for says, args := range map[string][]string{
 		"address already in use": {"--site", "http://" + taken(t), "--dav", dir, "--users", users, "--user", "otto"},
 		"already in use":         {"--sftp", dir, "--sftp-listen", taken(t), "--users", users, "--replace"},
 		"add --replace":          {"--site", strings.ToUpper(static), "--root", g.dir},
-		"Caddyfile:7":            {"--site", g.address, "--root", dir, "--internal"},
+		"Caddyfile:7":            {"--site", g.address, "--root", g.dir, "--internal"},
+		"--expose others":        {"--site", "http://" + free(t), "--root", dir},
 		"no such file":           {"--site", "http://" + free(t), "--root", dir + "/none"},
 		"no name of a site":      {"--site", "localhost {\n}", "--root", dir},
 		"cannot be stored":       {"--site", "http://" + free(t), "--root", site(t, "{$HOME}")},

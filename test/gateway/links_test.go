@@ -59,6 +59,21 @@ func TestLinksOfAColony(t *testing.T) {
 		c.Until(time.Minute, "the end of her right", func() bool { return strings.HasSuffix(g.get(annas+"note"), " 404") })
 	}
 	allGet(folder+"note", "another 200")
+
+	maker.write("/files/anna/diary", "/files/trip/note", "/files/www/in/a.html")
+	trip, inbox := share(dir+"/trip"), share(dir+"/www/in", "--collect")
+	allGet(folder+"anna/diary", " 404")
+	allGet(share(dir+"/anna")+"diary", "diary 200")
+	allGet(trip+"note", " 200")
+	check(t, os.Rename(dir+"/trip", dir+"/anna/trip"))
+	allGet(trip+"note", " 404")
+	allGet(inbox+"?drive=link", " 200")
+	maker.OK("site", "add", ":8081", "--root", dir+"/www")
+	allGet(inbox+"?drive=link", " 404")
+	maker.says(0, "a site publishes its folder", "share", "ls")
+	maker.says(2, "--collect --expose", "share", "add", dir+"/www/in", "--collect")
+	allGet(share(dir+"/www/in", "--collect", "--expose")+"?drive=link", " 200")
+
 	maker.says(0, "Revoked", "share", "rm", folder)
 	allGet(folder+"note", " 404")
 

@@ -233,9 +233,10 @@ func (t *tenant) inDrive(p string) bool {
 	return false
 }
 
-// isOthers reports whether p is a service's or another site's, and closed to every visitor.
+// isOthers reports whether p is a service's, another site's or left out of a link, and so
+// closed to every visitor.
 func (r *rules) isOthers(p string) bool {
-	if path.Base(p) == serviceData && r.isServiceData(p) {
+	if r.apart.hides(p) || path.Base(p) == serviceData && r.isServiceData(p) {
 		return true
 	}
 	out, _ := r.tenant.leavesOut(p)

@@ -41,9 +41,9 @@ func TestASiteLeavesOutWhatIsNotItsOwn(t *testing.T) {
 		{hosting.Claim{Dir: "/", Others: true}, []string{"files/f", "api/f", "gen/out/f", "shop/public/f"}, []string{"db/f", "gen/.service/volumes/f"}},
 		{hosting.Claim{Dir: "/app", Use: hosting.ForPHP}, []string{"v1/f", "up/f"}, []string{"up/files/f", "up/db/f", "up/shop/public/f", "up/.snapshots/s/db/f"}},
 		{hosting.Claim{Dir: "/shop", Use: hosting.ForPHP}, []string{"public/f"}, nil},
-		{hosting.Claim{Dir: "/gen"}, []string{"f", "out/f"}, []string{".service/volumes/f"}},
+		{hosting.Claim{Dir: "/gen", Others: true}, []string{"f", "out/f"}, []string{".service/volumes/f"}},
 		{hosting.Claim{Dir: "/gen/.service/volumes"}, []string{"f"}, nil},
-		{hosting.Claim{Dir: "/files"}, []string{"f", "pages/f"}, nil},
+		{hosting.Claim{Dir: "/files", Others: true}, []string{"f", "pages/f"}, nil},
 	} {
 		t.Run(c.site.Dir, func(t *testing.T) {
 			root := path.Join(neighbours(t, c.site, "app/up -> .."), c.site.Dir)

@@ -96,6 +96,9 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 	}
 	info, err := f.Stat()
 	if err != nil || info.IsDir() {
+		if err := s.view.admitDir(int(f.Fd()), f.Name()); err != nil {
+			return unlessHidden(f, true, err)
+		}
 		return s.view.Listing(f), nil
 	}
 	if !info.Mode().IsRegular() {
@@ -105,6 +108,9 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 		return unlessHidden(f, true, nil)
 	}
 	hidden, err := s.view.hidesFile(name, f.Name(), f)
+	if !hidden && err == nil {
+		hidden, err = s.view.isProgramFile(s.view.inSite(f.Name()))
+	}
 	if kind, hides := s.Context.Value(hidePHPKey{}).(SiteKind); hides && !hidden && err == nil {
 		hidden, err = isPHP(name, f, kind)
 	}

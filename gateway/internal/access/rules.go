@@ -21,6 +21,7 @@ import (
 type Expose struct {
 	Snapshots bool `json:"snapshots,omitempty"`
 	Symlinks  bool `json:"symlinks,omitempty"` // those that lead out, for reading
+	Others    bool `json:"others,omitempty"`   // the directories of drives, PHP sites and services
 	PHP       bool `json:"php,omitempty"`      // its source, by a file server
 }
 
@@ -32,10 +33,12 @@ func (e *Expose) Add(words ...string) error {
 			e.Snapshots = true
 		case "symlinks":
 			e.Symlinks = true
+		case "others":
+			e.Others = true
 		case "php":
 			e.PHP = true
 		default:
-			return fmt.Errorf("expose takes php, snapshots and symlinks, not %q", word)
+			return fmt.Errorf("expose takes others, php, snapshots and symlinks, not %q", word)
 		}
 	}
 	return nil
@@ -111,6 +114,9 @@ type rules struct {
 	secrets  *secrets
 	pages    bool    // see Visitor
 	tenant   *tenant // nil for a site of this machine
+
+	apart        *apart   // nil except for a link
+	markedDrives []string // those that the request has come upon
 
 	site private.Rule // for pages
 	app  string       // the application's directory, which has top; "" none
@@ -193,7 +199,7 @@ func (r *rules) isSnapshots(p string) bool {
 // granted applies the folders of the users file.
 func (r *rules) granted(p string) right {
 	has := write
-	if r.limited || r.isClosed(p) || r.tenant.inDrive(p) {
+	if r.limited || r.isClosed(p) || r.tenant.inDrive(p) || r.inMarkedDrive(p) {
 		has = foreign
 		for _, f := range r.folders {
 			has = max(has, folderRight(f, p))

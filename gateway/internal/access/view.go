@@ -75,7 +75,11 @@ func openView(ctx context.Context, dir *os.File, who Visitor) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &View{rules: r, home: int(dir.Fd()), dir: top, close: func() { dir.Close() }}, nil
+	v := &View{rules: r, home: int(dir.Fd()), dir: top, close: func() { dir.Close() }}
+	if err := v.checkOwnDir(); err != nil {
+		return nil, err
+	}
+	return v, nil
 }
 
 var errSecret = errors.New("this holds Honeyant's keys or users, and is never served")

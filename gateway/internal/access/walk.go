@@ -130,10 +130,15 @@ func (w *walk) descend(p place, literal bool) error {
 			fd, err = openat(p, unix.O_PATH|unix.O_DIRECTORY, 0)
 		}
 	}
-	if err == nil {
-		w.enter(fd, p.path)
+	if err != nil {
+		return err
 	}
-	return err
+	if err := w.admitDir(fd, p.path); err != nil {
+		unix.Close(fd)
+		return err
+	}
+	w.enter(fd, p.path)
+	return nil
 }
 
 // up walks to the parent from the start: the kernel's ".." leads elsewhere after a rename.

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/gateway/internal/access"
 	"github.com/honeyant/honeyant/gateway/served"
+	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/records/links"
 )
 
@@ -44,7 +45,21 @@ func (d Door) find(ctx context.Context, from Client, token string) (none links.L
 	case err != nil:
 		return none, unavailable(err)
 	}
-	return l, nil
+	return l, d.checkUnpublished(ctx, l)
+}
+
+// checkUnpublished is for a site that came after the link, and for a folder that was moved.
+func (d Door) checkUnpublished(ctx context.Context, l links.Link) error {
+	if l.Kind != links.Collect || l.Exposed {
+		return nil
+	}
+	switch site, err := hosting.Publisher(ctx, d.Colony.Registry, d.Colony.Mount, l.Path); {
+	case err != nil:
+		return unavailable(err)
+	case site != "":
+		return errEnded
+	}
+	return nil
 }
 
 // shared is what a link names, open for one request.
@@ -87,11 +102,18 @@ func (v *visit) open() (err error) {
 	}
 	v.Resume()
 	defer v.Pause()
-	switch err := v.shared.open(v.link, path.Join(access.RealPath(v.Colony.Mount), v.link.Path)); {
+	mount := access.RealPath(v.Colony.Mount)
+	realPath := path.Join(mount, v.link.Path)
+	if from := v.link.MovedFrom; from != "" && v.shared.drive.Privacy(v.Users).Enters(path.Join(mount, from), realPath) {
+		return errEnded
+	}
+	switch err := v.shared.open(v.link, realPath); {
 	case served.Missing(err), errors.Is(err, fs.ErrPermission):
 		return errEnded
 	case err != nil:
 		return unavailable(err)
+	case v.link.Kind == links.Folder:
+		v.shared.folder.KeepApart(v.Users)
 	}
 	return nil
 }

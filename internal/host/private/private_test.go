@@ -139,7 +139,8 @@ func TestASurveyIsBoundedAndBeginsAtTheTop(t *testing.T) {
 		files[fmt.Sprintf("a/%d/file.txt", i)] = &fstest.MapFile{}
 	}
 	counted := &counting{FS: files}
-	if found, whole := Survey(t.Context(), counted, Rule{}); whole || !slices.Equal(found, want) || counted.opens > 2*maxOpens {
+	const probes = 9 // for the files that start a server
+	if found, whole := Survey(t.Context(), counted, Rule{}); whole || !slices.Equal(found, want) || counted.opens > 2*maxOpens+probes {
 		t.Errorf("%v, %v, after %d opens", found, whole, counted.opens)
 	}
 }

@@ -34,6 +34,7 @@ var unsurprising = set(".htaccess .gitignore .gitattributes .gitkeep .honeyant .
 type survey struct {
 	files          fs.FS
 	rule           Rule
+	program        map[string]bool
 	found, dirs    []string
 	entries, opens int
 	whole          bool
@@ -76,6 +77,11 @@ func Note(found []string, whole bool) string {
 // a slash. It follows no symlink. whole is false if a limit, ctx or an error has ended it.
 func Survey(ctx context.Context, files fs.FS, r Rule) (found []string, whole bool) {
 	s := &survey{files: files, rule: r, dirs: []string{"."}, whole: true}
+	if !r.RunsPHP {
+		var err error
+		s.program, err = ProgramFiles(files)
+		s.whole = err == nil
+	}
 	for i := 0; i < len(s.dirs); i++ {
 		if i == maxOpens || s.entries >= maxEntries || ctx.Err() != nil {
 			s.whole = false
@@ -117,6 +123,8 @@ func (s *survey) judge(ctx context.Context, p string, kind fs.FileMode) {
 		s.found = append(s.found, p+"/")
 	case kind.IsDir():
 		s.dirs = append(s.dirs, p)
+	case s.program[p] && MayBeProgram(p):
+		s.found = append(s.found, p)
 	case !kind.IsRegular(), IsPHPName(name), isAsset(p) && !HasDot(p): // source has a rule of its own
 	default:
 		contents := &lazyFile{survey: s, name: p, mayOpen: s.opens < maxOpens && ctx.Err() == nil}

@@ -8,6 +8,8 @@ package convert
 func Steps() []Step {
 	return []Step{
 		// Those that need no restart.
+		ownDirectories,
+		linkedFolders,
 		hiddenFiles, staticDenials, deployedFiles,
 
 		// Those that may restart a program.

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/ui/typed/sheet"
 )
@@ -18,7 +19,10 @@ import (
 // Procfile is the name of that file, at the top of a directory.
 const Procfile = "Procfile"
 
-const maxProcfile = 16 << 10
+const (
+	maxProcfile    = 16 << 10
+	maxPackageFile = 1 << 20
+)
 
 // Processes is what a Procfile says.
 type Processes struct {
@@ -29,7 +33,7 @@ type Processes struct {
 // readPrograms notes what the directory says about its programs.
 func (c *Checkout) readPrograms(dir string) {
 	c.Procfile = readAtMost(filepath.Join(dir, Procfile), maxProcfile+1)
-	c.Start = startScript(readAtMost(filepath.Join(dir, PackageFile), maxPackageFile))
+	c.Start = private.StartScript(readAtMost(filepath.Join(dir, private.PackageFile), maxPackageFile))
 }
 
 // readAtMost returns nil if the file cannot be read.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/hosting"
 )
 
@@ -91,8 +92,8 @@ func (r *Request) programWay() (_ Way, found bool) {
 	}
 	words := strings.Fields(seen.Start)
 	switch {
-	case len(words) == 0 || !r.offers(PackageFile):
-		return commandWay("a "+ServerScript, "node", ServerScript), r.offers(ServerScript)
+	case len(words) == 0 || !r.offers(private.PackageFile):
+		return commandWay("a "+private.ServerScript, "node", private.ServerScript), r.offers(private.ServerScript)
 	case words[0] == "node" && slices.Equal(hosting.LineCommand(seen.Start), words):
 		return commandWay("a start script", words...), true
 	}

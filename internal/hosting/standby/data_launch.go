@@ -88,6 +88,7 @@ func (l *launch) run(ctx context.Context) error {
 		return err
 	}
 	defer root.Close()
+	_ = hosting.Claim{Dir: ".", Use: hosting.ForJob}.Mark() // else sites know it by its path alone
 	if l.Release.Paused {
 		return l.migrate(ctx, root)
 	}

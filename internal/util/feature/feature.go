@@ -161,5 +161,7 @@ const (
 
 	MigrationReports = 9 // the colony stores what has become of a migration and its data
 
+	ExposedLinks = 9 // a link may collect files in a folder that a site publishes
+
 	Conversion = 9 // the colony closes what older releases have left open
 )

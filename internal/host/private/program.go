@@ -2,16 +2,17 @@
 //
 // Invariant: a script counts as the program's only if Node would start it or load it from there.
 
-package source
+package private
 
 import (
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/honeyant/honeyant/internal/hosting"
+	"syscall"
 )
 
 const (
@@ -20,7 +21,6 @@ const (
 	// ServerScript is what `npm start` runs in a project without a start script.
 	ServerScript = "server.js"
 
-	maxPackageFile = 1 << 20
 	// These bound the work of ProgramFiles.
 	maxProgramFiles = 2000
 	maxScriptSize   = 4 << 20
@@ -36,8 +36,8 @@ var (
 	localImport = regexp.MustCompile("\\b(?:require|import|from)\\s*\\(?\\s*['\"`](\\.\\.?(?:/[^'\"`\\n]*)?)['\"`]")
 )
 
-// startScript returns the start script in the text of a package.json, if it starts a program.
-func startScript(text []byte) string {
+// StartScript returns the start script in the text of a package.json, if it starts a program.
+func StartScript(text []byte) string {
 	var file struct{ Scripts struct{ Start string } }
 	_ = json.Unmarshal(text, &file) // npm cannot run a damaged one either
 	words := commandWord.FindAllString(file.Scripts.Start, -1)
@@ -50,43 +50,73 @@ func startScript(text []byte) string {
 
 func isRunner(word string) bool { return slices.Contains(runners, path.Base(word)) }
 
-// ProgramFiles returns the scripts of a release that belong to a server and not to its pages. read
-// returns the contents of a file.
-func ProgramFiles(m *Manifest, read func(Entry) []byte) hosting.Paths {
-	text := func(name string) []byte {
-		e, found := m.Find(name)
-		if !found || e.Sum == "" || e.Size > maxScriptSize {
-			return nil
-		}
-		return read(e)
-	}
+// MayBeProgram reports whether ProgramFiles matters for a path. Other rules hide all other code.
+func MayBeProgram(p string) bool {
+	return slices.Contains([]string{".js", ".mjs", ".cjs", ".json", ".ts"}, path.Ext(p))
+}
+
+// ProgramFiles returns the scripts of a site that belong to a server and not to its pages.
+func ProgramFiles(site fs.FS) (map[string]bool, error) {
+	s := &programSearch{site: site}
 	todo := []string{ServerScript}
-	for line := range strings.Lines(string(text(Procfile)) + "\n" + startScript(text(PackageFile))) {
+	for line := range strings.Lines(string(s.read("Procfile")) + "\n" + StartScript(s.read(PackageFile))) {
 		words := commandWord.FindAllString(line, -1)
 		if i := slices.IndexFunc(words, isRunner); i >= 0 {
 			todo = append(todo, words[i+1:]...)
 		}
 	}
-	files := hosting.Paths{}
+	files := map[string]bool{}
 	for i := 0; i < len(todo) && len(files) < maxProgramFiles; i++ {
-		name := findModule(m, todo[i])
+		name := s.findModule(todo[i])
 		if name == "" || files[name] {
 			continue
 		}
 		files[name] = true
-		for _, match := range localImport.FindAllSubmatch(text(name), -1) {
+		for _, match := range localImport.FindAllSubmatch(s.read(name), -1) {
 			todo = append(todo, path.Join(path.Dir(name), string(match[1])))
 		}
 	}
-	return files
+	return files, s.err
 }
 
-// findModule completes a module's name as Node does. It returns "" if the release has no such file.
-func findModule(m *Manifest, name string) string {
+// programSearch keeps a failure after which a file may be missing from the result.
+type programSearch struct {
+	site fs.FS
+	err  error
+}
+
+// note leaves out what only says that the site has no such file.
+func (s *programSearch) note(err error) {
+	number, _ := errors.AsType[syscall.Errno](err)
+	if number != 0 && !slices.Contains([]syscall.Errno{syscall.ENOENT, syscall.ENOTDIR, syscall.ELOOP, syscall.ENAMETOOLONG, syscall.EACCES}, number) {
+		s.err = err
+	}
+}
+
+// size returns -1 for anything but a regular file.
+func (s *programSearch) size(name string) int64 {
+	info, err := fs.Stat(s.site, name)
+	s.note(err)
+	if err != nil || !info.Mode().IsRegular() {
+		return -1
+	}
+	return info.Size()
+}
+
+func (s *programSearch) read(name string) []byte {
+	if size := s.size(name); size < 0 || size > maxScriptSize {
+		return nil
+	}
+	text, err := fs.ReadFile(s.site, name)
+	s.note(err)
+	return text
+}
+
+// findModule completes a module's name as Node does. It returns "" if the site has no such file.
+func (s *programSearch) findModule(name string) string {
 	for _, ending := range []string{"", ".js", ".json", ".mjs", ".cjs", ".ts", "/index.js"} {
-		e, found := m.Find(path.Clean(name + ending))
-		if found && e.Sum != "" && !strings.HasPrefix(path.Ext(e.Path), ".htm") {
-			return e.Path
+		if file := path.Clean(name + ending); s.size(file) >= 0 {
+			return file
 		}
 	}
 	return ""

@@ -1,8 +1,11 @@
-package source
+package private
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 func TestProgramFilesAreThoseThatNodeLoads(t *testing.T) {
@@ -15,13 +18,12 @@ func TestProgramFilesAreThoseThatNodeLoads(t *testing.T) {
 		"bin/www":        {"package.json": `{"scripts":{"start":"PORT=1 node ./bin/www"}}`, "bin/www": ""},
 		"":               {"package.json": `{"scripts":{"start":"esbuild page.js --servedir=."}}`, "page.js": ""},
 	} {
-		m := &Manifest{}
-		for name := range files {
-			m.Entries = append(m.Entries, Entry{Path: name, Sum: name})
+		site := fstest.MapFS{}
+		for name, text := range files {
+			site[name] = &fstest.MapFile{Data: []byte(text)}
 		}
-		SortEntries(m.Entries)
-		found := ProgramFiles(m, func(e Entry) []byte { return []byte(files[e.Path]) })
-		if got := strings.Join(found.Sorted(), " "); got != want {
+		found, err := ProgramFiles(site)
+		if got := strings.Join(slices.Sorted(maps.Keys(found)), " "); got != want || err != nil {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

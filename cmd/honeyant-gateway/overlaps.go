@@ -1,0 +1,76 @@
+// The gateway reads and writes as root, so modes do not keep its sites apart.
+//
+// Invariant: in whichever order they are added, no site publishes a whole drive and no drive changes
+// PHP files, unless that is asked for. A pair that is stored already can still be changed.
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+// siteClaim is a directory of an addition, without symlinks.
+type siteClaim struct {
+	hosting.Claim
+	name string
+}
+
+func claimsOf(all []daemon.Addition) (claims []siteClaim) {
+	for _, a := range all {
+		for _, c := range a.Claims() {
+			c.Dir = realPath(c.Dir)
+			claims = append(claims, siteClaim{c, a.Names()[0]})
+		}
+	}
+	return claims
+}
+
+// checkOverlaps judges the additions as they would be after a change.
+func checkOverlaps(stored, next []daemon.Addition) error {
+	before, after := claimsOf(stored), claimsOf(next)
+	isOld := func(c siteClaim) bool {
+		return slices.ContainsFunc(before, func(old siteClaim) bool { return old.Claim == c.Claim })
+	}
+	for _, site := range after {
+		isOpen := slices.ContainsFunc(after, func(c siteClaim) bool { return c.Dir == site.Dir && c.Use == hosting.ForOpenDrive })
+		for _, drive := range after {
+			switch {
+			case !drive.Use.HasLogins(), isOld(site) && isOld(drive):
+			case site.Use == hosting.ForPHP && !drive.Others && (within(site.Dir, drive.Dir) || within(drive.Dir, site.Dir)):
+				return command.Usagef("the users of %s could put their own code into the PHP site %s, and this machine would run it. "+
+					"Keep them in directories side by side, or add %[1]s with --expose others", drive.name, site.name)
+			case site.Use == hosting.ForPages && site.Dir == drive.Dir && site.GivesAway(drive.Use) && !isOpen:
+				return command.Usagef("%s would publish all files of %s in %s. Serve a subdirectory, or add %[1]s with --expose others", site.name, drive.name, site.Dir)
+			}
+		}
+		if site.Use == hosting.ForPages && !site.Others && !isOld(site) && !isOpen {
+			if err := (hosting.Site{Root: site.Dir}).CheckMark(); err != nil {
+				return command.Usage(err)
+			}
+		}
+	}
+	return nil
+}
+
+// markPrivate keeps sites out of the directories of some additions. It warns where a mark is needed
+// and cannot be stored.
+func markPrivate(additions, all []daemon.Addition) {
+	sites := claimsOf(all)
+	for _, c := range claimsOf(additions) {
+		err := c.Mark()
+		if err == nil || os.IsNotExist(err) {
+			continue
+		}
+		for _, site := range sites {
+			if !site.Use.HasLogins() && site.Dir != c.Dir && within(c.Dir, site.Dir) && site.LeavesOut(c.Use) {
+				fmt.Fprintln(os.Stderr, "Warning: "+command.Clean(fmt.Sprintf("%s publishes %s, which cannot be marked as private: %v. Move it out of %s.", site.name, c.Dir, err, site.Dir)))
+			}
+		}
+	}
+}

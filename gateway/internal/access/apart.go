@@ -1,0 +1,37 @@
+// A link's visitor gets the view of its maker, who may reach other people's folders.
+//
+// Invariant: only a link to a private folder itself, or to something in it, shows its files.
+
+package access
+
+import (
+	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/internal/records/accounts"
+)
+
+// apart is the private folders below the directory of a link.
+type apart struct {
+	*accounts.Privacy
+	dir string
+}
+
+func (a *apart) hides(p string) bool { return a != nil && !within(a.dir, p) && a.Is(p) }
+
+// Privacy returns that of a users file, with the view's real paths.
+func (v *View) Privacy(file *users.File) *accounts.Privacy {
+	p := &accounts.Privacy{}
+	for _, f := range file.AllFolders() {
+		p.Add(f.User, accounts.Folder{Path: v.unalias(f.Path), ReadOnly: f.ReadOnly})
+	}
+	return p
+}
+
+// KeepApart hides the private folders below the view's directory, except the visitor's own. That
+// also holds for the view from which this one was made.
+func (v *View) KeepApart(file *users.File) {
+	p := v.Privacy(file)
+	for _, own := range v.folders {
+		p.Share(own.Path)
+	}
+	v.apart = &apart{p, v.dir}
+}
