@@ -39,6 +39,8 @@ func (a *serviceAddition) takeOwnUser(ctx context.Context, defined []hosting.Ser
 	switch {
 	case a.ownUser && a.def.User != "":
 		return command.Usagef("give either --user or --own-user")
+	case a.def.HasOwnUser():
+		return a.checkHooks(old)
 	case a.def.User != "":
 		return nil
 	case old.HasOwnUser():
@@ -167,12 +169,39 @@ func (a *serviceAddition) checkGift(ctx context.Context, id uint32) error {
 	if err := checkWayIn(a.at.mount, a.at.path, id, rootFlag); err != nil || a.ownUser {
 		return err
 	}
+	if err := a.checkHooks(hosting.Service{}); err != nil {
+		return err
+	}
 	for _, word := range a.def.Command {
 		if closed := a.closedPart(word[strings.IndexByte(word, '=')+1:], id); closed != "" {
 			return command.Usagef("the command names %s, and %s is closed to the service's own user. Move it into %s, or add %s", word, closed, a.at.local(), rootFlag)
 		}
 	}
 	return checkOwners(ctx, a.at.local(), hosting.IsOwnUser, "--user with that user, or "+rootFlag)
+}
+
+// checkHooks refuses a new hook that starts with a script in the directory. Root runs it, and the
+// service's user could change it.
+func (a *serviceAddition) checkHooks(old hosting.Service) error {
+	for _, hook := range []string{a.def.Up, a.def.Down} {
+		words := strings.Fields(hook)
+		if len(words) > 1 && slices.Contains([]string{".", "sh", "bash", "python3", "node", "php"}, path.Base(words[0])) {
+			words = words[1:]
+		} else if len(words) > 0 && !strings.Contains(words[0], "/") { // the shell looks in $PATH
+			continue
+		}
+		if len(words) == 0 || hook == old.Up || hook == old.Down {
+			continue
+		}
+		script := path.Clean(strings.Trim(words[0], `'";`))
+		if !path.IsAbs(script) {
+			script = path.Join(a.at.local(), script)
+		}
+		if _, err := os.Lstat(script); err == nil && changes.Within(script, a.at.local()) {
+			return command.Usagef("root would run %s, which the service's own user can change. Move it out of the directory, run it as a part of the command, or add %s", script, rootFlag)
+		}
+	}
+	return nil
 }
 
 // closedPart returns what keeps a user from a path of this machine, or "". Other words have none.

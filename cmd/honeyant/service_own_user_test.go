@@ -105,6 +105,7 @@ func TestAnOwnUserTakesNothingFromOthers(t *testing.T) {
 		"add ~/shared -- app":                        "~/shared/notes belongs to the user 1000",
 		"add ~/app -- ~/closed/program":              "~/closed is closed",
 		"add ~/app -- app --config=~/closed/program": "--user root",
+		"add ~/app --up ./code -- app":               "root would run ~/app/code",
 		"add ~/closed/app -- app":                    "~/closed is closed",
 		"add ~/app --own-user=false -- app":          "--user root",
 	} {
@@ -113,7 +114,8 @@ func TestAnOwnUserTakesNothingFromOthers(t *testing.T) {
 	wantOwner(t, r.mount+"/shared/notes", 1000, 0o755)
 	wantOwner(t, r.mount+"/app", 0, 0o755)
 	r.says("add ~/shared --own-user -- ~/shared/notes", command.Done)
-	r.says("add ~/app -- ~/app/code", command.Done)
+	r.says("add ~/app --up code -- ~/app/code", command.Done)
+	r.says("add ~/app --down ~/app/code", command.Refused, "root would run")
 }
 
 func TestASecondDatabaseGetsItsOwnUser(t *testing.T) {
