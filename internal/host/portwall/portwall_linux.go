@@ -32,8 +32,8 @@ type Ports struct{ First, Last uint16 }
 
 // Wall says what is closed, on IPv4 and IPv6. Its zero value closes nothing.
 type Wall struct {
-	// Port is closed to other machines and to containers. Local programs reach it only if one of the
-	// Servers has opened the listening socket.
+	// Port is closed to other machines and to containers. Local programs reach it only if one of
+	// the Servers has opened the listening socket.
 	Port    uint16
 	Servers []Users
 

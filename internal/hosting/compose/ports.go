@@ -1,7 +1,7 @@
 // Docker's rules come before those of a firewall, and a further file can only add ports. So a
 // project runs from the text that `config` has printed, with its ports bound to 127.0.0.1.
 //
-// Invariant: an entry that is open or local stays as it is, so Compose replaces no container for it.
+// Invariant: an open or local entry stays as it is, so Compose replaces no container for it.
 
 package compose
 

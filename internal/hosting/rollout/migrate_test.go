@@ -299,9 +299,10 @@ func TestAReleaseThatOthersReachPastItsGateKeepsItsData(t *testing.T) {
 		{hosting.AppSpec{Kind: hosting.CommandApp, Sites: sites, PortAccess: hosting.PortClosed}, ""},
 		{hosting.AppSpec{Kind: hosting.CommandApp, Sites: sites, PortAccess: hosting.PortOpened}, "was open"},
 		{hosting.AppSpec{Kind: hosting.CommandApp, Sites: sites}, "was open"},
+		{hosting.AppSpec{Kind: hosting.CommandApp, Sites: sites, PortAccess: hosting.PortClosed, OpenPorts: hosting.PortList{"25"}}, "25 was open"},
 		{hosting.AppSpec{Kind: hosting.ComposeApp}, "no site"},
 	} {
-		_, got := waysIn(&Application{}, &hosting.ReleaseRecord{Spec: c.spec})
+		_, got := waysIn(&Application{Colony: &Colony{Level: feature.NamedPorts - 1}}, &hosting.ReleaseRecord{Spec: c.spec})
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%+v: %q", c.spec, got)
 		}
