@@ -26,6 +26,7 @@ func newAdd(o *options) *cobra.Command {
 		Long: "Adds to what the gateway of this machine serves, and starts and enables its service if need be. " +
 			"If the gateway refuses the addition, nothing is changed.\n\n" +
 			"To change a site, add --replace. " + siteflags.KeepHelp + " A new name gets the flags of the site that is named beside it.\n\n" +
+			"PHP runs in the machine's FPM, in which sites can read each other. So a second PHP application needs --user www-data.\n\n" +
 			"Additions are stored beside the Caddyfile, in Caddyfile.added. The gateway serves both, and never changes the Caddyfile.",
 		Example: "  honeyant gateway add --site example.org --root /srv/colony/www\n  honeyant gateway add --site blog.example.org --php /srv/colony/blog\n  honeyant gateway add --site app.example.org --to http://127.0.0.1:8080\n" +
 			"  honeyant gateway add --site files.example.org --dav /srv/colony/files --user anna\n  honeyant gateway add --site s3.example.org --s3 /srv/colony/files --user anna\n" +
@@ -46,6 +47,10 @@ func newAdd(o *options) *cobra.Command {
 			if err != nil {
 				return command.Usage(err)
 			}
+			sharesFPM, err := source.takePHPUser(ch.adds)
+			if err != nil {
+				return err
+			}
 			invitations := source.invitations(ch.adds)
 			for _, one := range invitations {
 				if err := one.checkUsers(); err != nil {
@@ -62,6 +67,9 @@ func newAdd(o *options) *cobra.Command {
 				if err != nil {
 					return nil, command.Usage(err)
 				}
+				if err := checkAloneInFPM(all, ch.adds); err != nil && !sharesFPM && !restored {
+					return nil, err
+				}
 				if err := record(ch.config, slices.Concat(all, ch.adds), time.Time{}); err != nil {
 					return nil, command.Usagef("%w\nNothing was changed", err)
 				}
@@ -77,6 +85,9 @@ func newAdd(o *options) *cobra.Command {
 				if err := one.invite(ch.adds...); err != nil {
 					return fmt.Errorf("it was added, but a user was not: %w. Run the command again", err)
 				}
+			}
+			if ch.service != "" && !restored { // any other gateway may lack root's rights
+				closeNewDirectories(stored, ch.adds)
 			}
 			warnOfAdded(cmd.Context(), ch.adds)
 			if o.json {

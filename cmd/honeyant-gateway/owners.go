@@ -1,0 +1,89 @@
+package main
+
+// A gateway without a colony has nobody who hands out users and starts their PHP, so its sites run
+// in the machine's FPM.
+//
+// Invariant: a second application joins the first one there only if --user says so, and no
+// directory is closed to anybody who may use it.
+
+import (
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/hosting"
+)
+
+// takePHPUser reports whether --user names the user of PHP, and then takes it out of the logins.
+func (s *sourceFlags) takePHPUser(adds []daemon.Addition) (named bool, _ error) {
+	if len(s.user) == 0 || slices.ContainsFunc(adds, func(a daemon.Addition) bool { return a.PHP == "" }) {
+		return false, nil
+	}
+	if err := hosting.CheckPHPUser(s.user...); err != nil {
+		return false, command.Usage(err)
+	}
+	s.user = nil
+	return true, nil
+}
+
+// checkAloneInFPM refuses a new PHP application beside another one.
+func checkAloneInFPM(stored, adds []daemon.Addition) error {
+	others := slices.DeleteFunc(slices.Clone(stored), func(a daemon.Addition) bool { return a.PHP == "" })
+	for _, a := range adds {
+		isSame := func(old daemon.Addition) bool {
+			return slices.ContainsFunc(a.Names(), old.Has) || realPath(a.PHP) == realPath(old.PHP)
+		}
+		if a.PHP != "" && len(others) > 0 && !slices.ContainsFunc(others, isSame) {
+			return command.Usagef("%s runs in this machine's PHP-FPM already, so each site could read the other's passwords. "+
+				"Add it with `honeyant site add`, which gives it its own user. If the sites may trust each other, add --user www-data", others[0].Names()[0])
+		}
+	}
+	return nil
+}
+
+// closeNewDirectories closes the empty directory of a new drive, and that of a new PHP site if it
+// is the web server's. Any other may be the machine's, or its users'.
+func closeNewDirectories(stored, adds []daemon.Addition) {
+	known := doors(stored)
+	for _, a := range adds {
+		for _, dir := range doors([]daemon.Addition{a}) {
+			if slices.Contains(known, dir) {
+				continue
+			}
+			closed, err := closeIfUnshared(dir, a.PHP != "")
+			if err != nil {
+				fmt.Fprintln(os.Stderr, command.Clean(fmt.Sprintf("Warning: %s stays open to other users: %v", dir, err)))
+			} else if closed {
+				fmt.Fprintln(os.Stderr, command.Clean(dir+" is closed to all but its owner."))
+			}
+		}
+	}
+}
+
+func closeIfUnshared(dir string, php bool) (bool, error) {
+	const othersWrite = 0o022
+	d, err := os.Open(dir)
+	if err != nil {
+		return false, err
+	}
+	defer d.Close()
+	info, err := d.Stat()
+	if err != nil || info.Mode()&othersWrite != 0 {
+		return false, err
+	}
+	names, _ := d.Readdirnames(1) // an empty one gives an error
+	owner := hosting.OwnerOf(info)
+	if php && !hosting.IsWebUser(owner) || !php && (len(names) > 0 || int(owner) != os.Geteuid()) || holdsMount(dir) {
+		return false, nil
+	}
+	return hosting.CloseDirectory(d)
+}
+
+// holdsMount finds a directory in which others will make theirs, such as the root of a colony.
+func holdsMount(dir string) bool {
+	mounts, err := proc.Mounts()
+	return err != nil || slices.ContainsFunc(mounts, func(m proc.Mount) bool { return within(m.Point, dir) })
+}
