@@ -60,8 +60,8 @@ func checkWayIn(mount, dir string, id uint32, otherwise string) error {
 	return command.Usagef("an own user could not reach %s, because %s is closed. Move it out, or add %s", mount+dir, closed, otherwise)
 }
 
-// closeToOthers leaves a directory to its owner. What it is for works in either case, so a failure is
-// only a warning.
+// closeToOthers leaves a directory to its owner. What it is for works in either case, so a
+// failure is only a warning.
 func closeToOthers(mount, dir string) {
 	top, err := openDirectory(changes.Actual(mount, "/") + dir)
 	wasOpen := false
