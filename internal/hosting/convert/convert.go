@@ -39,11 +39,11 @@ func (c Colony) Registry() registry.Client { return registry.Client{Call: c.Call
 // Step is one kind of conversion.
 type Step struct {
 	Name string // is stored
-	// Find returns what the step would change, and changes nothing. It also runs before the upgrade,
-	// through a daemon of an older release.
+	// Find returns what the step would change, and changes nothing. It also runs before the
+	// upgrade, through a daemon of an older release.
 	Find func(context.Context, Colony) ([]Item, error)
-	// Do converts one subject, and says what it has done. It reads the subject afresh, and leaves what
-	// a person has chosen. It is nil for what the new program closes by merely reading it.
+	// Do converts one subject, and says what it has done. It reads the subject afresh, and leaves
+	// what a person has chosen. It is nil for what the new program closes by merely reading it.
 	Do func(ctx context.Context, c Colony, subject string) (outcome string, _ error)
 }
 

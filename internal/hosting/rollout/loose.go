@@ -1,7 +1,7 @@
 // A Compose project may be read in its directory, and may hand all variables to each container. An
 // application may use the machine's /tmp.
 //
-// Invariant: a project leaves its directory for the stored release only if it loses no file by that.
+// Invariant: a project leaves its directory for the stored release only if it loses no file.
 
 package rollout
 
