@@ -8,11 +8,17 @@ package convert
 func Steps() []Step {
 	return []Step{
 		// Those that need no restart.
+		grantsStep(),
 		ownDirectories,
 		linkedFolders,
 		hiddenFiles, staticDenials, deployedFiles,
+		staticUsers,
 
 		// Those that may restart a program.
+		directories,
+		siteFolders,
+		snapshots,
 		projects,
+		portsStep,
 	}
 }
