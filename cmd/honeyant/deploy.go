@@ -41,7 +41,7 @@ func newDeploy(o *options) *cobra.Command {
 	var d deployFlags
 	c := &cobra.Command{
 		Use: "deploy DIR [flags] [-- COMMAND [ARGUMENT...]]", Short: "Put an application live, or its next version",
-		Long: "Deploys the application in DIR: a Compose project, a program that COMMAND starts, a PHP application or static files. Only changed files are sent. " +
+		Long: "Deploys the application in DIR: a Compose project, a program that COMMAND starts, a PHP application or static files. Only changed files are sent, and of what git ignores only dependencies, builds and what you name. " +
 			"The colony remembers the flags, so later deploys need only DIR. " + siteflags.KeepHelp + "\n\n" +
 			"Requests wait until the new release passes its health check. If the release exits or answers with errors, the colony rolls it back, even after this command has ended. " +
 			"A deploy keeps the files that the application has written, its databases, and the paths named with --data. See: honeyant help deploy",
@@ -60,6 +60,7 @@ func newDeploy(o *options) *cobra.Command {
 				return command.Usage(err)
 			}
 			d.tellOfLeftOut(left)
+			d.tellOfUnmatched()
 			if err := d.supply(cmd); err != nil {
 				return err
 			}
@@ -87,7 +88,8 @@ func newDeploy(o *options) *cobra.Command {
 	f.Bool("shared-tmp", false, "give the application the machine's /tmp instead of its own")
 	f.StringArrayVar(&d.Data, "data", nil, "a path in DIR that holds data: copied only if the application lacks the path, and then left alone; may be repeated")
 	f.StringArrayVar(&d.Code, "code", nil, "a path that each deploy replaces or removes to match DIR, such as a read-only database; may be repeated")
-	f.StringArrayVar(&d.Exclude, "exclude", nil, "leave out what this pattern matches, written as in .gitignore; may be repeated")
+	f.StringArrayVar(&d.Exclude, "exclude", nil, "leave out what this pattern matches, written as in .gitignore, and remove what earlier deploys have brought of it; may be repeated")
+	f.StringArrayVar(&d.Include, "include", nil, "send a path or pattern that git ignores, or a file of local settings; may be repeated")
 	f.BoolVar(&d.DryRun, "dry-run", false, "only say what the deploy would add, change, remove and keep")
 	f.StringVar(&d.Changed, "changed", "", "what to do with files that both the application and the release have changed: keep or replace (default: refuse)")
 	siteflags.DefinePrivate(f, &d.Private)
@@ -147,8 +149,8 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	if err := errors.Join(cleanPaths("data", args[0], d.Data), cleanPaths("code", args[0], d.Code)); err != nil {
 		return err
 	}
-	for i, line := range d.Exclude {
-		d.Exclude[i] = anchored(args[0], line)
+	if err := d.readPatterns(args[0]); err != nil {
+		return err
 	}
 	if given("trial") {
 		d.Trial = &d.trial

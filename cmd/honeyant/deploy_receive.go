@@ -70,6 +70,10 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 		return err
 	}
 	a, next, err := colony.Begin(ctx, r)
+	if unnamed, ok := errors.AsType[source.Unnamed](err); ok && r.MayAnswer {
+		in.AskOfIgnored(unnamed)
+		return nil
+	}
 	if undecided, ok := errors.AsType[*source.Undecided](err); ok && r.MayChoose {
 		in.TellWays(undecided.Ways)
 		return nil

@@ -47,6 +47,8 @@ func sendParcel(cmd *cobra.Command, o *options, r *source.Request) error {
 		return errors.New("interrupted. If all files have arrived, the deploy may go on; see: honeyant app ls")
 	case err != nil:
 		return err
+	case len(s.Unnamed) > 0:
+		return s.Unnamed
 	case len(s.Ways) > 0:
 		return &source.Undecided{Source: r.Source, Ways: s.Ways}
 	case errors.Is(unsent, source.ErrNoGreeting):

@@ -29,7 +29,14 @@ func (d *deployFlags) countWays(words []string) (n int) {
 // sendOrAsk deploys, and does so again with the person's choice if the receiver needs one.
 func (d *deployFlags) sendOrAsk(cmd *cobra.Command, o *options) error {
 	d.MayChoose = command.IsTerminal(os.Stdin) && command.IsTerminal(os.Stderr)
+	d.MayAnswer = d.MayChoose && !d.DryRun // which would remember no answer
 	err := sendParcel(cmd, o, &d.Request)
+	if unnamed, ok := errors.AsType[source.Unnamed](err); ok {
+		if err := d.askOfIgnored(unnamed); err != nil {
+			return err
+		}
+		return d.sendOrAsk(cmd, o)
+	}
 	undecided, ok := errors.AsType[*source.Undecided](err)
 	if !ok {
 		return err

@@ -6,8 +6,12 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
+	"maps"
+	"path"
 	"slices"
+	"sync"
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/source"
@@ -23,15 +27,20 @@ type choices struct {
 	newData    []string // those of this request
 	exclusions []string
 	excluded   source.Patterns // also by the directory's own file
-	offered    []source.Entry  // without what is excluded
+	fresh      source.Patterns // the exclusions that this request adds
+	offered    []source.Entry  // without what is excluded or stays behind
 	dotEnv     []byte          // nil unless the release gets this one
+
+	left     hosting.Paths  // stay behind without being excluded
+	settings []string       // the local settings among those, and the file of --env-file
+	unnamed  source.Unnamed // are offered, but refuse the deploy
 }
 
 // choosePaths adds the flags of a request to the application, and takes what they leave out from
 // the request's manifest. It stores nothing.
 func (a *Application) choosePaths(r *source.Request) (err error) {
-	if len(r.Data)+len(r.Code)+len(r.Exclude) > 0 {
-		if err := a.needLevel(feature.AppData, "--data, --code or --exclude"); err != nil {
+	if len(r.Data)+len(r.Code)+len(r.Exclude)+len(r.Include) > 0 {
+		if err := a.needLevel(feature.AppData, "--data, --code, --include or --exclude"); err != nil {
 			return err
 		}
 	}
@@ -40,18 +49,76 @@ func (a *Application) choosePaths(r *source.Request) (err error) {
 		return refusal("%w", err)
 	}
 	a.newData = r.Data
-	a.exclusions = withExclusions(a.App.Exclude, r.Exclude)
-	if len(a.roles.Data)+len(a.roles.Code)+len(a.exclusions) > maxChoices {
-		return refusal("an application remembers %d paths and patterns at most; name whole directories, or use %s", maxChoices, source.IgnoreFile)
-	}
-	patterns, err := source.ParsePatterns(".", a.exclusions...)
+	patterns, err := a.chooseExclusions(r)
 	if err != nil {
-		return refusal("--exclude: %w", err)
+		return err
 	}
 	excluded := patterns.Roots(r.Manifest.Entries)
-	a.offered = slices.DeleteFunc(slices.Clone(r.Manifest.Entries), func(e source.Entry) bool { return excluded.Covers(e.Path) })
-	a.excluded = slices.Concat(checkout(r).Excluded, patterns)
+	if err := checkIncluded(r, excluded); err != nil {
+		return err
+	}
+	a.offered = without(r.Manifest.Entries, excluded)
+	a.leaveBehind(r)
+	maps.DeleteFunc(r.Compose, func(name string, _ []byte) bool { return a.left.Covers(name) || a.excluded.Covers(path.Clean(name)) })
 	return a.checkReadable(checkout(r).Unreadable, excluded, a.exists)
+}
+
+func without(entries []source.Entry, paths hosting.Paths) []source.Entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e source.Entry) bool { return paths.Covers(e.Path) })
+}
+
+// chooseExclusions returns the patterns that the colony is to remember. The file of --env-file
+// becomes one, since the next deploy may come without that flag.
+func (a *Application) chooseExclusions(r *source.Request) (source.Patterns, error) {
+	lines := withInclusions(withExclusions(a.App.Exclude, r.Exclude), r.Include)
+	patterns, err := source.ParsePatterns(".", lines...)
+	if err != nil {
+		return nil, refusal("--exclude or --include: %w", err)
+	}
+	a.settings = nil
+	if all := slices.Concat(checkout(r).Excluded, patterns); r.EnvFile != "" && !all.Spells(r.EnvFile) && !all.Covers(r.EnvFile) {
+		a.settings = []string{r.EnvFile}
+		lines = append(lines, source.Literal(r.EnvFile))
+		patterns, _ = source.ParsePatterns(".", lines...) // a literal is valid
+	}
+	if len(a.roles.Data)+len(a.roles.Code)+len(lines) > maxChoices {
+		return nil, refusal("an application remembers %d paths and patterns at most; name whole directories, or use %s", maxChoices, source.IgnoreFile)
+	}
+	if a.Level >= feature.AppData {
+		a.exclusions = lines
+	}
+	a.excluded = slices.Concat(checkout(r).Excluded, patterns)
+	isKnown := func(line string) bool { return slices.Contains(a.App.Exclude, line) }
+	a.fresh, _ = source.ParsePatterns(".", slices.DeleteFunc(slices.Clone(lines), isKnown)...) // as above
+	if r.KeepDotEnv == nil && (slices.Contains(r.Include, source.EnvFile) || slices.Contains(r.Include, source.Literal(source.EnvFile))) {
+		r.KeepDotEnv = new(true)
+	}
+	return patterns, nil
+}
+
+// checkIncluded refuses a path in an excluded directory, which git's patterns cannot bring back.
+func checkIncluded(r *source.Request, excluded hosting.Paths) error {
+	included, _ := source.ParsePatterns(".", r.Include...) // chooseExclusions has checked them
+	for _, name := range included.Roots(r.Manifest.Entries).Sorted() {
+		isSpelt := slices.Contains(r.Include, name) || slices.Contains(r.Include, source.Literal(name))
+		if above := excluded.Above(name); above != "" && isSpelt {
+			return refusal("--include cannot send %s, because all of %s is excluded. Add --include %s --exclude %s",
+				name, above, hosting.ShellWord(source.Literal(above)), hosting.ShellWord(source.Literal(above)+"/*"))
+		}
+	}
+	return nil
+}
+
+// leaveBehind takes what is only the laptop's from the offered entries.
+func (a *Application) leaveBehind(r *source.Request) {
+	spec := a.present()
+	s := newSorter(&a.choices, checkout(r).Git, cmp.Or(r.Public, spec.Public), commandWords(spec, r))
+	live := sync.OnceValue(a.livePaths) // most deploys need not read that list here
+	s.isLive = func(name string) bool { return live()[name] }
+	left, open := s.sort()
+	a.left, a.offered = left, without(a.offered, left)
+	a.settings = append(a.settings, slices.DeleteFunc(s.local.Sorted(), func(name string) bool { return !left[name] })...)
+	a.unnamed = questions(a.offered, open, s.ignored, s.isLive)
 }
 
 // checkout is empty if the sender is 0.7.0.

@@ -39,10 +39,10 @@ func TestALocalDatabaseIsNeitherSentNorARelease(t *testing.T) {
 func TestWhatGitIgnoredStaysWhenACloneLacksIt(t *testing.T) {
 	const uploads, tracked = " up/2025/a=a up/2025/b=b ", " .gitignore=up/;vendor/;__pycache__ up/.gitkeep= "
 	playNew(t, func(r *rig) {
-		r.deploy("index.php=1 old=1 vendor/a=1 __pycache__/a=1"+uploads+tracked, php)
-		r.says("Adds     up/ (3 files), ", "Git ignores up/2025/, vendor/, but", "!pycache")
+		r.deploy("index.php=1 old=1 vendor/a=1 __pycache__/a=1"+uploads+tracked, including(php, "up"))
+		r.says("Adds     up/ (3 files), ", "!pycache")
 		r.deploy("index.php=2 up/.gitkeep=", again)
-		r.says("Removes  .gitignore, old", "Keeps    up/2025/ (2 files), vendor/a: deployed earlier", "!Git ignores")
+		r.says("Removes  .gitignore, old", "Keeps    up/2025/ (2 files), vendor/a: deployed earlier")
 		r.runs(2, "index.php=2 old= vendor/a=1"+uploads)
 		for range 2 {
 			r.deploy("index.php=3 up/2025/test=t vendor/b=2"+tracked, again)
@@ -61,9 +61,9 @@ func TestWhatGitIgnoredStaysWhenACloneLacksIt(t *testing.T) {
 
 func TestAnIgnoredPathThatIsThereLosesItsOldFiles(t *testing.T) {
 	playNew(t, func(r *rig) {
-		r.deploy("index.php=1 .gitignore=assets;new assets/list=1 assets/same=1 assets/1.js=1", php)
+		r.deploy("index.php=1 .gitignore=assets;new assets/list=1 assets/same=1 assets/1.js=1", including(php, "assets", "new"))
 		r.deploy("index.php=1 .gitignore=assets;new assets/list=2 assets/same=1 assets/2.js=2 new=1", again)
-		r.says("Removes  assets/1.js", "Git ignores new, but")
+		r.says("Removes  assets/1.js")
 		r.runs(2, "assets/1.js= assets/2.js=2")
 	})
 }
@@ -117,15 +117,15 @@ func TestADatabaseThatIsOnlyReadCanBeCode(t *testing.T) {
 	})
 }
 
-func TestExclusionsAreRememberedAndDeleteNothing(t *testing.T) {
+func TestExclusionsAreRememberedAndTakeFilesOut(t *testing.T) {
 	playNew(t, func(r *rig) {
 		r.deploy("index.php=1 cache/a=1 notes=1", php)
 		r.deploy("index.php=2 cache/a=2 notes=2 a.log=2 .honeyantignore=/notes", source.Request{Exclude: []string{"cache/", "*.log"}})
+		r.says("Removes  cache/a, notes")
 		r.deploy("index.php=3 cache/b=3 a.log=3 .honeyantignore=/notes", again)
-		r.says("Keeps    cache/a, notes: deployed earlier")
-		r.runs(3, "cache/a=1 cache/b= notes=1 a.log= .honeyantignore=")
+		r.runs(3, "cache/a= cache/b= notes= a.log= .honeyantignore=")
 		r.deploy("index.php=3 a.log=4", source.Request{Exclude: []string{"!*.log"}})
-		r.runs(4, "a.log=4 cache/a=1")
+		r.runs(4, "a.log=4 cache/a=")
 		if app, _ := hosting.LoadApp(r.Context(), r.store, "shop"); !slices.Equal(app.Exclude, []string{"cache/"}) {
 			t.Errorf("it remembers %q", app.Exclude)
 		}
@@ -208,9 +208,9 @@ func TestAColleaguesLocalRunDeletesNoUploads(t *testing.T) {
 		play(t, func(r *rig) {
 			const uploads = " data/a=a data/b=b data/up/c=c "
 			r.Level = level
-			r.deploy("index.php=1 .gitignore=data data/app.db=DB:1"+uploads, php)
+			r.deploy("index.php=1 .gitignore=data .honeyantignore=!data data/app.db=DB:1"+uploads, php)
 			for n, version := range []string{"2", "3"} {
-				r.deploy(".gitignore=data data/app.db=DB:2 data/x=x data/y=y data/z=z data/up/x=x data/up/y=y index.php="+version, again)
+				r.deploy(".gitignore=data .honeyantignore=!data data/app.db=DB:2 data/x=x data/y=y data/z=z data/up/x=x data/up/y=y index.php="+version, again)
 				r.runs(2+n, uploads)
 			}
 		})

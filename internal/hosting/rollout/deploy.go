@@ -118,7 +118,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := a.findPort(ctx, next, r); err != nil {
 		return nil, err
 	}
-	return next, cmp.Or(a.checkDirectory(), checkEnv(next), a.checkMachines(ctx, &spec), a.checkDefinitions(ctx, &next.Spec))
+	return next, cmp.Or(a.checkDirectory(), checkEnv(next), a.checkMachines(ctx, &spec), a.checkDefinitions(ctx, &next.Spec), a.checkNamed(&spec, r))
 }
 
 func chooseMigration(a *Application, s *hosting.AppSpec, r *source.Request) error {

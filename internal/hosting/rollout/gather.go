@@ -23,6 +23,8 @@ type gathering struct {
 	before   *source.Manifest
 	git      source.Git
 	excluded source.Patterns
+	fresh    source.Patterns // the exclusions that this deploy adds
+	left     hosting.Paths   // what the directory has, and keeps to itself
 	code     hosting.Paths
 	// lacksDotEnv says that the application wants its .env, and that the directory has none.
 	lacksDotEnv bool
@@ -63,16 +65,22 @@ func (g *gathering) staying(wasIgnored hosting.Paths) func(name string) bool {
 	inherited := hosting.PathsOf(g.before.Inherited)
 	leftovers := source.Leftovers.Roots(g.before.Entries)
 	excluded := g.excluded.Roots(g.before.Entries)
+	fresh := g.fresh.Roots(g.before.Entries)
+	local := g.git.LocalSettings(g.before.Entries)
 	rebuilt := g.rebuilt(wasIgnored)
 	renewed := g.renewed(inherited)
 	return func(name string) bool {
 		root := wasIgnored.Above(name)
 		switch {
-		case g.code.Covers(name) || leftovers.Covers(name):
+		case g.code.Covers(name), leftovers.Covers(name), g.left.Covers(name), fresh.Covers(name):
 			return false
+		case local[name] && !g.excluded.Spells(name) && !isForProduction(name):
+			return false
+		case name == source.EnvFile && !g.lacksDotEnv:
+			return false
+		case excluded.Covers(name): // a deploy has kept it before, and the application may rely on it
+			return inherited.Covers(name)
 		case name == source.EnvFile:
-			return g.lacksDotEnv
-		case excluded.Covers(name):
 			return true
 		case rebuilt[root]:
 			return false
@@ -171,10 +179,19 @@ func withExclusions(lines, further []string) []string {
 	for _, line := range further {
 		earlier, takesBack := strings.CutPrefix(line, "!")
 		known := slices.Contains(lines, earlier)
-		lines = slices.DeleteFunc(lines, func(l string) bool { return l == line || l == earlier })
+		lines = slices.DeleteFunc(lines, func(l string) bool { return l == line || l == earlier || l == "!"+line })
 		if !takesBack || !known {
 			lines = append(lines, line)
 		}
+	}
+	return lines
+}
+
+// withInclusions returns the lines with one that begins with "!" for each further pattern.
+func withInclusions(lines, further []string) []string {
+	for _, line := range further {
+		lines = slices.DeleteFunc(lines, func(l string) bool { return l == line || l == "!"+line })
+		lines = append(lines, "!"+line)
 	}
 	return lines
 }

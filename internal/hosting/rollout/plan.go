@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
-	"maps"
 	"path"
 	"slices"
 
@@ -86,6 +85,7 @@ func (a *Application) plan(tree *release.Tree, before *source.Manifest, next *ho
 
 func (c *choices) gathering(before *source.Manifest, s *hosting.AppSpec, r *source.Request) *gathering {
 	g := &gathering{offered: c.offered, before: before, git: checkout(r).Git, excluded: c.excluded, code: hosting.PathsOf(c.roles.Code)}
+	g.fresh, g.left = c.fresh, c.left
 	g.lacksDotEnv = s.DotEnv && c.dotEnv == nil
 	if c.dotEnv != nil {
 		e := textEntry(c.dotEnv)
@@ -109,15 +109,14 @@ func preview(tree *release.Tree, m *source.Manifest) (*release.Preview, error) {
 
 func (c *choices) summary(g *gathering, m *source.Manifest, v *release.Preview, replacing bool) *Summary {
 	s := summarize(v, m, replacing)
-	known := hosting.PathsOf(slices.Concat(c.roles.Data, c.roles.Code))
 	had := map[source.Entry]bool{}
 	if g.before != nil {
-		maps.Copy(known, g.ignoredBefore())
 		for _, e := range g.before.Entries {
 			had[e] = true
 		}
 	}
-	s.Ignored = newlyIgnored(m, known, v.Added)
+	s.Settings = c.settings
+	s.Litter = slices.DeleteFunc(c.left.Sorted(), func(name string) bool { return slices.Contains(c.settings, name) })
 	unsent := hosting.Paths{}
 	for _, e := range g.offered {
 		thing := cmp.Or(v.Data.Above(e.Path), v.Data.Above(hosting.MainFileOf(e.Path)))

@@ -37,7 +37,7 @@ func readProject(ctx context.Context, a *Application, next *hosting.ReleaseRecor
 	}
 	defer os.RemoveAll(dir)
 	dotEnv := a.projectDotEnv(&next.Spec)
-	if err := unpack(dir, r, dotEnv); err != nil {
+	if err := unpack(dir, r, a.offered, dotEnv); err != nil {
 		return nil, err
 	}
 	app := compose.App{Name: a.App.Name, Env: a.App.Database.Variables()}
@@ -76,7 +76,7 @@ func printProject(ctx context.Context, a *Application, app compose.App, dir, var
 }
 
 // unpack leaves the files empty whose contents have not arrived yet.
-func unpack(dir string, r *source.Request, dotEnv []byte) error {
+func unpack(dir string, r *source.Request, offered []source.Entry, dotEnv []byte) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func unpack(dir string, r *source.Request, dotEnv []byte) error {
 	if err := root.WriteFile(source.EnvFile, dotEnv, 0o600); err != nil {
 		return err
 	}
-	return source.Outline(root, r.Manifest.Entries, func(e source.Entry) error {
+	return source.Outline(root, offered, func(e source.Entry) error {
 		f, err := root.OpenFile(e.Path, os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
 			return err

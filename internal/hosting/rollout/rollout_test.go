@@ -135,10 +135,10 @@ func TestTheFileWithTheSecretsIsNotPublished(t *testing.T) {
 			request.EnvFile = r.source + "/" + name
 			return request
 		}
-		r.refuses("index.php=1 live.env=1", from("live.env"), "could download live.env")
-		r.refuses("public/index.php=1 public/live.env=1", from("public/live.env"), "could download public/live.env")
-		r.deploy("index.php=1 .env.live=1", from(".env.live"))
-		r.deploy("public/index.php=1 public.env=1", from("public.env"))
+		r.deploy("index.php=1 live.env=1", from("live.env"))
+		r.runs(1, "live.env=")
+		r.deploy("index.php=1 public/live.env=1", from("public/live.env"))
+		r.runs(2, "public/live.env=")
 	})
 }
 

@@ -83,8 +83,6 @@ func checkSpec(s *hosting.AppSpec, r *source.Request) error {
 		return refusal("%s has no index.html and no compose.yaml. Say how it runs, with --php or -- COMMAND. To publish files as they are: --public DIRECTORY, or --public .", r.Source)
 	case s.Kind == hosting.StaticApp && r.Database != "":
 		return refusal("static files cannot use a database; leave --db out")
-	case s.Kind == hosting.PHPApp && isDownload(r.EnvFile, s.Public):
-		return refusal("visitors could download %s with its secrets; move it out of %s", r.EnvFile, r.Source)
 	case s.Kind == hosting.StaticApp || s.Kind == hosting.PHPApp:
 		return checkServed(s, r.Manifest)
 	case s.Public != "":
@@ -95,12 +93,6 @@ func checkSpec(s *hosting.AppSpec, r *source.Request) error {
 		return checkProgram(s.Command[0], r)
 	}
 	return nil
-}
-
-// isDownload reports whether a PHP site would send a file of the release.
-func isDownload(name, public string) bool {
-	rest, served := strings.CutPrefix("/"+name, strings.TrimSuffix(path.Clean("/"+public), "/")+"/")
-	return name != "" && served && !strings.Contains("/"+rest, "/.")
 }
 
 func checkServed(s *hosting.AppSpec, m *source.Manifest) error {

@@ -36,7 +36,9 @@ type Summary struct {
 	Data      []string `json:"data,omitempty"`      // databases and named data, which stay
 	Written   []Group  `json:"written,omitempty"`   // files that stay as the application has written them
 	Inherited []Group  `json:"inherited,omitempty"` // files that stay although the directory lacks them
-	Ignored   []string `json:"ignored,omitempty"`   // paths that git ignores, and that come for the first time
+
+	Settings []string `json:"settings,omitempty"` // local settings, which stay behind
+	Litter   []string `json:"litter,omitempty"`   // ignored caches and logs, which do too
 
 	Unsent      []string `json:"unsent,omitempty"`      // untouched databases that stay, although the directory has other ones
 	Overwritten []string `json:"overwritten,omitempty"` // databases that were written to, and are replaced on request
@@ -84,22 +86,6 @@ func grouped(files []string) (groups []Group) {
 	return groups
 }
 
-// newlyIgnored returns the ignored paths that get their first files.
-func newlyIgnored(m *source.Manifest, known hosting.Paths, added []string) []string {
-	roots, fresh := hosting.PathsOf(m.Ignored), hosting.Paths{}
-	for _, name := range added {
-		root := roots.Above(name)
-		switch {
-		case root == "" || known.Covers(root) || root == source.EnvFile:
-		case root == name:
-			fresh[root] = true
-		default:
-			fresh[root+"/"] = true
-		}
-	}
-	return fresh.Sorted()
-}
-
 // Lines returns the summary for people. A whole one leaves no directory out.
 func (s *Summary) Lines(whole bool) (lines []string) {
 	say := func(format string, names []string) {
@@ -116,10 +102,13 @@ func (s *Summary) Lines(whole bool) (lines []string) {
 	say("Keeps    %s: the application's data", s.Data)
 	say("Keeps    %s: written by the application", spelled(s.Written))
 	say("Keeps    %s: deployed earlier, and now missing or left out. --code PATH removes such a path.", spelled(s.Inherited))
+	say("Skips    %s: local settings. --include PATH sends such a file.", s.Settings)
+	if whole {
+		say("Skips    %s: caches, logs and other litter that git ignores", s.Litter)
+	}
 	say("Your copy of %s is not deployed, because a deploy never replaces data. If the application only reads it, add --code PATH.", s.Unsent)
 	say("This replaces the live database %s, including what the application has written there. honeyant app rollback brings the replaced database back.", s.Overwritten)
 	say("Neither the directory nor the application has %s. The path counts as data anyway; check the spelling of --data.", s.Unknown)
-	say("Git ignores %s, but the deploy takes ignored files along. Name what is data with --data PATH, and what is not needed with --exclude PATH.", s.Ignored)
 	return lines
 }
 

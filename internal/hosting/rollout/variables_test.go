@@ -67,7 +67,7 @@ func TestADeployNamesTheVariablesThatNoContainerGets(t *testing.T) {
 	playNew(t, func(r *rig) {
 		r.project("code=1", source.Request{Database: "postgres", Env: envOf(t, "PORT=8082;ADMIN_PASSWORD=chosen;MODE=live")})
 		r.says("No container gets ADMIN_PASSWORD and MODE in", "!chosen")
-		r.project(`compose.override.yaml={"services":{"web":{"env_file":".env"}}}`, again)
+		r.project(`compose.override.yaml={"services":{"web":{"env_file":".env"}}}`, including(again, "compose.override.yaml"))
 		r.says("!No container")
 	})
 }

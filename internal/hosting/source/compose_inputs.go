@@ -75,7 +75,7 @@ func (r *Request) packProject() error {
 	}
 	r.Compose = map[string][]byte{}
 	var namesOthers bool
-	for _, name := range slices.Concat(needed, names) {
+	for _, name := range slices.Concat(needed, names, []string{FindCompose(r.Source)}, strings.Fields(overrides)) { // some may stay behind
 		text, err := readComposeFile(r.Source, name)
 		if err != nil && slices.Contains(needed, name) {
 			return err

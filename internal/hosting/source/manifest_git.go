@@ -1,11 +1,12 @@
 // What git ignores is in one person's directory, and missing from the next clone. That may be a
 // build, or a site's uploads.
 //
-// Invariant: git's rules never leave a file out. They only tell which absence means nothing.
+// Invariant: this file only tells what git ignores. Without git's help, it errs towards ignored.
 
 package source
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -24,8 +25,10 @@ import (
 // gitDeadline bounds each question to git.
 const gitDeadline = 30 * time.Second
 
-// keepers only hold an ignored directory's place in a repository.
-var keepers = []string{".gitignore", ".gitkeep", ".keep"}
+// IsKeeper reports whether a file only holds an ignored directory's place in a repository.
+func IsKeeper(name string) bool {
+	return slices.Contains([]string{".gitignore", ".gitkeep", ".keep"}, path.Base(name))
+}
 
 // remoteURL finds the host and the path in an address of ssh or HTTPS.
 var remoteURL = regexp.MustCompile(`^(?:\w+://)?(?:[^/]*@)?([^:/]*)(?::\d+/|[:/])(.*?)(?:\.git)?/?$`)
@@ -34,29 +37,38 @@ var remoteURL = regexp.MustCompile(`^(?:\w+://)?(?:[^/]*@)?([^:/]*)(?::\d+/|[:/]
 type Git struct {
 	Dir     string   `json:"dir,omitempty"` // below the repository's top, where the rules begin
 	Rules   Patterns `json:"rules,omitempty"`
-	Tracked []string `json:"tracked,omitempty"` // files that git has in spite of the rules
+	Tracked []string `json:"tracked,omitempty"` // ignored files and local settings that git has
 	Commit  string   `json:"commit,omitempty"`  // for people
 	// Origin is the same in each clone. It is a sum, since an address may have a password.
 	Origin string `json:"origin,omitempty"`
 }
 
-// ReadGit needs neither git nor a repository for the .gitignore files of a manifest.
+// ReadGit needs neither git nor a repository for the .gitignore files of a directory.
 func ReadGit(ctx context.Context, dir string, m *Manifest) Git {
 	var g Git
-	g.Dir = strings.TrimSuffix(askGit(ctx, dir, "rev-parse", "--show-prefix"), "/")
-	if file := askGit(ctx, dir, "rev-parse", "--path-format=absolute", "--git-path", "info/exclude"); file != "" {
-		g.addRules(".", file)
+	top, below := findRepository(dir)
+	if top != "" {
+		g.Dir = below
+		g.addRules(".", globalIgnoreFile(ctx, dir))
+		g.addRules(".", excludeFile(ctx, top))
 	}
 	if !g.addRulesAbove(dir) { // all of it is built, so what it lacks is meant to go
 		g.Rules = nil
 	}
+	g.addRules(path.Join(".", g.Dir), filepath.Join(dir, ".gitignore"))
+	var nested []string
 	for _, e := range m.Entries {
-		if path.Base(e.Path) == ".gitignore" && e.Sum != "" && !hosting.IsPackagePath(e.Path) {
-			g.addRules(path.Join(g.Dir, path.Dir(e.Path)), filepath.Join(dir, e.Path))
+		if !e.IsDir() || hosting.IsPackagePath(e.Path) {
+			continue
 		}
+		at := filepath.Join(dir, e.Path)
+		if isRepository(at) {
+			nested = append(nested, e.Path)
+			g.addRules(path.Join(g.Dir, e.Path), excludeFile(ctx, at))
+		}
+		g.addRules(path.Join(g.Dir, e.Path), filepath.Join(at, ".gitignore")) // it may be excluded itself
 	}
-	tracked := askGit(ctx, dir, "ls-files", "-z", "--cached", "--ignored", "--exclude-standard")
-	g.Tracked = strings.FieldsFunc(tracked, func(r rune) bool { return r == 0 })
+	g.addTracked(ctx, dir, m, nested)
 	g.Commit = askGit(ctx, dir, "log", "-1", "--no-show-signature", "--format=%h by %an")
 	if origin := remoteURL.FindStringSubmatch(askGit(ctx, dir, "config", "--get", "remote.origin.url")); origin != nil {
 		g.Origin = fmt.Sprintf("%x", sha256.Sum256([]byte(path.Join(origin[1], origin[2], g.Dir))))
@@ -75,8 +87,61 @@ func askGit(ctx context.Context, dir string, args ...string) string {
 	return strings.TrimSuffix(string(out), "\n")
 }
 
+// findRepository returns the top of the work tree that has dir, and the path from there. It does
+// without git, which may be missing or may distrust the directory's owner.
+func findRepository(dir string) (top, below string) {
+	top, err := filepath.EvalSymlinks(dir)
+	for err == nil && !isRepository(top) {
+		if top == filepath.Dir(top) {
+			return "", ""
+		}
+		top, below = filepath.Dir(top), path.Join(filepath.Base(top), below)
+	}
+	return top, below
+}
+
+func isRepository(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, ".git"))
+	return err == nil
+}
+
+// excludeFile asks git first, since a submodule or a linked work tree has that file elsewhere.
+func excludeFile(ctx context.Context, top string) string {
+	file := askGit(ctx, top, "rev-parse", "--git-path", "info/exclude")
+	if filepath.IsAbs(file) {
+		return file
+	}
+	return filepath.Join(top, cmp.Or(file, ".git/info/exclude"))
+}
+
+func globalIgnoreFile(ctx context.Context, dir string) string {
+	home, _ := os.UserHomeDir() // then there is no such file
+	usual := filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), home+"/.config"), "git/ignore")
+	return cmp.Or(askGit(ctx, dir, "config", "--path", "--get", "core.excludesFile"), usual)
+}
+
+// addTracked also asks submodules and other nested repositories, unless they are ignored themselves.
+func (g *Git) addTracked(ctx context.Context, dir string, m *Manifest, nested []string) {
+	matched := Git{Dir: g.Dir, Rules: g.Rules, Commit: "any"}.Ignored(m.Entries) // as if it tracked nothing
+	for _, repository := range append([]string{"."}, nested...) {
+		if matched.Covers(repository) && !slices.Contains(g.Tracked, repository) {
+			continue
+		}
+		for name := range strings.SplitSeq(askGit(ctx, filepath.Join(dir, repository), "ls-files", "-z", "--cached"), "\x00") {
+			name = path.Join(repository, name)
+			isRuled := matched.Covers(name) || g.Rules.Match(path.Join(g.Dir, name), false)
+			if name != repository && (isRuled || IsLocalSetting(name)) {
+				g.Tracked = append(g.Tracked, name)
+			}
+		}
+	}
+}
+
 func (g *Git) addRules(dir, file string) {
-	text, _ := os.ReadFile(file) // it is optional
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return
+	}
+	text, _ := os.ReadFile(file) // git skips an unreadable one too
 	rules, _ := ParsePatterns(dir, strings.Split(string(text), "\n")...)
 	g.Rules = append(g.Rules, rules...)
 }
@@ -110,7 +175,7 @@ func (g Git) Ignored(entries []Entry) hosting.Paths {
 		keep(name)
 	}
 	for _, e := range entries {
-		if g.Commit == "" && slices.Contains(keepers, path.Base(e.Path)) && !hosting.IsPackagePath(e.Path) { // git cannot tell
+		if g.Commit == "" && IsKeeper(e.Path) && !hosting.IsPackagePath(e.Path) { // git cannot tell
 			keep(e.Path)
 		}
 	}

@@ -23,6 +23,8 @@ var (
 	literal = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "{", `\{`, "}", `\}`, "!", `\!`)
 	// noChoices keeps braces from meaning more than they do to git.
 	noChoices = strings.NewReplacer(`\\`, `\\`, `\{`, `\{`, `\}`, `\}`, "{", `\{`, "}", `\}`)
+
+	unpastable = regexp.MustCompile(`\p{Cc}`)
 )
 
 // macIcon is how older ignore files name the Finder's file "Icon\r".
@@ -90,14 +92,50 @@ func pattern(dir, line string) string {
 
 // Match judges a path by itself. The caller has judged its parents.
 func (all Patterns) Match(name string, isDir bool) bool {
-	for _, p := range slices.Backward(all) {
-		glob, negated := strings.CutPrefix(p, "!")
-		glob, onlyDirs := strings.CutSuffix(glob, "/")
-		if (isDir || !onlyDirs) && matches(glob, name) {
-			return !negated
+	p := all.deciding(name, isDir)
+	return p != "" && p[0] != '!'
+}
+
+// Covers also judges the parents of a file.
+func (all Patterns) Covers(name string) bool {
+	for isDir := false; name != "." && name != "/"; name, isDir = path.Dir(name), true {
+		if all.Match(name, isDir) {
+			return true
 		}
 	}
 	return false
+}
+
+// Names reports whether a pattern with "!" asks for the path.
+func (all Patterns) Names(name string, isDir bool) bool {
+	return strings.HasPrefix(all.deciding(name, isDir), "!")
+}
+
+// Spells is Names for a file, but not by a pattern for all that is in a directory.
+func (all Patterns) Spells(name string) bool {
+	p := all.deciding(name, false)
+	return strings.HasPrefix(p, "!") && strings.Trim(path.Base(p), "!*") != ""
+}
+
+// deciding returns the last pattern that matches, or "".
+func (all Patterns) deciding(name string, isDir bool) string {
+	for _, p := range slices.Backward(all) {
+		glob, onlyDirs := strings.CutSuffix(strings.TrimPrefix(p, "!"), "/")
+		if (isDir || !onlyDirs) && matches(glob, name) {
+			return p
+		}
+	}
+	return ""
+}
+
+// Literal returns a line that matches one path. A control character, which nobody could paste,
+// becomes a wildcard.
+func Literal(name string) string {
+	line := "/" + unpastable.ReplaceAllString(literal.Replace(name), "?")
+	if trimmed, found := strings.CutSuffix(line, " "); found {
+		return trimmed + `\ `
+	}
+	return line
 }
 
 func matches(glob, name string) bool {

@@ -91,6 +91,10 @@ type Request struct {
 	Data    []string `json:"data,omitempty"` // see hosting.PathRoles
 	Code    []string `json:"code,omitempty"`
 	Exclude []string `json:"exclude,omitempty"` // lines as in a .gitignore
+	Include []string `json:"include,omitempty"` // the same
+
+	// MayAnswer says that the sender can ask its person about ignored paths.
+	MayAnswer bool `json:"may_answer,omitempty"`
 
 	DryRun  bool           `json:"dry_run,omitempty"`
 	Changed string         `json:"changed,omitempty"`

@@ -52,9 +52,9 @@ func (r *Request) scan(ctx context.Context) (left []string, _ error) {
 	if _, err := os.Stat(above); err == nil && c.Excluded == nil && r.Warn != nil {
 		r.Warn(above + " does not count, because it is not in the deployed directory. Give its patterns with --exclude.")
 	}
-	flags, err := ParsePatterns(".", r.Exclude...)
+	flags, err := ParsePatterns(".", r.PatternLines()...)
 	if err != nil {
-		return nil, fmt.Errorf("--exclude: %w", err)
+		return nil, fmt.Errorf("--exclude or --include: %w", err)
 	}
 	r.Manifest, left, err = Scan(ctx, r.Source, slices.Concat(c.Excluded, flags)...)
 	if err != nil && !errors.As(err, &c.Unreadable) { // the receiver knows whether those are needed
@@ -65,13 +65,16 @@ func (r *Request) scan(ctx context.Context) (left []string, _ error) {
 	}
 	c.readPrograms(r.Source)
 	c.Git = ReadGit(ctx, r.Source, r.Manifest)
-	return left, nil
+	return left, r.checkIncluded()
 }
 
 // entryOf returns the path under which the manifest has a file, or "".
 func (r *Request) entryOf(file string) string {
 	info, err := os.Stat(file)
-	if err != nil { // such as the standard input
+	if file == "-" { // it may be redirected from a file
+		info, err = os.Stdin.Stat()
+	}
+	if err != nil {
 		return ""
 	}
 	for _, e := range r.Manifest.Entries {

@@ -26,7 +26,7 @@ type Receiver struct {
 
 // Receive reads the Request.
 func Receive(from io.Reader, to io.Writer) (*Receiver, error) {
-	if _, err := fmt.Fprintln(to, greeting+takesCheckout+takesNamed+namesWays+namesEntrances); err != nil {
+	if _, err := fmt.Fprintln(to, greeting+takesCheckout+takesNamed+asksOfIgnored+namesWays+namesEntrances); err != nil {
 		return nil, err
 	}
 	unpacked := flate.NewReader(from)

@@ -40,6 +40,8 @@ type Sender struct {
 	Entrances []Entrance
 	// Ways are those among which the person must choose, if the receiver has ended for that.
 	Ways []Way
+	// Unnamed are the paths on which the person must decide, if the receiver has ended for that.
+	Unnamed Unnamed
 
 	sent, total int64
 }
@@ -102,6 +104,8 @@ func (s *Sender) greet(lines *bufio.Reader) (*Request, error) {
 		return nil, ErrOldReceiver
 	case !strings.Contains(knows, takesNamed) && len(s.Request.Sites)+len(s.Request.Named) > 0:
 		return nil, errReplacesSites
+	case !strings.Contains(knows, asksOfIgnored):
+		return s.Request, s.Request.omitIgnored()
 	}
 	return s.Request, nil
 }
@@ -113,7 +117,7 @@ func (s *Sender) await(lines *bufio.Reader, prefix string) (rest string, found b
 		if _, rest, found := strings.Cut(line, prefix); found {
 			return rest, true
 		}
-		if !s.takeWays(line) {
+		if !s.takeWays(line) && !s.takeUnnamed(line) {
 			fmt.Fprint(s.Output, line)
 		}
 		if err != nil {

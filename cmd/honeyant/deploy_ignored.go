@@ -1,0 +1,60 @@
+// A deploy asks once whether to send a path that git ignores.
+// Invariant: no answer is the default, since either one can be the harmful one.
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/internal/hosting/source"
+)
+
+// readPatterns checks those of --exclude and --include.
+func (d *deployFlags) readPatterns(dir string) error {
+	for i, line := range d.Exclude {
+		d.Exclude[i] = anchored(dir, line)
+	}
+	for i, line := range d.Include {
+		if strings.Trim(line, "./ ") == "" || line[0] == '!' || line[0] == '#' {
+			return fmt.Errorf("--include %q: name a path inside %s, such as wp-config.php", line, dir)
+		}
+		d.Include[i] = anchored(dir, line)
+	}
+	return nil
+}
+
+// tellOfUnmatched names each --include that may be mistyped.
+func (d *deployFlags) tellOfUnmatched() {
+	for _, line := range d.Include {
+		p, _ := source.ParsePatterns(".", line) // Pack has checked it
+		isDotEnv := d.Checkout.HasDotEnv && p.Match(source.EnvFile, false)
+		if !isDotEnv && !slices.ContainsFunc(d.Manifest.Entries, func(e source.Entry) bool { return p.Match(e.Path, e.IsDir()) }) {
+			printWarning("Nothing in the directory matches --include " + line + ".")
+		}
+	}
+}
+
+// askOfIgnored adds the person's answers to the flags.
+func (d *deployFlags) askOfIgnored(unnamed source.Unnamed) error {
+	for line := range strings.Lines(unnamed.List()) {
+		command.Printf(os.Stderr, "%s\n", strings.TrimSuffix(line, "\n"))
+	}
+	command.PrintText(os.Stderr, "", "The colony remembers your answers. For uploads, stop here and add --data PATH.")
+	for _, p := range unnamed {
+		fmt.Fprintf(os.Stderr, "Send %s? [y/n] ", command.Clean(p.Pattern))
+		line, _ := command.ReadLine(os.Stdin) // the end of the input is no answer
+		switch strings.ToLower(strings.TrimSpace(line)) {
+		case "y", "yes":
+			d.Include = append(d.Include, p.Pattern)
+		case "n", "no":
+			d.Exclude = append(d.Exclude, p.Pattern)
+		default:
+			return command.Usage(unnamed)
+		}
+	}
+	return nil
+}
