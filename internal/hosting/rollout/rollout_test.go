@@ -367,7 +367,7 @@ func TestOldReleasesGoButNeverTheLastGoodOne(t *testing.T) {
 		for n := range 2 * keptReleases {
 			r.deploy(fmt.Sprint("same=a index.php=", n), php)
 		}
-		if files, _ := os.ReadDir(r.Mount + hosting.StoreDir("shop")); len(files) != 1+2*keptReleases || len(r.snapshots) != keptMoments {
+		if files, _ := os.ReadDir(r.Mount + hosting.StoreDir("shop")); len(files) != 2+2*keptReleases || len(r.snapshots) != keptMoments {
 			t.Errorf("%d files, %d snapshots", len(files), len(r.snapshots))
 		}
 		for n := range 2 * keptReleases {
