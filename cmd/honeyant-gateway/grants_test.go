@@ -70,3 +70,15 @@ func TestALaterDriveOfAMachineGivesNobodyAnything(t *testing.T) {
 		t.Error("--admin does not count for the later otto")
 	}
 }
+
+func TestAFirstDriveNeedsNoCaddyfile(t *testing.T) {
+	config, file := t.TempDir()+"/Caddyfile", t.TempDir()+"/users"
+	first := []daemon.Addition{{Site: []string{"a.test"}, Dav: "/family", Users: file}}
+	text, err := json.Marshal(first)
+	err = errors.Join(err, users.Set(file, "anna", "secret"), recordAdded(config, first, time.Time{}),
+		os.WriteFile(config+".added", text, 0o600), recordAdded(config, first, time.Now()))
+	folders, _, readErr := users.Open(file).Folders("anna")
+	if err != nil || readErr != nil || len(folders) != 1 || folders[0].Path != "/family" {
+		t.Errorf("%+v, %v, %v", folders, err, readErr)
+	}
+}

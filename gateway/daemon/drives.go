@@ -24,7 +24,7 @@ func Drives(file string, added []Addition) (all []Drive, _ error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	blocks, err := caddyfile.Parse(file, text)
+	blocks, err := caddyfile.Parse(file, append(text, '\n')) // it refuses empty text
 	if err != nil {
 		return nil, err
 	}
