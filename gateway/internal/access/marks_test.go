@@ -92,7 +92,7 @@ func TestALinkLeavesOutPrivateFolders(t *testing.T) {
 		dir           string
 		shown, hidden []string
 	}{
-		{Visitor{}, ".", []string{"f", "home/common/f", "photos/f"}, []string{"home/anna/f", "home/gone/f", "books/f", "way/f"}},
+		{Visitor{}, ".", []string{"f", "home/common/f"}, []string{"photos/f", "home/anna/f", "home/gone/f", "books/f", "way/f"}},
 		{anna, ".", []string{"home/anna/f"}, []string{"home/otto/f", "books/f"}},
 		{Visitor{}, "home/otto", []string{"f"}, nil},
 	} {

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Privacy knows which folders are private: those made for each user, and those in which only named
-// users may write.
+// Privacy knows which folders are private: those made for each user, and those given to users by
+// name.
 type Privacy struct {
 	private []string // may have EachUser
 	common  []string
@@ -36,7 +36,7 @@ func (p *Privacy) Add(name string, f Folder) {
 		p.private = append(p.private, f.Path)
 	case isGroup:
 		p.common = append(p.common, f.Path)
-	case forEach || !f.ReadOnly:
+	default:
 		p.private = append(p.private, strings.ReplaceAll(f.Path, EachUser, name))
 	}
 }
@@ -62,13 +62,18 @@ func (p *Privacy) Around(name string) string {
 // PrivateBelow returns the private folders that a link to a directory leaves out. maker may be "".
 func (all All) PrivateBelow(dir, maker string) (dirs []string) {
 	p := all.Privacy()
+	reached := []Folder{{Path: "/"}}
 	if maker != "" {
-		for _, own := range Resolve(maker, all.FoldersOf(maker)) {
-			p.Share(own.Path)
-		}
+		reached = Resolve(maker, slices.Concat(all.FoldersOf(maker), all.FoldersOf(Everybody)))
+	}
+	for _, own := range reached {
+		p.Share(own.Path)
 	}
 	for _, f := range p.private {
-		if f != dir && strings.HasPrefix(f, strings.TrimSuffix(dir, "/")+"/") && !slices.Contains(p.common, f) {
+		holds := func(top Folder) bool {
+			return f != top.Path && strings.HasPrefix(f, strings.TrimSuffix(top.Path, "/")+"/")
+		}
+		if holds(Folder{Path: dir}) && slices.ContainsFunc(reached, holds) && !slices.Contains(p.common, f) {
 			dirs = append(dirs, f)
 		}
 	}

@@ -14,7 +14,7 @@ func TestWhichMovesEnterAPrivateFolder(t *testing.T) {
 		{"/files/a", "/files/home-anna"}:               true,
 		{"/files/home-anna/a", "/files/home-anna/b/a"}: false,
 		{"/files/home-anna/a", "/files/common/a"}:      false,
-		{"/files/a", "/files/photos/a"}:                false,
+		{"/files/a", "/files/photos/a"}:                true,
 	} {
 		if p.Enters(move[0], move[1]) != want {
 			t.Errorf("%s: want %t", move, want)
