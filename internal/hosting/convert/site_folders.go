@@ -41,12 +41,19 @@ func machinesSites(ctx context.Context, c Colony) (all []hosting.Site, _ error) 
 			continue
 		}
 		var setup struct{ Files map[string][]byte }
+		if err := c.Call(ctx, "setup.names", machine, &setup); err != nil {
+			return nil, err
+		}
+		isAdditions := func(name string) bool { return strings.HasSuffix(name, additionsFile) }
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(setup.Files)), isAdditions) {
+			continue // the colony logs a warning when the contents are read
+		}
 		if err := c.Call(ctx, "setup.get", machine, &setup); err != nil {
 			return nil, err
 		}
 		for name, text := range setup.Files {
 			var added []hosting.Site // an addition has the same fields for its directories
-			if strings.HasSuffix(name, additionsFile) && json.Unmarshal(text, &added) == nil {
+			if isAdditions(name) && json.Unmarshal(text, &added) == nil {
 				all = append(all, added...)
 			}
 		}

@@ -20,7 +20,7 @@ func (c *walledColony) withAdditions(added *string) (closings *int) {
 		switch method {
 		case "setup.ls":
 			reply = []map[string]string{{"id": "n1"}}
-		case "setup.get":
+		case "setup.get", "setup.names":
 			text := strings.ReplaceAll(*added, "DIR", c.Mount+"/www")
 			reply = map[string]any{"files": map[string][]byte{"gateway/Caddyfile.added": []byte(text)}}
 		case "snapshot.close":
