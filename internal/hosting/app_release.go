@@ -1,7 +1,6 @@
 // A release is all that a deploy has said: the files, how to run them, and the environment.
 //
-// Invariant: only this record and the database's hold an application's secrets, unless it has
-// a .env of its own.
+// Invariant: only this record, the database's and those of its .env hold an application's secrets.
 
 package hosting
 

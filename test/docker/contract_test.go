@@ -13,7 +13,7 @@ const contractProject = `services:
   web:
     build: .
     user: node
-    command: [sh, -c, "echo $$(cat /app/code) $$KEY $$MODE $$(id -u) $$(ls -d /other) >/project/made/seen; exec sleep 9999"]
+    command: [sh, -c, "echo $$(cat /app/code) $$KEY $$MODE $$(id -u) $$SEALED $$(cat /project/.env) $$(ls -d /other) >/project/made/seen; exec sleep 9999"]
     env_file: .env
     environment: {MODE: file}
     stop_signal: SIGKILL
@@ -30,13 +30,13 @@ func TestDockersContract(t *testing.T) {
 	d := s.newDeployedApp()
 	release := func(project, code string) hosting.Release {
 		build := "FROM box\nRUN mkdir -p /app /root /etc && echo node:x:1000:1000::/:/bin/sh >>/etc/passwd && head -c 99999 /dev/urandom >/base\nRUN echo " + code + " >/app/code\n"
-		return d.releaseOf(project, build, hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp},
+		return d.releaseOf(project, build, hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, DotEnv: true},
 			Env: map[string]string{"KEY": "a$b", "MODE": "colony"}})
 	}
 	define := func(project, code string) { d.define(release(project, code)) }
 	shows := func(code string) {
 		s.Helper()
-		d.until("<"+code+" a$b file 1000>", func() string { return "<" + d.file("made/seen") + ">" })
+		d.until("<"+code+" a$b file 1000 yes SEALED=yes>", func() string { return "<" + d.file("made/seen") + ">" })
 	}
 	const web = "ps -q --filter label=com.docker.compose.service=web"
 	inside := func(m *machine, script string) { m.docker("exec -u 0 "+m.docker(web)+" sh -ec", script) }
@@ -51,7 +51,7 @@ func TestDockersContract(t *testing.T) {
 	d.moveTo(s.two)
 	s.colony.Until(limit, "the container on n2", func() bool { return s.two.docker(web) != "" })
 	d.says(s.two, "local []; tried true; faults []")
-	s.want("the mounts after a container's override", s.two.docker("inspect -f", "{{len .Mounts}}", s.two.docker(web)), "2")
+	s.want("the mounts after a container's override", s.two.docker("inspect -f", "{{len .Mounts}}", s.two.docker(web)), "3") // with the .env
 
 	inside(s.two, "echo precious >/app/server.log")
 	d.data("--ignore", "/unused") // which brings the next look forward

@@ -68,11 +68,15 @@ func (d *deployedApp) releaseOf(project, build string, r hosting.ReleaseRecord) 
 	d.colony.Must(os.WriteFile(dir+"/Dockerfile", []byte(build), 0o644))
 	files, _, err := source.Scan(d.Context(), dir)
 	d.colony.Must(err)
-	list, sum := files.Encode()
-	d.colony.Must(os.WriteFile(filepath.Join(stored, sum), list, 0o600))
 	for _, e := range files.Entries {
 		d.colony.Must(os.Rename(filepath.Join(dir, e.Path), filepath.Join(stored, e.Sum)))
 	}
+	if r.Spec.DotEnv {
+		d.colony.Must(hosting.StoreDotEnv(d.Context(), d.store, "shop", "ID", []byte("SEALED=yes\n")))
+		files.Entries = append(files.Entries, source.Entry{Path: source.EnvFile, Target: hosting.DotEnvTarget("shop", "ID")})
+	}
+	list, sum := files.Encode()
+	d.colony.Must(os.WriteFile(filepath.Join(stored, sum), list, 0o600))
 	d.one.do("sh", "-ec", `mkdir -p "$1"; cp "$0"/* "$1"`, stored, d.one.Mount+hosting.StoreDir("shop"))
 	d.last++
 	r.App, r.Number, r.Files = "shop", d.last, sum

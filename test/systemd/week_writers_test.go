@@ -64,6 +64,7 @@ func (w *week) twoWriters() {
 	s.edit()
 	w.does("cd shop; python3 server.py schema")
 	flags := w.ifKnown("--data", "uploads") + w.ifKnown("--exclude", "cache/")
+	flags += w.ifKnown("--include", "photos") + w.ifKnown("--include", "'*.db'")
 	s.deploy("shop --site shop.test --internal --port 8080" + flags + " -- python3 server.py")
 	s.judge("the first deploy")
 	steps := []struct {

@@ -121,7 +121,7 @@ func checkShop(t *testing.T, m featured) {
 func checkApp(t *testing.T, m featured, app, when string, want tree) {
 	t.Helper()
 	for path, content := range want {
-		got, err := os.ReadFile(m.at("apps/" + app + "/" + path))
+		got, err := readInApp(m, app, path)
 		if content == absent && errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -129,6 +129,16 @@ func checkApp(t *testing.T, m featured, app, when string, want tree) {
 			t.Errorf("%s, %s of %s has %q, want %q: %v", when, path, app, got, content, err)
 		}
 	}
+}
+
+// readInApp reads a sealed .env from the registry, since no program has started on this machine.
+func readInApp(m featured, app, path string) ([]byte, error) {
+	file := m.at("apps/" + app + "/" + path)
+	if target, _ := os.Readlink(file); hosting.IsDotEnvTarget(target) {
+		texts, err := hosting.LoadDotEnvs(context.Background(), registry.Client{Call: admin.NewClient(m.Dir).Call}, app)
+		return texts[filepath.Base(target)], err
+	}
+	return os.ReadFile(file)
 }
 
 // deploy runs the machine's command on a new directory, as from a clean checkout.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant/admin"
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/records/registry"
 	"github.com/honeyant/honeyant/internal/util/wait"
@@ -157,7 +158,7 @@ func (p *passage) startPool(ctx context.Context) {
 	}
 	var env map[string]string
 	p.insist(ctx, func() (err error) {
-		env, err = hosting.ReleaseEnvironment(ctx, p.Colony, p.release)
+		env, err = envelope.Provide(ctx, p.Colony, p.release)
 		return err
 	})
 	if ctx.Err() != nil {

@@ -56,6 +56,8 @@ type AppLine struct {
 	skimmed *source.ComposeProject // its files, with AllVariables
 	envFile []byte                 // unless it is read in place
 	seen    map[string]string      // the variables that Compose sees
+	envLink string                 // the target of the release's .env, if that is a link
+	runDir  string                 // the directory in which the project runs
 }
 
 // Line finds the Compose that this machine has. dir is an outline or a copy of the release, whose
@@ -120,8 +122,9 @@ func findProgram(ctx context.Context) ([]string, error) {
 // their values from its environment, so they reach each service that has the file as its env_file.
 func (l *AppLine) provideEnvFile() error {
 	file := filepath.Join(l.Dir, source.EnvFile)
+	l.envLink, _ = os.Readlink(file) // else it is a plain file, or missing
 	own, err := os.ReadFile(file)
-	if err != nil && !os.IsNotExist(err) {
+	if err != nil && (!os.IsNotExist(err) || l.envLink != "") {
 		return err
 	}
 	l.seen = dotenv.Skim(own, l.app.Env)
@@ -154,6 +157,7 @@ func (l *AppLine) Read(ctx context.Context, root string) (*Config, []byte, error
 	if err != nil {
 		return nil, nil, errors.New(strings.ReplaceAll(err.Error(), root, ""))
 	}
+	l.runDir = strings.TrimPrefix(l.Dir, root)
 	text, err = l.adapt(bytes.ReplaceAll(text, []byte(root), nil))
 	if err != nil {
 		return nil, nil, err
@@ -200,6 +204,7 @@ func (l *AppLine) adapt(text []byte) ([]byte, error) {
 		set(service, "pull_policy", nil) // the images are pinned
 		set(service, "env_file", nil)    // its values are in the environment by now
 		l.app.Logs.limit(name, service)
+		bindDotEnv(service, l.runDir, l.envLink)
 		if l.app.AllVariables {
 			l.addVariables(service)
 		} else {

@@ -8,6 +8,7 @@ package convert
 func Steps() []Step {
 	return []Step{
 		// Those that need no restart.
+		localSettings,
 		grantsStep(),
 		ownDirectories,
 		linkedFolders,
@@ -19,6 +20,7 @@ func Steps() []Step {
 		siteFolders,
 		snapshots,
 		projects,
+		dotEnvs,
 		portsStep,
 	}
 }

@@ -105,7 +105,7 @@ func (d *data) shows(main, part string) (bool, error) {
 		return hasSignature(d.dir, part)
 	}
 	found, err := describe(d.dir, part, func(int64) bool { return false })
-	return found != nil, err
+	return found != nil && !hosting.IsDotEnvTarget(found.Target), err // that link holds no data
 }
 
 func (d *data) isCode(t *thing) bool {

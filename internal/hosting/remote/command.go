@@ -113,7 +113,7 @@ func (e *entrance) enterApp(ctx context.Context, colony registry.Client, named h
 		return err
 	}
 	e.envelope = envelope.Of(&app, e.mount)
-	own, err := hosting.ReleaseEnvironment(ctx, colony, named)
+	own, err := envelope.Provide(ctx, colony, named)
 	maps.Copy(e.env, own)
 	return err
 }

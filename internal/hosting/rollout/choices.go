@@ -31,6 +31,9 @@ type choices struct {
 	offered    []source.Entry  // without what is excluded or stays behind
 	dotEnv     []byte          // nil unless the release gets this one
 
+	dotEnvLink string            // the target of the link that stands for it; "" for a plain file
+	dotEnvs    map[string][]byte // the texts in the registry
+
 	left     hosting.Paths  // stay behind without being excluded
 	settings []string       // the local settings among those, and the file of --env-file
 	unnamed  source.Unnamed // are offered, but refuse the deploy

@@ -107,6 +107,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := a.chooseDotEnv(&spec, r); err != nil {
 		return nil, err
 	}
+	if err := a.loadDotEnvs(ctx, r); err != nil {
+		return nil, err
+	}
 	if err := chooseMigration(a, &spec, &offered); err != nil {
 		return nil, err
 	}

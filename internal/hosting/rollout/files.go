@@ -52,6 +52,9 @@ func (a *Application) Receive(ctx context.Context, next *hosting.ReleaseRecord, 
 		if err := a.saveReplaced(tree, m, conflicts, stored); err != nil {
 			return err
 		}
+		if err := a.storeDotEnv(ctx, tree.Store, m, stored); err != nil {
+			return err
+		}
 		if err := a.fetch(tree.Store, m, r.Manifest, stored, ask); err != nil {
 			return err
 		}
@@ -207,11 +210,6 @@ func listPaths(paths []string) string {
 
 // fetch gets the contents that m needs from the offered ones.
 func (a *Application) fetch(store release.Store, m, offered *source.Manifest, stored map[string]bool, ask Asker) error {
-	if a.dotEnv != nil {
-		if err := putText(store, a.dotEnv, stored); err != nil {
-			return err
-		}
-	}
 	needed := map[source.Entry]bool{}
 	for _, e := range m.Entries {
 		needed[e] = true

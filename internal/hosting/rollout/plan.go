@@ -88,9 +88,7 @@ func (c *choices) gathering(before *source.Manifest, s *hosting.AppSpec, r *sour
 	g.fresh, g.left = c.fresh, c.left
 	g.lacksDotEnv = s.DotEnv && c.dotEnv == nil
 	if c.dotEnv != nil {
-		e := textEntry(c.dotEnv)
-		e.Path, e.Mode = source.EnvFile, 0o600
-		g.offered = append(slices.Clone(g.offered), e)
+		g.offered = append(slices.Clone(g.offered), c.dotEnvEntry())
 		source.SortEntries(g.offered)
 	}
 	return g

@@ -53,8 +53,7 @@ func (a *Application) projectDotEnv(s *hosting.AppSpec) []byte {
 		return nil
 	}
 	e, _ := m.Find(source.EnvFile)
-	text, _ := tree.Store.ReadFile(e.Sum) // then it has none
-	return text
+	return dotEnvText(tree.Store, a.dotEnvs, e)
 }
 
 func (v *variables) tellOfFixed(project *source.ComposeProject) {

@@ -216,6 +216,9 @@ func (r *removal) removeRecords(ctx context.Context, b *Belongings) error {
 			return err
 		}
 	}
+	if err := hosting.PruneDotEnvs(ctx, r.registry(), r.App, nil); err != nil {
+		return err
+	}
 	var left []byte
 	if d := b.Data; len(d.Local) > 0 { // what is known of data on a machine's disk is always inherited
 		left, _ = json.Marshal(hosting.DataRecord{Local: d.Local, Identity: d.Identity, Generation: d.Generation, Removed: true}) // plain values

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/compose"
+	"github.com/honeyant/honeyant/internal/hosting/envelope"
 	"github.com/honeyant/honeyant/internal/hosting/forward"
 	"github.com/honeyant/honeyant/internal/hosting/release"
 	"github.com/honeyant/honeyant/internal/hosting/source"
@@ -52,7 +53,7 @@ func loadApp(ctx context.Context, s *Service, named hosting.Release) (compose.Ap
 	}
 	app.Shared, app.Translate = hosting.DatabaseVariables, forContainers
 	app.AllVariables, app.InPlace = r.Spec.AllVariables, r.Spec.InPlace
-	app.Env, err = hosting.ReleaseEnvironment(ctx, colony, named)
+	app.Env, err = envelope.Provide(ctx, colony, named)
 	for name, value := range app.Env {
 		app.Env[name] = forContainers(value)
 	}

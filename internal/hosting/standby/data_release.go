@@ -23,7 +23,7 @@ func (l *launch) prepareRelease(ctx context.Context) error {
 	if l.Release == (hosting.Release{}) {
 		return nil
 	}
-	env, err := hosting.ReleaseEnvironment(ctx, registry.Client{Call: l.call}, l.Release)
+	env, err := envelope.Provide(ctx, registry.Client{Call: l.call}, l.Release)
 	if err != nil {
 		return err
 	}

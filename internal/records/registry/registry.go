@@ -41,6 +41,7 @@ const (
 	Jobs     = "jobs/"
 
 	Migrations = "migrations/"
+	DotEnvs    = "dotenv/"
 	Conversion = "conversion/"
 
 	// Locks is for what programs change often, such as leases. Its changes are not logged.

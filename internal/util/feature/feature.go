@@ -159,6 +159,8 @@ const (
 
 	Published = 9 // a site may name the paths that it serves besides its pages
 
+	SealedDotEnv = 9 // the registry has the text of a deployed .env, and the release a link
+
 	MigrationReports = 9 // the colony stores what has become of a migration and its data
 
 	ExposedLinks = 9 // a link may collect files in a folder that a site publishes

@@ -4,7 +4,7 @@ touch blog/themes/old/a.css blog/themes/old/b.css blog/uploads/a.jpg blog/upload
 sqlite3 blog/blog.db 'CREATE TABLE posts (title)'
 git -C blog init --quiet
 echo uploads/ >blog/.gitignore
-honeyant deploy ./blog --site blog.example.org --php
+honeyant deploy ./blog --site blog.example.org --php --include uploads
 rm -r blog/themes/old blog/uploads
 mkdir blog/themes/dark
 touch blog/themes/dark/c.css blog/themes/dark/d.css

@@ -1,0 +1,95 @@
+// Releases from before level 9 may have a .env in clear, and a laptop's settings.
+//
+// Invariant: sealing changes no byte of what the application reads.
+
+package rollout
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/source"
+)
+
+// OlderFiles is what an application has of such files.
+type OlderFiles struct {
+	HasClearDotEnv bool     // its live release
+	HadDotEnv      bool     // any that is kept
+	Settings       []string // local settings in its live release, which git ignored
+}
+
+// FindOlderFiles changes nothing, and needs no lock.
+func (c *Colony) FindOlderFiles(ctx context.Context, name string) (found OlderFiles, _ error) {
+	a := &Application{Colony: c, App: hosting.App{Name: name}}
+	if err := a.loadRecords(ctx); err != nil {
+		return found, err
+	}
+	return a.olderFiles(ctx)
+}
+
+// loadRecords is load for a reader, whom no unfinished procedure stops.
+func (a *Application) loadRecords(ctx context.Context) (err error) {
+	a.App, err = hosting.LoadApp(ctx, a.registry(), a.App.Name)
+	if err != nil || a.App.Last == 0 {
+		return err
+	}
+	current, err := hosting.CurrentRelease(ctx, a.registry(), a.App.Name)
+	if errors.Is(err, honeyant.NotExist) { // its first deploy was cut off
+		return nil
+	}
+	a.Current, a.roles = &current, a.App.Roles
+	return err
+}
+
+func (a *Application) olderFiles(ctx context.Context) (found OlderFiles, _ error) {
+	releases, err := a.Releases(ctx)
+	if err != nil || a.Current == nil {
+		return found, err
+	}
+	tree, err := a.tree()
+	if err != nil { // a person has removed its files
+		return found, nil
+	}
+	defer tree.Close()
+	m := a.currentManifest(tree)
+	if m == nil {
+		return found, nil
+	}
+	if !slices.Contains(a.roles.Data, source.EnvFile) {
+		found.HasClearDotEnv = slices.ContainsFunc(m.Entries, isClearDotEnv)
+		found.HadDotEnv = slices.ContainsFunc(releases, func(r hosting.ReleaseRecord) bool { return r.Spec.DotEnv })
+	}
+	named, _ := source.ParsePatterns(".", a.App.Exclude...) // a deploy has checked them
+	ignored := hosting.PathsOf(m.Ignored)
+	for _, e := range m.Entries {
+		if !e.IsDir() && ignored.Covers(e.Path) && source.IsLocalSetting(e.Path) && !isForProduction(e.Path) && !named.Spells(e.Path) {
+			found.Settings = append(found.Settings, e.Path)
+		}
+	}
+	return found, nil
+}
+
+// SealDotEnv moves an application's .env files into the registry. A live one takes a release. If
+// that is taken back, failure says why, and the next deploy seals the file.
+func SealDotEnv(ctx context.Context, a *Application) (failure string, _ error) {
+	found, err := a.olderFiles(ctx)
+	switch {
+	case err != nil || !found.HadDotEnv && !found.HasClearDotEnv:
+		return "", err
+	case !found.HasClearDotEnv || !a.IsLive():
+		return "", a.prune(ctx, a.Current)
+	}
+	next := &hosting.ReleaseRecord{Note: "encrypted .env", Files: a.Current.Files, Spec: a.present(), Env: a.Current.Env}
+	if err := a.rewriteFiles(ctx, next); err != nil {
+		return "", err
+	}
+	out, err := a.Try(ctx, next, changes.Request{})
+	if err == nil && !changes.Works(out.Change) {
+		return changes.Explain(out.Change), nil
+	}
+	return "", err
+}
