@@ -95,7 +95,7 @@ func stage(ctx context.Context, a *Application, next *hosting.ReleaseRecord, how
 
 // Store gives a release its number and its record, and starts nothing.
 func Store(ctx context.Context, a *Application, next *hosting.ReleaseRecord) error {
-	if err := a.reviseFiles(ctx, next); err != nil {
+	if err := (sealer{a}).reviseFiles(ctx, next); err != nil {
 		return err
 	}
 	if err := a.number(ctx, next); err != nil {

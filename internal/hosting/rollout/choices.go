@@ -39,6 +39,9 @@ type choices struct {
 	unnamed  source.Unnamed // are offered, but refuse the deploy
 }
 
+// picker is an application while a deploy chooses what it sends.
+type picker struct{ *Application }
+
 // choosePaths adds the flags of a request to the application, and takes what they leave out from
 // the request's manifest. It stores nothing.
 func (a *Application) choosePaths(r *source.Request) (err error) {
@@ -52,7 +55,7 @@ func (a *Application) choosePaths(r *source.Request) (err error) {
 		return refusal("%w", err)
 	}
 	a.newData = r.Data
-	patterns, err := a.chooseExclusions(r)
+	patterns, err := picker{a}.chooseExclusions(r)
 	if err != nil {
 		return err
 	}
@@ -61,7 +64,7 @@ func (a *Application) choosePaths(r *source.Request) (err error) {
 		return err
 	}
 	a.offered = without(r.Manifest.Entries, excluded)
-	a.leaveBehind(r)
+	picker{a}.leaveBehind(r)
 	maps.DeleteFunc(r.Compose, func(name string, _ []byte) bool { return a.left.Covers(name) || a.excluded.Covers(path.Clean(name)) })
 	return a.checkReadable(checkout(r).Unreadable, excluded, a.exists)
 }
@@ -72,7 +75,7 @@ func without(entries []source.Entry, paths hosting.Paths) []source.Entry {
 
 // chooseExclusions returns the patterns that the colony is to remember. The file of --env-file
 // becomes one, since the next deploy may come without that flag.
-func (a *Application) chooseExclusions(r *source.Request) (source.Patterns, error) {
+func (a picker) chooseExclusions(r *source.Request) (source.Patterns, error) {
 	lines := withInclusions(withExclusions(a.App.Exclude, r.Exclude), r.Include)
 	patterns, err := source.ParsePatterns(".", lines...)
 	if err != nil {
@@ -113,10 +116,10 @@ func checkIncluded(r *source.Request, excluded hosting.Paths) error {
 }
 
 // leaveBehind takes what is only the laptop's from the offered entries.
-func (a *Application) leaveBehind(r *source.Request) {
+func (a picker) leaveBehind(r *source.Request) {
 	spec := a.present()
 	s := newSorter(&a.choices, checkout(r).Git, cmp.Or(r.Public, spec.Public), commandWords(spec, r))
-	live := sync.OnceValue(a.livePaths) // most deploys need not read that list here
+	live := sync.OnceValue(func() hosting.Paths { return livePaths(a.Application) }) // most deploys need not read that list here
 	s.isLive = func(name string) bool { return live()[name] }
 	left, open := s.sort()
 	a.left, a.offered = left, without(a.offered, left)

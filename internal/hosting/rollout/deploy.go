@@ -107,7 +107,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := a.chooseDotEnv(&spec, r); err != nil {
 		return nil, err
 	}
-	if err := a.loadDotEnvs(ctx, r); err != nil {
+	if err := (sealer{a}).loadDotEnvs(ctx, r); err != nil {
 		return nil, err
 	}
 	if err := chooseMigration(a, &spec, &offered); err != nil {
@@ -121,7 +121,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*hosting.Re
 	if err := a.findPort(ctx, next, r); err != nil {
 		return nil, err
 	}
-	return next, cmp.Or(a.checkDirectory(), checkEnv(next), a.checkMachines(ctx, &spec), a.checkDefinitions(ctx, &next.Spec), a.checkNamed(&spec, r))
+	return next, cmp.Or(a.checkDirectory(), checkEnv(next), a.checkMachines(ctx, &spec), a.checkDefinitions(ctx, &next.Spec), picker{a}.checkNamed(&spec, r))
 }
 
 func chooseMigration(a *Application, s *hosting.AppSpec, r *source.Request) error {

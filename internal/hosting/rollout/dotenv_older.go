@@ -25,14 +25,14 @@ type OlderFiles struct {
 // FindOlderFiles changes nothing, and needs no lock.
 func (c *Colony) FindOlderFiles(ctx context.Context, name string) (found OlderFiles, _ error) {
 	a := &Application{Colony: c, App: hosting.App{Name: name}}
-	if err := a.loadRecords(ctx); err != nil {
+	if err := (sealer{a}).loadRecords(ctx); err != nil {
 		return found, err
 	}
-	return a.olderFiles(ctx)
+	return sealer{a}.olderFiles(ctx)
 }
 
 // loadRecords is load for a reader, whom no unfinished procedure stops.
-func (a *Application) loadRecords(ctx context.Context) (err error) {
+func (a sealer) loadRecords(ctx context.Context) (err error) {
 	a.App, err = hosting.LoadApp(ctx, a.registry(), a.App.Name)
 	if err != nil || a.App.Last == 0 {
 		return err
@@ -45,7 +45,7 @@ func (a *Application) loadRecords(ctx context.Context) (err error) {
 	return err
 }
 
-func (a *Application) olderFiles(ctx context.Context) (found OlderFiles, _ error) {
+func (a sealer) olderFiles(ctx context.Context) (found OlderFiles, _ error) {
 	releases, err := a.Releases(ctx)
 	if err != nil || a.Current == nil {
 		return found, err
@@ -76,7 +76,7 @@ func (a *Application) olderFiles(ctx context.Context) (found OlderFiles, _ error
 // SealDotEnv moves an application's .env files into the registry. A live one takes a release. If
 // that is taken back, failure says why, and the next deploy seals the file.
 func SealDotEnv(ctx context.Context, a *Application) (failure string, _ error) {
-	found, err := a.olderFiles(ctx)
+	found, err := sealer{a}.olderFiles(ctx)
 	switch {
 	case err != nil || !found.HadDotEnv && !found.HasClearDotEnv:
 		return "", err
@@ -84,7 +84,7 @@ func SealDotEnv(ctx context.Context, a *Application) (failure string, _ error) {
 		return "", a.prune(ctx, a.Current)
 	}
 	next := &hosting.ReleaseRecord{Note: "encrypted .env", Files: a.Current.Files, Spec: a.present(), Env: a.Current.Env}
-	if err := a.rewriteFiles(ctx, next); err != nil {
+	if err := (sealer{a}).rewriteFiles(ctx, next); err != nil {
 		return "", err
 	}
 	out, err := a.Try(ctx, next, changes.Request{})

@@ -21,14 +21,17 @@ import (
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
+// sealer is an application while its .env is stored or moved.
+type sealer struct{ *Application }
+
 // sealsDotEnv is false if the application is to write to its .env.
-func (a *Application) sealsDotEnv() bool {
+func (a sealer) sealsDotEnv() bool {
 	return a.Level >= feature.SealedDotEnv && !slices.Contains(a.roles.Data, source.EnvFile)
 }
 
 // loadDotEnvs also chooses the ID under which the offered .env is stored. The same text keeps its
 // ID, so that it makes no new release.
-func (a *Application) loadDotEnvs(ctx context.Context, r *source.Request) (err error) {
+func (a sealer) loadDotEnvs(ctx context.Context, r *source.Request) (err error) {
 	a.dotEnvs, a.dotEnvLink = nil, ""
 	if a.Level >= feature.SealedDotEnv {
 		a.dotEnvs, err = hosting.LoadDotEnvs(ctx, a.registry(), a.App.Name)
@@ -65,7 +68,7 @@ func (c *choices) dotEnvEntry() source.Entry {
 }
 
 // storeDotEnv stores the offered .env, unless the manifest does without it.
-func (a *Application) storeDotEnv(ctx context.Context, store release.Store, m *source.Manifest, stored map[string]bool) error {
+func (a sealer) storeDotEnv(ctx context.Context, store release.Store, m *source.Manifest, stored map[string]bool) error {
 	switch {
 	case a.dotEnv == nil || !slices.Contains(m.Entries, a.dotEnvEntry()):
 		return nil
@@ -99,14 +102,14 @@ func isClearDotEnv(e source.Entry) bool { return e.Path == source.EnvFile && e.S
 
 // reviseFiles rewrites a release that has an earlier one's files, so that it brings no .env in
 // clear. Nor does a rollback bring a laptop's .env.local back.
-func (a *Application) reviseFiles(ctx context.Context, next *hosting.ReleaseRecord) error {
+func (a sealer) reviseFiles(ctx context.Context, next *hosting.ReleaseRecord) error {
 	if a.Level < feature.SealedDotEnv || !next.Spec.DotEnv && !a.goesBack {
 		return nil
 	}
 	return a.rewriteFiles(ctx, next)
 }
 
-func (a *Application) rewriteFiles(ctx context.Context, next *hosting.ReleaseRecord) error {
+func (a sealer) rewriteFiles(ctx context.Context, next *hosting.ReleaseRecord) error {
 	tree, err := a.tree()
 	if err != nil {
 		return err
@@ -137,8 +140,8 @@ func (a *Application) rewriteFiles(ctx context.Context, next *hosting.ReleaseRec
 }
 
 // dropLocalSettings leaves a Compose override, from which the release may have its port.
-func (a *Application) dropLocalSettings(m *source.Manifest) {
-	ignored, live := hosting.PathsOf(m.Ignored), sync.OnceValue(a.livePaths)
+func (a sealer) dropLocalSettings(m *source.Manifest) {
+	ignored, live := hosting.PathsOf(m.Ignored), sync.OnceValue(func() hosting.Paths { return livePaths(a.Application) })
 	m.Entries = slices.DeleteFunc(m.Entries, func(e source.Entry) bool {
 		isLocal := !e.IsDir() && ignored.Covers(e.Path) && source.IsLocalSetting(e.Path)
 		return isLocal && !source.IsOverride(path.Base(e.Path)) && !isForProduction(e.Path) && !live()[e.Path]
@@ -146,7 +149,7 @@ func (a *Application) dropLocalSettings(m *source.Manifest) {
 }
 
 // seal returns the link for a clear entry.
-func (a *Application) seal(ctx context.Context, store release.Store, e source.Entry) (source.Entry, error) {
+func (a sealer) seal(ctx context.Context, store release.Store, e source.Entry) (source.Entry, error) {
 	if !a.sealsDotEnv() && readStored(store, e.Sum) != nil {
 		return e, nil
 	}
@@ -167,7 +170,7 @@ func (a *Application) seal(ctx context.Context, store release.Store, e source.En
 
 // pruneDotEnvs deletes the texts that no kept release has. It moves the clear ones into the
 // registry, except that of the live release, and takes them from the store's needed files.
-func (a *Application) pruneDotEnvs(ctx context.Context, store release.Store, kept []hosting.ReleaseRecord, liveFiles string, needed map[string]bool) error {
+func (a sealer) pruneDotEnvs(ctx context.Context, store release.Store, kept []hosting.ReleaseRecord, liveFiles string, needed map[string]bool) error {
 	if a.Level < feature.SealedDotEnv {
 		return nil
 	}

@@ -52,7 +52,7 @@ func (a *Application) Receive(ctx context.Context, next *hosting.ReleaseRecord, 
 		if err := a.saveReplaced(tree, m, conflicts, stored); err != nil {
 			return err
 		}
-		if err := a.storeDotEnv(ctx, tree.Store, m, stored); err != nil {
+		if err := (sealer{a}).storeDotEnv(ctx, tree.Store, m, stored); err != nil {
 			return err
 		}
 		if err := a.fetch(tree.Store, m, r.Manifest, stored, ask); err != nil {

@@ -105,7 +105,7 @@ func (g *grouping) pattern(name string, isFile bool) string {
 }
 
 // checkNamed refuses a deploy while a person has yet to decide on a path.
-func (a *Application) checkNamed(s *hosting.AppSpec, r *source.Request) error {
+func (a picker) checkNamed(s *hosting.AppSpec, r *source.Request) error {
 	unnamed := a.unnamed
 	if a.takesLocalDotEnv(s, r) {
 		unnamed = append(source.Unnamed{{Pattern: source.Literal(source.EnvFile)}}, unnamed...)
@@ -129,16 +129,16 @@ func (a *Application) checkNamed(s *hosting.AppSpec, r *source.Request) error {
 
 // takesLocalDotEnv reports whether an ignored .env would first go live without being asked for, as
 // that of a Compose project does.
-func (a *Application) takesLocalDotEnv(s *hosting.AppSpec, r *source.Request) bool {
+func (a picker) takesLocalDotEnv(s *hosting.AppSpec, r *source.Request) bool {
 	if a.dotEnv == nil || s.Kind != hosting.ComposeApp || r.KeepDotEnv != nil || a.excluded.Spells(source.EnvFile) {
 		return false
 	}
 	file := source.Entry{Path: source.EnvFile, Sum: "any"}
-	return checkout(r).Git.Ignored([]source.Entry{file})[file.Path] && !a.livePaths()[file.Path]
+	return checkout(r).Git.Ignored([]source.Entry{file})[file.Path] && !livePaths(a.Application)[file.Path]
 }
 
 // livePaths returns those of the current release, as far as its list can be read.
-func (a *Application) livePaths() hosting.Paths {
+func livePaths(a *Application) hosting.Paths {
 	all := hosting.Paths{}
 	tree, err := a.tree()
 	if err != nil {

@@ -192,7 +192,7 @@ func (a *Application) prune(ctx context.Context, live *hosting.ReleaseRecord) er
 	if err != nil {
 		return err
 	}
-	if err := a.pruneDotEnvs(ctx, tree.Store, kept, live.Files, needed); err != nil {
+	if err := (sealer{a}).pruneDotEnvs(ctx, tree.Store, kept, live.Files, needed); err != nil {
 		return err
 	}
 	return tree.Store.Prune(needed)

@@ -120,7 +120,7 @@ func globalIgnoreFile(ctx context.Context, dir string) string {
 	return cmp.Or(askGit(ctx, dir, "config", "--path", "--get", "core.excludesFile"), usual)
 }
 
-// addTracked also asks submodules and other nested repositories, unless they are ignored themselves.
+// addTracked also asks each submodule or other nested repository that is not ignored itself.
 func (g *Git) addTracked(ctx context.Context, dir string, m *Manifest, nested []string) {
 	matched := Git{Dir: g.Dir, Rules: g.Rules, Commit: "any"}.Ignored(m.Entries) // as if it tracked nothing
 	for _, repository := range append([]string{"."}, nested...) {
