@@ -36,6 +36,7 @@ const deployedProject = `services:
     image: box
     command: [sh, -c, 'printf %s "$$ODD$$NUMBER" | base64 -w0 >>/made/odd; exec sleep 9999']
     env_file: .env
+    ports: ["6379:6379"]
     stop_signal: SIGKILL
     volumes: ["./made:/made"]
 volumes:
@@ -135,6 +136,7 @@ func (s *site) deployed() {
 	built := d.file("out/id")
 	owner, other := d.runsOn()
 	s.want("the ports", owner.docker("ps --filter publish=8090 --format {{.Ports}}"), "127.0.0.1:8090->80/tcp")
+	s.want("a port that nobody has named", owner.docker("ps --filter publish=6379 --format {{.Ports}}"), "127.0.0.1:6379->6379/tcp")
 	s.want("files with a secret that all can read", owner.do("sh", "-c", `find /run/honeyant* "$0" -maxdepth 1 -type f -perm -4 | xargs grep -l hello; :`, d.dir(owner)), "")
 	s.neighbourIsRefused(owner)
 	s.execEnters(owner)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 func (a *Application) findPort(ctx context.Context, next *hosting.ReleaseRecord, r *source.Request) error {
@@ -31,10 +32,29 @@ func (a *Application) findPort(ctx context.Context, next *hosting.ReleaseRecord,
 	if err != nil {
 		return refusal("%w", err)
 	}
+	if err := a.checkPublished(ctx, published); err != nil {
+		return err
+	}
 	a.Ports = surveyProject(project, published, s.Opening())
 	v := a.variables(s, r.Database)
 	v.tellOfFixed(project)
 	v.tellOfUnused(project.Unused(r.Compose, a.projectDotEnv(s)))
+	return nil
+}
+
+// checkPublished refuses a port with which the project would keep a service off its machine.
+func (a *Application) checkPublished(ctx context.Context, published []source.ComposePort) error {
+	services, err := registry.ListJSON[hosting.Service](ctx, a.registry(), registry.Services)
+	if err != nil {
+		return err
+	}
+	for _, s := range services {
+		takes := func(p source.ComposePort) bool { return !p.UDP && p.Published != 0 && p.Published == s.Port }
+		if at := slices.IndexFunc(published, takes); at >= 0 && s.Release.App != a.App.Name {
+			return refusal("the Compose file publishes the port %d of %s, which the service %s needs on each machine. "+
+				"Remove that port, or give it another number; the containers reach each other without it", s.Port, published[at].Service, a.Mount+s.Path)
+		}
+	}
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
@@ -99,4 +100,21 @@ func TestTheColonyChoosesAFreePortOnce(t *testing.T) {
 			t.Errorf("%d is chosen again: %v", port, err)
 		}
 	})
+}
+
+func TestAProjectTakesNoOtherServicesPort(t *testing.T) {
+	a := &Application{Colony: &Colony{Call: registrytest.New().Call}, App: hosting.App{Name: "shop"}}
+	for path, text := range map[string]string{"/db": `{"path": "/db", "port": 5432}`, "/apps/shop": `{"port": 81, "release": {"app": "shop"}}`} {
+		if err := a.registry().Put(t.Context(), hosting.ServiceKey(path), []byte(text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for ports, refused := range map[string]bool{`"5432:5432"`: true, `"127.0.0.1:5432:1"`: true, `"5433:5432", "5432", "5432:5432/udp", "81:80"`: false} {
+		project := map[string][]byte{"compose.yaml": []byte("services: {db: {ports: [" + ports + "]}}")}
+		next := &hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp}}
+		err := a.findPort(t.Context(), next, &source.Request{Manifest: &source.Manifest{}, Compose: project})
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "the service /db") {
+			t.Errorf("%s: %v", ports, err)
+		}
+	}
 }

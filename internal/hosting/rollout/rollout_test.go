@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/source"
 	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 	"github.com/honeyant/honeyant/internal/util/feature"
 )
 
@@ -448,7 +449,7 @@ func TestAProjectIsNamedApartFromThoseOfPeople(t *testing.T) {
 func TestAProjectWithoutASiteNamesItsClosedPorts(t *testing.T) {
 	const project = `services: {db: {ports: ["5432:5432", "127.0.0.1:81:81"]}}`
 	for _, asked := range []int{0, 5432} {
-		a, next := &Application{Colony: &Colony{}}, &hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, AskedPort: asked}}
+		a, next := &Application{Colony: &Colony{Call: registrytest.New().Call}}, &hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, AskedPort: asked}}
 		err := a.findPort(t.Context(), next, &source.Request{Manifest: &source.Manifest{}, Compose: map[string][]byte{"compose.yaml": []byte(project)}})
 		if err != nil || next.Spec.Port != asked || !slices.Equal(a.Ports.Closed, []string{"5432"}) {
 			t.Errorf("--port %d: the port %d, and closed %v: %v", asked, next.Spec.Port, a.Ports.Closed, err)
@@ -472,7 +473,7 @@ func TestARemovedSiteStaysAway(t *testing.T) {
 func TestAProjectWithoutASiteMustPublishItsPort(t *testing.T) {
 	const project = `services: {a: {ports: ["3000:3000", "8081:8080", "80:80", "5432"], expose: [9000]}}`
 	for asked, want := range map[int]int{3000: 3000, 8080: 8081, 80: 80, 3001: 0, 5432: 0, 9000: 0} {
-		a, next := &Application{Colony: &Colony{}}, &hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, AskedPort: asked}}
+		a, next := &Application{Colony: &Colony{Call: registrytest.New().Call}}, &hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, AskedPort: asked}}
 		err := a.findPort(t.Context(), next, &source.Request{Manifest: &source.Manifest{}, Compose: map[string][]byte{"compose.yaml": []byte(project)}})
 		refused := err != nil && strings.Contains(err.Error(), "does not publish it")
 		if next.Spec.Port != want || refused != (want == 0) {

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/internal/hosting/compose"
 	"github.com/honeyant/honeyant/internal/hosting/database"
 	"github.com/honeyant/honeyant/internal/hosting/failover"
 	"github.com/honeyant/honeyant/internal/hosting/forward"
@@ -125,7 +126,7 @@ func (h *Host) Lacks(ctx context.Context, s *hosting.Service) (all []hosting.Pro
 		h.cleared = true
 		h.Clear(ctx, s)
 	}
-	add(h.checkPort(s))
+	add(h.checkPort(ctx, s))
 	add(h.checkForwarding(ctx, s))
 	mayUpgrade := h.server != nil && h.server.HasNewer()
 	add(checkUser(ctx, s, len(all) == 0 || mayUpgrade))
@@ -198,15 +199,31 @@ func (h *Host) checkRecipe(ctx context.Context, s *hosting.Service) *hosting.Pro
 	return h.server.Check(ctx)
 }
 
-func (h *Host) checkPort(s *hosting.Service) *hosting.Problem {
+func (h *Host) checkPort(ctx context.Context, s *hosting.Service) *hosting.Problem {
 	if s.Port == 0 || !listens(s.Port) && !wallWouldCutOff(s) {
 		return nil
+	}
+	containers, _ := compose.AllEndpoints(ctx) // then it counts as any other program
+	if lack := publisherOf(s.Port, containers); lack != nil {
+		return lack
 	}
 	lack := &hosting.Problem{Text: fmt.Sprintf("another program has the port %d", s.Port), Do: fmt.Sprintf("Stop it there. To find it: ss -ltnp sport = :%d", s.Port)}
 	if h.server != nil && h.server.Recipe.Port == s.Port {
 		lack.Do = "If that is the package's own server and you do not need it, run there: " + h.server.StopPackage()
 	}
 	return lack
+}
+
+// publisherOf names the Compose project that has a port, or returns nil.
+func publisherOf(port int, containers []compose.Endpoint) *hosting.Problem {
+	hasPort := func(p compose.Published) bool { return p.TCP && int(p.At.Port()) == port }
+	for _, c := range containers {
+		if c.Dir != "" && slices.ContainsFunc(c.Published, hasPort) {
+			return &hosting.Problem{Text: fmt.Sprintf("the Compose project in %s publishes the port %d", c.Dir, port),
+				Do: "Remove that port from its Compose file, and deploy or restart the project. Its containers reach each other without it"}
+		}
+	}
+	return nil
 }
 
 // checkForwarding keeps a service off a machine on which nobody could reach it.

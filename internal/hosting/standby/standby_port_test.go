@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/hosting"
@@ -16,11 +17,11 @@ func TestNoWallRisesBeforeAnotherProgramsAddress(t *testing.T) {
 	defer other.Close()
 	var h Host
 	s := &hosting.Service{Port: other.Addr().(*net.TCPAddr).Port, PortAccess: hosting.PortOpened}
-	if lack := h.checkPort(s); lack != nil {
+	if lack := h.checkPort(t.Context(), s); lack != nil {
 		t.Errorf("without a wall both can listen: %v", lack)
 	}
 	s.PortAccess = ""
-	if h.checkPort(s) == nil {
+	if h.checkPort(t.Context(), s) == nil {
 		t.Error("the wall would cut the other program off")
 	}
 	conn, err := net.Dial("tcp", other.Addr().String())
@@ -48,5 +49,15 @@ func TestAWallLeavesOnlyWhatIsNamed(t *testing.T) {
 	plan = planWall(s, nil, containerPorts{}, 0)
 	if got := fmt.Sprint(plan.Port, plan.Owner, plan.Open, plan.Guarded); got != "0 70001 [{25 25} {465 465}] []" {
 		t.Errorf("the wall of an open port is %s", got)
+	}
+}
+
+func TestATakenPortNamesItsProject(t *testing.T) {
+	containers := []compose.Endpoint{{Dir: "/srv/colony/apps/shop", Published: []compose.Published{{At: netip.MustParseAddrPort("127.0.0.1:5432"), TCP: true}}}}
+	if lack := publisherOf(5432, containers); lack == nil || !strings.Contains(lack.Text, "apps/shop") {
+		t.Errorf("the lack is %v", lack)
+	}
+	if lack := publisherOf(3306, containers); lack != nil {
+		t.Errorf("another port has the lack %v", lack)
 	}
 }
