@@ -97,7 +97,7 @@ func TestAdditions(t *testing.T) {
 	for says, args := range map[string][]string{
 		"address already in use": {"--site", "http://" + taken(t), "--dav", dir, "--users", users, "--user", "otto"},
 		"already in use":         {"--sftp", dir, "--sftp-listen", taken(t), "--users", users, "--replace"},
-		"add --replace":          {"--site", strings.ToUpper(static), "--root", g.dir},
+		"add --replace":          {"--site", strings.ToUpper(static), "--root", g.dir, "--expose", ""},
 		"Caddyfile:7":            {"--site", g.address, "--root", g.dir, "--internal"},
 		"--expose others":        {"--site", "http://" + free(t), "--root", dir},
 		"no such file":           {"--site", "http://" + free(t), "--root", dir + "/none"},
@@ -127,7 +127,7 @@ func TestAdditions(t *testing.T) {
 	g.must("upgrade")
 	all()
 
-	g.change(0, "add", "--site", static, "--dav", g.dir, "--anonymous", "read", "--users", users, "--replace")
+	g.change(0, "add", "--site", static, "--dav", g.dir, "--anonymous", "read", "--users", users, "--expose", "", "--replace")
 	if err := ask(t.Context(), httpClient(false, false), http.MethodGet, static+"/Caddyfile.added", ""); err == nil || !strings.Contains(err.Error(), "404") {
 		t.Errorf("a drive on the directory of the additions: %v", err)
 	}
