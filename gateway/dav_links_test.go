@@ -142,7 +142,8 @@ func TestALinkShowsOnlyItsFolderAndWhatItsMakerReads(t *testing.T) {
 		{anna, "home/anna", []string{"home/anna/diary"}},
 		{anna, "home", []string{"home/anna/diary"}},
 		{anna, "", annas},
-		{"", "", slices.Concat(annas, []string{"home/otto/diary", "home/anna/to-otto"})},
+		{"", "", slices.Concat(team, []string{"public/notice", "handbook/rules", "team/to-rules"})},
+		{"", "home/otto", []string{"home/otto/diary"}},
 	} {
 		url := folderURL(s.add(c.folder, links.Request{User: c.maker}))
 		title := path.Base(s.at(c.folder))

@@ -1,7 +1,7 @@
 // The gateway reads and writes as root, so modes do not keep its sites apart.
 //
-// Invariant: in whichever order they are added, no site publishes a whole drive and no drive changes
-// PHP files, unless that is asked for. A pair that is stored already can still be changed.
+// Invariant: in whichever order they are added, no site publishes a whole drive and no drive
+// changes PHP files, unless that is asked for. A pair that is stored already can still be changed.
 
 package main
 

@@ -17,8 +17,8 @@ type apart struct {
 
 func (a *apart) hides(p string) bool { return a != nil && !within(a.dir, p) && a.Is(p) }
 
-// Privacy returns that of a users file, with the view's real paths.
-func (v *View) Privacy(file *users.File) *accounts.Privacy {
+// PrivacyIn returns that of a users file, with the view's real paths.
+func PrivacyIn(v *View, file *users.File) *accounts.Privacy {
 	p := &accounts.Privacy{}
 	for _, f := range file.AllFolders() {
 		p.Add(f.User, accounts.Folder{Path: v.unalias(f.Path), ReadOnly: f.ReadOnly})
@@ -28,8 +28,8 @@ func (v *View) Privacy(file *users.File) *accounts.Privacy {
 
 // KeepApart hides the private folders below the view's directory, except the visitor's own. That
 // also holds for the view from which this one was made.
-func (v *View) KeepApart(file *users.File) {
-	p := v.Privacy(file)
+func KeepApart(v *View, file *users.File) {
+	p := PrivacyIn(v, file)
 	for _, own := range v.folders {
 		p.Share(own.Path)
 	}

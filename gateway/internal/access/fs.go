@@ -96,7 +96,7 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 	}
 	info, err := f.Stat()
 	if err != nil || info.IsDir() {
-		if err := s.view.admitDir(int(f.Fd()), f.Name()); err != nil {
+		if err := admitDir(s.view, int(f.Fd()), f.Name()); err != nil {
 			return unlessHidden(f, true, err)
 		}
 		return s.view.Listing(f), nil
@@ -109,7 +109,7 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 	}
 	hidden, err := s.view.hidesFile(name, f.Name(), f)
 	if !hidden && err == nil {
-		hidden, err = s.view.isProgramFile(s.view.inSite(f.Name()))
+		hidden, err = isProgramFile(s.view, s.view.inSite(f.Name()))
 	}
 	if kind, hides := s.Context.Value(hidePHPKey{}).(SiteKind); hides && !hidden && err == nil {
 		hidden, err = isPHP(name, f, kind)

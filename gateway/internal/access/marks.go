@@ -117,7 +117,7 @@ func isOpenDrive(p string) bool {
 }
 
 // checkOwnDir refuses a site that lies at the very directory of a drive or a service.
-func (v *View) checkOwnDir() error {
+func checkOwnDir(v *View) error {
 	own, uses := v.claim(), v.usesAt(v.top)
 	if !v.pages || own.Others || own.Deployed || slices.Contains(uses, hosting.ForOpenDrive) {
 		return nil
@@ -157,7 +157,7 @@ func CheckPages(ctx context.Context, dir string) error {
 
 // admitDir judges a directory that a site's request has opened. Of a drive, the folders of
 // anonymous remain.
-func (v *View) admitDir(fd int, p string) error {
+func admitDir(v *View, fd int, p string) error {
 	if !v.pages || within(v.top, p) || v.claim().Others || len(v.usesAt(p)) > 0 {
 		return nil
 	}

@@ -99,7 +99,7 @@ func TestALinkLeavesOutPrivateFolders(t *testing.T) {
 		link, err := view(t, top, c.maker, Expose{}).Sub(c.dir)
 		must(t, err)
 		defer link.Close()
-		link.KeepApart(anna.Users)
+		KeepApart(link, anna.Users)
 		for _, name := range c.shown {
 			_, err := link.ReadFile(name)
 			must(t, err)

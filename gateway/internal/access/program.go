@@ -1,7 +1,7 @@
 // A static site may have the scripts of a server among those of its pages.
 //
-// Invariant: the list of them is read again after each deploy, which changes the ctime of the site's
-// directory. Only a request for a script needs it.
+// Invariant: the list of them is read again after each deploy, which changes the ctime of the
+// site's directory. Only a request for a script needs it.
 
 package access
 
@@ -27,7 +27,7 @@ type knownProgram struct {
 }
 
 // isProgramFile reports whether a path in a static site belongs to a server.
-func (v *View) isProgramFile(name string) (bool, error) {
+func isProgramFile(v *View, name string) (bool, error) {
 	if !v.pages || v.site.RunsPHP || !private.MayBeProgram(name) || v.site.Publishes(name) {
 		return false, nil
 	}

@@ -76,7 +76,7 @@ func openView(ctx context.Context, dir *os.File, who Visitor) (*View, error) {
 		return nil, err
 	}
 	v := &View{rules: r, home: int(dir.Fd()), dir: top, close: func() { dir.Close() }}
-	if err := v.checkOwnDir(); err != nil {
+	if err := checkOwnDir(v); err != nil {
 		return nil, err
 	}
 	return v, nil

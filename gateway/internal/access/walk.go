@@ -133,7 +133,7 @@ func (w *walk) descend(p place, literal bool) error {
 	if err != nil {
 		return err
 	}
-	if err := w.admitDir(fd, p.path); err != nil {
+	if err := admitDir(w.View, fd, p.path); err != nil {
 		unix.Close(fd)
 		return err
 	}

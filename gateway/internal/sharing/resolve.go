@@ -104,7 +104,7 @@ func (v *visit) open() (err error) {
 	defer v.Pause()
 	mount := access.RealPath(v.Colony.Mount)
 	realPath := path.Join(mount, v.link.Path)
-	if from := v.link.MovedFrom; from != "" && v.shared.drive.Privacy(v.Users).Enters(path.Join(mount, from), realPath) {
+	if from := v.link.MovedFrom; from != "" && access.PrivacyIn(v.shared.drive, v.Users).Enters(path.Join(mount, from), realPath) {
 		return errEnded
 	}
 	switch err := v.shared.open(v.link, realPath); {
@@ -113,7 +113,7 @@ func (v *visit) open() (err error) {
 	case err != nil:
 		return unavailable(err)
 	case v.link.Kind == links.Folder:
-		v.shared.folder.KeepApart(v.Users)
+		access.KeepApart(v.shared.folder, v.Users)
 	}
 	return nil
 }

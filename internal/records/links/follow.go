@@ -60,7 +60,7 @@ func openFolderOf(f *os.File) (*os.File, error) {
 	return root.OpenFile(".", os.O_RDONLY|syscall.O_DIRECTORY, 0)
 }
 
-// HasEntered reports whether the link's folder was moved into a private one, where it does not work.
+// HasEntered reports whether the link's folder was moved into a private one, where it pauses.
 func (l Link) HasEntered(p *accounts.Privacy) bool {
 	return l.MovedFrom != "" && p.Enters(l.MovedFrom, l.Path)
 }
