@@ -98,13 +98,14 @@ func TestUsersAndCertificatesOfAColony(t *testing.T) {
 			}
 		}
 	})
-	files, own := a.Mount+"/files", a.home()+"/users"
+	files, www, own := a.Mount+"/files", a.Mount+"/www", a.home()+"/users"
+	check(t, os.Mkdir(www, 0o755))
 	check(t, os.Mkdir(files, 0o755))
 	check(t, os.WriteFile(files+"/large", make([]byte, 24<<20), 0o644))
 
 	// Each challenge reaches only one gateway, whichever has ordered.
 	names := []string{"n1.example.org", "n2.example.org", "n3.example.org"}
-	a.says(0, "n1, n2 and n3", append([]string{"site", "add", "--root", files}, names...)...)
+	a.says(0, "n1, n2 and n3", append([]string{"site", "add", "--root", www}, names...)...)
 	served := map[string]string{}
 	for _, name := range names {
 		c.Until(time.Minute, "one certificate for "+name, func() bool {
@@ -131,8 +132,8 @@ func TestUsersAndCertificatesOfAColony(t *testing.T) {
 		t.Errorf("a command does not name the users file in use: %v, %s", err, out)
 	}
 	a.says(0, "n1, n2 and n3", "site", "import", "--config", a.home()+"/Caddyfile")
-	a.says(2, "DNS challenge", "site", "add", "--root", files, "*.example.org")
-	a.says(0, "n1, n2 and n3", "site", "add", "--root", files, "*.example.org", "--internal")
+	a.says(2, "DNS challenge", "site", "add", "--root", www, "*.example.org")
+	a.says(0, "n1, n2 and n3", "site", "add", "--root", www, "*.example.org", "--internal")
 	if b.certificate(names[0]) != served[names[0]] {
 		t.Error("a wildcard has replaced the certificate of a site below it")
 	}
