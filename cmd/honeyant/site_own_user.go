@@ -39,6 +39,9 @@ func (b siteBook) planOwnUser(ctx context.Context, sites []hosting.Site, f ownUs
 			listed(unable), sharedUserFlag)
 	}
 	home, err := b.homeOf(first.PHP, first.Home, f.home)
+	if err != nil && f.wanted && f.home == "" {
+		home, err = b.homeInFPM(ctx, first, err)
+	}
 	if err != nil {
 		return nil, nil, command.Usage(err)
 	}
@@ -60,6 +63,16 @@ func (b siteBook) planOwnUser(ctx context.Context, sites []hosting.Site, f ownUs
 		err = checkOwners(ctx, b.mount()+home, familiar, sharedUserFlag)
 	}
 	return w, all, err
+}
+
+// homeInFPM returns the project of a site that leaves the machine's FPM, if all of that was given
+// to the web server. Otherwise it returns the refusal.
+func (b siteBook) homeInFPM(ctx context.Context, s hosting.Site, refusal error) (string, error) {
+	w, _, err := wallAround(ctx, b.call, s.PHP, changes.WallQuery{Mount: b.mount(), Sites: []hosting.Site{s}})
+	if err != nil || w.Path != path.Dir(s.PHP) || !hosting.IsWebUser(w.Owner) {
+		return "", refusal
+	}
+	return b.homeOf(s.PHP, w.Path, "")
 }
 
 // holdsOtherService reports whether the site would get the user of a service that it was not told

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -57,7 +58,7 @@ func TestAPHPSiteTakesNoDirectoryFromOthers(t *testing.T) {
 		case *[]hosting.Machine:
 			*result = []hosting.Machine{{Name: "a", Report: hosting.Report{Allowed: hosting.Consent{Sites: true}, NoPools: noPools}}}
 		case *[]changes.Wall:
-			wall.Path = params.(changes.WallQuery).Sites[0].Home
+			wall.Path = cmp.Or(params.(changes.WallQuery).Sites[0].Home, "/shop")
 			*result = []changes.Wall{wall}
 		default:
 			return json.Unmarshal([]byte(`{"level":9}`), result)
@@ -78,6 +79,10 @@ func TestAPHPSiteTakesNoDirectoryFromOthers(t *testing.T) {
 	plan("/shop/public", ownUserFlags{}, "--home")
 	plan("/shop/current", ownUserFlags{}, "--home")
 	plan("/shop/current", ownUserFlags{home: mount + "/shop"}, "<nil>")
+	plan("/shop/public", ownUserFlags{wanted: true}, "--home")
+	wall.Owner = 33
+	plan("/shop/public", ownUserFlags{}, "--home")
+	plan("/shop/public", ownUserFlags{wanted: true}, "<nil>")
 	for _, wall = range []changes.Wall{
 		{Drives: []string{"files.test"}},
 		{Services: []changes.WalledService{{Path: "/www"}}},
