@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -137,6 +138,9 @@ func (b siteBook) tryShared(ctx context.Context, r changes.Request, user string,
 		if hosting.FindSite(namesOfWall(one), r.Sites[0].Name) >= 0 {
 			w = one
 		}
+	}
+	if info, err := os.Stat(b.mount() + w.Path); err == nil && w.Path != "" { // the leader may not know of a chown yet
+		w.Owner, w.Mode = hosting.OwnerOf(info), uint32(info.Mode().Perm())
 	}
 	if hosting.IsOwnUser(w.Owner) && w.Mode&0o001 == 0 {
 		return nil, command.Usagef("%s is closed to %s. To give it to that user, first run: chown -R %[2]s: %s", b.mount()+w.Path, user, hosting.ShellWord(b.mount()+w.Path))

@@ -91,7 +91,7 @@ func keepOpen(s *survival, list string) {
 	s.enter("chmod a+r /etc/needy.php; honeyant site add needy.test --replace --user ''") // only one site may share a user
 	for _, m := range regexp.MustCompile(`(?m)^    (\S.*)$`).FindAllStringSubmatch(list, -1) {
 		if !strings.Contains(m[1], "needy.test") {
-			s.enter(strings.ReplaceAll(m[1], " DIR ", " /root/stack "))
+			s.enter(strings.NewReplacer(" DIR ", " /root/stack ", " PATH", " file").Replace(m[1]))
 		}
 	}
 	s.enter("systemctl restart honeyant; honeyant upgrade --finish")
