@@ -1,6 +1,9 @@
 package upgrade_test
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 // useEighthLevel stores what format level 8 brought, as far as it needs no systemd.
 // TestStoredApplications in test/systemd has databases and containers.
@@ -15,6 +18,10 @@ func useEighthLevel(m featured) {
 
 // checkEighthLevel names no path, so the stored flags decide about each.
 func checkEighthLevel(t *testing.T, m featured) {
+	checkApp(t, m, "wiki", "after the conversion", tree{".env": "KEY=first\n", "index.php": "first"})
+	if info, err := os.Lstat(m.at("apps/wiki/.env")); err != nil || info.Mode().IsRegular() {
+		t.Errorf("the .env is still in clear: %v", err)
+	}
 	second := tree{"index.php": "second", "media/logo": "second", "prices/list": "second", "notes/plan": "second", ".env": "KEY=second\n"}
 	deploy(m, "wiki", second, "--changed", "replace")
 	checkApp(t, m, "wiki", "after the next deploy", tree{

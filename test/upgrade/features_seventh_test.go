@@ -75,7 +75,6 @@ func addJob(m featured) {
 }
 
 func checkSeventhLevel(t *testing.T, m featured) {
-	playGateway(m)
 	checkShop(t, m)
 
 	m.OK("app", "rollback", "www")

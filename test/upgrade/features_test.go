@@ -211,9 +211,9 @@ func checkFeatures(t *testing.T, m featured) {
 	m.OK("cache", "clear")
 	want, err := os.ReadFile(m.own(expected))
 	c.Must(err)
-	same := func(when string) {
-		got := m.describe()
-		for line := range strings.Lines(string(want)) {
+	same := func(when string, adjust func(string) string) {
+		got, want := adjust(m.describe()), adjust(string(want))
+		for line := range strings.Lines(want) {
 			if !strings.Contains(got, line) {
 				t.Errorf("%s, the mount lacks %s", when, line)
 			}
@@ -223,12 +223,15 @@ func checkFeatures(t *testing.T, m featured) {
 		}
 		m.OK("fsck")
 	}
-	same("at the old level")
+	same("at the old level", strings.Clone)
+	if bytes.Contains(want, []byte("\n/apps ")) { // the conversion may make a release
+		playGateway(m)
+	}
 	finish(m.machine)
 	m.Stop()
 	m.Start()
 	m.OK("mount", "--wait", m.Mount)
-	same("at the newest level")
+	same("at the newest level", withoutConverted)
 
 	m.OK("restore", m.at("deleted"))
 	if got, err := os.ReadFile(m.at("deleted/deep/file")); err != nil || !bytes.Equal(got, contentOf("deleted", 30_000)) {
@@ -249,6 +252,23 @@ func checkFeatures(t *testing.T, m featured) {
 	m.OK("snapshot", "rm", "kept", "--yes")
 	backUp(m)
 	m.OK("fsck")
+}
+
+// converted matches what the conversion changes in a description, apart from its groups.
+var converted = []*regexp.Regexp{
+	regexp.MustCompile(`(?m)^((?:|/apps/\.releases(?:/\w+)?|/apps/wiki) d\S+ \S+) \d+`), // it writes there
+	regexp.MustCompile(`(?m)^(/(?:cache|drive) d)\S+`),                                  // it closes these
+	regexp.MustCompile(`(?m)^(/apps/www\S* \S+) \S+`),                                   // they get a user
+	regexp.MustCompile(`(?m)^()/apps/\.releases/\w+/brought .*\n`),
+	// A new release seals the .env. checkEighthLevel reads it.
+	regexp.MustCompile(`(?m)^()/apps/(?:wiki/\.env|wiki/\.release|\.releases/wiki/\w{64}) .*\n`),
+}
+
+func withoutConverted(description string) string {
+	for _, part := range converted {
+		description = part.ReplaceAllString(description, "$1")
+	}
+	return description
 }
 
 // TestMakeStoredFeatures writes an archive with the program of a released commit: make stored.
