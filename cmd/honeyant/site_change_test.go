@@ -135,41 +135,22 @@ func TestAnImportChecksItsSitesAgainstEachOther(t *testing.T) {
 	}
 }
 
-func TestNoDriveIsPublishedInSilence(t *testing.T) {
-	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
-	if err != nil {
+func TestTheDirectoryOfARemovedDriveIsPublishedOnlyOnPurpose(t *testing.T) {
+	b := siteBook{mounts: []string{t.TempDir()}}
+	dir := b.mounts[0] + "/files"
+	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	defer terminal.Close()
-	said, err := os.Create(t.TempDir() + "/said")
-	if err != nil {
-		t.Fatal(err)
+	if err := (hosting.Claim{Dir: dir, Use: hosting.ForDrive}).Mark(); err != nil {
+		t.Skipf("the temporary directory takes no mark: %v", err)
 	}
-	defer said.Close()
-	defer func(in, out *os.File) { os.Stdin, os.Stderr = in, out }(os.Stdin, os.Stderr)
-	os.Stdin, os.Stderr = terminal, said
-	_, _ = terminal.WriteString("no\n") // its echo is the answer
-	synctest.Test(t, func(t *testing.T) {
-		b := playedGateways(func(registry.Client, storedSite) bool { return false })
-		b.mounts = []string{t.TempDir()}
-		add := func(s hosting.Site, warnings int) {
-			_, err := b.try(t.Context(), changes.Request{Sites: []hosting.Site{s}, Replace: true})
-			text, _ := os.ReadFile(said.Name())
-			if err != nil || strings.Count(string(text), "a.org now publishes") != warnings {
-				t.Errorf("%s: %v: %s", s.Flags(), err, text)
-			}
-		}
-		add(hosting.Site{Name: "a.org", Root: "/www"}, 0)
-		add(hosting.Site{Name: "b.org", Dav: "/www/one"}, 0)
-		add(hosting.Site{Name: "b.org", Dav: "/www/one", Internal: true}, 0)
-		add(hosting.Site{Name: "b.org", Dav: "/www/two"}, 1)
-	})
-	b := siteBook{call: registrytest.New().Call} // a question handles signals, so it needs the real clock
-	_ = b.registry().Put(t.Context(), "sites/a.org", []byte(`{"name":"a.org","root":"/www"}`))
-	_ = b.registry().Put(t.Context(), "sites/b.org", []byte(`{"name":"b.org","dav":"/www/one"}`))
-	_, _, err = b.remove(t.Context(), []string{"b.org"})
-	if all, _ := b.list(t.Context()); err == nil || err.Error() != "not done" || len(all) != 2 {
-		t.Errorf("%d sites are left: %v", len(all), err)
+	site := hosting.Site{Name: "a.org", Root: "/files"}
+	if err := b.checkMarks([]hosting.Site{site}, nil); err == nil || !strings.Contains(err.Error(), "--expose others") {
+		t.Errorf("without the flag: %v", err)
+	}
+	site.Expose = []string{hosting.ExposeOthers}
+	if err := b.checkMarks([]hosting.Site{site}, nil); err != nil {
+		t.Error(err)
 	}
 }
 
