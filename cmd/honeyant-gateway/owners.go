@@ -7,8 +7,10 @@ package main
 // directory is closed to anybody who may use it.
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/honeyant/honeyant/cmd/command"
@@ -45,11 +47,11 @@ func checkAloneInFPM(stored, adds []daemon.Addition) error {
 }
 
 // closeNewDirectories closes the empty directory of a new drive, and that of a new PHP site if it
-// is the web server's. Any other may be the machine's, or its users'.
+// is the web server's. Any other may be the machine's, or its users', unless it is in a colony.
 func closeNewDirectories(stored, adds []daemon.Addition) {
 	known := doors(stored)
 	for _, a := range adds {
-		for _, dir := range doors([]daemon.Addition{a}) {
+		for _, dir := range append(doors([]daemon.Addition{a}), privateRoot(a, stored)...) {
 			if slices.Contains(known, dir) {
 				continue
 			}
@@ -61,6 +63,34 @@ func closeNewDirectories(stored, adds []daemon.Addition) {
 			}
 		}
 	}
+}
+
+// privateRoot returns the directory of a new static site in a colony, if it has files that visitors
+// do not get. PHP must still pass it.
+func privateRoot(a daemon.Addition, stored []daemon.Addition) []string {
+	if a.Root == "" {
+		return nil
+	}
+	dir := realPath(a.Root)
+	isInTheWay := func(old daemon.Addition) bool {
+		php := realPath(old.PHP)
+		return old.Root == a.Root || old.PHP != "" && (within(php, dir) || within(dir, php))
+	}
+	site := hosting.Site{Root: dir, Private: a.Private, Expose: a.Expose, SiteOptions: a.SiteOptions}
+	if slices.ContainsFunc(stored, isInTheWay) || !isRootsInAColony(dir) || !site.Withholds(context.Background(), dir) {
+		return nil
+	}
+	return []string{dir}
+}
+
+// isRootsInAColony finds a directory that all of a colony's programs can read, and that is no part
+// of one of them.
+func isRootsInAColony(dir string) bool {
+	mounts, _ := proc.Mounts() // then it stays as it is
+	isAbove := func(m proc.Mount) bool { return m.Type == "fuse.honeyant" && within(dir, m.Point) }
+	parent, err := os.Stat(filepath.Dir(dir))
+	return err == nil && hosting.IsThisUser(hosting.OwnerOf(parent)) && slices.ContainsFunc(mounts, isAbove) && !holdsMount(dir) &&
+		hosting.IsOpenButUnshared(context.Background(), dir, hosting.IsThisUser)
 }
 
 func closeIfUnshared(dir string, php bool) (bool, error) {
@@ -76,7 +106,8 @@ func closeIfUnshared(dir string, php bool) (bool, error) {
 	}
 	names, _ := d.Readdirnames(1) // an empty one gives an error
 	owner := hosting.OwnerOf(info)
-	if php && !hosting.IsWebUser(owner) || !php && (len(names) > 0 || int(owner) != os.Geteuid()) || holdsMount(dir) {
+	isShared := int(owner) != os.Geteuid() || len(names) > 0 && !isRootsInAColony(dir)
+	if php && !hosting.IsWebUser(owner) || !php && isShared || holdsMount(dir) {
 		return false, nil
 	}
 	return hosting.CloseDirectory(d)
