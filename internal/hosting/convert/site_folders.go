@@ -17,12 +17,17 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/host/private"
 	"github.com/honeyant/honeyant/internal/hosting"
 	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/internal/hosting/release"
 	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
-var siteFolders = Step{Name: "site-folders", Find: findSiteFolders, Do: convertSiteFolder}
+var (
+	siteFolders   = Step{Name: "site-folders", Find: findSiteFolders, Do: convertSiteFolder}
+	machinesFiles = Step{Name: "machines-files", Find: hiddenOnMachines}
+)
 
 // additionsFile ends the name under which a machine's setup has what `gateway add` has added.
 const additionsFile = "Caddyfile.added"
@@ -52,13 +57,45 @@ func machinesSites(ctx context.Context, c Colony) (all []hosting.Site, _ error) 
 			return nil, err
 		}
 		for name, text := range setup.Files {
-			var added []hosting.Site // an addition has the same fields for its directories
-			if isAdditions(name) && json.Unmarshal(text, &added) == nil {
-				all = append(all, added...)
+			var added []struct {
+				hosting.Site          // an addition has the same fields for its directories
+				Names        []string `json:"site"`
+			}
+			if !isAdditions(name) || json.Unmarshal(text, &added) != nil {
+				continue
+			}
+			for _, one := range added {
+				one.Name = strings.Join(one.Names, ",")
+				all = append(all, one.Site)
 			}
 		}
 	}
 	return all, nil
+}
+
+// hiddenOnMachines lists what those sites will hide. Only files in the colony can be seen here.
+func hiddenOnMachines(ctx context.Context, c Colony) (items []Item, _ error) {
+	sites, err := machinesSites(ctx, c)
+	for _, s := range sites {
+		dir := s.Root + s.PHP
+		if dir == "" || s.Private == hosting.PublishPrivate {
+			continue
+		}
+		what := "downloads such as archives, if it has any"
+		if changes.Within(dir, c.Mount) {
+			names, whole := release.Hidden(ctx, s, "")
+			if len(names) == 0 && whole {
+				continue
+			}
+			what = private.Some(names, whole)
+		}
+		item := Item{Subject: s.Name, Text: fmt.Sprintf("%s, a site of one machine, will hide %s.", s.Name, what)}
+		item.Keep = fmt.Sprintf("honeyant gateway add --site %s --replace --publish PATH", hosting.ShellWord(s.Name))
+		if !slices.Contains(items, item) { // several machines may have the same site
+			items = append(items, item)
+		}
+	}
+	return items, err
 }
 
 // folderUse is what sites do with one directory.

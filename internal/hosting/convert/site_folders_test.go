@@ -84,3 +84,16 @@ func TestASitesFolderClosesIfItHasSecretsAndNoOtherUser(t *testing.T) {
 		})
 	}
 }
+
+func TestTheListNamesWhatAMachinesSiteWillHide(t *testing.T) {
+	c := newWalledColony(t)
+	added := `[{"site":["a.test"],"root":"DIR"}, {"site":["b.test"],"php":"/var/www"},
+		{"site":["c.test"],"root":"DIR","private":"publish"}, {"site":["d.test"],"dav":"DIR"}]`
+	c.withAdditions(&added)
+	c.write("/www/tool.zip", "", 0)
+	listed, err := List(t.Context(), c.Colony, []Step{machinesFiles})
+	c.ok(err)
+	if len(listed) != 2 || !strings.Contains(listed[0].Text, "tool.zip") || !strings.Contains(listed[1].Keep, "--site b.test") {
+		t.Errorf("%+v", listed)
+	}
+}

@@ -12,7 +12,7 @@ func Steps() []Step {
 		grantsStep(),
 		ownDirectories,
 		linkedFolders,
-		hiddenFiles, staticDenials, deployedFiles,
+		hiddenFiles, machinesFiles, staticDenials, deployedFiles,
 		staticUsers,
 
 		// Those that may restart a program.
