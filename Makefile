@@ -577,10 +577,10 @@ week: build ## minutes | a developer's deploys and rollbacks must cost a visitor
 	HONEYANT_SYSTEMD=week HONEYANT_TEST_DOCKER=$(DOCKER) $(SEED:%=HONEYANT_SEED=%) $(TEST) -count=1 -v -timeout 2h -run 'TestWeek|TestStoredApplications' \
 	  ./test/systemd -rounds='$(ROUNDS)' -steps=$(or $(STEPS),12) -programs=$(abspath $(dir $(PROGRAM)))
 
-# TESTFLAGS=-short leaves out the row of a Compose project, and the opening of a port.
-walls.needs = $(mounting)
-walls.packages = $(survival.packages) php-fpm procps
-walls: build ## minutes | each cell of the table in SECURITY.md, PHP's pools, and walls close
+# TESTFLAGS=-short leaves out deployed Compose projects, opened ports, and upgrades from old releases.
+walls.needs = $(mounting) git-history
+walls.packages = $(survival.packages) git php-fpm procps
+walls: build ## minutes | each cell of the table in SECURITY.md, and no planted secret may leak
 	test/docker/unpack.sh $(DOCKER)
 	HONEYANT_SYSTEMD=walls HONEYANT_TEST_DOCKER=$(DOCKER) $(TEST) -count=1 -v -timeout 1h $(TESTFLAGS) -run TestWalls ./test/systemd
 
