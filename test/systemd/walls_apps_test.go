@@ -101,6 +101,23 @@ func (w *walled) takeThePort() {
 	w.eventually(w.desk(), visit+apiName+"/page | grep R")
 }
 
+// callFromElsewhere counts the pages that the shop gets on a machine where the application does not
+// run. Root gets one there in any case.
+func (w *walled) callFromElsewhere(pages int) {
+	ask := fmt.Sprintf("curl -sm 20 127.0.0.7:$((%s+10000))/page", w.port)
+	secret := w.secrets["its port"]
+	w.eventually(w.machines[1], ask+" | grep "+secret)
+	seen := w.job(w.machines[1], ask+"; echo finished", visit+shopName+"/job.php")
+	w.expect(seen, "finished", 1)
+	w.expect(seen, secret, pages)
+}
+
+func (w *walled) allowTheCaller() {
+	w.enter("honeyant deploy /root/api --allow-from /srv/colony/shop")
+	w.callFromElsewhere(1)
+	w.enter("honeyant deploy /root/api --allow-from ''")
+}
+
 // openThePort shows that only the wall has kept strangers from the port.
 func (w *walled) openThePort() {
 	w.enter("honeyant deploy /root/api --open-port")

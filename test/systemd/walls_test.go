@@ -50,13 +50,15 @@ func TestWalls(t *testing.T) {
 	w.addServices()
 	w.addApplication()
 	w.takeThePort()
+	w.callFromElsewhere(0)
 	if !testing.Short() {
+		w.allowTheCaller()
 		w.openThePort()
 	}
 	w.holds("! honeyant status | grep '^open '")
 	w.tryEachCell(table)
 	w.checkPools()
-	w.closeWhatWasReleased()
+	w.closeWhatIsOpen()
 	w.enter("honeyant site rm " + shopName)
 	w.eventually(w.desk(), "! systemctl is-active honeyant-php@70002")
 	w.machines[2].reboot()
@@ -180,8 +182,8 @@ func (w *walled) checkPools() {
 	w.enter("grep Pss /proc/$(systemctl show --value -p MainPID honeyant-php@70002)/smaps_rollup")
 }
 
-// closeWhatWasReleased sets things up as the manual of 0.6.0 says.
-func (w *walled) closeWhatWasReleased() {
+// closeWhatIsOpen opens a site, a drive and a service by hand, and lets `walls close` close them.
+func (w *walled) closeWhatIsOpen() {
 	for _, c := range w.machines {
 		c.mustType("systemctl start php8.2-fpm; install -o www-data -m 600 /dev/null /etc/old.php; honeyant node allow services")
 	}
@@ -204,20 +206,22 @@ func (w *walled) closeWhatWasReleased() {
 	w.holds(count + " | grep 'visit 1'")
 	w.enter("honeyant status")
 	w.holds("honeyant status | grep '^open .*/archive is open to all'")
-	w.holds(`honeyant status --json | grep '"step": *"own-user"'`)
-	w.expect(w.as("root", "honeyant doctor"), "note  walls:", 6)
+	w.holds(`honeyant status --json | grep '"step": *"by-hand"'`)
+	w.expect(w.as("root", "honeyant doctor"), "note  walls:", 5)
 	w.expect(fmt.Sprint(w.status().Findings), "is open", 0)
 	w.expect(w.as("root", "honeyant walls close"), "add --yes", 1)
 	w.expect(w.asPage(shopName, look), "diary", 6)
 
 	// The site needs a file that only www-data can read.
-	if w.attempt(w.desk(), "honeyant walls close --yes") == nil {
+	const giveUser = "honeyant site add " + oldName + " --replace --user ''"
+	w.expect(w.as("root", "honeyant walls ls"), giveUser, 1)
+	if w.attempt(w.desk(), giveUser) == nil {
 		w.t.Error("a site that fails counts as closed")
 	}
 	w.eventually(w.desk(), visit+oldName+" | grep welcome")
 	w.holds(count + " | grep 'visit 2'")
 	w.onOthers(-1, "chmod a+r /etc/old.php")
-	w.enter("honeyant walls close --yes")
+	w.enter(giveUser + "; honeyant walls close --yes")
 	w.holds(count + " | grep 'visit 3'")
 	w.expect(w.asPage(oldName, look), "diary", 1)
 	for _, c := range w.machines {
