@@ -11,7 +11,7 @@ SYSTEM ?= $(shell uname -s)
 VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --match 'v[0-9]*' --dirty=.dirty 2>/dev/null)),$\
   $(shell sed -n 's/^$(hash)$(hash) \([0-9.]*\) .*/\1/p' CHANGELOG.md | head -n 1)+$(shell git rev-list --count HEAD 2>/dev/null || echo 0).$(shell git describe --always --exclude '*' --dirty=.dirty 2>/dev/null || echo unknown))
 COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null || echo unknown)
-LDFLAGS := -s -w -X github.com/honeyant/honeyant/internal/util/version.linked=$(VERSION) -X github.com/honeyant/honeyant/internal/util/version.commit=$(COMMIT)
+LDFLAGS := -s -w -X github.com/honeyant/honeyant/internal/version.linked=$(VERSION) -X github.com/honeyant/honeyant/internal/version.commit=$(COMMIT)
 PREFIX ?= /usr/local
 # Where releases are published. The installer, packages, manifests, Compose file and links follow.
 REPOSITORY = https://github.com/honeyant/honeyant
@@ -100,9 +100,9 @@ demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill
 
 # make test runs these. With an empty build cache it must stay within 9 minutes of processor time,
 # most of which is compiling. make test-more runs all other packages.
-core-packages = . ./chunk ./consensus ./internal/mount/kernelcache ./meta ./meta/acl ./meta/filelock \
-  ./meta/lease ./meta/shadow ./replica ./volume ./volume/dirty ./volume/extents ./volume/locks \
-  ./clustertest/internal/years ./test/roundtrips
+core-packages = . ./storage/chunk ./meta/raft ./filesystem/fuse/kernelcache ./meta ./meta/acl ./meta/filelock \
+  ./meta/lease ./meta/shadow ./storage/replica ./filesystem/vfs ./filesystem/vfs/dirty ./filesystem/vfs/extents ./filesystem/vfs/locks \
+  ./test/sim/years ./test/roundtrips
 
 # make test-more also runs these slow tests of the core.
 slow-tests = $(addprefix Test,AMillionEntries AppendsInTurns AttrsAreKeptOverCommits ChainsInACircle \
@@ -148,7 +148,7 @@ root-tests = mounts posix differential order upgrade edges nat docker kills kern
 test-root.needs = $(call needs-of,$(root-tests))
 test-root.packages = $(call packages-of,$(root-tests)) libnfs-utils
 test-root: ## 35 min | before a merge: mounts, kills, upgrades, Docker, Linux 6.1, NFS, faults
-	$(if $(filter ./frontend/...,$(WITHOUT)),,$(MAKE) test PACKAGES=./frontend/fuse)
+	$(if $(filter ./filesystem/fuse/...,$(WITHOUT)),,$(MAKE) test PACKAGES=./filesystem/fuse)
 	$(TIMED) $(MAKE) mounts HONEYANT_SEED=1
 	$(TIMED) $(MAKE) posix HONEYANT_SEED=1
 	$(TIMED) $(MAKE) upgrade RELEASES=ends HONEYANT_SEED=1
@@ -178,7 +178,7 @@ test-all.needs = $(call needs-of,$(all-tests) torture)
 test-all.packages = $(call packages-of,$(all-tests) torture)
 test-all: needs-test-all ## hours | before a release: all the tests above and below
 	$(MAKE) -j1 $(all-tests)
-	HONEYANT_ENTRIES=$(ENTRIES) $(MAKE) test-long PACKAGES=./gateway/s3 TESTFLAGS='-run ManyEntries'
+	HONEYANT_ENTRIES=$(ENTRIES) $(MAKE) test-long PACKAGES=./drive/s3 TESTFLAGS='-run ManyEntries'
 	$(MAKE) edges LONG=true
 	$(MAKE) torture DURATION=20m NAT=2
 	$(MAKE) torture DURATION=20m DELAY=20ms
@@ -191,7 +191,7 @@ test-all: needs-test-all ## hours | before a release: all the tests above and be
 lint.needs = git-history
 lint: ## 30 s | gofmt, vet, staticcheck, and the form of the source and the manual
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not gofmt-ed:'; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	set -o pipefail; git diff-index -p -U0 -M --diff-filter=d 4231448e -- '*.go' | $(GO) run ./internal/testing/ifheads
+	set -o pipefail; git diff-index -p -U0 -M --diff-filter=d 4231448e -- '*.go' | $(GO) run ./test/tools/ifheads
 	$(TEST) -timeout $(PATIENCE) -run '^$(form)$$' .
 	$(GO) vet ./...
 	$(GO) build -tags demo -o /dev/null ./cmd/honeyant
@@ -202,7 +202,7 @@ lint: ## 30 s | gofmt, vet, staticcheck, and the form of the source and the manu
 FOR_MAC = GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) $1 -gcflags 'all=-N -l -dwarf=false -c=1'
 desk: ## 3 min | compile and vet the program for macOS, and test its files on Linux
 	$(call FOR_MAC,build) -o /dev/null ./cmd/honeyant
-	$(call FOR_MAC,vet) ./cmd/honeyant ./internal/desk/... ./internal/cli/console ./internal/cli/costs ./internal/cli/status
+	$(call FOR_MAC,vet) ./cmd/honeyant ./cmd/internal/rent ./cmd/internal/console ./cmd/internal/costs ./cmd/internal/status
 	$(TEST) -timeout $(PATIENCE) -tags desk ./cmd/honeyant
 
 # The scripts of 0.2.0 are older than this check.
@@ -260,7 +260,7 @@ BULK_TESTS := Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|Clos
 
 # It takes PACKAGES, PATIENCE and TESTFLAGS.
 race-core.packages = $(race.packages)
-raced = ./frontend/... ./rpc/... ./internal/... ./meta ./meta/remote ./cluster ./replica ./consensus ./node/... ./volume ./maintenance ./chunk ./gateway/ledger ./gateway/serve ./gateway/origin ./gateway/life
+raced = ./filesystem/fuse/... ./filesystem/nfs ./filesystem/fence ./filesystem/handover ./hosting/... ./api/... ./internal/... ./meta ./meta/metaclient ./cluster ./storage/replica ./meta/raft ./daemon/... ./filesystem/vfs ./storage/maintenance ./storage/chunk ./internal/inflight ./gateway/httpserver ./gateway/upstream ./gateway/graceful
 race-core test-bulk: PACKAGES = $(raced)
 race-core: ## 27 min | the part of it for CI: packages whose goroutines share state
 	CGO_ENABLED=1 $(TEST) -race -short -skip '^$(BULK_TESTS)' -timeout $(PATIENCE) $(TESTFLAGS) $(call except,$(PACKAGES),$(WITHOUT))
@@ -276,9 +276,9 @@ SHUFFLES ?= 300
 preempted = -l -dwarf=false -c=1 -d=maymorestack=runtime.shufflePreempt
 shuffle: GOFLAGS += -vet=off '-toolexec=env GOGC=400' '-gcflags=all=-l -dwarf=false -c=1'
 shuffle: ## minutes | the tests of consensus under a scheduler that shuffles goroutines
-	$(GO) run ./internal/testing/shuffle bin/shuffle
+	$(GO) run ./test/tools/shuffle bin/shuffle
 	$(GO) test -c -o bin/shuffle/consensus -overlay bin/shuffle/overlay.json -ldflags=-s \
-	  -gcflags 'github.com/hashicorp/raft=$(preempted)' -gcflags './consensus=$(preempted)' ./consensus
+	  -gcflags 'github.com/hashicorp/raft=$(preempted)' -gcflags './meta/raft=$(preempted)' ./meta/raft
 	@cd consensus; first=$(or $(SEED),$$((RANDOM * 32768 + RANDOM))); \
 	for ((seed = first; seed < first + $(SHUFFLES); seed++)); do echo "seed $$seed"; \
 	  GOMAXPROCS=1 HONEYANT_SEED=$$seed ../bin/shuffle/consensus -test.short -test.timeout $(PATIENCE) $(TESTFLAGS) || \
@@ -295,19 +295,19 @@ fuzz: ## minutes | every fuzzer, each for FUZZTIME
 
 COLONIES ?= 100
 promises: ## minutes | random colonies that lose as many machines as status says they may
-	$(TEST) -count=1 -v -timeout 2h -run Promises ./clustertest/promises -rapid.checks=$(COLONIES)
+	$(TEST) -count=1 -v -timeout 2h -run Promises ./test/sim/promises -rapid.checks=$(COLONIES)
 
 jobs: ## minutes | each call of each background job fails once, and the job must catch up
-	$(TEST) -count=1 -timeout 2h -run JobsCatchUp ./clustertest -every-call
+	$(TEST) -count=1 -timeout 2h -run JobsCatchUp ./test/sim -every-call
 
 # Ten colonies take STEPS steps each, or 1,000. The lifetime targets read STEPS too.
 mix: ## minutes | random copies, links, policies, restores and snapshots against a model
-	HONEYANT_STEPS=$(or $(STEPS),1000) $(TEST) -count=10 -v -timeout 2h -run FeaturesMixed ./clustertest
+	HONEYANT_STEPS=$(or $(STEPS),1000) $(TEST) -count=10 -v -timeout 2h -run FeaturesMixed ./test/sim
 
 # Space, metadata, memory, starts and idle hours must stay flat.
 YEARS ?= 10
 years: ## 20 min | a small business for ten simulated years: no cost may grow
-	$(TEST) -count=1 -v -timeout 2h ./clustertest/internal/years -years=$(YEARS)
+	$(TEST) -count=1 -v -timeout 2h ./test/sim/years -years=$(YEARS)
 
 # Each cost is measured at two sizes a factor of ten apart, and fails if it grows too fast.
 bench-scale: ## hours | costs at full size: up to ten million files, 4 TB and 30 machines
@@ -318,21 +318,21 @@ bench-scale: ## hours | costs at full size: up to ten million files, 4 TB and 30
 mounts.needs = $(mounting)
 mounts.packages = bind9 bind9-dnsutils chromium curl ffmpeg fuse3 inotify-tools iproute2 libvips-tools nftables openssh-client pebble php-fpm postgresql python3-watchdog sqlite3
 mounts: build ## 6 min | the tests on real mounts that are too long for make test-more
-	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./frontend/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./internal/testing/testcolony
-	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./internal/deploy/csi
-	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mount -skip MountsOutliveKills ./node
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./filesystem/fuse/uring ./test/fuseceiling ./test/locks ./test/restore ./test/failover ./provision/localcluster
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./provision/csi
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mount -skip MountsOutliveKills ./daemon
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./test/inotify
-	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mounts ./gateway/s3
-	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run OnAMount ./gateway ./gateway/drive ./gateway/sftp
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run Mounts ./drive/s3
+	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run OnAMount ./gateway ./drive/web ./drive/sftp
 	HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m -run FirstDay ./test/drive
 	$(TEST) -count=1 -timeout 15m -run 'OfAColony|UploadByPHP|RecordsFollow|RealGateways|CutOffGateway' ./test/gateway
 
 fuse.needs = $(mounts.needs)
 fuse.packages = $(mounts.packages)
 fuse: mounts ## minutes | the same, and the FUSE front end at length over both transports
-	$(TEST) -count=1 -timeout 15m ./frontend/fuse
+	$(TEST) -count=1 -timeout 15m ./filesystem/fuse
 	HONEYANT_INOTIFY_LONG=yes HONEYANT_BIN=$(abspath bin/honeyant) $(TEST) -count=1 -timeout 15m ./test/inotify
-	test ! -e /sys/module/fuse/parameters/enable_uring || HONEYANT_FUSE_TRANSPORT=uring $(TEST) -count=1 -timeout 15m ./frontend/fuse
+	test ! -e /sys/module/fuse/parameters/enable_uring || HONEYANT_FUSE_TRANSPORT=uring $(TEST) -count=1 -timeout 15m ./filesystem/fuse
 
 posix.needs = $(mounting)
 posix: build ## 1 min | the POSIX suite and random I/O on a colony of three
@@ -376,7 +376,7 @@ kernels: build ## minutes | the POSIX suite and random I/O with one node on olde
 cgroups.needs = $(kernels.needs)
 cgroups.packages = $(kernels.packages)
 cgroups: ## 12 s | the limits of cheap machines under cgroup v2, on Linux 6.1
-	$(GO) test -c -o bin/ ./internal/testing/testcolony/cheap
+	$(GO) test -c -o bin/ ./test/internal/cheap
 	test/kernels/boot.sh 6.1 'test/kernels/cgroup2.sh bin/cheap.test -test.v'
 
 memory-limits.needs = $(kernels.needs)
@@ -415,7 +415,7 @@ object-lock: bin/honeyant ## minutes | restore from a wiped bucket with Object L
 cluster.needs = $(mounting) /dev/loop-control
 cluster.packages = e2fsprogs iproute2 nftables
 cluster: build ## minutes | daemons in network namespaces: kill, partition, full disk, restart
-	$(TEST) -count=1 -timeout 45m ./clustertest/... ./test/namespaces/...
+	$(TEST) -count=1 -timeout 45m ./test/sim/... ./test/namespaces/...
 
 nat.needs = $(mounting)
 nat.packages = iproute2 nftables
@@ -427,7 +427,7 @@ KILLS ?= 100
 kills.needs = $(mounting)
 kills.packages = postgresql
 kills: bin/honeyant ## minutes | kill the daemon KILLS times under PostgreSQL, an editor and a long copy
-	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_KILLS=$(KILLS) HONEYANT_POSTGRES=yes $(TEST) -count=1 -v -timeout 1h -run MountsOutliveKills ./node
+	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_KILLS=$(KILLS) HONEYANT_POSTGRES=yes $(TEST) -count=1 -v -timeout 1h -run MountsOutliveKills ./daemon
 
 # doc/internals/torture.md explains SEED, FAULTS, WORKLOADS, MACHINES, VICTIMS, LENGTHS, NAT, FAR,
 # DELAY and PROGRAM.
@@ -547,7 +547,7 @@ databases.packages = $(systemd.packages) debootstrap jq mariadb-server postgresq
 databases: bin/honeyant ## 15 min | the commands of the pages on databases, with power cuts and Debian 13
 	test/systemd/next-debian.sh $(CURDIR)/bin/debian13
 	HONEYANT_SYSTEMD=databases HONEYANT_TEST_NEXT_DEBIAN=$(CURDIR)/bin/debian13 $(TEST) -count=1 -v -timeout 60m -run TestDatabases ./test/systemd
-	$(TEST) -count=1 ./internal/hosting/database
+	$(TEST) -count=1 ./hosting/database
 
 # It takes SEED. ROUNDS='power|home' selects rounds, and APPS='compose|redis' applications.
 # PROGRAM must have its gateway beside it.
@@ -663,7 +663,7 @@ bin/kubernetes:
 
 csi-sanity.needs = $(mounting)
 csi-sanity: bin/honeyant bin/csi-sanity ## minutes | the conformance tests of CSI against the driver
-	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_CSI_SANITY=$(abspath bin/csi-sanity) $(TEST) -count=1 -v -timeout 15m -run Sanity ./internal/deploy/csi
+	HONEYANT_BIN=$(abspath bin/honeyant) HONEYANT_CSI_SANITY=$(abspath bin/csi-sanity) $(TEST) -count=1 -v -timeout 15m -run Sanity ./provision/csi
 
 bin/csi-0.4.0:
 	work=$$(mktemp -d) && trap 'rm -r "$$work"' EXIT && git archive 4231448e | tar -x -C "$$work" && cd "$$work" && \
@@ -676,7 +676,7 @@ bin/csi-0.4.0:
 kubernetes.needs = $(mounting) micromamba git-history
 kubernetes.packages = busybox-static containerd e2fsprogs iproute2 runc sqlite3
 kubernetes: kubernetes-images bin/csi-0.4.0 bin/kubernetes bin/snapshot-controller ## minutes | the images and manifests, with pods on real kubelets
-	$(GO) build -o bin/ ./internal/deploy/ociimage
+	$(GO) build -o bin/ ./dist/tools/ociimage
 	$(GO) test -c -o bin/ ./test/kubernetes
 	PATH=$(CURDIR)/bin:$$PATH:$(CURDIR)/bin/kubernetes/bin HONEYANT_BIN=$(abspath bin/honeyant) test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 120m $(TESTFLAGS)
 
@@ -739,7 +739,7 @@ doors-limits: bin/honeyant-gateway ## minutes | the largest and deepest requests
 # Light and dark, phone and desk, and a login through the gateway.
 browser.packages = chromium
 browser: ## minutes | the report, dashboard, drive and terminal in headless Chromium
-	$(TEST) -count=1 -v -p 1 -run InABrowser ./advice/report ./cmd/honeyant ./gateway ./gateway/drive ./gateway/internal/visitpage ./gateway/terminal
+	$(TEST) -count=1 -v -p 1 -run InABrowser ./capacity/report ./cmd/honeyant ./gateway ./drive/web ./drive/visitpage ./gateway/terminal
 
 # HONEYANT_PICTURES=DIR saves a picture of each page. TESTFLAGS go to go test.
 drive.needs = $(mounting)
@@ -750,7 +750,7 @@ drive: build ## minutes | all of the drive in Chromium and Firefox, on a colony,
 ##@ Benchmarks
 
 bench: ## minutes | the hot paths
-	$(TEST) -run '^$$' -bench . -benchtime 1s ./meta/... ./kv/... ./chunk/... ./rpc/... ./replica/... ./consensus/... ./volume/... ./clustertest
+	$(TEST) -run '^$$' -bench . -benchtime 1s ./meta/... ./internal/kv/... ./storage/chunk/... ./internal/rpc/... ./storage/replica/... ./meta/raft/... ./filesystem/vfs/... ./test/sim
 
 # Run it on a quiet machine.
 bench-check.packages = fio iperf3 openssl sysbench
@@ -834,8 +834,8 @@ bench-page: ## hours | measure, and rewrite the benchmarks in the manual
 
 ##@ Generated files
 
-docs: ## minutes | the reference pages in doc/, from the help texts and config/schema.go
-	HONEYANT_DOCS=write $(TEST) -count=1 -run GeneratedPage ./config ./cmd/honeyant ./cmd/honeyant-gateway
+docs: ## minutes | the reference pages in doc/, from the help texts and the settings
+	HONEYANT_DOCS=write $(TEST) -count=1 -run GeneratedPage ./internal/config ./cmd/honeyant ./cmd/honeyant-gateway
 
 picture.needs = $(mounting)
 picture.packages = chromium curl iproute2

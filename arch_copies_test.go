@@ -14,15 +14,15 @@ var shared = []struct {
 	example   string
 	except    []string // directories
 }{
-	{"internal/util/wait", "wait.Next or wait.Nth",
+	{"internal/wait", "wait.Next or wait.Nth",
 		regexp.MustCompile(`(?i)(min|max)\(2 ?\* ?[\w.\[\]]*(pause|wait|backoff|delay|poll)(\[\w+\])?[,+]|(pause|wait|backoff|delay) (\*= 2|<<)`),
 		"pause = min(2*pause, time.Second)", nil},
-	{"internal/ui/human", "human.Size or human.Billed", regexp.MustCompile(`"[kK]i?B", "Mi?B"`), `[]string{"KiB", "MiB"}`, nil},
+	{"internal/human", "human.Size or human.Billed", regexp.MustCompile(`"[kK]i?B", "Mi?B"`), `[]string{"KiB", "MiB"}`, nil},
 	{"internal/host/socket", "socket.Client", regexp.MustCompile(`DialContext\(\w+, "unix"`), `d.DialContext(ctx, "unix", path)`,
-		[]string{"admin"}}, // chooses between two sockets, for socket.Options.Dial
-	{"internal/records/setting", "setting.Update", regexp.MustCompile(`PutSetting\{.*Compare: +true`), "&meta.PutSetting{Name: n, Compare: true}",
-		[]string{"alerts", "backup", "cluster"}}, // these swap once: a conflict means another leader
-	{"internal/util/feature", "the feature's name",
+		[]string{"api"}}, // chooses between two sockets, for socket.Options.Dial
+	{"meta/setting", "setting.Update", regexp.MustCompile(`PutSetting\{.*Compare: +true`), "&meta.PutSetting{Name: n, Compare: true}",
+		[]string{"daemon/alerts", "storage/backup", "cluster"}}, // these swap once: a conflict means another leader
+	{"internal/feature", "the feature's name",
 		regexp.MustCompile(`(?:[lL]evel(?:\(\)|Of\(.*\))? (?:>=|<) |Since\(|NeedLevel\(.*, )[2-9]\b|wire\.(?:Longer|Third|Fourth|Fifth|Sixth|Seventh|Eighth|Ninth)\b`), "tx.Level >= 3", nil},
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc"
+	"github.com/honeyant/honeyant/internal/rpc"
 )
 
 // places is a network in which addresses answer after a while; the others never do.

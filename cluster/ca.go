@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/rpc"
 )
 
 // Lifetimes of certificates. They begin a day before they are made, and are long, because a

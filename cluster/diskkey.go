@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/internal/diskkey"
 )
 
 // openSecret decrypts a private key that was read from dir. With that key, the thief of a disk

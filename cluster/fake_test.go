@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv"
-	"github.com/honeyant/honeyant/kv/kvtest"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
 )
 

@@ -13,8 +13,8 @@ import (
 	"path/filepath"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/diskkey"
 	"github.com/honeyant/honeyant/meta"
 )
 

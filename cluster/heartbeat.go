@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/rights"
-	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/internal/util/worker"
-	"github.com/honeyant/honeyant/rpc"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rights"
+	"github.com/honeyant/honeyant/internal/rpc"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/worker"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // LevelState tells how far a colony is on its way to the next level of formats (rule 34).

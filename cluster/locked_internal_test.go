@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 func TestOnlyAMemberCanSayThatItIsLocked(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // The map file: magic, version, length of the body, body, CRC32C of all before it

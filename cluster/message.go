@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/rpc"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // Methods of rpc.ProtoControl. From MethodFree on they belong to others, who bring their

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/diskkey"
 )
 
 // RecoveryKey decrypts the copy of the authority that is kept in buckets. With both, a new machine

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // A removed node fails every handshake as a member, which looks like a fault of the others. So it

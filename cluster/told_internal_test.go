@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc"
+	"github.com/honeyant/honeyant/internal/rpc"
 )
 
 // Errors of a join went to strangers as they were, with the members' addresses and states.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/rpc"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/rpc"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // TrackerOptions configure a Tracker. Zero durations mean the defaults.

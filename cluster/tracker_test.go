@@ -14,11 +14,11 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/util/seedtest"
-	"github.com/honeyant/honeyant/internal/util/worker"
+	"github.com/honeyant/honeyant/internal/rpc"
+	"github.com/honeyant/honeyant/internal/rpc/memnet"
+	"github.com/honeyant/honeyant/internal/seedtest"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/rpc"
-	"github.com/honeyant/honeyant/rpc/memnet"
 )
 
 // colony is some nodes on a network in memory, in fake time.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc"
+	"github.com/honeyant/honeyant/internal/rpc"
 )
 
 // Vault encrypts secrets that all members need, such as a bucket's credentials, so that they can be

@@ -98,7 +98,7 @@ func TestInstallerPreparesCompose(t *testing.T) {
 // It edits the real pages, so it also fails when one loses the line that a release rewrites.
 func TestTaggingARelease(t *testing.T) {
 	s := newShell(t, []string{"dist/packaging/tag.sh", "dist/packaging/ways-in.md", "README.md", "CHANGELOG.md",
-		"doc/format/README.md", "doc/guides/install.md", "doc/reference/older-releases.md", "rpc/wire/level.go"}, "git", "bash")
+		"doc/format/README.md", "doc/guides/install.md", "doc/reference/older-releases.md", "internal/rpc/wire/level.go"}, "git", "bash")
 	const tag = "REPOSITORY=https://example.org/a/b bash dist/packaging/tag.sh "
 	const commit = "; git add --all; git commit -qm change"
 	s.do("git init -q; git config user.name A; git config user.email a@example.org" + commit)

@@ -5,7 +5,7 @@ package doc
 import (
 	"embed"
 
-	"github.com/honeyant/honeyant/internal/ui/manual"
+	"github.com/honeyant/honeyant/internal/manual"
 )
 
 // pages has the index and the pages for users. The daemon locks its program in memory, so the

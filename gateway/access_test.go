@@ -19,7 +19,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/crypto/ssh"
 
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 func check(t testing.TB, err error) {

@@ -6,13 +6,13 @@ import (
 
 	"go.uber.org/zap/zapcore"
 
-	"github.com/honeyant/honeyant/gateway/serve"
+	"github.com/honeyant/honeyant/gateway/httpserver"
 )
 
 // accessFields is what the ledger knows of a request, for its line in the access log. It is one
 // field: Caddy copies and looks through its list of them for each.
 type accessFields struct {
-	done  serve.Done
+	done  httpserver.Done
 	total time.Duration
 
 	quiet bool // the status of the line is already the outcome's
@@ -29,7 +29,7 @@ func (a *accessFields) status() int { return a.done.Outcome.Status }
 // was sent the outcome is only what the gateway proposes: handle_errors may answer something else.
 func (a *accessFields) differs() bool {
 	sent := a.done.Entry.Status
-	return a.status() == serve.StatusClientGone || sent != 0 && sent != a.status()
+	return a.status() == httpserver.StatusClientGone || sent != 0 && sent != a.status()
 }
 
 // MarshalLogObject adds the fields to the line.

@@ -18,9 +18,9 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/code"
-	"github.com/honeyant/honeyant/gateway/ledger"
 	"github.com/honeyant/honeyant/gateway/trial"
+	"github.com/honeyant/honeyant/internal/inflight"
+	"github.com/honeyant/honeyant/internal/logcode"
 )
 
 // canaryModule gives a share of the clients to routes that are new, a new origin or another
@@ -69,7 +69,7 @@ func (m *canaryModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next ca
 		failed = seen.status >= http.StatusInternalServerError || statusOf(err) >= http.StatusInternalServerError
 		return err
 	}
-	if req := ledger.From(r.Context()); req != nil {
+	if req := inflight.From(r.Context()); req != nil {
 		req.SetRoute("canary", req.Limits())
 	}
 	// Who only looks gets the old answer where the new one fails, and notices nothing.
@@ -80,7 +80,7 @@ func (m *canaryModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next ca
 	failed := true
 	defer func() {
 		if m.judge.New(failed && !gone(r)) {
-			m.log.Warn("canary disabled until the next reload: its error rate is higher than the baseline", "code", string(code.CanaryBack), "errors", m.judge.String())
+			m.log.Warn("canary disabled until the next reload: its error rate is higher than the baseline", "code", string(logcode.CanaryBack), "errors", m.judge.String())
 		}
 	}()
 	err := m.routes.ServeHTTP(seen, r, next)

@@ -14,10 +14,10 @@ import (
 	"github.com/caddyserver/certmagic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/gateway/colony"
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/volume/fileapi"
+	"github.com/honeyant/honeyant/api/fileapi"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/gateway/caddyfs"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // DefaultSocket is the daemon's where none is configured.
@@ -32,7 +32,7 @@ type place struct {
 
 func (p *place) client() *fileapi.Client {
 	p.Socket = cmp.Or(p.Socket, DefaultSocket)
-	p.Limit = cmp.Or(p.Limit, caddy.Duration(ledger.Defaults().FileRead))
+	p.Limit = cmp.Or(p.Limit, caddy.Duration(inflight.Defaults().FileRead))
 	return fileapi.New(p.Socket, time.Duration(p.Limit))
 }
 
@@ -103,7 +103,7 @@ func unavailable(err error) error {
 // Provision connects nothing yet: a daemon that is down is an error of each request.
 func (m *fsModule) Provision(caddy.Context) error {
 	m.opened = m.client()
-	m.StatFS = &colony.FS{Client: m.opened, Root: m.Path}
+	m.StatFS = &caddyfs.FS{Client: m.opened, Root: m.Path}
 	return nil
 }
 
@@ -120,7 +120,7 @@ func (m *fsModule) Cleanup() error {
 //	storage honeyant /.gateway
 type storageModule struct {
 	place
-	storage *colony.Storage
+	storage *caddyfs.Storage
 }
 
 // DefaultStorage is the directory for certificates where none is configured.
@@ -135,7 +135,7 @@ func (m *storageModule) CaddyModule() caddy.ModuleInfo {
 func (m *storageModule) Provision(ctx caddy.Context) error {
 	m.Path = cmp.Or(m.Path, DefaultStorage)
 	access.ProtectInVolume(keysIn(m.Path)...)
-	m.storage = colony.NewStorage(m.client(), m.Path, ctx.Slogger())
+	m.storage = caddyfs.NewStorage(m.client(), m.Path, ctx.Slogger())
 	return nil
 }
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // Complete adds to a configuration of Caddy (JSON) what its author need not say, each only
@@ -42,7 +42,7 @@ func Complete(config []byte) ([]byte, error) {
 }
 
 func completeServer(server map[string]any) {
-	limits := ledger.Defaults()
+	limits := inflight.Defaults()
 	wrappers, _ := server["listener_wrappers"].([]any)
 	if !slices.ContainsFunc(wrappers, func(w any) bool { return named(w, "wrapper", listenerName) }) {
 		own := map[string]any{"wrapper": listenerName}

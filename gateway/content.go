@@ -14,9 +14,9 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/code"
-	"github.com/honeyant/honeyant/gateway/contenttype"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/drive/contenttype"
+	"github.com/honeyant/honeyant/internal/inflight"
+	"github.com/honeyant/honeyant/internal/logcode"
 )
 
 // contentTypeModule gives a Content-Type to responses that come without one, and says nosniff
@@ -236,13 +236,13 @@ func (w *typeWriter) give(t string, from contenttype.Source) {
 	if h.Get("X-Content-Type-Options") == "" {
 		h.Set("X-Content-Type-Options", "nosniff")
 	}
-	w.log.DebugContext(w.r.Context(), "a missing Content-Type was completed", "code", string(code.TypeCompleted), "type", t, "ct_source", string(from), "path", w.path)
+	w.log.DebugContext(w.r.Context(), "a missing Content-Type was completed", "code", string(logcode.TypeCompleted), "type", t, "ct_source", string(from), "path", w.path)
 	w.note(from)
 }
 
 func (w *typeWriter) note(from contenttype.Source) {
-	if req := ledger.From(w.r.Context()); req != nil {
-		req.Note(func(f *ledger.Facts) {
+	if req := inflight.From(w.r.Context()); req != nil {
+		req.Note(func(f *inflight.Facts) {
 			if f.TypeSource == "" || from != contenttype.FromOrigin { // else a handler nearer to the source knows it better
 				f.TypeSource = string(from)
 			}

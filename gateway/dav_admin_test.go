@@ -17,11 +17,11 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/gateway/internal/member"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 // adminSite is a colony's drive at /files, whose copy of the users never changes. anna is an

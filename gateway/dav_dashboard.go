@@ -13,7 +13,7 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/caddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/drive"
+	"github.com/honeyant/honeyant/drive/web"
 	"github.com/honeyant/honeyant/gateway/terminal"
 )
 
@@ -52,7 +52,7 @@ func (m *davModule) provisionDashboard() (err error) {
 	if m.Dashboard == dashboardOff {
 		return nil
 	}
-	m.dashboard = drive.NewDashboard(cmp.Or(m.Dashboard, DefaultSocket))
+	m.dashboard = web.NewDashboard(cmp.Or(m.Dashboard, DefaultSocket))
 	if c := m.Terminal; c != nil {
 		m.terminal, err = keep(m.shared, m.terminalKey(), func() (*terminal.Server, error) {
 			return terminal.New(terminal.Options{Account: c.Account, Admins: c.Admins, Idle: time.Duration(c.Idle), Users: m.users, Log: m.log})
@@ -70,7 +70,7 @@ func (m *davModule) Cleanup() (err error) {
 }
 
 func (m *davModule) isDashboard(r *http.Request) bool {
-	return m.dashboard != nil && strings.HasPrefix(r.URL.Path+"/", drive.DashboardPath+"/")
+	return m.dashboard != nil && strings.HasPrefix(r.URL.Path+"/", web.DashboardPath+"/")
 }
 
 // mayLook reports whether somebody sees the dashboard.
@@ -84,8 +84,8 @@ func (m *davModule) hasTerminal(name string) bool {
 }
 
 // administrator finds one of the colony's. Another handler's login may give the name to anybody.
-func (m *davModule) administrator(name string, ownLogin bool) (a drive.Administrator, is bool) {
-	a = drive.Administrator{Name: name, Colony: m.colony(), Log: m.log}
+func (m *davModule) administrator(name string, ownLogin bool) (a web.Administrator, is bool) {
+	a = web.Administrator{Name: name, Colony: m.colony(), Log: m.log}
 	if !ownLogin || a.Colony == nil {
 		return a, false
 	}
@@ -112,7 +112,7 @@ func (m *davModule) serveDashboard(w http.ResponseWriter, r *http.Request, ownLo
 	trusted, _ := caddyhttp.GetVar(r.Context(), caddyhttp.TrustedProxyVarKey).(bool)
 	secure := r.TLS != nil || trusted && r.Header.Get("X-Forwarded-Proto") == "https"
 	admin, acts := m.administrator(userOf(r), ownLogin)
-	isTerminal := r.URL.Path == drive.DashboardPath+"/terminal"
+	isTerminal := r.URL.Path == web.DashboardPath+"/terminal"
 	switch {
 	case !m.mayLook(userOf(r), ownLogin):
 		http.Error(w, "The dashboard is for administrators. Name them with --admin NAME, or with `admins NAME` in the dav block; "+

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 func TestDashboardAndPageShareTheDrivesLogin(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/drive"
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/records/accounts"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/drive/web"
 )
 
 const invitationPath = accounts.InvitationPath
@@ -25,7 +25,7 @@ func (m *davModule) serveInvitation(w http.ResponseWriter, r *http.Request) erro
 	case !isConfidential(r):
 		return caddyhttp.Error(http.StatusForbidden, access.NeedsHTTPS{Host: r.Host})
 	}
-	accepted := drive.ServeInvitation(w, r, colony, strings.TrimPrefix(r.URL.Path, invitationPath))
+	accepted := web.ServeInvitation(w, r, colony, strings.TrimPrefix(r.URL.Path, invitationPath))
 	if accepted != "" {
 		m.log.Info("a user has set a password by an invitation", "user", accepted, "client", clientOf(r).String())
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/dav"
-	"github.com/honeyant/honeyant/gateway/internal/sharing"
-	"github.com/honeyant/honeyant/internal/records/links"
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/drive/sharing"
+	"github.com/honeyant/honeyant/drive/webdav"
 )
 
 const linkPath = links.Prefix
@@ -20,7 +20,7 @@ func (m *davModule) serveLink(w http.ResponseWriter, r *http.Request) error {
 	_, prefix := asAsked(r)
 	door := sharing.Door{Colony: m.colony(), Dir: m.dir, Users: m.users, Prefix: prefix}
 	err := door.Serve(w, r, sharing.Client{Address: clientOf(r), Private: isConfidential(r)})
-	failure, ok := errors.AsType[*dav.Failure](err)
+	failure, ok := errors.AsType[*webdav.Failure](err)
 	switch {
 	case !ok:
 		return err

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/internal/records/links"
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 func TestALinkBelowAPrefixAndBehindAProxy(t *testing.T) {
@@ -127,7 +127,7 @@ func TestATransferEndsWhenItsLinkExpires(t *testing.T) {
 
 // runningLinks returns the number of requests for links that are under way.
 func runningLinks() (n int) {
-	for _, e := range book.List(ledger.Filter{}) {
+	for _, e := range book.List(inflight.Filter{}) {
 		if strings.HasPrefix(e.Path, links.Prefix) {
 			n++
 		}

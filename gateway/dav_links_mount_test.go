@@ -13,8 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/links"
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 // keepLinksAcrossSaves needs a colony: only that knows a save by rename.

@@ -22,12 +22,12 @@ import (
 	"github.com/caddyserver/caddy/v2"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/gateway/internal/member"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/links"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 // sharer makes a house's drive the colony's, and makes links there.

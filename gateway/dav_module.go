@@ -20,13 +20,13 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp/fileserver"
 
-	"github.com/honeyant/honeyant/gateway/dav"
-	"github.com/honeyant/honeyant/gateway/drive"
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/internal/member"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/drive/web"
+	"github.com/honeyant/honeyant/drive/webdav"
 	"github.com/honeyant/honeyant/gateway/terminal"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // davModule gives a directory to WebDAV clients who say a name and password.
@@ -42,11 +42,11 @@ type davModule struct {
 	Sites     []string        `json:"sites,omitempty"` // see users.File.IsMeantAt
 
 	shared    *shared
-	dir       *dav.Dir
+	dir       *webdav.Dir
 	users     *users.File
 	log       *slog.Logger
 	systems   caddy.FileSystems
-	dashboard *drive.Dashboard // nil if off
+	dashboard *web.Dashboard   // nil if off
 	terminal  *terminal.Server // nil if off
 }
 
@@ -105,7 +105,7 @@ func (m *davModule) checkUsers() error {
 // colony may be mounted or upgraded later, and an older gateway may still add to it.
 func (m *davModule) carryTrash(ctx context.Context) {
 	for pause := time.Second; wait.For(ctx, pause) == nil; pause = wait.Next(pause, time.Second, 10*time.Minute) {
-		if left, err := drive.CarryTrash(ctx, m.dir.Files()); left > 0 {
+		if left, err := web.CarryTrash(ctx, m.dir.Files()); left > 0 {
 			m.log.Debug("deletions stay in the page's own trash", "root", m.Root, "deletions", left, "error", err)
 		}
 	}
@@ -159,8 +159,8 @@ func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 	}
 	asked, prefix := asAsked(r)
 	var err error
-	if drive.IsCall(r) {
-		err = drive.Serve(w, r, m.dir, drive.Visit{
+	if web.IsCall(r) {
+		err = web.Serve(w, r, m.dir, web.Visit{
 			User: name, Prefix: prefix, Writable: !who.ReadOnly, Dashboard: m.dashboard != nil && m.mayLook(name, ownLogin), Logout: ownLogin && name != "",
 			Colony: m.colony(),
 		})
@@ -168,15 +168,15 @@ func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 		err = m.dir.Serve(w, asked, prefix, func(w http.ResponseWriter) error {
 			w.Header().Add("Vary", "Accept")
 			switch {
-			case drive.WantsPage(r):
-				drive.ServePage(w, r)
-			case drive.WantsLinks(r) && strings.HasSuffix(asked.URL.Path, "/"): // else next adds the slash
+			case web.WantsPage(r):
+				web.ServePage(w, r)
+			case web.WantsLinks(r) && strings.HasSuffix(asked.URL.Path, "/"): // else next adds the slash
 				dir, err := m.dir.PagesFor(r.Context()).Open(r.URL.Path)
 				if err != nil {
-					return dav.Explain(err)
+					return webdav.Explain(err)
 				}
 				defer dir.Close()
-				drive.ServeLinks(w, dir.(fs.ReadDirFile))
+				web.ServeLinks(w, dir.(fs.ReadDirFile))
 			default:
 				return serveFiles(w, r, m.systems, m.dir.PagesFor(r.Context()), next)
 			}
@@ -189,7 +189,7 @@ func (m *davModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 	if e, ok := errors.AsType[*access.UnfinishedError](err); ok && e.Held > 0 {
 		w.Header().Set("Honeyant-Unfinished", fmt.Sprint(e.Held))
 	}
-	var f *dav.Failure
+	var f *webdav.Failure
 	switch {
 	case errors.As(err, &f) && f.Status == 0:
 		return f.Err

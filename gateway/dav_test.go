@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 // files is a directory with the file a, and a file of users in which anna has the password secret.

@@ -7,8 +7,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/internal/thumbnails"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/drive/thumbnails"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // sweepThumbnails runs until the configuration ends. Its first pause is short, since reloads may

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/internal/thumbnails"
+	"github.com/honeyant/honeyant/drive/thumbnails"
 )
 
 func TestADriveSweepsItsThumbnailsDaily(t *testing.T) {

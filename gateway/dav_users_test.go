@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 func TestAUsersFileThatIsNoTextStopsNoStart(t *testing.T) {

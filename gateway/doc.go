@@ -1,7 +1,7 @@
 // Package gateway is the HTTPS gateway's modules for Caddy: what makes a reverse proxy that
 // never hangs, in a form that works in any build of Caddy.
 //
-// It holds the ledger of live connections and requests (gateway/ledger), a deadline for every
+// It holds the ledger of live connections and requests (internal/inflight), a deadline for every
 // phase and route, the completion of missing Content-Types, quirks of origins, detection of
 // truncated responses, the header log, the path map, and the colony as file system and
 // certificate storage.

@@ -9,8 +9,8 @@ import (
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/dav"
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/drive/webdav"
 )
 
 // userVariable is where Caddy keeps who has logged in, for the access log and later handlers.
@@ -42,7 +42,7 @@ func usersFile(configured string) string {
 }
 
 // checkedDir returns the served directory at path, and logs what is wrong with it.
-func (s *shared) checkedDir(ctx caddy.Context, path string) *dav.Dir {
+func (s *shared) checkedDir(ctx caddy.Context, path string) *webdav.Dir {
 	protectKeys(ctx)
 	dir := s.davDir(path)
 	switch colony, err := dir.Look(ctx); {

@@ -12,8 +12,8 @@ import (
 	"github.com/quic-go/quic-go/http3"
 	"go.uber.org/zap"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/serve"
+	"github.com/honeyant/honeyant/gateway/httpserver"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // ledgerModule enters the requests of a route in the ledger, and tells the access log how they
@@ -22,7 +22,7 @@ type ledgerModule struct {
 	Deadlines Deadlines `json:"deadlines,omitzero"` // where the route says nothing else
 
 	shared   *shared
-	entrance *serve.Entrance
+	entrance *httpserver.Entrance
 }
 
 // CaddyModule implements caddy.Module.
@@ -32,7 +32,7 @@ func (m *ledgerModule) CaddyModule() caddy.ModuleInfo {
 
 // Provision makes the entrance, and lets metrics and log of this configuration follow the ledger.
 func (m *ledgerModule) Provision(ctx caddy.Context) error {
-	m.entrance = &serve.Entrance{Ledger: m.shared.ledger, Limits: m.Deadlines.Or(ledger.Defaults()), StatusOf: statusOf, Find: m.quicConn}
+	m.entrance = &httpserver.Entrance{Ledger: m.shared.ledger, Limits: m.Deadlines.Or(inflight.Defaults()), StatusOf: statusOf, Find: m.quicConn}
 	m.shared.log.Store(ctx.Slogger())
 	return registerMetrics(ctx, m.shared.ledger)
 }
@@ -49,7 +49,7 @@ func statusOf(err error) int {
 
 // quicConn finds the connection of a request over HTTP/3. quic-go knows the client by the very
 // address that came with its first datagram.
-func (m *ledgerModule) quicConn(r *http.Request) *ledger.Conn {
+func (m *ledgerModule) quicConn(r *http.Request) *inflight.Conn {
 	local, _ := r.Context().Value(http.LocalAddrContextKey).(*net.UDPAddr)
 	peer, _ := r.Context().Value(http3.RemoteAddrContextKey).(*net.UDPAddr)
 	if r.ProtoMajor != 3 || local == nil || peer == nil {
@@ -60,11 +60,11 @@ func (m *ledgerModule) quicConn(r *http.Request) *ledger.Conn {
 
 // ServeHTTP leads a request through the ledger.
 func (m *ledgerModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
-	if ledger.From(r.Context()) != nil {
+	if inflight.From(r.Context()) != nil {
 		return next.ServeHTTP(w, r)
 	}
 	extra, _ := r.Context().Value(caddyhttp.ExtraLogFieldsCtxKey).(*caddyhttp.ExtraLogFields)
-	err := m.entrance.Serve(w, r, next.ServeHTTP, func(d serve.Done) {
+	err := m.entrance.Serve(w, r, next.ServeHTTP, func(d httpserver.Done) {
 		if extra != nil {
 			extra.Add(zap.Inline(&accessFields{done: d, total: time.Since(d.Request.Started())}))
 		}
@@ -73,7 +73,7 @@ func (m *ledgerModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next ca
 			caddyhttp.SetVar(r.Context(), varCode, d.Outcome.Code)
 		}
 	})
-	var f *serve.Failure
+	var f *httpserver.Failure
 	if errors.As(err, &f) {
 		var already caddyhttp.HandlerError
 		if errors.As(f.Err, &already) && already.StatusCode == f.Status {
@@ -108,7 +108,7 @@ func (m *deadlinesModule) CaddyModule() caddy.ModuleInfo {
 
 // ServeHTTP changes the limits of the request.
 func (m *deadlinesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
-	if req := ledger.From(r.Context()); req != nil {
+	if req := inflight.From(r.Context()); req != nil {
 		req.SetRoute(m.Route, m.Deadlines.Or(req.Limits()))
 	}
 	return next.ServeHTTP(w, r)

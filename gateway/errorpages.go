@@ -10,10 +10,10 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/gateway/errorpage"
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/serve"
+	"github.com/honeyant/honeyant/gateway/httpserver"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // errorTextModule gives errors a body. It stands last among the routes for errors, so that a site's
@@ -44,14 +44,14 @@ func (errorTextModule) ServeHTTP(w http.ResponseWriter, r *http.Request, _ caddy
 	e.Request, _ = caddyhttp.GetVar(r.Context(), varRequest).(string)
 	e.Code, _ = caddyhttp.GetVar(r.Context(), varCode).(string)
 	// The request has left the ledger: nothing else bounds who does not take its answer.
-	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(ledger.Defaults().ClientSendIdle)); err != nil && !errors.Is(err, http.ErrNotSupported) {
+	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(inflight.Defaults().ClientSendIdle)); err != nil && !errors.Is(err, http.ErrNotSupported) {
 		return err
 	}
 	if err := errorpage.Write(w, r, e); err != nil {
 		return nil // the client is gone
 	}
 	if r.ProtoMajor > 1 && r.Body != nil && r.Body != http.NoBody {
-		serve.Hear(w, r.Body)
+		httpserver.Hear(w, r.Body)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 const filesName = "honeyant_files"

@@ -10,8 +10,8 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // finishModule reads an origin's answer to its end although the client has gone, for a cache behind
@@ -42,7 +42,7 @@ func (m *finishModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next ca
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), within)
 	defer cancel()
-	if req := ledger.From(r.Context()); req != nil {
+	if req := inflight.From(r.Context()); req != nil {
 		req.OnKill(cancel) // a limit fired, or an operator wants it
 	}
 	to := &finishWriter{ResponseWriterWrapper: caddyhttp.ResponseWriterWrapper{ResponseWriter: w}}

@@ -15,7 +15,7 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/caddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp/reverseproxy"
 
-	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/api/door"
 )
 
 const (

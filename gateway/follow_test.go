@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 func TestTheProxyFollowsTheOwner(t *testing.T) {
@@ -37,7 +37,7 @@ func TestTheProxyFollowsTheOwner(t *testing.T) {
 	defer os.RemoveAll(dir)
 	var owner atomic.Value
 	owner.Store("127.0.0.1")
-	node, err := admin.Listen(dir, admin.Methods{"service.host": admin.Typed(func(_ context.Context, req admin.OwnerRequest) (any, error) {
+	node, err := api.Listen(dir, api.Methods{"service.host": api.Typed(func(_ context.Context, req api.OwnerRequest) (any, error) {
 		if req.Path != "/srv/my: app" {
 			t.Errorf("the gateway asks for %q", req.Path)
 		}
@@ -47,11 +47,11 @@ func TestTheProxyFollowsTheOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer node.Close()
-	text, err := daemon.Source{Site: []string{"ADDR"}, Follow: "/srv/my: app:" + port}.Text()
+	text, err := server.Source{Site: []string{"ADDR"}, Follow: "/srv/my: app:" + port}.Text()
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr := load(t, strings.Replace(string(text), port+"\n", port+" {\nsocket "+filepath.Join(dir, admin.SocketName)+"\n}\n", 1))
+	addr := load(t, strings.Replace(string(text), port+"\n", port+" {\nsocket "+filepath.Join(dir, api.SocketName)+"\n}\n", 1))
 	want := func(host string) {
 		t.Helper()
 		resp := get(t, "POST", "http://"+addr)

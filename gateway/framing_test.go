@@ -20,8 +20,8 @@ import (
 	"github.com/caddyserver/caddy/v2"
 	"golang.org/x/net/http2"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
 	"github.com/honeyant/honeyant/gateway/selftest"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // loadFront runs one site, and answers how clients connect to it, without HTTP/2.
@@ -167,8 +167,8 @@ func TestConnectionsThatAreReadAlongAreInTheLedger(t *testing.T) {
 	bothFronts(t, func(t *testing.T, secure bool) {
 		dial := loadFront(t, secure, "\trespond 200\n")
 		c := dial(t)
-		own := func() *ledger.Entry {
-			for _, e := range book.List(ledger.Filter{Kind: ledger.Connection}) {
+		own := func() *inflight.Entry {
+			for _, e := range book.List(inflight.Filter{Kind: inflight.Connection}) {
 				if e.Client == c.LocalAddr().String() {
 					return &e
 				}
@@ -179,7 +179,7 @@ func TestConnectionsThatAreReadAlongAreInTheLedger(t *testing.T) {
 		if _, err := http.ReadResponse(bufio.NewReader(c), nil); err != nil {
 			t.Fatal(err)
 		}
-		until(t, "idle", 5*time.Second, func() bool { e := own(); return e != nil && e.Phase == ledger.Idle && e.Requests == 1 })
+		until(t, "idle", 5*time.Second, func() bool { e := own(); return e != nil && e.Phase == inflight.Idle && e.Requests == 1 })
 		if e := own(); (e.TLS.Version == "TLS 1.3") != secure {
 			t.Errorf("the ledger has %+v", e.TLS)
 		}
@@ -236,9 +236,9 @@ func TestHandshakesThatAreReadAlongAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stopCaddy(t) })
-	for name, begin := range map[ledger.Name]func(c *tls.Conn) error{
-		ledger.LimitClientTLS:    func(c *tls.Conn) error { _, err := c.NetConn().Write([]byte{22, 3, 1}); return err },
-		ledger.LimitClientHeader: func(c *tls.Conn) error { _, err := io.WriteString(c, "GET / HTTP/1.1\r\n"); return err },
+	for name, begin := range map[inflight.Name]func(c *tls.Conn) error{
+		inflight.LimitClientTLS:    func(c *tls.Conn) error { _, err := c.NetConn().Write([]byte{22, 3, 1}); return err },
+		inflight.LimitClientHeader: func(c *tls.Conn) error { _, err := io.WriteString(c, "GET / HTTP/1.1\r\n"); return err },
 	} {
 		before := book.Counts().Fired
 		c := dialer(addr, true)(t).(*tls.Conn)

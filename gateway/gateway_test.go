@@ -21,12 +21,12 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig"
 
 	"github.com/honeyant/honeyant/gateway"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/internal/host/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // book is the ledger of this process: Caddy has one set of modules in a process.
-var book = ledger.New(0)
+var book = inflight.New(0)
 
 func TestMain(m *testing.M) {
 	gateway.Register(gateway.Parts{Ledger: book})
@@ -273,7 +273,7 @@ func TestKilledDownloadsLeaveNothing(t *testing.T) {
 	wg.Wait()
 	deadline := time.Now().Add(5 * time.Second)
 	for {
-		left, files := book.List(ledger.Filter{}), descriptors(t)
+		left, files := book.List(inflight.Filter{}), descriptors(t)
 		if len(left) == 0 && files <= base+2 {
 			break
 		}
@@ -452,8 +452,8 @@ func TestTunnelLivesThroughAReloadAndCanBeKilled(t *testing.T) {
 	echo("hello")
 	reload(t, addr, file)
 	echo("still there")
-	list := book.List(ledger.Filter{Phase: ledger.Tunnel})
-	if len(list) != 1 || list[0].OutBytes != 16 || list[0].Deadline == nil || list[0].Deadline.Name != string(ledger.LimitTunnelIdle) {
+	list := book.List(inflight.Filter{Phase: inflight.Tunnel})
+	if len(list) != 1 || list[0].OutBytes != 16 || list[0].Deadline == nil || list[0].Deadline.Name != string(inflight.LimitTunnelIdle) {
 		t.Fatalf("the ledger has %+v", list)
 	}
 	if _, err := book.Kill(list[0].ID, ""); err != nil {

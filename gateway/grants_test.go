@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 func TestOnlyAGrantOpensADriveOrASite(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 func TestAnOriginOfTheCommandLineMaySpeakH2C(t *testing.T) {
@@ -16,7 +16,7 @@ func TestAnOriginOfTheCommandLineMaySpeakH2C(t *testing.T) {
 	origin.Config.Protocols.SetUnencryptedHTTP2(true)
 	origin.Start()
 	defer origin.Close()
-	source := daemon.Source{Site: []string{"ADDR"}, To: []string{"h2c://" + origin.Listener.Addr().String()}}
+	source := server.Source{Site: []string{"ADDR"}, To: []string{"h2c://" + origin.Listener.Addr().String()}}
 	check(t, source.Validate())
 	text, err := source.Text()
 	check(t, err)

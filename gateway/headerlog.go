@@ -12,9 +12,9 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/code"
-	"github.com/honeyant/honeyant/gateway/headerlog"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
+	"github.com/honeyant/honeyant/internal/inflight/headerlog"
+	"github.com/honeyant/honeyant/internal/logcode"
 )
 
 // headerLogModule logs headers: of the request as it came, of the origin's response, and of the
@@ -44,9 +44,9 @@ func (m *headerLogModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next
 	if m.Sample > 1 && rand.IntN(m.Sample) != 0 { //nolint:gosec // a sample
 		return next.ServeHTTP(w, r)
 	}
-	req := ledger.From(r.Context())
+	req := inflight.From(r.Context())
 	if req != nil {
-		req.Note(func(f *ledger.Facts) { f.KeepHeader = true })
+		req.Note(func(f *inflight.Facts) { f.KeepHeader = true })
 	}
 	asked := r.Header.Clone()
 	line := r.Method + " " + r.URL.EscapedPath()
@@ -60,12 +60,12 @@ func (m *headerLogModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next
 	return next.ServeHTTP(hw, r)
 }
 
-func (m *headerLogModule) write(r *http.Request, req *ledger.Req, line string, asked http.Header, w *headerWriter) {
+func (m *headerLogModule) write(r *http.Request, req *inflight.Req, line string, asked http.Header, w *headerWriter) {
 	if m.Errors && w.status < http.StatusBadRequest && w.status != 0 {
 		return
 	}
-	attrs := []slog.Attr{slog.String("code", string(code.HeaderLog)), slog.String("host", r.Host), slog.String("line", line), slog.Int("status", w.status)}
-	var facts ledger.Facts
+	attrs := []slog.Attr{slog.String("code", string(logcode.HeaderLog)), slog.String("host", r.Host), slog.String("line", line), slog.Int("status", w.status)}
+	var facts inflight.Facts
 	if req != nil {
 		if facts = req.Facts(); facts.SentHeader != nil {
 			w.header = facts.SentHeader

@@ -14,7 +14,7 @@ import (
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/internal/host/htaccess"
+	"github.com/honeyant/honeyant/internal/htaccess"
 )
 
 // judgedKey marks a request that the directive `php` has judged already.

@@ -9,12 +9,12 @@ import (
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/caddyconfig/caddyfile"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // Deadlines are limits as the configuration has them: by name, `off` for none; besides
 // min_rate in bytes a second, and rate_after. What is not named keeps its default.
-type Deadlines struct{ ledger.Limits }
+type Deadlines struct{ inflight.Limits }
 
 // The two settings that are no limits of their own.
 const (
@@ -25,7 +25,7 @@ const (
 // MarshalJSON writes what is set.
 func (d Deadlines) MarshalJSON() ([]byte, error) {
 	out := map[string]any{}
-	for _, i := range ledger.LimitTable() {
+	for _, i := range inflight.LimitTable() {
 		switch v := d.Get(i.Name); {
 		case v == 0:
 		case v < 0:
@@ -74,7 +74,7 @@ func (d *Deadlines) set(name, value string) error {
 	}
 	var v time.Duration
 	if value == "off" {
-		v = ledger.Never
+		v = inflight.Never
 	} else {
 		var err error
 		if v, err = caddy.ParseDuration(value); err != nil || v <= 0 {
@@ -88,7 +88,7 @@ func (d *Deadlines) set(name, value string) error {
 		d.RateAfter = v
 		return nil
 	}
-	if !d.Set(ledger.Name(name), v) {
+	if !d.Set(inflight.Name(name), v) {
 		return fmt.Errorf("there is no deadline %q", name)
 	}
 	return nil

@@ -8,8 +8,8 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/caddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/serve"
+	"github.com/honeyant/honeyant/gateway/httpserver"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // listenerModule enters the accepted connections of a server in the ledger and bounds their
@@ -27,7 +27,7 @@ type listenerModule struct {
 	Deadlines Deadlines `json:"deadlines,omitzero"`
 
 	shared *shared
-	limits ledger.Limits
+	limits inflight.Limits
 }
 
 // CaddyModule implements caddy.Module.
@@ -37,13 +37,13 @@ func (m *listenerModule) CaddyModule() caddy.ModuleInfo {
 
 // Provision asks the server to tell what happens on its connections.
 func (m *listenerModule) Provision(ctx caddy.Context) error {
-	m.limits = m.Deadlines.Or(ledger.Defaults())
+	m.limits = m.Deadlines.Or(inflight.Defaults())
 	server, ok := ctx.Value(caddyhttp.ServerCtxKey).(*caddyhttp.Server)
 	if !ok {
 		return fmt.Errorf("the listener wrapper %s works in HTTP servers only", listenerName)
 	}
-	server.RegisterConnState(serve.ConnState)
-	server.RegisterConnContext(serve.WithConn)
+	server.RegisterConnState(httpserver.ConnState)
+	server.RegisterConnContext(httpserver.WithConn)
 	return nil
 }
 

@@ -13,9 +13,9 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/accounts"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 // loginModule asks for a name and a password.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 func TestAProbeGetsOnlyTheStatusOfAStreamBehindALoginAndEndsIt(t *testing.T) {

@@ -6,17 +6,17 @@ import (
 	"github.com/caddyserver/caddy/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // collector shows the ledger's counts as Prometheus metrics. The ledger outlives
 // configurations, so that the counters do, too.
 type collector struct {
-	ledger                                         *ledger.Ledger
+	ledger                                         *inflight.Ledger
 	timeouts, ended, requests, connections, phases *prometheus.Desc
 }
 
-func newCollector(l *ledger.Ledger) *collector {
+func newCollector(l *inflight.Ledger) *collector {
 	return &collector{
 		ledger:      l,
 		timeouts:    prometheus.NewDesc("gw_timeouts_total", "Deadlines that fired, by name.", []string{"phase", "side"}, nil),
@@ -37,16 +37,16 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 // Collect is Prometheus's.
 func (c *collector) Collect(to chan<- prometheus.Metric) {
 	counts := c.ledger.Counts()
-	for _, i := range ledger.LimitTable() {
+	for _, i := range inflight.LimitTable() {
 		to <- prometheus.MustNewConstMetric(c.timeouts, prometheus.CounterValue, float64(counts.Fired[i.Name]), string(i.Name), i.Side())
 	}
 	for id, n := range counts.Ended {
 		to <- prometheus.MustNewConstMetric(c.ended, prometheus.CounterValue, float64(n), id)
 	}
 	to <- prometheus.MustNewConstMetric(c.requests, prometheus.GaugeValue, float64(counts.Running))
-	sides, phases := map[ledger.Side]int{ledger.Client: 0, ledger.Origin: 0}, map[ledger.Phase]int{}
-	for _, e := range c.ledger.List(ledger.Filter{}) {
-		if e.Kind == ledger.Connection {
+	sides, phases := map[inflight.Side]int{inflight.Client: 0, inflight.Origin: 0}, map[inflight.Phase]int{}
+	for _, e := range c.ledger.List(inflight.Filter{}) {
+		if e.Kind == inflight.Connection {
 			sides[e.Side]++
 		} else {
 			phases[e.Phase]++
@@ -62,7 +62,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 
 // registerMetrics adds the collector to the registry of a configuration; a second handler of
 // the same one finds it there.
-func registerMetrics(ctx caddy.Context, l *ledger.Ledger) error {
+func registerMetrics(ctx caddy.Context, l *inflight.Ledger) error {
 	registry := ctx.GetMetricsRegistry()
 	if registry == nil {
 		return nil

@@ -14,9 +14,9 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp/reverseproxy"
 
-	"github.com/honeyant/honeyant/gateway/code"
-	"github.com/honeyant/honeyant/gateway/ledger"
 	"github.com/honeyant/honeyant/gateway/pathmap"
+	"github.com/honeyant/honeyant/internal/inflight"
+	"github.com/honeyant/honeyant/internal/logcode"
 )
 
 // mountModule maps a tree of paths onto a tree of an origin, and Location and Set-Cookie back.
@@ -67,7 +67,7 @@ func (m *mountModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 	if conditions := r.Header.Get("If"); conditions != "" {
 		r.Header.Set("If", paths.If(conditions))
 	}
-	if req := ledger.From(r.Context()); req != nil {
+	if req := inflight.From(r.Context()); req != nil {
 		req.SetRoute("mount "+m.From, req.Limits())
 	}
 	r.URL.Path, r.URL.RawPath = p, raw
@@ -90,9 +90,9 @@ func (w *mountWriter) WriteHeader(status int) {
 		foreign := w.paths.Header(w.Header())
 		switch {
 		case foreign:
-			w.m.log.Debug("the origin sent a Location that no mount maps back", "code", string(code.MountForeign), "mount", w.m.From)
+			w.m.log.Debug("the origin sent a Location that no mount maps back", "code", string(logcode.MountForeign), "mount", w.m.From)
 		case was != w.Header().Get("Location"):
-			w.m.log.Debug("a Location was mapped back", "code", string(code.MountRewrote), "mount", w.m.From)
+			w.m.log.Debug("a Location was mapped back", "code", string(logcode.MountRewrote), "mount", w.m.From)
 		}
 	}
 	w.ResponseWriter.WriteHeader(status)

@@ -9,7 +9,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"golang.org/x/net/ipv4"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // packetConnModule enters the QUIC connections of a server in the ledger and bounds their
@@ -38,7 +38,7 @@ func (m *packetConnModule) CaddyModule() caddy.ModuleInfo {
 
 // WrapPacketConn is Caddy's.
 func (m *packetConnModule) WrapPacketConn(c net.PacketConn) net.PacketConn {
-	follow := m.shared.ledger.FollowQUIC(c.LocalAddr(), m.Deadlines.Or(ledger.Defaults()))
+	follow := m.shared.ledger.FollowQUIC(c.LocalAddr(), m.Deadlines.Or(inflight.Defaults()))
 	bare := c
 	for {
 		wrapper, ok := bare.(interface{ Unwrap() net.PacketConn })
@@ -63,7 +63,7 @@ func (m *packetConnModule) UnmarshalCaddyfile(d *caddyfile.Dispenser) error {
 type followedUDP struct {
 	*net.UDPConn
 	batch  *ipv4.PacketConn // also reads sockets of IPv6
-	follow *ledger.QUIC
+	follow *inflight.QUIC
 }
 
 // ReadBatch returns how quic-go reads. A datagram that is dropped is left as an empty one, which
@@ -95,7 +95,7 @@ func (c *followedUDP) WriteMsgUDP(p, oob []byte, to *net.UDPAddr) (n, oobn int, 
 // followed is any other socket, such as one that is wrapped already.
 type followed struct {
 	net.PacketConn
-	follow *ledger.QUIC
+	follow *inflight.QUIC
 }
 
 // ReadFrom reads the next datagram that is not dropped.
@@ -123,7 +123,7 @@ func (c *followed) WriteTo(p []byte, addr net.Addr) (int, error) {
 
 // closeIfOver ends the connections after an error that quic-go takes for the end of the socket.
 // Caddy closes the socket itself, not what wraps it.
-func closeIfOver(follow *ledger.QUIC, err error) {
+func closeIfOver(follow *inflight.QUIC, err error) {
 	var passing interface{ Temporary() bool }
 	if err != nil && !(errors.As(err, &passing) && passing.Temporary()) {
 		follow.Close()

@@ -13,7 +13,7 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/internal/assets"
+	"github.com/honeyant/honeyant/drive/access/assets"
 )
 
 // pagesModule stands before a file server.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/accounts"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
@@ -23,7 +23,7 @@ func (h *household) act(text, name, params string) (answer string) {
 	return h.answers(text, "anna:secret", "POST", h.drive+"/.dashboard/admin/"+name, params)
 }
 
-func (h *household) addSite(s hosting.Site) {
+func (h *household) addSite(s spec.Site) {
 	value, err := json.Marshal(s)
 	h.must(err, h.Registry.Put(h.Context(), s.Key(), value))
 }
@@ -86,7 +86,7 @@ func TestTheDashboardGivesOnlyRealFoldersOfItsDrive(t *testing.T) {
 	h := newHousehold(t)
 	h.must(h.SetAdmin(t.Context(), "anna", true), h.Limit(t.Context()), h.SetFolder(t.Context(), "everybody", accounts.Folder{Path: "/drive/{user}"}),
 		os.Mkdir(h.mount+"/drive/boss", 0o755), os.Symlink("boss", h.mount+"/drive/planted"), os.WriteFile(h.mount+"/drive/file", nil, 0o644))
-	h.addSite(hosting.Site{Name: "www.example.org", Root: "/drive/www"})
+	h.addSite(spec.Site{Name: "www.example.org", Root: "/drive/www"})
 	for _, dir := range []string{"", "/", "drive/a", "/drive2", "/drive/../etc", "/drive/a\nanna writes:/", "/drive/{user}s", "/drive/.honeyant/x",
 		"/drive/.snapshots/x", "/drive/planted", "/drive/planted/x", "/drive/file/x", "/drive/www/blog", "/drive/" + strings.Repeat("x", 256)} {
 		answer := h.act("", "user.add", fmt.Sprintf(`{"name":"otto","give":[{"path":%q}]}`, dir))
@@ -134,7 +134,7 @@ func TestTheDashboardGivesANewUserNobodysFiles(t *testing.T) {
 func TestTheDashboardInvitesNobodyWithMorePower(t *testing.T) {
 	h := newHousehold(t)
 	h.must(h.SetAdmin(t.Context(), "anna", true), h.Add(t.Context(), "boss", ""), h.SetAdmin(t.Context(), "boss", true), h.Add(t.Context(), "otto", ""))
-	h.addSite(hosting.Site{Name: "a.example.org", Dav: "/a", Terminal: "root", Admins: []string{"otto", "removed"}})
+	h.addSite(spec.Site{Name: "a.example.org", Dav: "/a", Terminal: "root", Admins: []string{"otto", "removed"}})
 	h.act("honeyant user invite boss", "user.invite", `{"name":"boss"}`)
 	h.act("honeyant user invite anna", "user.invite", `{"name":"anna"}`)
 	h.act("the terminal of a.example.org", "user.invite", `{"name":"otto"}`)
@@ -170,7 +170,7 @@ func TestAnAdministratorManagesUsersInABrowser(t *testing.T) {
 	const name = "<img/src=x>'$(a)"
 	h, tab := newHousehold(t), browser.NewTab(t)
 	h.must(h.SetAdmin(t.Context(), "anna", true))
-	h.addSite(hosting.Site{Name: "pub.example.org", Dav: "/pub", Anonymous: "read"})
+	h.addSite(spec.Site{Name: "pub.example.org", Dav: "/pub", Anonymous: "read"})
 	daemon, err := net.Listen("unix", h.socket)
 	h.must(err)
 	defer daemon.Close()

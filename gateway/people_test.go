@@ -15,12 +15,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/honeyant/honeyant/gateway/internal/member"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
-	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
@@ -52,15 +52,15 @@ func (h *household) answerDaemon(method string, params, result any) error {
 	case method == "upgrade.state":
 		return json.Unmarshal([]byte(`{"level":9}`), result)
 	case method == "quota.set" && !h.failQuotas.Load():
-		var q commands.QuotaRequest
+		var q handlers.QuotaRequest
 		if err := json.Unmarshal(raw, &q); err != nil || !q.InVolume {
 			return fmt.Errorf("cannot set the quota %s", raw)
 		}
 		h.quotas[q.Path] = *q.Bytes
 	case method == "quota.ls":
-		var list []commands.QuotaStatus
+		var list []handlers.QuotaStatus
 		for dir, limit := range h.quotas {
-			list = append(list, commands.QuotaStatus{Path: h.mount + dir, LimitBytes: limit})
+			list = append(list, handlers.QuotaStatus{Path: h.mount + dir, LimitBytes: limit})
 		}
 		raw, err = json.Marshal(list)
 		return errors.Join(err, json.Unmarshal(raw, result))

@@ -14,19 +14,19 @@ import (
 
 	"github.com/caddyserver/caddy/v2"
 
-	"github.com/honeyant/honeyant/gateway/internal/member"
-	"github.com/honeyant/honeyant/gateway/internal/thumbnails"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/thumbnails"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
 // gallery is a colony with a folder of photos, and a drive on each of its first two machines.
 type gallery struct {
 	testing.TB
-	*testcolony.Colony
+	*localcluster.Colony
 	drives [2]string // addresses with a login
 }
 
@@ -44,7 +44,7 @@ func newGallery(t testing.TB, photos int) gallery {
 	if testing.Short() {
 		t.Skip("needs a colony: make mounts")
 	}
-	g := gallery{TB: t, Colony: testcolony.Start(t, testcolony.Options{})}
+	g := gallery{TB: t, Colony: localcluster.Start(t, localcluster.Options{})}
 	noise, random := image.NewGray(image.Rect(0, 0, 480, 360)), rand.New(rand.NewPCG(1, 2))
 	for i := range noise.Pix {
 		noise.Pix[i] = byte(i%480/3 + random.IntN(50))

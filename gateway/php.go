@@ -22,15 +22,15 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/internal/fastcgi"
-	"github.com/honeyant/honeyant/gateway/internal/sessions"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/origin"
-	"github.com/honeyant/honeyant/gateway/served"
-	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/gateway/php"
+	"github.com/honeyant/honeyant/gateway/php/sessions"
+	"github.com/honeyant/honeyant/gateway/upstream"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/internal/inflight"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 const (
@@ -115,7 +115,7 @@ func (m *phpModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddy
 // by a request to itself, and leaves without the answer.
 func withoutVisitor(visit context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancel(context.WithoutCancel(visit))
-	if req := ledger.From(visit); req != nil {
+	if req := inflight.From(visit); req != nil {
 		req.OnKill(end)
 	}
 	return ctx, end
@@ -163,14 +163,14 @@ func (m *phpModule) run(w http.ResponseWriter, r *http.Request, c phpCall) error
 	if len(settings) > 0 {
 		params["PHP_VALUE"] = strings.Join(settings, "\n")
 	}
-	call := &fastcgi.Request{
+	call := &php.Request{
 		Params: params,
 		Dial:   m.dialer(address),
 		Stderr: func(text string) { m.log.Warn("PHP complains", "script", c.file, "text", text) },
 		Sent:   c.sent,
 	}
 	out.URL = &url.URL{Host: address}
-	transport := origin.Transport{Log: m.log, Each: keepHeader, Base: call}
+	transport := upstream.Transport{Log: m.log, Each: keepHeader, Base: call}
 	resp, err := transport.RoundTrip(out)
 	if err != nil {
 		return err
@@ -189,7 +189,7 @@ func (m *phpModule) run(w http.ResponseWriter, r *http.Request, c phpCall) error
 }
 
 func (m *phpModule) dialer(address string) func(context.Context) (net.Conn, error) {
-	dial := origin.Dialer(m.shared.ledger, ledger.Defaults(), new(net.Dialer).DialContext)
+	dial := upstream.Dialer(m.shared.ledger, inflight.Defaults(), new(net.Dialer).DialContext)
 	return func(ctx context.Context) (net.Conn, error) { return dial(ctx, phpfpm.Network(address), address) }
 }
 
@@ -207,7 +207,7 @@ func parsePHP(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 	for h.NextBlock(0) {
 		var size string
 		known := h.Val() == "uploads" && h.AllArgs(&size)
-		read, err := typed.ReadSize(size)
+		read, err := parse.ReadSize(size)
 		if !known || err != nil {
 			return nil, h.Err("php takes only a line such as: uploads 100MiB")
 		}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/origin"
+	"github.com/honeyant/honeyant/gateway/upstream"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // relay sends a script's response. It calls sync before the header, and again before the body can
@@ -53,7 +53,7 @@ func relay(w http.ResponseWriter, resp *http.Response, sync func() error) error 
 }
 
 func statusOfOrigin(err error) int {
-	if e, ok := errors.AsType[*origin.Error](err); ok {
+	if e, ok := errors.AsType[*upstream.Error](err); ok {
 		return e.HTTPStatus()
 	}
 	return 0
@@ -61,7 +61,7 @@ func statusOfOrigin(err error) int {
 
 // sendBody copies left bytes, or all if that is negative. It calls finish before the last piece.
 func sendBody(w http.ResponseWriter, body io.Reader, left int64, sync, finish func() error) error {
-	streams := ledger.IsStream(w.Header().Get("Content-Type")) || w.Header().Get("X-Accel-Buffering") == "no"
+	streams := inflight.IsStream(w.Header().Get("Content-Type")) || w.Header().Get("X-Accel-Buffering") == "no"
 	script, _ := body.(*ahead)
 	piece := make([]byte, spoolPiece)
 	for ended := false; !ended; {

@@ -18,11 +18,11 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/internal/fastcgi"
-	"github.com/honeyant/honeyant/gateway/served"
-	"github.com/honeyant/honeyant/internal/host/htaccess"
-	"github.com/honeyant/honeyant/internal/host/private"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/gateway/php"
+	"github.com/honeyant/honeyant/internal/htaccess"
+	"github.com/honeyant/honeyant/internal/private"
 )
 
 const indexScript = "index.php"
@@ -227,7 +227,7 @@ func cgiParams(r *http.Request, root string, s script, length int64) (map[string
 		params["HTTPS"] = "on"
 	}
 	for name, value := range params {
-		if !fastcgi.Fits(name, value) {
+		if !php.Fits(name, value) {
 			return nil, caddyhttp.Error(http.StatusRequestHeaderFieldsTooLarge, errors.New("a header or the address is too long for PHP"))
 		}
 	}

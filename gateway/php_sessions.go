@@ -12,9 +12,9 @@ import (
 	"net/url"
 	"os"
 
-	"github.com/honeyant/honeyant/gateway/internal/fastcgi"
-	"github.com/honeyant/honeyant/gateway/internal/sessions"
-	"github.com/honeyant/honeyant/gateway/origin"
+	"github.com/honeyant/honeyant/gateway/php"
+	"github.com/honeyant/honeyant/gateway/php/sessions"
+	"github.com/honeyant/honeyant/gateway/upstream"
 )
 
 // sessionSettings returns the lines of php.ini that lead a site's sessions into the colony.
@@ -40,9 +40,9 @@ func (m *phpModule) sessionSettings(ctx context.Context, top *os.File, fpm strin
 
 // ask runs a script of the gateway's own, and returns the header of its answer.
 func (m *phpModule) ask(ctx context.Context, fpm, script string) (http.Header, error) {
-	call := &fastcgi.Request{Dial: m.dialer(fpm), Params: map[string]string{"REQUEST_METHOD": http.MethodHead, "SCRIPT_FILENAME": script}}
+	call := &php.Request{Dial: m.dialer(fpm), Params: map[string]string{"REQUEST_METHOD": http.MethodHead, "SCRIPT_FILENAME": script}}
 	r := &http.Request{Method: http.MethodHead, URL: &url.URL{Host: fpm}, Header: http.Header{}}
-	transport := origin.Transport{Log: m.log, Base: call}
+	transport := upstream.Transport{Log: m.log, Base: call}
 	resp, err := transport.RoundTrip(r.WithContext(ctx))
 	if err != nil {
 		return nil, err

@@ -17,10 +17,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/gateway/server"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/mount/syncmark"
+	"github.com/honeyant/honeyant/meta/record/syncmark"
 )
 
 // startFPM runs the machine's PHP-FPM with a pool of its own, and returns its socket.
@@ -73,7 +73,7 @@ func phpFiles(t *testing.T, dir string, files map[string]string) string {
 }
 
 // loadFlags serves what the flags of `add` stand for.
-func loadFlags(t *testing.T, s daemon.Source) (url string) {
+func loadFlags(t *testing.T, s server.Source) (url string) {
 	t.Helper()
 	s.Site = []string{"ADDR"}
 	text, err := s.Text()
@@ -108,7 +108,7 @@ func TestPHPSourceIsNeverServed(t *testing.T) {
 	public := map[string]string{"index.php.html": "page", "a.phpbb.zip": "zip", "www.php.net/notes.txt": "notes", "empty": ""}
 	dir := phpFiles(t, phpFiles(t, filepath.Join(t.TempDir(), "site.php.d"), files), public)
 	t.Setenv(phpfpm.Variable, dir+"/no-socket")
-	for _, s := range []daemon.Source{{Root: dir}, {PHP: dir}} {
+	for _, s := range []server.Source{{Root: dir}, {PHP: dir}} {
 		s.Publish = []string{"."}
 		url := loadFlags(t, s)
 		for name := range files {
@@ -134,13 +134,13 @@ func TestRootServesDownloadsAndPHPOnPurpose(t *testing.T) {
 	phpFiles(t, phpFiles(t, dir, downloads), source)
 	t.Setenv(phpfpm.Variable, dir+"/no-socket")
 	for _, c := range []struct {
-		flags             daemon.Source
+		flags             server.Source
 		downloads, source bool
 	}{
-		{daemon.Source{PHP: dir}, false, false},
-		{daemon.Source{Root: dir}, true, false},
-		{daemon.Source{Root: dir, Expose: []string{"php"}}, true, true},
-		{daemon.Source{Root: dir, Expose: []string{"php", "symlinks"}}, true, true},
+		{server.Source{PHP: dir}, false, false},
+		{server.Source{Root: dir}, true, false},
+		{server.Source{Root: dir, Expose: []string{"php"}}, true, true},
+		{server.Source{Root: dir, Expose: []string{"php", "symlinks"}}, true, true},
 	} {
 		c.flags.Publish = []string{"."}
 		url := loadFlags(t, c.flags)
@@ -158,11 +158,11 @@ func TestRootServesDownloadsAndPHPOnPurpose(t *testing.T) {
 		want(".env", "made up", false)
 	}
 	words := []string{"php"}
-	exposed := daemon.Source{Root: dir, Expose: words}
+	exposed := server.Source{Root: dir, Expose: words}
 	answers(t, exposed, loadFlags(t, exposed), "lib.php", "<?php")
-	for _, s := range []daemon.Source{{Root: dir}, {PHP: dir}, {Dav: dir}} {
+	for _, s := range []server.Source{{Root: dir}, {PHP: dir}, {Dav: dir}} {
 		s.Site, s.Expose = []string{"a.test"}, words
-		site := hosting.Site{Name: "a.test", Root: s.Root, PHP: s.PHP, Dav: s.Dav, Expose: words}
+		site := spec.Site{Name: "a.test", Root: s.Root, PHP: s.PHP, Dav: s.Dav, Expose: words}
 		for _, err := range []error{s.Validate(), site.Check()} {
 			if (err == nil) != (s.Root != "") {
 				t.Errorf("%+v: %v", s, err)
@@ -175,7 +175,7 @@ func TestPHPRunsOnlyScriptsThatExist(t *testing.T) {
 	t.Setenv(phpfpm.Variable, startFPM(t))
 	const tell = `<?php echo $_SERVER['SCRIPT_NAME'], '|', $_SERVER['PATH_INFO'] ?? '', '|', $_SERVER['REQUEST_URI'];`
 	outside := phpFiles(t, t.TempDir(), map[string]string{"a.php": tell})
-	url := loadFlags(t, daemon.Source{PHP: phpFiles(t, t.TempDir(), map[string]string{
+	url := loadFlags(t, server.Source{PHP: phpFiles(t, t.TempDir(), map[string]string{
 		"index.php": tell, "a.php": tell, "admin/index.php": tell, "docs/index.html": "docs", "up/cat.jpg": "GIF" + tell, "d.php/b.php": tell,
 		".git/a.php": tell, ".honeyant/a.php": tell, ".well-known/a": "known", "out.php": "->" + outside + "/a.php", "cat.php": "->up/cat.jpg",
 		"headers.php": `<?php foreach ($_SERVER as $k => $v) if ($v === 'forged') echo $k; echo $_SERVER['REMOTE_ADDR'];`,
@@ -239,7 +239,7 @@ func TestPHPSessionsAreShared(t *testing.T) {
 	if err := unix.Setxattr(dir, syncmark.Mark, []byte("1"), 0); err != nil {
 		t.Fatal(err)
 	}
-	url := loadFlags(t, daemon.Source{PHP: dir})
+	url := loadFlags(t, server.Source{PHP: dir})
 	for _, want := range []string{"1", "2"} {
 		t.Setenv(phpfpm.Variable, startFPM(t))
 		if got := answer(get(t, "GET", url, "Cookie", "PHPSESSID=abc"), nil); got != want {
@@ -280,7 +280,7 @@ func TestAScriptThatPHPCannotReachIsAFailure(t *testing.T) {
 			from.Close()
 		}
 	}()
-	url := loadFlags(t, daemon.Source{PHP: dir, FPM: fpm + "2"})
+	url := loadFlags(t, server.Source{PHP: dir, FPM: fpm + "2"})
 	if lost, own := answer(http.Head(url)), answer(http.Get(url+"/own.php")); lost != "503" || own != "404" {
 		t.Errorf("it gives %q, and a script's own 404 %q", lost, own)
 	}

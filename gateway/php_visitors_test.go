@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/gateway/server"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 )
 
@@ -21,7 +21,7 @@ import (
 func phpSite(t *testing.T, files map[string]string) (url, dir string) {
 	t.Setenv(phpfpm.Variable, startFPM(t))
 	dir = phpFiles(t, t.TempDir(), files)
-	return loadFlags(t, daemon.Source{PHP: dir}), dir
+	return loadFlags(t, server.Source{PHP: dir}), dir
 }
 
 // sendOnly sends a request, and reads nothing.

@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/gateway/server"
+	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/source"
 )
 
 const madeUpDump = "--\n-- PostgreSQL database dump\n-- made up"
 
-func answers(t *testing.T, s daemon.Source, url, names, want string) {
+func answers(t *testing.T, s server.Source, url, names, want string) {
 	t.Helper()
 	for name := range strings.FieldsSeq(names) {
 		if got := answer(http.Get(url + "/" + name)); got != want {
@@ -35,30 +35,30 @@ func TestOneRuleHidesTheFilesOfStaticAndPHPSites(t *testing.T) {
 	const hidden = "production.env shop.db-wal site.zip config/database.yml uploads/a.gz uploads/link.zip alias.html tools/sftp.json later.txt"
 	const public = "a.css uploads/a.zip .well-known/security.txt notes.db/"
 	ownServer := siteOptions{Caddy: []string{"route {", "file_server", "}"}}
-	for _, s := range []daemon.Source{{Root: dir}, {PHP: dir}, {Root: dir, SiteOptions: ownServer}} {
-		for _, s.Private = range []string{"", hosting.HidePrivate} {
+	for _, s := range []server.Source{{Root: dir}, {PHP: dir}, {Root: dir, SiteOptions: ownServer}} {
+		for _, s.Private = range []string{"", spec.HidePrivate} {
 			url := loadFlags(t, s)
 			phpFiles(t, dir, map[string]string{"later.txt": "public"})
 			answers(t, s, url, public+" later.txt", "public")
 			phpFiles(t, dir, map[string]string{"later.txt": madeUpDump})
 			answers(t, s, url, hidden+" alias.sql .npmrc .vscode/sftp.json .env", "404")
 		}
-		s.Private = hosting.PublishPrivate
+		s.Private = spec.PublishPrivate
 		url := loadFlags(t, s)
 		answers(t, s, url, hidden, madeUpDump)
 		answers(t, s, url, ".env", "404")
 		answers(t, s, url, ".npmrc", map[bool]string{true: madeUpDump, false: "404"}[s.Root != ""])
 	}
 	written := "http://" + load(t, "ADDR {\nroot "+dir+"\nhide_private\npublish config\nfile_server\n}\n")
-	answers(t, daemon.Source{}, written, "site.zip .env production.env", "404")
-	answers(t, daemon.Source{}, written, "config/database.yml", madeUpDump)
+	answers(t, server.Source{}, written, "site.zip .env production.env", "404")
+	answers(t, server.Source{}, written, "config/database.yml", madeUpDump)
 }
 
 func TestASymlinkIsPublishedOnlyByItsOwnName(t *testing.T) {
 	dir := phpFiles(t, t.TempDir(), map[string]string{
 		"site.zip": "secret", "builds/a.zip": "public", "latest.zip": "->builds/a.zip", "get/a.zip": "public", "get/b.zip": "->../site.zip",
 	})
-	s := daemon.Source{Root: dir, SiteOptions: siteOptions{Publish: []string{"get", "latest.zip"}}}
+	s := server.Source{Root: dir, SiteOptions: siteOptions{Publish: []string{"get", "latest.zip"}}}
 	url := loadFlags(t, s)
 	answers(t, s, url, "get/a.zip latest.zip", "public")
 	answers(t, s, url, "get/b.zip site.zip get/%2e%2e/site.zip builds/a.zip", "404")
@@ -66,7 +66,7 @@ func TestASymlinkIsPublishedOnlyByItsOwnName(t *testing.T) {
 
 func TestAListingLeavesHiddenFilesOut(t *testing.T) {
 	dir := phpFiles(t, t.TempDir(), map[string]string{".npmrc": "", "dump.sql": "", "app.zip": "", "site.zip": "", "a.pdf": ""})
-	url := adjusted(t, daemon.Source{Root: dir}, siteOptions{Publish: []string{"app.zip"}, Caddy: []string{"route {", "file_server browse", "}"}})
+	url := adjusted(t, server.Source{Root: dir}, siteOptions{Publish: []string{"app.zip"}, Caddy: []string{"route {", "file_server browse", "}"}})
 	list := said(t, get(t, "GET", url+"/", "Accept", "application/json"))
 	for name, want := range map[string]bool{"app.zip": true, "a.pdf": true, "npmrc": false, "dump.sql": false, "site.zip": false} {
 		if strings.Contains(list, name) != want {
@@ -82,7 +82,7 @@ func TestAStaticSiteObeysADenial(t *testing.T) {
 		"news/.htaccess": "<Files *.html>\nDeny from all\n</Files>",
 	})
 	for _, o := range []siteOptions{{}, {SPA: true, Publish: []string{"."}}, {Caddy: []string{"route {", "file_server browse", "}"}}} {
-		s := daemon.Source{Root: dir, SiteOptions: o}
+		s := server.Source{Root: dir, SiteOptions: o}
 		url := loadFlags(t, s)
 		answers(t, s, url, "index.html news/b.css", "public")
 		answers(t, s, url, "members/ members/a.html members/a.png members/none club/a.html news/a.html", "403")
@@ -90,24 +90,24 @@ func TestAStaticSiteObeysADenial(t *testing.T) {
 			t.Errorf("%+v: a denied index is served", o)
 		}
 	}
-	s := daemon.Source{Root: dir, SiteOptions: siteOptions{CleanURLs: true}}
+	s := server.Source{Root: dir, SiteOptions: siteOptions{CleanURLs: true}}
 	answers(t, s, loadFlags(t, s), "news/a news/", "403")
 }
 
 func TestAnApplicationServesItsUploadsButNotWhatWasDeployed(t *testing.T) {
 	mount, err := filepath.EvalSymlinks(t.TempDir())
 	check(t, err)
-	store := mount + hosting.StoreDir("shop")
-	dir := phpFiles(t, mount+hosting.AppDir("shop"), map[string]string{
+	store := mount + spec.StoreDir("shop")
+	dir := phpFiles(t, mount+spec.AppDir("shop"), map[string]string{
 		"www/docs/live.zip": "secret", "www/docs/left.zip": "secret", "www/docs/new.zip": "public", "www/uploads/moved.zip": "public",
 		"www/site.zip": "secret", "www/docs/new.gz": madeUpDump,
 	})
-	var note hosting.GateNote
+	var note spec.GateNote
 	note.App, note.Files = "shop", storeRelease(t, store, "www/docs/live.zip www/uploads/moved.zip")
-	gate := hosting.GateOf(t.TempDir(), "shop")
+	gate := spec.GateOf(t.TempDir(), "shop")
 	check(t, gate.Open(note))
 	t.Setenv(phpfpm.Variable, mount+"/no-socket")
-	s := daemon.Source{PHP: dir + "/www", Gate: string(gate), AppDir: dir}
+	s := server.Source{PHP: dir + "/www", Gate: string(gate), AppDir: dir}
 	url := loadFlags(t, s)
 	answers(t, s, url, "docs/new.zip", "404") // without the list, it may have been deployed
 
@@ -134,10 +134,10 @@ func TestASymlinkMayLeadAnywhereInItsApplication(t *testing.T) {
 		"blog/public/other": "->../../blog2", "blog/storage/up/away": "->../../../blog2",
 	})
 	t.Setenv(phpfpm.Variable, apps+"/no-socket")
-	for _, s := range []daemon.Source{{Root: apps + "/blog/public"}, {PHP: apps + "/blog/public"}} {
+	for _, s := range []server.Source{{Root: apps + "/blog/public"}, {PHP: apps + "/blog/public"}} {
 		answers(t, s, loadFlags(t, s), "storage/a.txt", "404")
 		s.AppDir = apps + "/blog"
-		for _, s.Private = range []string{"", hosting.HidePrivate, hosting.PublishPrivate} {
+		for _, s.Private = range []string{"", spec.HidePrivate, spec.PublishPrivate} {
 			url := loadFlags(t, s)
 			answers(t, s, url, "storage/a.txt absolute/a.txt", "picture")
 			answers(t, s, url, "storage/out storage/.b storage/none env.html own/a.html config.txt other/a.txt storage/away/a.txt", "404")

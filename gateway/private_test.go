@@ -12,7 +12,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/caddyserver/caddy/v2"
 
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 // anna is the only user of S3. Each configuration has one more door to the bucket "open".

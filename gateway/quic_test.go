@@ -25,7 +25,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // certificate makes one for nobody, and answers a line for a Caddyfile.
@@ -61,7 +61,7 @@ type site3 struct {
 	t           testing.TB
 	addr        string
 	certificate string
-	since       ledger.ID // what the ledger had before
+	since       inflight.ID // what the ledger had before
 }
 
 // load3 runs a site with HTTP/3, as one writes it for other builds of Caddy. first are the limits
@@ -110,8 +110,8 @@ func (s *site3) get(c *http.Client, path string) *http.Response {
 }
 
 // quics lists the site's QUIC connections.
-func (s *site3) quics() (all []ledger.Entry) {
-	for _, e := range book.List(ledger.Filter{Kind: ledger.Connection, Side: ledger.Client}) {
+func (s *site3) quics() (all []inflight.Entry) {
+	for _, e := range book.List(inflight.Filter{Kind: inflight.Connection, Side: inflight.Client}) {
 		if e.Proto == "QUIC" && e.ID > s.since {
 			all = append(all, e)
 		}
@@ -124,13 +124,13 @@ func until(t testing.TB, what string, limit time.Duration, ok func() bool) {
 	t.Helper()
 	for end := time.Now().Add(limit); !ok(); wait(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("not in %s: %s; there are %+v", limit, what, book.List(ledger.Filter{}))
+			t.Fatalf("not in %s: %s; there are %+v", limit, what, book.List(inflight.Filter{}))
 		}
 	}
 }
 
 // one waits for the only QUIC connection to be in a phase.
-func (s *site3) one(phase ledger.Phase) (e ledger.Entry) {
+func (s *site3) one(phase inflight.Phase) (e inflight.Entry) {
 	s.t.Helper()
 	until(s.t, "one connection is "+string(phase), 5*time.Second, func() bool {
 		all := s.quics()
@@ -182,7 +182,7 @@ func TestQUICConnectionsAreInTheLedger(t *testing.T) {
 	if n, err := io.Copy(io.Discard, resp.Body); n != 1<<20 || err != nil {
 		t.Fatal(n, err)
 	}
-	e := s.one(ledger.Idle)
+	e := s.one(inflight.Idle)
 	if e.OutBytes < 1<<20 || e.OutBytes > 2<<20 || e.InBytes < 1200 || e.InBytes > 1<<19 || e.Requests != 1 || e.TLS.Version != "TLS 1.3" || e.TLS.ALPN != "h3" || e.Deadline == nil || e.Deadline.Name != "client_idle" {
 		t.Errorf("%+v", e)
 	}
@@ -196,7 +196,7 @@ func TestQUICConnectionsAreInTheLedger(t *testing.T) {
 // farewell that the server has for connections that are idle for longer gets through.
 func TestQUICConnectionsHaveAnIdleLimit(t *testing.T) {
 	s := load3(t, "", "client_idle 200ms\n\t\tclose 100ms", "\trespond ok")
-	was := book.Counts().Fired[ledger.LimitClientIdle]
+	was := book.Counts().Fired[inflight.LimitClientIdle]
 	c := s.client()
 	var conn *quic.Conn
 	c.Transport.(*http3.Transport).Dial = func(ctx context.Context, addr string, secure *tls.Config, config *quic.Config) (_ *quic.Conn, err error) {
@@ -205,10 +205,10 @@ func TestQUICConnectionsHaveAnIdleLimit(t *testing.T) {
 	}
 	s.get(c, "/")
 	if len(s.quics()) == 0 {
-		t.Fatalf("no connection in %+v", book.List(ledger.Filter{}))
+		t.Fatalf("no connection in %+v", book.List(inflight.Filter{}))
 	}
 	until(t, "the connection is gone", 5*time.Second, func() bool { return len(s.quics()) == 0 })
-	if fired := book.Counts().Fired[ledger.LimitClientIdle] - was; fired != 1 {
+	if fired := book.Counts().Fired[inflight.LimitClientIdle] - was; fired != 1 {
 		t.Errorf("the limit fired %d times", fired)
 	}
 	<-conn.Context().Done()
@@ -225,8 +225,8 @@ func TestKilledQUICConnectionEndsItsRequests(t *testing.T) {
 	c := s.client()
 	resp := s.get(c, "/")
 	read(t, resp)
-	e := s.one(ledger.Active)
-	requests := book.List(ledger.Filter{Kind: ledger.Request})
+	e := s.one(inflight.Active)
+	requests := book.List(inflight.Filter{Kind: inflight.Request})
 	if len(requests) != 1 || requests[0].Conn != e.ID || requests[0].Client != e.Client {
 		t.Fatalf("the requests of %s: %+v", e.ID, requests)
 	}
@@ -234,7 +234,7 @@ func TestKilledQUICConnectionEndsItsRequests(t *testing.T) {
 	if _, err := book.Kill(e.ID, "test"); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "all is gone", time.Second, func() bool { return len(book.List(ledger.Filter{Kind: ledger.Request}))+len(s.quics()) == 0 })
+	until(t, "all is gone", time.Second, func() bool { return len(book.List(inflight.Filter{Kind: inflight.Request}))+len(s.quics()) == 0 })
 	if _, err := io.Copy(io.Discard, resp.Body); err == nil {
 		t.Error("the client took it for the whole")
 	}
@@ -258,7 +258,7 @@ func TestKilledQUICConnectionEndsItsRequests(t *testing.T) {
 // A client that begins a handshake and falls silent is ended by the limit client_tls.
 func TestSilentQUICHandshakeHasALimit(t *testing.T) {
 	s := load3(t, "client_tls 200ms", "", "\trespond ok")
-	was := book.Counts().Fired[ledger.LimitClientTLS]
+	was := book.Counts().Fired[inflight.LimitClientTLS]
 	c, err := net.Dial("udp", s.addr)
 	if err != nil {
 		t.Fatal(err)
@@ -268,7 +268,7 @@ func TestSilentQUICHandshakeHasALimit(t *testing.T) {
 	if _, err := c.Write(initial); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the limit fired", 5*time.Second, func() bool { return book.Counts().Fired[ledger.LimitClientTLS] == was+1 })
+	until(t, "the limit fired", 5*time.Second, func() bool { return book.Counts().Fired[inflight.LimitClientTLS] == was+1 })
 	until(t, "the connection is gone", time.Second, func() bool { return len(s.quics()) == 0 })
 }
 
@@ -295,7 +295,7 @@ func TestQUICFloodDoesNotFillTheLedger(t *testing.T) {
 	for range 2 {
 		s.get(client, "/")
 	}
-	if all := slices.DeleteFunc(s.quics(), func(e ledger.Entry) bool { return e.Requests != 2 }); len(all) != 1 {
+	if all := slices.DeleteFunc(s.quics(), func(e inflight.Entry) bool { return e.Requests != 2 }); len(all) != 1 {
 		t.Errorf("connections with two requests: %+v", all)
 	}
 	recent := book.Recent()
@@ -313,7 +313,7 @@ func TestQUICDownloadLivesThroughReloads(t *testing.T) {
 	s := load3(t, "", "", routes)
 	c := s.client()
 	resp := s.get(c, "/")
-	was := s.one(ledger.Active)
+	was := s.one(inflight.Active)
 	for range 2 {
 		read(t, resp)
 		s.load("", "client_idle 7s", routes)
@@ -323,7 +323,7 @@ func TestQUICDownloadLivesThroughReloads(t *testing.T) {
 	if n, err := io.Copy(io.Discard, resp.Body); n != 0 || err != nil {
 		t.Errorf("%d bytes too many, %v", n, err)
 	}
-	if e := s.one(ledger.Idle); e.ID != was.ID || e.OutBytes <= was.OutBytes {
+	if e := s.one(inflight.Idle); e.ID != was.ID || e.OutBytes <= was.OutBytes {
 		t.Errorf("was %+v, is %+v", was, e)
 	}
 	// The client is told to connect anew after a reload. What it asks then has the new limits.
@@ -331,7 +331,7 @@ func TestQUICDownloadLivesThroughReloads(t *testing.T) {
 	close(step)
 	until(t, "a connection has the new limit", 5*time.Second, func() bool {
 		for _, e := range s.quics() {
-			if e.ID != was.ID && e.Phase == ledger.Idle && e.Deadline != nil && e.Deadline.LimitSeconds == 7 {
+			if e.ID != was.ID && e.Phase == inflight.Idle && e.Deadline != nil && e.Deadline.LimitSeconds == 7 {
 				return true
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap/buffer"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/honeyant/honeyant/gateway/internal/tokens"
+	"github.com/honeyant/honeyant/internal/inflight/tokens"
 )
 
 const encoderRedact = "redact"

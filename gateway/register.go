@@ -4,12 +4,12 @@ import (
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // Parts are what the modules share as long as the process lives, over all configurations.
 type Parts struct {
-	Ledger *ledger.Ledger
+	Ledger *inflight.Ledger
 }
 
 // Register makes the modules and directives known to Caddy. Caddy keeps them in tables of the

@@ -1,5 +1,5 @@
 // While an application's release changes, its directory is neither the old one nor the new one. The
-// directive `release` holds its requests meanwhile. The daemon says when: see hosting.Gate.
+// directive `release` holds its requests meanwhile. The daemon says when: see spec.Gate.
 //
 // Invariant: a request holds the gate for as long as a new release could change its answer.
 
@@ -18,15 +18,15 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 var errHeld = errors.New("the application's release has not started in time; see: honeyant app ls")
 
 // releaseModule is the same for all releases, so a deploy needs no reload.
 type releaseModule struct {
-	Gate hosting.Gate `json:"gate"`
+	Gate spec.Gate `json:"gate"`
 }
 
 // CaddyModule implements caddy.Module.
@@ -36,7 +36,7 @@ func (m *releaseModule) CaddyModule() caddy.ModuleInfo {
 
 // ServeHTTP waits at the gate. No other deadline of the request runs meanwhile.
 func (m *releaseModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
-	limited, cancel := context.WithTimeoutCause(r.Context(), hosting.GateHoldLimit, errHeld)
+	limited, cancel := context.WithTimeoutCause(r.Context(), spec.GateHoldLimit, errHeld)
 	enter := m.Gate.Enter
 	if access.IsProbe(r.Context()) {
 		enter = m.Gate.EnterAsProbe
@@ -116,5 +116,5 @@ func parseRelease(h httpcaddyfile.Helper) (caddyhttp.MiddlewareHandler, error) {
 	if !h.AllArgs(&gate) {
 		return nil, h.ArgErr()
 	}
-	return &releaseModule{Gate: hosting.Gate(gate)}, nil
+	return &releaseModule{Gate: spec.Gate(gate)}, nil
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 func TestOnlyAProgramsAnswerDelaysARelease(t *testing.T) {
@@ -27,7 +27,7 @@ func TestOnlyAProgramsAnswerDelaysARelease(t *testing.T) {
 		{http.StatusOK, "text/event-stream; charset=utf-8", false, false},
 		{http.StatusSwitchingProtocols, "", false, false},
 	} {
-		m := &releaseModule{Gate: hosting.GateOf(t.TempDir(), "shop")}
+		m := &releaseModule{Gate: spec.GateOf(t.TempDir(), "shop")}
 		now, cancel := context.WithCancel(t.Context())
 		cancel()
 		answer := caddyhttp.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
@@ -49,27 +49,27 @@ func TestOnlyAProgramsAnswerDelaysARelease(t *testing.T) {
 }
 
 func TestARequestWaitsAMinuteForARelease(t *testing.T) {
-	m := &releaseModule{Gate: hosting.GateOf(t.TempDir(), "shop")}
+	m := &releaseModule{Gate: spec.GateOf(t.TempDir(), "shop")}
 	synctest.Test(t, func(t *testing.T) {
 		w, began := httptest.NewRecorder(), time.Now()
 		err := m.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil), nil)
-		if statusOf(err) != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || time.Since(began) != hosting.GateHoldLimit {
+		if statusOf(err) != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || time.Since(began) != spec.GateHoldLimit {
 			t.Errorf("after %s: %v, %v", time.Since(began), w.Header(), err)
 		}
 	})
 }
 
 func TestTheGateNotesARequestThatGivesUp(t *testing.T) {
-	m := &releaseModule{Gate: hosting.GateOf(t.TempDir(), "shop")}
+	m := &releaseModule{Gate: spec.GateOf(t.TempDir(), "shop")}
 	synctest.Test(t, func(t *testing.T) {
-		for _, patience := range []time.Duration{2 * hosting.GateHoldLimit, time.Second} {
+		for _, patience := range []time.Duration{2 * spec.GateHoldLimit, time.Second} {
 			before := time.Now()
 			time.Sleep(time.Second)
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			err := m.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil), nil)
 			cancel()
 			noted := access.AbandonedSince(string(m.Gate), before)
-			if err == nil || noted != (patience < hosting.GateHoldLimit) {
+			if err == nil || noted != (patience < spec.GateHoldLimit) {
 				t.Errorf("after %s: noted %t, %v", patience, noted, err)
 			}
 		}

@@ -15,15 +15,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/gateway/internal/assets"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/drive/access/assets"
 )
 
 // note returns that of the gate which the request has passed, and the application's store.
-func (w *heldWriter) note(appDir string) (note hosting.GateNote, store string, known bool) {
+func (w *heldWriter) note(appDir string) (note spec.GateNote, store string, known bool) {
 	err := json.NewDecoder(io.NewSectionReader(w.pass, 0, math.MaxInt64)).Decode(&note)
-	mount, isApp := strings.CutSuffix(appDir, hosting.AppDir(note.App))
-	return note, filepath.Join(mount, hosting.StoreDir(note.App)), err == nil && isApp
+	mount, isApp := strings.CutSuffix(appDir, spec.AppDir(note.App))
+	return note, filepath.Join(mount, spec.StoreDir(note.App)), err == nil && isApp
 }
 
 func (w *heldWriter) findEarlier(appDir, name string) string {

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/gateway/server"
+	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/source"
 )
 
 // storeRelease returns the sum of a release whose files have their own names for contents.
@@ -41,17 +41,17 @@ func TestAReturningVisitorsPageStillWorks(t *testing.T) {
 	)
 	mount, err := filepath.EvalSymlinks(t.TempDir())
 	check(t, err)
-	store := mount + hosting.StoreDir("shop")
-	dir := phpFiles(t, mount+hosting.AppDir("shop"), map[string]string{
+	store := mount + spec.StoreDir("shop")
+	dir := phpFiles(t, mount+spec.AppDir("shop"), map[string]string{
 		"index.html": "top", "a/cart-Zq07mPe2.js": "", "a/plain.js": "", ".private/x": "", "denied/.htaccess": "Require all denied",
 	})
-	note := hosting.GateNote{Earlier: storeRelease(t, store, replaced+" "+removed+" denied/cart-B3xk91Qa.js")}
+	note := spec.GateNote{Earlier: storeRelease(t, store, replaced+" "+removed+" denied/cart-B3xk91Qa.js")}
 	note.App, note.Files = "shop", storeRelease(t, store, "a/cart-Zq07mPe2.js a/logo-Zq07mPe2.png a/deleted-B3xk91Qa.js")
-	gate := hosting.GateOf(t.TempDir(), "shop")
+	gate := spec.GateOf(t.TempDir(), "shop")
 	check(t, gate.Open(note))
 	t.Setenv(phpfpm.Variable, mount+"/no-socket")
-	for _, s := range []daemon.Source{{Root: dir}, {PHP: dir}} {
-		s.Gate, s.AppDir, s.Private = string(gate), dir, hosting.HidePrivate
+	for _, s := range []server.Source{{Root: dir}, {PHP: dir}} {
+		s.Gate, s.AppDir, s.Private = string(gate), dir, spec.HidePrivate
 		url := loadFlags(t, s)
 		answers(t, s, url, removed, "404")
 		if s.PHP != "" {
@@ -66,7 +66,7 @@ func TestAReturningVisitorsPageStillWorks(t *testing.T) {
 		}
 	}
 
-	site := daemon.Source{Root: dir, Gate: string(gate), AppDir: dir}
+	site := server.Source{Root: dir, Gate: string(gate), AppDir: dir}
 	url := adjusted(t, site, siteOptions{SPA: true})
 	for name, want := range map[string]string{"/": "no-cache", "/a/b.c": "no-cache", "/a/plain.js": "no-cache", "/a/plain.js?v=2": "", "/a/cart-Zq07mPe2.js": ""} {
 		if got := get(t, "GET", url+name).Header.Get("Cache-Control"); got != want {

@@ -12,9 +12,9 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/s3"
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/drive/s3"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 // s3Module serves the directories in Root as buckets.

@@ -11,8 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	"github.com/honeyant/honeyant/gateway/served"
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 func TestAnS3DownloadEndsWithItsKey(t *testing.T) {

@@ -16,9 +16,9 @@ import (
 	"github.com/caddyserver/certmagic"
 	"golang.org/x/crypto/ssh"
 
-	"github.com/honeyant/honeyant/gateway/internal/access"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/sftp"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/drive/sftp"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // SFTPApp is the name of the SFTP server among Caddy's apps.
@@ -115,7 +115,7 @@ func (m *sftpModule) Stop() error {
 
 // hostKey loads the key or makes it. Gateways that share their storage share the key.
 func hostKey(ctx context.Context, storage certmagic.Storage, name string, generate func() ([]byte, error)) (ssh.Signer, error) {
-	ctx, cancel := context.WithTimeout(ctx, ledger.Defaults().FileRead)
+	ctx, cancel := context.WithTimeout(ctx, inflight.Defaults().FileRead)
 	defer cancel()
 	if err := storage.Lock(ctx, name); err != nil {
 		return nil, err

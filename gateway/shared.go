@@ -9,44 +9,44 @@ import (
 
 	"github.com/caddyserver/caddy/v2"
 
-	"github.com/honeyant/honeyant/gateway/code"
-	"github.com/honeyant/honeyant/gateway/dav"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/drive/webdav"
+	"github.com/honeyant/honeyant/internal/inflight"
+	"github.com/honeyant/honeyant/internal/logcode"
 )
 
 // shared is what all modules of a process have in common, over all configurations.
 type shared struct {
-	ledger *ledger.Ledger
+	ledger *inflight.Ledger
 	log    atomic.Pointer[slog.Logger] // of the newest configuration
 
 	servers *caddy.UsagePool // see keep
 
-	mu   sync.Mutex          // guards dirs
-	dirs map[string]*dav.Dir // by path: their locks outlive a configuration
+	mu   sync.Mutex             // guards dirs
+	dirs map[string]*webdav.Dir // by path: their locks outlive a configuration
 }
 
 func newShared(p Parts) *shared {
-	s := &shared{ledger: p.Ledger, servers: caddy.NewUsagePool(), dirs: map[string]*dav.Dir{}}
+	s := &shared{ledger: p.Ledger, servers: caddy.NewUsagePool(), dirs: map[string]*webdav.Dir{}}
 	s.log.Store(slog.New(slog.DiscardHandler))
-	p.Ledger.Observe(ledger.Observer{Fired: s.fired})
+	p.Ledger.Observe(inflight.Observer{Fired: s.fired})
 	return s
 }
 
 // davDir returns the directory at path as it is served.
-func (s *shared) davDir(path string) *dav.Dir {
+func (s *shared) davDir(path string) *webdav.Dir {
 	path = filepath.Clean(path)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d, ok := s.dirs[path]
 	if !ok {
-		d = dav.New(path)
+		d = webdav.New(path)
 		s.dirs[path] = d
 	}
 	return d
 }
 
 // fired logs a deadline with its code, at the level that the code has.
-func (s *shared) fired(e ledger.Entry, why *ledger.Ending) {
+func (s *shared) fired(e inflight.Entry, why *inflight.Ending) {
 	s.log.Load().LogAttrs(context.Background(), levelOf(why.Code), why.Text,
 		slog.String("code", string(why.Code)), slog.String("deadline", string(why.Name)), slog.Float64("limit_seconds", why.Limit.Seconds()),
 		slog.Uint64("id", uint64(e.ID)), slog.String("kind", string(e.Kind)), slog.String("side", string(e.Side)), slog.String("phase", string(e.Phase)),
@@ -54,8 +54,8 @@ func (s *shared) fired(e ledger.Entry, why *ledger.Ending) {
 		slog.String("path", e.Path), slog.Float64("age_seconds", e.AgeSeconds), slog.Int64("out_bytes", e.OutBytes))
 }
 
-func levelOf(id code.ID) slog.Level {
-	e, _ := code.Find(string(id))
+func levelOf(id logcode.ID) slog.Level {
+	e, _ := logcode.Find(string(id))
 	switch e.Level {
 	case "debug":
 		return slog.LevelDebug

@@ -11,15 +11,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
-type siteOptions = hosting.SiteOptions
+type siteOptions = spec.SiteOptions
 
 // adjusted checks flags, and serves them.
-func adjusted(t *testing.T, s daemon.Source, o siteOptions) (url string) {
+func adjusted(t *testing.T, s server.Source, o siteOptions) (url string) {
 	t.Helper()
 	s.Site, s.SiteOptions = []string{"a.test"}, o
 	check(t, s.Validate())
@@ -33,14 +33,14 @@ func said(t *testing.T, resp *http.Response) string {
 	return resp.Status[:4] + string(body)
 }
 
-func originOf(t *testing.T, h http.HandlerFunc) daemon.Source {
+func originOf(t *testing.T, h http.HandlerFunc) server.Source {
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)
-	return daemon.Source{To: []string{s.URL}}
+	return server.Source{To: []string{s.URL}}
 }
 
 func TestMissingPathsOfAStaticSite(t *testing.T) {
-	site := daemon.Source{Root: phpFiles(t, t.TempDir(), map[string]string{
+	site := server.Source{Root: phpFiles(t, t.TempDir(), map[string]string{
 		"index.html": "top", "about.html": "about", "about/team.html": "team", "404.html": "sorry", "d/index.html": "d", ".git/a.html": "secret", ".env": "secret",
 	})}
 	for _, c := range []struct {
@@ -69,7 +69,7 @@ func TestMissingPathsOfAStaticSite(t *testing.T) {
 }
 
 func TestARedirectKeepsThePath(t *testing.T) {
-	url := adjusted(t, daemon.Source{}, siteOptions{Redirect: "https://example.org/blog"})
+	url := adjusted(t, server.Source{}, siteOptions{Redirect: "https://example.org/blog"})
 	if got := answer(get(t, "GET", url+"/a%20b/%7Bhost%7D?c={host}"), nil); got != "308 https://example.org/blog/a%20b/%7Bhost%7D?c={host}" {
 		t.Errorf("it gives %q", got)
 	}
@@ -82,7 +82,7 @@ func TestHeadersReplaceThoseOfTheApplication(t *testing.T) {
 		w.Header().Set("Content-Security-Policy", "its own")
 		w.Header().Set("X-Powered-By", "it")
 	})
-	for _, site := range []daemon.Source{app, {Root: t.TempDir()}} {
+	for _, site := range []server.Source{app, {Root: t.TempDir()}} {
 		h := get(t, "GET", adjusted(t, site, flags)+"/none").Header
 		if got := strings.Join(h["Content-Security-Policy"], "|"); got != policy || h["X-Powered-By"] != nil {
 			t.Errorf("%+v: %v", site, h)
@@ -110,7 +110,7 @@ func TestALoginAdmitsOnlyItsNames(t *testing.T) {
 
 func TestMaxUploadIsAlsoTheLimitOfAnOwnFPM(t *testing.T) {
 	dir := phpFiles(t, t.TempDir(), map[string]string{"index.php": `<?php echo ini_get('upload_max_filesize'), ' ', ini_get('post_max_size');`})
-	url := loadFlags(t, daemon.Source{PHP: dir, FPM: startFPM(t), SiteOptions: siteOptions{MaxUpload: 300_000}})
+	url := loadFlags(t, server.Source{PHP: dir, FPM: startFPM(t), SiteOptions: siteOptions{MaxUpload: 300_000}})
 	for size, want := range map[int]string{300_000: "300000 300000", 300_001: "413"} {
 		for _, body := range []io.Reader{bytes.NewReader(make([]byte, size)), io.MultiReader(bytes.NewReader(make([]byte, size)))} {
 			if got := answer(http.Post(url, "text/plain", body)); got != want {
@@ -134,7 +134,7 @@ func TestAShortDeadlineRepeatsNoRequest(t *testing.T) {
 		calls.Add(1)
 		<-r.Context().Done()
 	})
-	text, err := daemon.Source{Site: []string{"ADDR"}, Follow: "/app:80", SiteOptions: siteOptions{Deadline: 1}}.Text()
+	text, err := server.Source{Site: []string{"ADDR"}, Follow: "/app:80", SiteOptions: siteOptions{Deadline: 1}}.Text()
 	check(t, err)
 	addr := load(t, strings.Replace(string(text), `dynamic honeyant "/app" 80`, "to "+silent.To[0], 1))
 	if got := answer(http.Get("http://" + addr)); got != "504" || calls.Load() > 1 {
@@ -155,7 +155,7 @@ func TestASiteHasLinesOfItsOwn(t *testing.T) {
 		}
 	}
 	dir := phpFiles(t, t.TempDir(), map[string]string{"d/a.php": "<?php 'secret';"})
-	url = adjusted(t, daemon.Source{PHP: dir}, siteOptions{Caddy: []string{"handle /d/* {", "file_server", "}"}})
+	url = adjusted(t, server.Source{PHP: dir}, siteOptions{Caddy: []string{"handle /d/* {", "file_server", "}"}})
 	if got := answer(http.Get(url + "/d/a.php")); got != "404" {
 		t.Errorf("a file_server of its own gives %q", got)
 	}
@@ -184,12 +184,12 @@ func TestOptionsThatCannotBeMeant(t *testing.T) {
 		"exactly one":                    {Redirect: "https://b.test"},
 		"up to a day":                    {Deadline: 1 << 20},
 	} {
-		err := daemon.Source{Site: []string{"a.test"}, To: []string{"http://127.0.0.1:1"}, SiteOptions: o}.Validate()
+		err := server.Source{Site: []string{"a.test"}, To: []string{"http://127.0.0.1:1"}, SiteOptions: o}.Validate()
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
 	}
-	for want, s := range map[string]daemon.Source{
+	for want, s := range map[string]server.Source{
 		"just refused":       {Root: "/", SiteOptions: lines("handle_errors {|file_server|}")},
 		"that site again":    {SiteOptions: siteOptions{Redirect: "https://A.test:443/x"}},
 		"visitors of a.test": {SiteOptions: siteOptions{Redirect: "http://a.test"}},
@@ -199,7 +199,7 @@ func TestOptionsThatCannotBeMeant(t *testing.T) {
 		"leave --not-found":  {Root: "/", SiteOptions: siteOptions{SPA: true, NotFound: "/a"}},
 	} {
 		s.Site = []string{"a.test"}
-		site := hosting.Site{Name: "a.test", Root: s.Root, Dav: s.Dav, SiteOptions: s.SiteOptions}
+		site := spec.Site{Name: "a.test", Root: s.Root, Dav: s.Dav, SiteOptions: s.SiteOptions}
 		refusals := []error{s.Validate()}
 		if s.Caddy == nil { // only gateways read lines
 			refusals = append(refusals, site.Check())

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/honeyant/honeyant/gateway/served"
-	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/drive/served"
 )
 
 // steadyFiles shows one request one version of each local file. The file server opens a name once

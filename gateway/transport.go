@@ -13,8 +13,8 @@ import (
 	"github.com/caddyserver/caddy/v2"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp/reverseproxy"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/origin"
+	"github.com/honeyant/honeyant/gateway/upstream"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // transportModule is Caddy's HTTP transport with deadlines, the ledger, quirks, and detection
@@ -24,10 +24,10 @@ type transportModule struct {
 	Quirks Quirks `json:"quirks,omitzero"`
 
 	shared *shared
-	inner  *origin.Transport
+	inner  *upstream.Transport
 }
 
-// Quirks are what an origin needs because it does not keep to the rules; see origin.Quirks.
+// Quirks are what an origin needs because it does not keep to the rules; see upstream.Quirks.
 type Quirks struct {
 	NoKeepAlive bool           `json:"no_keepalive,omitempty"`
 	Idle        caddy.Duration `json:"idle,omitempty"`
@@ -73,7 +73,7 @@ func (m *transportModule) Provision(ctx caddy.Context) error {
 	if err != nil {
 		return err
 	}
-	limits := ledger.Defaults()
+	limits := inflight.Defaults()
 	m.DialTimeout = cmp.Or(m.DialTimeout, caddy.Duration(time.Minute))
 	m.MaxResponseHeaderSize = cmp.Or(m.MaxResponseHeaderSize, maxResponseHeader)
 	m.ExpectContinueTimeout = cmp.Or(m.ExpectContinueTimeout, caddy.Duration(continueWait))
@@ -86,16 +86,16 @@ func (m *transportModule) Provision(ctx caddy.Context) error {
 		return err
 	}
 	base := m.Transport
-	base.DialContext = origin.Dialer(m.shared.ledger, limits, origin.DialFunc(base.DialContext))
+	base.DialContext = upstream.Dialer(m.shared.ledger, limits, upstream.DialFunc(base.DialContext))
 	quirks.Configure(base, m.handshake)
-	m.inner = &origin.Transport{Base: &m.HTTPTransport, Quirks: quirks, Log: ctx.Slogger(), Each: keepHeader}
+	m.inner = &upstream.Transport{Base: &m.HTTPTransport, Quirks: quirks, Log: ctx.Slogger(), Each: keepHeader}
 	return nil
 }
 
 // keepHeader keeps the origin's header if the header log wants it.
 func keepHeader(r *http.Request, resp *http.Response) {
-	if req := ledger.From(r.Context()); req != nil {
-		req.Note(func(f *ledger.Facts) {
+	if req := inflight.From(r.Context()); req != nil {
+		req.Note(func(f *inflight.Facts) {
 			if f.KeepHeader {
 				f.OriginHeader = resp.Header.Clone()
 			}
@@ -125,7 +125,7 @@ func (m *transportModule) handshake(ctx context.Context, c net.Conn, address str
 func (m *transportModule) RoundTrip(r *http.Request) (*http.Response, error) {
 	m.SetScheme(r)
 	resp, err := m.inner.RoundTrip(r)
-	var connect *origin.ConnectError
+	var connect *upstream.ConnectError
 	if errors.As(err, &connect) {
 		return nil, &dialError{connect}
 	}
@@ -133,7 +133,7 @@ func (m *transportModule) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // dialError lets Caddy try another upstream, and know a timeout.
-type dialError struct{ *origin.ConnectError }
+type dialError struct{ *upstream.ConnectError }
 
 // As makes it one of Caddy's.
 func (e *dialError) As(target any) bool {
@@ -147,15 +147,15 @@ func (e *dialError) As(target any) bool {
 // Unwrap is the ledger's.
 func (e *dialError) Unwrap() error { return e.ConnectError }
 
-func (q Quirks) compile() (origin.Quirks, error) {
-	out := origin.Quirks{NoKeepAlive: q.NoKeepAlive, Idle: time.Duration(q.Idle), MaxRequests: q.MaxRequests, NoGzip: q.NoGzip, HTTP10: q.HTTP10, TrustEOF: q.TrustEOF,
+func (q Quirks) compile() (upstream.Quirks, error) {
+	out := upstream.Quirks{NoKeepAlive: q.NoKeepAlive, Idle: time.Duration(q.Idle), MaxRequests: q.MaxRequests, NoGzip: q.NoGzip, HTTP10: q.HTTP10, TrustEOF: q.TrustEOF,
 		LooseHeader: q.LooseHeader, OldTLS: q.OldTLS}
 	for _, list := range []struct {
 		from []HeaderEdit
-		to   *[]origin.HeaderEdit
+		to   *[]upstream.HeaderEdit
 	}{{q.Request, &out.Request}, {q.Response, &out.Response}} {
 		for _, e := range list.from {
-			edit, err := origin.ParseEdit(e.Op, e.Name, e.Match, e.Value)
+			edit, err := upstream.ParseEdit(e.Op, e.Name, e.Match, e.Value)
 			if err != nil {
 				return out, fmt.Errorf("quirks: %w", err)
 			}

@@ -14,22 +14,22 @@ import (
 
 	"github.com/caddyserver/caddy/v2"
 
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // office is a house on a colony's mount. anna has her folder and team, boss has everything.
 type office struct {
 	*testing.T
 	*house
-	machine *testcolony.Machine
+	machine *localcluster.Machine
 }
 
 func TestTheDoorsOnAMount(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a colony: make mounts")
 	}
-	m := testcolony.Start(t, testcolony.Options{Machines: 1}).Machines[0]
+	m := localcluster.Start(t, localcluster.Options{Machines: 1}).Machines[0]
 	h := &house{top: m.Mount + "/files", users: t.TempDir() + "/users", drive: free(t), sftp: free(t)}
 	check(t, os.MkdirAll(h.top+"/team", 0o755))
 	check(t, os.WriteFile(h.users, []byte(strings.ReplaceAll(folderLines, "$", h.top)), 0o600))

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/shadow"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // ErrNotHeld means that an operation needs a record that a Shadow does not hold: ask the leader.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta/lease"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // LeaderOptions configure a Leader. Zero values mean the defaults.

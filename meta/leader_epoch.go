@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/defect"
-	"github.com/honeyant/honeyant/internal/util/faultpoint"
-	"github.com/honeyant/honeyant/kv"
-	"github.com/honeyant/honeyant/meta/internal/lockqueue"
+	"github.com/honeyant/honeyant/internal/failpoint"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta/lease"
+	"github.com/honeyant/honeyant/meta/lease/lockqueue"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/meta/rounds"
 )
@@ -334,7 +334,7 @@ func (t *leadership) awaitApplied() {
 		if err == nil && result != nil {
 			err = fmt.Errorf("batch %d of epoch %d: %v", f.seq, t.epoch, result)
 		}
-		if err == nil && faultpoint.LostProposal.Hit() {
+		if err == nil && failpoint.LostProposal.Hit() {
 			err = errLeadershipLost
 		}
 		if err != nil {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv"
-	"github.com/honeyant/honeyant/meta/internal/lockqueue"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/meta/lease/lockqueue"
 	"github.com/honeyant/honeyant/meta/record"
 )
 

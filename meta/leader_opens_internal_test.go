@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv/kvtest"
+	"github.com/honeyant/honeyant/internal/kv/kvtest"
 )
 
 // alone applies what is proposed at once; the evaluation goroutine alone proposes.

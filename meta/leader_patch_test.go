@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // answer is poll for a session that accepts patches, and uses the given directories.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/patience"
-	"github.com/honeyant/honeyant/internal/util/turn"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/timeouts"
 )
 
 // settingAbsent lists the sessions for which the next leader has no patience, like settingRevoked.
@@ -26,14 +26,14 @@ type leaderPatience struct {
 	wait atomic.Int64  // the applied setting, in ns
 	wake chan struct{} // capacity 1
 
-	listing turn.Turn // guards absent
-	absent  []byte    // the committed settingAbsent
+	listing syncx.Turn // guards absent
+	absent  []byte     // the committed settingAbsent
 }
 
 func loadPatience(tx *Tx, t *leadership) *leaderPatience {
-	p := &leaderPatience{t: t, wake: make(chan struct{}, 1), listing: turn.New(1)}
-	raw, _ := tx.get(record.NameKey(record.TabSetting, patience.SettingName))
-	p.apply(patience.Parse(raw))
+	p := &leaderPatience{t: t, wake: make(chan struct{}, 1), listing: syncx.New(1)}
+	raw, _ := tx.get(record.NameKey(record.TabSetting, timeouts.SettingName))
+	p.apply(timeouts.Parse(raw))
 	absent, _ := tx.get(record.NameKey(record.TabSetting, settingAbsent))
 	p.absent = bytes.Clone(absent)
 	for _, id := range parseSessions(absent) {
@@ -44,7 +44,7 @@ func loadPatience(tx *Tx, t *leadership) *leaderPatience {
 	return p
 }
 
-func (p *leaderPatience) apply(s patience.Setting) { p.wait.Store(int64(s.Wait)) }
+func (p *leaderPatience) apply(s timeouts.Setting) { p.wait.Store(int64(s.Wait)) }
 
 // Wait implements lease.Patience.
 func (p *leaderPatience) Wait() time.Duration { return time.Duration(p.wait.Load()) }

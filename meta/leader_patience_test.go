@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/patience"
+	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
+	"github.com/honeyant/honeyant/meta/timeouts"
 )
 
 func setPatience(t *testing.T, l *meta.Leader, wait time.Duration) {
 	t.Helper()
 	raiseLevel(t, l, feature.Patience)
-	old := mustDo(t, l.Direct(), &meta.GetSetting{Name: patience.SettingName})
-	mustDo(t, l.Direct(), &meta.PutSetting{Name: patience.SettingName, Value: patience.Parse(old.Value).With(wait).Encode()})
+	old := mustDo(t, l.Direct(), &meta.GetSetting{Name: timeouts.SettingName})
+	mustDo(t, l.Direct(), &meta.PutSetting{Name: timeouts.SettingName, Value: timeouts.Parse(old.Value).With(wait).Encode()})
 }
 
 func changeLater(t *testing.T, l *meta.Leader, ino honeyant.Ino) (over func() (bool, error)) {

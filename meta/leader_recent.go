@@ -3,7 +3,7 @@ package meta
 import (
 	"bytes"
 
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
 )
 
 // recent caches recently read and written keys, including absent ones. Almost every operation reads

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // raiseLevel also waits for the upgrade's walk over all files, which would recall leases.

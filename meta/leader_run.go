@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/patience"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/timeouts"
 )
 
 // run evaluates one call, on the evaluation goroutine.
@@ -301,8 +301,8 @@ func (t *leadership) learn(op Op, reply Reply, f *proposal) {
 			}
 		}
 	case *PutSetting:
-		if op.Name == patience.SettingName && reply != nil {
-			setting := patience.Parse(op.Value)
+		if op.Name == timeouts.SettingName && reply != nil {
+			setting := timeouts.Parse(op.Value)
 			f.effects = append(f.effects, func() { t.patience.apply(setting) })
 		}
 	case *Bootstrap:

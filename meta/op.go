@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // Op is a metadata operation with its arguments. The implementations are pointers to the exported

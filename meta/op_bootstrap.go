@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Bootstrap gives an empty cluster its ID, its first volume and that volume's root directory. It

@@ -2,7 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // Counts returns a volume's counters of chunks, orphans and queued data.

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // lateRig has a directory that only root can enter, where another machine has made three names.

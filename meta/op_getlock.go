@@ -2,8 +2,8 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // GetLock reports whether Lock would be granted (F_GETLK).

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // IndexExtents does one step of indexing what was written before level 4. It first lists all

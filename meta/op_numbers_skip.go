@@ -3,8 +3,8 @@ package meta
 import (
 	"math/rand/v2"
 
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // SkipNumbers advances the ID counters. A leader runs it when it cannot tell whether its disk was

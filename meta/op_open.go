@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // Open registers an inode as open in the session. It returns the attributes and the first extents,

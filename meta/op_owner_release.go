@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // ReleaseOwner leaves a tree without an owner. It returns Stale unless the caller's machine owns

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // SetQuota sets the limits of a directory tree, or removes its quota if both are 0. Recount then

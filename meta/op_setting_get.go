@@ -1,8 +1,8 @@
 package meta
 
 import (
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // GetSetting returns a setting's value, which is empty if it is not set.

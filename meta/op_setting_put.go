@@ -6,10 +6,10 @@ import (
 	"strconv"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/limit"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/limit"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // PutSetting stores a setting: a named value of at most 64 KiB. If Compare is set, it returns
@@ -134,5 +134,5 @@ const (
 )
 
 // SettingSecret is the name prefix of settings that only the leader's own process may read or
-// write. meta/remote refuses them (rule 33).
+// write. meta/metaclient refuses them (rule 33).
 const SettingSecret = "secret."

@@ -1,6 +1,6 @@
 package meta
 
-import "github.com/honeyant/honeyant/rpc/wire"
+import "github.com/honeyant/honeyant/internal/rpc/wire"
 
 // Settle raises a session's low-water mark (rule 10), from level 4 on. A commit cannot pass its own
 // chunks, so without it the last ones of a session would never be rewritten.

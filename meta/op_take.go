@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Take requests the exclusive lease on an inode. The reply carries the records that the lease

@@ -3,8 +3,8 @@ package meta
 import (
 	"slices"
 
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // ListTokens lists the join tokens that are still valid.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // RevokeToken removes a token, by hash or by the Name shown.

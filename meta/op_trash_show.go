@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // ShowTrash gives new files in the trash their names, .trash/HOUR/PATH. The deletion cannot do that

@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // GetXattr returns one extended attribute, or NoAttr. For record.XattrGrown and record.XattrFirst

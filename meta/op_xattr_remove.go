@@ -2,7 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // RemoveXattr removes an extended attribute.

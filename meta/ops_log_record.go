@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // LogRecord is one record of a sync log: what a file's programs wrote between two syncs. Where its

@@ -4,12 +4,12 @@ import (
 	"context"
 	"math"
 
-	"github.com/honeyant/honeyant/kv"
-	"github.com/honeyant/honeyant/meta/check"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/meta/fsck"
 )
 
 // Fault is a contradiction in the metadata.
-type Fault = check.Fault
+type Fault = fsck.Fault
 
-// Check is check.Run without a limit on memory.
-func Check(db kv.Reader) ([]Fault, error) { return check.Run(context.Background(), db, math.MaxInt) }
+// Check is fsck.Run without a limit on memory.
+func Check(db kv.Reader) ([]Fault, error) { return fsck.Run(context.Background(), db, math.MaxInt) }

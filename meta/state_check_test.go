@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv"
-	"github.com/honeyant/honeyant/kv/kvtest"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/check"
+	"github.com/honeyant/honeyant/meta/fsck"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -49,7 +49,7 @@ func smallTree(t *testing.T) kv.DB {
 // finds.
 func TestCheckFindsEachMissingRecord(t *testing.T) {
 	db := smallTree(t)
-	if faults, err := check.Run(t.Context(), db, 3); err != nil || len(faults) > 0 {
+	if faults, err := fsck.Run(t.Context(), db, 3); err != nil || len(faults) > 0 {
 		t.Fatal(faults, err)
 	}
 	var records []kv.Change
@@ -88,7 +88,7 @@ func TestCheckFindsEachMissingRecord(t *testing.T) {
 
 func checked(t *testing.T, db kv.Reader, items int) []string {
 	t.Helper()
-	faults, err := check.Run(t.Context(), db, items)
+	faults, err := fsck.Run(t.Context(), db, items)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,8 +5,8 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/kv"
 )
 
 func damageCounter(id honeyant.StoreID) string { return "damaged." + id.String() }

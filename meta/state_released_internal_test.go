@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/kv/pebblekv"
+	"github.com/honeyant/honeyant/internal/kv/pebblekv"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // What the first release has stored is written back by this program, at level 1, byte for byte: the

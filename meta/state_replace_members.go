@@ -2,7 +2,7 @@ package meta
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta/record"
 )
 

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/defect"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // ChunkWatcher is the Doer of Leader.Direct.

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta/record"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta/record"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // The records after a conflict were made on a state that never came to be. The leader adapts those

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv/pebblekv"
+	"github.com/honeyant/honeyant/internal/kv/pebblekv"
 )
 
 // TestAMillionEntries: a directory of a million names on a real disk is listed page by page while

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
 )
 
 // MaxOpSize bounds the bytes that one operation may change (rule 24).

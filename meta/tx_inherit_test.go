@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	records "github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 var osaka, quito = honeyant.FarPlace{Zone: "osaka"}, honeyant.FarPlace{Zone: "quito"}

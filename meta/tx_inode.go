@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/mtime"
+	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/record/mtime"
 )
 
 // MaxLinks bounds an inode's link count, and with it a directory's number of subdirectories.

@@ -4,8 +4,8 @@ import (
 	"maps"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // A removal tells of each store that is not removed yet whether it is to go now.

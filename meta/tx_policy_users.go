@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta/record"
 )
 

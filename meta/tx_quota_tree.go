@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // MaxMovedTree bounds the names below a directory that moves to another quota. The leader does

@@ -12,13 +12,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/deploy/csi"
-	"github.com/honeyant/honeyant/internal/deploy/csi/kube"
-	"github.com/honeyant/honeyant/internal/deploy/drain"
-	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
-	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/volumes"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/provision/csi"
+	"github.com/honeyant/honeyant/provision/csi/kube"
+	"github.com/honeyant/honeyant/provision/drain"
+	"github.com/honeyant/honeyant/provision/kubeapi"
 )
 
 func main() { program().Main() }
@@ -31,7 +31,7 @@ func newRoot() *cobra.Command {
 	var dir, mount, socket string
 	name, _ := os.Hostname() // without one, --node is needed
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
-	driver := func() *csi.Driver { return csi.New(name, filepath.Clean(mount), admin.NewClient(dir)) }
+	driver := func() *csi.Driver { return csi.New(name, filepath.Clean(mount), api.NewClient(dir)) }
 	root := &cobra.Command{
 		Use: "honeyant-csi", Short: "Give Kubernetes the volumes of a colony",
 		Long: "The manifests of a release run these commands as pods. See: honeyant help kubernetes",
@@ -60,13 +60,13 @@ func newRoot() *cobra.Command {
 	root.AddCommand(node, &cobra.Command{
 		Use: "controller", Short: "Manage the volumes and snapshots of a cluster, and the drains of its nodes", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := kubeapi.InCluster()
+			kubernetes, err := kubeapi.InCluster()
 			if err != nil {
 				return command.Usage(err)
 			}
-			daemon := admin.NewClient(dir)
-			claims := &kube.Controller{API: api, Name: csi.Name, Driver: driver(), Volumes: volumes.New(mount, daemon), Log: log}
-			drains := &drain.Controller{API: api, Call: daemon.Call, Log: log}
+			daemon := api.NewClient(dir)
+			claims := &kube.Controller{API: kubernetes, Name: csi.Name, Driver: driver(), Volumes: volumes.New(mount, daemon), Log: log}
+			drains := &drain.Controller{API: kubernetes, Call: daemon.Call, Log: log}
 			var both sync.WaitGroup
 			both.Go(func() { claims.Run(cmd.Context()) })
 			both.Go(func() { drains.Run(cmd.Context()) })

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func TestWhatTheProgramsLink(t *testing.T) {
@@ -16,7 +16,7 @@ func TestWhatTheProgramsLink(t *testing.T) {
 		}
 		return regexp.MustCompile(`(?m)^.*(`+pattern+`).*$`).FindAllString(string(out), -1)
 	}
-	const kubernetes, csi = `k8s\.io/|kubernetes`, `grpc|container-storage-interface|internal/deploy/csi`
+	const kubernetes, csi = `k8s\.io/|kubernetes`, `grpc|container-storage-interface|provision/csi`
 	if found := links("../honeyant", kubernetes+"|"+csi); found != nil {
 		t.Errorf("the daemon links %v", found)
 	}

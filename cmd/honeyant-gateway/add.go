@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/cmd/internal/siteflags"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 const configHelp = "the gateway's Caddyfile, which need not exist (default " + dist.GatewayConfig + ")"
@@ -41,7 +41,7 @@ func newAdd(o *options) *cobra.Command {
 				return command.Usagef("choose what to add: --sftp DIRECTORY, or --site NAME with --root DIRECTORY, --php DIRECTORY, --dav DIRECTORY, --s3 DIRECTORY, --to ORIGIN or --follow DIRECTORY:PORT")
 			}
 			named := siteflags.Named(cmd.Flags())
-			stored, _ := daemon.Added(cmp.Or(ch.config, dist.GatewayConfig)) // the change reports a failure
+			stored, _ := server.Added(cmp.Or(ch.config, dist.GatewayConfig)) // the change reports a failure
 			var err error
 			ch.adds, err = source.Merge(stored, named)
 			if err != nil {
@@ -59,10 +59,10 @@ func newAdd(o *options) *cobra.Command {
 			}
 			record := recordAdded
 			if restored { // the users file says who has what, also of the sites that are still to come
-				record = func(string, []daemon.Addition, time.Time) error { return nil }
+				record = func(string, []server.Addition, time.Time) error { return nil }
 				invitations = slices.DeleteFunc(invitations, func(one *sourceFlags) bool { return exists(usersFile(one.Users)) })
 			}
-			state, err := ch.make(cmd.Context(), func(all []daemon.Addition) (_ []daemon.Addition, err error) {
+			state, err := ch.make(cmd.Context(), func(all []server.Addition) (_ []server.Addition, err error) {
 				ch.adds, err = source.Merge(all, named) // another command may have come between
 				if err != nil {
 					return nil, command.Usage(err)
@@ -111,7 +111,7 @@ func newAdd(o *options) *cobra.Command {
 
 // invitations returns the typed users with the doors of the merged additions, once for each users
 // file. A user whom a site only keeps gets no new password.
-func (s *sourceFlags) invitations(adds []daemon.Addition) (all []*sourceFlags) {
+func (s *sourceFlags) invitations(adds []server.Addition) (all []*sourceFlags) {
 	for _, a := range adds {
 		if a.Dav+a.S3+a.SFTP == "" && len(a.Login) == 0 {
 			continue
@@ -133,18 +133,18 @@ func (s *sourceFlags) invitations(adds []daemon.Addition) (all []*sourceFlags) {
 }
 
 // with returns all and the new additions. To add the same again changes nothing.
-func with(all, adds []daemon.Addition, replace bool) ([]daemon.Addition, error) {
+func with(all, adds []server.Addition, replace bool) ([]server.Addition, error) {
 	for _, a := range adds {
-		if slices.ContainsFunc(all, func(old daemon.Addition) bool {
+		if slices.ContainsFunc(all, func(old server.Addition) bool {
 			return slices.Equal(old.Names(), a.Names()) && old.Flags() == a.Flags()
 		}) {
 			continue
 		}
 		for _, name := range a.Names() {
-			if i := slices.IndexFunc(all, func(old daemon.Addition) bool { return old.Has(name) }); i >= 0 && !replace {
+			if i := slices.IndexFunc(all, func(old server.Addition) bool { return old.Has(name) }); i >= 0 && !replace {
 				return nil, command.Usagef("%s is there already, with %s. Choose another name, or add --replace", name, all[i].Flags())
 			}
-			all = daemon.Without(all, name)
+			all = server.Without(all, name)
 		}
 		all = append(slices.Clip(all), a)
 	}
@@ -152,7 +152,7 @@ func with(all, adds []daemon.Addition, replace bool) ([]daemon.Addition, error) 
 }
 
 // nextStep says what the gateway cannot do itself.
-func nextStep(a daemon.Addition) string {
+func nextStep(a server.Addition) string {
 	if a.SFTP != "" {
 		address := cmp.Or(a.SFTPListen, ":2022")
 		return fmt.Sprintf("Open port %s in your firewall for SFTP.\n", address[strings.LastIndex(address, ":")+1:])
@@ -171,12 +171,12 @@ func newList(o *options) *cobra.Command {
 		Example: "  honeyant gateway list",
 		RunE: func(*cobra.Command, []string) error {
 			config = cmp.Or(config, dist.GatewayConfig)
-			all, err := daemon.Added(config)
+			all, err := server.Added(config)
 			if err != nil {
 				return err
 			}
 			if o.json {
-				return command.PrintJSON(os.Stdout, append([]daemon.Addition{}, all...))
+				return command.PrintJSON(os.Stdout, append([]server.Addition{}, all...))
 			}
 			if len(all) == 0 {
 				fmt.Println("Nothing was added. To begin: honeyant gateway add --site NAME --root DIRECTORY")
@@ -199,13 +199,13 @@ func newRemove(o *options) *cobra.Command {
 		Long:    "Stops serving a site or SFTP. Files, users and certificates stay. If nothing is left and there is no Caddyfile, it stops and disables the service.",
 		Example: "  honeyant gateway rm files.example.org\n  honeyant gateway rm sftp",
 		RunE: func(cmd *cobra.Command, names []string) error {
-			state, err := ch.make(cmd.Context(), func(all []daemon.Addition) ([]daemon.Addition, error) {
+			state, err := ch.make(cmd.Context(), func(all []server.Addition) ([]server.Addition, error) {
 				rest := all
 				for _, name := range names {
-					if !slices.ContainsFunc(all, func(a daemon.Addition) bool { return a.Has(name) }) {
+					if !slices.ContainsFunc(all, func(a server.Addition) bool { return a.Has(name) }) {
 						return nil, command.Usagef("%q was not added; see: honeyant gateway list. Remove a site of the Caddyfile there", name)
 					}
-					rest = daemon.Without(rest, name)
+					rest = server.Without(rest, name)
 				}
 				_ = recordAdded(ch.config, all, time.Time{}) // a removal must work with a broken users file
 				return rest, nil
@@ -225,7 +225,7 @@ func newRemove(o *options) *cobra.Command {
 }
 
 // showAdded does not wrap its lines: people copy the flags.
-func showAdded(all []daemon.Addition) {
+func showAdded(all []server.Addition) {
 	wide := 0
 	for _, a := range all {
 		wide = max(wide, len(strings.Join(a.Names(), ",")))

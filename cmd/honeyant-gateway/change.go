@@ -10,29 +10,29 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/gateway/server"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/util/version"
+	"github.com/honeyant/honeyant/internal/version"
 )
 
 // change is one `add` or `rm`. It is stored only after the gateway has accepted it.
 type change struct {
 	*options
 	config  string            // the Caddyfile
-	adds    []daemon.Addition // none for rm
+	adds    []server.Addition // none for rm
 	service service           // "" if none reads the Caddyfile
 	pid     int               // of the gateway before the change; 0 if none ran
 }
 
 // make applies edit, and returns a sentence on the state of the gateway.
-func (c *change) make(ctx context.Context, edit func([]daemon.Addition) ([]daemon.Addition, error)) (state string, err error) {
+func (c *change) make(ctx context.Context, edit func([]server.Addition) ([]server.Addition, error)) (state string, err error) {
 	if err := c.prepare(); err != nil {
 		return "", command.Usage(err)
 	}
-	file, err := daemon.BeginChange(ctx, c.config)
+	file, err := server.BeginChange(ctx, c.config)
 	if err != nil {
 		return "", needsRoot(err)
 	}
@@ -99,7 +99,7 @@ func (c *change) running(ctx context.Context) (pid int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if s.Config == (daemon.Source{}).Name() {
+	if s.Config == (server.Source{}).Name() {
 		return 0, command.Usagef("the running gateway takes its sites from the flags of `run`. End it with `honeyant gateway stop`, and repeat those flags with `add`")
 	}
 	if !filepath.IsAbs(s.Config) {
@@ -122,7 +122,7 @@ func (c *change) reload(ctx context.Context) error {
 }
 
 // try makes the gateway serve the proposal. undo takes it back, once the proposal is withdrawn.
-func (c *change) try(ctx context.Context, stored, next []daemon.Addition) (undo func() error, err error) {
+func (c *change) try(ctx context.Context, stored, next []server.Addition) (undo func() error, err error) {
 	undo = func() error { return nil }
 	if c.pid != 0 {
 		// Also before a restart: a refused reload costs the running sites nothing.
@@ -135,7 +135,7 @@ func (c *change) try(ctx context.Context, stored, next []daemon.Addition) (undo 
 	case len(c.adds) == 0, c.service == "" && c.pid != 0:
 		return undo, nil
 	case c.service == "":
-		_, err := daemon.Validate(daemon.Source{File: c.config})
+		_, err := server.Validate(server.Source{File: c.config})
 		return undo, err
 	}
 	back := undo
@@ -163,7 +163,7 @@ func (c *change) try(ctx context.Context, stored, next []daemon.Addition) (undo 
 }
 
 // settle makes the service fit what is stored.
-func (c *change) settle(ctx context.Context, stored []daemon.Addition) (state string, err error) {
+func (c *change) settle(ctx context.Context, stored []server.Addition) (state string, err error) {
 	switch adding := len(c.adds) > 0; {
 	case c.service == "" && !adding:
 	case c.service == "" && c.pid == 0:

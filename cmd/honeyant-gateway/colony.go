@@ -14,12 +14,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/gateway/server"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/util/version"
+	"github.com/honeyant/honeyant/internal/version"
 )
 
 func newColony(o *options) *cobra.Command {
@@ -29,7 +29,7 @@ func newColony(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c := change{options: o, config: dist.GatewayConfig, service: service(dist.Manager())}
 			var err error
-			var problem *hosting.Problem
+			var problem *spec.Problem
 			switch args[0] {
 			case "on":
 				err = c.followColony(cmd.Context(), args[1:])
@@ -39,7 +39,7 @@ func newColony(o *options) *cobra.Command {
 				problem = c.whySilent(cmd.Context())
 			}
 			if err != nil {
-				problem = &hosting.Problem{Text: err.Error(), Do: "Mend that; the machine tries again by itself. " + c.service.logAdvice()}
+				problem = &spec.Problem{Text: err.Error(), Do: "Mend that; the machine tries again by itself. " + c.service.logAdvice()}
 			}
 			return json.NewEncoder(os.Stdout).Encode(problem)
 		},
@@ -54,21 +54,21 @@ func (s service) logAdvice() string {
 }
 
 // anySite stands for all sites that the colony may get.
-func anySite(points []string) (all []daemon.Addition, dirs []string) {
-	all = []daemon.Addition{{Terminal: "any"}}
+func anySite(points []string) (all []server.Addition, dirs []string) {
+	all = []server.Addition{{Terminal: "any"}}
 	var mounts []proc.Mount
 	for _, point := range points {
 		mounts = append(mounts, proc.Mount{Point: point, Type: "fuse.honeyant"})
 	}
 	dirs = writable(all, mounts)
 	for _, dir := range dirs {
-		all = append(all, daemon.Addition{Dav: dir})
+		all = append(all, server.Addition{Dav: dir})
 	}
 	return all, dirs
 }
 
 func (c *change) followColony(ctx context.Context, mounts []string) error {
-	file, err := daemon.BeginChange(ctx, c.config)
+	file, err := server.BeginChange(ctx, c.config)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (c *change) followColony(ctx context.Context, mounts []string) error {
 }
 
 func (c *change) leaveColony(ctx context.Context) error {
-	file, err := daemon.BeginChange(ctx, c.config)
+	file, err := server.BeginChange(ctx, c.config)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (c *change) leaveColony(ctx context.Context) error {
 }
 
 // whySilent says why the daemon gets no reports.
-func (c *change) whySilent(ctx context.Context) *hosting.Problem {
+func (c *change) whySilent(ctx context.Context) *spec.Problem {
 	ctx, cancel := context.WithTimeout(ctx, changeLimit)
 	defer cancel()
 	status, err := c.client().Status(ctx)
@@ -123,19 +123,19 @@ func (c *change) whySilent(ctx context.Context) *hosting.Problem {
 	}
 	switch {
 	case err == nil && status.Version != version.Text():
-		return &hosting.Problem{Text: "the gateway still runs version " + status.Version, Do: "Run there: honeyant gateway upgrade"}
+		return &spec.Problem{Text: "the gateway still runs version " + status.Version, Do: "Run there: honeyant gateway upgrade"}
 	case !errors.Is(err, control.ErrNone):
-		return &hosting.Problem{Text: "the gateway runs, but does not report", Do: restart}
+		return &spec.Problem{Text: "the gateway runs, but does not report", Do: restart}
 	}
 	state, _ := manage(ctx, "systemctl", "is-active", serviceName) // it fails unless active
 	if said := c.service.lastError(ctx, "--since=-1min"); said != "" && strings.TrimSpace(state) != "inactive" {
-		return &hosting.Problem{Text: "the gateway does not start: " + said, Do: "Mend that. " + c.service.logAdvice()}
+		return &spec.Problem{Text: "the gateway does not start: " + said, Do: "Mend that. " + c.service.logAdvice()}
 	}
-	return &hosting.Problem{Text: "the gateway is stopped", Do: restart}
+	return &spec.Problem{Text: "the gateway is stopped", Do: restart}
 }
 
 // servesColony reports whether the service is needed, whatever the machine serves for itself.
 func servesColony() bool {
-	consent, err := hosting.LoadConsent(dist.NodeDir)
+	consent, err := spec.LoadConsent(dist.NodeDir)
 	return err == nil && consent.Sites
 }

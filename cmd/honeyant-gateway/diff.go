@@ -17,9 +17,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // headerRow is one header as both sides have it.
@@ -120,7 +120,7 @@ func originOf(ctx context.Context, c *control.Client, u *url.URL, given string) 
 	path := cmp.Or(u.Path, "/")
 	newest := control.Row{}
 	for _, r := range append(recent, running...) {
-		if r.Kind == ledger.Request && r.Path == path && r.Origin != "" && r.Started.After(newest.Started) {
+		if r.Kind == inflight.Request && r.Path == path && r.Origin != "" && r.Started.After(newest.Started) {
 			newest = r
 		}
 	}

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/accounts"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 // fileID is the same for all names of a users file.
@@ -27,11 +27,11 @@ func fileID(said string) string {
 // recordDrives records, in one users file, the drives of a Caddyfile and of its stored additions.
 func recordDrives(config, file string, since time.Time) error {
 	config = cmp.Or(config, dist.GatewayConfig)
-	added, err := daemon.Added(config)
+	added, err := server.Added(config)
 	if err != nil {
 		return err
 	}
-	drives, err := daemon.Drives(config, added)
+	drives, err := server.Drives(config, added)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func recordDrives(config, file string, since time.Time) error {
 }
 
 // recordAdded is recordDrives for the files of those additions that have drives.
-func recordAdded(config string, adds []daemon.Addition, since time.Time) error {
+func recordAdded(config string, adds []server.Addition, since time.Time) error {
 	for _, a := range adds {
 		if a.Dav+a.S3+a.SFTP == "" {
 			continue
@@ -70,8 +70,8 @@ func recordAdded(config string, adds []daemon.Addition, since time.Time) error {
 func withOnlyDrive(file, name string, change func() error) error {
 	// Only the service's configuration is known here. In a file that it does not use, the default
 	// that `add` has recorded holds.
-	added, _ := daemon.Added(dist.GatewayConfig)
-	added = slices.DeleteFunc(added, func(a daemon.Addition) bool { return fileID(a.Users) != fileID(file) })
+	added, _ := server.Added(dist.GatewayConfig)
+	added = slices.DeleteFunc(added, func(a server.Addition) bool { return fileID(a.Users) != fileID(file) })
 	_ = recordAdded("", added, time.Time{}) // a broken Caddyfile must not keep a password from being changed
 	if err := change(); err != nil {
 		return err

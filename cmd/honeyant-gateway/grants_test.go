@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 func TestALaterDriveOfAMachineGivesNobodyAnything(t *testing.T) {
@@ -20,19 +20,19 @@ func TestALaterDriveOfAMachineGivesNobodyAnything(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var stored []daemon.Addition
-	store := func(a daemon.Addition) {
+	var stored []server.Addition
+	store := func(a server.Addition) {
 		a.Users = file
 		stored = append(stored, a)
 		text, err := json.Marshal(stored)
 		ok(err, os.WriteFile(config+".added", text, 0o600))
 	}
-	add := func(a daemon.Addition, user ...string) {
+	add := func(a server.Addition, user ...string) {
 		a.Users = file
 		ok(recordAdded(config, append(stored, a), time.Time{}))
 		store(a)
-		flags := sourceFlags{Source: daemon.Source(a), user: user}
-		ok(recordAdded(config, []daemon.Addition{a}, time.Now()), flags.invite(a))
+		flags := sourceFlags{Source: server.Source(a), user: user}
+		ok(recordAdded(config, []server.Addition{a}, time.Now()), flags.invite(a))
 	}
 	reaches := func(name, want string) {
 		t.Helper()
@@ -47,10 +47,10 @@ func TestALaterDriveOfAMachineGivesNobodyAnything(t *testing.T) {
 	}
 	written := "a.test {\n\thandle_path /x/* {\n\t\tdav /written {\n\t\t\tusers " + file + "\n\t\t}\n\t}\n\ts3 /foreign\n}\n"
 	ok(os.WriteFile(config, []byte(written), 0o600), users.Set(file, "anna", "secret"))
-	store(daemon.Addition{Site: []string{"family.test"}, Dav: "/family"}) // by an older release
+	store(server.Addition{Site: []string{"family.test"}, Dav: "/family"}) // by an older release
 
-	add(daemon.Addition{Site: []string{"work.test"}, Dav: "/work", Admins: []string{"otto"}})
-	wiki := daemon.Addition{Site: []string{"wiki.test"}, Root: "/wiki"}
+	add(server.Addition{Site: []string{"work.test"}, Dav: "/work", Admins: []string{"otto"}})
+	wiki := server.Addition{Site: []string{"wiki.test"}, Root: "/wiki"}
 	wiki.Login = []string{"guest"}
 	add(wiki)
 	ok(users.Set(file, "byhand", "secret"))
@@ -64,7 +64,7 @@ func TestALaterDriveOfAMachineGivesNobodyAnything(t *testing.T) {
 	if users.Open(file).IsMeantAt("otto", []string{"work.test:443", "work.test"}) {
 		t.Error("the later otto is an administrator")
 	}
-	add(daemon.Addition{Site: []string{"work.test"}, Dav: "/work", Admins: []string{"otto"}})
+	add(server.Addition{Site: []string{"work.test"}, Dav: "/work", Admins: []string{"otto"}})
 	reaches("otto", "/work")
 	if !users.Open(file).IsMeantAt("otto", []string{"work.test:443", "work.test"}) {
 		t.Error("--admin does not count for the later otto")
@@ -73,7 +73,7 @@ func TestALaterDriveOfAMachineGivesNobodyAnything(t *testing.T) {
 
 func TestAFirstDriveNeedsNoCaddyfile(t *testing.T) {
 	config, file := t.TempDir()+"/Caddyfile", t.TempDir()+"/users"
-	first := []daemon.Addition{{Site: []string{"a.test"}, Dav: "/family", Users: file}}
+	first := []server.Addition{{Site: []string{"a.test"}, Dav: "/family", Users: file}}
 	text, err := json.Marshal(first)
 	err = errors.Join(err, users.Set(file, "anna", "secret"), recordAdded(config, first, time.Time{}),
 		os.WriteFile(config+".added", text, 0o600), recordAdded(config, first, time.Now()))

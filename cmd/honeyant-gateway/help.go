@@ -3,9 +3,9 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/manual"
-	pages "github.com/honeyant/honeyant/internal/ui/manual"
+	pages "github.com/honeyant/honeyant/internal/manual"
 )
 
 func newHelp(o *options) *cobra.Command {

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/gateway/life"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/gateway/graceful"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 func (s *sourceFlags) hasUsers() bool { return s.Dav+s.S3+s.SFTP != "" || len(s.Login) > 0 }
@@ -30,7 +30,7 @@ func (s *sourceFlags) checkUsers() error {
 		}
 		return nil
 	}
-	if life.HasPredecessor() {
+	if graceful.HasPredecessor() {
 		return nil
 	}
 	names, err := users.Names(usersFile(s.Users))
@@ -48,11 +48,11 @@ func (s *sourceFlags) checkUsers() error {
 
 // invite gives those of --user their drives, and the passwords and keys that they lack.
 // added is what `add` has made of the flags.
-func (s *sourceFlags) invite(added ...daemon.Addition) error {
+func (s *sourceFlags) invite(added ...server.Addition) error {
 	if err := s.checkUsers(); err != nil || !s.hasUsers() {
 		return err
 	}
-	if life.HasPredecessor() { // an upgrade must not bring back who was removed since the start
+	if graceful.HasPredecessor() { // an upgrade must not bring back who was removed since the start
 		return nil
 	}
 	path := usersFile(s.Users)
@@ -95,9 +95,9 @@ func (s *sourceFlags) invite(added ...daemon.Addition) error {
 
 // grant records what the flags give a user. Those of `run` may be a unit's, and older than the
 // user, so only `add` lets --admin and --login stand for a later user of a name.
-func (s *sourceFlags) grant(path, name string, added []daemon.Addition) error {
+func (s *sourceFlags) grant(path, name string, added []server.Addition) error {
 	var dirs, sites []string
-	for _, a := range append(slices.Clone(added), daemon.Addition(s.Source)) {
+	for _, a := range append(slices.Clone(added), server.Addition(s.Source)) {
 		for _, dir := range []string{a.Dav, a.S3, a.SFTP} {
 			abs, err := filepath.Abs(dir)
 			if dir != "" && err == nil && a.Users == s.Users && slices.Contains(slices.Concat(s.user, s.Admins), name) {
@@ -109,7 +109,7 @@ func (s *sourceFlags) grant(path, name string, added []daemon.Addition) error {
 		return err
 	}
 	for _, site := range s.Site {
-		sites = append(sites, hosting.SiteID(site))
+		sites = append(sites, spec.SiteID(site))
 	}
 	return users.NameAt(path, name, sites)
 }

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/internal/host/ephemeral"
+	"github.com/honeyant/honeyant/internal/host/diskspace/ephemeral"
 	"github.com/honeyant/honeyant/internal/host/sandbox"
 )
 

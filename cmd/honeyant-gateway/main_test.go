@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/cmd/command/commandtest"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/command/commandtest"
 )
 
 func TestEverythingIsExplained(t *testing.T) { commandtest.Explained(t, newRoot()) }

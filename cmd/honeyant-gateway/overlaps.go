@@ -10,18 +10,18 @@ import (
 	"os"
 	"slices"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 // siteClaim is a directory of an addition, without symlinks.
 type siteClaim struct {
-	hosting.Claim
+	spec.Claim
 	name string
 }
 
-func claimsOf(all []daemon.Addition) (claims []siteClaim) {
+func claimsOf(all []server.Addition) (claims []siteClaim) {
 	for _, a := range all {
 		for _, c := range a.Claims() {
 			c.Dir = realPath(c.Dir)
@@ -32,25 +32,25 @@ func claimsOf(all []daemon.Addition) (claims []siteClaim) {
 }
 
 // checkOverlaps judges the additions as they would be after a change.
-func checkOverlaps(stored, next []daemon.Addition) error {
+func checkOverlaps(stored, next []server.Addition) error {
 	before, after := claimsOf(stored), claimsOf(next)
 	isOld := func(c siteClaim) bool {
 		return slices.ContainsFunc(before, func(old siteClaim) bool { return old.Claim == c.Claim })
 	}
 	for _, site := range after {
-		isOpen := slices.ContainsFunc(after, func(c siteClaim) bool { return c.Dir == site.Dir && c.Use == hosting.ForOpenDrive })
+		isOpen := slices.ContainsFunc(after, func(c siteClaim) bool { return c.Dir == site.Dir && c.Use == spec.ForOpenDrive })
 		for _, drive := range after {
 			switch {
 			case !drive.Use.HasLogins(), isOld(site) && isOld(drive):
-			case site.Use == hosting.ForPHP && !drive.Others && (within(site.Dir, drive.Dir) || within(drive.Dir, site.Dir)):
+			case site.Use == spec.ForPHP && !drive.Others && (within(site.Dir, drive.Dir) || within(drive.Dir, site.Dir)):
 				return command.Usagef("the users of %s could put their own code into the PHP site %s, and this machine would run it. "+
 					"Keep them in directories side by side, or add %[1]s with --expose others", drive.name, site.name)
-			case site.Use == hosting.ForPages && site.Dir == drive.Dir && site.GivesAway(drive.Use) && !isOpen:
+			case site.Use == spec.ForPages && site.Dir == drive.Dir && site.GivesAway(drive.Use) && !isOpen:
 				return command.Usagef("%s would publish all files of %s in %s. Serve a subdirectory, or add %[1]s with --expose others", site.name, drive.name, site.Dir)
 			}
 		}
-		if site.Use == hosting.ForPages && !site.Others && !isOld(site) && !isOpen {
-			if err := (hosting.Site{Root: site.Dir}).CheckMark(); err != nil {
+		if site.Use == spec.ForPages && !site.Others && !isOld(site) && !isOpen {
+			if err := (spec.Site{Root: site.Dir}).CheckMark(); err != nil {
 				return command.Usage(err)
 			}
 		}
@@ -60,7 +60,7 @@ func checkOverlaps(stored, next []daemon.Addition) error {
 
 // markPrivate keeps sites out of the directories of some additions. It warns where a mark is needed
 // and cannot be stored.
-func markPrivate(additions, all []daemon.Addition) {
+func markPrivate(additions, all []server.Addition) {
 	sites := claimsOf(all)
 	for _, c := range claimsOf(additions) {
 		err := c.Mark()

@@ -13,18 +13,18 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/gateway/server"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // takePHPUser reports whether --user names the user of PHP, and then takes it out of the logins.
-func (s *sourceFlags) takePHPUser(adds []daemon.Addition) (named bool, _ error) {
-	if len(s.user) == 0 || slices.ContainsFunc(adds, func(a daemon.Addition) bool { return a.PHP == "" }) {
+func (s *sourceFlags) takePHPUser(adds []server.Addition) (named bool, _ error) {
+	if len(s.user) == 0 || slices.ContainsFunc(adds, func(a server.Addition) bool { return a.PHP == "" }) {
 		return false, nil
 	}
-	if err := hosting.CheckPHPUser(s.user...); err != nil {
+	if err := spec.CheckPHPUser(s.user...); err != nil {
 		return false, command.Usage(err)
 	}
 	s.user = nil
@@ -32,10 +32,10 @@ func (s *sourceFlags) takePHPUser(adds []daemon.Addition) (named bool, _ error) 
 }
 
 // checkAloneInFPM refuses a new PHP application beside another one.
-func checkAloneInFPM(stored, adds []daemon.Addition) error {
-	others := slices.DeleteFunc(slices.Clone(stored), func(a daemon.Addition) bool { return a.PHP == "" })
+func checkAloneInFPM(stored, adds []server.Addition) error {
+	others := slices.DeleteFunc(slices.Clone(stored), func(a server.Addition) bool { return a.PHP == "" })
 	for _, a := range adds {
-		isSame := func(old daemon.Addition) bool {
+		isSame := func(old server.Addition) bool {
 			return slices.ContainsFunc(a.Names(), old.Has) || realPath(a.PHP) == realPath(old.PHP)
 		}
 		if a.PHP != "" && len(others) > 0 && !slices.ContainsFunc(others, isSame) {
@@ -48,10 +48,10 @@ func checkAloneInFPM(stored, adds []daemon.Addition) error {
 
 // closeNewDirectories closes the empty directory of a new drive, and that of a new PHP site if it
 // is the web server's. Any other may be the machine's, or its users', unless it is in a colony.
-func closeNewDirectories(stored, adds []daemon.Addition) {
+func closeNewDirectories(stored, adds []server.Addition) {
 	known := doors(stored)
 	for _, a := range adds {
-		for _, dir := range append(doors([]daemon.Addition{a}), privateRoot(a, stored)...) {
+		for _, dir := range append(doors([]server.Addition{a}), privateRoot(a, stored)...) {
 			if slices.Contains(known, dir) {
 				continue
 			}
@@ -67,16 +67,16 @@ func closeNewDirectories(stored, adds []daemon.Addition) {
 
 // privateRoot returns the directory of a new static site in a colony, if it has files that visitors
 // do not get. PHP must still pass it.
-func privateRoot(a daemon.Addition, stored []daemon.Addition) []string {
+func privateRoot(a server.Addition, stored []server.Addition) []string {
 	if a.Root == "" {
 		return nil
 	}
 	dir := realPath(a.Root)
-	isInTheWay := func(old daemon.Addition) bool {
+	isInTheWay := func(old server.Addition) bool {
 		php := realPath(old.PHP)
 		return old.Root == a.Root || old.PHP != "" && (within(php, dir) || within(dir, php))
 	}
-	site := hosting.Site{Root: dir, Private: a.Private, Expose: a.Expose, SiteOptions: a.SiteOptions}
+	site := spec.Site{Root: dir, Private: a.Private, Expose: a.Expose, SiteOptions: a.SiteOptions}
 	if slices.ContainsFunc(stored, isInTheWay) || !isRootsInAColony(dir) || !site.Withholds(context.Background(), dir) {
 		return nil
 	}
@@ -89,8 +89,8 @@ func isRootsInAColony(dir string) bool {
 	mounts, _ := proc.Mounts() // then it stays as it is
 	isAbove := func(m proc.Mount) bool { return m.Type == "fuse.honeyant" && within(dir, m.Point) }
 	parent, err := os.Stat(filepath.Dir(dir))
-	return err == nil && hosting.IsThisUser(hosting.OwnerOf(parent)) && slices.ContainsFunc(mounts, isAbove) && !holdsMount(dir) &&
-		hosting.IsOpenButUnshared(context.Background(), dir, hosting.IsThisUser)
+	return err == nil && spec.IsThisUser(spec.OwnerOf(parent)) && slices.ContainsFunc(mounts, isAbove) && !holdsMount(dir) &&
+		spec.IsOpenButUnshared(context.Background(), dir, spec.IsThisUser)
 }
 
 func closeIfUnshared(dir string, php bool) (bool, error) {
@@ -105,12 +105,12 @@ func closeIfUnshared(dir string, php bool) (bool, error) {
 		return false, err
 	}
 	names, _ := d.Readdirnames(1) // an empty one gives an error
-	owner := hosting.OwnerOf(info)
+	owner := spec.OwnerOf(info)
 	isShared := int(owner) != os.Geteuid() || len(names) > 0 && !isRootsInAColony(dir)
-	if php && !hosting.IsWebUser(owner) || !php && isShared || holdsMount(dir) {
+	if php && !spec.IsWebUser(owner) || !php && isShared || holdsMount(dir) {
 		return false, nil
 	}
-	return hosting.CloseDirectory(d)
+	return spec.CloseDirectory(d)
 }
 
 // holdsMount finds a directory in which others will make theirs, such as the root of a colony.

@@ -4,11 +4,11 @@ import (
 	"os"
 	"testing"
 
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 func TestASecondPHPApplicationMustNameTheSharedUser(t *testing.T) {
-	site := func(name, dir string) []daemon.Addition { return []daemon.Addition{{Site: []string{name}, PHP: dir}} }
+	site := func(name, dir string) []server.Addition { return []server.Addition{{Site: []string{name}, PHP: dir}} }
 	for c, refused := range map[[2]string]bool{{"b.test", "/blog"}: true, {"b.test", "/shop"}: false, {"a.test", "/next"}: false, {"b.test", ""}: false} {
 		if err := checkAloneInFPM(site("a.test", "/shop"), site(c[0], c[1])); (err != nil) != refused {
 			t.Errorf("%s: %v", c, err)
@@ -27,9 +27,9 @@ func TestASecondPHPApplicationMustNameTheSharedUser(t *testing.T) {
 
 func TestOnlyTheEmptyDirectoryOfANewDriveIsClosed(t *testing.T) {
 	top := t.TempDir()
-	drives := func(names ...string) (all []daemon.Addition) {
+	drives := func(names ...string) (all []server.Addition) {
 		for _, name := range names {
-			all = append(all, daemon.Addition{Dav: top + "/" + name})
+			all = append(all, server.Addition{Dav: top + "/" + name})
 		}
 		return all
 	}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 func newPs(o *options) *cobra.Command {
@@ -36,7 +36,7 @@ func newPs(o *options) *cobra.Command {
 					query.Set(key, value)
 				}
 			}
-			if filter.phase != "" && !slices.Contains(ledger.Phases(), ledger.Phase(filter.phase)) {
+			if filter.phase != "" && !slices.Contains(inflight.Phases(), inflight.Phase(filter.phase)) {
 				return command.Usagef("--phase %s: one of %s", filter.phase, phaseNames())
 			}
 			for flag, text := range map[string]string{"older": filter.older, "idle": filter.idle} {
@@ -50,9 +50,9 @@ func newPs(o *options) *cobra.Command {
 				query.Set(flag, d.String())
 			}
 			if !all {
-				query.Set("kind", string(ledger.Request))
+				query.Set("kind", string(inflight.Request))
 				if connections {
-					query.Set("kind", string(ledger.Connection))
+					query.Set("kind", string(inflight.Connection))
 				}
 			}
 			return showRows(cmd.Context(), o, query, compare)
@@ -90,7 +90,7 @@ func showRows(ctx context.Context, o *options, query url.Values, compare func(a,
 			limit, left = control.Seconds(r.Deadline.LimitSeconds), control.Seconds(r.Deadline.LeftSeconds)
 		}
 		what := strings.TrimSpace(r.Method + " " + r.Host + r.Path)
-		if r.Kind == ledger.Connection {
+		if r.Kind == inflight.Connection {
 			what = string(r.Side) + " connection"
 		}
 		pid := fmt.Sprint(r.PID)
@@ -135,7 +135,7 @@ func orderNames() []string {
 
 func phaseNames() string {
 	var names []string
-	for _, p := range ledger.Phases() {
+	for _, p := range inflight.Phases() {
 		names = append(names, string(p))
 	}
 	return strings.Join(names, ", ")

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command/commandtest"
+	"github.com/honeyant/honeyant/cmd/internal/command/commandtest"
 )
 
 func TestGeneratedPageIsCurrent(t *testing.T) {

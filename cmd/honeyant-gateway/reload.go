@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 // changeLimit bounds how long the command line waits for a reload or an upgrade.
@@ -63,15 +63,15 @@ func refusedUnlessNone(err error) error {
 	return command.Usage(err)
 }
 
-func checkConfig(ctx context.Context, o *options, s daemon.Source) error {
+func checkConfig(ctx context.Context, o *options, s server.Source) error {
 	if s.File == "" && len(s.Site) == 0 {
 		status, err := o.client().Status(ctx)
 		if err != nil {
 			return fmt.Errorf("%w; --config FILE names the configuration to check", err)
 		}
-		added, _ := daemon.Added(status.Config) // the check reports a damaged file
+		added, _ := server.Added(status.Config) // the check reports a damaged file
 		_, err = os.Stat(status.Config)
-		if errors.Is(err, os.ErrNotExist) && added == nil && status.Config != (daemon.Source{}).Name() {
+		if errors.Is(err, os.ErrNotExist) && added == nil && status.Config != (server.Source{}).Name() {
 			return sayGood(o, status.Config, []string{"there is no such file, and the gateway needs none for the colony's sites"})
 		}
 		if err != nil && added == nil {
@@ -82,7 +82,7 @@ func checkConfig(ctx context.Context, o *options, s daemon.Source) error {
 	if err := s.Validate(); err != nil {
 		return command.Usage(err)
 	}
-	warnings, err := daemon.Validate(s)
+	warnings, err := server.Validate(s)
 	if err != nil {
 		return command.Usage(err)
 	}

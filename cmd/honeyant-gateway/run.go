@@ -15,21 +15,21 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/cmd/internal/siteflags"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway"
-	"github.com/honeyant/honeyant/gateway/code"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/life"
-	"github.com/honeyant/honeyant/internal/util/version"
+	"github.com/honeyant/honeyant/gateway/graceful"
+	"github.com/honeyant/honeyant/gateway/server"
+	"github.com/honeyant/honeyant/internal/inflight"
+	"github.com/honeyant/honeyant/internal/logcode"
+	"github.com/honeyant/honeyant/internal/version"
 )
 
 // sourceFlags say where the configuration comes from.
 type sourceFlags struct {
-	daemon.Source
+	server.Source
 	user []string
 }
 
@@ -60,7 +60,7 @@ func (s *sourceFlags) add(c *cobra.Command) {
 
 func newRun(o *options) *cobra.Command {
 	var source sourceFlags
-	opts := daemon.Options{}
+	opts := server.Options{}
 	c := &cobra.Command{
 		Use: "run", Short: "Serve a directory, a site or an application", Args: cobra.NoArgs,
 		Long: "Serves until it is stopped or a successor takes over. SIGTERM and SIGINT drain and stop, a second one stops at once,\n" +
@@ -77,7 +77,7 @@ func newRun(o *options) *cobra.Command {
 			if err := source.invite(); err != nil {
 				return err
 			}
-			if err := life.KeepNotify(); err != nil {
+			if err := graceful.KeepNotify(); err != nil {
 				return err
 			}
 			program, err := os.Executable()
@@ -93,7 +93,7 @@ func newRun(o *options) *cobra.Command {
 				opts.Colony, _ = filepath.Abs(opts.Colony) // without a working directory no daemon answers
 			}
 			opts.Program, opts.Args = program, os.Args[1:]
-			opts.Ledger = ledger.New(daemon.Base())
+			opts.Ledger = inflight.New(server.Base())
 			opts.Opened = func(addresses []string) {
 				if len(addresses) > 0 {
 					fmt.Println("Open " + strings.Join(addresses, " or "))
@@ -103,12 +103,12 @@ func newRun(o *options) *cobra.Command {
 			defer cancel()
 			stopSignals := watchSignals(ctx, o, log)
 			defer stopSignals()
-			return daemon.Run(ctx, opts)
+			return server.Run(ctx, opts)
 		},
 	}
 	source.add(c)
 	c.Flags().StringVar(&opts.Colony, "colony", "", "directory of a node: report to it, and serve its colony's sites if it allows them (default "+dist.NodeDir+" with --config "+dist.GatewayConfig+")")
-	command.DurationVar(c.Flags(), &opts.Drain, "drain", ledger.Defaults().Drain, "how long running requests may take at a stop or upgrade")
+	command.DurationVar(c.Flags(), &opts.Drain, "drain", inflight.Defaults().Drain, "how long running requests may take at a stop or upgrade")
 	command.DurationVar(c.Flags(), &opts.Takeover, "takeover", 30*time.Second, "how long a successor may take until it serves")
 	command.DurationVar(c.Flags(), &opts.Announce, "announce", 300*time.Millisecond, "how long connections are told before they are closed")
 	return c
@@ -132,11 +132,11 @@ func watchSignals(ctx context.Context, o *options, log *slog.Logger) (stop func(
 				stopping = nil
 				signal.Notify(second, os.Interrupt, unix.SIGTERM)
 			case s := <-second:
-				log.Warn("stopped at once, without draining", "code", code.Drain, "signal", s.String())
+				log.Warn("stopped at once, without draining", "code", logcode.Drain, "signal", s.String())
 				os.Exit(command.Failed)
 			case s := <-signals:
 				if err := react(ctx, s, o); err != nil {
-					log.Error("signal", "code", code.ControlFailed, "signal", s.String(), "error", err.Error())
+					log.Error("signal", "code", logcode.ControlFailed, "signal", s.String(), "error", err.Error())
 				}
 			}
 		}

@@ -19,11 +19,11 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/gateway/graceful"
 	"github.com/honeyant/honeyant/gateway/selftest"
-	"github.com/honeyant/honeyant/internal/host/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
 )
 
 // selftestFlags are what selftest asks.
@@ -195,7 +195,7 @@ func writeFront(path string) error {
 
 // ownGateway is one started for a self-test.
 type ownGateway struct {
-	child  *life.Child
+	child  *graceful.Child
 	front  *url.URL
 	client *control.Client
 	log    *os.File
@@ -230,7 +230,7 @@ func startOwn(ctx context.Context, dir, program string, flags selftestFlags, con
 	}
 	cmd.Env = append(os.Environ(), "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
 	cmd.Stdout, cmd.Stderr = g.log, g.log
-	if g.child, err = life.StartChild(cmd); err != nil {
+	if g.child, err = graceful.StartChild(cmd); err != nil {
 		return nil, errors.Join(err, g.log.Close())
 	}
 	if err := g.await(ctx); err != nil {
@@ -266,6 +266,6 @@ func lastLines(text string, n int) string {
 }
 
 func (g *ownGateway) stop(ctx context.Context) error {
-	_, err := g.child.Stop(ctx, []life.Step{{Signal: unix.SIGTERM, Limit: 3 * time.Second}, {Signal: unix.SIGINT, Limit: 3 * time.Second}, {Signal: unix.SIGKILL, Limit: 10 * time.Second}}, nil)
+	_, err := g.child.Stop(ctx, []graceful.Step{{Signal: unix.SIGTERM, Limit: 3 * time.Second}, {Signal: unix.SIGINT, Limit: 3 * time.Second}, {Signal: unix.SIGKILL, Limit: 10 * time.Second}}, nil)
 	return errors.Join(err, g.log.Close())
 }

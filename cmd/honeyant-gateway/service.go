@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/gateway/server"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -89,7 +89,7 @@ func (s service) lastError(ctx context.Context, since string) string {
 }
 
 // install writes the service's missing files, and gives it the rights for the additions.
-func (s service) install(ctx context.Context, all []daemon.Addition) error {
+func (s service) install(ctx context.Context, all []server.Addition) error {
 	program, err := os.Executable()
 	if err == nil {
 		err = dist.InstallGateway("/", string(s), program)
@@ -110,7 +110,7 @@ func (s service) install(ctx context.Context, all []daemon.Addition) error {
 }
 
 // doors returns the real paths of the directories that clients write to, or that hold sessions.
-func doors(all []daemon.Addition) (dirs []string) {
+func doors(all []server.Addition) (dirs []string) {
 	for _, a := range all {
 		for _, dir := range []string{a.Dav, a.S3, a.SFTP, a.PHP} {
 			if dir != "" {
@@ -134,7 +134,7 @@ func within(path string, dirs ...string) bool {
 
 // writable returns where the service may write. That includes the colony from the first addition
 // on, so that a later drive needs no restart. The daemon's socket gives it as much anyway.
-func writable(all []daemon.Addition, mounts []proc.Mount) (dirs []string) {
+func writable(all []server.Addition, mounts []proc.Mount) (dirs []string) {
 	if len(all) == 0 {
 		return nil
 	}
@@ -160,11 +160,11 @@ var capabilityBits = map[string]uint{
 	"CAP_SETUID": unix.CAP_SETUID, "CAP_SETGID": unix.CAP_SETGID, "CAP_KILL": unix.CAP_KILL,
 }
 
-func capabilitiesFor(all []daemon.Addition, writes bool) (names []string) {
+func capabilitiesFor(all []server.Addition, writes bool) (names []string) {
 	if writes {
 		names = []string{"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER"}
 	}
-	if slices.ContainsFunc(all, func(a daemon.Addition) bool { return a.Terminal != "" && a.Terminal != "root" }) {
+	if slices.ContainsFunc(all, func(a server.Addition) bool { return a.Terminal != "" && a.Terminal != "root" }) {
 		names = append(names, "CAP_SETUID", "CAP_SETGID", "CAP_KILL")
 	}
 	return names
@@ -172,7 +172,7 @@ func capabilitiesFor(all []daemon.Addition, writes bool) (names []string) {
 
 // confines reports whether the service's process lacks a right that the additions need. It asks
 // the kernel, since the unit's files may have changed after the start.
-func (s service) confines(pid int, adds []daemon.Addition) bool {
+func (s service) confines(pid int, adds []server.Addition) bool {
 	p := proc.Of(pid)
 	inUnit := func(group proc.Cgroup) bool { return strings.Contains(group.Path, "/"+serviceName+".service") }
 	if s != "systemd" || !slices.ContainsFunc(p.Cgroups(), inUnit) {
@@ -189,7 +189,7 @@ func (s service) confines(pid int, adds []daemon.Addition) bool {
 }
 
 // check refuses paths that the service cannot see.
-func (s service) check(adds []daemon.Addition) error {
+func (s service) check(adds []server.Addition) error {
 	for _, a := range adds {
 		for _, path := range []string{a.Root, a.PHP, a.Dav, a.S3, a.SFTP, a.Users} {
 			if s == "systemd" && path != "" && within(realPath(path), "/tmp", "/var/tmp") {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/gateway/graceful"
 )
 
 func newStatus(o *options) *cobra.Command {
@@ -35,7 +35,7 @@ func newStatus(o *options) *cobra.Command {
 					strings.Join(s.Addresses, " "), fmt.Sprint(s.Counts.Connections), fmt.Sprint(s.Counts.Running), fmt.Sprint(s.Counts.Requests)})
 			}
 			command.PrintWideTable(os.Stdout, []string{"pid", "state", "up", "version", "config", "listens on", "connections", "running", "requests"}, rows, "version", "config", "requests", "connections")
-			fmt.Printf("PIDs wrap at %d here (kernel.pid_max), so the gateway also identifies processes by start time.\n", life.PIDMax())
+			fmt.Printf("PIDs wrap at %d here (kernel.pid_max), so the gateway also identifies processes by start time.\n", graceful.PIDMax())
 			return nil
 		},
 	}

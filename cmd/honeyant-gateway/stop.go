@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/gateway/graceful"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 func newStop(o *options) *cobra.Command {
@@ -22,7 +22,7 @@ func newStop(o *options) *cobra.Command {
 			"reused PID is never signalled.",
 		Example: "  honeyant gateway stop\n  honeyant gateway stop --escalate TERM:10s,INT:5s,KILL",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			steps, err := life.ParseSteps(escalate)
+			steps, err := graceful.ParseSteps(escalate)
 			if err != nil {
 				return command.Usagef("--escalate: %v", err)
 			}
@@ -32,12 +32,12 @@ func newStop(o *options) *cobra.Command {
 			}
 			report := func(line string) { fmt.Fprintln(os.Stderr, line) }
 			type row struct {
-				life.Process
-				life.Stopped
+				graceful.Process
+				graceful.Stopped
 			}
 			var all []row
 			for _, at := range instances {
-				stopped, err := life.Stop(cmd.Context(), at.Process, steps, report)
+				stopped, err := graceful.Stop(cmd.Context(), at.Process, steps, report)
 				if err != nil {
 					return err
 				}
@@ -57,9 +57,9 @@ func newStop(o *options) *cobra.Command {
 		},
 	}
 	// TERM drains, which takes its limit and a little; a text, so that --help shows the form.
-	steps := life.DefaultSteps()
-	defaults := fmt.Sprintf("%s:%s,%s:%s,%s", life.SignalName(unix.SIGTERM), ledger.Defaults().Drain+3*time.Second,
-		life.SignalName(unix.SIGINT), steps[1].Limit, life.SignalName(unix.SIGKILL))
+	steps := graceful.DefaultSteps()
+	defaults := fmt.Sprintf("%s:%s,%s:%s,%s", graceful.SignalName(unix.SIGTERM), inflight.Defaults().Drain+3*time.Second,
+		graceful.SignalName(unix.SIGINT), steps[1].Limit, graceful.SignalName(unix.SIGKILL))
 	c.Flags().StringVar(&escalate, "escalate", defaults, "signals to send, and how long to wait after each")
 	return c
 }

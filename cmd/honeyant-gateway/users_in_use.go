@@ -19,13 +19,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway"
-	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 // lookDeadline bounds each question to the gateway and to the colony.
@@ -106,7 +106,7 @@ func findLogins(ctx context.Context, o *options) (l logins) {
 	case err == nil: // of an older version
 		l.unknown = true
 	default:
-		added, err := daemon.Added(dist.GatewayConfig)
+		added, err := server.Added(dist.GatewayConfig)
 		l.unknown = err != nil || exists(dist.GatewayConfig)
 		for _, a := range added {
 			if a.Dav+a.S3+a.SFTP != "" || len(a.Login) > 0 {
@@ -142,6 +142,6 @@ func colonyHasUsers(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookDeadline)
 	defer cancel()
-	all, _ := accounts.Store{Registry: registry.Client{Call: admin.NewClient(nodeDir).Call}}.List(ctx) // a client gets none
+	all, _ := accounts.Store{Registry: registry.Client{Call: api.NewClient(nodeDir).Call}}.List(ctx) // a client gets none
 	return len(all.Accounts) > 0
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/gateway/users"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 func TestPasswordsAsEditorsSaveThem(t *testing.T) {
@@ -25,7 +25,7 @@ func TestPasswordsAsEditorsSaveThem(t *testing.T) {
 func TestARestartBringsNoRemovedUserBack(t *testing.T) {
 	file := t.TempDir() + "/users"
 	start := func() []users.Key {
-		s := sourceFlags{Source: daemon.Source{S3: "/srv", Users: file}, user: []string{"anna", "otto"}}
+		s := sourceFlags{Source: server.Source{S3: "/srv", Users: file}, user: []string{"anna", "otto"}}
 		err := s.invite()
 		keys, keysErr := users.Keys(file)
 		if err != nil || keysErr != nil {

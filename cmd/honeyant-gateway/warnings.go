@@ -10,15 +10,15 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/gateway/daemon"
-	"github.com/honeyant/honeyant/internal/host/htaccess"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/gateway/server"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/htaccess"
 )
 
 // warnOfAdded prints the warnings on stored additions. What it cannot read, it leaves out.
-func warnOfAdded(ctx context.Context, adds []daemon.Addition) {
+func warnOfAdded(ctx context.Context, adds []server.Addition) {
 	mounts, _ := proc.Mounts()
 	lines := warnings(adds, mounts)
 	for _, a := range adds {
@@ -37,7 +37,7 @@ func warnOfAdded(ctx context.Context, adds []daemon.Addition) {
 }
 
 // warnings judges new additions.
-func warnings(adds []daemon.Addition, mounts []proc.Mount) (lines []string) {
+func warnings(adds []server.Addition, mounts []proc.Mount) (lines []string) {
 	for _, a := range adds {
 		switch {
 		case a.Root == "" || !exists(filepath.Join(a.Root, "index.php")):

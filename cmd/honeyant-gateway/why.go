@@ -7,13 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
-func parseID(text string) (ledger.ID, error) {
-	id, err := ledger.ParseID(text)
+func parseID(text string) (inflight.ID, error) {
+	id, err := inflight.ParseID(text)
 	if err != nil {
 		return 0, command.Usagef("%q is not a request number; honeyant gateway ps lists them", text)
 	}
@@ -88,7 +88,7 @@ func newStack(o *options) *cobra.Command {
 		Long:    "Prints stack traces for debugging. The gateway keeps running.",
 		Example: "  honeyant gateway stack 1042\n  honeyant gateway stack > all.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var id ledger.ID
+			var id inflight.ID
 			if len(args) > 0 {
 				parsed, err := parseID(args[0])
 				if err != nil {

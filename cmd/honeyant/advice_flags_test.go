@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func TestALoadOfANamedFileAdvisesARedirection(t *testing.T) {

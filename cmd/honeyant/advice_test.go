@@ -18,11 +18,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/fleet"
+	"github.com/honeyant/honeyant/provision/fleet"
 )
 
 // advisers are the packages whose texts a person reads on their own machine, or in an alert.
-var advisers = []string{"alerts", "fleet", "internal/util/fitness", "internal/util/limit", "node/commands"}
+var advisers = []string{"daemon/alerts", "provision/fleet", "cluster/health", "internal/limit", "daemon/handlers"}
 
 // anywhere are the commands that need no daemon.
 var anywhere = []string{"up", "down", "help", "price", "cp"}

@@ -15,14 +15,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/costs"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/costs"
+	"github.com/honeyant/honeyant/cmd/internal/status"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 func newAlerts(o *options) *cobra.Command {
@@ -50,7 +50,7 @@ func newAlerts(o *options) *cobra.Command {
 				}
 				return command.PrintJSON(os.Stdout, r)
 			}
-			var s admin.Status
+			var s api.Status
 			if err := o.client().Call(cmd.Context(), "status", nil, &s); err != nil {
 				return err
 			}
@@ -68,7 +68,7 @@ func newAlerts(o *options) *cobra.Command {
 }
 
 // changeAlerts changes settings and shows them.
-func changeAlerts(ctx context.Context, o *options, change node.AlertChange) error {
+func changeAlerts(ctx context.Context, o *options, change daemon.AlertChange) error {
 	return printAnswer(ctx, o, "alerts.set", change, func(r alerts.Report) {
 		status.AlertSettings(os.Stdout, &r)
 	})
@@ -112,7 +112,7 @@ func alertsSet(o *options) *cobra.Command {
 					args[i] = "ntfy=https://ntfy.sh/" + topic
 				}
 			}
-			if err := changeAlerts(cmd.Context(), o, node.AlertChange{Set: args}); err != nil || topic == "" {
+			if err := changeAlerts(cmd.Context(), o, daemon.AlertChange{Set: args}); err != nil || topic == "" {
 				return err
 			}
 			fmt.Fprintf(os.Stderr, "\nSubscribe to the topic %s in the ntfy app, or open https://ntfy.sh/%s\n"+
@@ -181,7 +181,7 @@ func priceSet(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			change := node.AlertChange{Plans: map[string]alerts.Plan{}}
+			change := daemon.AlertChange{Plans: map[string]alerts.Plan{}}
 			for _, word := range args {
 				name, plan, ok := strings.Cut(word, "=")
 				if !ok || name == "" || plan == "" {
@@ -205,7 +205,7 @@ func planNamed(table *advice.Table, text string) (alerts.Plan, error) {
 		return alerts.Plan{}, nil
 	}
 	m, err := alerts.ParseMoney(text)
-	if errors.As(err, new(*typed.Ambiguous)) {
+	if errors.As(err, new(*parse.Ambiguous)) {
 		return alerts.Plan{}, command.Usage(err)
 	}
 	if err == nil {
@@ -234,7 +234,7 @@ func alertsRemind(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return changeAlerts(cmd.Context(), o, node.AlertChange{At: at, Remind: strings.Join(args[1:], " ")})
+			return changeAlerts(cmd.Context(), o, daemon.AlertChange{At: at, Remind: strings.Join(args[1:], " ")})
 		},
 	}
 }
@@ -251,8 +251,8 @@ func parseDate(text string) (time.Time, error) {
 			return t, nil
 		}
 	}
-	day, err := typed.Date(text, 0)
-	if errors.As(err, new(*typed.AmbiguousDate)) {
+	day, err := parse.Date(text, 0)
+	if errors.As(err, new(*parse.AmbiguousDate)) {
 		return time.Time{}, command.Usage(err)
 	}
 	if len(day) == len(time.DateOnly) {
@@ -270,7 +270,7 @@ func alertsForget(o *options) *cobra.Command {
 			if err != nil || id <= 0 {
 				return command.Usagef("%q is not a reminder number; honeyant alerts lists them", args[0])
 			}
-			return changeAlerts(cmd.Context(), o, node.AlertChange{Forget: id})
+			return changeAlerts(cmd.Context(), o, daemon.AlertChange{Forget: id})
 		},
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/advice"
+	"github.com/honeyant/honeyant/capacity/advice"
 )
 
 func TestPlanNamed(t *testing.T) {

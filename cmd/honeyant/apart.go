@@ -1,6 +1,6 @@
 //go:build linux && !desk
 
-// The daemon starts these commands as processes of their own; see internal/deploy/lifecycle.
+// The daemon starts these commands as processes of their own; see cmd/internal/lifecycle.
 //
 // Invariant: their names stay, since a running daemon may start the program of a newer version.
 
@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/daemon/docker"
-	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
-	"github.com/honeyant/honeyant/internal/host/inotify"
-	"github.com/honeyant/honeyant/internal/host/memcap"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
+	"github.com/honeyant/honeyant/daemon/docker"
+	"github.com/honeyant/honeyant/filesystem/fuse/holder"
+	"github.com/honeyant/honeyant/filesystem/fuse/inotify"
+	"github.com/honeyant/honeyant/internal/host/memlimit"
 )
 
 // newHold returns the process that keeps mounts open while the daemon restarts. The daemon starts
@@ -37,7 +37,7 @@ func newStandIn(o *options) *cobra.Command {
 		Long:    "Answers a Docker engine, so that it neither waits for the volume driver nor makes local volumes in place of the colony's.\nIt ends with the engine, or when the daemon is back.",
 		Example: "  honeyant " + lifecycle.StandInCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			memcap.ReleaseText()
+			memlimit.ReleaseText()
 			return docker.StandIn(cmd.Context(), o.dir, "/run")
 		},
 	}
@@ -50,7 +50,7 @@ func newEcho() *cobra.Command {
 		Long:    "Makes the system calls that the daemon sends it. The daemon answers them without changing anything.",
 		Example: "  honeyant echo",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			memcap.ReleaseText()
+			memlimit.ReleaseText()
 			return inotify.Serve(cmd.Context(), os.Stdin, os.Stdout)
 		},
 	}

@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 // withApp calls use while no other command changes the application.
-func withApp(ctx context.Context, o *options, name string, use func(*rollout.Application) error) error {
+func withApp(ctx context.Context, o *options, name string, use func(*deploy.Application) error) error {
 	colony, err := openColony(ctx, o)
 	if err != nil {
 		return err
@@ -36,19 +36,19 @@ func appRestart(o *options) *cobra.Command {
 		Long:    "Requests to the application wait during the restart. With the directory of a service, this command does the same as honeyant service restart.",
 		Example: "  honeyant app restart shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !hosting.IsAppName(args[0]) {
+			if !spec.IsAppName(args[0]) {
 				return serviceRestart(o).RunE(cmd, args)
 			}
 			ctx := cmd.Context()
-			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
-				return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Restart(ctx) })
+			return withApp(ctx, o, args[0], func(a *deploy.Application) error {
+				return tryRelease(ctx, o, a, func() (deploy.Outcome, error) { return a.Restart(ctx) })
 			})
 		},
 	}
 }
 
 func appRollback(o *options) *cobra.Command {
-	var way rollout.Way
+	var way deploy.Way
 	var trial time.Duration
 	var moment momentFlags
 	c := &cobra.Command{
@@ -71,7 +71,7 @@ func appRollback(o *options) *cobra.Command {
 			if err := moment.apply(o, given, &way); err != nil {
 				return err
 			}
-			var how changes.Request
+			var how controller.Request
 			if given("trial") {
 				how = onTrial(trial)
 			}
@@ -79,9 +79,9 @@ func appRollback(o *options) *cobra.Command {
 			if way.Data { // it may finish in spite of Ctrl-C, and must then name the data that it has kept
 				report = context.WithoutCancel(ctx)
 			}
-			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
+			return withApp(ctx, o, args[0], func(a *deploy.Application) error {
 				way.Databases = databaseLink{o, a.Mount}
-				return tryRelease(report, o, a, func() (rollout.Outcome, error) { return a.Rollback(ctx, way, how) })
+				return tryRelease(report, o, a, func() (deploy.Outcome, error) { return a.Rollback(ctx, way, how) })
 			})
 		},
 	}
@@ -89,6 +89,6 @@ func appRollback(o *options) *cobra.Command {
 	c.Flags().IntVar(&way.Before, "before", 0, "undo the release with this number, even if it was already rolled back")
 	c.Flags().BoolVar(&way.Data, "data", false, "also restore the application's files and database")
 	moment.add(c)
-	trialFlag(c.Flags(), &trial, changes.ServiceTrial)
+	trialFlag(c.Flags(), &trial, controller.ServiceTrial)
 	return c
 }

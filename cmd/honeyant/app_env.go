@@ -17,14 +17,14 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/hosting/source"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/ui/typed/dotenv"
-	"github.com/honeyant/honeyant/internal/ui/typed/saved"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/parse/dotenv"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 type envFlags struct {
@@ -49,17 +49,17 @@ func appEnv(o *options) *cobra.Command {
 			if err != nil {
 				return command.Usage(err)
 			}
-			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
+			return withApp(ctx, o, args[0], func(a *deploy.Application) error {
 				next, err := a.WithEnv(set, e.unset)
 				if err != nil {
 					return err
 				}
-				rollout.TellOfUnused(ctx, a, next, set)
+				deploy.TellOfUnused(ctx, a, next, set)
 				showNotices(a)
 				if !a.IsLive() {
 					return keepForNextDeploy(ctx, o, a, next)
 				}
-				return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Try(ctx, next, changes.Request{}) })
+				return tryRelease(ctx, o, a, func() (deploy.Outcome, error) { return a.Try(ctx, next, controller.Request{}) })
 			})
 		},
 	}
@@ -71,10 +71,10 @@ func appEnv(o *options) *cobra.Command {
 }
 
 // keepForNextDeploy is for an application whose first deploy has failed.
-func keepForNextDeploy(ctx context.Context, o *options, a *rollout.Application, next *hosting.ReleaseRecord) error {
+func keepForNextDeploy(ctx context.Context, o *options, a *deploy.Application, next *spec.ReleaseRecord) error {
 	if next.Note == "" {
 		next = a.Current
-	} else if err := rollout.Store(ctx, a, next); err != nil {
+	} else if err := deploy.Store(ctx, a, next); err != nil {
 		return err
 	}
 	if o.json {
@@ -120,11 +120,11 @@ func askValue(name string) (string, error) {
 
 func showEnv(ctx context.Context, o *options, app, wanted string) error {
 	colony := registry.Client{Call: o.client().Call}
-	current, err := hosting.CurrentRelease(ctx, colony, app)
+	current, err := spec.CurrentRelease(ctx, colony, app)
 	if err != nil {
 		return err
 	}
-	env, err := hosting.ReleaseEnvironment(ctx, colony, current.Named())
+	env, err := spec.ReleaseEnvironment(ctx, colony, current.Named())
 	if err != nil {
 		return err
 	}

@@ -20,10 +20,10 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/remote"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/remote"
 )
 
 var errNoDash = command.Usagef("put -- between the name and the command, such as: honeyant app exec shop -- ls -l")
@@ -109,18 +109,18 @@ func checkDump(apps []string, isNamed, isEmpty bool) error {
 }
 
 func loadDatabase(ctx context.Context, o *options, args []string, yes bool) error {
-	if len(args) == 2 && hosting.IsAppName(args[0]) {
-		return command.Usagef("--load reads the dump from standard input: honeyant app exec %s --load < %s", args[0], hosting.ShellWord(args[1]))
+	if len(args) == 2 && spec.IsAppName(args[0]) {
+		return command.Usagef("--load reads the dump from standard input: honeyant app exec %s --load < %s", args[0], spec.ShellWord(args[1]))
 	}
-	if len(args) > 1 || !hosting.IsAppName(args[0]) || command.IsTerminal(os.Stdin) {
+	if len(args) > 1 || !spec.IsAppName(args[0]) || command.IsTerminal(os.Stdin) {
 		return command.Usagef("--load takes an application's name, and a dump on standard input: honeyant app exec shop --load < shop.sql")
 	}
-	return withApp(ctx, o, args[0], func(a *rollout.Application) error {
+	return withApp(ctx, o, args[0], func(a *deploy.Application) error {
 		accept := func(doubts []string) error {
 			defer readKeys()()
 			return confirmLines(doubts, yes)
 		}
-		snapshot, err := rollout.LoadDatabase(ctx, a, databaseLink{o, a.Mount}.client(), os.Stdin, accept)
+		snapshot, err := deploy.LoadDatabase(ctx, a, databaseLink{o, a.Mount}.client(), os.Stdin, accept)
 		if err != nil {
 			return err
 		}

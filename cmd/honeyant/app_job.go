@@ -23,13 +23,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/agent"
-	"github.com/honeyant/honeyant/internal/hosting/envelope"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/util/logqueue"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
+	"github.com/honeyant/honeyant/hosting/agent"
+	"github.com/honeyant/honeyant/hosting/isolation"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // announcedRuns is how many due times `job add` names.
@@ -45,8 +45,8 @@ func appJob(o *options) *cobra.Command {
 	return c
 }
 
-func jobID(args []string) (hosting.JobID, error) {
-	id := hosting.JobID{App: args[0], Name: args[1]}
+func jobID(args []string) (spec.JobID, error) {
+	id := spec.JobID{App: args[0], Name: args[1]}
 	if err := id.Check(); err != nil {
 		return id, command.Usage(err)
 	}
@@ -54,7 +54,7 @@ func jobID(args []string) (hosting.JobID, error) {
 }
 
 func appJobAdd(o *options) *cobra.Command {
-	var j hosting.Job
+	var j spec.Job
 	c := &cobra.Command{
 		Use: "add NAME JOB --schedule CRON -- COMMAND...", Short: "Add a scheduled job, or change one", Args: cobra.MinimumNArgs(3),
 		Long: "The schedule has cron's five fields, or is a word such as @daily. Its times are UTC, unless the schedule begins with CRON_TZ=ZONE. " +
@@ -78,9 +78,9 @@ func appJobAdd(o *options) *cobra.Command {
 	return c
 }
 
-func addJob(ctx context.Context, o *options, j hosting.Job) error {
+func addJob(ctx context.Context, o *options, j spec.Job) error {
 	j.Schedule = strings.Join(strings.Fields(j.Schedule), " ")
-	when, err := hosting.ParseSchedule(j.Schedule)
+	when, err := spec.ParseSchedule(j.Schedule)
 	if err != nil {
 		return command.Usagef("%w. Write minute, hour, day, month and weekday in quotes, such as '0 3 * * *'; see: honeyant help cron", err)
 	}
@@ -88,10 +88,10 @@ func addJob(ctx context.Context, o *options, j hosting.Job) error {
 		return command.Usage(err)
 	}
 	colony := registry.Client{Call: o.client().Call}
-	if _, err := hosting.LoadApp(ctx, colony, j.App); err != nil {
+	if _, err := spec.LoadApp(ctx, colony, j.App); err != nil {
 		return err
 	}
-	if err := hosting.AddJob(ctx, colony, j); err != nil {
+	if err := spec.AddJob(ctx, colony, j); err != nil {
 		return err
 	}
 	var next []time.Time
@@ -110,14 +110,14 @@ func addJob(ctx context.Context, o *options, j hosting.Job) error {
 }
 
 // adviceOnJob says what keeps a job from running, or else how to try it.
-func adviceOnJob(ctx context.Context, colony registry.Client, id hosting.JobID) string {
-	live, unlisted := hosting.ListLiveApps(ctx, colony)
+func adviceOnJob(ctx context.Context, colony registry.Client, id spec.JobID) string {
+	live, unlisted := spec.ListLiveApps(ctx, colony)
 	if _, found := live[id.App]; !found && unlisted == nil {
 		return "But the job is paused until " + id.App + " is deployed again."
 	}
-	var machines []hosting.Machine
+	var machines []spec.Machine
 	err := colony.Call(ctx, "hosting.machines", nil, &machines)
-	if err == nil && !slices.ContainsFunc(machines, func(m hosting.Machine) bool { return m.Report.Allowed.Services }) {
+	if err == nil && !slices.ContainsFunc(machines, func(m spec.Machine) bool { return m.Report.Allowed.Services }) {
 		return "But no machine lets the colony run commands yet. On each machine that should run jobs, run: honeyant node allow services"
 	}
 	return "To try it now: honeyant app job run " + id.App + " " + id.Name
@@ -129,9 +129,9 @@ func appJobList(o *options) *cobra.Command {
 		Example: "  honeyant app job ls\n  honeyant app job ls shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			colony, app := registry.Client{Call: o.client().Call}, strings.Join(args, "")
-			all, err := hosting.ListJobs(cmd.Context(), colony, app)
+			all, err := spec.ListJobs(cmd.Context(), colony, app)
 			if err == nil && len(all) == 0 && app != "" {
-				_, err = hosting.LoadApp(cmd.Context(), colony, app)
+				_, err = spec.LoadApp(cmd.Context(), colony, app)
 			}
 			switch {
 			case err != nil:
@@ -152,16 +152,16 @@ func appJobList(o *options) *cobra.Command {
 	}
 }
 
-func showJobs(w io.Writer, all []hosting.ListedJob) {
+func showJobs(w io.Writer, all []spec.ListedJob) {
 	var rows [][]string
 	for _, j := range all {
 		var words []string
 		for _, word := range j.Command {
-			words = append(words, hosting.ShellWord(word))
+			words = append(words, spec.ShellWord(word))
 		}
 		next := "-"
 		if !j.Next.IsZero() {
-			next = hosting.ScheduleTime(j.Next)
+			next = spec.ScheduleTime(j.Next)
 		}
 		rows = append(rows, []string{j.App, j.Name, j.Schedule, j.Summary(), next, strings.Join(words, " ")})
 	}
@@ -169,22 +169,22 @@ func showJobs(w io.Writer, all []hosting.ListedJob) {
 }
 
 // showRootsJobs names the static applications that have kept root for their jobs.
-func showRootsJobs(ctx context.Context, colony registry.Client, jobs []hosting.ListedJob) {
-	all, _ := hosting.ListLiveApps(ctx, colony) // the list of jobs is complete without it
+func showRootsJobs(ctx context.Context, colony registry.Client, jobs []spec.ListedJob) {
+	all, _ := spec.ListLiveApps(ctx, colony) // the list of jobs is complete without it
 	for _, j := range jobs {
 		live, found := all[j.App]
 		delete(all, j.App)
 		if !found || live.Service != nil {
 			continue
 		}
-		if app, err := hosting.LoadApp(ctx, colony, j.App); err == nil && app.UID == 0 {
+		if app, err := spec.LoadApp(ctx, colony, j.App); err == nil && app.UID == 0 {
 			fmt.Println()
 			command.PrintText(os.Stdout, "", "The jobs of "+j.App+" run as root. To give them a user, remove them, deploy it again, and add them back.")
 		}
 	}
 }
 
-func showRuns(w io.Writer, all []hosting.ListedJob) {
+func showRuns(w io.Writer, all []spec.ListedJob) {
 	var rows [][]string
 	for _, j := range all {
 		for _, r := range j.Past {
@@ -197,8 +197,8 @@ func showRuns(w io.Writer, all []hosting.ListedJob) {
 	}
 }
 
-func tookText(r *hosting.JobRun) string {
-	if r.Result == hosting.RunMissed || r.Result == hosting.RunLost {
+func tookText(r *spec.JobRun) string {
+	if r.Result == spec.RunMissed || r.Result == spec.RunLost {
 		return "-"
 	}
 	return human.About(r.Ended.Sub(r.Began))
@@ -214,16 +214,16 @@ func appJobRun(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			run, err := hosting.AskForRun(cmd.Context(), registry.Client{Call: o.client().Call}, id, func(news string) { fmt.Fprintln(os.Stderr, command.Clean(news)) })
+			run, err := spec.AskForRun(cmd.Context(), registry.Client{Call: o.client().Call}, id, func(news string) { fmt.Fprintln(os.Stderr, command.Clean(news)) })
 			switch {
 			case err != nil:
 				return err
 			case o.json:
 				err = command.PrintJSON(os.Stdout, run)
-			case run.Result == hosting.RunOK:
+			case run.Result == spec.RunOK:
 				fmt.Printf("The %s has run well, in %s. Its output: honeyant app logs %s\n", id.Words(), tookText(&run), id.App)
 			}
-			if run.Result != hosting.RunOK {
+			if run.Result != spec.RunOK {
 				return fmt.Errorf("the %s has not run well. %s Its output: honeyant app logs %s", id.Words(), command.Clean(run.Why.Text), id.App)
 			}
 			return err
@@ -240,7 +240,7 @@ func appJobRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := hosting.RemoveJob(cmd.Context(), registry.Client{Call: o.client().Call}, id); err != nil {
+			if err := spec.RemoveJob(cmd.Context(), registry.Client{Call: o.client().Call}, id); err != nil {
 				return err
 			}
 			return o.done("The " + id.Words() + " is removed.")
@@ -255,7 +255,7 @@ func newRunJob(o *options) *cobra.Command {
 		Example: "  honeyant " + agent.JobArgument + " n1 web /srv/colony shop report",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			self, unknown := honeyant.ParseNodeID(args[0])
-			id := hosting.LabelledJob(args[3], args[4])
+			id := spec.LabelledJob(args[3], args[4])
 			if unknown != nil || id.Check() != nil {
 				return command.Usagef("only the daemon starts this")
 			}
@@ -271,14 +271,14 @@ func newRunJob(o *options) *cobra.Command {
 // newInEnvelope returns the first step of a job or a shell.
 func newInEnvelope() *cobra.Command {
 	return &cobra.Command{
-		Use: envelope.Argument + " ID COMMAND...", Short: "Run a command as an application's user, with its /tmp; the daemon starts this", Args: cobra.MinimumNArgs(2), Hidden: true,
-		Example: "  honeyant " + envelope.Argument + " 70001 id",
+		Use: isolation.Argument + " ID COMMAND...", Short: "Run a command as an application's user, with its /tmp; the daemon starts this", Args: cobra.MinimumNArgs(2), Hidden: true,
+		Example: "  honeyant " + isolation.Argument + " 70001 id",
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := strconv.ParseUint(args[0], 10, 32)
-			if err != nil || !hosting.IsOwnUser(uint32(id)) {
+			if err != nil || !spec.IsOwnUser(uint32(id)) {
 				return command.Usagef("only the daemon starts this")
 			}
-			return envelope.Exec(uint32(id), args[1:])
+			return isolation.Exec(uint32(id), args[1:])
 		},
 	}
 }

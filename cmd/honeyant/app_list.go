@@ -16,35 +16,35 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/failover"
 )
 
 // listedApp is an application in the output of `app ls`.
 type listedApp struct {
-	Name      string                 `json:"name"`
-	Directory string                 `json:"directory"`
-	Kind      hosting.AppKind        `json:"kind,omitempty"`
-	State     string                 `json:"state"`
-	Release   int                    `json:"release,omitempty"` // the live one
-	Sites     []string               `json:"sites"`
-	Machines  []string               `json:"machines"` // that of its service, or else its gateways
-	Database  string                 `json:"database,omitempty"`
-	Loose     []string               `json:"loose,omitempty"` // see hosting.LooseFlags
-	Releases  []listedRelease        `json:"releases"`        // the newest first
-	Jobs      []hosting.ListedJob    `json:"jobs,omitempty"`
-	Workers   []hosting.WorkerStatus `json:"workers,omitempty"` // of the live release
+	Name      string              `json:"name"`
+	Directory string              `json:"directory"`
+	Kind      spec.AppKind        `json:"kind,omitempty"`
+	State     string              `json:"state"`
+	Release   int                 `json:"release,omitempty"` // the live one
+	Sites     []string            `json:"sites"`
+	Machines  []string            `json:"machines"` // that of its service, or else its gateways
+	Database  string              `json:"database,omitempty"`
+	Loose     []string            `json:"loose,omitempty"` // see spec.LooseFlags
+	Releases  []listedRelease     `json:"releases"`        // the newest first
+	Jobs      []spec.ListedJob    `json:"jobs,omitempty"`
+	Workers   []spec.WorkerStatus `json:"workers,omitempty"` // of the live release
 
 	Verdict *availability.Verdict `json:"verdict,omitempty"` // of one that is live
 	// Stuck is why the colony cannot finish its removal for now.
-	Stuck  string                  `json:"stuck,omitempty"`
-	Faults []rollout.UnableMachine `json:"faults,omitempty"`
+	Stuck  string                 `json:"stuck,omitempty"`
+	Faults []deploy.UnableMachine `json:"faults,omitempty"`
 	// Migration is one that is under way, or has failed.
-	Migration *hosting.MigrationReport `json:"migration,omitempty"`
+	Migration *spec.MigrationReport `json:"migration,omitempty"`
 }
 
 type listedRelease struct {
@@ -94,7 +94,7 @@ func appList(o *options) *cobra.Command {
 }
 
 func appNames(ctx context.Context, o *options) (names []string) {
-	all, _ := registry.ListJSON[hosting.App](ctx, registry.Client{Call: o.client().Call}, registry.Apps) // then there is nothing to offer
+	all, _ := registry.ListJSON[spec.App](ctx, registry.Client{Call: o.client().Call}, registry.Apps) // then there is nothing to offer
 	for _, a := range all {
 		names = append(names, a.Name)
 	}
@@ -102,17 +102,17 @@ func appNames(ctx context.Context, o *options) (names []string) {
 }
 
 // listApps returns all, or the one with a name. It also returns the services of no application.
-func listApps(ctx context.Context, call daemonCall, name string) (all []listedApp, plain []rollout.ListedService, _ error) {
+func listApps(ctx context.Context, call daemonCall, name string) (all []listedApp, plain []deploy.ListedService, _ error) {
 	colony := registry.Client{Call: call}
-	known, err := registry.ListJSON[hosting.App](ctx, colony, registry.Apps)
+	known, err := registry.ListJSON[spec.App](ctx, colony, registry.Apps)
 	if name != "" {
-		known = []hosting.App{{}}
-		known[0], err = hosting.LoadApp(ctx, colony, name)
+		known = []spec.App{{}}
+		known[0], err = spec.LoadApp(ctx, colony, name)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	v, err := rollout.SurveyServices(ctx, call, "")
+	v, err := deploy.SurveyServices(ctx, call, "")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -121,8 +121,8 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 		return nil, nil, err
 	}
 	v.AskVerdicts(ctx, call)
-	live, _ := hosting.ListLiveApps(ctx, colony) // the lists above have told of damage
-	migrations, err := hosting.ListMigrations(ctx, colony, live, time.Now())
+	live, _ := spec.ListLiveApps(ctx, colony) // the lists above have told of damage
+	migrations, err := spec.ListMigrations(ctx, colony, live, time.Now())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -130,7 +130,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 	look, cancel := context.WithTimeout(ctx, lookDeadline)
 	defer cancel()
 	for _, a := range known {
-		releases, err := registry.ListJSON[hosting.ReleaseRecord](ctx, colony, hosting.ReleasePrefix(a.Name))
+		releases, err := registry.ListJSON[spec.ReleaseRecord](ctx, colony, spec.ReleasePrefix(a.Name))
 		if err != nil {
 			return nil, nil, err
 		}
@@ -140,7 +140,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 		if err := l.noteRemoval(ctx, call); err != nil {
 			return nil, nil, err
 		}
-		l.Jobs, err = hosting.ListJobs(ctx, colony, a.Name)
+		l.Jobs, err = spec.ListJobs(ctx, colony, a.Name)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -150,29 +150,29 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 		}
 		all = append(all, l)
 	}
-	return all, slices.DeleteFunc(v.All(), func(s rollout.ListedService) bool {
+	return all, slices.DeleteFunc(v.All(), func(s deploy.ListedService) bool {
 		return name != "" || s.Definition != nil && s.Definition.Release.App != ""
 	}), nil
 }
 
-func listWorkers(ctx context.Context, colony registry.Client, live hosting.Release) ([]hosting.WorkerStatus, error) {
+func listWorkers(ctx context.Context, colony registry.Client, live spec.Release) ([]spec.WorkerStatus, error) {
 	if live.App == "" {
 		return nil, nil
 	}
-	now, err := hosting.LeaderTime(ctx, colony)
+	now, err := spec.LeaderTime(ctx, colony)
 	if err != nil {
 		return nil, err
 	}
-	return hosting.ListWorkers(ctx, colony, live, now)
+	return spec.ListWorkers(ctx, colony, live, now)
 }
 
-func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []storedSite, v *rollout.Survey) listedApp {
-	dir := hosting.AppDir(a.Name)
-	l := listedApp{Name: a.Name, Directory: v.Mount + dir, State: rollout.Stopped, Sites: []string{}, Machines: []string{}, Releases: []listedRelease{}}
+func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, v *deploy.Survey) listedApp {
+	dir := spec.AppDir(a.Name)
+	l := listedApp{Name: a.Name, Directory: v.Mount + dir, State: deploy.Stopped, Sites: []string{}, Machines: []string{}, Releases: []listedRelease{}}
 	if a.Database != nil {
 		l.Database = a.Database.Recipe
 	}
-	gateways := slices.DeleteFunc(slices.Clone(v.Machines), func(m hosting.Machine) bool { return !m.Report.Allowed.Sites })
+	gateways := slices.DeleteFunc(slices.Clone(v.Machines), func(m spec.Machine) bool { return !m.Report.Allowed.Sites })
 	served := true
 	for _, s := range sites {
 		if s.Release.App == a.Name {
@@ -198,7 +198,7 @@ func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []stored
 	for _, r := range slices.Backward(releases) {
 		l.Kind = r.Spec.Kind
 		if r.Number == cmp.Or(l.Release, a.Worked) {
-			l.Loose = hosting.LooseFlags(&a, &r.Spec)
+			l.Loose = spec.LooseFlags(&a, &r.Spec)
 		}
 		l.Releases = append(l.Releases, listedRelease{r.Number, r.Time, r.Note, r.Number > stayed})
 		if r.Number <= stayed {
@@ -208,7 +208,7 @@ func describeApp(a hosting.App, releases []hosting.ReleaseRecord, sites []stored
 	return l
 }
 
-func showApps(all []listedApp, plain []rollout.ListedService) {
+func showApps(all []listedApp, plain []deploy.ListedService) {
 	var rows [][]string
 	for _, l := range all {
 		number := ""
@@ -237,7 +237,7 @@ func showApp(l *listedApp) {
 		command.Printf(os.Stdout, "It has a database of %s.\n", l.Database)
 	}
 	if len(l.Loose) > 0 {
-		command.Printf(os.Stdout, "It runs with %s. To end that, deploy with %s=false.\n", hosting.Listed(l.Loose), strings.Join(l.Loose, "=false "))
+		command.Printf(os.Stdout, "It runs with %s. To end that, deploy with %s=false.\n", spec.Listed(l.Loose), strings.Join(l.Loose, "=false "))
 	}
 	for _, w := range l.Workers {
 		if w.Why.Text != "" {

@@ -18,11 +18,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/remote"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/remote"
+	"github.com/honeyant/honeyant/internal/config"
 )
 
 func appLogs(o *options) *cobra.Command {
@@ -96,8 +96,8 @@ func printLogLine(line remote.Line, asJSON bool) {
 // findTarget takes a word without a slash for an application first, and then for a directory here.
 func findTarget(ctx context.Context, colony registry.Client, typed string) (remote.Target, error) {
 	var unknown error
-	if hosting.IsAppName(typed) {
-		_, unknown = hosting.LoadApp(ctx, colony, typed)
+	if spec.IsAppName(typed) {
+		_, unknown = spec.LoadApp(ctx, colony, typed)
 		if !errors.Is(unknown, honeyant.NotExist) {
 			return remote.Target{App: typed}, unknown
 		}
@@ -105,13 +105,13 @@ func findTarget(ctx context.Context, colony registry.Client, typed string) (remo
 	at, err := placeService(ctx, colony.Call, typed)
 	var stored registry.Entry
 	if err == nil {
-		stored, err = colony.Get(ctx, hosting.ServiceKey(at.path))
+		stored, err = colony.Get(ctx, spec.ServiceKey(at.path))
 	}
 	if stored.Version == 0 && unknown != nil {
 		return remote.Target{}, withDirectoryHint(ctx, colony.Call, typed, unknown)
 	}
-	if name, within := strings.CutPrefix(at.path, hosting.AppsDir+"/"); within && err == nil {
-		if _, err := hosting.LoadApp(ctx, colony, name); err == nil {
+	if name, within := strings.CutPrefix(at.path, spec.AppsDir+"/"); within && err == nil {
+		if _, err := spec.LoadApp(ctx, colony, name); err == nil {
 			return remote.Target{App: name}, nil
 		}
 	}

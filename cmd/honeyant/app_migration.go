@@ -9,11 +9,11 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
-func (l *listedApp) noteMigration(all []hosting.MigrationReport) {
+func (l *listedApp) noteMigration(all []spec.MigrationReport) {
 	for _, r := range all {
 		if r.App != l.Name {
 			continue
@@ -28,7 +28,7 @@ func (l *listedApp) noteMigration(all []hosting.MigrationReport) {
 	}
 }
 
-func showMigrationReport(w io.Writer, r *hosting.MigrationReport) {
+func showMigrationReport(w io.Writer, r *spec.MigrationReport) {
 	if r == nil {
 		return
 	}

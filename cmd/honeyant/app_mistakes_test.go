@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 func TestAFlagOfTheCommandAsksForTheDash(t *testing.T) {
@@ -26,7 +26,7 @@ func TestAFlagOfTheCommandAsksForTheDash(t *testing.T) {
 
 func TestABareNameIsToldItsDirectory(t *testing.T) {
 	call := func(_ context.Context, _ string, _, result any) error {
-		*result.(*[]admin.ServiceStatus) = []admin.ServiceStatus{{Path: "/srv/colony/apps/shop"}, {Path: "/srv/colony/postgres"}}
+		*result.(*[]api.ServiceStatus) = []api.ServiceStatus{{Path: "/srv/colony/apps/shop"}, {Path: "/srv/colony/postgres"}}
 		return nil
 	}
 	failure := errors.New("unknown")

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 type momentFlags struct {
@@ -32,7 +32,7 @@ func (f *momentFlags) add(c *cobra.Command) {
 }
 
 // apply completes the way of a rollback.
-func (f *momentFlags) apply(o *options, given func(flag string) bool, way *rollout.Way) error {
+func (f *momentFlags) apply(o *options, given func(flag string) bool, way *deploy.Way) error {
 	way.Confirm = func(plan []string) error { return confirmLines(plan, f.yes) }
 	way.MayEmpty = f.mayEmpty
 	switch {
@@ -56,7 +56,7 @@ func (f *momentFlags) apply(o *options, given func(flag string) bool, way *rollo
 	if f.far && before.IsZero() {
 		return command.Usagef("--far needs a time such as %s; see: honeyant backup keep", timeForms)
 	}
-	way.At = &rollout.When{Name: f.at, Before: before}
+	way.At = &deploy.When{Name: f.at, Before: before}
 	if f.far {
 		way.Far = func(ctx context.Context, dir string, at time.Time, to string) (time.Time, error) {
 			e := &recovery.Extraction{Console: o.console(), At: at, To: to, Place: f.place}

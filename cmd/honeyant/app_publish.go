@@ -8,8 +8,8 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 func appPublish(o *options) *cobra.Command {
@@ -20,13 +20,13 @@ func appPublish(o *options) *cobra.Command {
 		Example: "  honeyant app publish shop downloads\n  honeyant app publish shop ''",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			return withApp(ctx, o, args[0], func(a *rollout.Application) error {
-				next, err := rollout.WithPublished(ctx, a, args[1:])
+			return withApp(ctx, o, args[0], func(a *deploy.Application) error {
+				next, err := deploy.WithPublished(ctx, a, args[1:])
 				if err != nil {
 					return err
 				}
 				showNotices(a)
-				return tryRelease(ctx, o, a, func() (rollout.Outcome, error) { return a.Try(ctx, next, changes.Request{}) })
+				return tryRelease(ctx, o, a, func() (deploy.Outcome, error) { return a.Try(ctx, next, controller.Request{}) })
 			})
 		},
 	}

@@ -15,10 +15,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 const isPurged = " is removed for good, and its name is free."
@@ -53,20 +53,20 @@ func appRemove(o *options) *cobra.Command {
 	return c
 }
 
-func stopApp(ctx context.Context, o *options, colony *rollout.Colony, name string) error {
-	return withRemovable(ctx, o, colony, name, func(a *rollout.Application) error {
-		if err := rollout.Remove(ctx, a); err != nil {
+func stopApp(ctx context.Context, o *options, colony *deploy.Colony, name string) error {
+	return withRemovable(ctx, o, colony, name, func(a *deploy.Application) error {
+		if err := deploy.Remove(ctx, a); err != nil {
 			return err
 		}
 		if _, err := os.Lstat(a.Dir()); errors.Is(err, fs.ErrNotExist) { // as after a purge that was given up
 			return o.done(name + " has stopped, and its directory is gone.")
 		}
 		return o.done(command.Clean(fmt.Sprintf("%s has stopped. Its data stay in %s. To start it again: honeyant deploy %s --name %[1]s",
-			name, a.Dir(), hosting.ShellWord(a.App.Source))))
+			name, a.Dir(), spec.ShellWord(a.App.Source))))
 	})
 }
 
-func purgeApp(ctx context.Context, o *options, colony *rollout.Colony, name string, yes bool) error {
+func purgeApp(ctx context.Context, o *options, colony *deploy.Colony, name string, yes bool) error {
 	link := databaseLink{o, colony.Mount}
 	databases := link.client()
 	b, err := colony.Belongings(ctx, name)
@@ -82,7 +82,7 @@ func purgeApp(ctx context.Context, o *options, colony *rollout.Colony, name stri
 	if err := link.awaitServerOf(ctx, b.App.Database); err != nil {
 		return fmt.Errorf("%w\nNothing was removed", err)
 	}
-	return withRemovable(ctx, o, colony, name, func(a *rollout.Application) error {
+	return withRemovable(ctx, o, colony, name, func(a *deploy.Application) error {
 		if err := a.Purge(ctx, b, databases); err != nil {
 			return err
 		}
@@ -91,7 +91,7 @@ func purgeApp(ctx context.Context, o *options, colony *rollout.Colony, name stri
 }
 
 // withRemovable gives up what is stuck, and tells of the files that other sites will publish.
-func withRemovable(ctx context.Context, o *options, colony *rollout.Colony, name string, remove func(*rollout.Application) error) error {
+func withRemovable(ctx context.Context, o *options, colony *deploy.Colony, name string, remove func(*deploy.Application) error) error {
 	if err := colony.Abandon(ctx, name, databaseLink{o, colony.Mount}); err != nil {
 		return err
 	}
@@ -105,8 +105,8 @@ func withRemovable(ctx context.Context, o *options, colony *rollout.Colony, name
 
 // noteRemoval is for `app ls`.
 func (l *listedApp) noteRemoval(ctx context.Context, call daemonCall) error {
-	p, err := changes.OpenProcedure(ctx, call, hosting.AppDir(l.Name))
-	if p != nil && p.Kind == hosting.RemoveKind {
+	p, err := controller.OpenProcedure(ctx, call, spec.AppDir(l.Name))
+	if p != nil && p.Kind == spec.RemoveKind {
 		l.State, l.Stuck = "being removed", p.Stuck
 	}
 	return err
@@ -116,6 +116,6 @@ func showStuck(w io.Writer, l *listedApp) {
 	if l.Stuck != "" {
 		fmt.Fprintln(w)
 		command.PrintText(w, command.Paint(w, command.Warn, "! "), l.Name+": "+l.Stuck)
-		fmt.Fprintln(w, " ", hosting.StuckPurgeAdvice(l.Name))
+		fmt.Fprintln(w, " ", spec.StuckPurgeAdvice(l.Name))
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"io"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/release"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/release"
 )
 
 const (
@@ -24,8 +24,8 @@ const (
 )
 
 // noteReplaced gives l the release that its directory has, or none if that is no longer kept.
-func (l *listedApp) noteReplaced(ctx context.Context, mount string, a hosting.App, releases []hosting.ReleaseRecord) {
-	isSite := l.Kind == hosting.StaticApp || l.Kind == hosting.PHPApp
+func (l *listedApp) noteReplaced(ctx context.Context, mount string, a spec.App, releases []spec.ReleaseRecord) {
+	isSite := l.Kind == spec.StaticApp || l.Kind == spec.PHPApp
 	if !isSite || mount == "" || l.Release == 0 || l.Release != a.Worked { // else a deploy is still installing
 		return
 	}

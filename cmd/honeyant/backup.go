@@ -14,13 +14,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	longjob "github.com/honeyant/honeyant/internal/util/job"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/internal/human"
+	longjob "github.com/honeyant/honeyant/internal/job"
 )
 
 func newBackup(o *options) *cobra.Command {
@@ -33,16 +33,16 @@ func newBackup(o *options) *cobra.Command {
 }
 
 func backupNow(o *options) *cobra.Command {
-	var req node.BackupRequest
+	var req daemon.BackupRequest
 	c := &cobra.Command{
 		Use: "now", Short: "Back up the metadata now and verify the copy", Args: cobra.NoArgs,
 		Long:    "Makes a full backup, and waits up to a minute until each far copy keeps a recovery point of the present. It goes on if you interrupt the command; run that again to follow it.\n\nExits with 1 if a far copy is stuck, incomplete or still behind after that minute.",
 		Example: "  honeyant backup now",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := o.client().Call(cmd.Context(), "setup.save", nil, nil); err != nil && !errors.Is(err, honeyant.Unsupported) && !admin.Unreachable(err) {
+			if err := o.client().Call(cmd.Context(), "setup.save", nil, nil); err != nil && !errors.Is(err, honeyant.Unsupported) && !api.Unreachable(err) {
 				printWarning("the backup may lack this machine's newest exports and sites: " + honeyant.Plain(err))
 			}
-			var made admin.BackupStatus
+			var made api.BackupStatus
 			if err := o.console().RunJob(cmd.Context(), "backup.make", req, &made); err != nil {
 				return err
 			}
@@ -72,7 +72,7 @@ func backupList(o *options) *cobra.Command {
 		Use: "ls", Short: "List backups, newest first", Args: cobra.NoArgs,
 		Example: "  honeyant backup ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "backup.ls", nil, func(all []admin.BackupStatus) {
+			return printAnswer(cmd.Context(), o, "backup.ls", nil, func(all []api.BackupStatus) {
 				rows := make([][]string, 0, len(all))
 				for _, b := range all {
 					rows = append(rows, []string{recovery.BackupName(b.Incarnation, b.Number), b.Made.Format(time.RFC3339), strconv.FormatUint(b.Inodes, 10),
@@ -98,7 +98,7 @@ func backupFind(o *options) *cobra.Command {
 			"\nExits with 1 if no complete backup is found.",
 		Example: "  honeyant daemon stop\n  honeyant backup find\n  honeyant backup find --only /mnt/rescued/store",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s := node.Search{Dir: o.dir, Stores: args, KeyFile: keyFile, At: from.at.time}
+			s := daemon.Search{Dir: o.dir, Stores: args, KeyFile: keyFile, At: from.at.time}
 			if only {
 				s.Dir = ""
 			}
@@ -126,7 +126,7 @@ func backupFind(o *options) *cobra.Command {
 }
 
 // findBackups looks into stores that are there: what does not exist would become an empty one.
-func findBackups(ctx context.Context, o *options, s node.Search, find func(node.Search) ([]admin.BackupFound, error)) ([]admin.BackupFound, error) {
+func findBackups(ctx context.Context, o *options, s daemon.Search, find func(daemon.Search) ([]api.BackupFound, error)) ([]api.BackupFound, error) {
 	for _, path := range s.Stores {
 		if info, err := os.Stat(path); err != nil {
 			return nil, command.Usage(err)
@@ -134,7 +134,7 @@ func findBackups(ctx context.Context, o *options, s node.Search, find func(node.
 			return nil, command.Usagef("%s is not a directory; name a store, such as DIR/store", path)
 		}
 	}
-	found, err := console.Locally(ctx, o.console(), func(ctx context.Context) ([]admin.BackupFound, error) { return find(shown(ctx, s)) })
+	found, err := console.Locally(ctx, o.console(), func(ctx context.Context) ([]api.BackupFound, error) { return find(shown(ctx, s)) })
 	if err != nil {
 		return nil, stopFirst(err)
 	}
@@ -142,7 +142,7 @@ func findBackups(ctx context.Context, o *options, s node.Search, find func(node.
 }
 
 // shown lets a search tell its progress to locally.
-func shown(ctx context.Context, s node.Search) node.Search {
+func shown(ctx context.Context, s daemon.Search) daemon.Search {
 	s.Progress = func(stage string, done, total uint64) { longjob.Tell(ctx, stage, done, total) }
 	return s
 }
@@ -178,8 +178,8 @@ func backupRestore(o *options) *cobra.Command {
 			if place != (placeFlags{}) || from.trial {
 				return command.Usagef("--trial and the flags that set up a new machine need --from")
 			}
-			s := node.Search{Dir: o.dir, Stores: args, At: from.at.time}
-			found, err := findBackups(cmd.Context(), o, s, node.FindNewestBackup)
+			s := daemon.Search{Dir: o.dir, Stores: args, At: from.at.time}
+			found, err := findBackups(cmd.Context(), o, s, daemon.FindNewestBackup)
 			if err != nil {
 				return err
 			}
@@ -196,7 +196,7 @@ func backupRestore(o *options) *cobra.Command {
 				return err
 			}
 			s.Backup = &found[newest]
-			done, err := console.Locally(cmd.Context(), o.console(), func(ctx context.Context) (admin.BackupFound, error) { return node.Restore(shown(ctx, s)) })
+			done, err := console.Locally(cmd.Context(), o.console(), func(ctx context.Context) (api.BackupFound, error) { return daemon.Restore(shown(ctx, s)) })
 			if err != nil {
 				return stopFirst(err)
 			}

@@ -10,15 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
-	"github.com/honeyant/honeyant/internal/deploy/container"
-	"github.com/honeyant/honeyant/internal/util/howto"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/node/buckets"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/buckets"
+	"github.com/honeyant/honeyant/internal/host/howto"
+	"github.com/honeyant/honeyant/provision/container"
 )
 
 // fromFlags name a bucket to read backups from.
@@ -84,9 +84,9 @@ func (f *fromFlags) openWith(ctx context.Context, o *options, open func(context.
 }
 
 // find verifies the backups in the bucket, or without one those in the stores of s.
-func (f *fromFlags) find(ctx context.Context, o *options, s node.Search) ([]admin.BackupFound, error) {
+func (f *fromFlags) find(ctx context.Context, o *options, s daemon.Search) ([]api.BackupFound, error) {
 	if f.url == "" {
-		return findBackups(ctx, o, s, node.FindBackups)
+		return findBackups(ctx, o, s, daemon.FindBackups)
 	}
 	f.transient = true
 	source, err := f.openWith(ctx, o, buckets.Survey)
@@ -94,7 +94,7 @@ func (f *fromFlags) find(ctx context.Context, o *options, s node.Search) ([]admi
 		return nil, err
 	}
 	defer source.Close()
-	return console.Locally(ctx, o.console(), func(ctx context.Context) ([]admin.BackupFound, error) {
+	return console.Locally(ctx, o.console(), func(ctx context.Context) ([]api.BackupFound, error) {
 		found := shown(ctx, s).Verify(source.Backups)
 		for i, b := range source.Backups {
 			found[i].At, found[i].Redated = source.Selectors[b].At, source.Selectors[b].Redated
@@ -104,7 +104,7 @@ func (f *fromFlags) find(ctx context.Context, o *options, s node.Search) ([]admi
 }
 
 // explainTimes follows a list of backups.
-func (f *fromFlags) explainTimes(found []admin.BackupFound) {
+func (f *fromFlags) explainTimes(found []api.BackupFound) {
 	switch {
 	case recovery.FromVersions(found):
 		command.PrintText(os.Stderr, "Note: ", "give a time to --at to get exactly that point; the restore then checks its file data. "+
@@ -112,7 +112,7 @@ func (f *fromFlags) explainTimes(found []admin.BackupFound) {
 	case f.url != "" && f.at.time.IsZero():
 		command.PrintText(os.Stderr, "Note: ", "add --at TIME to see, in the first good row, what a restore to that time takes.")
 	}
-	if slices.ContainsFunc(found, func(b admin.BackupFound) bool { return !b.Redated.IsZero() }) {
+	if slices.ContainsFunc(found, func(b api.BackupFound) bool { return !b.Redated.IsZero() }) {
 		recovery.ExplainRedated()
 	}
 }
@@ -122,7 +122,7 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 	if err != nil {
 		return err
 	}
-	if node.IsMember(o.dir) && *flags != (placeFlags{}) {
+	if daemon.IsMember(o.dir) && *flags != (placeFlags{}) {
 		return command.Usagef("this machine is set up already; leave out the flags for a new one, or restore on an empty machine")
 	}
 	source, err := f.open(ctx, o)
@@ -135,9 +135,9 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		return err
 	}
 	i := slices.Index(source.Backups, newest)
-	recovery.WarnPassedOver(node.VerifyBackups(source.Backups[:i])) // it reads none of them
+	recovery.WarnPassedOver(daemon.VerifyBackups(source.Backups[:i])) // it reads none of them
 	members := "This machine becomes the only voter. Keep all other daemons stopped until it runs again."
-	if !node.IsMember(o.dir) {
+	if !daemon.IsMember(o.dir) {
 		members = "This machine REPLACES ALL MACHINES of the colony, and files without a copy in a\nbucket are lost. If one of them survives, run this there instead."
 	}
 	effect := "Everything changed since then IS LOST.\n" + members + "\nIt TAKES THE BUCKET OVER from a colony that still runs. To practise, add --trial."
@@ -148,14 +148,14 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		newest.Made.Format("2006-01-02 15:04:05 MST"), newest.Holds.Inodes, effect), yes); err != nil {
 		return err
 	}
-	var done admin.BackupFound
-	restore := func(place node.Place) (err error) {
-		done, err = console.Locally(ctx, o.console(), func(ctx context.Context) (admin.BackupFound, error) {
-			return node.RestoreFromBucket(ctx, place, source, newest)
+	var done api.BackupFound
+	restore := func(place daemon.Place) (err error) {
+		done, err = console.Locally(ctx, o.console(), func(ctx context.Context) (api.BackupFound, error) {
+			return daemon.RestoreFromBucket(ctx, place, source, newest)
 		})
 		return err
 	}
-	if howto.InImage() && !node.IsMember(o.dir) {
+	if howto.InImage() && !daemon.IsMember(o.dir) {
 		err = container.SetUp(ctx, place, restore)
 	} else {
 		err = restore(place)

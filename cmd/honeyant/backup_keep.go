@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
-	"github.com/honeyant/honeyant/internal/records/retention"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
+	"github.com/honeyant/honeyant/storage/retention"
 )
 
 func backupKeep(o *options) *cobra.Command {
@@ -43,7 +43,7 @@ func backupKeep(o *options) *cobra.Command {
 			if o.json {
 				return command.PrintJSON(os.Stdout, s)
 			}
-			var colony admin.Status
+			var colony api.Status
 			_ = o.client().Call(cmd.Context(), "status", nil, &colony) // the list stands without it
 			recovery.ShowPast(s, colony.Far)
 			for _, text := range recovery.LockCover(colony.Buckets, s.Days, s.Days > before) {

@@ -9,16 +9,16 @@ import (
 	"os"
 	"strings"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
-	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // showRestored prints the result of `backup restore`, and fails unless it is whole as far as this
 // machine can tell.
-func showRestored(ctx context.Context, o *options, done admin.BackupFound) (err error) {
+func showRestored(ctx context.Context, o *options, done api.BackupFound) (err error) {
 	r := done.Report
 	switch {
 	case r.Fault != "":

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/records/retention"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/storage/retention"
 )
 
 // A store that is named wrongly is told and not made.
@@ -46,14 +46,14 @@ func TestBackupRestoreWithoutABackupFails(t *testing.T) {
 }
 
 func TestBackupNowFailsForAStuckFarCopy(t *testing.T) {
-	answers := map[string]any{"backup.make": admin.BackupStatus{Number: 7}, "backup.past": retention.Status{Days: 7},
-		"status": admin.Status{Far: []admin.FarStatus{{Kind: "bucket", Name: "archive", Problem: "it is full"}}}}
+	answers := map[string]any{"backup.make": api.BackupStatus{Number: 7}, "backup.past": retention.Status{Days: 7},
+		"status": api.Status{Far: []api.FarStatus{{Kind: "bucket", Name: "archive", Problem: "it is full"}}}}
 	for args, says := range map[string]string{"backup now": "Backup 7 holds", "backup now --json": `"number": 7`} {
 		if _, text, code := converse(t, answers, "", args); code != command.Failed || !strings.Contains(text, says) {
 			t.Errorf("%s: exit code %d: %s", args, code, text)
 		}
 	}
-	answers["status"] = admin.Status{}
+	answers["status"] = api.Status{}
 	if _, text, code := converse(t, answers, "", "backup now"); code != command.Done {
 		t.Errorf("without a far copy: exit code %d: %s", code, text)
 	}

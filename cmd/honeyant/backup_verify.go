@@ -7,13 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
 )
 
 func backupVerify(o *options) *cobra.Command {
-	var req admin.VerifyRequest
+	var req api.VerifyRequest
 	c := &cobra.Command{
 		Use: "verify", Short: "Check that the backups and far copies would restore", Args: cobra.NoArgs,
 		Long: "Rehearses a restore from the colony's own stores, from each far zone and from each bucket, while the colony runs. " +
@@ -27,7 +27,7 @@ func backupVerify(o *options) *cobra.Command {
 			"  3  not all could be checked, or the leader changed",
 		Example: "  honeyant backup verify\n  honeyant backup verify --all",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var r admin.VerifyReport
+			var r api.VerifyReport
 			if err := o.console().RunJob(cmd.Context(), "backup.verify", req, &r); err != nil {
 				return err
 			}

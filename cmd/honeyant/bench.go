@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/measure"
-	"github.com/honeyant/honeyant/internal/util/version"
+	"github.com/honeyant/honeyant/capacity/bench"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/measure"
+	"github.com/honeyant/honeyant/internal/version"
 )
 
 // benchFlags are the flags of honeyant bench.

@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/bench/history"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/capacity/bench"
+	"github.com/honeyant/honeyant/capacity/history"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func TestCompareTheSample(t *testing.T) {

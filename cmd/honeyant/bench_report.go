@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/advice/report"
-	"github.com/honeyant/honeyant/internal/cli/measure"
+	"github.com/honeyant/honeyant/capacity/report"
+	"github.com/honeyant/honeyant/cmd/internal/measure"
 )
 
 func newBenchReport(o *options) *cobra.Command {

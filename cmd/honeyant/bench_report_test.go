@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/bench/history"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/measure"
+	"github.com/honeyant/honeyant/capacity/history"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/measure"
 )
 
 func TestReportOfTheSample(t *testing.T) {

@@ -13,11 +13,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/bench/history"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/costs"
-	"github.com/honeyant/honeyant/internal/cli/measure"
+	"github.com/honeyant/honeyant/capacity/bench"
+	"github.com/honeyant/honeyant/capacity/history"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/costs"
+	"github.com/honeyant/honeyant/cmd/internal/measure"
 )
 
 // TestMain lets tests start this very program as a process of its own.

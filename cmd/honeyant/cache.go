@@ -8,15 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newCache(o *options) *cobra.Command {
 	run := func(method string) func(*cobra.Command, []string) error {
 		return func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, method, nil, func(s admin.CacheStatus) {
+			return printAnswer(cmd.Context(), o, method, nil, func(s api.CacheStatus) {
 				showCache(os.Stdout, s)
 			})
 		}
@@ -33,7 +33,7 @@ func newCache(o *options) *cobra.Command {
 	return c
 }
 
-func showCache(w io.Writer, s admin.CacheStatus) {
+func showCache(w io.Writer, s api.CacheStatus) {
 	switch {
 	case s.Problem != "":
 		command.Printf(w, "There is no disk cache: %s\nCorrect cache_dir in honeyant.toml and restart the daemon.\n", s.Problem)

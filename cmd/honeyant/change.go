@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
-func changeClient(call daemonCall, mount string) *changes.Client {
-	return &changes.Client{Call: call, Mount: mount, Warn: printWarning}
+func changeClient(call daemonCall, mount string) *controller.Client {
+	return &controller.Client{Call: call, Mount: mount, Warn: printWarning}
 }
 
 func sayProgress(text string) { command.PrintText(os.Stderr, "", text) }
@@ -26,4 +26,4 @@ func trialFlag(f *pflag.FlagSet, to *time.Duration, usual time.Duration) {
 }
 
 // onTrial returns a request with the value of --trial.
-func onTrial(d time.Duration) changes.Request { return changes.Request{Trial: d, Keep: d == 0} }
+func onTrial(d time.Duration) controller.Request { return controller.Request{Trial: d, Keep: d == 0} }

@@ -5,9 +5,9 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
+	"github.com/honeyant/honeyant/daemon"
 )
 
 // newSeal bridges an upgrade from, or a rollback to, version 0.1.0, whose mounts end with it.
@@ -18,10 +18,10 @@ func newSeal(o *options) *cobra.Command {
 		Example: "  honeyant seal /srv/colony",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if release {
-				return node.ReleaseMounts(o.dir)
+				return daemon.ReleaseMounts(o.dir)
 			}
 			for _, path := range args {
-				if err := node.CoverMount(cmd.Context(), o.dir, path, lifecycle.StartHolder); err != nil {
+				if err := daemon.CoverMount(cmd.Context(), o.dir, path, lifecycle.StartHolder); err != nil {
 					return err
 				}
 			}

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 )
 
 // completeDeadline bounds a question to the daemon: somebody has pressed the tab key.
@@ -66,7 +66,7 @@ func fixed(words ...string) candidates {
 }
 
 func machineNames(ctx context.Context, o *options) (names []string) {
-	var s admin.Status
+	var s api.Status
 	if o.client().Call(ctx, "status", nil, &s) != nil {
 		return nil
 	}
@@ -97,7 +97,7 @@ func planNames(context.Context, *options) (names []string) {
 }
 
 func workerNames(ctx context.Context, o *options) (names []string) {
-	var list []admin.WorkerStatus
+	var list []api.WorkerStatus
 	_ = o.client().Call(ctx, "worker.ls", nil, &list) // without an answer there is nothing to complete
 	for _, w := range list {
 		names = append(names, w.Name+"\t"+w.State)

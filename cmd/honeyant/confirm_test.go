@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 // converse runs a command against a daemon with fixed answers, and returns the methods that it
@@ -21,7 +21,7 @@ import (
 func converse(t *testing.T, answers map[string]any, typed, args string) (called []string, text string, code int) {
 	t.Helper()
 	var mu sync.Mutex
-	methods := admin.Methods{}
+	methods := api.Methods{}
 	for name, answer := range answers {
 		methods[name] = func(context.Context, json.RawMessage) (any, error) {
 			mu.Lock()
@@ -33,7 +33,7 @@ func converse(t *testing.T, answers map[string]any, typed, args string) (called 
 			return answer, nil
 		}
 	}
-	s, err := admin.Listen(alone(t), methods, slog.New(slog.DiscardHandler))
+	s, err := api.Listen(alone(t), methods, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,8 +75,8 @@ func TestRemovingCopiesAsksAtATerminal(t *testing.T) {
 		{args: set, removes: true, changes: true}, // a script
 	} {
 		called, text, code := converse(t, map[string]any{
-			"policy.try": admin.PolicyCost{Files: 1, Bytes: 2048, DroppedBytes: 2048, Removes: c.removes},
-			"policy.set": admin.PolicyStatus{},
+			"policy.try": api.PolicyCost{Files: 1, Bytes: 2048, DroppedBytes: 2048, Removes: c.removes},
+			"policy.set": api.PolicyStatus{},
 		}, c.typed, c.args)
 		if code != c.code || slices.Contains(called, "policy.set") != c.changes || !strings.Contains(text, c.says) {
 			t.Errorf("%+v: exit code %d, called %v, printed %q", c, code, called, text)
@@ -85,11 +85,11 @@ func TestRemovingCopiesAsksAtATerminal(t *testing.T) {
 }
 
 func TestGivingUpLostFilesNeedsConsent(t *testing.T) {
-	files := []admin.LostFile{{Path: "/photos/a.jpg", SizeBytes: 10, LostBytes: 10}}
-	lost := admin.FsckReport{LostChunks: 1, LostFiles: files}
+	files := []api.LostFile{{Path: "/photos/a.jpg", SizeBytes: 10, LostBytes: 10}}
+	lost := api.FsckReport{LostChunks: 1, LostFiles: files}
 	for _, c := range []struct {
 		args, typed, says string
-		report            admin.FsckReport
+		report            api.FsckReport
 		deletes           bool
 		code              int
 	}{
@@ -101,7 +101,7 @@ func TestGivingUpLostFilesNeedsConsent(t *testing.T) {
 		{args: "fsck --give-up --yes --json", report: lost, deletes: true, says: "/photos/a.jpg"},
 		{args: "fsck --give-up --yes", says: "Files given up: 0."},
 	} {
-		called, text, code := converse(t, map[string]any{"fsck": c.report, "fsck.giveup": admin.LostPage{Files: files}}, c.typed, c.args)
+		called, text, code := converse(t, map[string]any{"fsck": c.report, "fsck.giveup": api.LostPage{Files: files}}, c.typed, c.args)
 		if code != c.code || slices.Contains(called, "fsck.giveup") != c.deletes || !strings.Contains(text, c.says) {
 			t.Errorf("%+v: exit code %d, called %v, printed %q", c, code, called, text)
 		}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/deploy/container"
-	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
+	"github.com/honeyant/honeyant/filesystem/fuse/holder"
+	"github.com/honeyant/honeyant/provision/container"
 )
 
 // newContainer returns the commands that the image runs.

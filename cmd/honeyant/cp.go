@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/copying"
-	"github.com/honeyant/honeyant/transfer"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/recovery/copying"
+	"github.com/honeyant/honeyant/filesystem/transfer"
 )
 
 // cpFlags are the flags of cp.

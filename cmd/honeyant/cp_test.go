@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func TestCpExitCodes(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
-	"github.com/honeyant/honeyant/internal/util/howto"
+	"github.com/honeyant/honeyant/internal/host/howto"
 )
 
 func newDaemon(o *options) *cobra.Command {

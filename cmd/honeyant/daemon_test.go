@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/deploy/container"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/provision/container"
 )
 
 func TestOnlyTheImageStopsADaemonWithoutAService(t *testing.T) {

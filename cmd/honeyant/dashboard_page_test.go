@@ -13,44 +13,44 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
 // richColony is sampleColony with one of everything. Each name ends with tail.
 func richColony(tail string) map[string]any {
 	all := sampleColony()
-	s := all["status"].(admin.Status)
+	s := all["status"].(api.Status)
 	s.Nodes[2].Name += tail
-	s.Buckets = []admin.BucketStatus{{Name: "archive" + tail, URL: "s3://archive" + tail, Encrypted: true, StoredBytes: 12 << 30, PendingBytes: 40 << 20, BackupAge: new(600.0),
+	s.Buckets = []api.BucketStatus{{Name: "archive" + tail, URL: "s3://archive" + tail, Encrypted: true, StoredBytes: 12 << 30, PendingBytes: 40 << 20, BackupAge: new(600.0),
 		Usage: bucket.Usage{Writes: 4200, Reads: 1, Downloaded: 3 << 20}, Cost: &advice.BucketCost{Total: advice.Money{Amount: 0.08, Currency: "USD"}}, Problem: "n2 reports: access denied" + tail}}
-	s.Links = []admin.LinkUsage{{Name: "s3://photos at example.org" + tail, Usage: bucket.Usage{Writes: 7, Reads: 90, Downloaded: 1 << 30}}}
-	s.Exports = []admin.ExportStatus{{Export: admin.Export{Protocol: "nfs", Path: "/srv/colony" + tail, To: []string{"10.0.0.0/24"}, ReadOnly: true},
+	s.Links = []api.LinkUsage{{Name: "s3://photos at example.org" + tail, Usage: bucket.Usage{Writes: 7, Reads: 90, Downloaded: 1 << 30}}}
+	s.Exports = []api.ExportStatus{{Export: api.Export{Protocol: "nfs", Path: "/srv/colony" + tail, To: []string{"10.0.0.0/24"}, ReadOnly: true},
 		Clients: []string{"10.0.0.9"}, Linux: "sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mnt" + tail}}
 	s.Nodes[1].Address, s.Nodes[2].Address = honeyant.NAT, honeyant.NAT
-	s.Paths = []admin.PathStatus{{From: "n2", To: "n1", Kind: "outbound"}, {From: "n3", To: "n1", Kind: "outbound"},
+	s.Paths = []api.PathStatus{{From: "n2", To: "n1", Kind: "outbound"}, {From: "n3", To: "n1", Kind: "outbound"},
 		{From: "n2", To: "n3", Kind: "relay", Via: []string{"n1"}}, {From: "n2", To: "n6", Kind: "none"}}
-	s.Far = []admin.FarStatus{{Name: "attic" + tail, Kind: "zone", Paths: []string{"/photos", "/mail" + tail}, LagSeconds: new(41.2), AsOf: time.Now(), LagBytes: 7 << 20, Counted: true, Partial: true},
+	s.Far = []api.FarStatus{{Name: "attic" + tail, Kind: "zone", Paths: []string{"/photos", "/mail" + tail}, LagSeconds: new(41.2), AsOf: time.Now(), LagBytes: 7 << 20, Counted: true, Partial: true},
 		{Name: "archive", Kind: "bucket", Problem: "no room" + tail}, {Name: "wiped", Kind: "bucket", Emptied: true}}
-	s.OffSite = &admin.OffSiteStatus{Counted: true, Bytes: 10 << 30, CoveredBytes: 9 << 30, PendingBytes: 24 << 20, UncoveredBytes: 1000 << 20, Covered: []string{"/photos", "/letters" + tail},
-		Uncovered: []admin.UncoveredDir{{Path: "/", Reason: "it has no far= or bucket="}, {Path: "/photos/thumbs" + tail, Reason: "far=off"}}}
-	s.Nodes = append(s.Nodes, admin.NodeStatus{ID: "n4", Name: "travel", State: "out", Role: "none", Laptop: true, SilentSeconds: 7200},
-		admin.NodeStatus{ID: "n5", Name: "safe", State: "down", Role: "none", Locked: true, Encryption: "on"},
-		admin.NodeStatus{ID: "n6", Name: "old", State: "up", Role: "none", Fault: "disk-hung"})
-	s.Drill = &admin.DrillStatus{State: admin.VerifyOK, At: time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC), Next: time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)}
+	s.OffSite = &api.OffSiteStatus{Counted: true, Bytes: 10 << 30, CoveredBytes: 9 << 30, PendingBytes: 24 << 20, UncoveredBytes: 1000 << 20, Covered: []string{"/photos", "/letters" + tail},
+		Uncovered: []api.UncoveredDir{{Path: "/", Reason: "it has no far= or bucket="}, {Path: "/photos/thumbs" + tail, Reason: "far=off"}}}
+	s.Nodes = append(s.Nodes, api.NodeStatus{ID: "n4", Name: "travel", State: "out", Role: "none", Laptop: true, SilentSeconds: 7200},
+		api.NodeStatus{ID: "n5", Name: "safe", State: "down", Role: "none", Locked: true, Encryption: "on"},
+		api.NodeStatus{ID: "n6", Name: "old", State: "up", Role: "none", Fault: "disk-hung"})
+	s.Drill = &api.DrillStatus{State: api.VerifyOK, At: time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC), Next: time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)}
 	all["status"] = s
-	all["colony.exports"] = map[string][]admin.ExportStatus{"n1": s.Exports,
-		"n3": {{Export: admin.Export{Protocol: "smb", Path: "/srv/colony/scans", To: []string{"192.168.0.0/16"}}, Problem: "not served yet" + tail}}}
-	all["colony.contents"] = commands.Contents{
-		Quotas:     []commands.QuotaStatus{{Path: "/home/anna" + tail, UsedFiles: 1000, LimitFiles: 1000, UsedBytes: 1 << 20}, {Path: "/projects", UsedBytes: 5 << 30, LimitBytes: 20 << 30, UsedFiles: 1, Counting: true}},
-		MoreQuotas: 3, Trash: &commands.TrashSummary{Files: 1234, Bytes: 300 << 20, Evicted: time.Now()},
-		Links: []admin.LinkStatus{{Path: "/old-photos" + tail, URL: "s3://photos", RefreshSeconds: 60}},
+	all["colony.exports"] = map[string][]api.ExportStatus{"n1": s.Exports,
+		"n3": {{Export: api.Export{Protocol: "smb", Path: "/srv/colony/scans", To: []string{"192.168.0.0/16"}}, Problem: "not served yet" + tail}}}
+	all["colony.contents"] = handlers.Contents{
+		Quotas:     []handlers.QuotaStatus{{Path: "/home/anna" + tail, UsedFiles: 1000, LimitFiles: 1000, UsedBytes: 1 << 20}, {Path: "/projects", UsedBytes: 5 << 30, LimitBytes: 20 << 30, UsedFiles: 1, Counting: true}},
+		MoreQuotas: 3, Trash: &handlers.TrashSummary{Files: 1234, Bytes: 300 << 20, Evicted: time.Now()},
+		Links: []api.LinkStatus{{Path: "/old-photos" + tail, URL: "s3://photos", RefreshSeconds: 60}},
 	}
 	days, noon := all["days"].(map[string]alerts.Day), time.Date(2026, 1, 1, 12, 0, 30, 0, time.UTC)
 	day := days["n1"]
@@ -65,20 +65,20 @@ func richColony(tail string) map[string]any {
 // rules make of them.
 func troubledColony(tail string) map[string]any {
 	all, now := sampleColony(), time.Now()
-	s := all["status"].(admin.Status)
-	s.Services = []admin.ServiceStatus{
+	s := all["status"].(api.Status)
+	s.Services = []api.ServiceStatus{
 		{Path: "/app", State: "running", Name: "web", Standby: []string{"mail", "db"},
 			Verdict: &availability.Verdict{State: availability.Served, CanLose: 1, Text: "It survives the failure of any one machine.", Marks: map[string]string{"db": availability.Untried}}},
-		{Path: "/cache", State: "running", Name: "mail", Standby: []string{}, Problems: []admin.ServiceProblem{{Kind: "killed", Count: 1, Machines: []string{"web"}, At: now}}},
-		{Path: "/db" + tail, State: "waiting", Standby: []string{"web"}, Problems: []admin.ServiceProblem{{Kind: "exits", Count: 12, Machines: []string{"web", "db" + tail}, At: now}}},
-		{Path: "/queue", State: "ended", Standby: []string{}, Problems: []admin.ServiceProblem{{Kind: "forked", Count: 1, Machines: []string{"db"}, At: now}}},
+		{Path: "/cache", State: "running", Name: "mail", Standby: []string{}, Problems: []api.ServiceProblem{{Kind: "killed", Count: 1, Machines: []string{"web"}, At: now}}},
+		{Path: "/db" + tail, State: "waiting", Standby: []string{"web"}, Problems: []api.ServiceProblem{{Kind: "exits", Count: 12, Machines: []string{"web", "db" + tail}, At: now}}},
+		{Path: "/queue", State: "ended", Standby: []string{}, Problems: []api.ServiceProblem{{Kind: "forked", Count: 1, Machines: []string{"db"}, At: now}}},
 	}
-	s.Services = append(s.Services, admin.ServiceStatus{Path: "/wiki", State: "ended", Standby: []string{}},
-		admin.ServiceStatus{Path: "/apps/shop", State: "running", Name: "web", Standby: []string{"mail"}})
+	s.Services = append(s.Services, api.ServiceStatus{Path: "/wiki", State: "ended", Standby: []string{}},
+		api.ServiceStatus{Path: "/apps/shop", State: "running", Name: "web", Standby: []string{"mail"}})
 	s.Sites, s.Availability.Sites.Total = sampleSites(tail), 7
 	s.Applications = sampleApps(tail)
-	s.Losses, s.Lost = 41, []admin.LostWrite{{Path: "/photos/2026/beach.jpg" + tail, At: now, Bytes: 3 << 20, Reason: "no store had room"}}
-	s.Drill = &admin.DrillStatus{State: admin.VerifyFailed, At: now, Next: now.AddDate(0, 0, 1)}
+	s.Losses, s.Lost = 41, []api.LostWrite{{Path: "/photos/2026/beach.jpg" + tail, At: now, Bytes: 3 << 20, Reason: "no store had room"}}
+	s.Drill = &api.DrillStatus{State: api.VerifyFailed, At: now, Next: now.AddDate(0, 0, 1)}
 	s.Backup.Warning = "The last attempt failed: no room on db" + tail
 	v := alerts.Sum(alerts.Judge(&alerts.Snapshot{Now: now,
 		Services: []alerts.ServiceProblem{{Path: "/db", Kind: "exits", Do: "Read the log of its unit on db: journalctl -u UNIT",
@@ -89,10 +89,10 @@ func troubledColony(tail string) map[string]any {
 	}, &alerts.Settings{}, nil), alerts.Spare{Machines: 1, Counted: true, Checked: true})
 	s.Health, s.Headline = v.Health, v.Headline
 	for _, f := range v.Findings {
-		s.Findings = append(s.Findings, admin.Finding{Level: string(f.Level), Title: f.Title, Cause: f.Cause, Do: f.Do, Since: now})
+		s.Findings = append(s.Findings, api.Finding{Level: string(f.Level), Title: f.Title, Cause: f.Cause, Do: f.Do, Since: now})
 	}
 	all["status"] = s
-	all["colony.volumes"] = commands.VolumeList{More: 2, Shown: []commands.VolumeStatus{
+	all["colony.volumes"] = handlers.VolumeList{More: 2, Shown: []handlers.VolumeStatus{
 		{Name: "shop_pgdata", Owner: "db", Holder: "docker", SizeBytes: 10 << 30, UsedBytes: 3 << 30},
 		{Name: "pvc-0f8c2a54-7d1e-4b7a-9c35-6e21d0a9b4f7", Owner: "web", Holder: "csi", SizeBytes: 1 << 30, UsedBytes: 990 << 20},
 		{Name: "notes", Owner: "mail", Holder: "anna" + tail}, {Name: "empty", SizeBytes: 1 << 30}, {Name: "old", Removing: true}, {Name: "uploads", Shared: true}}}
@@ -204,7 +204,7 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 
 	// Questions that hang or that an older daemon refuses hold up nothing.
 	slow := richColony("")
-	s := slow["status"].(admin.Status)
+	s := slow["status"].(api.Status)
 	s.Headline, s.Bytes.Used = "It goes on.", 14<<30
 	slow["status"], slow["days"], slow["worker.ls"] = s, "hangs", "hangs"
 	delete(slow, "colony.contents")

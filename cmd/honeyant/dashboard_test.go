@@ -20,12 +20,12 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/ui/dashboard"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/internal/webui/dashboard"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
@@ -45,7 +45,7 @@ func board(answers map[string]any) *dashboard.Server {
 }
 
 func TestDashboardAnswersOnlyWhoHasTheToken(t *testing.T) {
-	h := board(map[string]any{"status": admin.Status{Health: "ok", CanLose: 1}, "node.remove": true}).Handler()
+	h := board(map[string]any{"status": api.Status{Health: "ok", CanLose: 1}, "node.remove": true}).Handler()
 	get := func(path, host, cookie string) *httptest.ResponseRecorder {
 		r := httptest.NewRequest("GET", path, nil)
 		r.Host = host
@@ -170,24 +170,24 @@ func TestDashboardInABrowser(t *testing.T) {
 	const name = `<img src=x onerror=alert(1)>`
 	now := time.Now()
 	d := board(map[string]any{
-		"status": admin.Status{
+		"status": api.Status{
 			Health: "degraded", Headline: "n2 (bob) is down. All files are there, and you can go on working.",
-			Findings: []admin.Finding{{Level: "warning", Title: "n2 (bob) is down.", Cause: "It has been silent for too long.", Do: "Start it. If it is gone for good: honeyant node remove n2", Since: now}},
+			Findings: []api.Finding{{Level: "warning", Title: "n2 (bob) is down.", Cause: "It has been silent for too long.", Do: "Start it. If it is gone for good: honeyant node remove n2", Since: now}},
 			Self:     "n1", Leader: "n1", CanLose: 1, UptimeSec: 3 * 86400,
-			Nodes: []admin.NodeStatus{
+			Nodes: []api.NodeStatus{
 				{ID: "n1", Name: "ada", Address: "10.0.0.1:7268", State: "up", Role: "voter", Leader: true, UsedBytes: 9 << 30, CapacityBytes: 20 << 30},
 				{ID: "n2", Name: "bob", Address: "10.0.0.2:7268", State: "out", Role: "voter", SilentSeconds: 900, UsedBytes: 5 << 30, CapacityBytes: 20 << 30},
 				{ID: "n3", Name: name, Address: "10.0.0.3:7268", State: "up", Role: "voter", SilentSeconds: 4, UsedBytes: 19 << 30, CapacityBytes: 20 << 30},
 				{ID: "n4", Name: "desk", Address: "10.0.0.4:7268", State: "up", Role: "none"},
 			},
-			Chunks: admin.ChunkStatus{Total: 12800, UnderReplicated: 340}, Bytes: admin.ByteStatus{Used: 14 << 30, Available: 11 << 30, Capacity: 30 << 30},
-			Backup:  &admin.BackupStatus{AgeSeconds: 600, Copies: 2, Bytes: 1 << 20},
-			Mounts:  []admin.MountStatus{{Path: "/srv/colony", OpenFiles: 1, DirtyBytes: 3 << 20}},
-			Missing: []admin.MissingMount{{Path: "/srv/old", Reason: "somebody has unmounted it"}},
-			Waits:   []admin.LeaseWait{{LeaseHolder: admin.LeaseHolder{Name: "desk", WaitedSeconds: 7}, Path: "/photos/a"}},
-			Memory:  admin.MemoryStatus{RSSBytes: 90 << 20},
+			Chunks: api.ChunkStatus{Total: 12800, UnderReplicated: 340}, Bytes: api.ByteStatus{Used: 14 << 30, Available: 11 << 30, Capacity: 30 << 30},
+			Backup:  &api.BackupStatus{AgeSeconds: 600, Copies: 2, Bytes: 1 << 20},
+			Mounts:  []api.MountStatus{{Path: "/srv/colony", OpenFiles: 1, DirtyBytes: 3 << 20}},
+			Missing: []api.MissingMount{{Path: "/srv/old", Reason: "somebody has unmounted it"}},
+			Waits:   []api.LeaseWait{{LeaseHolder: api.LeaseHolder{Name: "desk", WaitedSeconds: 7}, Path: "/photos/a"}},
+			Memory:  api.MemoryStatus{RSSBytes: 90 << 20},
 		},
-		"worker.ls": []admin.WorkerStatus{{Name: "heal", State: "throttled", Progress: "mending chunks: 160 of 500", ETA: 120}, {Name: "scrub", State: "idle"},
+		"worker.ls": []api.WorkerStatus{{Name: "heal", State: "throttled", Progress: "mending chunks: 160 of 500", ETA: 120}, {Name: "scrub", State: "idle"},
 			{Name: "backup", State: "idle", Error: "no room on n3"}},
 		"snapshot.ls": []snapshot.Snapshot{{Name: "a", Path: "/photos", State: snapshot.Ready, Began: now, Bytes: 3 << 30}, {Name: "www", State: snapshot.Failed, Error: "there is no /www"}},
 		"days":        map[string]alerts.Day{"n1": {Until: now, Step: 320, CPU: wave(270, 60), Memory: wave(270, 80), Network: wave(270, 4e6), Disk: wave(100, 9e6)}},

@@ -15,15 +15,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/cmd/internal/siteflags"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
+	"github.com/honeyant/honeyant/hosting/source"
 )
 
 const (
 	receiveCommand = "receive-release"
-	// usualTrial is changes.ServiceTrial, which a Mac's program lacks.
+	// usualTrial is controller.ServiceTrial, which a Mac's program lacks.
 	usualTrial = 2 * time.Minute
 )
 
@@ -114,8 +114,8 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		return errors.New("name one directory, and put -- before the command: honeyant deploy ./api --port 8080 -- ./api")
 	case d.countWays(args[1:]) > 1:
 		return errors.New("give either --php, --procfile, --compose or a command")
-	case given("port") && (d.Port < 1 || d.Port > hosting.MaxServicePort):
-		return fmt.Errorf("--port %d: want 1 to %d", d.Port, hosting.MaxServicePort)
+	case given("port") && (d.Port < 1 || d.Port > spec.MaxServicePort):
+		return fmt.Errorf("--port %d: want 1 to %d", d.Port, spec.MaxServicePort)
 	case given("db") && d.Database != "postgres" && d.Database != "mariadb":
 		return fmt.Errorf("--db %q: write postgres or mariadb", d.Database)
 	case given("changed") && d.Changed != source.Keep && d.Changed != source.Replace:
@@ -156,7 +156,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		d.Trial = &d.trial
 	}
 	for i, name := range d.Sites {
-		d.Sites[i], err = hosting.SiteName(name)
+		d.Sites[i], err = spec.SiteName(name)
 		if err != nil {
 			return err
 		}
@@ -182,7 +182,7 @@ func (d *deployFlags) readWorkers() error {
 		name, line, found := strings.Cut(flag, "=")
 		_, twice := d.Workers[name]
 		switch {
-		case !found || !hosting.IsAppName(name):
+		case !found || !spec.IsAppName(name):
 			return fmt.Errorf("--worker %q: write NAME=COMMAND with a name of small letters, digits and hyphens, such as: --worker 'queue=php artisan queue:work'", flag)
 		case twice:
 			return fmt.Errorf("--worker %s is given twice; give each worker another name", name)

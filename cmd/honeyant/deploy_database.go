@@ -20,16 +20,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/remote"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/database"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/hosting/remote"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 const (
@@ -45,11 +45,11 @@ type databaseLink struct {
 }
 
 func (l databaseLink) client() *database.Client {
-	return &database.Client{Registry: registry.Client{Call: changes.Patient(l.o.client().Call)}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Feed: l.feed, Copy: l.copy, Say: sayProgress}
+	return &database.Client{Registry: registry.Client{Call: controller.Patient(l.o.client().Call)}, Mount: l.mount, AddServer: l.addServer, Send: l.send, Feed: l.feed, Copy: l.copy, Say: sayProgress}
 }
 
-// Prepare is for rollout.Databases.
-func (l databaseLink) Prepare(ctx context.Context, db *hosting.AppDatabase, snapshot string, mayEmpty bool) (finish func(context.Context) error, _ error) {
+// Prepare is for deploy.Databases.
+func (l databaseLink) Prepare(ctx context.Context, db *spec.AppDatabase, snapshot string, mayEmpty bool) (finish func(context.Context) error, _ error) {
 	r, err := l.client().Prepare(ctx, db, snapshot, mayEmpty)
 	if err != nil {
 		return nil, err
@@ -57,31 +57,31 @@ func (l databaseLink) Prepare(ctx context.Context, db *hosting.AppDatabase, snap
 	return r.Switch, nil
 }
 
-// Discard is for rollout.Databases.
-func (l databaseLink) Discard(ctx context.Context, db *hosting.AppDatabase) error {
+// Discard is for deploy.Databases.
+func (l databaseLink) Discard(ctx context.Context, db *spec.AppDatabase) error {
 	return l.client().Discard(ctx, db)
 }
 
-// WithAllRows is for rollout.Databases.
-func (l databaseLink) WithAllRows(ctx context.Context, db *hosting.AppDatabase, snapshot string, take func() error) error {
+// WithAllRows is for deploy.Databases.
+func (l databaseLink) WithAllRows(ctx context.Context, db *spec.AppDatabase, snapshot string, take func() error) error {
 	return l.client().WithAllRows(ctx, db, snapshot, take)
 }
 
 // addServer does what `service add DIR --recipe` does.
 func (l databaseLink) addServer(ctx context.Context, r *database.Recipe, path string) error {
-	a := serviceAddition{call: l.o.client().Call, recipe: r, trial: changes.ServiceTrial, inPassing: true,
-		def: hosting.Service{Command: []string{}, Recipe: r.Name, StopSignal: r.StopSignal, StopTimeout: recipeStopTimeout, Timeout: failover.DefaultTimeout}}
+	a := serviceAddition{call: l.o.client().Call, recipe: r, trial: controller.ServiceTrial, inPassing: true,
+		def: spec.Service{Command: []string{}, Recipe: r.Name, StopSignal: r.StopSignal, StopTimeout: recipeStopTimeout, Timeout: failover.DefaultTimeout}}
 	return a.run(ctx, l.o, l.mount+path)
 }
 
 // await says at once what the machines lack, so that a person can mend it meanwhile.
-func (l databaseLink) await(ctx context.Context, server hosting.Service) error {
+func (l databaseLink) await(ctx context.Context, server spec.Service) error {
 	r, err := database.RecipeNamed(server.Recipe)
 	if err != nil || reachService(server.LocalAddress(), r) {
 		return err
 	}
 	command.PrintText(os.Stderr, "", fmt.Sprintf("Waiting for %s at %s...", r.Title, l.mount+server.Path))
-	v, err := rollout.SurveyServices(ctx, l.o.client().Call, l.mount)
+	v, err := deploy.SurveyServices(ctx, l.o.client().Call, l.mount)
 	if err == nil {
 		showUnable(os.Stderr, r.Title, v.Service(server.Path).Unable)
 	}
@@ -97,12 +97,12 @@ func (l databaseLink) await(ctx context.Context, server hosting.Service) error {
 }
 
 // awaitServerOf returns at once if there is no database, or its server is gone.
-func (l databaseLink) awaitServerOf(ctx context.Context, db *hosting.AppDatabase) error {
+func (l databaseLink) awaitServerOf(ctx context.Context, db *spec.AppDatabase) error {
 	if db == nil {
 		return nil
 	}
-	stored, err := l.client().Registry.Get(ctx, hosting.ServiceKey(db.Server))
-	var server hosting.Service
+	stored, err := l.client().Registry.Get(ctx, spec.ServiceKey(db.Server))
+	var server spec.Service
 	if json.Unmarshal(stored.Value, &server) != nil {
 		return err
 	}
@@ -111,12 +111,12 @@ func (l databaseLink) awaitServerOf(ctx context.Context, db *hosting.AppDatabase
 
 // copy fails if a file is missing.
 func (l databaseLink) copy(ctx context.Context, source, from, to string) error {
-	w := rollout.FromSource(l.mount, source, from)
+	w := deploy.FromSource(l.mount, source, from)
 	w.To, w.Exact = l.mount+to, true
-	return rollout.RestoreSnapshot(ctx, changes.Patient(l.o.client().Call), w)
+	return deploy.RestoreSnapshot(ctx, controller.Patient(l.o.client().Call), w)
 }
 
-func (l databaseLink) send(ctx context.Context, server hosting.Service, r database.Request) error {
+func (l databaseLink) send(ctx context.Context, server spec.Service, r database.Request) error {
 	if r.Step != database.Save { // a snapshot does not wait for a server that is down
 		if err := l.await(ctx, server); err != nil {
 			return err
@@ -193,10 +193,10 @@ func newDatabaseStep() *cobra.Command {
 // countTables follows `quota set`. It only warns, since the quota is set already.
 func countTables(ctx context.Context, call daemonCall, typed string) {
 	at, err := placeService(ctx, call, typed)
-	if err != nil || path.Dir(at.path) != path.Dir(hosting.AppDir("any")) || needLevel(ctx, call, feature.DatabaseShares, "quotas for tables") != nil {
+	if err != nil || path.Dir(at.path) != path.Dir(spec.AppDir("any")) || needLevel(ctx, call, feature.DatabaseShares, "quotas for tables") != nil {
 		return
 	}
-	err = hosting.CountTables(ctx, registry.Client{Call: call}, at.path)
+	err = spec.CountTables(ctx, registry.Client{Call: call}, at.path)
 	if err != nil {
 		printWarning(fmt.Sprintf("An application's tables may not count towards this quota: %v", err))
 	}

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // readPatterns checks those of --exclude and --include.

@@ -11,28 +11,28 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/remote"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/remote"
 )
 
-// CheckAlone is for rollout.Migrator.
-func (l databaseLink) CheckAlone(ctx context.Context, db *hosting.AppDatabase) error {
+// CheckAlone is for deploy.Migrator.
+func (l databaseLink) CheckAlone(ctx context.Context, db *spec.AppDatabase) error {
 	return l.client().CheckAlone(ctx, db)
 }
 
-// Sessions is for rollout.Migrator.
+// Sessions is for deploy.Migrator.
 func (l databaseLink) Sessions(ctx context.Context, app string) ([]string, error) {
 	return remote.NewClient(l.o.dir).Sessions(ctx, app)
 }
 
 // showMigration prints the output of the next release's migration, until stop.
-func showMigration(ctx context.Context, o *options, a *rollout.Application, next *hosting.ReleaseRecord) (stop func()) {
+func showMigration(ctx context.Context, o *options, a *deploy.Application, next *spec.ReleaseRecord) (stop func()) {
 	if next.Spec.Migration.Line == "" {
 		return func() {}
 	}
-	named := hosting.Release{App: a.App.Name, Number: a.App.Last + 1, Paused: true}
+	named := spec.Release{App: a.App.Name, Number: a.App.Last + 1, Paused: true}
 	ctx, cancel := context.WithCancel(ctx)
 	var following sync.WaitGroup
 	following.Go(func() {
@@ -47,12 +47,12 @@ func showMigration(ctx context.Context, o *options, a *rollout.Application, next
 
 // showMigratedData says what a failed deploy has done with the data. It reports whether that is all
 // there is to say of them.
-func showMigratedData(a *rollout.Application, out rollout.Outcome) bool {
+func showMigratedData(a *deploy.Application, out deploy.Outcome) bool {
 	r, m := out.Release, out.Migrated
 	if m == nil || !m.Undone && m.Doubt == "" {
 		return false
 	}
-	report := hosting.MigrationReport{App: r.App, Release: r.Number, Migrated: *m, Live: a.IsLive(), Database: a.App.Database != nil}
+	report := spec.MigrationReport{App: r.App, Release: r.Number, Migrated: *m, Live: a.IsLive(), Database: a.App.Database != nil}
 	command.Printf(os.Stderr, "%s\n", report.Data())
 	if report.RunsOnMigratedData() {
 		command.Printf(os.Stderr, "%s\n", report.Do())

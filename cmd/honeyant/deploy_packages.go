@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/fleet"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/provision/fleet"
 )
 
 const installFlag = "install"
@@ -40,15 +40,15 @@ func offerPackages(cmd *cobra.Command, install bool) func(lacks string) bool {
 // needs returns what the typed flags call for. A later deploy has none of them, and so saves the
 // logins to all machines.
 func (d *deployFlags) needs() []string {
-	var kind hosting.AppKind
+	var kind spec.AppKind
 	switch {
 	case d.PHP:
-		kind = hosting.PHPApp
+		kind = spec.PHPApp
 	case len(d.Command) > 0 || d.Public != "" || len(d.Compose) == 0:
 	case d.UseCompose, d.install, len(d.Sites) > 0 && len(d.Ways()) == 1:
-		kind = hosting.ComposeApp
+		kind = spec.ComposeApp
 	}
-	return hosting.AppNeeds(kind, d.Command, d.Database)
+	return spec.AppNeeds(kind, d.Command, d.Database)
 }
 
 // supply gives the machines the application's packages, if the person agrees.

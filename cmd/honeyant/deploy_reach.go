@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
 )
 
 const (
@@ -26,12 +26,12 @@ const (
 
 func knock(ctx context.Context, e source.Entrance) error {
 	limit := knockDeadline
-	if !hosting.IsPublic(e.Address.Addr()) {
+	if !spec.IsPublic(e.Address.Addr()) {
 		limit = privateKnockDeadline
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return hosting.Site{Name: e.Site}.Knock(ctx, e.Address)
+	return spec.Site{Name: e.Site}.Knock(ctx, e.Address)
 }
 
 // unreached returns the warnings about the entrances that do not answer.
@@ -61,13 +61,13 @@ func describeUnreached(entrances []source.Entrance, faults []error) (warnings []
 			machines = append(machines, e.Machine)
 		}
 		closed[e.Machine] = append(closed[e.Machine], e.Address.String())
-		anyPublic = anyPublic || hosting.IsPublic(e.Address.Addr())
+		anyPublic = anyPublic || spec.IsPublic(e.Address.Addr())
 	}
 	const own = "To open a gateway's own firewall, run `honeyant node allow sites` there. "
 	const step = "Allow that in your provider's firewall. " + own + "If an address is wrong, see: honeyant help sites"
 	var places []string
 	for _, m := range machines {
-		place := m + " at " + hosting.Listed(closed[m])
+		place := m + " at " + spec.Listed(closed[m])
 		places = append(places, place)
 		warnings = append(warnings, fmt.Sprintf("This machine cannot reach %s, so visitors may not get through either. %s", place, step))
 	}

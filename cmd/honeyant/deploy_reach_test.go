@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/source"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
 )
 
 func TestADeployNamesTheGatewaysThatItCannotReach(t *testing.T) {
@@ -46,14 +46,14 @@ func TestADeploySaysOnceThatItReachesNoGateway(t *testing.T) {
 }
 
 func TestTheEntrancesAreThoseOfServingGateways(t *testing.T) {
-	sites := []hosting.Site{{Name: "example.org"}, {Name: "www.example.org"}, {Name: ":8080"}}
-	var reports []hosting.SiteReport
+	sites := []spec.Site{{Name: "example.org"}, {Name: "www.example.org"}, {Name: ":8080"}}
+	var reports []spec.SiteReport
 	for _, s := range sites {
-		reports = append(reports, hosting.SiteReport{Name: s.Name, Version: 1})
+		reports = append(reports, spec.SiteReport{Name: s.Name, Version: 1})
 	}
-	gateways := []hosting.Machine{
-		{Heard: true, Report: hosting.Report{Gateway: &hosting.GatewayReport{Addresses: []string{"203.0.113.1"}}}},
-		{Heard: true, Report: hosting.Report{Gateway: &hosting.GatewayReport{Addresses: []string{"203.0.113.2"}, Sites: reports}}},
+	gateways := []spec.Machine{
+		{Heard: true, Report: spec.Report{Gateway: &spec.GatewayReport{Addresses: []string{"203.0.113.1"}}}},
+		{Heard: true, Report: spec.Report{Gateway: &spec.GatewayReport{Addresses: []string{"203.0.113.2"}, Sites: reports}}},
 	}
 	var states []siteState
 	for _, s := range sites {

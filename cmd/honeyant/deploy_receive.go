@@ -14,13 +14,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/compose"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/hosting/source"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func newReceive(o *options) *cobra.Command {
@@ -39,7 +39,7 @@ func newReceive(o *options) *cobra.Command {
 }
 
 // openColony returns what the commands for applications need.
-func openColony(ctx context.Context, o *options) (*rollout.Colony, error) {
+func openColony(ctx context.Context, o *options) (*deploy.Colony, error) {
 	call := o.client().Call
 	mounts, err := mountPoints(ctx, call)
 	switch {
@@ -51,7 +51,7 @@ func openColony(ctx context.Context, o *options) (*rollout.Colony, error) {
 		return nil, command.Usagef("applications are root's to change; run this with sudo")
 	}
 	say := func(text string) { sayOnStderr(0)("", text) }
-	c := &rollout.Colony{Call: call, Mount: mounts[0], Changes: changeClient(call, mounts[0]), Say: say, Print: compose.App.Print}
+	c := &deploy.Colony{Call: call, Mount: mounts[0], Changes: changeClient(call, mounts[0]), Say: say, Print: compose.App.Print}
 	c.Rows = databaseLink{o, c.Mount}
 	c.Level, err = formatLevel(ctx, call)
 	if err != nil {
@@ -101,13 +101,13 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 		}
 		a.UseDatabase(next, db)
 	}
-	var how changes.Request
+	var how controller.Request
 	if r.Trial != nil {
 		how = onTrial(*r.Trial)
 	}
-	err = tryRelease(ctx, o, a, func() (rollout.Outcome, error) {
+	err = tryRelease(ctx, o, a, func() (deploy.Outcome, error) {
 		defer showMigration(ctx, o, a, next)()
-		return rollout.Deploy(ctx, a, next, how, databaseLink{o, a.Mount})
+		return deploy.Deploy(ctx, a, next, how, databaseLink{o, a.Mount})
 	})
 	if err == nil {
 		in.TellEntrances(findEntrances(ctx, a))
@@ -116,7 +116,7 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 	return err
 }
 
-func previewRelease(o *options, a *rollout.Application, next *hosting.ReleaseRecord, r *source.Request) error {
+func previewRelease(o *options, a *deploy.Application, next *spec.ReleaseRecord, r *source.Request) error {
 	if err := a.Preview(next, r); err != nil {
 		return err
 	}
@@ -128,13 +128,13 @@ func previewRelease(o *options, a *rollout.Application, next *hosting.ReleaseRec
 	return nil
 }
 
-func showNotices(a *rollout.Application) {
+func showNotices(a *deploy.Application) {
 	for _, text := range a.Notices {
 		printWarning(text)
 	}
 }
 
-func warnOfRelease(a *rollout.Application) {
+func warnOfRelease(a *deploy.Application) {
 	showNotices(a)
 	if line := a.Ports.ClosedLine(); line != "" {
 		command.PrintText(os.Stderr, "", line)

@@ -16,34 +16,34 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/remote"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/remote"
 )
 
 // releaseReport is also the JSON of those commands.
 type releaseReport struct {
-	App     string                 `json:"app"`
-	Release int                    `json:"release"`
-	Live    bool                   `json:"live"`
-	Change  hosting.Change         `json:"change"`
-	Sites   []siteState            `json:"sites"`
-	Service *rollout.ListedService `json:"service,omitempty"`
-	Logins  []accounts.Login       `json:"logins,omitempty"`
-	Files   *rollout.Summary       `json:"files,omitempty"`
+	App     string                `json:"app"`
+	Release int                   `json:"release"`
+	Live    bool                  `json:"live"`
+	Change  spec.Change           `json:"change"`
+	Sites   []siteState           `json:"sites"`
+	Service *deploy.ListedService `json:"service,omitempty"`
+	Logins  []accounts.Login      `json:"logins,omitempty"`
+	Files   *deploy.Summary       `json:"files,omitempty"`
 
 	Verdict *availability.Verdict `json:"verdict,omitempty"` // nil under an older leader
 
-	gateways []hosting.Machine
+	gateways []spec.Machine
 }
 
 // tryRelease prints the progress of a change, and what comes of it.
-func tryRelease(ctx context.Context, o *options, a *rollout.Application, change func() (rollout.Outcome, error)) error {
+func tryRelease(ctx context.Context, o *options, a *deploy.Application, change func() (deploy.Outcome, error)) error {
 	began := time.Now()
 	a.Changes.Waiting = tellOfStart(a)
 	a.MakePrivateDir()
@@ -51,7 +51,7 @@ func tryRelease(ctx context.Context, o *options, a *rollout.Application, change 
 	if err != nil {
 		return err
 	}
-	r := releaseReport{App: a.App.Name, Release: out.Release.Number, Live: changes.Works(out.Change), Change: out.Change, Sites: []siteState{}, Files: a.Summary}
+	r := releaseReport{App: a.App.Name, Release: out.Release.Number, Live: controller.Works(out.Change), Change: out.Change, Sites: []siteState{}, Files: a.Summary}
 	if !r.Live {
 		showFailedRelease(ctx, o, a, out, began)
 		showKeptData(os.Stderr, a.Current, out)
@@ -74,8 +74,8 @@ func tryRelease(ctx context.Context, o *options, a *rollout.Application, change 
 	return err
 }
 
-// tellOfStart returns a changes.Client.Waiting.
-func tellOfStart(a *rollout.Application) func() error {
+// tellOfStart returns a controller.Client.Waiting.
+func tellOfStart(a *deploy.Application) func() error {
 	var since time.Time
 	var slow bool
 	return func() error {
@@ -92,7 +92,7 @@ func tellOfStart(a *rollout.Application) func() error {
 }
 
 // survey waits for the certificates and the stand-bys, and then asks for the verdict.
-func (r *releaseReport) survey(ctx context.Context, a *rollout.Application) error {
+func (r *releaseReport) survey(ctx context.Context, a *deploy.Application) error {
 	b := siteBook{call: a.Call, mounts: []string{a.Mount}}
 	stored, err := b.list(ctx)
 	if err != nil {
@@ -116,26 +116,26 @@ func (r *releaseReport) survey(ctx context.Context, a *rollout.Application) erro
 	for _, c := range sites {
 		r.Sites = append(r.Sites, stateOf(c.site, c.version, r.gateways))
 	}
-	at := servicePlace{mount: a.Mount, path: hosting.AppDir(r.App)}
-	service, err := registry.Client{Call: a.Call}.Get(ctx, hosting.ServiceKey(at.path))
+	at := servicePlace{mount: a.Mount, path: spec.AppDir(r.App)}
+	service, err := registry.Client{Call: a.Call}.Get(ctx, spec.ServiceKey(at.path))
 	if service.Version != 0 {
-		r.Service = &rollout.ListedService{}
+		r.Service = &deploy.ListedService{}
 		(&serviceAddition{call: a.Call, at: at}).awaitStandbys(ctx, r.Service, service.Version)
 	}
-	var judged rollout.Survey
+	var judged deploy.Survey
 	judged.AskVerdicts(ctx, a.Call)
 	r.Verdict = judged.Status.Applications.Verdicts[r.App]
 	return err
 }
 
-func siteURL(s hosting.Site) string {
+func siteURL(s spec.Site) string {
 	if s.TLS() {
 		return "https://" + s.Name
 	}
 	return fmt.Sprint("port ", s.Port())
 }
 
-func (r *releaseReport) show(a *rollout.Application, out rollout.Outcome) {
+func (r *releaseReport) show(a *deploy.Application, out deploy.Outcome) {
 	var addresses []string
 	for _, s := range r.Sites {
 		addresses = append(addresses, siteURL(s.Site))
@@ -169,14 +169,14 @@ func (r *releaseReport) show(a *rollout.Application, out rollout.Outcome) {
 	}
 }
 
-func (r *releaseReport) hasNewSite(a *rollout.Application) bool {
+func (r *releaseReport) hasNewSite(a *deploy.Application) bool {
 	return slices.ContainsFunc(r.Sites, func(s siteState) bool {
-		return !slices.ContainsFunc(a.Live.Sites, func(old hosting.Site) bool { return old.Key() == s.Key() })
+		return !slices.ContainsFunc(a.Live.Sites, func(old spec.Site) bool { return old.Key() == s.Key() })
 	})
 }
 
 // tellOfFiles says which files visitors get against a person's likely wish, and which they do not.
-func (r *releaseReport) tellOfFiles(ctx context.Context, a *rollout.Application, live *hosting.ReleaseRecord) {
+func (r *releaseReport) tellOfFiles(ctx context.Context, a *deploy.Application, live *spec.ReleaseRecord) {
 	if len(r.Sites) == 0 {
 		return
 	}
@@ -195,11 +195,11 @@ func (r *releaseReport) tellOfFiles(ctx context.Context, a *rollout.Application,
 }
 
 // showKeptData names the ways to the data that a rollback has replaced.
-func showKeptData(w io.Writer, was *hosting.ReleaseRecord, out rollout.Outcome) {
+func showKeptData(w io.Writer, was *spec.ReleaseRecord, out deploy.Outcome) {
 	r := out.Release
 	if r.Restored && r != was {
 		command.Printf(w, "The data of just now are kept in the snapshot %s. To return to them: honeyant app rollback %s --before %d --data\n",
-			rollout.FilesSnapshot(r.App, r.Number), r.App, r.Number)
+			deploy.FilesSnapshot(r.App, r.Number), r.App, r.Number)
 	}
 	if out.CutOff != 0 {
 		command.Printf(w, "An earlier attempt at this rollback failed. To restore the data from before that attempt: honeyant app rollback %s --before %d --data\n",
@@ -207,10 +207,10 @@ func showKeptData(w io.Writer, was *hosting.ReleaseRecord, out rollout.Outcome) 
 	}
 }
 
-func showFailedRelease(ctx context.Context, o *options, a *rollout.Application, out rollout.Outcome, since time.Time) {
+func showFailedRelease(ctx context.Context, o *options, a *deploy.Application, out deploy.Outcome, since time.Time) {
 	r, name := out.Release, a.App.Name
-	if out.Change.State == hosting.Replaced {
-		command.PrintText(os.Stderr, "", changes.Explain(out.Change))
+	if out.Change.State == spec.Replaced {
+		command.PrintText(os.Stderr, "", controller.Explain(out.Change))
 		return
 	}
 	command.Printf(os.Stderr, "\nRelease %d of %s does not work.\n", r.Number, name)
@@ -225,7 +225,7 @@ func showFailedRelease(ctx context.Context, o *options, a *rollout.Application, 
 		}
 	}
 	switch {
-	case out.Change.State != hosting.TakenBack:
+	case out.Change.State != spec.TakenBack:
 		command.Printf(os.Stderr, "\nThe application stays as it is. Fix the problem and deploy again, or stop the application: honeyant app rm %s\n", name)
 	case !a.IsLive() && !started:
 		command.Printf(os.Stderr, "\nThe application was not started. Fix the problem and deploy again.\n")
@@ -234,15 +234,15 @@ func showFailedRelease(ctx context.Context, o *options, a *rollout.Application, 
 	default:
 		showWayBack(ctx, a)
 	}
-	tookBack := out.Change.State == hosting.TakenBack && a.IsLive() && !out.Repeated
-	if !showMigratedData(a, out) && tookBack && r.Spec.Kind != hosting.StaticApp && r.Number != a.Live.Release.Number {
+	tookBack := out.Change.State == spec.TakenBack && a.IsLive() && !out.Repeated
+	if !showMigratedData(a, out) && tookBack && r.Spec.Kind != spec.StaticApp && r.Number != a.Live.Release.Number {
 		command.Printf(os.Stderr, "All data stay. If it has spoilt them: honeyant app rollback %s --before %d --data\n", r.App, r.Number)
 	}
 	showHelpfulSteps(a, out)
 }
 
 // showHelpfulSteps is for the usual causes that a release's lines do not tell.
-func showHelpfulSteps(a *rollout.Application, out rollout.Outcome) {
+func showHelpfulSteps(a *deploy.Application, out deploy.Outcome) {
 	r := out.Release
 	if a.App.UID != 0 && a.App.Worked == 0 && !a.IsLive() {
 		command.Printf(os.Stderr, "To look at the application's files, such as its own log: honeyant app exec %s\n", r.App)
@@ -254,7 +254,7 @@ func showHelpfulSteps(a *rollout.Application, out rollout.Outcome) {
 }
 
 // showWayBack says that the earlier release runs only once it does.
-func showWayBack(ctx context.Context, a *rollout.Application) {
+func showWayBack(ctx context.Context, a *deploy.Application) {
 	earlier := a.Live.Release.Number
 	if err := a.AwaitEarlier(ctx); err != nil {
 		command.Printf(os.Stderr, "\nIt was taken back, but release %d does not work yet:\n", earlier)
@@ -265,11 +265,11 @@ func showWayBack(ctx context.Context, a *rollout.Application) {
 }
 
 // showLastLines prints what a release has written during its change. until may be zero.
-func showLastLines(ctx context.Context, o *options, r *hosting.ReleaseRecord, began, until time.Time) {
+func showLastLines(ctx context.Context, o *options, r *spec.ReleaseRecord, began, until time.Time) {
 	const searched, shown = 2000, 40
 	const skew = time.Second // between the leader's clock and this one
 	since := began
-	if r.Spec.Kind != hosting.PHPApp { // then the log says where the release begins
+	if r.Spec.Kind != spec.PHPApp { // then the log says where the release begins
 		since = r.Time.Add(-skew)
 	}
 	log, err := remote.NewClient(o.dir).Tail(ctx, remote.Target{App: r.App}, searched, since)

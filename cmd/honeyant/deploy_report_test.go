@@ -6,18 +6,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 func TestTheWaysToKeptDataAreNamed(t *testing.T) {
-	restored := &hosting.ReleaseRecord{App: "shop", Number: 5, Restored: true}
+	restored := &spec.ReleaseRecord{App: "shop", Number: 5, Restored: true}
 	var text strings.Builder
-	showKeptData(&text, restored, rollout.Outcome{Release: restored})
+	showKeptData(&text, restored, deploy.Outcome{Release: restored})
 	if text.Len() > 0 {
 		t.Errorf("a restart has replaced no data, but it prints:\n%s", &text)
 	}
-	showKeptData(&text, &hosting.ReleaseRecord{App: "shop", Number: 2}, rollout.Outcome{Release: restored, CutOff: 3})
+	showKeptData(&text, &spec.ReleaseRecord{App: "shop", Number: 2}, deploy.Outcome{Release: restored, CutOff: 3})
 	for _, want := range []string{"rollback shop --before 5 --data", "rollback shop --before 3 --data"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is not in:\n%s", want, &text)

@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/fleet"
-	"github.com/honeyant/honeyant/internal/hosting/source"
-	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/provision/fleet"
 )
 
 // sendParcel returns with the receiver's exit code.

@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/ui/dashboard"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/internal/webui/dashboard"
 )
 
 const shownFolders = 20
@@ -33,8 +33,8 @@ func newDu(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var begun commands.TrashJob
-			if err := o.client().Call(cmd.Context(), "du.start", commands.PathRequest{Path: at}, &begun); err != nil {
+			var begun handlers.TrashJob
+			if err := o.client().Call(cmd.Context(), "du.start", handlers.PathRequest{Path: at}, &begun); err != nil {
 				return err
 			}
 			var f dashboard.Folders
@@ -56,7 +56,7 @@ func newDu(o *options) *cobra.Command {
 func showFolders(w io.Writer, f dashboard.Folders) {
 	var rows [][]string
 	for _, one := range f.Largest[:min(len(f.Largest), shownFolders)] {
-		rows = append(rows, []string{human.Size(int64(one.Bytes)), strconv.FormatUint(one.Files, 10), typed.UnescapePath(one.Path)})
+		rows = append(rows, []string{human.Size(int64(one.Bytes)), strconv.FormatUint(one.Files, 10), parse.UnescapePath(one.Path)})
 	}
 	command.PrintTable(w, []string{"size", "files", "directory"}, rows)
 	fmt.Fprintf(w, "\nIn the whole colony, the trash holds %s, and %s are only in snapshots.\n", human.Size(int64(f.TrashBytes)), human.Size(int64(f.SnapshotBytes)))

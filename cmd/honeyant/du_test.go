@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/records/events"
-	"github.com/honeyant/honeyant/internal/ui/dashboard"
+	"github.com/honeyant/honeyant/daemon/handlers/events"
+	"github.com/honeyant/honeyant/internal/webui/dashboard"
 )
 
 func TestFoldersAndEventsInATerminal(t *testing.T) {

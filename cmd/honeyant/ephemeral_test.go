@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/transfer"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/filesystem/transfer"
 )
 
 func TestNothingIsWrittenInsideTheContainer(t *testing.T) {

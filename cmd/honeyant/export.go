@@ -9,17 +9,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/frontend/samba"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/daemon/setup"
-	"github.com/honeyant/honeyant/node/exports"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/status"
+	"github.com/honeyant/honeyant/daemon/exports"
+	"github.com/honeyant/honeyant/daemon/setup"
+	"github.com/honeyant/honeyant/filesystem/smb"
 )
 
 func newExport(o *options) *cobra.Command {
-	var e admin.Export
-	var smb bool
+	var e api.Export
+	var asSMB bool
 	c := &cobra.Command{
 		Use: "export PATH --to NETWORK", Short: "Offer a directory over NFS or SMB", Args: cobra.ExactArgs(1),
 		Long: `Serves a directory of the colony from this machine over NFS 4.0 to 4.2, also after restarts, and prints the commands
@@ -29,7 +29,7 @@ NFS has no passwords: every machine in --to is trusted to say which user is aski
 		Example: "  honeyant export /srv/colony/photos --to 10.0.0.0/24\n  honeyant export /srv/colony --to 10.0.0.7 --read-only\n" +
 			"  honeyant export /srv/colony/photos --smb\n  honeyant export ls",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if e.Protocol, err = exportProtocol(cmd, smb); err != nil {
+			if e.Protocol, err = exportProtocol(cmd, asSMB); err != nil {
 				return err
 			}
 			if e.Path, err = pointArg(args[0]); err != nil {
@@ -42,8 +42,8 @@ NFS has no passwords: every machine in --to is trusted to say which user is aski
 					}
 				}
 			}
-			return printAnswer(cmd.Context(), o, "export", e, func(s admin.ExportStatus) {
-				status.Exports(os.Stdout, []admin.ExportStatus{s})
+			return printAnswer(cmd.Context(), o, "export", e, func(s api.ExportStatus) {
+				status.Exports(os.Stdout, []api.ExportStatus{s})
 				status.ExportSteps(os.Stdout, &s)
 			})
 		},
@@ -60,10 +60,10 @@ NFS has no passwords: every machine in --to is trusted to say which user is aski
 	f.BoolVar(&e.ShareModes, "share-modes", false, "enforce deny-read and deny-write opens across nodes; slows every open")
 	f.StringVar(&e.TLSCert, "tls-cert", "", "require TLS, with the certificate in this PEM `file`")
 	f.StringVar(&e.TLSKey, "tls-key", "", "the PEM `file` with the key of --tls-cert")
-	f.BoolVar(&smb, "smb", false, "write a section for Samba, for Windows and phones")
+	f.BoolVar(&asSMB, "smb", false, "write a section for Samba, for Windows and phones")
 	f.StringVar(&e.Name, "name", "", "name of the SMB share (default: that of the directory)")
 	f.BoolVar(&e.PreviousVersions, "previous-versions", false, "let the users of the SMB share read its snapshots, with files that were deleted since")
-	f.StringVar(&e.SMBConfig, "smb-config", "", "the `file` for Samba's sections (default: "+samba.DefaultConfig+")")
+	f.StringVar(&e.SMBConfig, "smb-config", "", "the `file` for Samba's sections (default: "+smb.DefaultConfig+")")
 	c.AddCommand(exportList(o), exportRemove(o))
 	return c
 }
@@ -96,7 +96,7 @@ func exportList(o *options) *cobra.Command {
 		Long:    "Shows each export with its options, its NFS clients and the commands that mount it.",
 		Example: "  honeyant export ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "export.ls", nil, func(list []admin.ExportStatus) {
+			return printAnswer(cmd.Context(), o, "export.ls", nil, func(list []api.ExportStatus) {
 				if len(list) == 0 {
 					fmt.Println("This machine exports nothing. To begin: honeyant export PATH --to NETWORK")
 				}
@@ -113,7 +113,7 @@ func exportRemove(o *options) *cobra.Command {
 		Long:    "The files stay. Unmount on the clients first: their programs would wait or get errors, and lose their locks.",
 		Example: "  honeyant export rm /srv/colony/photos\n  honeyant export rm /srv/colony/photos --smb",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			var e admin.Export
+			var e api.Export
 			if e.Path, err = pointArg(args[0]); err != nil {
 				return err
 			}
@@ -122,12 +122,12 @@ func exportRemove(o *options) *cobra.Command {
 			} else if nfs && !smb {
 				e.Protocol = exports.NFS
 			}
-			var removed []admin.Export
+			var removed []api.Export
 			if err := o.client().Call(cmd.Context(), "export.rm", e, &removed); err != nil {
 				return err
 			}
 			text := "Removed the export of " + command.Clean(e.Path) + "."
-			if slices.ContainsFunc(removed, func(e admin.Export) bool { return e.Protocol == exports.SMB }) {
+			if slices.ContainsFunc(removed, func(e api.Export) bool { return e.Protocol == exports.SMB }) {
 				text += " To disconnect its SMB clients: " + setup.ReloadSamba
 			}
 			return o.done(text)

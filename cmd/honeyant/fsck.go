@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
-	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 func newFsck(o *options) *cobra.Command {
@@ -48,7 +48,7 @@ func newFsck(o *options) *cobra.Command {
 			case confirmed:
 				return confirmIncarnation(cmd.Context(), o, yes)
 			}
-			var r admin.FsckReport
+			var r api.FsckReport
 			if err := o.console().RunJob(cmd.Context(), "fsck", nil, &r); err != nil {
 				return err
 			}
@@ -110,8 +110,8 @@ func releaseWaiting(ctx context.Context, o *options, path string, yes bool) erro
 	if err != nil {
 		return err
 	}
-	var r admin.Released
-	if err := o.client().Call(ctx, "fsck.release", admin.ReleaseRequest{Path: typed.EscapePath(path)}, &r); err != nil {
+	var r api.Released
+	if err := o.client().Call(ctx, "fsck.release", api.ReleaseRequest{Path: parse.EscapePath(path)}, &r); err != nil {
 		return err
 	}
 	switch {

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func TestOnlyANamedWaitingFileIsGivenUp(t *testing.T) {
 	answers := map[string]any{
-		"fsck":         admin.FsckReport{Waiting: []admin.WaitingFile{{Path: "/db", Reason: "no answer from n2"}}},
-		"fsck.release": admin.Released{Path: "/db", Lost: true},
+		"fsck":         api.FsckReport{Waiting: []api.WaitingFile{{Path: "/db", Reason: "no answer from n2"}}},
+		"fsck.release": api.Released{Path: "/db", Lost: true},
 	}
 	for _, c := range []struct {
 		args, typed, says string

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 // gatewayProgram is a program of its own, so that a fault of the proxy never touches storage and

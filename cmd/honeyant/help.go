@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	_ "github.com/honeyant/honeyant/doc" // sets manual.Files
 	gateway "github.com/honeyant/honeyant/gateway/manual"
-	"github.com/honeyant/honeyant/internal/ui/manual"
+	"github.com/honeyant/honeyant/internal/manual"
 )
 
 //go:embed topics.md

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/ui/manual"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/manual"
 )
 
 // Who looks for words finds the page, whichever of the two programs it belongs to.
@@ -102,8 +102,8 @@ func TestHelpFindsEachErrnoOfTheMounts(t *testing.T) {
 		texts[unix.ErrnoName(e)] = e.Error()
 	}
 	// The patterns are valid.
-	paths, _ := filepath.Glob("../../frontend/fuse/*.go")
-	uring, _ := filepath.Glob("../../frontend/fuse/uring/*.go")
+	paths, _ := filepath.Glob("../../filesystem/fuse/*.go")
+	uring, _ := filepath.Glob("../../filesystem/fuse/uring/*.go")
 	names := map[string]bool{}
 	for _, path := range append(paths, uring...) {
 		// Only the daemon's own calls get the answers of an echo.

@@ -12,13 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/host/ephemeral"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/ui/typed/saved"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/host/diskspace/ephemeral"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 // placeFlags are what init and join ask about this machine.
@@ -38,8 +38,8 @@ func (p *placeFlags) add(c *cobra.Command) {
 	f.StringVar(&p.memory, "memory", "", "memory cap, such as 96MiB (default: 20 % of RAM, at least 96 MiB)")
 }
 
-func (p *placeFlags) place(dir string) (node.Place, error) {
-	place := node.Place{Dir: dir, Name: p.name, Listen: p.listen, Advertise: p.advertise, Zone: p.zone, KeyFile: p.keyFile}
+func (p *placeFlags) place(dir string) (daemon.Place, error) {
+	place := daemon.Place{Dir: dir, Name: p.name, Listen: p.listen, Advertise: p.advertise, Zone: p.zone, KeyFile: p.keyFile}
 	if err := ephemeral.Refuse(dir); err != nil {
 		return place, command.Usage(err)
 	}
@@ -72,14 +72,14 @@ func newInit(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			join, err := node.Init(cmd.Context(), place)
+			join, err := daemon.Init(cmd.Context(), place)
 			if err != nil {
 				return err
 			}
 			warnKey(o.dir)
 			warnAddress(cmd.Context(), o.dir)
 			if o.json {
-				return command.PrintJSON(os.Stdout, map[string]admin.Join{"join": join})
+				return command.PrintJSON(os.Stdout, map[string]api.Join{"join": join})
 			}
 			fmt.Fprintf(os.Stderr, "A colony of one is ready in %s.\n%s\nThen, on the next machine:\n", o.dir, startHint(cmd.Context(), o))
 			return printJoin(o, join)
@@ -122,7 +122,7 @@ func newJoin(o *options) *cobra.Command {
 			if err := setAside(o.dir); err != nil {
 				return stopFirst(err)
 			}
-			joined, err := node.Join(cmd.Context(), place, admin.Join{Address: args[0], Token: saved.Trim(token)})
+			joined, err := daemon.Join(cmd.Context(), place, api.Join{Address: args[0], Token: saved.Trim(token)})
 			if errors.Is(err, honeyant.Unavailable) {
 				return fmt.Errorf("%w\nIs the daemon running there, and its port open to this machine?", err)
 			}
@@ -133,7 +133,7 @@ func newJoin(o *options) *cobra.Command {
 				fmt.Fprintf(os.Stderr, "WARNING: %s has the same address and will stay down. If its directory is gone for good, run: honeyant node remove %[1]s\n", id)
 			}
 			warnKey(o.dir)
-			if flags.advertise != node.SeenAddress {
+			if flags.advertise != daemon.SeenAddress {
 				warnAddress(cmd.Context(), o.dir)
 				warnNAT(cmd.Context(), o.dir, args[0])
 			}
@@ -155,9 +155,9 @@ func newJoin(o *options) *cobra.Command {
 
 // setAside frees a machine that was removed, or refused as a clone, of its old identity.
 func setAside(dir string) error {
-	move, why := node.SetAsideRemoved, "was removed from its colony"
+	move, why := daemon.SetAsideRemoved, "was removed from its colony"
 	if config.RefusedAsClone(dir) != nil {
-		move, why = node.SetAsideClone, "was a copy of a member"
+		move, why = daemon.SetAsideClone, "was a copy of a member"
 	}
 	aside, err := move(dir)
 	if len(aside) > 0 {

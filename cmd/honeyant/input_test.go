@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/node/commands"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 )
 
 func giveInput(t *testing.T, text string) {
@@ -42,12 +42,12 @@ func inEachEncoding(text string) []string {
 func TestKeysOfDNSProvidersAsEditorsSaveThem(t *testing.T) {
 	const secret = "c2VjcmV0c2VjcmV0c2VjcmV0"
 	for kind, text := range map[string]string{
-		hosting.Cloudflare: secret + "\r\n",
-		hosting.RFC2136:    "key \"colony\" {\r\n\talgorithm hmac-sha256;\r\n\tsecret \"" + secret + "\";\r\n};\r\n",
+		spec.Cloudflare: secret + "\r\n",
+		spec.RFC2136:    "key \"colony\" {\r\n\talgorithm hmac-sha256;\r\n\tsecret \"" + secret + "\";\r\n};\r\n",
 	} {
 		for _, input := range inEachEncoding(text) {
 			giveInput(t, input)
-			p := hosting.DNSProvider{Kind: kind, Server: "ns.test"}
+			p := spec.DNSProvider{Kind: kind, Server: "ns.test"}
 			if err := completeProvider(&p); err != nil || p.Secret != secret {
 				t.Errorf("%q: %q, %v", input, p.Secret, err)
 			}
@@ -109,8 +109,8 @@ func TestALinkLastsAsItWasMeant(t *testing.T) {
 
 func TestNothingIsKeptForMinutesInsteadOfMonths(t *testing.T) {
 	_, keep := snapshot.ParseSchedule("/", []string{"daily", "keep=3M"})
-	_, trash := commands.ParsePolicy([]string{"trash=3M"})
-	_, after := commands.ParsePolicy([]string{"tier=archive", "after=3M"})
+	_, trash := handlers.ParsePolicy([]string{"trash=3M"})
+	_, after := handlers.ParsePolicy([]string{"tier=archive", "after=3M"})
 	for _, err := range []error{keep, trash, after} {
 		if err == nil || !strings.Contains(err.Error(), "3min or 3mo") {
 			t.Error(err)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/internal/hosting/agent"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/hosting/agent"
 )
 
 func newInstallRelease(o *options) *cobra.Command {

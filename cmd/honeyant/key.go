@@ -11,10 +11,10 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/util/diskkey"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/diskkey"
 )
 
 func newKey(o *options) *cobra.Command {
@@ -58,7 +58,7 @@ func keyCheck(o *options) *cobra.Command {
 
 // warnKey warns if whoever gets the disk gets the key too.
 func warnKey(dir string) {
-	if c, err := config.Load(dir); err == nil && node.KeyBesideData(c) {
+	if c, err := config.Load(dir); err == nil && daemon.KeyBesideData(c) {
 		fmt.Fprintf(os.Stderr, "WARNING: %s is on the disk that it encrypts, so a copy of that disk includes it. See `honeyant help encryption`.\n", c.KeyFile)
 	}
 }

@@ -8,7 +8,7 @@ package main
 import (
 	"context"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func formatLevel(ctx context.Context, call daemonCall) (uint32, error) {

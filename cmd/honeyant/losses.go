@@ -5,7 +5,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/internal/cli/recovery"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
 )
 
 func newLosses(o *options) *cobra.Command {

@@ -9,29 +9,29 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func TestLossesAreShownBeforeTheyAreAcknowledged(t *testing.T) {
-	some := admin.LossList{Losses: []admin.Loss{{Kind: "write", Path: "/a\x1b[2J", Node: "n2", Count: 1, Bytes: 2048, Detail: "why"}, {Kind: "trash", Rest: true, Path: "/mail", Count: 7}}}
+	some := api.LossList{Losses: []api.Loss{{Kind: "write", Path: "/a\x1b[2J", Node: "n2", Count: 1, Bytes: 2048, Detail: "why"}, {Kind: "trash", Rest: true, Path: "/mail", Count: 7}}}
 	for _, c := range []struct {
 		args, says string
-		list       admin.LossList
+		list       api.LossList
 		acks       bool
 		code       int
 	}{
 		{args: "losses", says: "No loss is on record."},
-		{args: "losses", list: admin.LossList{ConflictBytes: 2048}, says: "/.conflicts take 2.0 KiB"},
+		{args: "losses", list: api.LossList{ConflictBytes: 2048}, says: "/.conflicts take 2.0 KiB"},
 		{args: "losses", list: some, says: "(n2, 2.0 KiB): why"},
 		{args: "losses", list: some, says: "honeyant losses ack\n"},
 		{args: "losses ack", list: some, says: "further ones in /mail (7 files", acks: true},
 		{args: "losses ack --json", list: some, says: `"write"`, acks: true},
-		{args: "losses ack", list: admin.LossList{Elsewhere: []string{"n3"}}, says: "held by n3"},
-		{args: "losses", list: admin.LossList{Unreached: "no leader"}, says: "cannot be read now: no leader", code: command.Unreachable},
+		{args: "losses ack", list: api.LossList{Elsewhere: []string{"n3"}}, says: "held by n3"},
+		{args: "losses", list: api.LossList{Unreached: "no leader"}, says: "cannot be read now: no leader", code: command.Unreachable},
 		{args: "fsck", says: "nobody has acknowledged: 2"},
 	} {
-		answers := map[string]any{"losses.ls": c.list, "losses.ack": admin.None{}, "fsck": admin.FsckReport{OK: true, Losses: 2}}
+		answers := map[string]any{"losses.ls": c.list, "losses.ack": api.None{}, "fsck": api.FsckReport{OK: true, Losses: 2}}
 		called, text, code := converse(t, answers, "", c.args)
 		if code != c.code || slices.Contains(called, "losses.ack") != c.acks || !strings.Contains(text, c.says) || strings.Contains(text, "\x1b") || strings.Contains(text, "All is well") {
 			t.Errorf("%s: exit code %d after %q:\n%s", c.args, code, called, text)
@@ -41,20 +41,20 @@ func TestLossesAreShownBeforeTheyAreAcknowledged(t *testing.T) {
 
 func TestPagesOfLossesMakeOneList(t *testing.T) {
 	for _, args := range []string{"losses ack", "losses ack --json"} {
-		pages := []admin.LossList{
-			{Losses: []admin.Loss{{Path: "/a"}, {Path: "/b"}}, Seen: admin.LossMark{Next: []byte{1}}},
-			{Losses: []admin.Loss{{Path: "/c"}}, Seen: admin.LossMark{Next: []byte{2}}},
+		pages := []api.LossList{
+			{Losses: []api.Loss{{Path: "/a"}, {Path: "/b"}}, Seen: api.LossMark{Next: []byte{1}}},
+			{Losses: []api.Loss{{Path: "/c"}}, Seen: api.LossMark{Next: []byte{2}}},
 			{},
 		}
 		next := func() (page any) {
 			page, pages = pages[0], pages[1:]
 			return page
 		}
-		called, text, code := converse(t, map[string]any{"losses.ls": next, "losses.ack": admin.None{}}, "", args)
+		called, text, code := converse(t, map[string]any{"losses.ls": next, "losses.ack": api.None{}}, "", args)
 		if code != 0 || fmt.Sprint(called) != "[losses.ls losses.ack losses.ls losses.ack losses.ls]" || !strings.Contains(text, "/c") || strings.Contains(text, "No loss") {
 			t.Errorf("%s: exit code %d after %q:\n%s", args, code, called, text)
 		}
-		var whole admin.LossList
+		var whole api.LossList
 		if err := json.Unmarshal([]byte(text), &whole); strings.HasSuffix(args, "json") && (err != nil || len(whole.Losses) != 3) {
 			t.Errorf("%v:\n%s", err, text)
 		}
@@ -63,8 +63,8 @@ func TestPagesOfLossesMakeOneList(t *testing.T) {
 
 func TestLossesNameTheirMachines(t *testing.T) {
 	_, text, _ := converse(t, map[string]any{
-		"losses.ls": admin.LossList{Losses: []admin.Loss{{Kind: "write", Path: "/a", Node: "n2"}}, Elsewhere: []string{"n3", "n4"}},
-		"status":    admin.Status{Nodes: []admin.NodeStatus{{ID: "n2", Name: "web"}, {ID: "n3", Name: "mail"}}},
+		"losses.ls": api.LossList{Losses: []api.Loss{{Kind: "write", Path: "/a", Node: "n2"}}, Elsewhere: []string{"n3", "n4"}},
+		"status":    api.Status{Nodes: []api.NodeStatus{{ID: "n2", Name: "web"}, {ID: "n3", Name: "mail"}}},
 	}, "", "losses")
 	if !strings.Contains(text, "/a (n2 (web))") || !strings.Contains(text, "held by n3 (mail), n4.") {
 		t.Error(text)

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
 )
 
 func main() {
@@ -49,7 +49,7 @@ type options struct {
 	json bool
 }
 
-func (o *options) client() *admin.Client { return admin.NewClient(o.dir) }
+func (o *options) client() *api.Client { return api.NewClient(o.dir) }
 
 func (o *options) console() console.Console { return console.Console{Dir: o.dir, JSON: o.json} }
 

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/cmd/command/commandtest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/command/commandtest"
 )
 
 // The exit codes are a contract with scripts.
@@ -23,7 +23,7 @@ func TestExitCodes(t *testing.T) {
 		{command.Usagef("bad flag"), command.Refused},
 		{honeyant.E("x", honeyant.Invalid, "", nil), command.Refused},
 		{honeyant.E("x", honeyant.Exist, "", nil), command.Refused},
-		{&admin.Remote{Kind: honeyant.Conflict, Text: "busy"}, command.Refused},
+		{&api.Remote{Kind: honeyant.Conflict, Text: "busy"}, command.Refused},
 		{fmt.Errorf("wrapped: %w", honeyant.E("x", honeyant.Unavailable, "", nil)), command.Unreachable},
 		{honeyant.E("x", honeyant.Corrupt, "", nil), command.Failed},
 		{errors.New("anything"), command.Failed},

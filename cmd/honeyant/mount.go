@@ -15,11 +15,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/frontend/fuse"
-	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/filesystem/fuse"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 func newMount(o *options) *cobra.Command {
@@ -58,7 +58,7 @@ func newMount(o *options) *cobra.Command {
 			if text := fuse.OldKernel(); text != "" {
 				fmt.Fprintln(os.Stderr, "WARNING: "+text)
 			}
-			return o.client().Call(cmd.Context(), "mount", node.MountRequest{Volume: volume, Path: path, Once: once, FUSETransport: transport, Allow: allow}, nil)
+			return o.client().Call(cmd.Context(), "mount", daemon.MountRequest{Volume: volume, Path: path, Once: once, FUSETransport: transport, Allow: allow}, nil)
 		},
 	}
 	c.Flags().StringVar(&transport, "fuse-transport", "", "dev (/dev/fuse), uring-direct (io_uring, Linux 6.14; faster, but does not survive a daemon "+
@@ -88,15 +88,15 @@ const askAgain = 200 * time.Millisecond
 
 // awaitMount returns when path is mounted, or all that is to be if it is empty. It waits for as
 // long as ctx lasts, and says for what.
-func awaitMount(ctx context.Context, daemon *admin.Client, path string) error {
+func awaitMount(ctx context.Context, daemon *api.Client, path string) error {
 	said := ""
 	for {
-		var s admin.MountsStatus
+		var s api.MountsStatus
 		err := daemon.Call(ctx, "mounts", nil, &s)
-		if err != nil && !admin.Unreachable(err) {
+		if err != nil && !api.Unreachable(err) {
 			return err
 		}
-		missing := slices.DeleteFunc(s.Missing, func(m admin.MissingMount) bool { return path != "" && m.Path != path })
+		missing := slices.DeleteFunc(s.Missing, func(m api.MissingMount) bool { return path != "" && m.Path != path })
 		why := ""
 		switch {
 		case err != nil:
@@ -129,11 +129,11 @@ func newUmount(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = o.client().Call(cmd.Context(), "umount", node.MountRequest{Path: path}, nil)
-			if err == nil || !admin.Unreachable(err) {
+			err = o.client().Call(cmd.Context(), "umount", daemon.MountRequest{Path: path}, nil)
+			if err == nil || !api.Unreachable(err) {
 				return err
 			}
-			remembered, forget := node.ForgetMount(o.dir, path)
+			remembered, forget := daemon.ForgetMount(o.dir, path)
 			if err := fuse.Unmount(cmd.Context(), path); err != nil && !(remembered && errors.Is(err, honeyant.NotExist)) {
 				return fmt.Errorf("the daemon does not answer, and unmounting directly failed: %w", err)
 			}

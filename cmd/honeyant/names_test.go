@@ -11,19 +11,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/internal/config"
 )
 
 func TestARemovalNamesTheMachine(t *testing.T) {
 	dir := alone(t)
-	daemon, err := admin.Listen(dir, admin.Methods{
+	daemon, err := api.Listen(dir, api.Methods{
 		"node.show": func(context.Context, json.RawMessage) (any, error) {
-			return node.ShowReply{Node: admin.NodeStatus{ID: "n3", Name: "web"}}, nil
+			return daemon.ShowReply{Node: api.NodeStatus{ID: "n3", Name: "web"}}, nil
 		},
-		"node.remove": func(context.Context, json.RawMessage) (any, error) { return admin.None{}, nil },
+		"node.remove": func(context.Context, json.RawMessage) (any, error) { return api.None{}, nil },
 	}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -61,19 +61,19 @@ func TestTablesCallMachinesByTheirNames(t *testing.T) {
 	answer := func(reply any) func(context.Context, json.RawMessage) (any, error) {
 		return func(context.Context, json.RawMessage) (any, error) { return reply, nil }
 	}
-	nodes := []admin.NodeStatus{
+	nodes := []api.NodeStatus{
 		{ID: "n1", Name: "db", State: "up", Encryption: "on"},
 		{ID: "n2", Name: "web", State: "up", Encryption: "off", Zone: "attic"},
 	}
-	var why admin.WhyReport
+	var why api.WhyReport
 	err := json.Unmarshal([]byte(`{"chunks":[{"replicas":[{"store":"s2","node":"n2"}]}]}`), &why)
 	if err != nil {
 		t.Fatal(err)
 	}
-	daemon, err := admin.Listen(dir, admin.Methods{
-		"status":   answer(admin.Status{Nodes: nodes}),
-		"store.ls": answer([]admin.StoreStatus{{ID: "s2", Node: "n2"}}),
-		"token.ls": answer([]admin.TokenStatus{{Name: "hat1-a", Maker: "n2"}}),
+	daemon, err := api.Listen(dir, api.Methods{
+		"status":   answer(api.Status{Nodes: nodes}),
+		"store.ls": answer([]api.StoreStatus{{ID: "s2", Node: "n2"}}),
+		"token.ls": answer([]api.TokenStatus{{Name: "hat1-a", Maker: "n2"}}),
 		"why":      answer(why),
 	}, slog.New(slog.DiscardHandler))
 	if err != nil {

@@ -13,14 +13,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/util/howto"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/cmd/internal/status"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/host/howto"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newNode(o *options) *cobra.Command {
@@ -34,7 +34,7 @@ func nodeList(o *options) *cobra.Command {
 		Use: "ls", Short: "List the machines", Args: cobra.NoArgs,
 		Example: "  honeyant node ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var s admin.Status
+			var s api.Status
 			if err := o.client().Call(cmd.Context(), "status", nil, &s); err != nil {
 				return err
 			}
@@ -53,16 +53,16 @@ func nodeShow(o *options) *cobra.Command {
 		Example: "  honeyant node show n2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var show struct {
-				node.ShowReply
+				daemon.ShowReply
 				LocalData string `json:"local_data,omitempty"`
 			}
-			if err := o.client().Call(cmd.Context(), "node.show", node.Target{Node: args[0]}, &show); err != nil {
+			if err := o.client().Call(cmd.Context(), "node.show", daemon.Target{Node: args[0]}, &show); err != nil {
 				return err
 			}
 			if o.json {
 				return command.PrintJSON(os.Stdout, show)
 			}
-			status.Nodes(os.Stdout, []admin.NodeStatus{show.Node})
+			status.Nodes(os.Stdout, []api.NodeStatus{show.Node})
 			fmt.Println()
 			status.Stores(os.Stdout, show.Stores, console.Names{show.Node.ID: show.Node.Name})
 			warn(show.LocalData)
@@ -82,13 +82,13 @@ func nodeDrain(o *options) *cobra.Command {
 		Example: "  honeyant node drain n3\n  honeyant node drain n3 --undo",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !undo {
-				warning := o.warningOf(cmd.Context(), admin.NodeChange{Node: args[0], Drain: true})
+				warning := o.warningOf(cmd.Context(), api.NodeChange{Node: args[0], Drain: true})
 				plan := fmt.Sprintf("All chunks of %s will be copied onto the other machines, and then dropped there.", args[0])
 				if err := confirm(strings.TrimSpace(plan+"\n"+warning), yes); err != nil {
 					return err
 				}
 			}
-			if err := o.client().Call(cmd.Context(), "node.drain", node.DrainRequest{Node: args[0], Undo: undo}, nil); err != nil {
+			if err := o.client().Call(cmd.Context(), "node.drain", daemon.DrainRequest{Node: args[0], Undo: undo}, nil); err != nil {
 				return err
 			}
 			if undo || noWait {
@@ -120,8 +120,8 @@ func watchDrain(ctx context.Context, o *options, target string) error {
 func (o *options) nameOf(ctx context.Context, typed string) string {
 	ctx, cancel := context.WithTimeout(ctx, warningDeadline)
 	defer cancel()
-	var shown node.ShowReply
-	err := o.client().Call(ctx, "node.show", node.Target{Node: typed}, &shown)
+	var shown daemon.ShowReply
+	err := o.client().Call(ctx, "node.show", daemon.Target{Node: typed}, &shown)
 	if err != nil {
 		return typed
 	}
@@ -143,14 +143,14 @@ func nodeRemove(o *options) *cobra.Command {
 			if force {
 				plan += "\nWith --force: chunks whose only copy is there are LOST."
 			}
-			warning := o.warningOf(cmd.Context(), admin.NodeChange{Node: args[0], Remove: true})
+			warning := o.warningOf(cmd.Context(), api.NodeChange{Node: args[0], Remove: true})
 			if !yes { // otherwise announce nothing that the leader may still refuse
 				if err := confirm(strings.TrimSpace(plan+"\n"+warning), false); err != nil {
 					return err
 				}
 			}
-			var r commands.RemoveReply
-			if err := o.client().Call(cmd.Context(), "node.remove", node.RemoveRequest{Node: args[0], Force: force}, &r); err != nil {
+			var r handlers.RemoveReply
+			if err := o.client().Call(cmd.Context(), "node.remove", daemon.RemoveRequest{Node: args[0], Force: force}, &r); err != nil {
 				return err
 			}
 			fmt.Fprintf(os.Stderr, "%s is locked out permanently.\n", machine)
@@ -182,8 +182,8 @@ func nodeLabel(o *options) *cobra.Command {
 			if name == "" && zone == "" {
 				return command.Usagef("--name or --zone is required")
 			}
-			warning := o.warningOf(cmd.Context(), admin.NodeChange{Node: args[0], Zone: zone})
-			if err := o.client().Call(cmd.Context(), "node.label", node.LabelRequest{Node: args[0], Name: name, Zone: zone}, nil); err != nil {
+			warning := o.warningOf(cmd.Context(), api.NodeChange{Node: args[0], Zone: zone})
+			if err := o.client().Call(cmd.Context(), "node.label", daemon.LabelRequest{Node: args[0], Name: name, Zone: zone}, nil); err != nil {
 				return err
 			}
 			defer warn(warning)
@@ -213,14 +213,14 @@ func nodePromote(o *options) *cobra.Command {
 			"with their old state.",
 		Example: "  honeyant daemon stop\n  honeyant node promote\n  honeyant daemon start",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			facts, err := node.InspectPromotion(o.dir, node.Parts{})
+			facts, err := daemon.InspectPromotion(o.dir, daemon.Parts{})
 			if err != nil {
 				return stopFirst(err)
 			}
 			if err := confirm(facts.Plan(), yes); err != nil {
 				return err
 			}
-			return node.Promote(o.dir, node.Parts{})
+			return daemon.Promote(o.dir, daemon.Parts{})
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask")

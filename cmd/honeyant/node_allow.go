@@ -20,12 +20,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/keyring"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/keyring"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 func nodeAllow(o *options) *cobra.Command {
@@ -55,7 +55,7 @@ func nodeAllow(o *options) *cobra.Command {
 }
 
 func listConsent(ctx context.Context, o *options) error {
-	return printAnswer(ctx, o, "hosting.machines", nil, func(machines []hosting.Machine) {
+	return printAnswer(ctx, o, "hosting.machines", nil, func(machines []spec.Machine) {
 		var rows [][]string
 		for _, m := range machines {
 			rows = append(rows, []string{m.ID, m.Name, cmp.Or(strings.Join(m.Report.Allowed.Words(), ", "), "nothing")})
@@ -78,7 +78,7 @@ func nodeDeny(o *options) *cobra.Command {
 }
 
 func changeConsent(ctx context.Context, o *options, words []string, allow bool) error {
-	named, err := hosting.ParseConsent(strings.Fields(strings.ReplaceAll(strings.Join(words, " "), ",", " ")))
+	named, err := spec.ParseConsent(strings.Fields(strings.ReplaceAll(strings.Join(words, " "), ",", " ")))
 	if err != nil {
 		return command.Usage(err)
 	}
@@ -88,7 +88,7 @@ func changeConsent(ctx context.Context, o *options, words []string, allow bool) 
 		}
 		return command.Usagef("this machine is in no colony. Run the command on a member, or run: honeyant up --allow sites,services USER@HOST")
 	}
-	allowed, err := hosting.LoadConsent(o.dir)
+	allowed, err := spec.LoadConsent(o.dir)
 	if err != nil {
 		return err
 	}
@@ -147,23 +147,23 @@ func (o *options) deleteKeys(ctx context.Context) (err error) {
 func (o *options) isClient(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, consentPatience)
 	defer cancel()
-	var s admin.Status
+	var s api.Status
 	err := o.client().Call(ctx, "status", nil, &s)
-	return err == nil && slices.ContainsFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == s.Self && n.Client })
+	return err == nil && slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.ID == s.Self && n.Client })
 }
 
 // saveConsent needs no daemon: one that starts reads the file.
-func saveConsent(ctx context.Context, o *options, allowed hosting.Consent) error {
+func saveConsent(ctx context.Context, o *options, allowed spec.Consent) error {
 	if err := allowed.Save(o.dir); err != nil {
 		return err
 	}
-	if err := o.client().Call(ctx, "hosting.consent", nil, nil); err != nil && !admin.Unreachable(err) {
+	if err := o.client().Call(ctx, "hosting.consent", nil, nil); err != nil && !api.Unreachable(err) {
 		return fmt.Errorf("it is stored, but counts only when the daemon starts again: %w", err)
 	}
 	return nil
 }
 
-func describeConsent(allowed hosting.Consent) string {
+func describeConsent(allowed spec.Consent) string {
 	sites := "This machine serves no site of the colony.\n"
 	if allowed.Sites {
 		sites = "This machine serves the colony's sites: any member can publish its files, and open a shell here.\n"

@@ -12,12 +12,12 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/host/firewall"
-	"github.com/honeyant/honeyant/internal/hosting"
 )
 
 // adjustFirewall returns sentences on what it has changed.
-func adjustFirewall(ctx context.Context, o *options, named hosting.Consent, allow bool) ([]string, error) {
+func adjustFirewall(ctx context.Context, o *options, named spec.Consent, allow bool) ([]string, error) {
 	needs := firewall.Needs(named.Sites, named.Services)
 	if len(needs) == 0 || o.dir != serviceDir || os.Geteuid() != 0 {
 		return nil, nil

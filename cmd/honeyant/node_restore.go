@@ -17,12 +17,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/daemon/setup"
-	"github.com/honeyant/honeyant/internal/deploy/container"
-	"github.com/honeyant/honeyant/internal/deploy/noderestore"
-	"github.com/honeyant/honeyant/internal/util/howto"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/daemon/setup"
+	"github.com/honeyant/honeyant/internal/host/howto"
+	"github.com/honeyant/honeyant/provision/container"
+	"github.com/honeyant/honeyant/provision/noderestore"
 )
 
 func nodeRestore(o *options) *cobra.Command {

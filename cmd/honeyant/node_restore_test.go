@@ -5,17 +5,17 @@ package main
 import (
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
 )
 
 func TestARestoreThatLacksSomethingFails(t *testing.T) {
 	for _, c := range []struct {
-		report admin.RestoreReport
+		report api.RestoreReport
 		fails  bool
-	}{{admin.RestoreReport{Unchecked: 1}, false}, {admin.RestoreReport{Lost: 1}, true}, {admin.RestoreReport{Fault: "no answer"}, true}} {
+	}{{api.RestoreReport{Unchecked: 1}, false}, {api.RestoreReport{Lost: 1}, true}, {api.RestoreReport{Fault: "no answer"}, true}} {
 		for _, o := range []*options{{dir: t.TempDir()}, {json: true}} {
-			if err := showRestored(t.Context(), o, admin.BackupFound{Report: &c.report}); (err != nil) != c.fails {
+			if err := showRestored(t.Context(), o, api.BackupFound{Report: &c.report}); (err != nil) != c.fails {
 				t.Errorf("%+v: %v", c.report, err)
 			}
 		}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 // warningDeadline bounds the wait for a warning, which must not hold up its command.
@@ -15,15 +15,15 @@ const warningDeadline = 10 * time.Second
 
 // warningOf asks whether a step would end fail-over, recovery points, a site or a service. An older
 // leader does not know the question, and any other fault comes again with the step itself.
-func (o *options) warningOf(ctx context.Context, step admin.NodeChange) string {
+func (o *options) warningOf(ctx context.Context, step api.NodeChange) string {
 	ctx, cancel := context.WithTimeout(ctx, warningDeadline)
 	defer cancel()
-	var w admin.Warning
+	var w api.Warning
 	_ = o.client().Call(ctx, "node.try", step, &w)
 	if !step.Remove && !step.Drain {
 		return w.Warning
 	}
-	var s admin.Status
+	var s api.Status
 	_ = o.client().Call(ctx, "status", nil, &s)
 	return strings.TrimSpace(w.Warning + "\n" + s.Stranded(step.Node))
 }

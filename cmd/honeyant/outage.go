@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 // explainOutage makes a command and those below it say that the colony does not answer.
@@ -37,7 +37,7 @@ func explainOutage(c *cobra.Command) *cobra.Command {
 
 // isOutage goes by the text too, since a deadline of the daemon has no kind.
 func isOutage(err error) bool {
-	var remote *admin.Remote
+	var remote *api.Remote
 	if !errors.As(err, &remote) {
 		return false
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/util/loss"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/loss"
 )
 
 // confirm shows the plan and asks, unless yes. Without a terminal it refuses.

@@ -14,11 +14,11 @@ import (
 	"path"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/convert"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/convert"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 // ownerSearchDeadline bounds the search for other users' files in a new drive.
@@ -27,12 +27,12 @@ const ownerSearchDeadline = 30 * time.Second
 // checkOwners refuses a directory with the files of a user who would lose them. otherwise is the
 // flag that leaves the files as they are.
 func checkOwners(ctx context.Context, dir string, familiar func(uint32) bool, otherwise string) error {
-	name, owner, err := hosting.ForeignFile(ctx, dir, familiar)
+	name, owner, err := spec.ForeignFile(ctx, dir, familiar)
 	if err != nil || name == "" {
 		return err
 	}
 	return command.Usagef("%s belongs to the user %d, who would lose it to a user of the colony. If that is right, first run: chown -R root: %s\nOtherwise add %s",
-		name, owner, hosting.ShellWord(dir), otherwise)
+		name, owner, spec.ShellWord(dir), otherwise)
 }
 
 // closedAbove returns a directory between top and name that a user cannot pass, or "". An own user
@@ -48,7 +48,7 @@ func closedAbove(top, name string, id uint32) string {
 
 // admits reports whether a file is the user's, or gives all others one of these rights.
 func admits(info fs.FileInfo, id uint32, rights fs.FileMode) bool {
-	return info.Mode()&rights != 0 || id != 0 && hosting.OwnerOf(info) == id
+	return info.Mode()&rights != 0 || id != 0 && spec.OwnerOf(info) == id
 }
 
 // checkWayIn refuses a directory that its own user could not reach.
@@ -63,11 +63,11 @@ func checkWayIn(mount, dir string, id uint32, otherwise string) error {
 // closeToOthers leaves a directory to its owner. What it is for works in either case, so a
 // failure is only a warning.
 func closeToOthers(mount, dir string) {
-	top, err := openDirectory(changes.Actual(mount, "/") + dir)
+	top, err := openDirectory(controller.Actual(mount, "/") + dir)
 	wasOpen := false
 	if err == nil {
 		defer top.Close()
-		wasOpen, err = hosting.CloseDirectory(top)
+		wasOpen, err = spec.CloseDirectory(top)
 	}
 	switch {
 	case err != nil:
@@ -110,7 +110,7 @@ func (b siteBook) closeNewStaticSites(ctx context.Context, earlier []storedSite,
 		if !isDue {
 			continue
 		}
-		said, err := convert.CloseSiteFolder(ctx, convert.Colony{Colony: &rollout.Colony{Call: b.call, Mount: b.mount()}}, dir)
+		said, err := convert.CloseSiteFolder(ctx, convert.Colony{Colony: &deploy.Colony{Call: b.call, Mount: b.mount()}}, dir)
 		if err != nil {
 			printWarning(fmt.Sprintf("%s stays open to other users: %v", b.mount()+dir, err))
 		} else if said != "" {
@@ -121,12 +121,12 @@ func (b siteBook) closeNewStaticSites(ctx context.Context, earlier []storedSite,
 
 func (b siteBook) isOnlyADrive(ctx context.Context, dir string) bool {
 	const othersWrite = 0o022
-	w, _, err := wallAround(ctx, b.call, dir, changes.WallQuery{Mount: b.mount()})
+	w, _, err := wallAround(ctx, b.call, dir, controller.WallQuery{Mount: b.mount()})
 	if err != nil || w.Path != dir || w.Mode&0o077 == 0 || w.Mode&othersWrite != 0 || len(w.Sites)+len(w.Services) > 0 {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownerSearchDeadline)
 	defer cancel()
-	name, _, err := hosting.ForeignFile(ctx, b.mount()+dir, func(owner uint32) bool { return int(owner) == os.Geteuid() })
+	name, _, err := spec.ForeignFile(ctx, b.mount()+dir, func(owner uint32) bool { return int(owner) == os.Geteuid() })
 	return err == nil && name == ""
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func newOwner(o *options) *cobra.Command {
@@ -57,11 +57,11 @@ func ownerTake(o *options) *cobra.Command {
 
 // takeOwnership calls again for as long as the files of a new tree are being marked. With millions
 // of them that takes longer than a call may.
-func takeOwnership(ctx context.Context, c *admin.Client, dir, holder string, force bool) (admin.Ownership, error) {
+func takeOwnership(ctx context.Context, c *api.Client, dir, holder string, force bool) (api.Ownership, error) {
 	for {
 		began := time.Now()
 		got, err := c.TakeOwnership(ctx, dir, holder, force)
-		if err == nil || time.Since(began) < admin.CallDeadline {
+		if err == nil || time.Since(began) < api.CallDeadline {
 			return got, err
 		}
 		if now, unknown := c.Ownership(ctx, dir); unknown != nil || !now.Mine || !now.Marking {
@@ -99,11 +99,11 @@ func ownerList(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			list := []admin.Ownership{}
+			list := []api.Ownership{}
 			if at == "" {
 				list, err = o.client().Owners(cmd.Context())
 			} else {
-				var one admin.Ownership
+				var one api.Ownership
 				if one, err = o.client().Ownership(cmd.Context(), at); one.Path != "" {
 					list = append(list, one)
 				}
@@ -116,7 +116,7 @@ func ownerList(o *options) *cobra.Command {
 	}
 }
 
-func (o *options) showOwners(ctx context.Context, list []admin.Ownership) error {
+func (o *options) showOwners(ctx context.Context, list []api.Ownership) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, list)
 	}
@@ -156,7 +156,7 @@ func ownerRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.client().Call(cmd.Context(), "owner.rm", admin.OwnerRequest{Path: dir}, nil)
+			return o.client().Call(cmd.Context(), "owner.rm", api.OwnerRequest{Path: dir}, nil)
 		},
 	}
 }

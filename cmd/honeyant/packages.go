@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/deploy/supply"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/provision/supply"
 )
 
 // aptLines is how much of apt's output explains a failure.
@@ -29,15 +29,15 @@ func newPackages(o *options) *cobra.Command {
 		Use: "packages [NEED...]", Short: "Name or install missing packages; honeyant deploy and up start this", Hidden: true,
 		Example: "  honeyant packages php mariadb",
 		RunE: func(cmd *cobra.Command, needs []string) error {
-			given, err := hosting.LoadConsent(o.dir)
+			given, err := spec.LoadConsent(o.dir)
 			if err != nil {
 				return err
 			}
-			allowed, err := hosting.ParseConsent(append(allow, given.Words()...))
+			allowed, err := spec.ParseConsent(append(allow, given.Words()...))
 			if err != nil {
 				return command.Usage(err)
 			}
-			if len(needs) == 0 && allowed != (hosting.Consent{}) {
+			if len(needs) == 0 && allowed != (spec.Consent{}) {
 				needs, err = supply.ColonyNeeds(cmd.Context(), registry.Client{Call: o.client().Call})
 			}
 			if err != nil {

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/internal/util/patience"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/status"
+	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/meta/timeouts"
 )
 
 func newPatience(o *options) *cobra.Command {
@@ -35,9 +35,9 @@ func newPatience(o *options) *cobra.Command {
 					return err
 				}
 				method = "patience.set"
-				params = admin.PatienceRequest{Wait: wait}
+				params = api.PatienceRequest{Wait: wait}
 			}
-			return printAnswer(cmd.Context(), o, method, params, func(s admin.PatienceStatus) {
+			return printAnswer(cmd.Context(), o, method, params, func(s api.PatienceStatus) {
 				status.Patience(os.Stdout, &s)
 			})
 		},
@@ -48,11 +48,11 @@ func readPatience(text string) (time.Duration, error) {
 	if text == "off" {
 		return 0, nil
 	}
-	wait, err := typed.Duration(text)
+	wait, err := parse.Duration(text)
 	if err != nil {
-		return 0, command.Usagef("%q: want a time from %s to %s with its unit, or off", text, patience.Least, patience.Most)
+		return 0, command.Usagef("%q: want a time from %s to %s with its unit, or off", text, timeouts.Least, timeouts.Most)
 	}
-	if err := patience.Check(wait); err != nil {
+	if err := timeouts.Check(wait); err != nil {
 		return 0, command.Usagef("%w", err)
 	}
 	return wait, nil

@@ -19,29 +19,29 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/alerts"
-	"github.com/honeyant/honeyant/node/commands"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
 // sampleColony returns the answers of a healthy colony of three.
 func sampleColony() map[string]any {
 	now, dollars := time.Now(), func(n float64) advice.Money { return advice.Money{Amount: n, Currency: "USD"} }
-	status := admin.Status{
+	status := api.Status{
 		Health: "ok", Headline: "All is well. Any one machine can fail, and all files are still there.",
 		Self: "n1", Leader: "n1", CanLose: 1, UptimeSec: 12 * 86400,
-		Chunks: admin.ChunkStatus{Total: 4210}, Bytes: admin.ByteStatus{Used: 12 << 30, Available: 17 << 30, Capacity: 30 << 30},
-		Backup: &admin.BackupStatus{AgeSeconds: 600, Copies: 3, Bytes: 4 << 20},
-		Mounts: []admin.MountStatus{{Path: "/srv/colony", OpenFiles: 14}},
-		Memory: admin.MemoryStatus{RSSBytes: 70 << 20},
+		Chunks: api.ChunkStatus{Total: 4210}, Bytes: api.ByteStatus{Used: 12 << 30, Available: 17 << 30, Capacity: 30 << 30},
+		Backup: &api.BackupStatus{AgeSeconds: 600, Copies: 3, Bytes: 4 << 20},
+		Mounts: []api.MountStatus{{Path: "/srv/colony", OpenFiles: 14}},
+		Memory: api.MemoryStatus{RSSBytes: 70 << 20},
 	}
 	days, plans := map[string]alerts.Day{}, map[string]alerts.Plan{}
 	for i, name := range []string{"web", "mail", "db"} {
 		id, load := fmt.Sprint("n", i+1), float64(3-i)
-		status.Nodes = append(status.Nodes, admin.NodeStatus{ID: id, Name: name, Address: fmt.Sprintf("10.0.0.%d:7268", i+1),
+		status.Nodes = append(status.Nodes, api.NodeStatus{ID: id, Name: name, Address: fmt.Sprintf("10.0.0.%d:7268", i+1),
 			State: "up", Role: "voter", Leader: i == 0, UsedBytes: 8 << 30, CapacityBytes: 20 << 30})
 		day := func(top float64) []float64 {
 			values := wave(270+40*i, top)
@@ -53,8 +53,8 @@ func sampleColony() map[string]any {
 	return map[string]any{
 		"status": status, "days": days,
 		"colony.trips":    map[string]map[string]float64{"n1": {"n2": 0.0004, "n3": 0.0123}, "n3": {"n2": 0.0118}},
-		"colony.contents": commands.Contents{Trash: &commands.TrashSummary{Files: 310, Bytes: 200 << 20}, Quotas: []commands.QuotaStatus{}, Links: []admin.LinkStatus{}},
-		"worker.ls":       []admin.WorkerStatus{{Name: "heal", State: "idle"}, {Name: "scrub", State: "idle"}, {Name: "backup", State: "idle"}},
+		"colony.contents": handlers.Contents{Trash: &handlers.TrashSummary{Files: 310, Bytes: 200 << 20}, Quotas: []handlers.QuotaStatus{}, Links: []api.LinkStatus{}},
+		"worker.ls":       []api.WorkerStatus{{Name: "heal", State: "idle"}, {Name: "scrub", State: "idle"}, {Name: "backup", State: "idle"}},
 		"snapshot.ls":     []snapshot.Snapshot{{Name: "daily", Path: "/", State: snapshot.Ready, Began: now, Bytes: 12 << 30}},
 		"alerts.ls": alerts.Report{Plans: plans, Ways: []alerts.WayStatus{{Name: "ntfy", To: "ntfy.sh"}},
 			Bill: &alerts.Bill{Monthly: dollars(15), Spent: dollars(6)}},

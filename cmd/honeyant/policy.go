@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/status"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 )
 
 func newPolicy(o *options) *cobra.Command {
@@ -34,8 +34,8 @@ func policyGet(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var p admin.PolicyStatus
-			if err := o.client().Call(cmd.Context(), "policy.get", node.PathRequest{Path: path}, &p); err != nil {
+			var p api.PolicyStatus
+			if err := o.client().Call(cmd.Context(), "policy.get", daemon.PathRequest{Path: path}, &p); err != nil {
 				return err
 			}
 			return o.showPolicy(&p)
@@ -43,7 +43,7 @@ func policyGet(o *options) *cobra.Command {
 	}
 }
 
-func (o *options) showPolicy(p *admin.PolicyStatus) error {
+func (o *options) showPolicy(p *api.PolicyStatus) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, p)
 	}
@@ -61,11 +61,11 @@ func (f *policyFlags) on(c *cobra.Command) *cobra.Command {
 }
 
 // allow reports whether to make a change. It asks only at a terminal, so that scripts go on.
-func (f *policyFlags) allow(ctx context.Context, o *options, req node.PolicyRequest) (bool, error) {
+func (f *policyFlags) allow(ctx context.Context, o *options, req daemon.PolicyRequest) (bool, error) {
 	if !f.dryRun && (f.yes || !command.IsTerminal(os.Stdin)) {
 		return true, nil
 	}
-	var cost admin.PolicyCost
+	var cost api.PolicyCost
 	err := o.client().Call(ctx, "policy.try", req, &cost)
 	switch {
 	case errors.Is(err, honeyant.Unsupported) && !f.dryRun: // an older daemon; any other cause comes again
@@ -113,15 +113,15 @@ func policySet(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if _, err := commands.ResolvePolicy(honeyant.Policy{}, args[1:], anyStore); err != nil {
+			if _, err := handlers.ResolvePolicy(honeyant.Policy{}, args[1:], anyStore); err != nil {
 				return err
 			}
-			p, _ := node.ParsePolicy(args[1:]) // for older daemons; only the daemon knows the buckets
-			req := node.PolicyRequest{Path: path, Policy: p, Set: args[1:]}
+			p, _ := daemon.ParsePolicy(args[1:]) // for older daemons; only the daemon knows the buckets
+			req := daemon.PolicyRequest{Path: path, Policy: p, Set: args[1:]}
 			if ok, err := flags.allow(cmd.Context(), o, req); !ok {
 				return err
 			}
-			var now admin.PolicyStatus
+			var now api.PolicyStatus
 			if err := o.client().Call(cmd.Context(), "policy.set", req, &now); err != nil {
 				return err
 			}
@@ -143,7 +143,7 @@ func policyRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			req := node.PolicyRequest{Path: path, Remove: true}
+			req := daemon.PolicyRequest{Path: path, Remove: true}
 			if ok, err := flags.allow(cmd.Context(), o, req); !ok {
 				return err
 			}

@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
 )
 
 // openPortFlag is --open-port, which takes true, false or a list.
-type openPortFlag struct{ hosting.Opening }
+type openPortFlag struct{ spec.Opening }
 
 func (o *openPortFlag) Type() string { return "PORTS" }
 
@@ -24,11 +24,11 @@ func (o *openPortFlag) Set(text string) error {
 	_, notNumber := strconv.Atoi(text)
 	all, notBool := strconv.ParseBool(text)
 	if text == "" || notBool == nil && notNumber != nil {
-		o.Opening = hosting.Opening{All: all}
+		o.Opening = spec.Opening{All: all}
 		return nil
 	}
-	ports, err := hosting.ParsePortList(text)
-	o.Opening = hosting.Opening{Ports: o.Ports}.With(ports)
+	ports, err := spec.ParsePortList(text)
+	o.Opening = spec.Opening{Ports: o.Ports}.With(ports)
 	return err
 }
 
@@ -43,7 +43,7 @@ func definePortFlags(f *pflag.FlagSet, open *openPortFlag, callers *[]string) {
 // checkPortList catches a list after a space, which would leave a bare --open-port.
 func (o *openPortFlag) checkPortList(beforeDash []string) error {
 	for _, word := range beforeDash[min(1, len(beforeDash)):] { // the directory may have any name
-		_, notPorts := hosting.ParsePortList(word)
+		_, notPorts := spec.ParsePortList(word)
 		if o.All && notPorts == nil {
 			return fmt.Errorf("join the ports to the flag: --open-port=%s", word)
 		}

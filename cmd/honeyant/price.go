@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/internal/cli/costs"
+	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/cmd/internal/costs"
 )
 
 func newPrice(o *options) *cobra.Command {

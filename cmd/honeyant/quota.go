@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 func newQuota(o *options) *cobra.Command {
@@ -53,7 +53,7 @@ func quotaSet(o *options) *cobra.Command {
 			if req.Bytes != nil {
 				countTables(cmd.Context(), o.client().Call, args[0])
 			}
-			var list []commands.QuotaStatus
+			var list []handlers.QuotaStatus
 			err = o.console().Follow(cmd.Context(), func() (string, bool, error) {
 				list = nil
 				if err := o.client().Call(cmd.Context(), "quota.ls", req.PathRequest, &list); err != nil || len(list) == 0 {
@@ -71,22 +71,22 @@ func quotaSet(o *options) *cobra.Command {
 }
 
 // parseLimits reads words such as "20GB" and "100000files". A unit may be a word of its own.
-func parseLimits(words []string) (req commands.QuotaRequest, _ error) {
+func parseLimits(words []string) (req handlers.QuotaRequest, _ error) {
 	for len(words) > 0 {
 		word := words[0]
-		if words = words[1:]; len(words) > 0 && !strings.ContainsAny(typed.Fold(words[0]), "0123456789") {
+		if words = words[1:]; len(words) > 0 && !strings.ContainsAny(parse.Fold(words[0]), "0123456789") {
 			word, words = word+words[0], words[1:]
 		}
 		limit := &req.Bytes
 		n, err := command.ParseSize(word)
 		if count, ok := strings.CutSuffix(strings.TrimSuffix(strings.ToLower(word), "s"), "file"); ok {
 			var f float64
-			if f, err = typed.Number(count, typed.Point); f < 0 || f > 1e15 || f != math.Trunc(f) {
+			if f, err = parse.Number(count, parse.Point); f < 0 || f > 1e15 || f != math.Trunc(f) {
 				err = honeyant.Invalid
 			}
 			limit, n = &req.Files, int64(f)
 		}
-		switch size, _ := typed.ReadSize(word); {
+		switch size, _ := parse.ReadSize(word); {
 		case size.Absurd:
 			return req, command.Usagef("%s", size.Doubt)
 		case err != nil:
@@ -105,14 +105,14 @@ func quotaList(o *options) *cobra.Command {
 		Example: "  honeyant quota ls\n  honeyant quota ls /srv/colony/projects/site",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && isDefaultQuota(args[0]) {
-				return o.defaultQuota(cmd.Context(), args[0], commands.QuotaRequest{})
+				return o.defaultQuota(cmd.Context(), args[0], handlers.QuotaRequest{})
 			}
 			at, err := optionalPath(args)
 			if err != nil {
 				return err
 			}
-			var list []commands.QuotaStatus
-			if err := o.client().Call(cmd.Context(), "quota.ls", commands.PathRequest{Path: at}, &list); err != nil {
+			var list []handlers.QuotaStatus
+			if err := o.client().Call(cmd.Context(), "quota.ls", handlers.PathRequest{Path: at}, &list); err != nil {
 				return err
 			}
 			return o.showQuotas(list)
@@ -123,7 +123,7 @@ func quotaList(o *options) *cobra.Command {
 // daemonPath makes a path absolute, and lets it pass through JSON even if it is not UTF-8.
 func daemonPath(word string) (string, error) {
 	abs, err := filepath.Abs(word)
-	return typed.EscapePath(abs), err
+	return parse.EscapePath(abs), err
 }
 
 // optionalPath makes the only argument absolute; "" if there is none.
@@ -134,7 +134,7 @@ func optionalPath(args []string) (string, error) {
 	return daemonPath(args[0])
 }
 
-func (o *options) showQuotas(list []commands.QuotaStatus) error {
+func (o *options) showQuotas(list []handlers.QuotaStatus) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, list)
 	}
@@ -167,7 +167,7 @@ func quotaRemove(o *options) *cobra.Command {
 		Use: "rm PATH", Short: "Remove the quota of a directory", Args: cobra.ExactArgs(1),
 		Example: "  honeyant quota rm /srv/colony/projects",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			req := commands.QuotaRequest{Bytes: new(int64), Files: new(int64)}
+			req := handlers.QuotaRequest{Bytes: new(int64), Files: new(int64)}
 			if isDefaultQuota(args[0]) {
 				return o.defaultQuota(cmd.Context(), args[0], req)
 			}

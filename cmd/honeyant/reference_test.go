@@ -8,8 +8,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/cmd/command/commandtest"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/command/commandtest"
 )
 
 func TestGeneratedPageIsCurrent(t *testing.T) {

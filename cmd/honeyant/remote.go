@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/fleet"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/internal/host/socket"
+	"github.com/honeyant/honeyant/provision/fleet"
 )
 
 // colonyWide are the commands that mean the same on every machine. needsThisMachine has the

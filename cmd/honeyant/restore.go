@@ -16,19 +16,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/internal/util/filename"
-	"github.com/honeyant/honeyant/internal/util/loss"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/snapshot"
-	"github.com/honeyant/honeyant/trash"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/filesystem/trash"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/internal/fsutil/filename"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/loss"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 func newRestore(o *options) *cobra.Command {
@@ -88,7 +88,7 @@ func checkReplacing(ctx context.Context, call daemonCall, w snapshot.Wanted, for
 	if err := checkAtRest(ctx, call, target); err != nil {
 		return err
 	}
-	target = filepath.Join(changes.Actual("/", filepath.Dir(target)), filepath.Base(target))
+	target = filepath.Join(controller.Actual("/", filepath.Dir(target)), filepath.Base(target))
 	mounts, _ := mountPoints(ctx, call) // the restore says what is wrong
 	at, found := placeOnMount(mounts, target)
 	if !found {
@@ -107,8 +107,8 @@ func checkReplacing(ctx context.Context, call daemonCall, w snapshot.Wanted, for
 
 func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 	sent := w
-	sent.Path, sent.To = typed.EscapePath(w.Path), typed.EscapePath(w.To)
-	var r node.RestoreReply
+	sent.Path, sent.To = parse.EscapePath(w.Path), parse.EscapePath(w.To)
+	var r daemon.RestoreReply
 	err := o.client().Call(ctx, "snapshot.restore", sent, &r)
 	if errors.Is(err, honeyant.NotExist) {
 		return fallBackToTrash(ctx, o, w, err)
@@ -117,7 +117,7 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 		err = o.followRestore(ctx, &r)
 	}
 	if w.Replace && errors.Is(err, honeyant.ReadOnly) {
-		return restoreStopped(ctx, o, w, rollout.ServiceRestore{Name: w.Name, Before: w.Before}, err)
+		return restoreStopped(ctx, o, w, deploy.ServiceRestore{Name: w.Name, Before: w.Before}, err)
 	}
 	if err != nil {
 		return err
@@ -125,15 +125,15 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 	if err := o.showRestored(ctx, &r, w); err != nil {
 		return err
 	}
-	for _, dir := range rollout.StillStopped(ctx, o.client().Call, filepath.Join("/", r.Path)) {
-		printWarning("A service is still stopped since an incomplete restore. To start it: honeyant service restart " + hosting.ShellWord(r.Root+dir))
+	for _, dir := range deploy.StillStopped(ctx, o.client().Call, filepath.Join("/", r.Path)) {
+		printWarning("A service is still stopped since an incomplete restore. To start it: honeyant service restart " + spec.ShellWord(r.Root+dir))
 	}
 	return nil
 }
 
-func (o *options) followRestore(ctx context.Context, r *node.RestoreReply) error {
+func (o *options) followRestore(ctx context.Context, r *daemon.RestoreReply) error {
 	return o.console().Follow(ctx, func() (string, bool, error) {
-		if err := o.client().Call(ctx, "snapshot.restored", node.RestoredRequest{ID: r.ID}, &r.Restored); err != nil {
+		if err := o.client().Call(ctx, "snapshot.restored", daemon.RestoredRequest{ID: r.ID}, &r.Restored); err != nil {
 			return "", false, err
 		}
 		if r.Error != "" {
@@ -143,7 +143,7 @@ func (o *options) followRestore(ctx context.Context, r *node.RestoreReply) error
 	})
 }
 
-func (o *options) showRestored(ctx context.Context, r *node.RestoreReply, w snapshot.Wanted) error {
+func (o *options) showRestored(ctx context.Context, r *daemon.RestoreReply, w snapshot.Wanted) error {
 	o.mendRestored(ctx, r.Root, r.Path, r.Before == "")
 	if o.json {
 		return errors.Join(command.PrintJSON(os.Stdout, r), recovery.Incomplete(r.Missing, 0))
@@ -176,7 +176,7 @@ func fallBackToTrash(ctx context.Context, o *options, w snapshot.Wanted, failed 
 		return failed
 	case w.Replace && errors.Is(err, honeyant.ReadOnly):
 		w.Path = deleted.Path
-		return restoreStopped(ctx, o, w, rollout.ServiceRestore{Deleted: true, Since: deleted.Since}, err)
+		return restoreStopped(ctx, o, w, deploy.ServiceRestore{Deleted: true, Since: deleted.Since}, err)
 	}
 	return err
 }
@@ -184,7 +184,7 @@ func fallBackToTrash(ctx context.Context, o *options, w snapshot.Wanted, failed 
 // afterJSON returns a path as answers have it: with U+FFFD for each byte that is not UTF-8.
 func afterJSON(path string) string { return string([]rune(path)) }
 
-func printRestored(r *node.RestoreReply, wanted string) {
+func printRestored(r *daemon.RestoreReply, wanted string) {
 	at, when := filepath.Join(r.Root, r.Path), r.Began.Local().Format("2006-01-02 15:04")
 	what := fmt.Sprintf("%s, %s", console.CountText(r.Files), human.Size(int64(r.Bytes)))
 	if at == afterJSON(wanted) {

@@ -12,10 +12,10 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 // touchedApps are the applications that lie wholly in a directory, and those whose server does in
@@ -24,10 +24,10 @@ type touchedApps struct {
 	files, databases []string
 }
 
-func appsTouchedBy(all []hosting.App, path string) (t touchedApps) {
-	touches := func(dir string) bool { return changes.Within(dir, path) || changes.Within(path, dir) }
+func appsTouchedBy(all []spec.App, path string) (t touchedApps) {
+	touches := func(dir string) bool { return controller.Within(dir, path) || controller.Within(path, dir) }
 	for _, a := range all {
-		if changes.Within(hosting.AppDir(a.Name), path) {
+		if controller.Within(spec.AppDir(a.Name), path) {
 			t.files = append(t.files, a.Name)
 		}
 		if a.Database != nil && touches(a.Database.Server) {
@@ -42,12 +42,12 @@ func rollbackLine(apps []string, when string) string {
 	if len(apps) == 1 {
 		name = apps[0]
 	}
-	return fmt.Sprintf("honeyant app rollback %s --data --at %s", name, hosting.ShellWord(when))
+	return fmt.Sprintf("honeyant app rollback %s --data --at %s", name, spec.ShellWord(when))
 }
 
 // lossToApps says what it means to replace a path.
 func lossToApps(ctx context.Context, call daemonCall, at servicePlace, when string) (lines []string) {
-	all, err := registry.ListJSON[hosting.App](ctx, registry.Client{Call: call}, registry.Apps)
+	all, err := registry.ListJSON[spec.App](ctx, registry.Client{Call: call}, registry.Apps)
 	if err != nil && !errors.Is(err, honeyant.Unsupported) { // a leader without a registry has none
 		return []string{command.Clean("It is not known whether applications use this path: " + honeyant.Plain(err))}
 	}
@@ -66,15 +66,15 @@ func lossToApps(ctx context.Context, call daemonCall, at servicePlace, when stri
 // confirmLostServer precedes the removal of a service. A stopped application loses nothing by that.
 func confirmLostServer(ctx context.Context, call daemonCall, at servicePlace, yes bool) error {
 	colony := registry.Client{Call: call}
-	all, err := registry.ListJSON[hosting.App](ctx, colony, registry.Apps)
+	all, err := registry.ListJSON[spec.App](ctx, colony, registry.Apps)
 	if err != nil || len(all) == 0 {
 		return err
 	}
-	live, err := hosting.ListLiveApps(ctx, colony)
+	live, err := spec.ListLiveApps(ctx, colony)
 	if err != nil {
 		return err
 	}
-	running := slices.DeleteFunc(all, func(a hosting.App) bool { return live[a.Name].Release.Number == 0 })
+	running := slices.DeleteFunc(all, func(a spec.App) bool { return live[a.Name].Release.Number == 0 })
 	users := appsTouchedBy(running, at.path).databases
 	if len(users) == 0 {
 		return nil

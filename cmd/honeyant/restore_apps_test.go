@@ -7,12 +7,12 @@ import (
 	"os"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
 )
 
 func TestADirectoryTellsItsApplications(t *testing.T) {
-	db := &hosting.AppDatabase{Server: "/mariadb"}
-	all := []hosting.App{{Name: "blog", Database: db}, {Name: "shop", Database: db}, {Name: "shop-2"}}
+	db := &spec.AppDatabase{Server: "/mariadb"}
+	all := []spec.App{{Name: "blog", Database: db}, {Name: "shop", Database: db}, {Name: "shop-2"}}
 	for path, want := range map[string]string{
 		"/apps":              "{[blog shop shop-2] []}",
 		"/apps/shop":         "{[shop] []}",
@@ -28,18 +28,18 @@ func TestADirectoryTellsItsApplications(t *testing.T) {
 }
 
 func TestTheListNamesTheReleaseThatIsServed(t *testing.T) {
-	mount, app := t.TempDir(), hosting.App{Name: "blog", Worked: 3}
-	for _, dir := range []string{hosting.AppDir("blog"), hosting.StoreDir("blog")} {
+	mount, app := t.TempDir(), spec.App{Name: "blog", Worked: 3}
+	for _, dir := range []string{spec.AppDir("blog"), spec.StoreDir("blog")} {
 		if err := os.MkdirAll(mount+dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	releases := []hosting.ReleaseRecord{{Number: 1, Files: "a"}, {Number: 2, Files: "b"}, {Number: 3, Files: "b"}, {Number: 4, Files: "b"}}
+	releases := []spec.ReleaseRecord{{Number: 1, Files: "a"}, {Number: 2, Files: "b"}, {Number: 3, Files: "b"}, {Number: 4, Files: "b"}}
 	for installed, want := range map[string]string{"b": "3 running", "": "3 running", "a": "1 files replaced", "expired": "0 files replaced"} {
 		if err := os.WriteFile(mount+"/apps/blog/.release", []byte(installed+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		l := listedApp{Kind: hosting.PHPApp, Release: 3, State: "running"}
+		l := listedApp{Kind: spec.PHPApp, Release: 3, State: "running"}
 		l.noteReplaced(t.Context(), mount, app, releases)
 		if got := fmt.Sprint(l.Release, " ", l.State); got != want {
 			t.Errorf("%q: %s, want %s", installed, got, want)

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/honeyant/honeyant/snapshot"
-	"github.com/honeyant/honeyant/trash"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/filesystem/trash"
 )
 
 func TestTheTrashReturnsNothingIntoADatabaseUnasked(t *testing.T) {

@@ -14,21 +14,21 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/node/commands"
-	"github.com/honeyant/honeyant/snapshot"
-	"github.com/honeyant/honeyant/trash"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/filesystem/trash"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 // restoreStopped has the colony repeat a restore that an owner has refused, while the services
 // there are stopped. order says where the files come from, and w has their paths.
-func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order rollout.ServiceRestore, refused error) error {
+func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order deploy.ServiceRestore, refused error) error {
 	call := o.client().Call
 	mount, found := placeRestore(ctx, call, w, &order)
 	if !found {
@@ -42,7 +42,7 @@ func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order ro
 	for _, path := range order.Services {
 		names = append(names, mount+path)
 	}
-	colony := &rollout.Colony{Call: call, Mount: mount, Level: level, Changes: changeClient(call, mount), Say: sayProgress}
+	colony := &deploy.Colony{Call: call, Mount: mount, Level: level, Changes: changeClient(call, mount), Say: sayProgress}
 	sayProgress("Stopping the service in " + listed(names) + "...")
 	again := addLines(ctx, call, mount, order.Services)
 	out, err := colony.RestoreService(ctx, order, o.undeleteForService)
@@ -53,18 +53,18 @@ func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order ro
 	case !out.Stopped:
 		return err
 	case out.Snapshot != nil:
-		err = o.showRestored(ctx, &node.RestoreReply{Restored: *out.Snapshot, Root: mount}, w)
+		err = o.showRestored(ctx, &daemon.RestoreReply{Restored: *out.Snapshot, Root: mount}, w)
 	case out.Trash != nil:
-		err = recovery.ShowUndeleted(o.console(), &commands.UndeleteReply{Restored: *out.Trash, Root: mount}, w.Path)
+		err = recovery.ShowUndeleted(o.console(), &handlers.UndeleteReply{Restored: *out.Trash, Root: mount}, w.Path)
 	}
-	if errors.Is(stopped, rollout.ErrRemoved) {
+	if errors.Is(stopped, deploy.ErrRemoved) {
 		return fmt.Errorf("%w. Restore another snapshot, or keep the files that are back. Then add it again:%s", stopped, again)
 	}
 	if out.Incomplete != "" {
 		return stopped
 	}
 	sayProgress("Starting the service in " + listed(names) + "...")
-	if failed := awaitAnswer(ctx, colony.Changes, changes.Request{Await: order.Services}); failed != nil {
+	if failed := awaitAnswer(ctx, colony.Changes, controller.Request{Await: order.Services}); failed != nil {
 		return errors.Join(err, failed)
 	}
 	sayProgress("It runs again.")
@@ -73,7 +73,7 @@ func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order ro
 
 // addLines returns the commands that add services again, each on a new line.
 func addLines(ctx context.Context, call daemonCall, mount string, paths []string) (lines string) {
-	all, _ := registry.ListJSON[hosting.Service](ctx, registry.Client{Call: call}, registry.Services) // then the restore fails too
+	all, _ := registry.ListJSON[spec.Service](ctx, registry.Client{Call: call}, registry.Services) // then the restore fails too
 	for _, s := range all {
 		switch {
 		case !slices.Contains(paths, s.Path):
@@ -87,7 +87,7 @@ func addLines(ctx context.Context, call daemonCall, mount string, paths []string
 }
 
 // placeRestore gives an order its paths, and the services in or around its target.
-func placeRestore(ctx context.Context, call daemonCall, w snapshot.Wanted, order *rollout.ServiceRestore) (mount string, found bool) {
+func placeRestore(ctx context.Context, call daemonCall, w snapshot.Wanted, order *deploy.ServiceRestore) (mount string, found bool) {
 	mounts, _ := mountPoints(ctx, call) // then nothing is found
 	from, _ := placeOnMount(mounts, w.Path)
 	if slices.Contains(mounts, w.Path) {
@@ -102,10 +102,10 @@ func placeRestore(ctx context.Context, call daemonCall, w snapshot.Wanted, order
 	if w.To != "" {
 		order.To = []byte(to.path)
 	}
-	actual, _ := placeOnMount(mounts, filepath.Join(changes.Actual("/", filepath.Dir(target)), filepath.Base(target)))
-	all, _ := registry.ListJSON[hosting.Service](ctx, registry.Client{Call: call}, registry.Services) // then the refusal stands
+	actual, _ := placeOnMount(mounts, filepath.Join(controller.Actual("/", filepath.Dir(target)), filepath.Base(target)))
+	all, _ := registry.ListJSON[spec.Service](ctx, registry.Client{Call: call}, registry.Services) // then the refusal stands
 	for _, s := range all {
-		if actual.path != "" && (changes.Within(s.Path, actual.path) || changes.Within(actual.path, s.Path)) {
+		if actual.path != "" && (controller.Within(s.Path, actual.path) || controller.Within(actual.path, s.Path)) {
 			order.Services = append(order.Services, s.Path)
 		}
 	}
@@ -115,14 +115,14 @@ func placeRestore(ctx context.Context, call daemonCall, w snapshot.Wanted, order
 // checkAtRest takes a path of this machine.
 func checkAtRest(ctx context.Context, call daemonCall, target string) error {
 	mounts, _ := mountPoints(ctx, call) // the caller finds out what is wrong
-	at, found := placeOnMount(mounts, filepath.Join(changes.Actual("/", filepath.Dir(target)), filepath.Base(target)))
+	at, found := placeOnMount(mounts, filepath.Join(controller.Actual("/", filepath.Dir(target)), filepath.Base(target)))
 	if !found {
 		return nil
 	}
-	return rollout.CheckAtRest(ctx, call, at.mount, at.path)
+	return deploy.CheckAtRest(ctx, call, at.mount, at.path)
 }
 
-// undeleteForService is a rollout.Undelete.
+// undeleteForService is a deploy.Undelete.
 func (o *options) undeleteForService(ctx context.Context, w trash.Wanted) (trash.Restored, error) {
 	r, err := recovery.Undelete(ctx, o.console(), w)
 	return r.Restored, err

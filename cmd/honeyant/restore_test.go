@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func TestWhenOfARestore(t *testing.T) {

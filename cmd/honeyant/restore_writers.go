@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 const (
@@ -45,7 +45,7 @@ func lossToWriters(ctx context.Context, call daemonCall, target string) ([]strin
 }
 
 func writtenFiles(ctx context.Context, call daemonCall, target string) (lines []string, _ error) {
-	var writers []commands.Writer
+	var writers []handlers.Writer
 	err := call(ctx, "writers.ls", nil, &writers)
 	if errors.Is(err, honeyant.Unsupported) { // the daemon is older than this program
 		return nil, nil

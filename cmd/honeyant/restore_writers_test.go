@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/node/commands"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 )
 
 func TestARestoreSparesFilesThatAreOpenForWriting(t *testing.T) {
@@ -27,9 +27,9 @@ func TestARestoreSparesFilesThatAreOpenForWriting(t *testing.T) {
 	}
 	for args, code := range map[string]int{"busy@monday --yes": command.Refused, "busy@monday --yes --force": 0, "busy@monday": 0, "calm@monday --yes": 0} {
 		called, text, got := converse(t, map[string]any{
-			"mounts":            admin.MountsStatus{Mounted: []string{mount}},
-			"writers.ls":        []commands.Writer{{Machine: "web2", Inodes: []honeyant.Ino{honeyant.Ino(log.Ino)}}},
-			"snapshot.restore":  node.RestoreReply{Root: mount},
+			"mounts":            api.MountsStatus{Mounted: []string{mount}},
+			"writers.ls":        []handlers.Writer{{Machine: "web2", Inodes: []honeyant.Ino{honeyant.Ino(log.Ino)}}},
+			"snapshot.restore":  daemon.RestoreReply{Root: mount},
 			"snapshot.restored": snapshot.Restored{Done: true},
 		}, "", "restore "+mount+"/"+args)
 		if got != code || slices.Contains(called, "snapshot.restore") != (code == 0) {

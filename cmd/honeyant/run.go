@@ -19,13 +19,13 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/host/memcap"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/compose"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
-	"github.com/honeyant/honeyant/internal/util/logqueue"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
+	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/host/memlimit"
 )
 
 // runFlags are those of honeyant run.
@@ -37,9 +37,9 @@ type runFlags struct {
 	stored                          bool // it is one of the colony's services
 
 	// Only such a one has a definition, and the machine's latest report on it.
-	def      *hosting.Service
-	latest   func() hosting.ServiceReport
-	data     *standby.DataWatch
+	def      *spec.Service
+	latest   func() spec.ServiceReport
+	data     *supervisor.DataWatch
 	replaced func() bool // see failover.Runner
 }
 
@@ -166,7 +166,7 @@ func (f *runFlags) run(ctx context.Context, o *options, spec failover.GuardSpec)
 	if f.port != 0 {
 		colony.Health = &failover.Health{Port: f.port, Check: new(failover.PortCheck).Check}
 	}
-	machine := &standby.Candidate{Dir: dir, Latest: f.latest, Containers: spec.Containers.Processes}
+	machine := &supervisor.Candidate{Dir: dir, Latest: f.latest, Containers: spec.Containers.Processes}
 	f.standFor(ctx, &colony, machine)
 	r := failover.Runner{Colony: colony, Timeout: f.timeout, StopSignal: spec.StopSignal, StopTimeout: spec.StopTimeout, Signals: signals, Say: say, Health: colony.Health,
 		Processes: machine.Processes, Replaced: f.replaced,
@@ -194,7 +194,7 @@ func (f *runFlags) directory() (string, error) {
 
 // stayInMemory keeps reports and kills independent of the disk. Where it is not allowed, the
 // daemon's lock still holds the code, until an upgrade gives the daemon another file.
-func stayInMemory() { _ = memcap.LockProgram() }
+func stayInMemory() { _ = memlimit.LockProgram() }
 
 // serviceDirectory resolves symlinks, which the daemon does not follow. It leaves other faults of
 // the path to the daemon, which knows what is mounted.

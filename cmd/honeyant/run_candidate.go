@@ -10,20 +10,20 @@ package main
 import (
 	"context"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/database"
+	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 )
 
 // standFor lets the board place a stored service on this machine.
-func (f *runFlags) standFor(ctx context.Context, colony *failover.Client, c *standby.Candidate) {
+func (f *runFlags) standFor(ctx context.Context, colony *failover.Client, c *supervisor.Candidate) {
 	if f.latest == nil {
 		return
 	}
 	if r, err := database.RecipeNamed(f.def.Recipe); err == nil && colony.Health != nil {
 		colony.Health.Greets = func() bool { return r.Answers(failover.Address(f.port)) }
-		c.Settings = func(ctx context.Context) *hosting.Problem { return database.CheckSettings(ctx, c.Dir, f.def) }
+		c.Settings = func(ctx context.Context) *spec.Problem { return database.CheckSettings(ctx, c.Dir, f.def) }
 	}
 	if colony.Health != nil {
 		colony.Health.Answered = f.data.Answered

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func TestRunRefusesMistakesAtOnce(t *testing.T) {

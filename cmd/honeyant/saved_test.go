@@ -14,9 +14,9 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/vm/vmtest"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/provision/cloud/cloudtest"
 )
 
 // eachSaving runs a test for each way in which people save a text. save returns the file's path.
@@ -101,7 +101,7 @@ func signsWith(t *testing.T, variable, provider string, want ...string) {
 
 func TestVMsReadCredentialsAsTheyWereSaved(t *testing.T) {
 	eachSaving(t, func(t *testing.T, save func(name, text string) string) {
-		vmtest.Lightsail(t) // keeps the SDK from all other sources
+		cloudtest.Lightsail(t) // keeps the SDK from all other sources
 		for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION", "AWS_DEFAULT_REGION"} {
 			t.Setenv(name, "")
 		}
@@ -112,7 +112,7 @@ func TestVMsReadCredentialsAsTheyWereSaved(t *testing.T) {
 		signsWith(t, "DIGITALOCEAN_API_URL", "digitalocean", "Bearer saved;")
 	})
 	t.Setenv("HOME", alone(t))
-	vmtest.Lightsail(t)
+	cloudtest.Lightsail(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "\ufeffAKIDSAVED\r")
 	signsWith(t, "AWS_ENDPOINT_URL", "lightsail", "Credential=AKIDSAVED/")
 	t.Setenv("DIGITALOCEAN_ACCESS_TOKEN", "\ufeffsaved\r")

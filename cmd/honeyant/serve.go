@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
-	"github.com/honeyant/honeyant/internal/util/logqueue"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
+	"github.com/honeyant/honeyant/daemon"
 )
 
 // resting is the exit code by which systemd knows that starting the daemon again does not help:
@@ -40,11 +40,11 @@ func newServe(o *options) *cobra.Command {
 			stderr := logqueue.New(os.Stderr)
 			err := lifecycle.Serve(cmd.Context(), o.dir, slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: l})), false, nil)
 			stderr.Flush()
-			if node.Lasting(err) && node.Notify("STATUS="+honeyant.Plain(err)) {
+			if daemon.Lasting(err) && daemon.Notify("STATUS="+honeyant.Plain(err)) {
 				fmt.Fprintln(os.Stderr, "honeyant:", honeyant.Plain(err))
 				return command.Silent(resting)
 			}
-			if node.Lasting(err) && os.Getenv("RC_SVCNAME") == "honeyant" {
+			if daemon.Lasting(err) && os.Getenv("RC_SVCNAME") == "honeyant" {
 				return errors.Join(err, lifecycle.StopOpenRC())
 			}
 			return err

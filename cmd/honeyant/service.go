@@ -16,14 +16,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 func newService(o *options) *cobra.Command {
@@ -38,7 +38,7 @@ func serviceList(o *options) *cobra.Command {
 		Long:    "Also says what the other machines lack, and reports a command that was killed in the last hour, that forks, or that keeps exiting.",
 		Example: "  honeyant service ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			v, err := rollout.SurveyLeader(cmd.Context(), o.client().Call, "")
+			v, err := deploy.SurveyLeader(cmd.Context(), o.client().Call, "")
 			if v == nil {
 				return err
 			}
@@ -58,14 +58,14 @@ func serviceList(o *options) *cobra.Command {
 	}
 }
 
-func (o *options) services(ctx context.Context) (all []admin.ServiceStatus, err error) {
+func (o *options) services(ctx context.Context) (all []api.ServiceStatus, err error) {
 	err = o.client().Call(ctx, "service.ls", nil, &all)
 	return all, err
 }
 
-func (o *options) showServices(all []rollout.ListedService, none string) error {
+func (o *options) showServices(all []deploy.ListedService, none string) error {
 	if o.json {
-		return command.PrintJSON(os.Stdout, append([]rollout.ListedService{}, all...))
+		return command.PrintJSON(os.Stdout, append([]deploy.ListedService{}, all...))
 	}
 	if len(all) == 0 {
 		fmt.Println(none)
@@ -75,9 +75,9 @@ func (o *options) showServices(all []rollout.ListedService, none string) error {
 	return nil
 }
 
-func showServiceTable(w io.Writer, all []rollout.ListedService) {
+func showServiceTable(w io.Writer, all []deploy.ListedService) {
 	header := []string{"directory", "state", "machine", "standing by"}
-	if slices.ContainsFunc(all, func(s rollout.ListedService) bool { return s.Definition != nil }) {
+	if slices.ContainsFunc(all, func(s deploy.ListedService) bool { return s.Definition != nil }) {
 		header = append(header, "address", "user", "runs")
 	}
 	var rows [][]string
@@ -98,15 +98,15 @@ func showServiceTable(w io.Writer, all []rollout.ListedService) {
 		showFailures(w, &s.ServiceStatus)
 		showFaults(w, s.Path, s.Faults)
 		showLocalData(w, &s)
-		showUnable(w, s.Path, slices.DeleteFunc(slices.Clone(s.Unable), func(u rollout.UnableMachine) bool { return u.Unwilling && len(s.Standby) > 0 }))
+		showUnable(w, s.Path, slices.DeleteFunc(slices.Clone(s.Unable), func(u deploy.UnableMachine) bool { return u.Unwilling && len(s.Standby) > 0 }))
 	}
 }
 
 // standbyText marks the machines that do not count.
-func standbyText(s *admin.ServiceStatus) string {
+func standbyText(s *api.ServiceStatus) string {
 	var all []string
 	for _, machine := range s.Standby {
-		mark := rollout.BoardRun(s).Mark(machine)
+		mark := deploy.BoardRun(s).Mark(machine)
 		if s.Verdict != nil {
 			mark = s.Verdict.Marks[machine]
 		}
@@ -137,18 +137,18 @@ func showDenial(w io.Writer, name string, v *availability.Verdict) {
 }
 
 // showFailures leaves it to a service's problems to tell of a failure everywhere.
-func showFailures(w io.Writer, s *admin.ServiceStatus) {
-	var all []rollout.UnableMachine
+func showFailures(w io.Writer, s *api.ServiceStatus) {
+	var all []deploy.UnableMachine
 	for _, f := range s.Failed {
 		if s.Proven && slices.Contains(s.Standby, f.Machine) {
-			do := "Mend that there, and try again: " + rollout.BoardRun(s).Rehearsal()
-			all = append(all, rollout.UnableMachine{Machine: f.Machine, Problem: hosting.Problem{Text: f.Cause, Do: do}})
+			do := "Mend that there, and try again: " + deploy.BoardRun(s).Rehearsal()
+			all = append(all, deploy.UnableMachine{Machine: f.Machine, Problem: spec.Problem{Text: f.Cause, Do: do}})
 		}
 	}
 	showUnable(w, s.Path, all)
 }
 
-func showFaults(w io.Writer, name string, all []rollout.UnableMachine) {
+func showFaults(w io.Writer, name string, all []deploy.UnableMachine) {
 	for _, f := range all {
 		fmt.Fprintln(w)
 		command.PrintText(w, command.Paint(w, command.Warn, "! "), fmt.Sprintf("%s, on %s: %s", name, f.Machine, f.Text))
@@ -156,7 +156,7 @@ func showFaults(w io.Writer, name string, all []rollout.UnableMachine) {
 	}
 }
 
-func showLocalData(w io.Writer, s *rollout.ListedService) {
+func showLocalData(w io.Writer, s *deploy.ListedService) {
 	for _, l := range s.LocalData {
 		fmt.Fprintln(w)
 		command.PrintText(w, command.Paint(w, command.Warn, "! "), fmt.Sprintf("%s keeps data outside the colony, on %s: %s.", s.Path, l.Machine, l.Text))
@@ -164,7 +164,7 @@ func showLocalData(w io.Writer, s *rollout.ListedService) {
 	}
 }
 
-func showProblems(w io.Writer, s *admin.ServiceStatus) {
+func showProblems(w io.Writer, s *api.ServiceStatus) {
 	for _, p := range s.Problems {
 		fmt.Fprintln(w)
 		command.PrintText(w, command.Paint(w, command.Warn, "! "), fmt.Sprintf("%s, at %s: %s", s.Path, p.At.Local().Format(time.TimeOnly), p.Text))
@@ -176,7 +176,7 @@ var problemWords = map[string]string{failover.Killed: "was killed", failover.For
 	failover.Unreached: "cut off", failover.Settings: "bad settings"}
 
 // serviceState adds the problems, since a command that keeps exiting is running now and then.
-func serviceState(s *admin.ServiceStatus) string {
+func serviceState(s *api.ServiceStatus) string {
 	words := []string{s.State}
 	for _, p := range s.Problems {
 		words = append(words, cmp.Or(problemWords[p.Kind], p.Kind))
@@ -187,7 +187,7 @@ func serviceState(s *admin.ServiceStatus) string {
 // statusServices is how many services status lists.
 const statusServices = 10
 
-func showServiceLines(w io.Writer, all []admin.ServiceStatus) {
+func showServiceLines(w io.Writer, all []api.ServiceStatus) {
 	for _, s := range all[:min(len(all), statusServices)] {
 		where := ""
 		if s.Name != "" {
@@ -218,17 +218,17 @@ func serviceHandOver(o *options) *cobra.Command {
 				if err != nil {
 					break
 				}
-				all[i], err = rollout.HandOver(cmd.Context(), o.client().Call, old, to)
-				if p := rollout.NewProblem(&old, &all[i], failover.Killed); p != nil {
+				all[i], err = deploy.HandOver(cmd.Context(), o.client().Call, old, to)
+				if p := deploy.NewProblem(&old, &all[i], failover.Killed); p != nil {
 					kills = append(kills, fmt.Errorf("%s was not stopped cleanly. %s %s", old.Path, p.Text, p.Do))
 				}
 			}
 			if err = errors.Join(append(kills, err)...); err != nil {
 				return err
 			}
-			var moved []rollout.ListedService
+			var moved []deploy.ListedService
 			for _, s := range all {
-				moved = append(moved, rollout.ListedService{ServiceStatus: s})
+				moved = append(moved, deploy.ListedService{ServiceStatus: s})
 			}
 			return o.showServices(moved, "No service runs on this machine.")
 		},
@@ -237,10 +237,10 @@ func serviceHandOver(o *options) *cobra.Command {
 	return c
 }
 
-func (o *options) servicesToMove(ctx context.Context, args []string) ([]admin.ServiceStatus, error) {
+func (o *options) servicesToMove(ctx context.Context, args []string) ([]api.ServiceStatus, error) {
 	all, err := o.services(ctx)
 	if err != nil || len(args) == 0 {
-		return slices.DeleteFunc(all, func(s admin.ServiceStatus) bool { return !s.Here }), err
+		return slices.DeleteFunc(all, func(s api.ServiceStatus) bool { return !s.Here }), err
 	}
 	path, err := serviceDirectory(args[0])
 	if err != nil {
@@ -248,12 +248,12 @@ func (o *options) servicesToMove(ctx context.Context, args []string) ([]admin.Se
 	}
 	place, err := failover.Find(ctx, o.client(), path)
 	if err != nil { // status names a service from the volume's root
-		inVolume := o.client().Call(ctx, "service.find", admin.OwnerRequest{Path: typed.EscapePath(args[0]), InVolume: true}, &place)
+		inVolume := o.client().Call(ctx, "service.find", api.OwnerRequest{Path: parse.EscapePath(args[0]), InVolume: true}, &place)
 		if inVolume == nil && strings.HasPrefix(args[0], "/") {
 			err = nil
 		}
 	}
-	all = slices.DeleteFunc(all, func(s admin.ServiceStatus) bool { return s.Inode != uint64(place.Dir) || s.Node == "" })
+	all = slices.DeleteFunc(all, func(s api.ServiceStatus) bool { return s.Inode != uint64(place.Dir) || s.Node == "" })
 	if err == nil && len(all) == 0 {
 		err = command.Usagef("%s: no service runs there; see: honeyant service ls", path)
 	}

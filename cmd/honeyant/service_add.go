@@ -17,16 +17,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/cmd/internal/siteflags"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/database"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/records/registry"
 )
 
 // recipeStopTimeout lets a database write its caches out.
@@ -36,7 +36,7 @@ const recipeStopTimeout = 5 * time.Minute
 type serviceAddition struct {
 	call daemonCall
 	at   servicePlace
-	def  hosting.Service
+	def  spec.Service
 
 	openPort openPortFlag
 
@@ -92,7 +92,7 @@ func serviceAdd(o *options) *cobra.Command {
 	f.StringVar(&s.StopSignal, "stop-signal", "TERM", "signal that stops it; a recipe has its own")
 	command.DurationVar(f, &s.StopTimeout, "stop-timeout", failover.DefaultStopTimeout, "time that it gets to stop before it is killed; 5m for a recipe")
 	command.DurationVar(f, &s.Timeout, "timeout", failover.DefaultTimeout, "silence after which another machine takes over; honeyant patience may raise it")
-	trialFlag(f, &a.trial, changes.ServiceTrial)
+	trialFlag(f, &a.trial, controller.ServiceTrial)
 	_ = c.RegisterFlagCompletionFunc("recipe", cobra.FixedCompletions(database.RecipeNames(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	return c
 }
@@ -110,8 +110,8 @@ func (a *serviceAddition) read(cmd *cobra.Command, args []string) (err error) {
 		return command.Usagef("name one directory, and put -- before the command: honeyant service add DIR --port N -- COMMAND")
 	case len(args) > 1 && given("recipe"):
 		return errRecipeOrCommand()
-	case s.Port < 0 || s.Port > hosting.MaxServicePort:
-		return command.Usagef("--port %d: want 1 to %d, since applications connect to that port plus 10000", s.Port, hosting.MaxServicePort)
+	case s.Port < 0 || s.Port > spec.MaxServicePort:
+		return command.Usagef("--port %d: want 1 to %d, since applications connect to that port plus 10000", s.Port, spec.MaxServicePort)
 	case given("password") && len(args) > 1:
 		return errPasswordWithoutRecipe
 	case !utf8.ValidString(strings.Join(args, " ") + s.Up + s.Down):
@@ -179,7 +179,7 @@ func (a *serviceAddition) run(ctx context.Context, o *options, typed string) (er
 	if a.at.mount == "" {
 		return errNotMounted
 	}
-	before, err := rollout.SurveyServices(ctx, a.call, a.at.mount)
+	before, err := deploy.SurveyServices(ctx, a.call, a.at.mount)
 	if err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ func (a *serviceAddition) run(ctx context.Context, o *options, typed string) (er
 	}
 	a.closeDirectory(ctx)
 	var place failover.Place
-	if err := a.call(ctx, "service.find", admin.OwnerRequest{Path: a.at.local()}, &place); err != nil {
+	if err := a.call(ctx, "service.find", api.OwnerRequest{Path: a.at.local()}, &place); err != nil {
 		return err
 	}
 	if place.Warning != "" {
@@ -211,26 +211,26 @@ func (a *serviceAddition) run(ctx context.Context, o *options, typed string) (er
 	return a.try(ctx, o)
 }
 
-func (a *serviceAddition) request() changes.Request {
+func (a *serviceAddition) request() controller.Request {
 	r := onTrial(a.trial)
-	r.Services = []hosting.Service{a.def}
+	r.Services = []spec.Service{a.def}
 	return r
 }
 
 // fit completes the definition, and checks it against the colony.
-func (a *serviceAddition) fit(ctx context.Context, colony *rollout.Survey) (err error) {
+func (a *serviceAddition) fit(ctx context.Context, colony *deploy.Survey) (err error) {
 	s := &a.def
 	s.Path = a.at.path
 	if strings.Contains(strings.Join(s.Command, " ")+s.Up+s.Down, a.at.mount) {
 		s.Mount = a.at.mount
 	}
-	if err := (registry.Change{Key: hosting.PasswordKey(s.Path)}).Check(); err != nil {
+	if err := (registry.Change{Key: spec.PasswordKey(s.Path)}).Check(); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(colony.Machines, func(m hosting.Machine) bool { return m.Report.Allowed.Services }) {
+	if !slices.ContainsFunc(colony.Machines, func(m spec.Machine) bool { return m.Report.Allowed.Services }) {
 		return command.Usagef("no machine allows services yet. Run `honeyant up --allow services` with your machines, or on each one: honeyant node allow services")
 	}
-	a.old, err = a.registry().Get(ctx, hosting.ServiceKey(s.Path))
+	a.old, err = a.registry().Get(ctx, spec.ServiceKey(s.Path))
 	if err != nil {
 		return err
 	}
@@ -243,7 +243,7 @@ func (a *serviceAddition) fit(ctx context.Context, colony *rollout.Survey) (err 
 		if now.Definition != nil && now.Definition.Recipe == s.Recipe {
 			s.Port = now.Definition.Port
 		}
-		for slices.ContainsFunc(colony.Defined, func(other hosting.Service) bool { return other.Path != s.Path && s.SharesPort(other) }) {
+		for slices.ContainsFunc(colony.Defined, func(other spec.Service) bool { return other.Path != s.Path && s.SharesPort(other) }) {
 			s.Port++
 		}
 	}
@@ -253,7 +253,7 @@ func (a *serviceAddition) fit(ctx context.Context, colony *rollout.Survey) (err 
 // storePassword keeps the earlier one too, since a change may be taken back.
 func (a *serviceAddition) storePassword(ctx context.Context) error {
 	typed := a.password
-	return a.registry().Update(ctx, hosting.PasswordKey(a.def.Path), func(old []byte) ([]byte, error) {
+	return a.registry().Update(ctx, spec.PasswordKey(a.def.Path), func(old []byte) ([]byte, error) {
 		var known database.Passwords
 		if len(old) > 0 {
 			if err := json.Unmarshal(old, &known); err != nil {

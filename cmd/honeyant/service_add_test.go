@@ -16,17 +16,17 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/database"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // serviceRig is a daemon whose machines a and b follow each definition at once. Neither has the
@@ -50,27 +50,27 @@ func newServiceRig(t *testing.T) *serviceRig {
 		return func(context.Context, json.RawMessage) (any, error) { return v(), nil }
 	}
 	dir := alone(t)
-	leader := changes.NewCoordinator(changes.Options{Call: admin.NewClient(dir).Call, Journal: registrytest.New(), Log: slog.New(slog.DiscardHandler)})
+	leader := controller.NewCoordinator(controller.Options{Call: api.NewClient(dir).Call, Journal: registrytest.New(), Log: slog.New(slog.DiscardHandler)})
 	methods := leader.Methods()
-	maps.Copy(methods, admin.Methods{
+	maps.Copy(methods, api.Methods{
 		"service.list":     answer(func() any { return r.leadersBoard() }),
 		"status":           answer(func() any { r.asked.Add(1); return r.status() }),
 		"upgrade.state":    answer(func() any { return map[string]int{"level": feature.OwnUsers} }), // the command takes the steps
-		"walls.list":       admin.Typed(r.walls),
-		"mounts":           answer(func() any { return admin.MountsStatus{Mounted: []string{mount}} }),
+		"walls.list":       api.Typed(r.walls),
+		"mounts":           answer(func() any { return api.MountsStatus{Mounted: []string{mount}} }),
 		"service.find":     answer(func() any { return failover.Place{} }),
 		"service.ls":       answer(func() any { board, _ := r.state(); return board }),
 		"hosting.machines": answer(func() any { r.asked.Add(1); _, machines := r.state(); return machines }),
-		"registry.get":     admin.Typed(func(ctx context.Context, q registry.Query) (registry.Entry, error) { return r.colony.Get(ctx, q.Key) }),
-		"registry.list": admin.Typed(func(ctx context.Context, q registry.Query) (page registry.Page, err error) {
+		"registry.get":     api.Typed(func(ctx context.Context, q registry.Query) (registry.Entry, error) { return r.colony.Get(ctx, q.Key) }),
+		"registry.list": api.Typed(func(ctx context.Context, q registry.Query) (page registry.Page, err error) {
 			page.Entries, err = r.colony.List(ctx, q.Prefix)
 			return page, err
 		}),
-		"registry.put": admin.Typed(func(ctx context.Context, c registry.Change) (admin.None, error) {
-			return admin.None{}, r.colony.Call(ctx, "registry.put", c, nil)
+		"registry.put": api.Typed(func(ctx context.Context, c registry.Change) (api.None, error) {
+			return api.None{}, r.colony.Call(ctx, "registry.put", c, nil)
 		}),
 	})
-	s, err := admin.Listen(dir, methods, slog.New(slog.DiscardHandler))
+	s, err := api.Listen(dir, methods, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,18 +80,18 @@ func newServiceRig(t *testing.T) *serviceRig {
 }
 
 // walls gives each service one, with those of the query first.
-func (r *serviceRig) walls(ctx context.Context, q changes.WallQuery) (all []changes.Wall, _ error) {
-	stored, err := registry.ListJSON[hosting.Service](ctx, r.colony, registry.Services)
+func (r *serviceRig) walls(ctx context.Context, q controller.WallQuery) (all []controller.Wall, _ error) {
+	stored, err := registry.ListJSON[spec.Service](ctx, r.colony, registry.Services)
 	for _, s := range append(q.Services, stored...) {
 		if info, err := os.Stat(r.mount + s.Path); err == nil {
-			one := changes.WalledService{Path: s.Path, UID: s.UID, Own: s.HasOwnUser()}
-			all = append(all, changes.Wall{Path: s.Path, Owner: hosting.OwnerOf(info), Services: []changes.WalledService{one}})
+			one := controller.WalledService{Path: s.Path, UID: s.UID, Own: s.HasOwnUser()}
+			all = append(all, controller.Wall{Path: s.Path, Owner: spec.OwnerOf(info), Services: []controller.WalledService{one}})
 		}
 	}
 	return all, err
 }
 
-func (r *serviceRig) leadersBoard() []admin.ServiceStatus {
+func (r *serviceRig) leadersBoard() []api.ServiceStatus {
 	board, _ := r.state()
 	for i := range board {
 		board[i].Path = strings.TrimPrefix(board[i].Path, r.mount)
@@ -99,8 +99,8 @@ func (r *serviceRig) leadersBoard() []admin.ServiceStatus {
 	return board
 }
 
-func (r *serviceRig) status() admin.Status {
-	s := admin.Status{Services: r.leadersBoard()}
+func (r *serviceRig) status() api.Status {
+	s := api.Status{Services: r.leadersBoard()}
 	if r.older.Load() {
 		return s
 	}
@@ -119,26 +119,26 @@ func (r *serviceRig) status() admin.Status {
 	return s
 }
 
-func (r *serviceRig) state() (board []admin.ServiceStatus, _ []hosting.Machine) {
-	board = []admin.ServiceStatus{{Path: r.mount + "/by-hand", State: "running", Node: "n1", Name: "a"}}
-	report := hosting.Report{Allowed: hosting.Consent{Services: !r.denied.Load()}}
+func (r *serviceRig) state() (board []api.ServiceStatus, _ []spec.Machine) {
+	board = []api.ServiceStatus{{Path: r.mount + "/by-hand", State: "running", Node: "n1", Name: "a"}}
+	report := spec.Report{Allowed: spec.Consent{Services: !r.denied.Load()}}
 	entries, _ := r.colony.List(context.Background(), registry.Services)
 	for _, e := range entries {
-		var s hosting.Service
+		var s spec.Service
 		_ = json.Unmarshal(e.Value, &s)
-		one := hosting.ServiceReport{Path: s.Path, Version: e.Version}
+		one := spec.ServiceReport{Path: s.Path, Version: e.Version}
 		if fmt.Sprint(s.Command) == "[missing]" || s.Port == 5000 {
-			one.Lacks = []hosting.Problem{{Text: "it is missing", Do: "Mend it there"}}
+			one.Lacks = []spec.Problem{{Text: "it is missing", Do: "Mend it there"}}
 		} else {
 			one.Answers = true
-			board = append(board, admin.ServiceStatus{Path: r.mount + s.Path, State: "running", Node: "n1", Name: "a", Standby: []string{"b"}})
+			board = append(board, api.ServiceStatus{Path: r.mount + s.Path, State: "running", Node: "n1", Name: "a", Standby: []string{"b"}})
 		}
 		if fmt.Sprint(s.Command) == "[local]" {
-			one.LocalData = []hosting.Problem{{Text: "it writes to /var/app", Do: "Move that in"}}
+			one.LocalData = []spec.Problem{{Text: "it writes to /var/app", Do: "Move that in"}}
 		}
 		report.Services = append(report.Services, one)
 	}
-	return board, []hosting.Machine{{ID: "n1", Name: "a", Up: true, Heard: true, Report: report}, {ID: "n2", Name: "b", Up: true, Heard: true, Report: report}, {ID: "n3", Name: "c", Up: true, Heard: true}}
+	return board, []spec.Machine{{ID: "n1", Name: "a", Up: true, Heard: true, Report: report}, {ID: "n2", Name: "b", Up: true, Heard: true, Report: report}, {ID: "n3", Name: "c", Up: true, Heard: true}}
 }
 
 // says runs `honeyant service` with a line in which ~ is the mount.
@@ -203,7 +203,7 @@ func TestServiceAddRefusesMistakes(t *testing.T) {
 	r.denied.Store(true)
 	r.says("add ~/x -- app", command.Refused, "node allow services")
 	stored, _ := r.colony.List(t.Context(), "")
-	stored = slices.DeleteFunc(stored, func(e registry.Entry) bool { return e.Key == hosting.LastIDKey })
+	stored = slices.DeleteFunc(stored, func(e registry.Entry) bool { return e.Key == spec.LastIDKey })
 	made, _ := filepath.Glob(r.mount + "/*")
 	beyond, _ := os.ReadDir(outside)
 	if len(stored) != 1 || len(made) != 2 || len(beyond) != 0 {
@@ -250,12 +250,12 @@ func TestServiceAddSaysThatNobodyCanConnect(t *testing.T) {
 	reachService = func(string, *database.Recipe) bool { return false }
 	synctest.Test(t, func(t *testing.T) {
 		a := serviceAddition{call: func(_ context.Context, _ string, _, result any) error {
-			if machines, ok := result.(*[]hosting.Machine); ok {
-				*machines = []hosting.Machine{{Name: "b", Report: hosting.Report{Forwarding: []string{"No route."}}}}
+			if machines, ok := result.(*[]spec.Machine); ok {
+				*machines = []spec.Machine{{Name: "b", Report: spec.Report{Forwarding: []string{"No route."}}}}
 			}
 			return nil
 		}}
-		err := a.awaitAddress(t.Context(), &rollout.ListedService{Address: "127.0.0.7:10080"})
+		err := a.awaitAddress(t.Context(), &deploy.ListedService{Address: "127.0.0.7:10080"})
 		if !strings.Contains(fmt.Sprint(err), "does not reach it") || !strings.HasSuffix(err.Error(), "\nb: No route.") {
 			t.Error(err)
 		}
@@ -270,9 +270,9 @@ func TestARecipeKeepsItsPasswordAndItsPort(t *testing.T) {
 	}
 	first := r.says(add, command.Done, "MariaDB runs on a", "127.0.0.7:13306")
 	password := r.says("password ~/db", command.Done)
-	before, _ := r.colony.Get(t.Context(), hosting.ServiceKey("/db"))
+	before, _ := r.colony.Get(t.Context(), spec.ServiceKey("/db"))
 	again := r.says(add, command.Done)
-	after, _ := r.colony.Get(t.Context(), hosting.ServiceKey("/db"))
+	after, _ := r.colony.Get(t.Context(), spec.ServiceKey("/db"))
 	if len(password) < 26 || !strings.Contains(first, password) || again != first || before.Version != after.Version || strings.Contains(string(after.Value), password[:26]) {
 		t.Errorf("the password is %q after\n%s\n%s\n%s", password, first, again, after.Value)
 	}

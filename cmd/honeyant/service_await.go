@@ -17,13 +17,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/database"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 const (
@@ -36,22 +36,22 @@ const (
 
 // try gives the definition to the colony, and prints what comes of it.
 func (a *serviceAddition) try(ctx context.Context, o *options) error {
-	var s rollout.ListedService // as it was last seen under the new definition
+	var s deploy.ListedService // as it was last seen under the new definition
 	colony := changeClient(a.call, a.at.mount)
 	colony.Waiting = a.tellProgress(ctx, &s)
 	change, err := colony.Try(ctx, a.request())
 	switch {
 	case err != nil:
 		return err
-	case change.State == hosting.Replaced:
-		return errors.New(changes.Explain(change))
-	case !changes.Works(change):
-		if s.Definition == nil || change.State == hosting.Failed {
+	case change.State == spec.Replaced:
+		return errors.New(controller.Explain(change))
+	case !controller.Works(change):
+		if s.Definition == nil || change.State == spec.Failed {
 			a.look(ctx, &s)
 		}
 		return cmp.Or(a.show(o, s, change), command.Silent(command.Failed))
 	}
-	stored, err := a.registry().Get(ctx, hosting.ServiceKey(a.def.Path))
+	stored, err := a.registry().Get(ctx, spec.ServiceKey(a.def.Path))
 	if err != nil {
 		return err
 	}
@@ -63,14 +63,14 @@ func (a *serviceAddition) try(ctx context.Context, o *options) error {
 		a.addVerdict(ctx, &s)
 	}
 	if stored.Version == a.old.Version {
-		command.PrintText(os.Stderr, "", "Nothing was changed, so it was not restarted. To run new code: honeyant service restart "+hosting.ShellWord(a.at.local()))
+		command.PrintText(os.Stderr, "", "Nothing was changed, so it was not restarted. To run new code: honeyant service restart "+spec.ShellWord(a.at.local()))
 	}
 	return a.show(o, s, change)
 }
 
 // look updates s. It returns nil if the colony does not answer, as during a change of leader.
-func (a *serviceAddition) look(ctx context.Context, s *rollout.ListedService) *rollout.Survey {
-	v, err := rollout.SurveyServices(ctx, a.call, a.at.mount)
+func (a *serviceAddition) look(ctx context.Context, s *deploy.ListedService) *deploy.Survey {
+	v, err := deploy.SurveyServices(ctx, a.call, a.at.mount)
 	if err != nil {
 		return nil
 	}
@@ -78,22 +78,22 @@ func (a *serviceAddition) look(ctx context.Context, s *rollout.ListedService) *r
 	return v
 }
 
-func (a *serviceAddition) addVerdict(ctx context.Context, s *rollout.ListedService) {
-	v := rollout.Survey{Mount: a.at.mount}
+func (a *serviceAddition) addVerdict(ctx context.Context, s *deploy.ListedService) {
+	v := deploy.Survey{Mount: a.at.mount}
 	v.AskVerdicts(ctx, a.call)
 	s.Verdict = v.VerdictOf(&s.ServiceStatus)
 }
 
-// tellProgress returns a changes.Client.Waiting that updates s.
-func (a *serviceAddition) tellProgress(ctx context.Context, s *rollout.ListedService) func() error {
+// tellProgress returns a controller.Client.Waiting that updates s.
+func (a *serviceAddition) tellProgress(ctx context.Context, s *deploy.ListedService) func() error {
 	began, said := time.Now(), map[string]bool{"": true}
 	return func() error {
 		a.look(ctx, s)
 		var news string
 		switch waited := time.Since(began); {
-		case waited > changes.FirstStart+a.trial:
+		case waited > controller.FirstStart+a.trial:
 			return errors.New("it does not answer yet")
-		case s.State == failover.Running && waited > 2*changes.Steady:
+		case s.State == failover.Running && waited > 2*controller.Steady:
 			news = "Watching whether it keeps running, and its sites are served..."
 		case s.State != failover.Starting:
 		case waited > slowStart:
@@ -110,16 +110,16 @@ func (a *serviceAddition) tellProgress(ctx context.Context, s *rollout.ListedSer
 }
 
 // awaitStandbys updates s until each other machine stands by, or has said why it does not.
-func (a *serviceAddition) awaitStandbys(ctx context.Context, s *rollout.ListedService, version uint64) {
+func (a *serviceAddition) awaitStandbys(ctx context.Context, s *deploy.ListedService, version uint64) {
 	var pending []string
-	for began := time.Now(); time.Since(began) < rollout.StandbyDeadline && ctx.Err() == nil; _ = wait.For(ctx, startPace) {
+	for began := time.Now(); time.Since(began) < deploy.StandbyDeadline && ctx.Err() == nil; _ = wait.For(ctx, startPace) {
 		v := a.look(ctx, s)
 		if v == nil {
 			continue
 		}
 		pending = nil
 		for _, m := range v.Machines {
-			r := rollout.ReportOf(m, a.at.path)
+			r := deploy.ReportOf(m, a.at.path)
 			settled := r.Version == version && (len(r.Lacks) > 0 || slices.Contains(s.Runners(), m.Name))
 			if m.Up && m.Report.Allowed.Services && !settled {
 				pending = append(pending, m.Name)
@@ -130,7 +130,7 @@ func (a *serviceAddition) awaitStandbys(ctx context.Context, s *rollout.ListedSe
 		}
 	}
 	for _, name := range pending {
-		s.Unable = append(s.Unable, rollout.UnableMachine{Machine: name, Problem: hosting.Problem{Text: "the service has not come up there yet", Do: "See there: systemctl status " + s.Unit}})
+		s.Unable = append(s.Unable, deploy.UnableMachine{Machine: name, Problem: spec.Problem{Text: "the service has not come up there yet", Do: "See there: systemctl status " + s.Unit}})
 	}
 }
 
@@ -151,17 +151,17 @@ var reachService = func(address string, r *database.Recipe) bool {
 
 // awaitAddress returns when this machine reaches the service. The daemons learn of a fault in
 // forwarding only by a connection, so they are asked afterwards.
-func (a *serviceAddition) awaitAddress(ctx context.Context, s *rollout.ListedService) error {
+func (a *serviceAddition) awaitAddress(ctx context.Context, s *deploy.ListedService) error {
 	if s.Address == "" {
 		return nil
 	}
-	for began := time.Now(); time.Since(began) < rollout.StandbyDeadline && ctx.Err() == nil; _ = wait.For(ctx, startPace) {
+	for began := time.Now(); time.Since(began) < deploy.StandbyDeadline && ctx.Err() == nil; _ = wait.For(ctx, startPace) {
 		if reachService(s.Address, a.recipe) {
 			return nil
 		}
 	}
 	text := []string{fmt.Sprintf("%s runs on %s, but this machine does not reach it at %s. See: honeyant status", a.title(), s.Name, s.Address)}
-	if v, err := rollout.SurveyServices(ctx, a.call, a.at.mount); err == nil {
+	if v, err := deploy.SurveyServices(ctx, a.call, a.at.mount); err == nil {
 		text = append(text, v.ForwardingFaults()...)
 	}
 	return errors.New(strings.Join(text, "\n"))
@@ -174,33 +174,33 @@ func (a *serviceAddition) title() string {
 	return a.at.local()
 }
 
-func (a *serviceAddition) show(o *options, s rollout.ListedService, change hosting.Change) error {
+func (a *serviceAddition) show(o *options, s deploy.ListedService, change spec.Change) error {
 	switch {
-	case a.inPassing && changes.Works(change):
+	case a.inPassing && controller.Works(change):
 		showUnable(os.Stderr, a.title(), s.Unable)
 	case a.inPassing:
 		a.showNoStart(os.Stderr, change)
 	case o.json:
 		added := struct {
-			rollout.ListedService
-			Password string         `json:"password,omitempty"`
-			Change   hosting.Change `json:"change"`
+			deploy.ListedService
+			Password string      `json:"password,omitempty"`
+			Change   spec.Change `json:"change"`
 		}{s, a.password, change}
 		if err := command.PrintJSON(os.Stdout, added); err != nil {
 			return err
 		}
-	case changes.Works(change):
+	case controller.Works(change):
 		a.showStarted(os.Stdout, &s)
 	default:
 		a.showNoStart(os.Stdout, change)
 	}
-	if change.State == hosting.TakenBack {
+	if change.State == spec.TakenBack {
 		command.PrintText(os.Stderr, "", "The change was taken back. See: honeyant service ls")
 	}
 	return nil
 }
 
-func (a *serviceAddition) showNoStart(w io.Writer, change hosting.Change) {
+func (a *serviceAddition) showNoStart(w io.Writer, change spec.Change) {
 	command.Printf(w, "%s does not run as it should.\n", a.title())
 	for _, p := range change.Why {
 		fmt.Fprintln(w)
@@ -213,12 +213,12 @@ func (a *serviceAddition) showNoStart(w io.Writer, change hosting.Change) {
 		fmt.Fprintln(w)
 		command.PrintText(w, "", advice)
 	}
-	if change.State == hosting.Failed {
+	if change.State == spec.Failed {
 		command.Printf(w, "\nThe service is stored, and starts once a machine can run it. The same command then waits for it, or changes it.\n")
 	}
 }
 
-func (a *serviceAddition) showStarted(w io.Writer, s *rollout.ListedService) {
+func (a *serviceAddition) showStarted(w io.Writer, s *deploy.ListedService) {
 	if v := s.Verdict; v != nil && v.CanLose > 0 {
 		spares := slices.DeleteFunc(slices.Clone(s.Standby), func(machine string) bool { return v.Marks[machine] != "" })
 		command.Printf(w, "%s runs on %s. If that machine fails, %s takes over.\n", a.title(), s.Name, enumerate(spares, "or"))

@@ -18,11 +18,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func serviceData(o *options) *cobra.Command {
@@ -78,7 +78,7 @@ func serviceData(o *options) *cobra.Command {
 	return c
 }
 
-func (o *options) serviceWithData(ctx context.Context, typed string) (*standby.Service, error) {
+func (o *options) serviceWithData(ctx context.Context, typed string) (*supervisor.Service, error) {
 	call := o.client().Call
 	at, err := placeService(ctx, call, typed)
 	if err == nil && at.mount == "" {
@@ -87,11 +87,11 @@ func (o *options) serviceWithData(ctx context.Context, typed string) (*standby.S
 	if err != nil {
 		return nil, err
 	}
-	e, err := registry.Client{Call: call}.Get(ctx, hosting.ServiceKey(at.path))
+	e, err := registry.Client{Call: call}.Get(ctx, spec.ServiceKey(at.path))
 	if err != nil {
 		return nil, err
 	}
-	var def hosting.Service
+	var def spec.Service
 	if e.Version == 0 {
 		err = needLocalData(ctx, call, at)
 	} else {
@@ -101,13 +101,13 @@ func (o *options) serviceWithData(ctx context.Context, typed string) (*standby.S
 		return nil, err
 	}
 	nodeDir, err := filepath.Abs(o.dir)
-	return &standby.Service{Call: call, Path: at.path, Dir: at.local(), NodeDir: nodeDir, Command: def.Command,
+	return &supervisor.Service{Call: call, Path: at.path, Dir: at.local(), NodeDir: nodeDir, Command: def.Command,
 		Say: func(text string) { command.PrintText(os.Stderr, "", text) }}, err
 }
 
 // needLocalData lets a person decide about the data that a removed service has left on a machine.
 func needLocalData(ctx context.Context, call daemonCall, at servicePlace) error {
-	r, err := hosting.LoadData(ctx, registry.Client{Call: call}, at.path)
+	r, err := spec.LoadData(ctx, registry.Client{Call: call}, at.path)
 	if err == nil && len(r.Local) == 0 {
 		return command.Usagef("%s is no service of the colony; see: honeyant service ls", at.local())
 	}
@@ -123,12 +123,12 @@ type dataRow struct {
 }
 
 // showServiceData leaves the machines' words out if they cannot know of a change yet.
-func (o *options) showServiceData(ctx context.Context, s *standby.Service, withProblems bool) error {
+func (o *options) showServiceData(ctx context.Context, s *supervisor.Service, withProblems bool) error {
 	r, err := s.Load(ctx)
 	if err != nil {
 		return err
 	}
-	all, problems := []dataRow{}, []hosting.Problem{}
+	all, problems := []dataRow{}, []spec.Problem{}
 	for _, item := range r.Local {
 		all = append(all, dataRow{item.Key(), "local", item.On.Name, item.Path})
 	}
@@ -176,10 +176,10 @@ func (o *options) showServiceData(ctx context.Context, s *standby.Service, withP
 // newStartService returns the first step of a service's command.
 func newStartService() *cobra.Command {
 	return &cobra.Command{
-		Use: standby.LaunchArgument, Short: "Lead a service to its data and start it; honeyant service run starts this", Args: cobra.NoArgs, Hidden: true,
-		Example: "  honeyant " + standby.LaunchArgument,
+		Use: supervisor.LaunchArgument, Short: "Lead a service to its data and start it; honeyant service run starts this", Args: cobra.NoArgs, Hidden: true,
+		Example: "  honeyant " + supervisor.LaunchArgument,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return standby.Launch(cmd.Context(), func(text string) { fmt.Fprintln(os.Stderr, command.Clean("honeyant: "+text)) })
+			return supervisor.Launch(cmd.Context(), func(text string) { fmt.Fprintln(os.Stderr, command.Clean("honeyant: "+text)) })
 		},
 	}
 }

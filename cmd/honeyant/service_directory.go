@@ -16,9 +16,9 @@ import (
 	"syscall"
 	"unicode"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 )
 
 func (a *serviceAddition) makeDirectory() error {
@@ -29,7 +29,7 @@ func (a *serviceAddition) makeDirectory() error {
 	if err := a.checkRecipePath(); err != nil {
 		return err
 	}
-	d, err := standby.OpenDirectory(dir, true)
+	d, err := supervisor.OpenDirectory(dir, true)
 	if err != nil {
 		return command.Usage(err)
 	}
@@ -48,9 +48,9 @@ func (a *serviceAddition) makeDirectory() error {
 			return err
 		}
 	}
-	if !empty && s.UID != 0 && owner != s.UID && hosting.IsOwnUser(owner) && info.Mode()&0o011 == 0 {
+	if !empty && s.UID != 0 && owner != s.UID && spec.IsOwnUser(owner) && info.Mode()&0o011 == 0 {
 		return command.Usagef("%s belongs to %s, and is closed to %s. To give it away, remove any service there, and run: chown -R %d:%d %s",
-			dir, hosting.OwnUserName(owner), s.User, s.UID, s.GID, hosting.ShellWord(dir))
+			dir, spec.OwnUserName(owner), s.User, s.UID, s.GID, spec.ShellWord(dir))
 	}
 	if !empty || s.UID == 0 || owner == s.UID && (a.recipe == nil || info.Mode().Perm() == 0o700) {
 		return nil
@@ -109,7 +109,7 @@ func (a *serviceAddition) fitRecipe(owner uint32, empty bool) (err error) {
 
 func (a *serviceAddition) chooseUser(owner uint32, empty bool) {
 	s := &a.def
-	var old hosting.Service
+	var old spec.Service
 	if json.Unmarshal(a.old.Value, &old) == nil && old.Recipe == s.Recipe {
 		s.User, s.UID, s.GID = old.User, old.UID, old.GID
 		return
@@ -122,8 +122,8 @@ func (a *serviceAddition) chooseUser(owner uint32, empty bool) {
 		s.UID = owner
 		if u, err := user.LookupId(fmt.Sprint(owner)); err == nil {
 			s.User = u.Username
-		} else if hosting.IsOwnUser(owner) {
-			s.User = hosting.OwnUserName(owner)
+		} else if spec.IsOwnUser(owner) {
+			s.User = spec.OwnUserName(owner)
 		}
 	}
 	s.GID = s.UID

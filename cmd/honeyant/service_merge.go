@@ -11,9 +11,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/database"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/database"
 )
 
 var errPasswordWithoutRecipe = command.Usagef("--password is for a recipe")
@@ -23,17 +23,17 @@ func errRecipeOrCommand() error {
 }
 
 // merge takes the directory as it was typed.
-func (a *serviceAddition) merge(ctx context.Context, dir string, named hosting.Named) error {
+func (a *serviceAddition) merge(ctx context.Context, dir string, named spec.Named) error {
 	at, err := placeService(ctx, a.call, dir)
 	if err != nil {
 		return err
 	}
-	stored, err := a.registry().Get(ctx, hosting.ServiceKey(at.path))
+	stored, err := a.registry().Get(ctx, spec.ServiceKey(at.path))
 	if err != nil {
 		return err
 	}
 	s := &a.def
-	var old hosting.Service
+	var old spec.Service
 	if json.Unmarshal(stored.Value, &old) == nil { // there may be none, and a damaged one is replaced
 		*s = s.Merge(old, named)
 		a.keepsUser = s.User != "" && !named.Has("user")

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 // The rig's board checks nothing, as with a runner of 0.6.0.
@@ -22,16 +22,16 @@ func TestServiceWithBadSettingsIsNotMovedFromAnOlderRunner(t *testing.T) {
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	root := newRoot()
 	dir, unknown := root.PersistentFlags().GetString("dir")
-	def, _ := json.Marshal(hosting.Service{Path: "/db", Recipe: "redis", UID: uint32(os.Geteuid())})
+	def, _ := json.Marshal(spec.Service{Path: "/db", Recipe: "redis", UID: uint32(os.Geteuid())})
 	err := errors.Join(unknown, os.WriteFile(bin+"/redis-server", []byte(server), 0o755),
 		os.Mkdir(r.mount+"/db", 0o700), os.WriteFile(r.mount+"/db/redis.conf", nil, 0o600),
-		hosting.Consent{Services: true}.Save(dir), r.colony.Put(t.Context(), hosting.ServiceKey("/db"), def))
+		spec.Consent{Services: true}.Save(dir), r.colony.Put(t.Context(), spec.ServiceKey("/db"), def))
 	if err != nil {
 		t.Fatal(err)
 	}
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetArgs([]string{"service", "rehearse"})
-	ctx, cancel := context.WithTimeout(t.Context(), rollout.HandOverDeadline/2)
+	ctx, cancel := context.WithTimeout(t.Context(), deploy.HandOverDeadline/2)
 	defer cancel()
 	if err := root.ExecuteContext(ctx); !strings.Contains(fmt.Sprint(err), "maxmemmory") {
 		t.Error(err)

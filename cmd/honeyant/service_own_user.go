@@ -18,11 +18,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/compose"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 )
 
 const rootFlag = "--user root"
@@ -33,8 +33,8 @@ func (a *serviceAddition) runsDocker() bool {
 
 // takeOwnUser leaves the user empty only for a service that has none now, for Docker, and for a
 // recipe, which then gets its usual one.
-func (a *serviceAddition) takeOwnUser(ctx context.Context, defined []hosting.Service) error {
-	var old hosting.Service
+func (a *serviceAddition) takeOwnUser(ctx context.Context, defined []spec.Service) error {
+	var old spec.Service
 	exists := json.Unmarshal(a.old.Value, &old) == nil
 	switch {
 	case a.ownUser && a.def.User != "":
@@ -53,7 +53,7 @@ func (a *serviceAddition) takeOwnUser(ctx context.Context, defined []hosting.Ser
 	case a.recipe != nil && old.Recipe != "":
 		return errDatabaseHasUser
 	case a.old.Version != 0:
-		return command.Usagef("the service must stop before its files get another owner. Run this, and then add it again: honeyant service rm %s", hosting.ShellWord(a.at.local()))
+		return command.Usagef("the service must stop before its files get another owner. Run this, and then add it again: honeyant service rm %s", spec.ShellWord(a.at.local()))
 	case os.Geteuid() != 0: // it can give no file away, and other machines may run services as root
 		a.def.User = fmt.Sprint(os.Geteuid(), ":", os.Getegid())
 		return nil
@@ -72,12 +72,12 @@ func (a *serviceAddition) takeOwnUser(ctx context.Context, defined []hosting.Ser
 
 // needsOwnUser judges a service for which no flag names a user. The first database of a recipe has
 // the recipe's user to itself, and one that has data keeps their owner.
-func (a *serviceAddition) needsOwnUser(exists bool, defined []hosting.Service) bool {
+func (a *serviceAddition) needsOwnUser(exists bool, defined []spec.Service) bool {
 	if a.recipe == nil {
 		return !a.runsDocker() && (!exists || a.dropsUser)
 	}
 	files, _ := os.ReadDir(a.at.local()) // it may be missing
-	return a.old.Version == 0 && len(files) == 0 && slices.ContainsFunc(defined, func(s hosting.Service) bool { return s.User == a.recipe.User })
+	return a.old.Version == 0 && len(files) == 0 && slices.ContainsFunc(defined, func(s spec.Service) bool { return s.User == a.recipe.User })
 }
 
 // inHome finds the part of a path below a user's home.
@@ -86,21 +86,21 @@ var inHome = regexp.MustCompile(`^(?:/root|/home/[^/]+)/(.+)`)
 // checkFormerData keeps a program from starting empty: an own user has another $HOME, and cannot
 // change what the former user has left on a local disk.
 func (a *serviceAddition) checkFormerData(ctx context.Context) error {
-	r, err := hosting.LoadData(ctx, a.registry(), a.at.path)
+	r, err := spec.LoadData(ctx, a.registry(), a.at.path)
 	if err != nil {
 		return err
 	}
-	data := standby.Service{Dir: a.at.local()}
+	data := supervisor.Service{Dir: a.at.local()}
 	places := map[string]string{}
 	for _, key := range r.Moved {
 		places[key] = data.Place(key)
 	}
 	top, err := os.Stat(data.Dir)
-	hadOwnUser := err == nil && hosting.IsOwnUser(hosting.OwnerOf(top))
+	hadOwnUser := err == nil && spec.IsOwnUser(spec.OwnerOf(top))
 	for _, item := range r.Local {
 		if !hadOwnUser && !a.ownUser && !inHome.MatchString(item.Key()) {
 			return command.Usagef("the service has data of its former user in %s of %s. Name that user, such as %s. After `honeyant service data %s --move-in` it can have its own",
-				item.Path, item.On.Name, rootFlag, hosting.ShellWord(data.Dir))
+				item.Path, item.On.Name, rootFlag, spec.ShellWord(data.Dir))
 		}
 		places[item.Key()] = item.Path + " of " + item.On.Name
 	}
@@ -121,7 +121,7 @@ var errDatabaseHasUser = command.Usagef("a database keeps the user that has made
 
 func (a *serviceAddition) giveDirectory(ctx context.Context) error {
 	_, missing := os.Lstat(a.at.local())
-	top, err := standby.OpenDirectory(a.at.local(), true)
+	top, err := supervisor.OpenDirectory(a.at.local(), true)
 	if err != nil {
 		return command.Usage(err)
 	}
@@ -133,7 +133,7 @@ func (a *serviceAddition) giveDirectory(ctx context.Context) error {
 		}
 		return err
 	}
-	_, err = giveToUser(ctx, changeClient(a.call, a.at.mount), a.at.path, id, changes.Request{})
+	_, err = giveToUser(ctx, changeClient(a.call, a.at.mount), a.at.path, id, controller.Request{})
 	if err != nil {
 		return err
 	}
@@ -142,14 +142,14 @@ func (a *serviceAddition) giveDirectory(ctx context.Context) error {
 }
 
 func (a *serviceAddition) chooseOwnID(ctx context.Context, top *os.File) (uint32, error) {
-	w, all, err := wallAround(ctx, a.call, a.at.path, changes.WallQuery{Mount: a.at.mount, Services: []hosting.Service{a.def}})
+	w, all, err := wallAround(ctx, a.call, a.at.path, controller.WallQuery{Mount: a.at.mount, Services: []spec.Service{a.def}})
 	if err != nil {
 		return 0, err
 	}
-	if slices.ContainsFunc(w.Sites, func(s hosting.Site) bool { return s.UID == 0 || s.UID != w.KeptID(all) }) {
+	if slices.ContainsFunc(w.Sites, func(s spec.Site) bool { return s.UID == 0 || s.UID != w.KeptID(all) }) {
 		return 0, command.Usagef("a PHP site with another user uses %s too. Add %s, or the site's user. %s", a.at.mount+w.Path, rootFlag, sharedAdvice)
 	}
-	if len(w.Drives)+len(w.Sites) > 0 && !hosting.IsOwnUser(w.Owner) && !a.ownUser {
+	if len(w.Drives)+len(w.Sites) > 0 && !spec.IsOwnUser(w.Owner) && !a.ownUser {
 		return 0, command.Usagef("%s holds a drive or a PHP site, whose files would go to the service's user. Choose another directory, or name a user with --user. %s", a.at.mount+w.Path, sharedAdvice)
 	}
 	if err := a.checkGift(ctx, w.KeptID(all)); err != nil {
@@ -169,7 +169,7 @@ func (a *serviceAddition) checkGift(ctx context.Context, id uint32) error {
 	if err := checkWayIn(a.at.mount, a.at.path, id, rootFlag); err != nil || a.ownUser {
 		return err
 	}
-	if err := a.checkHooks(hosting.Service{}); err != nil {
+	if err := a.checkHooks(spec.Service{}); err != nil {
 		return err
 	}
 	for _, word := range a.def.Command {
@@ -177,12 +177,12 @@ func (a *serviceAddition) checkGift(ctx context.Context, id uint32) error {
 			return command.Usagef("the command names %s, and %s is closed to the service's own user. Move it into %s, or add %s", word, closed, a.at.local(), rootFlag)
 		}
 	}
-	return checkOwners(ctx, a.at.local(), hosting.IsOwnUser, "--user with that user, or "+rootFlag)
+	return checkOwners(ctx, a.at.local(), spec.IsOwnUser, "--user with that user, or "+rootFlag)
 }
 
 // checkHooks refuses a new hook that starts with a script in the directory. Root runs it, and the
 // service's user could change it.
-func (a *serviceAddition) checkHooks(old hosting.Service) error {
+func (a *serviceAddition) checkHooks(old spec.Service) error {
 	for _, hook := range []string{a.def.Up, a.def.Down} {
 		words := strings.Fields(hook)
 		if len(words) > 1 && slices.Contains([]string{".", "sh", "bash", "python3", "node", "php"}, path.Base(words[0])) {
@@ -197,7 +197,7 @@ func (a *serviceAddition) checkHooks(old hosting.Service) error {
 		if !path.IsAbs(script) {
 			script = path.Join(a.at.local(), script)
 		}
-		if _, err := os.Lstat(script); err == nil && changes.Within(script, a.at.local()) {
+		if _, err := os.Lstat(script); err == nil && controller.Within(script, a.at.local()) {
 			return command.Usagef("root would run %s, which the service's own user can change. Move it out of the directory, run it as a part of the command, or add %s", script, rootFlag)
 		}
 	}
@@ -207,13 +207,13 @@ func (a *serviceAddition) checkHooks(old hosting.Service) error {
 // closedPart returns what keeps a user from a path of this machine, or "". Other words have none.
 func (a *serviceAddition) closedPart(word string, id uint32) string {
 	name, err := filepath.EvalSymlinks(word)
-	if err != nil || !path.IsAbs(word) || changes.Within(name, changes.Actual(a.at.mount, a.at.path)) {
+	if err != nil || !path.IsAbs(word) || controller.Within(name, controller.Actual(a.at.mount, a.at.path)) {
 		return ""
 	}
 	if info, err := os.Stat(name); err == nil && !admits(info, id, 0o007) {
 		return name
 	}
-	return closedAbove(changes.Actual(a.at.mount, "/"), name, id)
+	return closedAbove(controller.Actual(a.at.mount, "/"), name, id)
 }
 
 // closeDirectory closes that of a new service which has got no own user, unless it is shared. It
@@ -222,7 +222,7 @@ func (a *serviceAddition) closeDirectory(ctx context.Context) {
 	if a.old.Version != 0 || a.def.HasOwnUser() || a.recipe != nil {
 		return
 	}
-	w, _, err := wallAround(ctx, a.call, a.at.path, changes.WallQuery{Mount: a.at.mount, Services: []hosting.Service{a.def}})
+	w, _, err := wallAround(ctx, a.call, a.at.path, controller.WallQuery{Mount: a.at.mount, Services: []spec.Service{a.def}})
 	if err == nil && w.Path == a.at.path && len(w.Sites) == 0 && (a.def.UID == 0 || a.def.UID == a.owner()) {
 		closeToOthers(a.at.mount, a.at.path)
 	}
@@ -234,12 +234,12 @@ func (a *serviceAddition) owner() uint32 {
 	if err != nil {
 		return 0
 	}
-	return hosting.OwnerOf(info)
+	return spec.OwnerOf(info)
 }
 
 // userAdvice is for a service that does not start, and is "" if its user cannot be the cause.
 func (a *serviceAddition) userAdvice() string {
-	dir := hosting.ShellWord(a.at.local())
+	dir := spec.ShellWord(a.at.local())
 	switch {
 	case a.recipe != nil:
 		return ""

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func newRootsRig(t *testing.T) *serviceRig {
@@ -37,14 +37,14 @@ func wantOwner(t *testing.T, name string, owner uint32, mode fs.FileMode) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if hosting.OwnerOf(info) != owner || info.Mode().Perm() != mode {
-		t.Errorf("%s has the owner %d and the mode %o; want %d and %o", name, hosting.OwnerOf(info), info.Mode().Perm(), owner, mode)
+	if spec.OwnerOf(info) != owner || info.Mode().Perm() != mode {
+		t.Errorf("%s has the owner %d and the mode %o; want %d and %o", name, spec.OwnerOf(info), info.Mode().Perm(), owner, mode)
 	}
 }
 
-func (r *serviceRig) stored(dir string) (s hosting.Service) {
+func (r *serviceRig) stored(dir string) (s spec.Service) {
 	r.t.Helper()
-	e, err := r.colony.Get(r.t.Context(), hosting.ServiceKey(dir))
+	e, err := r.colony.Get(r.t.Context(), spec.ServiceKey(dir))
 	if err != nil || json.Unmarshal(e.Value, &s) != nil {
 		r.t.Fatalf("%s is not stored: %v", dir, err)
 	}
@@ -76,7 +76,7 @@ func TestRootIsAskedForAndShown(t *testing.T) {
 	r := newRootsRig(t)
 	plant(t, r.mount+"/old/code", 0)
 	old := `{"path":"/old","command":["app"],"stop_signal":"TERM","stop_timeout_nanoseconds":30000000000,"timeout_nanoseconds":6000000000}`
-	if err := r.colony.Put(t.Context(), hosting.ServiceKey("/old"), []byte(old)); err != nil {
+	if err := r.colony.Put(t.Context(), spec.ServiceKey("/old"), []byte(old)); err != nil {
 		t.Fatal(err)
 	}
 	r.says("add ~/old -- next", command.Done)

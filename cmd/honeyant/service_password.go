@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/database"
 )
 
 func servicePassword(o *options) *cobra.Command {
@@ -26,11 +26,11 @@ func servicePassword(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			def, err := colony.Get(ctx, hosting.ServiceKey(at.path))
+			def, err := colony.Get(ctx, spec.ServiceKey(at.path))
 			if err != nil {
 				return err
 			}
-			stored, err := colony.Get(ctx, hosting.PasswordKey(at.path))
+			stored, err := colony.Get(ctx, spec.PasswordKey(at.path))
 			if err != nil {
 				return err
 			}

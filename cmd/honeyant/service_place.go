@@ -15,13 +15,13 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
-// daemonCall is admin.Client.Call.
+// daemonCall is api.Client.Call.
 type daemonCall = func(ctx context.Context, method string, params, result any) error
 
 var errNotMounted = command.Usagef("this machine has no mount of the colony; run here: honeyant mount /srv/colony")
@@ -35,7 +35,7 @@ type servicePlace struct {
 func (p servicePlace) local() string { return p.mount + p.path }
 
 func mountPoints(ctx context.Context, call daemonCall) ([]string, error) {
-	var s admin.MountsStatus
+	var s api.MountsStatus
 	err := call(ctx, "mounts", nil, &s)
 	return s.Mounted, err
 }
@@ -78,10 +78,10 @@ func placeOnMount(mounts []string, abs string) (_ servicePlace, found bool) {
 // appOfWorker returns the application of a name such as shop/queue from `app ls`, or "".
 func appOfWorker(ctx context.Context, call daemonCall, typed string) string {
 	app, _, found := strings.Cut(typed, "/")
-	if !found || !hosting.IsAppName(app) {
+	if !found || !spec.IsAppName(app) {
 		return ""
 	}
-	if _, err := hosting.LoadApp(ctx, registry.Client{Call: call}, app); err != nil {
+	if _, err := spec.LoadApp(ctx, registry.Client{Call: call}, app); err != nil {
 		return ""
 	}
 	return app
@@ -92,9 +92,9 @@ func withDirectoryHint(ctx context.Context, call daemonCall, typed string, failu
 	if failure == nil || strings.Contains(typed, "/") {
 		return failure
 	}
-	var all []admin.ServiceStatus
+	var all []api.ServiceStatus
 	_ = call(ctx, "service.ls", nil, &all) // then there is no hint
-	i := slices.IndexFunc(all, func(s admin.ServiceStatus) bool { return filepath.Base(s.Path) == typed })
+	i := slices.IndexFunc(all, func(s api.ServiceStatus) bool { return filepath.Base(s.Path) == typed })
 	if i < 0 {
 		return failure
 	}

@@ -7,21 +7,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/api/spec"
 )
 
 func TestAWorkersNameLeadsToItsApplication(t *testing.T) {
 	colony := registrytest.New()
-	if _, err := hosting.UpdateApp(t.Context(), colony, "shop", func(*hosting.App) {}); err != nil {
+	if _, err := spec.UpdateApp(t.Context(), colony, "shop", func(*spec.App) {}); err != nil {
 		t.Fatal(err)
 	}
 	call := func(ctx context.Context, method string, params, result any) error {
 		if method != "mounts" {
 			return colony.Call(ctx, method, params, result)
 		}
-		result.(*admin.MountsStatus).Mounted = []string{"/srv/colony"}
+		result.(*api.MountsStatus).Mounted = []string{"/srv/colony"}
 		return nil
 	}
 	for typed, want := range map[string]string{"shop/queue": "so name that: shop", "other/queue": "such as /srv/colony/db"} {

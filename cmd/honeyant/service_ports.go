@@ -11,10 +11,10 @@ import (
 	"io"
 	"strings"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // readAccess puts the typed flags into the definition, before that is merged.
@@ -22,7 +22,7 @@ func (a *serviceAddition) readAccess(ctx context.Context, dir string) error {
 	s := &a.def
 	s.OpenPorts = a.openPort.Ports
 	if a.openPort.All {
-		s.PortAccess = hosting.PortOpened
+		s.PortAccess = spec.PortOpened
 		if err := needLevel(ctx, a.call, feature.ClosedPorts, "open ports"); err != nil {
 			return err
 		}
@@ -34,7 +34,7 @@ func (a *serviceAddition) readAccess(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	s.AllowFrom, err = hosting.CleanCallers(s.AllowFrom, at.mount)
+	s.AllowFrom, err = spec.CleanCallers(s.AllowFrom, at.mount)
 	if err != nil {
 		return command.Usage(err)
 	}
@@ -42,7 +42,7 @@ func (a *serviceAddition) readAccess(ctx context.Context, dir string) error {
 }
 
 // checkAccess judges the merged definition.
-func (a *serviceAddition) checkAccess(ctx context.Context, named hosting.Named) error {
+func (a *serviceAddition) checkAccess(ctx context.Context, named spec.Named) error {
 	s := &a.def
 	if s.Recipe != "" && (named.Has("open-port") || named.Has("allow-from")) && len(s.AccessFlags("")) > 0 {
 		return command.Usagef("a database listens only at 127.0.0.1, and each program on the colony's machines reaches it with its password. " +
@@ -54,7 +54,7 @@ func (a *serviceAddition) checkAccess(ctx context.Context, named hosting.Named) 
 	if !named.Has("allow-from") {
 		return nil
 	}
-	notes, err := rollout.CheckCallers(ctx, a.registry(), nil, s.AllowFrom)
+	notes, err := deploy.CheckCallers(ctx, a.registry(), nil, s.AllowFrom)
 	for _, text := range notes {
 		printWarning(text)
 	}
@@ -68,16 +68,16 @@ func (a *serviceAddition) showAccess(w io.Writer) {
 		return
 	}
 	if s.Port != 0 && !s.AdmitsAll() {
-		who := append([]string{"its sites", "root"}, hosting.TypedCallers(s.AllowFrom, a.at.mount)...)
-		command.Printf(w, "It admits only %s. To admit an application, add --allow-from APP.\n", hosting.Listed(who))
+		who := append([]string{"its sites", "root"}, spec.TypedCallers(s.AllowFrom, a.at.mount)...)
+		command.Printf(w, "It admits only %s. To admit an application, add --allow-from APP.\n", spec.Listed(who))
 	}
-	if line := rollout.ServicePorts(a.at.local(), s).ClosedLine(); line != "" {
+	if line := deploy.ServicePorts(a.at.local(), s).ClosedLine(); line != "" {
 		command.PrintText(w, "", line)
 	}
 }
 
 // showOpenings follows the table of services.
-func showOpenings(w io.Writer, all []rollout.ListedService) {
+func showOpenings(w io.Writer, all []deploy.ListedService) {
 	for _, s := range all {
 		if s.Definition == nil {
 			continue

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 func serviceRehearse(o *options) *cobra.Command {
@@ -29,7 +29,7 @@ func serviceRehearse(o *options) *cobra.Command {
 			for i := range all {
 				failure := o.checkMove(cmd.Context(), &all[i].ServiceStatus)
 				if failure == nil {
-					failure = rollout.Rehearse(cmd.Context(), o.client().Call, &all[i], sayProgress)
+					failure = deploy.Rehearse(cmd.Context(), o.client().Call, &all[i], sayProgress)
 				}
 				err = errors.Join(err, failure)
 				if cmd.Context().Err() != nil {
@@ -44,8 +44,8 @@ func serviceRehearse(o *options) *cobra.Command {
 	}
 }
 
-func (o *options) servicesToRehearse(ctx context.Context, args []string) ([]rollout.ListedService, error) {
-	v, err := rollout.SurveyServices(ctx, o.client().Call, "")
+func (o *options) servicesToRehearse(ctx context.Context, args []string) ([]deploy.ListedService, error) {
+	v, err := deploy.SurveyServices(ctx, o.client().Call, "")
 	if err != nil {
 		return nil, err
 	}
@@ -56,5 +56,5 @@ func (o *options) servicesToRehearse(ctx context.Context, args []string) ([]roll
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(v.All(), func(s rollout.ListedService) bool { return s.Inode != named[0].Inode }), nil
+	return slices.DeleteFunc(v.All(), func(s deploy.ListedService) bool { return s.Inode != named[0].Inode }), nil
 }

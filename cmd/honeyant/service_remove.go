@@ -15,15 +15,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/compose"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/database"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/config"
 )
 
 func serviceRemove(o *options) *cobra.Command {
@@ -49,15 +49,15 @@ func removeService(ctx context.Context, call daemonCall, typed string, yes bool)
 	if err != nil {
 		return "", err
 	}
-	if err := rollout.CheckWhole(ctx, call, at.path); err != nil {
+	if err := deploy.CheckWhole(ctx, call, at.path); err != nil {
 		return "", err
 	}
 	colony := registry.Client{Call: call}
-	e, err := colony.Get(ctx, hosting.ServiceKey(at.path))
+	e, err := colony.Get(ctx, spec.ServiceKey(at.path))
 	if err != nil {
 		return "", err
 	}
-	var def hosting.Service
+	var def spec.Service
 	if json.Unmarshal(e.Value, &def) != nil {
 		return "", command.Usagef("%s is no service of the colony; see: honeyant service ls. One of `honeyant run` ends when you stop its units", at.local())
 	}
@@ -71,12 +71,12 @@ func removeService(ctx context.Context, call daemonCall, typed string, yes bool)
 		return "", err
 	}
 	again := "To add it again: " + command.Clean(addLine(at.local(), &def))
-	data := standby.Service{Call: call, Path: at.path}
+	data := supervisor.Service{Call: call, Path: at.path}
 	local, err := data.Retire(ctx)
 	if err != nil {
 		return "", fmt.Errorf("the service is removed, but its local data cannot be listed: %w\n%s", err, again)
 	}
-	s, err := rollout.AwaitStop(ctx, call, at.path, rollout.HandOverDeadline+2*def.StopTimeout)
+	s, err := deploy.AwaitStop(ctx, call, at.path, deploy.HandOverDeadline+2*def.StopTimeout)
 	if err != nil {
 		return "", fmt.Errorf("%w\n%s", err, again)
 	}
@@ -87,19 +87,19 @@ func removeService(ctx context.Context, call daemonCall, typed string, yes bool)
 	for _, item := range local {
 		text += fmt.Sprintf(" Only the disk of %s has %s.", item.On.Name, item)
 	}
-	rollout.ForgetOwner(ctx, call, at.path)
+	deploy.ForgetOwner(ctx, call, at.path)
 	return command.Clean(text) + "\n" + again, nil
 }
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
 // addLine returns the command that makes a definition.
-func addLine(dir string, s *hosting.Service) string {
-	usual := hosting.Service{StopSignal: "TERM", StopTimeout: failover.DefaultStopTimeout, Timeout: failover.DefaultTimeout}
+func addLine(dir string, s *spec.Service) string {
+	usual := spec.Service{StopSignal: "TERM", StopTimeout: failover.DefaultStopTimeout, Timeout: failover.DefaultTimeout}
 	if r, err := database.RecipeNamed(s.Recipe); err == nil {
 		usual.Port, usual.User, usual.StopSignal, usual.StopTimeout = r.Port, r.User, r.StopSignal, recipeStopTimeout
 	}
-	flags := func(s *hosting.Service) [][2]string {
+	flags := func(s *spec.Service) [][2]string {
 		return [][2]string{{"--recipe", s.Recipe}, {"--port", fmt.Sprint(s.Port)}, {"--user", s.User}, {"--up", s.Up}, {"--down", s.Down},
 			{"--stop-signal", s.StopSignal}, {"--stop-timeout", config.DurationText(s.StopTimeout)}, {"--timeout", s.Timeout.String()}}
 	}

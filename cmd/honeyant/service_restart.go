@@ -15,14 +15,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/database"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/failover"
 )
 
 func serviceRestart(o *options) *cobra.Command {
@@ -39,17 +39,17 @@ func serviceRestart(o *options) *cobra.Command {
 				return withDirectoryHint(ctx, call, args[0], err)
 			}
 			colony := changeClient(call, at.mount)
-			started, err := rollout.StartIncomplete(ctx, colony, at.path)
+			started, err := deploy.StartIncomplete(ctx, colony, at.path)
 			if err != nil {
 				return err
 			}
 			if len(started) > 0 {
-				if err := awaitAnswer(ctx, colony, changes.Request{Await: started}); err != nil {
+				if err := awaitAnswer(ctx, colony, controller.Request{Await: started}); err != nil {
 					return err
 				}
 				return o.done(command.Clean(at.local()) + " has started, and runs.")
 			}
-			stored, err := registry.Client{Call: call}.Get(ctx, hosting.ServiceKey(at.path))
+			stored, err := registry.Client{Call: call}.Get(ctx, spec.ServiceKey(at.path))
 			if err != nil {
 				return err
 			}
@@ -66,12 +66,12 @@ func serviceRestart(o *options) *cobra.Command {
 
 // restart lets the requests of an application wait meanwhile. That needs root and a mount.
 func (o *options) restart(ctx context.Context, at servicePlace, stored registry.Entry) error {
-	var def hosting.Service
+	var def spec.Service
 	_ = json.Unmarshal(stored.Value, &def) // then the leader says what is wrong
 	if def.Release.App == "" || at.mount == "" || os.Geteuid() != 0 {
-		return awaitAnswer(ctx, changeClient(o.client().Call, at.mount), changes.Request{Restart: []string{at.path}})
+		return awaitAnswer(ctx, changeClient(o.client().Call, at.mount), controller.Request{Restart: []string{at.path}})
 	}
-	return withApp(ctx, o, def.Release.App, func(a *rollout.Application) error {
+	return withApp(ctx, o, def.Release.App, func(a *deploy.Application) error {
 		out, err := a.Restart(ctx)
 		return checkRuns(out.Change, err)
 	})
@@ -80,8 +80,8 @@ func (o *options) restart(ctx context.Context, at servicePlace, stored registry.
 // checkRecipeSettings comes before a database stops: no earlier definition would mend its settings.
 // It runs the server's program on the colony's files, and so needs this machine's consent.
 func (o *options) checkRecipeSettings(ctx context.Context, at servicePlace, stored registry.Entry) error {
-	consent, _ := hosting.LoadConsent(o.dir) // then there is none
-	var def hosting.Service
+	consent, _ := spec.LoadConsent(o.dir) // then there is none
+	var def spec.Service
 	err := json.Unmarshal(stored.Value, &def)
 	if err != nil || !consent.Services || at.mount == "" {
 		return nil
@@ -94,13 +94,13 @@ func (o *options) checkRecipeSettings(ctx context.Context, at servicePlace, stor
 }
 
 // checkMove does that before a hand-over. A runner does it too, but not one from before an upgrade.
-func (o *options) checkMove(ctx context.Context, s *admin.ServiceStatus) error {
+func (o *options) checkMove(ctx context.Context, s *api.ServiceStatus) error {
 	call := o.client().Call
 	at, err := placeService(ctx, call, s.Path)
 	if err != nil || s.State != failover.Running {
 		return nil
 	}
-	stored, _ := registry.Client{Call: call}.Get(ctx, hosting.ServiceKey(at.path)) // then it is no recipe
+	stored, _ := registry.Client{Call: call}.Get(ctx, spec.ServiceKey(at.path)) // then it is no recipe
 	if err := o.checkRecipeSettings(ctx, at, stored); err != nil {
 		return fmt.Errorf("%s was not moved. %s", s.Path, err.Error()) // with the exit code of a runner's refusal
 	}
@@ -108,10 +108,10 @@ func (o *options) checkMove(ctx context.Context, s *admin.ServiceStatus) error {
 }
 
 // awaitAnswer returns when the services of a request run.
-func awaitAnswer(ctx context.Context, colony *changes.Client, r changes.Request) error {
+func awaitAnswer(ctx context.Context, colony *controller.Client, r controller.Request) error {
 	began := time.Now()
 	colony.Waiting = func() error {
-		if time.Since(began) > changes.FirstStart {
+		if time.Since(began) > controller.FirstStart {
 			return errors.New("the service does not answer yet")
 		}
 		return nil
@@ -120,9 +120,9 @@ func awaitAnswer(ctx context.Context, colony *changes.Client, r changes.Request)
 }
 
 // checkRuns turns a change that does not work into an error.
-func checkRuns(change hosting.Change, err error) error {
-	if err != nil || changes.Works(change) {
+func checkRuns(change spec.Change, err error) error {
+	if err != nil || controller.Works(change) {
 		return err
 	}
-	return fmt.Errorf("%s does not run:\n%s", change.Subject(), changes.Explain(change))
+	return fmt.Errorf("%s does not run:\n%s", change.Subject(), controller.Explain(change))
 }

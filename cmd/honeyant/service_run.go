@@ -21,17 +21,17 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
+	"github.com/honeyant/honeyant/hosting/agent"
+	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/database"
+	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/hosting/forward"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/agent"
-	"github.com/honeyant/honeyant/internal/hosting/compose"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/hosting/failover"
-	"github.com/honeyant/honeyant/internal/hosting/forward"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/logqueue"
 )
 
 const recipeCommand = "start-recipe"
@@ -73,31 +73,31 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 	standing, restart := context.WithCancel(ctx)
 	defer restart()
 	wake := make(chan struct{}, 1)
-	data := &standby.DataWatch{Service: standby.Service{Call: daemon.Call, Say: say, Path: at.path, Dir: at.local(), NodeDir: nodeDir},
+	data := &supervisor.DataWatch{Service: supervisor.Service{Call: daemon.Call, Say: say, Path: at.path, Dir: at.local(), NodeDir: nodeDir},
 		Credential: credential, Restart: restart, Wake: wake}
-	host := &standby.Host{NodeDir: o.dir, CheckSource: forward.CheckSource, Dir: at.local(), Data: data, Starter: []string{proc.Self.Program(), recipeCommand},
+	host := &supervisor.Host{NodeDir: o.dir, CheckSource: forward.CheckSource, Dir: at.local(), Data: data, Starter: []string{proc.Self.Program(), recipeCommand},
 		Mounts: func(ctx context.Context) ([]string, error) { return mountPoints(ctx, daemon.Call) },
-		Clear:  func(ctx context.Context, s *hosting.Service) { o.clearRemains(ctx, data, s) }}
+		Clear:  func(ctx context.Context, s *spec.Service) { o.clearRemains(ctx, data, s) }}
 	defer host.Close()
-	var work standby.Work
-	wall := standby.PortWall{Colony: registry.Client{Call: daemon.Call}, Dir: at.local(), NodeDir: nodeDir, Runs: data.Runs, Say: say}
+	var work supervisor.Work
+	wall := supervisor.PortWall{Colony: registry.Client{Call: daemon.Call}, Dir: at.local(), NodeDir: nodeDir, Runs: data.Runs, Say: say}
 	defer wall.Close()
 	shares := &database.Keeper{Colony: registry.Client{Call: daemon.Call}, Mount: at.mount, Program: proc.Self.Program(), Say: say}
-	var latest atomic.Pointer[hosting.ServiceReport] // a report precedes the runner
-	s := standby.Standby{Registry: registry.Client{Call: daemon.Call}, Path: at.path, Machine: host, Describe: host.Describe, Say: say, Wake: wake,
-		Report: func(ctx context.Context, r hosting.ServiceReport) error {
+	var latest atomic.Pointer[spec.ServiceReport] // a report precedes the runner
+	s := supervisor.Standby{Registry: registry.Client{Call: daemon.Call}, Path: at.path, Machine: host, Describe: host.Describe, Say: say, Wake: wake,
+		Report: func(ctx context.Context, r spec.ServiceReport) error {
 			work.Describe(&r, data.Runs())
 			wall.Describe(&r)
 			r.Refused = shares.Refused()
 			latest.Store(&r)
 			err := daemon.Call(ctx, "hosting.service", r, nil)
 			if errors.Is(err, honeyant.Invalid) { // the daemon is still that of 0.6.0
-				return daemon.Call(ctx, "hosting.service", hosting.ServiceReport{Path: r.Path, Version: r.Version, Lacks: r.Lacks, Answers: r.Answers}, nil)
+				return daemon.Call(ctx, "hosting.service", spec.ServiceReport{Path: r.Path, Version: r.Version, Lacks: r.Lacks, Answers: r.Answers}, nil)
 			}
 			return err
 		}}
-	var served *hosting.Service
-	err = s.Run(standing, func(able context.Context, def *hosting.Service) error {
+	var served *spec.Service
+	err = s.Run(standing, func(able context.Context, def *spec.Service) error {
 		served = def
 		// The runner ends by a signal, and it has got those that have ended ctx.
 		cancel := context.AfterFunc(able, func() {
@@ -109,7 +109,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 		wall.Raise(def)
 		go work.Watch(able, at.local(), def)
 		go shares.Run(able, def, func() bool { return latest.Load().Answers })
-		return o.runStored(able, data, def, func() hosting.ServiceReport { return *latest.Load() })
+		return o.runStored(able, data, def, func() spec.ServiceReport { return *latest.Load() })
 	})
 	if next := s.Next(); served != nil && next != nil {
 		agent.RestartOwnUnit(context.WithoutCancel(ctx), served, next)
@@ -118,7 +118,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 }
 
 // clearRemains does what the runner does at its start. If that fails, the port stays a lack.
-func (o *options) clearRemains(ctx context.Context, data *standby.DataWatch, s *hosting.Service) {
+func (o *options) clearRemains(ctx context.Context, data *supervisor.DataWatch, s *spec.Service) {
 	place, err := failover.Find(ctx, o.client(), data.Dir)
 	if err != nil {
 		return
@@ -146,16 +146,16 @@ const trustedProxies = "FORWARDED_ALLOW_IPS"
 const firstOpenPort = 1024
 
 // flagsOf returns the flags of `honeyant run` for a definition.
-func flagsOf(dir string, s *hosting.Service) runFlags {
+func flagsOf(dir string, s *spec.Service) runFlags {
 	return runFlags{one: dir, user: s.User, up: s.Up, down: s.Down, stopSignal: s.StopSignal, timeout: s.Timeout, stopTimeout: s.StopTimeout,
 		port: s.Port, stored: true}
 }
 
-func (o *options) runStored(ctx context.Context, data *standby.DataWatch, s *hosting.Service, latest func() hosting.ServiceReport) error {
+func (o *options) runStored(ctx context.Context, data *supervisor.DataWatch, s *spec.Service, latest func() spec.ServiceReport) error {
 	dir := data.Dir
 	f, args := flagsOf(dir, s), s.Command
 	f.def, f.latest, f.data = s, latest, data
-	f.replaced = func() bool { return errors.Is(context.Cause(ctx), standby.ErrChanged) }
+	f.replaced = func() bool { return errors.Is(context.Cause(ctx), supervisor.ErrChanged) }
 	if s.Recipe != "" {
 		sockets := "/run/" + s.Unit()
 		if err := errors.Join(os.MkdirAll(sockets, 0o755), os.Chown(sockets, int(s.UID), -1)); err != nil {
@@ -163,7 +163,7 @@ func (o *options) runStored(ctx context.Context, data *standby.DataWatch, s *hos
 		}
 		args = []string{proc.Self.Program(), recipeCommand, s.Recipe, dir, strconv.Itoa(s.Port), sockets}
 	}
-	spec, err := f.check(standby.AbsoluteCommand(dir, args))
+	spec, err := f.check(supervisor.AbsoluteCommand(dir, args))
 	if err != nil {
 		return err
 	}

@@ -10,14 +10,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/deploy"
 )
 
 // showUnable names the machines with the same lack together. about follows "cannot run".
-func showUnable(w io.Writer, about string, all []rollout.UnableMachine) {
+func showUnable(w io.Writer, about string, all []deploy.UnableMachine) {
 	for i, first := range all {
-		same := func(u rollout.UnableMachine) bool { return u.Problem == first.Problem }
+		same := func(u deploy.UnableMachine) bool { return u.Problem == first.Problem }
 		if slices.ContainsFunc(all[:i], same) {
 			continue
 		}

@@ -15,12 +15,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/database"
-	"github.com/honeyant/honeyant/internal/hosting/remote"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/database"
+	"github.com/honeyant/honeyant/hosting/remote"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func serviceUpgrade(o *options) *cobra.Command {
@@ -48,11 +48,11 @@ func upgradeServer(ctx context.Context, o *options, typed string, yes bool) erro
 	if err != nil {
 		return withDirectoryHint(ctx, colony.Call, typed, err)
 	}
-	stored, err := registry.Client{Call: colony.Call}.Get(ctx, hosting.ServiceKey(at.path))
+	stored, err := registry.Client{Call: colony.Call}.Get(ctx, spec.ServiceKey(at.path))
 	if err != nil {
 		return err
 	}
-	server := hosting.Service{Path: at.path}
+	server := spec.Service{Path: at.path}
 	_ = json.Unmarshal(stored.Value, &server) // then it has no recipe
 	link := databaseLink{o, colony.Mount}
 	plan, err := colony.PlanUpgrade(ctx, server, link.onMachine)
@@ -71,20 +71,20 @@ func upgradeServer(ctx context.Context, o *options, typed string, yes bool) erro
 		return err
 	}
 	if err := link.await(ctx, server); err != nil {
-		return fmt.Errorf("%w\nTo return to version %s: honeyant restore %s --yes --force", err, plan.From, hosting.ShellWord(at.local()+"@"+plan.Snapshot))
+		return fmt.Errorf("%w\nTo return to version %s: honeyant restore %s --yes --force", err, plan.From, spec.ShellWord(at.local()+"@"+plan.Snapshot))
 	}
 	return o.done(fmt.Sprintf("%s runs version %s. Its old data stay until you run: honeyant snapshot rm %s", command.Clean(at.local()), plan.To, plan.Snapshot))
 }
 
-// onMachine is a rollout.OnMachine.
+// onMachine is a deploy.OnMachine.
 func (l databaseLink) onMachine(ctx context.Context, machine, dir string, r database.Request) ([]byte, error) {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return nil, err
 	}
 	step := remote.Command{Target: remote.Target{Path: dir}, Recipe: r.Database.Recipe, Machine: machine}
-	if info, err := os.Stat(l.mount + dir); err == nil && hosting.IsOwnUser(hosting.OwnerOf(info)) {
-		step.OwnUser = hosting.OwnerOf(info)
+	if info, err := os.Stat(l.mount + dir); err == nil && spec.IsOwnUser(spec.OwnerOf(info)) {
+		step.OwnUser = spec.OwnerOf(info)
 	}
 	var out bytes.Buffer
 	err = l.run(ctx, step, bytes.NewReader(text), &out)

@@ -17,10 +17,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/links"
-	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newShare(o *options) *cobra.Command {
@@ -112,7 +112,7 @@ func (b siteBook) listLinks(ctx context.Context, mount string) ([]listedLink, er
 			states[i] = links.NoDrive
 		}
 		if states[i] == links.Working && l.Kind == links.Collect && !l.Exposed {
-			if site, _ := hosting.Publisher(ctx, b.registry(), mount, l.Path); site != "" { // gateways judge each request
+			if site, _ := spec.Publisher(ctx, b.registry(), mount, l.Path); site != "" { // gateways judge each request
 				states[i] = links.Served
 			}
 		}

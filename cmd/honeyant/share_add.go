@@ -20,12 +20,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/links"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 type shareFlags struct {
@@ -109,7 +109,7 @@ func (o *options) addLink(ctx context.Context, typed string, f *shareFlags) (non
 			return none, err
 		}
 	}
-	f.Publisher = func(folder string) (string, error) { return hosting.Publisher(ctx, b.registry(), f.Mount, folder) }
+	f.Publisher = func(folder string) (string, error) { return spec.Publisher(ctx, b.registry(), f.Mount, folder) }
 	f.File, f.Mount, err = b.openShared(typed)
 	if err != nil {
 		return none, err
@@ -162,20 +162,20 @@ func (b siteBook) openShared(typed string) (f *os.File, mount string, err error)
 	case !inside:
 		return nil, "", command.Usagef("%s is not in the colony; copy it into a drive below %s", resolved, b.mounts[0])
 	case named != found:
-		return nil, "", command.Usagef("%s leads through a symlink; if you mean its target, name that: %s", abs, hosting.ShellWord(resolved))
+		return nil, "", command.Usagef("%s leads through a symlink; if you mean its target, name that: %s", abs, spec.ShellWord(resolved))
 	}
 	f, err = os.OpenFile(resolved, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
 	return f, strings.TrimSuffix(resolved, strings.TrimSuffix(found, "/")), err
 }
 
 // driveOf returns the drive that serves a real path. wanted is its name, or "".
-func (b siteBook) driveOf(ctx context.Context, name, mount, wanted string) (drive hosting.Site, _ error) {
+func (b siteBook) driveOf(ctx context.Context, name, mount, wanted string) (drive spec.Site, _ error) {
 	all, err := b.list(ctx)
 	if err != nil {
 		return drive, err
 	}
 	var names []string
-	chosen := hosting.FindSite(namesOfSites(all), wanted)
+	chosen := spec.FindSite(namesOfSites(all), wanted)
 	for i, s := range all {
 		dir, err := filepath.EvalSymlinks(path.Join(mount, s.Dav))
 		if s.Dav == "" || err != nil || !strings.HasPrefix(name+"/", dir+"/") {
@@ -196,7 +196,7 @@ func (b siteBook) driveOf(ctx context.Context, name, mount, wanted string) (driv
 }
 
 // addressOf returns where visitors reach a site. One that takes any host gets a gateway's address.
-func (b siteBook) addressOf(ctx context.Context, s hosting.Site) string {
+func (b siteBook) addressOf(ctx context.Context, s spec.Site) string {
 	name := strings.Replace(s.Name, "*", "files", 1)
 	switch {
 	case s.TLS():

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/records/links"
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 const byNameHelp = "show any later file of this name in its folder, as Vim and Office make when they save"

@@ -10,8 +10,8 @@ import (
 	"os"
 	"path"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/records/links"
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 const foldersNamed = 5

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/links"
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 // colonyWithDrive has the drive files.example.org on /files, with the file "a b" and a symlink.
@@ -24,11 +24,11 @@ func colonyWithDrive(t *testing.T) (o *options, mount string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	putDrive(t, o, hosting.Site{Name: "files.example.org", Dav: "/files"})
+	putDrive(t, o, spec.Site{Name: "files.example.org", Dav: "/files"})
 	return o, mount
 }
 
-func putDrive(t *testing.T, o *options, s hosting.Site) {
+func putDrive(t *testing.T, o *options, s spec.Site) {
 	value, err := json.Marshal(s)
 	if err := errors.Join(err, o.accounts().Registry.Put(t.Context(), s.Key(), value)); err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func TestShareAddListRemove(t *testing.T) {
 	shareCommand(t, command.Refused, "", "extend", url)
 	shareCommand(t, command.Done, "Revoked", "rm", url)
 	shareCommand(t, command.Failed, "", "rm", url)
-	putDrive(t, o, hosting.Site{Name: "files.example.org", Root: "/files"})
+	putDrive(t, o, spec.Site{Name: "files.example.org", Root: "/files"})
 	shareCommand(t, command.Done, "drive was removed", "ls")
 	shareCommand(t, command.Done, "Revoked", "rm", l.ID)
 	shareCommand(t, command.Done, "no link", "ls")
@@ -103,7 +103,7 @@ func TestShareRefusesWhatCannotBeMeant(t *testing.T) {
 
 func TestShareAsksWhichDrive(t *testing.T) {
 	o, mount := colonyWithDrive(t)
-	putDrive(t, o, hosting.Site{Name: ":8080", Dav: "/"})
+	putDrive(t, o, spec.Site{Name: ":8080", Dav: "/"})
 	shareCommand(t, command.Refused, "", "add", mount+"/files")
 	shareCommand(t, command.Done, "https://files.example.org/", "add", mount+"/files", "--site", "https://Files.example.org/")
 	if l := addedLink(t, mount); !strings.HasPrefix(l.URL, "http://localhost:8080/") || l.Path != "/" {

@@ -14,11 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 func newSite(o *options) *cobra.Command {
@@ -41,18 +41,18 @@ func (o *options) siteBook(ctx context.Context) (b siteBook, err error) {
 
 func (b siteBook) registry() registry.Client { return registry.Client{Call: b.call} }
 
-func (b siteBook) machines(ctx context.Context) (all []hosting.Machine, err error) {
+func (b siteBook) machines(ctx context.Context) (all []spec.Machine, err error) {
 	err = b.call(ctx, "hosting.machines", nil, &all)
 	return all, err
 }
 
 // gateways returns the machines that allow sites.
-func (b siteBook) gateways(ctx context.Context) ([]hosting.Machine, error) {
-	return changes.Gateways(ctx, b.call)
+func (b siteBook) gateways(ctx context.Context) ([]spec.Machine, error) {
+	return controller.Gateways(ctx, b.call)
 }
 
 // flags returns a site's flags with this machine's paths.
-func (b siteBook) flags(s hosting.Site) string {
+func (b siteBook) flags(s spec.Site) string {
 	if len(b.mounts) > 0 {
 		s = s.At(b.mounts[0])
 	}
@@ -91,7 +91,7 @@ func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late 
 	}
 	var keys []string
 	for _, name := range typedNames {
-		i := hosting.FindSite(namesOfSites(all), name)
+		i := spec.FindSite(namesOfSites(all), name)
 		if i < 0 {
 			return nil, nil, noSuchSite(name, all)
 		}
@@ -105,7 +105,7 @@ func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late 
 			return nil, nil, err
 		}
 	}
-	late, err = changes.AwaitDropped(ctx, b.call, keys)
+	late, err = controller.AwaitDropped(ctx, b.call, keys)
 	return names, late, err
 }
 
@@ -118,7 +118,7 @@ func siteNames(ctx context.Context, o *options) []string {
 // another site, which is in use.
 func isTypo(name, known string) bool {
 	return slices.EqualFunc(strings.Split(name, "."), strings.Split(known, "."), func(a, b string) bool {
-		return a == b || min(len(a), len(b)) > 2 && typed.Nearest(a, []string{b}) != ""
+		return a == b || min(len(a), len(b)) > 2 && parse.Nearest(a, []string{b}) != ""
 	})
 }
 
@@ -129,7 +129,7 @@ func noSuchSite(name string, all []storedSite) error {
 			known = append(known, s.Name)
 		}
 	}
-	if near := typed.Nearest(name, known); near != "" {
+	if near := parse.Nearest(name, known); near != "" {
 		return command.Usagef("the colony has no site %q; did you mean %s?", name, near)
 	}
 	return command.Usagef("the colony has no site %q; see: honeyant site ls. For a machine's own site, run there: honeyant gateway rm", name)

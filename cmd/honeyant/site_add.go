@@ -17,22 +17,22 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/cmd/internal/siteflags"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 type siteFlags struct {
-	hosting.Site
+	spec.Site
 	names, user []string
 	users       string
 	own         ownUserFlags
 	replace     bool
 	trial       time.Duration
-	named       hosting.Named
+	named       spec.Named
 }
 
 func siteAdd(o *options) *cobra.Command {
@@ -80,7 +80,7 @@ func siteAdd(o *options) *cobra.Command {
 	f.BoolVar(&s.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
 	siteflags.Define(f, &s.SiteOptions)
 	f.BoolVar(&s.replace, "replace", false, "change the site of the same name; flags that are left out keep their values")
-	trialFlag(f, &s.trial, changes.SiteTrial)
+	trialFlag(f, &s.trial, controller.SiteTrial)
 	f.StringSliceVar(&s.names, "site", nil, "NAME, as gateway add takes it")
 	f.StringVar(&s.users, "users", "", "refused: the colony has one list of users")
 	f.Lookup("site").Hidden, f.Lookup("users").Hidden = true, true
@@ -100,7 +100,7 @@ func (o *options) completeFollow(ctx context.Context, follow *string) error {
 	if err != nil {
 		return command.Usage(err)
 	}
-	services, err := registry.ListJSON[hosting.Service](ctx, b.registry(), registry.Services)
+	services, err := registry.ListJSON[spec.Service](ctx, b.registry(), registry.Services)
 	for _, s := range services {
 		if s.Path == dir && s.Port != 0 {
 			*follow += ":" + strconv.Itoa(s.Port)
@@ -111,7 +111,7 @@ func (o *options) completeFollow(ctx context.Context, follow *string) error {
 }
 
 // sites returns one site for each name, with the directories as they were typed.
-func (s *siteFlags) sites(names []string) ([]hosting.Site, error) {
+func (s *siteFlags) sites(names []string) ([]spec.Site, error) {
 	if s.users != "" {
 		return nil, errors.New("the colony's sites have no users file: see `honeyant user`. To move a machine's users into the colony: honeyant site import")
 	}
@@ -124,7 +124,7 @@ func (s *siteFlags) sites(names []string) ([]hosting.Site, error) {
 }
 
 // splitSites is splitNames for flags that say all about the sites.
-func splitSites(flags hosting.Site, names []string) ([]hosting.Site, error) {
+func splitSites(flags spec.Site, names []string) ([]spec.Site, error) {
 	all, err := splitNames(flags, names)
 	if err != nil {
 		return nil, err
@@ -138,13 +138,13 @@ func splitSites(flags hosting.Site, names []string) ([]hosting.Site, error) {
 }
 
 // splitNames makes a site of each name, and one of SFTP.
-func splitNames(flags hosting.Site, names []string) (all []hosting.Site, err error) {
+func splitNames(flags spec.Site, names []string) (all []spec.Site, err error) {
 	for _, name := range names {
 		site := flags
-		if site.Name, err = hosting.SiteName(name); err != nil {
+		if site.Name, err = spec.SiteName(name); err != nil {
 			return nil, err
 		}
-		if site.Name == hosting.SFTP && flags.SFTP != "" || slices.ContainsFunc(all, func(s hosting.Site) bool { return s.Key() == site.Key() }) {
+		if site.Name == spec.SFTP && flags.SFTP != "" || slices.ContainsFunc(all, func(s spec.Site) bool { return s.Key() == site.Key() }) {
 			continue
 		}
 		if flags.SFTP != "" {
@@ -154,9 +154,9 @@ func splitNames(flags hosting.Site, names []string) (all []hosting.Site, err err
 	}
 	switch {
 	case flags.SFTP != "" && len(all) > 0:
-		all = append(all, hosting.Site{Name: hosting.SFTP, SFTP: flags.SFTP, SFTPListen: flags.SFTPListen, Expose: flags.Expose})
+		all = append(all, spec.Site{Name: spec.SFTP, SFTP: flags.SFTP, SFTPListen: flags.SFTPListen, Expose: flags.Expose})
 	case flags.SFTP != "":
-		flags.Name = hosting.SFTP
+		flags.Name = spec.SFTP
 		all = append(all, flags)
 	case len(all) == 0:
 		return nil, errors.New("name the site, such as: honeyant site add example.org --root /srv/colony/www")
@@ -164,7 +164,7 @@ func splitNames(flags hosting.Site, names []string) (all []hosting.Site, err err
 	return all, nil
 }
 
-func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []hosting.Site) error {
+func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []spec.Site) error {
 	b, err := o.siteBook(ctx)
 	if err != nil {
 		return err
@@ -244,20 +244,20 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []hostin
 }
 
 // add takes sites with this machine's paths.
-func (b siteBook) add(ctx context.Context, r changes.Request, own ownUserFlags) (_ []siteChange, err error) {
+func (b siteBook) add(ctx context.Context, r controller.Request, own ownUserFlags) (_ []siteChange, err error) {
 	for i, site := range r.Sites {
 		r.Sites[i], err = b.stored(site)
 		if err != nil {
 			return nil, command.Usage(err)
 		}
 	}
-	if slices.ContainsFunc(r.Sites, func(s hosting.Site) bool { return s.PHP != "" }) {
+	if slices.ContainsFunc(r.Sites, func(s spec.Site) bool { return s.PHP != "" }) {
 		return b.tryPHP(ctx, r, own)
 	}
 	return b.try(ctx, r)
 }
 
-func showAddedSites(added []siteChange, states []siteState, made []string, gateways []hosting.Machine) {
+func showAddedSites(added []siteChange, states []siteState, made []string, gateways []spec.Machine) {
 	for _, dir := range made {
 		command.Printf(os.Stdout, "Created %s.\n", dir)
 	}

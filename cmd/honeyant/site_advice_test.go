@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/accounts"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func errorOfCommand(t *testing.T, typed string) error {
@@ -33,7 +33,7 @@ func TestCommandsSayThatTheColonyDoesNotAnswer(t *testing.T) {
 		honeyant.E("", honeyant.Permission, "", errors.New("not for you")):  command.Refused,
 	} {
 		fail := func(context.Context, json.RawMessage) (any, error) { return nil, cause }
-		s, err := admin.Listen(alone(t), admin.Methods{"mounts": fail, "service.ls": fail, "registry.get": fail, "registry.list": fail}, slog.New(slog.DiscardHandler))
+		s, err := api.Listen(alone(t), api.Methods{"mounts": fail, "service.ls": fail, "registry.get": fail, "registry.list": fail}, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,7 +53,7 @@ func TestARefusalSuggestsNothingHarmful(t *testing.T) {
 	if err == nil || !strings.HasSuffix(err.Error(), "HOST honeyant node deny sites") {
 		t.Errorf("node deny: %v", err)
 	}
-	sites := []storedSite{{Site: hosting.Site{Name: "colony.test"}}, {Site: hosting.Site{Name: "a.colony.test"}}, {Site: hosting.Site{Name: ":8080"}}}
+	sites := []storedSite{{Site: spec.Site{Name: "colony.test"}}, {Site: spec.Site{Name: "a.colony.test"}}, {Site: spec.Site{Name: ":8080"}}}
 	for name, typo := range map[string]bool{"x.colony.test": false, "www.colony.test": false, "colonny.test": true, ":80800": true} {
 		if err := noSuchSite(name, sites); strings.Contains(err.Error(), "did you mean") != typo {
 			t.Errorf("site rm: %v", err)
@@ -62,18 +62,18 @@ func TestARefusalSuggestsNothingHarmful(t *testing.T) {
 }
 
 func TestSiteAddTellsOfANameInNoZone(t *testing.T) {
-	note := &hosting.Problem{Text: "a.tset is in no zone.", Do: "Mend that."}
-	for _, found := range [][]hosting.DNSName{nil, {{Name: "a.tset"}}, {{Name: "a.tset", Note: note}}} {
-		reporting := func(names []hosting.DNSName) []hosting.Machine {
+	note := &spec.Problem{Text: "a.tset is in no zone.", Do: "Mend that."}
+	for _, found := range [][]spec.DNSName{nil, {{Name: "a.tset"}}, {{Name: "a.tset", Note: note}}} {
+		reporting := func(names []spec.DNSName) []spec.Machine {
 			m := gatewayAt("a", "192.0.2.1")
-			m.Report.Gateway.DNS = &hosting.DNSReport{Asked: true, Names: names}
-			return []hosting.Machine{m}
+			m.Report.Gateway.DNS = &spec.DNSReport{Asked: true, Names: names}
+			return []spec.Machine{m}
 		}
 		b := siteBook{call: func(_ context.Context, _ string, _, result any) error {
-			*result.(*[]hosting.Machine) = reporting(found)
+			*result.(*[]spec.Machine) = reporting(found)
 			return nil
 		}}
-		site, gateways := hosting.Site{Name: "a.tset"}, reporting(nil)
+		site, gateways := spec.Site{Name: "a.tset"}, reporting(nil)
 		synctest.Test(t, func(t *testing.T) { gateways = b.awaitNames(t.Context(), []siteChange{{site: site}}, gateways) })
 		file, err := os.Create(t.TempDir() + "/out")
 		if err != nil {
@@ -94,7 +94,7 @@ func TestSiteAddTellsOfANameInNoZone(t *testing.T) {
 
 func TestAFolderNamesTheSitesThatItCloses(t *testing.T) {
 	mount := t.TempDir()
-	sites := []storedSite{{Site: hosting.Site{Name: "drive", Dav: "/files"}}, {Site: hosting.Site{Name: "s3", S3: "/buckets"}}}
+	sites := []storedSite{{Site: spec.Site{Name: "drive", Dav: "/files"}}, {Site: spec.Site{Name: "s3", S3: "/buckets"}}}
 	with := func(folders string) reach {
 		a := accounts.Account{Name: accounts.Everybody}
 		for _, dir := range strings.Fields(folders) {

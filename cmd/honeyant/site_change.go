@@ -11,11 +11,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 const (
@@ -26,11 +26,11 @@ const (
 
 // siteChange is a site with its versions in the registry. 0 is none.
 type siteChange struct {
-	site         hosting.Site
+	site         spec.Site
 	old, version uint64
 }
 
-func (b siteBook) changes() *changes.Client { return changeClient(b.call, cmp.Or(b.mounts...)) }
+func (b siteBook) changes() *controller.Client { return changeClient(b.call, cmp.Or(b.mounts...)) }
 
 func (b siteBook) needGateway(ctx context.Context) error {
 	gateways, err := b.gateways(ctx)
@@ -50,26 +50,26 @@ func (b siteBook) versions(ctx context.Context) (map[string]uint64, error) {
 }
 
 // try has the colony change sites. It returns them also beside an error, if they may be stored.
-func (b siteBook) try(ctx context.Context, r changes.Request) ([]siteChange, error) {
+func (b siteBook) try(ctx context.Context, r controller.Request) ([]siteChange, error) {
 	return b.tryWith(ctx, r, b.changes().Try)
 }
 
 // tryWith is try with another way to send the change.
-func (b siteBook) tryWith(ctx context.Context, r changes.Request, send func(context.Context, changes.Request) (hosting.Change, error)) (sites []siteChange, _ error) {
+func (b siteBook) tryWith(ctx context.Context, r controller.Request, send func(context.Context, controller.Request) (spec.Change, error)) (sites []siteChange, _ error) {
 	if err := b.needGateway(ctx); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(r.Sites, hosting.Site.IsAdjusted) {
+	if slices.ContainsFunc(r.Sites, spec.Site.IsAdjusted) {
 		if err := needLevel(ctx, b.call, feature.SiteOptions, "flags that adjust a site"); err != nil {
 			return nil, err
 		}
 	}
-	if slices.ContainsFunc(r.Sites, func(s hosting.Site) bool { return s.Private != "" }) {
+	if slices.ContainsFunc(r.Sites, func(s spec.Site) bool { return s.Private != "" }) {
 		if err := needLevel(ctx, b.call, feature.PrivateFiles, "sites with --private"); err != nil {
 			return nil, err
 		}
 	}
-	if slices.ContainsFunc(r.Sites, func(s hosting.Site) bool { return len(s.Publish) > 0 }) {
+	if slices.ContainsFunc(r.Sites, func(s spec.Site) bool { return len(s.Publish) > 0 }) {
 		if err := needLevel(ctx, b.call, feature.Published, "sites with --publish"); err != nil {
 			return nil, err
 		}
@@ -79,7 +79,7 @@ func (b siteBook) tryWith(ctx context.Context, r changes.Request, send func(cont
 		return nil, err
 	}
 	earlier, _ := b.list(ctx) // without it, the leader refuses another spelling
-	r.Sites = hosting.Respell(r.Sites, namesOfSites(earlier))
+	r.Sites = spec.Respell(r.Sites, namesOfSites(earlier))
 	if err := b.checkMarks(r.Sites, earlier); err != nil {
 		return nil, err
 	}
@@ -92,18 +92,18 @@ func (b siteBook) tryWith(ctx context.Context, r changes.Request, send func(cont
 		sites = append(sites, siteChange{site: s, old: before[s.Key()], version: after[s.Key()]})
 	}
 	switch {
-	case change.State == hosting.TakenBack:
+	case change.State == spec.TakenBack:
 		_, _ = b.await(ctx, readyPatience, sites, hasLoaded) // they follow in any case
 		return nil, errTakenBack(change)
-	case change.State == hosting.Replaced:
-		return sites, command.Usagef("%s; see `honeyant site ls`, and try again", changes.Explain(change))
+	case change.State == spec.Replaced:
+		return sites, command.Usagef("%s; see `honeyant site ls`, and try again", controller.Explain(change))
 	}
 	return sites, cmp.Or(err, unread)
 }
 
 // checkMarks refuses new static files at the directory of a removed drive or service. The leader
 // judges those that exist.
-func (b siteBook) checkMarks(sites []hosting.Site, stored []storedSite) error {
+func (b siteBook) checkMarks(sites []spec.Site, stored []storedSite) error {
 	for _, s := range sites {
 		isKnown := func(old storedSite) bool {
 			return old.Root == s.Root && old.Name == s.Name || slices.Contains(old.Writable(), s.Root)
@@ -118,14 +118,14 @@ func (b siteBook) checkMarks(sites []hosting.Site, stored []storedSite) error {
 	return nil
 }
 
-func errTakenBack(c hosting.Change) error {
-	return command.Usagef("%s\nNothing was changed", changes.Explain(c))
+func errTakenBack(c spec.Change) error {
+	return command.Usagef("%s\nNothing was changed", controller.Explain(c))
 }
 
 // siteTest judges a gateway's report of a site, which is nil if it has none.
-type siteTest func(r *hosting.SiteReport, c siteChange) bool
+type siteTest func(r *spec.SiteReport, c siteChange) bool
 
-func hasLoaded(r *hosting.SiteReport, c siteChange) bool {
+func hasLoaded(r *spec.SiteReport, c siteChange) bool {
 	if c.version == 0 {
 		return r == nil
 	}
@@ -133,20 +133,20 @@ func hasLoaded(r *hosting.SiteReport, c siteChange) bool {
 }
 
 // isSettled reports whether the gateway knows how visitors fare.
-func isSettled(r *hosting.SiteReport, c siteChange) bool {
+func isSettled(r *spec.SiteReport, c siteChange) bool {
 	if !hasLoaded(r, c) || r.Refused { // try has waited for that
 		return true
 	}
 	return r.Probed && (!r.NeedsCertificate || !r.CertificateUntil.IsZero() || r.CertificateError != "")
 }
 
-func everySite(m hosting.Machine, sites []siteChange, test siteTest) bool {
+func everySite(m spec.Machine, sites []siteChange, test siteTest) bool {
 	reports := m.SiteReports()
 	fails := func(c siteChange) bool { return !test(reports[c.site.Key()], c) }
 	return m.Heard && m.Report.Gateway != nil && !slices.ContainsFunc(sites, fails)
 }
 
 // await returns the gateways once all that can answer pass the test, or when patience ends.
-func (b siteBook) await(ctx context.Context, patience time.Duration, sites []siteChange, test siteTest) ([]hosting.Machine, error) {
-	return changes.AwaitGateways(ctx, b.call, patience, func(m hosting.Machine) bool { return everySite(m, sites, test) })
+func (b siteBook) await(ctx context.Context, patience time.Duration, sites []siteChange, test siteTest) ([]spec.Machine, error) {
+	return controller.AwaitGateways(ctx, b.call, patience, func(m spec.Machine) bool { return everySite(m, sites, test) })
 }

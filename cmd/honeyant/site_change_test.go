@@ -9,10 +9,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 // playedGateways is a colony with a gateway that reports at once, one that never does, and one that
@@ -24,19 +24,19 @@ func playedGateways(judge func(r registry.Client, s storedSite) (refuse bool)) s
 			return r.Call(ctx, method, params, result)
 		}
 		all, err := siteBook{call: r.Call}.list(ctx)
-		g := &hosting.GatewayReport{}
+		g := &spec.GatewayReport{}
 		for _, s := range all {
-			report := hosting.SiteReport{Name: s.Name, Version: s.entry.Version, Refused: judge(r, s)}
+			report := spec.SiteReport{Name: s.Name, Version: s.entry.Version, Refused: judge(r, s)}
 			if report.Refused {
-				report.Problem = &hosting.Problem{Text: "port 443 is taken"}
+				report.Problem = &spec.Problem{Text: "port 443 is taken"}
 			}
 			g.Sites = append(g.Sites, report)
 		}
-		allowed := hosting.Consent{Sites: true}
-		*result.(*[]hosting.Machine) = []hosting.Machine{
-			{Name: "a", Up: true, Heard: true, Report: hosting.Report{Allowed: allowed, Gateway: g}},
-			{Name: "slow", Up: true, Report: hosting.Report{Allowed: allowed}},
-			{Name: "down", Report: hosting.Report{Allowed: allowed, Gateway: &hosting.GatewayReport{}}},
+		allowed := spec.Consent{Sites: true}
+		*result.(*[]spec.Machine) = []spec.Machine{
+			{Name: "a", Up: true, Heard: true, Report: spec.Report{Allowed: allowed, Gateway: g}},
+			{Name: "slow", Up: true, Report: spec.Report{Allowed: allowed}},
+			{Name: "down", Report: spec.Report{Allowed: allowed, Gateway: &spec.GatewayReport{}}},
 		}
 		return err
 	}}
@@ -45,8 +45,8 @@ func playedGateways(judge func(r registry.Client, s storedSite) (refuse bool)) s
 func TestARefusedChangeIsTakenBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		to := func(name, origin string) hosting.Site {
-			return hosting.Site{Name: name, To: []string{"http://" + origin}}
+		to := func(name, origin string) spec.Site {
+			return spec.Site{Name: name, To: []string{"http://" + origin}}
 		}
 		b := playedGateways(func(r registry.Client, s storedSite) bool {
 			if s.To[0] == "http://raced" {
@@ -54,10 +54,10 @@ func TestARefusedChangeIsTakenBack(t *testing.T) {
 			}
 			return s.To[0] == "http://bad"
 		})
-		if _, err := b.add(ctx, changes.Request{Sites: []hosting.Site{to("a.org", "old")}}, ownUserFlags{}); err != nil {
+		if _, err := b.add(ctx, controller.Request{Sites: []spec.Site{to("a.org", "old")}}, ownUserFlags{}); err != nil {
 			t.Fatalf("a slow gateway is no refusal: %v", err)
 		}
-		_, err := b.add(ctx, changes.Request{Sites: []hosting.Site{to("a.org", "bad"), to("b.org", "good"), to("c.org", "raced")}, Replace: true}, ownUserFlags{})
+		_, err := b.add(ctx, controller.Request{Sites: []spec.Site{to("a.org", "bad"), to("b.org", "good"), to("c.org", "raced")}, Replace: true}, ownUserFlags{})
 		if err == nil || !strings.Contains(err.Error(), "a.org cannot be served on a: port 443 is taken.") {
 			t.Errorf("the refusal: %v", err)
 		}
@@ -72,7 +72,7 @@ func TestARefusedChangeIsTakenBack(t *testing.T) {
 }
 
 func TestEachNameIsASite(t *testing.T) {
-	all, err := splitSites(hosting.Site{Dav: "d", SFTP: "s", Admins: []string{"anna"}}, []string{"a.org", "A.org:443", "sftp", "b.org"})
+	all, err := splitSites(spec.Site{Dav: "d", SFTP: "s", Admins: []string{"anna"}}, []string{"a.org", "A.org:443", "sftp", "b.org"})
 	var got []string
 	for _, s := range all {
 		got = append(got, s.Name+" "+s.Flags())
@@ -81,7 +81,7 @@ func TestEachNameIsASite(t *testing.T) {
 		t.Errorf("%q, %v", got, err)
 	}
 	for _, names := range [][]string{nil, {"sftp"}, {"a b"}} {
-		if _, err := splitSites(hosting.Site{Root: "r"}, names); err == nil {
+		if _, err := splitSites(spec.Site{Root: "r"}, names); err == nil {
 			t.Errorf("%q is taken", names)
 		}
 	}
@@ -91,7 +91,7 @@ func TestAnImportMergesNoUsersFilesUnasked(t *testing.T) {
 	mount := t.TempDir()
 	b := siteBook{call: registrytest.New().Call, mounts: []string{mount}}
 	drive := func(name, users string) addition {
-		return addition{Site: hosting.Site{Dav: mount}, Names: []string{name}, Users: users}
+		return addition{Site: spec.Site{Dav: mount}, Names: []string{name}, Users: users}
 	}
 	added := []addition{drive("a.test", "/etc/family"), drive("b.test", "/etc/firm"), drive("c.test", "/etc/family")}
 	move := b.planMove(t.Context(), added, false)
@@ -107,16 +107,16 @@ func TestAnImportTakesNoLoginAway(t *testing.T) {
 	mount := t.TempDir()
 	b := siteBook{call: registrytest.New().Call, mounts: []string{mount}}
 	const closed = `{"name":"a.test","root":"/","private":"hide","internal":true,"login":["anna"],"caddy":["respond /x 403"]}`
-	if err := b.registry().Put(t.Context(), hosting.SiteKey("a.test"), []byte(closed)); err != nil {
+	if err := b.registry().Put(t.Context(), spec.SiteKey("a.test"), []byte(closed)); err != nil {
 		t.Fatal(err)
 	}
-	own := addition{Site: hosting.Site{Root: mount}, Names: []string{"a.test"}}
+	own := addition{Site: spec.Site{Root: mount}, Names: []string{"a.test"}}
 	move := b.planMove(t.Context(), []addition{own}, true)
 	const lost = "would lose --internal --login anna --caddy 'respond /x 403'."
 	if len(move.sites) > 0 || len(move.kept) != 1 || !strings.Contains(move.kept[0].Reason, lost) {
 		t.Errorf("%+v", move)
 	}
-	own.Private, own.Internal = hosting.HidePrivate, true
+	own.Private, own.Internal = spec.HidePrivate, true
 	own.Login, own.Caddy = []string{"otto"}, []string{"respond /x 403"}
 	if move := b.planMove(t.Context(), []addition{own}, true); len(move.sites) != 1 {
 		t.Errorf("with the same guards: %+v", move)
@@ -127,8 +127,8 @@ func TestAnImportChecksItsSitesAgainstEachOther(t *testing.T) {
 	mount := t.TempDir()
 	b := siteBook{call: registrytest.New().Call, mounts: []string{mount}}
 	move := b.planMove(t.Context(), []addition{
-		{Site: hosting.Site{PHP: mount}, Names: []string{"php.test"}},
-		{Site: hosting.Site{Dav: mount}, Names: []string{"drive.test"}},
+		{Site: spec.Site{PHP: mount}, Names: []string{"php.test"}},
+		{Site: spec.Site{Dav: mount}, Names: []string{"drive.test"}},
 	}, false)
 	if len(move.sites) != 1 || len(move.kept) != 1 || !strings.HasPrefix(move.kept[0].Reason, "the users of drive.test could put their own code") {
 		t.Errorf("%+v", move)
@@ -141,15 +141,15 @@ func TestTheDirectoryOfARemovedDriveIsPublishedOnlyOnPurpose(t *testing.T) {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := (hosting.Claim{Dir: dir, Use: hosting.ForDrive}).Mark(); err != nil {
+	if err := (spec.Claim{Dir: dir, Use: spec.ForDrive}).Mark(); err != nil {
 		t.Skipf("the temporary directory takes no mark: %v", err)
 	}
-	site := hosting.Site{Name: "a.org", Root: "/files"}
-	if err := b.checkMarks([]hosting.Site{site}, nil); err == nil || !strings.Contains(err.Error(), "--expose others") {
+	site := spec.Site{Name: "a.org", Root: "/files"}
+	if err := b.checkMarks([]spec.Site{site}, nil); err == nil || !strings.Contains(err.Error(), "--expose others") {
 		t.Errorf("without the flag: %v", err)
 	}
-	site.Expose = []string{hosting.ExposeOthers}
-	if err := b.checkMarks([]hosting.Site{site}, nil); err != nil {
+	site.Expose = []string{spec.ExposeOthers}
+	if err := b.checkMarks([]spec.Site{site}, nil); err != nil {
 		t.Error(err)
 	}
 }
@@ -158,9 +158,9 @@ func TestASiteIsChangedByEitherSpelling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := playedGateways(func(registry.Client, storedSite) bool { return false })
 		add := func(replace bool, origin string, names ...string) error {
-			sites, err := splitSites(hosting.Site{To: []string{origin}}, names)
+			sites, err := splitSites(spec.Site{To: []string{origin}}, names)
 			if err == nil {
-				_, err = b.add(t.Context(), changes.Request{Sites: sites, Replace: replace}, ownUserFlags{})
+				_, err = b.add(t.Context(), controller.Request{Sites: sites, Replace: replace}, ownUserFlags{})
 			}
 			return err
 		}

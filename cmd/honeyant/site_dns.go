@@ -16,11 +16,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/ui/typed/saved"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 func siteDNS(o *options) *cobra.Command {
@@ -33,12 +33,12 @@ func siteDNS(o *options) *cobra.Command {
 			return o.showDNS(cmd.Context(), siteBook{call: o.client().Call})
 		},
 	}
-	c.AddCommand(siteDNSProvider(o, hosting.Cloudflare), siteDNSProvider(o, hosting.RFC2136), &cobra.Command{
+	c.AddCommand(siteDNSProvider(o, spec.Cloudflare), siteDNSProvider(o, spec.RFC2136), &cobra.Command{
 		Use: "off", Short: "Delete the provider's key, and leave the records as they are", Args: cobra.NoArgs,
 		Example: "  honeyant site dns off",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			b := siteBook{call: o.client().Call}
-			if err := b.registry().Put(cmd.Context(), hosting.DNSProviderKey, nil); err != nil {
+			if err := b.registry().Put(cmd.Context(), spec.DNSProviderKey, nil); err != nil {
 				return err
 			}
 			if o.json {
@@ -52,7 +52,7 @@ func siteDNS(o *options) *cobra.Command {
 }
 
 func siteDNSProvider(o *options, kind string) *cobra.Command {
-	p := hosting.DNSProvider{Kind: kind}
+	p := spec.DNSProvider{Kind: kind}
 	c := &cobra.Command{
 		Use: kind, Short: "Keep the records at Cloudflare",
 		Long:    "Reads an API token from standard input, or asks for it. The token needs the permissions Zone Read and DNS Edit for the sites' zones.",
@@ -74,7 +74,7 @@ func siteDNSProvider(o *options, kind string) *cobra.Command {
 			return o.showDNS(cmd.Context(), b)
 		},
 	}
-	if kind == hosting.RFC2136 {
+	if kind == spec.RFC2136 {
 		c.Short = "Keep the records in your own name server, by dynamic updates"
 		c.Long = "For BIND, Knot, PowerDNS and others. Reads a TSIG key from standard input, or asks for it: a key file as tsig-keygen prints it, or ALGORITHM:NAME:SECRET. " +
 			"The key must be allowed to update the A and AAAA records of the sites."
@@ -85,11 +85,11 @@ func siteDNSProvider(o *options, kind string) *cobra.Command {
 }
 
 // completeProvider checks the flags, and then reads the key.
-func completeProvider(p *hosting.DNSProvider) (err error) {
+func completeProvider(p *spec.DNSProvider) (err error) {
 	what := "API token"
-	if p.Kind == hosting.RFC2136 {
+	if p.Kind == spec.RFC2136 {
 		what = "Key, as ALGORITHM:NAME:SECRET"
-		p.Server, err = hosting.ParseNameServer(p.Server)
+		p.Server, err = spec.ParseNameServer(p.Server)
 		if err != nil {
 			return command.Usage(err)
 		}
@@ -110,22 +110,22 @@ func completeProvider(p *hosting.DNSProvider) (err error) {
 }
 
 // setProvider has the colony try a provider.
-func (b siteBook) setProvider(ctx context.Context, p hosting.DNSProvider) error {
+func (b siteBook) setProvider(ctx context.Context, p spec.DNSProvider) error {
 	if err := b.needGateway(ctx); err != nil {
 		return err
 	}
-	change, err := b.changes().Try(ctx, changes.Request{Provider: &p})
+	change, err := b.changes().Try(ctx, controller.Request{Provider: &p})
 	switch {
-	case err != nil || changes.Works(change):
+	case err != nil || controller.Works(change):
 		return err
-	case change.State == hosting.Failed && len(change.Why) == 0:
+	case change.State == spec.Failed && len(change.Why) == 0:
 		return errors.New("the key is stored, but no gateway has tried it yet; see: honeyant site dns")
 	}
 	return errTakenBack(change)
 }
 
 func (o *options) showDNS(ctx context.Context, b siteBook) error {
-	p, version, err := hosting.LoadDNSProvider(ctx, b.registry())
+	p, version, err := spec.LoadDNSProvider(ctx, b.registry())
 	if err != nil {
 		return err
 	}

@@ -10,14 +10,14 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
-func gatewayAt(name, address string) hosting.Machine {
-	g := &hosting.GatewayReport{Addresses: []string{address}}
-	return hosting.Machine{Name: name, Up: true, Heard: true, Report: hosting.Report{Allowed: hosting.Consent{Sites: true}, Gateway: g}}
+func gatewayAt(name, address string) spec.Machine {
+	g := &spec.GatewayReport{Addresses: []string{address}}
+	return spec.Machine{Name: name, Up: true, Heard: true, Report: spec.Report{Allowed: spec.Consent{Sites: true}, Gateway: g}}
 }
 
 func TestARefusedKeyReplacesNone(t *testing.T) {
@@ -27,17 +27,17 @@ func TestARefusedKeyReplacesNone(t *testing.T) {
 			if method != "hosting.machines" {
 				return store.Call(ctx, method, params, result)
 			}
-			p, version, err := hosting.LoadDNSProvider(ctx, store)
-			all := []hosting.Machine{gatewayAt("a", "192.0.2.1"), gatewayAt("b", "192.0.2.2")}
+			p, version, err := spec.LoadDNSProvider(ctx, store)
+			all := []spec.Machine{gatewayAt("a", "192.0.2.1"), gatewayAt("b", "192.0.2.2")}
 			for i, refused := range []bool{true, p.Secret == "wrong"} { // a never reaches the provider
-				all[i].Report.Gateway.DNS = &hosting.DNSReport{Version: version, Asked: true, Refused: refused, Problem: &hosting.Problem{Text: "no"}}
+				all[i].Report.Gateway.DNS = &spec.DNSReport{Version: version, Asked: true, Refused: refused, Problem: &spec.Problem{Text: "no"}}
 			}
-			*result.(*[]hosting.Machine) = all
+			*result.(*[]spec.Machine) = all
 			return err
 		}}
 		for _, step := range [][2]string{{"wrong", ""}, {"right", "right"}, {"wrong", "right"}, {"right", "right"}} {
-			err := b.setProvider(t.Context(), hosting.DNSProvider{Kind: hosting.Cloudflare, Secret: step[0]})
-			if p, _, _ := hosting.LoadDNSProvider(t.Context(), store); p.Secret != step[1] || (err == nil) != (step[0] == "right") {
+			err := b.setProvider(t.Context(), spec.DNSProvider{Kind: spec.Cloudflare, Secret: step[0]})
+			if p, _, _ := spec.LoadDNSProvider(t.Context(), store); p.Secret != step[1] || (err == nil) != (step[0] == "right") {
 				t.Errorf("after a %s key the colony has %q: %v", step[0], p.Secret, err)
 			}
 		}
@@ -48,8 +48,8 @@ func TestNoSiteGivesAwayADatabaseOrRunsUploads(t *testing.T) {
 	store, mount := registrytest.New(), t.TempDir()
 	b := siteBook{call: store.Call, mounts: []string{mount}}
 	for key, value := range map[string]any{
-		hosting.ServiceKey("/data/db"): hosting.Service{Path: "/data/db", Recipe: "mariadb"}, hosting.ServiceKey("/app"): hosting.Service{Path: "/app"},
-		hosting.SiteKey("php.test"): hosting.Site{Name: "php.test", PHP: "/www"}, hosting.SiteKey("dav.test"): hosting.Site{Name: "dav.test", Dav: "/files"},
+		spec.ServiceKey("/data/db"): spec.Service{Path: "/data/db", Recipe: "mariadb"}, spec.ServiceKey("/app"): spec.Service{Path: "/app"},
+		spec.SiteKey("php.test"): spec.Site{Name: "php.test", PHP: "/www"}, spec.SiteKey("dav.test"): spec.Site{Name: "dav.test", Dav: "/files"},
 	} {
 		text, _ := json.Marshal(value)
 		if err := store.Put(t.Context(), key, text); err != nil {
@@ -59,22 +59,22 @@ func TestNoSiteGivesAwayADatabaseOrRunsUploads(t *testing.T) {
 	if err := cmp.Or(os.Mkdir(mount+"/www", 0o755), os.Symlink("www", mount+"/link")); err != nil {
 		t.Fatal(err)
 	}
-	for refused, sites := range map[bool][]hosting.Site{
+	for refused, sites := range map[bool][]spec.Site{
 		true:  {{Dav: "/"}, {S3: "/data"}, {SFTP: "/app"}, {Root: "/"}, {Root: "/data/db/app"}, {Dav: "/www/uploads"}, {Dav: "/link"}, {PHP: "/files/a"}},
 		false: {{Dav: "/www2"}, {Dav: "/files"}, {Dav: "/app/media"}, {PHP: "/app"}, {Root: "/files/public"}, {Follow: "/app:80"}, {Name: "php.test", Dav: "/www"}},
 	} {
 		for _, s := range sites {
 			s.Name = cmp.Or(s.Name, "new.test")
 			if s.SFTP != "" {
-				s.Name = hosting.SFTP
+				s.Name = spec.SFTP
 			}
-			if err := b.changes().Check(t.Context(), changes.Request{Sites: []hosting.Site{s}, Replace: true}); (err != nil) != refused {
+			if err := b.changes().Check(t.Context(), controller.Request{Sites: []spec.Site{s}, Replace: true}); (err != nil) != refused {
 				t.Errorf("%s: %v", s.Flags(), err)
 			}
 		}
 	}
 	for path, refused := range map[string]bool{"/files/db": true, "/www/db": true, "/db": false} {
-		if err := b.changes().Check(t.Context(), changes.Request{Services: []hosting.Service{{Path: path, Recipe: "redis"}}}); (err != nil) != refused {
+		if err := b.changes().Check(t.Context(), controller.Request{Services: []spec.Service{{Path: path, Recipe: "redis"}}}); (err != nil) != refused {
 			t.Errorf("a database in %s: %v", path, err)
 		}
 	}

@@ -21,11 +21,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 // reportPatience is how long a gateway may take to report a reload.
@@ -33,14 +33,14 @@ const reportPatience = 5 * time.Second
 
 // addition is an entry of `honeyant gateway list --json`.
 type addition struct {
-	hosting.Site
+	spec.Site
 	Names []string `json:"site"`
 	Users string   `json:"users"`
 }
 
 // siteMove is what an import is about to do.
 type siteMove struct {
-	sites  []hosting.Site
+	sites  []spec.Site
 	names  []string // as the machine has them
 	users  []string // their file, if any has logins
 	drives []string // the sites' directories
@@ -76,7 +76,7 @@ func (o *options) importSites(ctx context.Context, config string, replace bool) 
 	if err != nil {
 		return err
 	}
-	if consent, err := hosting.LoadConsent(o.dir); err != nil || !consent.Sites {
+	if consent, err := spec.LoadConsent(o.dir); err != nil || !consent.Sites {
 		return command.Usagef("this machine would no longer serve its sites; first run, as root: honeyant node allow sites")
 	}
 	var added []addition
@@ -90,13 +90,13 @@ func (o *options) importSites(ctx context.Context, config string, replace bool) 
 	move := b.planMove(ctx, added, replace)
 	var moved []siteChange
 	if len(move.sites) > 0 {
-		if move.notes, err = o.importLogins(ctx, move.users, move.drives, move.hosts, slices.Contains(move.names, hosting.SFTP)); err != nil {
+		if move.notes, err = o.importLogins(ctx, move.users, move.drives, move.hosts, slices.Contains(move.names, spec.SFTP)); err != nil {
 			return err
 		}
 		if err := b.keepUsers(ctx, move.sites); err != nil {
 			return err
 		}
-		moved, err = b.try(ctx, changes.Request{Sites: move.sites, Replace: replace, Import: true})
+		moved, err = b.try(ctx, controller.Request{Sites: move.sites, Replace: replace, Import: true})
 		if err != nil {
 			return err
 		}
@@ -106,7 +106,7 @@ func (o *options) importSites(ctx context.Context, config string, replace bool) 
 	}
 	// This machine's last report may still have its own sites.
 	shadowEnds := time.Now().Add(reportPatience)
-	gateways, err := b.await(ctx, readyPatience, moved, func(r *hosting.SiteReport, c siteChange) bool {
+	gateways, err := b.await(ctx, readyPatience, moved, func(r *spec.SiteReport, c siteChange) bool {
 		return isSettled(r, c) && (r == nil || !r.Shadowed || time.Now().After(shadowEnds))
 	})
 	if err != nil {
@@ -132,14 +132,14 @@ func (b siteBook) planMove(ctx context.Context, added []addition, replace bool) 
 			a.Dashboard = ""
 		}
 		if a.SFTP != "" {
-			a.Names = []string{hosting.SFTP}
+			a.Names = []string{spec.SFTP}
 		}
 		a.Users = cmp.Or(a.Users, users.DefaultFile(os.Geteuid(), os.Getenv))
 		for _, name := range a.Names {
 			site, err := b.named(a.Site, name)
 			site, _ = withKnownUser(site, stored)
 			if err == nil {
-				err = colony.Check(ctx, changes.Request{Sites: append(slices.Clone(move.sites), site), Replace: replace})
+				err = colony.Check(ctx, controller.Request{Sites: append(slices.Clone(move.sites), site), Replace: replace})
 			}
 			if err == nil {
 				err = b.checkGuards(ctx, site)
@@ -166,9 +166,9 @@ func (b siteBook) planMove(ctx context.Context, added []addition, replace bool) 
 }
 
 // checkGuards keeps --replace from opening a site on all other gateways.
-func (b siteBook) checkGuards(ctx context.Context, site hosting.Site) error {
+func (b siteBook) checkGuards(ctx context.Context, site spec.Site) error {
 	stored, err := b.list(ctx)
-	i := hosting.FindSite(namesOfSites(stored), site.Name)
+	i := spec.FindSite(namesOfSites(stored), site.Name)
 	if err != nil || i < 0 {
 		return err
 	}
@@ -179,15 +179,15 @@ func (b siteBook) checkGuards(ctx context.Context, site hosting.Site) error {
 	return nil
 }
 
-func (b siteBook) named(site hosting.Site, name string) (_ hosting.Site, err error) {
-	site.Name, err = hosting.SiteName(name)
+func (b siteBook) named(site spec.Site, name string) (_ spec.Site, err error) {
+	site.Name, err = spec.SiteName(name)
 	if err != nil {
 		return site, err
 	}
 	return b.stored(site)
 }
 
-func (move siteMove) show(states []siteState, gateways []hosting.Machine) {
+func (move siteMove) show(states []siteState, gateways []spec.Machine) {
 	if len(states)+len(move.kept) == 0 {
 		fmt.Println("Nothing was added with `honeyant gateway add` on this machine, so there is nothing to move.")
 	}

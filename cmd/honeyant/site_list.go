@@ -16,14 +16,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 type storedSite struct {
-	hosting.Site
+	spec.Site
 	entry registry.Entry
 }
 
@@ -31,7 +31,7 @@ type storedSite struct {
 func readSite(e registry.Entry) storedSite {
 	s := storedSite{entry: e}
 	if json.Unmarshal(e.Value, &s.Site) != nil || s.Key() != e.Key {
-		s.Site = hosting.Site{Name: strings.TrimPrefix(e.Key, registry.Sites)}
+		s.Site = spec.Site{Name: strings.TrimPrefix(e.Key, registry.Sites)}
 	}
 	return s
 }
@@ -53,13 +53,13 @@ func namesOfSites(all []storedSite) (names []string) {
 
 // siteState is a site with what its gateways report.
 type siteState struct {
-	hosting.Site
+	spec.Site
 	ServedBy []string                   `json:"served_by"`
 	Gateways []availability.SiteGateway `json:"gateways"`
 	DNS      availability.Pointing      `json:"dns,omitzero"`
 }
 
-func stateOf(site hosting.Site, version uint64, gateways []hosting.Machine) siteState {
+func stateOf(site spec.Site, version uint64, gateways []spec.Machine) siteState {
 	s := siteState{Site: site, ServedBy: []string{}, Gateways: availability.SiteGateways(site, version, gateways)}
 	for _, g := range s.Gateways {
 		if g.State == "serving" || g.State == "failing" {
@@ -88,7 +88,7 @@ func siteList(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			gateways := slices.DeleteFunc(slices.Clone(machines), func(m hosting.Machine) bool { return !m.Report.Allowed.Sites })
+			gateways := slices.DeleteFunc(slices.Clone(machines), func(m spec.Machine) bool { return !m.Report.Allowed.Sites })
 			states := []siteState{}
 			for _, s := range all {
 				states = append(states, stateOf(s.Site, s.entry.Version, gateways))
@@ -103,7 +103,7 @@ func siteList(o *options) *cobra.Command {
 	}
 }
 
-func (b siteBook) showSites(states []siteState, gateways []hosting.Machine) {
+func (b siteBook) showSites(states []siteState, gateways []spec.Machine) {
 	if len(states) == 0 {
 		fmt.Println("The colony has no site. To begin: honeyant site add example.org --root /srv/colony/www")
 		showSiteNotes(nil, gateways)
@@ -137,7 +137,7 @@ func (s siteState) gatewaysCell() string {
 	return command.Paint(os.Stdout, colour, fmt.Sprintf("%d of %d", good, len(s.Gateways)))
 }
 
-func lacksCertificate(r *hosting.SiteReport) bool {
+func lacksCertificate(r *spec.SiteReport) bool {
 	return r != nil && r.NeedsCertificate && r.CertificateUntil.Before(time.Now())
 }
 
@@ -164,8 +164,8 @@ func (s siteState) certificateCell() string {
 	}
 }
 
-func showSiteNotes(states []siteState, gateways []hosting.Machine) {
-	var notes hosting.Notes
+func showSiteNotes(states []siteState, gateways []spec.Machine) {
+	var notes spec.Notes
 	for _, m := range gateways {
 		if !m.Heard {
 			notes.Add("The colony knows of no working gateway", m.Label(), availability.GatewayProblem(m))
@@ -183,7 +183,7 @@ func showSiteNotes(states []siteState, gateways []hosting.Machine) {
 			case g.State == "failing":
 				notes.Add(s.Name+" fails", g.Machine, g.Report.Problem)
 			case g.State == "loading":
-				notes.Add(s.Name+" is not loaded yet", g.Machine, &hosting.Problem{Text: "the gateway has not reported it"})
+				notes.Add(s.Name+" is not loaded yet", g.Machine, &spec.Problem{Text: "the gateway has not reported it"})
 			}
 		}
 		s.noteCertificate(&notes)
@@ -194,8 +194,8 @@ func showSiteNotes(states []siteState, gateways []hosting.Machine) {
 }
 
 // noteCertificate names one error for all gateways: theirs differ only in details.
-func (s siteState) noteCertificate(notes *hosting.Notes) {
-	p := &hosting.Problem{Text: "it has been ordered", Do: "Look again in a minute: honeyant site ls"}
+func (s siteState) noteCertificate(notes *spec.Notes) {
+	p := &spec.Problem{Text: "it has been ordered", Do: "Look again in a minute: honeyant site ls"}
 	var machines []string
 	about := s.Name + " has no certificate"
 	for _, g := range s.Gateways {
@@ -227,7 +227,7 @@ func showProblem(text, do string) {
 }
 
 // showOwnSites names the sites that die with their machines.
-func showOwnSites(machines []hosting.Machine) {
+func showOwnSites(machines []spec.Machine) {
 	const most = 5
 	for _, m := range machines {
 		var names []string

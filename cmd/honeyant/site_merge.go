@@ -10,30 +10,30 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 // merge takes and returns sites with this machine's paths.
-func (b siteBook) merge(ctx context.Context, flags *siteFlags, typed []hosting.Site) ([]hosting.Site, error) {
+func (b siteBook) merge(ctx context.Context, flags *siteFlags, typed []spec.Site) ([]spec.Site, error) {
 	stored, err := b.list(ctx)
 	if err != nil {
 		return nil, err
 	}
-	find := func(name string) (hosting.Site, bool) {
-		i := hosting.FindSite(namesOfSites(stored), name)
+	find := func(name string) (spec.Site, bool) {
+		i := spec.FindSite(namesOfSites(stored), name)
 		if i < 0 {
-			return hosting.Site{}, false
+			return spec.Site{}, false
 		}
 		return stored[i].At(b.mount()), true
 	}
 	for _, s := range typed {
 		before, _ := find(s.Name)
 		if app := before.Release.App; app != "" {
-			return nil, command.Usagef("%s belongs to the application %s. Change it with honeyant deploy, or first run: honeyant site rm %s", s.Name, app, hosting.ShellWord(s.Name))
+			return nil, command.Usagef("%s belongs to the application %s. Change it with honeyant deploy, or first run: honeyant site rm %s", s.Name, app, spec.ShellWord(s.Name))
 		}
 	}
-	sites, err := hosting.MergeSites(typed, flags.named, find)
+	sites, err := spec.MergeSites(typed, flags.named, find)
 	if err != nil {
 		return nil, command.Usage(err)
 	}
@@ -59,22 +59,22 @@ func (b siteBook) merge(ctx context.Context, flags *siteFlags, typed []hosting.S
 }
 
 // usersOfSites returns the doors that the sites have between them, without any names.
-func usersOfSites(sites []hosting.Site) (u siteUsers) {
-	has := func(field func(hosting.Site) string) bool {
-		return slices.ContainsFunc(sites, func(s hosting.Site) bool { return field(s) != "" })
+func usersOfSites(sites []spec.Site) (u siteUsers) {
+	has := func(field func(spec.Site) string) bool {
+		return slices.ContainsFunc(sites, func(s spec.Site) bool { return field(s) != "" })
 	}
-	u.Dav = has(func(s hosting.Site) string { return s.Dav })
-	u.S3 = has(func(s hosting.Site) string { return s.S3 })
-	u.SFTP = has(func(s hosting.Site) string { return s.SFTP })
-	u.Anonymous = has(func(s hosting.Site) string { return s.Anonymous })
+	u.Dav = has(func(s spec.Site) string { return s.Dav })
+	u.S3 = has(func(s spec.Site) string { return s.S3 })
+	u.SFTP = has(func(s spec.Site) string { return s.SFTP })
+	u.Anonymous = has(func(s spec.Site) string { return s.Anonymous })
 	return u
 }
 
 // showKeptFlags prints all flags of each site that has more than were typed.
-func (b siteBook) showKeptFlags(typed, merged []hosting.Site, added []siteChange) {
+func (b siteBook) showKeptFlags(typed, merged []spec.Site, added []siteChange) {
 	for i, s := range merged {
-		alone, _ := typed[i].Merge(hosting.Site{}, nil) // it has no lines to lose
-		stored := slices.IndexFunc(added, func(c siteChange) bool { return hosting.SiteID(c.site.Name) == hosting.SiteID(s.Name) })
+		alone, _ := typed[i].Merge(spec.Site{}, nil) // it has no lines to lose
+		stored := slices.IndexFunc(added, func(c siteChange) bool { return spec.SiteID(c.site.Name) == spec.SiteID(s.Name) })
 		if stored >= 0 && s.Flags() != alone.Flags() {
 			fmt.Println(command.Clean(s.Name + " has: " + b.flags(added[stored].site))) // people copy the flags, so it is not wrapped
 		}

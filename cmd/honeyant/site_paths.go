@@ -15,8 +15,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 const orServeAlone = ", or serve it from this machine alone with `honeyant gateway add`"
@@ -64,7 +64,7 @@ func (b siteBook) inVolume(dir string) (string, error) {
 }
 
 // stored returns a site with paths from the volume's root.
-func (b siteBook) stored(s hosting.Site) (_ hosting.Site, err error) {
+func (b siteBook) stored(s spec.Site) (_ spec.Site, err error) {
 	s = s.MapPaths(func(dir string) string {
 		found, bad := b.inVolume(dir)
 		if err == nil {
@@ -79,13 +79,13 @@ func (b siteBook) stored(s hosting.Site) (_ hosting.Site, err error) {
 }
 
 // makeDoors creates the missing directory of a drive, S3 or SFTP, which begin empty.
-func (b siteBook) makeDoors(s hosting.Site) (made []string) {
+func (b siteBook) makeDoors(s spec.Site) (made []string) {
 	for _, dir := range []string{s.Dav, s.S3, s.SFTP} {
 		abs, err := filepath.Abs(dir)
 		if dir == "" || err != nil {
 			continue
 		}
-		if _, err := b.inVolume(filepath.Dir(abs)); err == nil && os.Mkdir(abs, changes.WallMode) == nil { // else inVolume says why
+		if _, err := b.inVolume(filepath.Dir(abs)); err == nil && os.Mkdir(abs, controller.WallMode) == nil { // else inVolume says why
 			made = append(made, abs)
 		}
 	}
@@ -98,5 +98,5 @@ func covers(mount, outer, inner string) bool {
 	if outer == "" || inner == "" {
 		return false
 	}
-	return changes.Within(inner, outer) || changes.Within(changes.Actual(mount, inner), changes.Actual(mount, outer))
+	return controller.Within(inner, outer) || controller.Within(controller.Actual(mount, inner), controller.Actual(mount, outer))
 }

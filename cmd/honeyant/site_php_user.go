@@ -17,10 +17,10 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 const sharedUserFlag = "--user www-data"
@@ -37,10 +37,10 @@ type ownUserFlags struct {
 func (f ownUserFlags) asked() bool { return f.forced || f.wanted || f.home != "" }
 
 // readPHPUser takes --user for the user of PHP, if the sites have no drive that it could be for.
-func (s *siteFlags) readPHPUser(sites []hosting.Site) error {
+func (s *siteFlags) readPHPUser(sites []spec.Site) error {
 	own := &s.own
 	own.placed = s.PHP != ""
-	allPHP := !slices.ContainsFunc(sites, func(site hosting.Site) bool { return site.PHP == "" })
+	allPHP := !slices.ContainsFunc(sites, func(site spec.Site) bool { return site.PHP == "" })
 	switch {
 	case own.asked() && !allPHP:
 		return errors.New("--home and --own-user are for --php; other sites run no code")
@@ -54,19 +54,19 @@ func (s *siteFlags) readPHPUser(sites []hosting.Site) error {
 	case own.asked():
 		return errors.New("--home and --own-user are for a site with its own user; leave them or --user out")
 	}
-	err := hosting.CheckPHPUser(s.user...)
+	err := spec.CheckPHPUser(s.user...)
 	own.shared, s.user = s.user[0], nil
 	return err
 }
 
 // withKnownUser gives a PHP site the user that runs its directory already. Nobody else could run a
 // site there. A site of the machine's FPM also stays there when it gets another directory.
-func withKnownUser(site hosting.Site, stored []storedSite) (_ hosting.Site, known bool) {
+func withKnownUser(site spec.Site, stored []storedSite) (_ spec.Site, known bool) {
 	site.UID, site.Home, site.PHPUser = 0, "", ""
 	for _, s := range stored {
 		switch {
 		case site.PHP == "" || s.PHP == "":
-		case s.UID != 0 && (s.PHP == site.PHP || changes.Within(site.PHP, s.Home)):
+		case s.UID != 0 && (s.PHP == site.PHP || controller.Within(site.PHP, s.Home)):
 			site.UID, site.Home, site.PHPUser = s.UID, s.Home, ""
 			return site, true
 		case s.UID == 0 && (s.PHP == site.PHP || s.Key() == site.Key()):
@@ -77,12 +77,12 @@ func withKnownUser(site hosting.Site, stored []storedSite) (_ hosting.Site, know
 }
 
 // tryPHP is try for sites of which some run PHP.
-func (b siteBook) tryPHP(ctx context.Context, r changes.Request, f ownUserFlags) ([]siteChange, error) {
+func (b siteBook) tryPHP(ctx context.Context, r controller.Request, f ownUserFlags) ([]siteChange, error) {
 	stored, err := b.list(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r.Sites = hosting.Respell(r.Sites, namesOfSites(stored))
+	r.Sites = spec.Respell(r.Sites, namesOfSites(stored))
 	isNew, isOne := false, true
 	for i, s := range r.Sites {
 		var known bool
@@ -122,52 +122,52 @@ func (b siteBook) withoutPools(ctx context.Context) (names []string, _ error) {
 }
 
 // tryShared lets sites run in the machine's FPM. It changes no owner.
-func (b siteBook) tryShared(ctx context.Context, r changes.Request, user string, stored []storedSite) ([]siteChange, error) {
+func (b siteBook) tryShared(ctx context.Context, r controller.Request, user string, stored []storedSite) ([]siteChange, error) {
 	if err := needLevel(ctx, b.call, feature.ChosenUsers, "PHP sites with --user"); err != nil {
 		return nil, err
 	}
 	for i := range r.Sites {
 		r.Sites[i].UID, r.Sites[i].Home, r.Sites[i].PHPUser = 0, "", user
 	}
-	all, err := changes.ListWalls(ctx, b.call, changes.WallQuery{Mount: b.mount(), Sites: r.Sites, Snapshots: 1})
+	all, err := controller.ListWalls(ctx, b.call, controller.WallQuery{Mount: b.mount(), Sites: r.Sites, Snapshots: 1})
 	if err != nil {
 		return nil, err
 	}
-	var w changes.Wall // it has none if the leader does not know the directory yet
+	var w controller.Wall // it has none if the leader does not know the directory yet
 	for _, one := range all {
-		if hosting.FindSite(namesOfWall(one), r.Sites[0].Name) >= 0 {
+		if spec.FindSite(namesOfWall(one), r.Sites[0].Name) >= 0 {
 			w = one
 		}
 	}
 	if info, err := os.Stat(b.mount() + w.Path); err == nil && w.Path != "" { // the leader may not know of a chown yet
-		w.Owner, w.Mode = hosting.OwnerOf(info), uint32(info.Mode().Perm())
+		w.Owner, w.Mode = spec.OwnerOf(info), uint32(info.Mode().Perm())
 	}
-	if hosting.IsOwnUser(w.Owner) && w.Mode&0o001 == 0 {
-		return nil, command.Usagef("%s is closed to %s. To give it to that user, first run: chown -R %[2]s: %s", b.mount()+w.Path, user, hosting.ShellWord(b.mount()+w.Path))
+	if spec.IsOwnUser(w.Owner) && w.Mode&0o001 == 0 {
+		return nil, command.Usagef("%s is closed to %s. To give it to that user, first run: chown -R %[2]s: %s", b.mount()+w.Path, user, spec.ShellWord(b.mount()+w.Path))
 	}
 	if err := b.checkAloneInFPM(ctx, r.Sites[0], w, stored); err != nil {
 		return nil, err
 	}
 	added, err := b.try(ctx, r)
-	if err == nil && hosting.IsWebUser(w.Owner) && w.Path != "/" && len(w.Drives)+len(w.Services) == 0 {
+	if err == nil && spec.IsWebUser(w.Owner) && w.Path != "/" && len(w.Drives)+len(w.Services) == 0 {
 		closeToOthers(b.mount(), w.Path)
 	}
 	return added, err
 }
 
-func namesOfWall(w changes.Wall) (names []string) {
+func namesOfWall(w controller.Wall) (names []string) {
 	for _, s := range w.Sites {
 		names = append(names, s.Name)
 	}
 	return names
 }
 
-func (b siteBook) checkAloneInFPM(ctx context.Context, site hosting.Site, w changes.Wall, stored []storedSite) error {
+func (b siteBook) checkAloneInFPM(ctx context.Context, site spec.Site, w controller.Wall, stored []storedSite) error {
 	if before, known := withKnownUser(site, stored); known && before.UID == 0 {
 		return nil
 	}
 	i := slices.IndexFunc(stored, func(s storedSite) bool {
-		return s.UID == 0 && s.PHPUser != "" && hosting.FindSite(namesOfWall(w), s.Name) < 0
+		return s.UID == 0 && s.PHPUser != "" && spec.FindSite(namesOfWall(w), s.Name) < 0
 	})
 	if i < 0 {
 		return nil
@@ -177,12 +177,12 @@ func (b siteBook) checkAloneInFPM(ctx context.Context, site hosting.Site, w chan
 		return err
 	}
 	return command.Usagef("%s runs as %s already, so each site could read the other's passwords. Leave --user out, or first give that site its own user: honeyant site add %s --replace --user ''",
-		stored[i].Name, stored[i].PHPUser, hosting.ShellWord(stored[i].Name))
+		stored[i].Name, stored[i].PHPUser, spec.ShellWord(stored[i].Name))
 }
 
 // keepUsers gives the PHP sites of an import the user that they have now, so that they are served
 // throughout.
-func (b siteBook) keepUsers(ctx context.Context, sites []hosting.Site) error {
+func (b siteBook) keepUsers(ctx context.Context, sites []spec.Site) error {
 	stored, err := b.list(ctx)
 	if err != nil {
 		return err
@@ -192,7 +192,7 @@ func (b siteBook) keepUsers(ctx context.Context, sites []hosting.Site) error {
 		var known bool
 		sites[i], known = withKnownUser(s, stored)
 		if s.PHP != "" && !known && level >= feature.ChosenUsers {
-			sites[i].PHPUser = hosting.WebUser(0)
+			sites[i].PHPUser = spec.WebUser(0)
 		}
 	}
 	return err
@@ -203,7 +203,7 @@ var oneLine = strings.NewReplacer(".\n", ". ", "\n", ". ")
 
 // encloseImported then gives them their own users, and returns notes on those that have got none.
 // A machine that still serves its own site of that name would be locked out.
-func (b siteBook) encloseImported(ctx context.Context, moved []siteChange, gateways []hosting.Machine) (notes []string) {
+func (b siteBook) encloseImported(ctx context.Context, moved []siteChange, gateways []spec.Machine) (notes []string) {
 	tried := map[string]bool{"": true}
 	for _, c := range moved {
 		s := c.site
@@ -218,11 +218,11 @@ func (b siteBook) encloseImported(ctx context.Context, moved []siteChange, gatew
 			}
 		}
 		if err == nil {
-			_, err = b.tryPHP(ctx, changes.Request{Sites: []hosting.Site{s}, Replace: true}, ownUserFlags{wanted: true})
+			_, err = b.tryPHP(ctx, controller.Request{Sites: []spec.Site{s}, Replace: true}, ownUserFlags{wanted: true})
 		}
 		if err != nil {
 			notes = append(notes, fmt.Sprintf("%s still runs in the machine's PHP-FPM: %s. To try again: honeyant site add %s --replace --user ''",
-				s.Name, oneLine.Replace(honeyant.Plain(err)), hosting.ShellWord(s.Name)))
+				s.Name, oneLine.Replace(honeyant.Plain(err)), spec.ShellWord(s.Name)))
 		}
 	}
 	return notes

@@ -12,15 +12,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 func TestAPHPSiteKeepsTheUserOfItsDirectory(t *testing.T) {
 	stored := []storedSite{
-		{Site: hosting.Site{Name: "own.test", PHP: "/shop/public", Home: "/shop", UID: 70001}},
-		{Site: hosting.Site{Name: "chosen.test", PHP: "/chosen", PHPUser: "apache"}},
-		{Site: hosting.Site{Name: "old.test", PHP: "/old"}},
+		{Site: spec.Site{Name: "own.test", PHP: "/shop/public", Home: "/shop", UID: 70001}},
+		{Site: spec.Site{Name: "chosen.test", PHP: "/chosen", PHPUser: "apache"}},
+		{Site: spec.Site{Name: "old.test", PHP: "/old"}},
 	}
 	for site, want := range map[[2]string]string{
 		{"own.test", "/shop/public"}:   "70001 /shop  true",
@@ -33,7 +33,7 @@ func TestAPHPSiteKeepsTheUserOfItsDirectory(t *testing.T) {
 		{"old.test", "/old"}:           "0   true",
 		{"new.test", "/new"}:           "0   false",
 	} {
-		s, known := withKnownUser(hosting.Site{Name: site[0], PHP: site[1]}, stored)
+		s, known := withKnownUser(spec.Site{Name: site[0], PHP: site[1]}, stored)
 		if got := fmt.Sprintf("%d %s %s %t", s.UID, s.Home, s.PHPUser, known); got != want {
 			t.Errorf("%s: %q, want %q", site, got, want)
 		}
@@ -51,15 +51,15 @@ func TestAPHPSiteTakesNoDirectoryFromOthers(t *testing.T) {
 	if err := os.Symlink("public", mount+"/shop/current"); err != nil {
 		t.Fatal(err)
 	}
-	var wall changes.Wall
+	var wall controller.Wall
 	var noPools bool
 	b := siteBook{mounts: []string{mount}, call: func(_ context.Context, _ string, params, result any) error {
 		switch result := result.(type) {
-		case *[]hosting.Machine:
-			*result = []hosting.Machine{{Name: "a", Report: hosting.Report{Allowed: hosting.Consent{Sites: true}, NoPools: noPools}}}
-		case *[]changes.Wall:
-			wall.Path = cmp.Or(params.(changes.WallQuery).Sites[0].Home, "/shop")
-			*result = []changes.Wall{wall}
+		case *[]spec.Machine:
+			*result = []spec.Machine{{Name: "a", Report: spec.Report{Allowed: spec.Consent{Sites: true}, NoPools: noPools}}}
+		case *[]controller.Wall:
+			wall.Path = cmp.Or(params.(controller.WallQuery).Sites[0].Home, "/shop")
+			*result = []controller.Wall{wall}
 		default:
 			return json.Unmarshal([]byte(`{"level":9}`), result)
 		}
@@ -67,7 +67,7 @@ func TestAPHPSiteTakesNoDirectoryFromOthers(t *testing.T) {
 	}}
 	plan := func(dir string, f ownUserFlags, want string) {
 		t.Helper()
-		_, _, err := b.planOwnUser(t.Context(), []hosting.Site{{Name: "a.test", PHP: dir}}, f)
+		_, _, err := b.planOwnUser(t.Context(), []spec.Site{{Name: "a.test", PHP: dir}}, f)
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s with %+v: %v; want %q", dir, f, err, want)
 		}
@@ -83,11 +83,11 @@ func TestAPHPSiteTakesNoDirectoryFromOthers(t *testing.T) {
 	wall.Owner = 33
 	plan("/shop/public", ownUserFlags{}, "--home")
 	plan("/shop/public", ownUserFlags{wanted: true}, "<nil>")
-	for _, wall = range []changes.Wall{
+	for _, wall = range []controller.Wall{
 		{Drives: []string{"files.test"}},
-		{Services: []changes.WalledService{{Path: "/www"}}},
-		{Services: []changes.WalledService{{Path: "/www/api", UID: 70001, Own: true}}},
-		{Sites: []hosting.Site{{PHP: "/www"}, {PHP: "/www/blog", UID: 70001}}},
+		{Services: []controller.WalledService{{Path: "/www"}}},
+		{Services: []controller.WalledService{{Path: "/www/api", UID: 70001, Own: true}}},
+		{Sites: []spec.Site{{PHP: "/www"}, {PHP: "/www/blog", UID: 70001}}},
 	} {
 		plan("/www", ownUserFlags{}, "another site or service")
 	}

@@ -9,14 +9,14 @@ import (
 	"context"
 	"os"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/host/private"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/release"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/release"
+	"github.com/honeyant/honeyant/internal/private"
 )
 
 // tellOfHidden takes a site as it is stored.
-func tellOfHidden(ctx context.Context, s hosting.Site, mount string) {
+func tellOfHidden(ctx context.Context, s spec.Site, mount string) {
 	if text := private.Note(release.Hidden(ctx, s, mount)); text != "" {
 		command.PrintText(os.Stderr, "", command.Clean(text))
 	}

@@ -12,17 +12,17 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // namePatience is for a gateway to look up a new name at the provider.
 const namePatience = 10 * time.Second
 
 // awaitNames returns the gateways once it is known whether the colony can keep the sites' records.
-func (b siteBook) awaitNames(ctx context.Context, changes []siteChange, gateways []hosting.Machine) []hosting.Machine {
+func (b siteBook) awaitNames(ctx context.Context, changes []siteChange, gateways []spec.Machine) []spec.Machine {
 	unknown := func(c siteChange) bool {
 		return c.site.DNSName() != "" && availability.AtProvider(c.site.DNSName(), gateways) == nil
 	}
@@ -38,9 +38,9 @@ func (b siteBook) awaitNames(ctx context.Context, changes []siteChange, gateways
 }
 
 // showRecords prints the address records that the names need, as a zone file has them.
-func showRecords(states []siteState, gateways []hosting.Machine) {
+func showRecords(states []siteState, gateways []spec.Machine) {
 	var lines []string
-	var notes []*hosting.Problem
+	var notes []*spec.Problem
 	kept := true
 	for _, s := range states {
 		if s.DNSName() == "" {
@@ -88,7 +88,7 @@ func pointingCell(p availability.Pointing) string {
 }
 
 // showNameNotes says which names lead visitors astray.
-func showNameNotes(states []siteState, gateways []hosting.Machine) {
+func showNameNotes(states []siteState, gateways []spec.Machine) {
 	shown := map[string]bool{}
 	for _, s := range states {
 		if p := s.DNS.Problem(s.DNSName(), len(availability.DNSReports(gateways)) > 0); p != nil && !shown[s.DNSName()] {
@@ -102,8 +102,8 @@ func showNameNotes(states []siteState, gateways []hosting.Machine) {
 	showProviderProblems(gateways)
 }
 
-func showProviderProblems(gateways []hosting.Machine) {
-	var notes hosting.Notes
+func showProviderProblems(gateways []spec.Machine) {
+	var notes spec.Notes
 	for _, m := range gateways {
 		if g := m.Report.Gateway; g != nil && g.DNS != nil && g.DNS.Problem != nil {
 			notes.Add("The DNS provider fails", m.Label(), g.DNS.Problem)

@@ -16,12 +16,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 func newSnapshot(o *options) *cobra.Command {
@@ -50,8 +50,8 @@ func snapshotCreate(o *options) *cobra.Command {
 			if !utf8.ValidString(name) {
 				return command.Usagef("--name %q is not UTF-8; choose another name", name)
 			}
-			var s node.SnapshotReply
-			if err := o.client().Call(cmd.Context(), "snapshot.create", node.SnapshotRequest{Path: path, Name: name}, &s); err != nil {
+			var s daemon.SnapshotReply
+			if err := o.client().Call(cmd.Context(), "snapshot.create", daemon.SnapshotRequest{Path: path, Name: name}, &s); err != nil {
 				return err
 			}
 			err = o.console().Follow(cmd.Context(), func() (string, bool, error) {
@@ -130,7 +130,7 @@ func listVersions(ctx context.Context, o *options, at string) error {
 		return err
 	}
 	var all []snapshot.Version
-	if err := o.client().Call(ctx, "snapshot.versions", node.SnapshotRequest{Path: typed.EscapePath(at)}, &all); err != nil {
+	if err := o.client().Call(ctx, "snapshot.versions", daemon.SnapshotRequest{Path: parse.EscapePath(at)}, &all); err != nil {
 		return err
 	}
 	if o.json {
@@ -172,7 +172,7 @@ func snapshotRemove(o *options) *cobra.Command {
 				return err
 			}
 			for _, name := range args {
-				if err := o.client().Call(cmd.Context(), "snapshot.rm", node.SnapshotRequest{Name: name}, nil); err != nil {
+				if err := o.client().Call(cmd.Context(), "snapshot.rm", daemon.SnapshotRequest{Name: name}, nil); err != nil {
 					return err
 				}
 			}
@@ -203,7 +203,7 @@ func snapshotSchedule(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			req := node.ScheduleRequest{Schedule: snapshot.Schedule{Path: path}}
+			req := daemon.ScheduleRequest{Schedule: snapshot.Schedule{Path: path}}
 			if words := args[1:]; len(words) > 0 && words[len(words)-1] == "off" {
 				req.Remove = true
 				if len(words) > 1 {
@@ -231,7 +231,7 @@ func lacksSchedulePath(args []string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-func changeSchedule(ctx context.Context, o *options, req node.ScheduleRequest) error {
+func changeSchedule(ctx context.Context, o *options, req daemon.ScheduleRequest) error {
 	var before []snapshot.Schedule
 	_ = o.client().Call(ctx, "snapshot.schedules", nil, &before) // the change says what is wrong
 	if err := o.client().Call(ctx, "snapshot.schedule", req, nil); err != nil || o.json {
@@ -278,8 +278,8 @@ func printSchedules(all []snapshot.Schedule) {
 // tellOfSnapshots names the snapshots that still have a daemonPath, for whoever wants it erased.
 func tellOfSnapshots(ctx context.Context, o *options, at string) {
 	var all []snapshot.Version
-	if err := o.client().Call(ctx, "snapshot.versions", node.SnapshotRequest{Path: at}, &all); err != nil {
-		fmt.Printf("Snapshots may still have it. See: honeyant snapshot ls %s\n", command.Clean(typed.UnescapePath(at)))
+	if err := o.client().Call(ctx, "snapshot.versions", daemon.SnapshotRequest{Path: at}, &all); err != nil {
+		fmt.Printf("Snapshots may still have it. See: honeyant snapshot ls %s\n", command.Clean(parse.UnescapePath(at)))
 		return
 	}
 	var names []string

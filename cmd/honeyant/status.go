@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/frontend/fuse"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/cmd/internal/status"
+	"github.com/honeyant/honeyant/filesystem/fuse"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newStatus(o *options) *cobra.Command {
@@ -49,14 +49,14 @@ func printStatus(ctx context.Context, o *options, w io.Writer) error {
 	if err := o.client().Ping(ctx); err != nil {
 		return err
 	}
-	var s admin.Status
+	var s api.Status
 	if err := o.client().Call(ctx, "status", nil, &s); err != nil {
 		return err
 	}
 	open := findOpen(ctx, o.client().Call, &s)
 	if o.json {
 		whole := struct {
-			admin.Status
+			api.Status
 			openStatus
 		}{s, open}
 		if err := command.PrintJSON(w, whole); err != nil {
@@ -72,7 +72,7 @@ func printStatus(ctx context.Context, o *options, w io.Writer) error {
 	return nil
 }
 
-func showStatus(w io.Writer, s *admin.Status) {
+func showStatus(w io.Writer, s *api.Status) {
 	status.Health(w, s)
 	fmt.Fprintln(w)
 	if len(s.Applications.Shown)+len(s.Sites)+len(s.Services) > 0 {
@@ -108,7 +108,7 @@ func watchStatus(ctx context.Context, o *options) error {
 		if command.IsTerminal(os.Stdout) && !o.json {
 			fmt.Print("\033[H\033[2J")
 		}
-		if err := printStatus(ctx, o, os.Stdout); err != nil && admin.Unreachable(err) {
+		if err := printStatus(ctx, o, os.Stdout); err != nil && api.Unreachable(err) {
 			fmt.Fprintln(os.Stderr, "honeyant:", err)
 		}
 		select {

@@ -7,16 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/status"
 )
 
 // sampleApps has a note and a machine that end with tail.
 func sampleApps(tail string) availability.Overview {
 	now := time.Now()
-	job := func(name, schedule string, last hosting.JobRun) hosting.JobStatus {
-		return hosting.JobStatus{ID: hosting.JobID{App: "shop", Name: name}, Schedule: schedule, Next: now.Add(time.Hour), Past: []hosting.JobRun{last}}
+	job := func(name, schedule string, last spec.JobRun) spec.JobStatus {
+		return spec.JobStatus{ID: spec.JobID{App: "shop", Name: name}, Schedule: schedule, Next: now.Add(time.Hour), Past: []spec.JobRun{last}}
 	}
 	verdicts := map[string]*availability.Verdict{
 		"wiki": {State: availability.Down, Text: "It is down, because its database does not work."},
@@ -24,15 +24,15 @@ func sampleApps(tail string) availability.Overview {
 		"blog": {State: availability.Served, CanLose: 1, Text: "It survives the failure of any one machine."},
 	}
 	return availability.Overview{More: 2, Verdicts: verdicts, Shown: []availability.AppOverview{
-		{Name: "wiki", Kind: hosting.ComposeApp, State: availability.Down, Live: 1, Sites: []string{"wiki.example.org"}, Address: "127.0.0.7:13000", Machines: []string{},
+		{Name: "wiki", Kind: spec.ComposeApp, State: availability.Down, Live: 1, Sites: []string{"wiki.example.org"}, Address: "127.0.0.7:13000", Machines: []string{},
 			Releases: []availability.ReleaseOverview{{Number: 1, Time: now, Note: "3 files"}}},
-		{Name: "shop", Kind: hosting.CommandApp, State: availability.Served, Live: 11, Sites: []string{"shop.example.org"}, Service: "/apps/shop", Address: "127.0.0.7:18080", Machines: []string{"web" + tail},
+		{Name: "shop", Kind: spec.CommandApp, State: availability.Served, Live: 11, Sites: []string{"shop.example.org"}, Service: "/apps/shop", Address: "127.0.0.7:18080", Machines: []string{"web" + tail},
 			Releases: []availability.ReleaseOverview{{Number: 12, Time: now, Note: "14 files changed" + tail}, {Number: 11, Time: now, Note: "set MAIL_HOST"}, {Number: 9, Time: now, Note: "1 file changed"}},
-			Jobs: []hosting.JobStatus{job("report", "CRON_TZ=Europe/Berlin 30 6 * * mon", hosting.JobRun{Result: hosting.RunMissed, Due: now}),
-				job("mail", "*/5 * * * *", hosting.JobRun{Result: hosting.RunOK, Began: now, Machine: "web"})}},
-		{Name: "blog", Kind: hosting.PHPApp, State: availability.Served, Live: 2, Sites: []string{"example.org", "www.example.org"}, Machines: []string{"web", "mail"},
+			Jobs: []spec.JobStatus{job("report", "CRON_TZ=Europe/Berlin 30 6 * * mon", spec.JobRun{Result: spec.RunMissed, Due: now}),
+				job("mail", "*/5 * * * *", spec.JobRun{Result: spec.RunOK, Began: now, Machine: "web"})}},
+		{Name: "blog", Kind: spec.PHPApp, State: availability.Served, Live: 2, Sites: []string{"example.org", "www.example.org"}, Machines: []string{"web", "mail"},
 			Releases: []availability.ReleaseOverview{{Number: 2, Time: now, Note: "2 files changed"}},
-			Jobs:     []hosting.JobStatus{{ID: hosting.JobID{App: "blog", Name: "cron"}, Schedule: "@hourly", Running: &hosting.JobRun{Began: now, Machine: "mail"}}}},
+			Jobs:     []spec.JobStatus{{ID: spec.JobID{App: "blog", Name: "cron"}, Schedule: "@hourly", Running: &spec.JobRun{Began: now, Machine: "mail"}}}},
 	}}
 }
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/hosting/availability"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/cmd/internal/status"
 )
 
 // sampleSites has a site in each state. The first name ends with tail.
@@ -26,7 +26,7 @@ func sampleSites(tail string) []availability.Site {
 }
 
 func TestStatusListsTheSites(t *testing.T) {
-	s := admin.Status{Sites: sampleSites("")}
+	s := api.Status{Sites: sampleSites("")}
 	s.Availability.Sites.Total = 7
 	var out strings.Builder
 	status.Sites(&out, &s)

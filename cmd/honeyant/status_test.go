@@ -6,25 +6,25 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 // What people see of a colony at rest, and of one where a node keeps others waiting.
 func TestStatusText(t *testing.T) {
-	s := &admin.Status{
+	s := &api.Status{
 		Leader: "n1",
 		Health: "ok", Headline: "All is well. Any one machine can fail, and all files are still there.",
-		Nodes: []admin.NodeStatus{
+		Nodes: []api.NodeStatus{
 			{ID: "n1", Name: "ada", Address: "10.0.0.1:7268", State: "up", Role: "voter", Leader: true, SilentSeconds: 0.8, UsedBytes: 5 << 30, AvailableBytes: 15 << 30, CapacityBytes: 20 << 30},
 			{ID: "n2", Name: "bob", Address: "10.0.0.2:7268", State: "up", Role: "voter", SilentSeconds: 0.2, UsedBytes: 5 << 30, AvailableBytes: 15 << 30, CapacityBytes: 20 << 30},
 		},
-		Chunks: admin.ChunkStatus{Total: 1280}, Bytes: admin.ByteStatus{Capacity: 20 << 30, Used: 5 << 30, Available: 15 << 30},
-		Backup: &admin.BackupStatus{AgeSeconds: 600, Copies: 2, Bytes: 1 << 20},
-		Mounts: []admin.MountStatus{
+		Chunks: api.ChunkStatus{Total: 1280}, Bytes: api.ByteStatus{Capacity: 20 << 30, Used: 5 << 30, Available: 15 << 30},
+		Backup: &api.BackupStatus{AgeSeconds: 600, Copies: 2, Bytes: 1 << 20},
+		Mounts: []api.MountStatus{
 			{Volume: "main", Path: "/srv/colony", Transport: "uring", OpenFiles: 3, HeldInodes: 5, SharedInodes: 120},
 			{Volume: "main", Path: "/mnt", Transport: "dev", HeldInodes: 5, SharedInodes: 120},
 		},
-		Memory: admin.MemoryStatus{RSSBytes: 90 << 20, CapBytes: 96 << 20},
+		Memory: api.MemoryStatus{RSSBytes: 90 << 20, CapBytes: 96 << 20},
 	}
 	shows := func(what, want string) {
 		t.Helper()
@@ -51,7 +51,7 @@ journal empty
 memory  90 MiB resident, cap 96 MiB
 `)
 
-	s.Findings = []admin.Finding{{Level: "notice", Title: "n2 (bob) keeps others waiting for /srv/colony/a: it has not given it back for 3.2 s, and has been silent for 3.4 s."}}
+	s.Findings = []api.Finding{{Level: "notice", Title: "n2 (bob) keeps others waiting for /srv/colony/a: it has not given it back for 3.2 s, and has been silent for 3.4 s."}}
 	s.Nodes[1].SilentSeconds = 3.4
 	s.Mounts = s.Mounts[:1]
 	m := &s.Mounts[0]

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/cli/status"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/status"
 )
 
 func newStore(o *options) *cobra.Command {
@@ -17,7 +17,7 @@ func newStore(o *options) *cobra.Command {
 		Use: "ls", Short: "List stores", Args: cobra.NoArgs,
 		Example: "  honeyant store ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "store.ls", nil, func(stores []admin.StoreStatus) {
+			return printAnswer(cmd.Context(), o, "store.ls", nil, func(stores []api.StoreStatus) {
 				status.Stores(os.Stdout, stores, o.console().Names(cmd.Context()))
 			})
 		},

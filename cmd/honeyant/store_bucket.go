@@ -15,13 +15,13 @@ import (
 	"golang.org/x/term"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/advice"
-	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/costs"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/ui/typed/saved"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/costs"
+	"github.com/honeyant/honeyant/cmd/internal/status"
+	"github.com/honeyant/honeyant/internal/parse/saved"
+	"github.com/honeyant/honeyant/storage/bucket"
 )
 
 // s3Flags say how to reach a bucket.
@@ -93,7 +93,7 @@ func promptHidden(what, hint string) (string, error) {
 
 func storeAdd(o *options) *cobra.Command {
 	var flags s3Flags
-	var req admin.BucketRequest
+	var req api.BucketRequest
 	var plan string
 	var readBack bool
 	c := &cobra.Command{
@@ -112,7 +112,7 @@ func storeAdd(o *options) *cobra.Command {
 			if cmd.Flags().Changed("read-back") {
 				req.ReadBack = &readBack
 			}
-			return printAnswer(cmd.Context(), o, "store.add", req, func(b admin.BucketStatus) {
+			return printAnswer(cmd.Context(), o, "store.add", req, func(b api.BucketStatus) {
 				status.AddedBucket(os.Stdout, &b)
 			})
 		},
@@ -166,7 +166,7 @@ func storeRemove(o *options) *cobra.Command {
 		Example: "  honeyant store rm archive\n  honeyant store rm s2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var url string
-			if err := o.client().Call(cmd.Context(), "store.rm", admin.StoreRequest{Store: args[0]}, &url); err != nil {
+			if err := o.client().Call(cmd.Context(), "store.rm", api.StoreRequest{Store: args[0]}, &url); err != nil {
 				return err
 			}
 			if url == "" {

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func newToken(o *options) *cobra.Command {
@@ -33,8 +33,8 @@ func tokenCreate(o *options) *cobra.Command {
 			if ttl.fromNow() <= 0 {
 				return command.Usagef("--ttl must be more than 0")
 			}
-			var join admin.Join
-			err := o.client().Call(cmd.Context(), "token.create", admin.TokenRequest{TTLSeconds: ttl.fromNow().Seconds(), Uses: uses, Client: client}, &join)
+			var join api.Join
+			err := o.client().Call(cmd.Context(), "token.create", api.TokenRequest{TTLSeconds: ttl.fromNow().Seconds(), Uses: uses, Client: client}, &join)
 			if client && errors.Is(err, honeyant.Invalid) {
 				return fmt.Errorf("%w\nThe leader is too old for clients; upgrade all machines, and run honeyant upgrade --finish", err)
 			}
@@ -51,9 +51,9 @@ func tokenCreate(o *options) *cobra.Command {
 }
 
 // printJoin prints the one line that the next machine needs.
-func printJoin(o *options, join admin.Join) error {
+func printJoin(o *options, join api.Join) error {
 	if o.json {
-		return command.PrintJSON(os.Stdout, map[string]admin.Join{"join": join})
+		return command.PrintJSON(os.Stdout, map[string]api.Join{"join": join})
 	}
 	fmt.Printf("honeyant join %s --token %s\n", join.Address, join.Token)
 	return nil
@@ -64,7 +64,7 @@ func tokenList(o *options) *cobra.Command {
 		Use: "ls", Short: "List tokens", Args: cobra.NoArgs,
 		Example: "  honeyant token ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "token.ls", nil, func(tokens []admin.TokenStatus) {
+			return printAnswer(cmd.Context(), o, "token.ls", nil, func(tokens []api.TokenStatus) {
 				names := o.console().Names(cmd.Context())
 				rows := [][]string{}
 				for _, t := range tokens {

@@ -10,13 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/cli/recovery"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/node/commands"
-	"github.com/honeyant/honeyant/trash"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/trash"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newTrash(o *options) *cobra.Command {
@@ -29,7 +29,7 @@ func newTrash(o *options) *cobra.Command {
 }
 
 func trashList(o *options) *cobra.Command {
-	var req commands.TrashRequest
+	var req handlers.TrashRequest
 	c := &cobra.Command{
 		Use: "ls [PATH]", Short: "List deleted files, the newest last", Args: cobra.MaximumNArgs(1),
 		Example: "  honeyant trash ls\n  honeyant trash ls /srv/colony/photos --limit 500",
@@ -41,7 +41,7 @@ func trashList(o *options) *cobra.Command {
 				return err
 			}
 			req.Path = trash.Escape(req.Path)
-			var r commands.TrashReply
+			var r handlers.TrashReply
 			if err := recovery.OnTrash(cmd.Context(), o.console(), "trash.ls", req, &r); err != nil {
 				return err
 			}
@@ -100,8 +100,8 @@ func trashEmpty(o *options) *cobra.Command {
 			if err := confirm("The deleted files of "+command.Clean(cmp.Or(at, "the whole colony"))+" will be lost.", yes); err != nil {
 				return err
 			}
-			var r commands.TrashReply
-			if err := recovery.OnTrash(cmd.Context(), o.console(), "trash.empty", commands.TrashRequest{Path: trash.Escape(at)}, &r); err != nil {
+			var r handlers.TrashReply
+			if err := recovery.OnTrash(cmd.Context(), o.console(), "trash.empty", handlers.TrashRequest{Path: trash.Escape(at)}, &r); err != nil {
 				return err
 			}
 			if o.json {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/internal/deploy/lifecycle"
-	"github.com/honeyant/honeyant/internal/util/howto"
+	"github.com/honeyant/honeyant/internal/host/howto"
 )
 
 // startHint says how the daemon is started. A service manager that has nothing for it yet gets it.

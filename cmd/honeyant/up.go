@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/fleet"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/desk/crossbuild"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/status"
+	"github.com/honeyant/honeyant/provision/fleet"
+	"github.com/honeyant/honeyant/provision/fleet/crossbuild"
 )
 
 // fleetFlags are what all commands ask that work on machines over ssh.
@@ -95,7 +95,7 @@ func newUp(o *options) *cobra.Command {
 			if plan.Client && (plan.Capacity != "" || plan.Replace != "" || keyFile != "") {
 				return command.Usagef("a client stores nothing and gets no key of the colony; leave out --capacity, --replace and --key-file")
 			}
-			allowed, err := hosting.ParseConsent(allow)
+			allowed, err := spec.ParseConsent(allow)
 			if err != nil {
 				return command.Usagef("--allow: %v", err)
 			}

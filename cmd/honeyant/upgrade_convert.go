@@ -15,22 +15,22 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/fleet"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/agent"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/convert"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/hosting/agent"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/convert"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/provision/fleet"
 )
 
 func newConvert(o *options) *cobra.Command {
 	return &cobra.Command{
-		Use: changes.ConvertArgument, Short: "Close what older releases have left open; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
-		Example: "  honeyant " + changes.ConvertArgument,
+		Use: controller.ConvertArgument, Short: "Close what older releases have left open; the daemon starts this", Args: cobra.NoArgs, Hidden: true,
+		Example: "  honeyant " + controller.ConvertArgument,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return agent.ServeChild(os.Stdin, func(string, struct{}) error {
 				colony, err := openColony(cmd.Context(), o)
@@ -46,7 +46,7 @@ func newConvert(o *options) *cobra.Command {
 
 // upgradeReport is what `upgrade` prints.
 type upgradeReport struct {
-	commands.UpgradeReply
+	handlers.UpgradeReply
 	Closes     []convert.Item    `json:"-"`
 	Conversion *convert.Progress `json:"conversion,omitempty"`
 }
@@ -60,7 +60,7 @@ func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) 
 		}
 		return nil
 	}
-	if err := call(ctx, "upgrade", commands.UpgradeRequest{Hold: hold, Finish: finish}, &r.UpgradeReply); err != nil {
+	if err := call(ctx, "upgrade", handlers.UpgradeRequest{Hold: hold, Finish: finish}, &r.UpgradeReply); err != nil {
 		return err
 	}
 	switch {
@@ -86,14 +86,14 @@ func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) 
 }
 
 // awaitConversion brings the reply up to date, since the level may rise only meanwhile.
-func awaitConversion(ctx context.Context, call daemonCall, r *commands.UpgradeReply) (*convert.Progress, error) {
+func awaitConversion(ctx context.Context, call daemonCall, r *handlers.UpgradeReply) (*convert.Progress, error) {
 	if !mayReadRegistry(ctx, call) {
 		return nil, nil
 	}
 	p, err := convert.Await(ctx, call)
 	if err == nil && r.Level < r.Next {
 		note := r.Note
-		err = call(ctx, "upgrade", commands.UpgradeRequest{}, r)
+		err = call(ctx, "upgrade", handlers.UpgradeRequest{}, r)
 		r.Note = note
 	}
 	return &p, err
@@ -101,7 +101,7 @@ func awaitConversion(ctx context.Context, call daemonCall, r *commands.UpgradeRe
 
 // mayReadRegistry is false on a client, and below the level that has a registry.
 func mayReadRegistry(ctx context.Context, call daemonCall) bool {
-	_, err := hosting.LoadConversion(ctx, registry.Client{Call: changes.Patient(call)})
+	_, err := spec.LoadConversion(ctx, registry.Client{Call: controller.Patient(call)})
 	return err == nil
 }
 
@@ -110,7 +110,7 @@ func pendingConversion(ctx context.Context, call daemonCall) *convert.Progress {
 	ctx, cancel := context.WithTimeout(ctx, glanceDeadline)
 	defer cancel()
 	colony := registry.Client{Call: call}
-	state, err := hosting.LoadConversion(ctx, colony)
+	state, err := spec.LoadConversion(ctx, colony)
 	if err != nil || state.Done || needLevel(ctx, call, feature.Conversion, "") != nil {
 		return nil
 	}
@@ -123,7 +123,7 @@ func pendingConversion(ctx context.Context, call daemonCall) *convert.Progress {
 
 // listCloses also works with the daemon of an older release.
 func listCloses(ctx context.Context, o *options) []convert.Item {
-	hosts, err := hosting.HostsAnything(ctx, registry.Client{Call: o.client().Call})
+	hosts, err := spec.HostsAnything(ctx, registry.Client{Call: o.client().Call})
 	if err != nil || !hosts { // a client cannot tell, and an early release has no registry
 		return nil
 	}

@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func (o *options) accounts() accounts.Store {
@@ -126,7 +126,7 @@ func (o *options) checkNewUser(ctx context.Context, all accounts.All, name strin
 	if err != nil {
 		return err
 	}
-	return all.CheckUnused(name, hosting.ShellWord(name), append(mounts, "")[0])
+	return all.CheckUnused(name, spec.ShellWord(name), append(mounts, "")[0])
 }
 
 func userPassword(o *options) *cobra.Command {
@@ -226,14 +226,14 @@ func (o *options) warnOfFolders(ctx context.Context, names ...string) {
 
 // warnOfGateways says where a login that was taken away may still work.
 func (o *options) warnOfGateways(ctx context.Context) {
-	var machines []hosting.Machine
+	var machines []spec.Machine
 	_ = o.client().Call(ctx, "hosting.machines", nil, &machines) // the change is made already
 	var away, own []string
 	for _, m := range machines {
 		if m.Report.Allowed.Sites && !m.Heard {
 			away = append(away, m.Name)
 		}
-		if g := m.Report.Gateway; g != nil && slices.ContainsFunc(g.Sites, func(s hosting.SiteReport) bool { return s.Local }) {
+		if g := m.Report.Gateway; g != nil && slices.ContainsFunc(g.Sites, func(s spec.SiteReport) bool { return s.Local }) {
 			own = append(own, m.Name)
 		}
 	}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func userAdmin(o *options) *cobra.Command {
@@ -74,7 +74,7 @@ func tellOfSiteNames(ctx context.Context, o *options, name string) {
 func (o *options) nameAtSites(ctx context.Context, names, sites []string) error {
 	var ids []string
 	for _, site := range sites {
-		ids = append(ids, hosting.SiteID(site))
+		ids = append(ids, spec.SiteID(site))
 	}
 	for _, name := range names {
 		if err := o.accounts().NameAt(ctx, name, ids); err != nil {
@@ -89,7 +89,7 @@ func (o *options) warnOfSiteAdmin(ctx context.Context, name string) {
 	sites, _ := siteBook{call: o.client().Call}.list(ctx) // the change is made already
 	a, _ := o.accounts().Get(ctx, name)
 	for _, s := range sites {
-		if !slices.Contains(s.Admins, name) || !a.IsMeantAt(hosting.SiteID(s.Name)) || s.Dashboard != "" {
+		if !slices.Contains(s.Admins, name) || !a.IsMeantAt(spec.SiteID(s.Name)) || s.Dashboard != "" {
 			continue
 		}
 		what := "its dashboard"
@@ -99,11 +99,11 @@ func (o *options) warnOfSiteAdmin(ctx context.Context, name string) {
 		flags := "--admin ''"
 		others := slices.DeleteFunc(s.Admins, func(admin string) bool { return admin == name })
 		if len(others) > 0 {
-			flags = "--admin " + hosting.ShellWord(strings.Join(others, ","))
+			flags = "--admin " + spec.ShellWord(strings.Join(others, ","))
 		} else if s.Terminal != "" { // it needs an administrator
 			flags += " --terminal ''"
 		}
 		command.Printf(os.Stderr, "The site %s has --admin %s, so they may open %s. To take the name out:\n", s.Name, name, what)
-		fmt.Fprintf(os.Stderr, "  honeyant site add %s %s --replace\n", command.Clean(hosting.ShellWord(s.Name)), command.Clean(flags))
+		fmt.Fprintf(os.Stderr, "  honeyant site add %s %s --replace\n", command.Clean(spec.ShellWord(s.Name)), command.Clean(flags))
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/accounts"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
-func storeUsersSite(t *testing.T, o *options, s hosting.Site) {
+func storeUsersSite(t *testing.T, o *options, s spec.Site) {
 	value, err := json.Marshal(s)
 	if err := errors.Join(err, o.accounts().Registry.Put(t.Context(), s.Key(), value)); err != nil {
 		t.Fatal(err)
@@ -24,9 +24,9 @@ func storeUsersSite(t *testing.T, o *options, s hosting.Site) {
 func TestUserInvite(t *testing.T) {
 	o, _ := colonyOfUsers(t)
 	userCommand(t, command.Done, "add", "anna", "--no-password")
-	storeUsersSite(t, o, hosting.Site{Name: "www.example.org", Root: "/www"})
+	storeUsersSite(t, o, spec.Site{Name: "www.example.org", Root: "/www"})
 	userCommand(t, command.Refused, "invite", "anna")
-	storeUsersSite(t, o, hosting.Site{Name: "drive.example.org", Dav: "/drive"})
+	storeUsersSite(t, o, spec.Site{Name: "drive.example.org", Dav: "/drive"})
 	userCommand(t, command.Failed, "invite", "ana")
 	token, ok := strings.CutPrefix(strings.TrimSpace(userCommand(t, command.Done, "invite", "anna")), "https://drive.example.org"+accounts.InvitationPath)
 	if name, err := o.accounts().Invited(t.Context(), token); !ok || name != "anna" {
@@ -60,9 +60,9 @@ func TestUserAdmin(t *testing.T) {
 
 func TestUserCommandsNameTheSitesWhoseAdminHasTheName(t *testing.T) {
 	o, _ := colonyOfUsers(t)
-	storeUsersSite(t, o, hosting.Site{Name: "a.example.org", Dav: "/a", Admins: []string{"otto"}, Terminal: "root"})
-	storeUsersSite(t, o, hosting.Site{Name: "b.example.org", Dav: "/b", Admins: []string{"anna", "otto"}})
-	storeUsersSite(t, o, hosting.Site{Name: "c.example.org", Dav: "/c", Admins: []string{"anna"}})
+	storeUsersSite(t, o, spec.Site{Name: "a.example.org", Dav: "/a", Admins: []string{"otto"}, Terminal: "root"})
+	storeUsersSite(t, o, spec.Site{Name: "b.example.org", Dav: "/b", Admins: []string{"anna", "otto"}})
+	storeUsersSite(t, o, spec.Site{Name: "c.example.org", Dav: "/c", Admins: []string{"anna"}})
 	defer func(was *os.File) { os.Stderr = was }(os.Stderr)
 	for _, args := range [][]string{{"add", "otto", "--no-password", "--site", "", "--json"}, {"admin", "otto", "--remove"}} {
 		stderr, err := os.Create(t.TempDir() + "/stderr")

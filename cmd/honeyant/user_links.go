@@ -5,7 +5,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func userLinks(o *options) *cobra.Command {

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/accounts"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 // warnOfReach says what a change of folders means for the sites. given is the new folder, or "".
@@ -54,11 +54,11 @@ func reachNotes(sites []storedSite, before, after reach, given string) (notes []
 }
 
 // lostNote returns "" unless people have lost a site's directory, or its earlier files.
-func lostNote(s hosting.Site, dir string, before, after reach) string {
+func lostNote(s spec.Site, dir string, before, after reach) string {
 	local := path.Join(after.mount, dir)
 	switch {
 	case before.opens(dir) && !after.opens(dir):
-		open := func(name string) string { return "honeyant user folder " + name + " " + hosting.ShellWord(local) }
+		open := func(name string) string { return "honeyant user folder " + name + " " + spec.ShellWord(local) }
 		do := open(accounts.Everybody)
 		if dir == s.Dav && s.Anonymous != "" {
 			do += "; " + open(accounts.Anonymous)

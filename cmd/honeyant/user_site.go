@@ -18,10 +18,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/keyring"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/keyring"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 // siteUsers are those of --user and --admin, and the doors of their site.

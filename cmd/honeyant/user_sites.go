@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/accounts"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func userSites(o *options) *cobra.Command {
@@ -85,7 +85,7 @@ func namedDrives(sites []storedSite, chosen []string) (dirs []string, _ error) {
 		return nil, nil
 	}
 	for _, one := range chosen {
-		i := hosting.FindSite(namesOfSites(sites), one)
+		i := spec.FindSite(namesOfSites(sites), one)
 		if i < 0 {
 			return nil, noSuchSite(one, sites)
 		}
@@ -124,7 +124,7 @@ func sendDeletions(ctx context.Context, o *options, dirs []string) {
 	}
 }
 
-func loginDirs(s hosting.Site) []string {
+func loginDirs(s spec.Site) []string {
 	return slices.DeleteFunc(s.Writable(), func(dir string) bool { return dir == "" })
 }
 
@@ -177,7 +177,7 @@ func notesOnUsers(all accounts.All, s siteUsers, added []storedSite) (notes []st
 		here := len(reachedSites(all, a.Name, added)) > 0
 		switch named := slices.Contains(s.Names, a.Name); {
 		case named && !here:
-			notes = append(notes, fmt.Sprintf("%s has no folder in this site. Give one with: honeyant user folder %s DIRECTORY", a.Name, hosting.ShellWord(a.Name)))
+			notes = append(notes, fmt.Sprintf("%s has no folder in this site. Give one with: honeyant user folder %s DIRECTORY", a.Name, spec.ShellWord(a.Name)))
 		case !named && here && (a.CanLogIn() || a.Invitation.Open()):
 			unnamed = append(unnamed, a.Name)
 		}
@@ -186,7 +186,7 @@ func notesOnUsers(all accounts.All, s siteUsers, added []storedSite) (notes []st
 	case len(unnamed) > 0:
 		notes = append(notes, fmt.Sprintf("This site is also open to %s, who had its files already.", listed(atMost(mostNames, unnamed))))
 	case len(s.Names) == 0 && !s.Anonymous:
-		notes = append(notes, fmt.Sprintf("Nobody has this drive yet. Give it with: honeyant site add %s --user NAME", hosting.ShellWord(added[0].Name)))
+		notes = append(notes, fmt.Sprintf("Nobody has this drive yet. Give it with: honeyant site add %s --user NAME", spec.ShellWord(added[0].Name)))
 	}
 	return notes
 }

@@ -19,13 +19,13 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 func passOn[P any](r registry.Client, method string) func(context.Context, json.RawMessage) (any, error) {
@@ -41,18 +41,18 @@ func passOn[P any](r registry.Client, method string) func(context.Context, json.
 // colonyOfUsers is a daemon with a registry and a mount.
 func colonyOfUsers(t *testing.T) (o *options, mount string) { return colonyOfUsersWith(t, nil) }
 
-func colonyOfUsersWith(t *testing.T, more admin.Methods) (o *options, mount string) {
+func colonyOfUsersWith(t *testing.T, more api.Methods) (o *options, mount string) {
 	r, mount := registrytest.New(), t.TempDir()
 	o = &options{dir: alone(t)}
-	methods := admin.Methods{
+	methods := api.Methods{
 		"registry.get": passOn[registry.Query](r, "registry.get"), "registry.list": passOn[registry.Query](r, "registry.list"),
 		"registry.put": passOn[registry.Change](r, "registry.put"),
 		"mounts": func(context.Context, json.RawMessage) (any, error) {
-			return admin.MountsStatus{Mounted: []string{mount}}, nil
+			return api.MountsStatus{Mounted: []string{mount}}, nil
 		},
 	}
 	maps.Copy(methods, more)
-	s, err := admin.Listen(o.dir, methods, slog.New(slog.DiscardHandler))
+	s, err := api.Listen(o.dir, methods, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func TestUserKeys(t *testing.T) {
 
 func TestUserFolders(t *testing.T) {
 	o, mount := colonyOfUsers(t)
-	putDrive(t, o, hosting.Site{Name: "a.org", Dav: "/drive"})
+	putDrive(t, o, spec.Site{Name: "a.org", Dav: "/drive"})
 	userCommand(t, command.Done, "add", "anna", "--no-password")
 	if err := os.Symlink("drive", mount+"/planted"); err != nil {
 		t.Fatal(err)

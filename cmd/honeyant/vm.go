@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/costs"
-	"github.com/honeyant/honeyant/internal/desk/rent"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/costs"
+	"github.com/honeyant/honeyant/cmd/internal/rent"
 )
 
 func newVM(o *options) *cobra.Command {

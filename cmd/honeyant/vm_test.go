@@ -18,12 +18,12 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/vm"
-	"github.com/honeyant/honeyant/vm/vmtest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/provision/cloud"
+	"github.com/honeyant/honeyant/provision/cloud/cloudtest"
 )
 
 // sshd greets as OpenSSH does, and answers its port.
@@ -50,7 +50,7 @@ func sshd(t *testing.T) string {
 
 func TestVMsThatDoNothingAreFlagged(t *testing.T) {
 	alone(t)
-	s := vmtest.Lightsail(t)
+	s := cloudtest.Lightsail(t)
 	ago := func(days int) time.Time { return time.Now().Add(-time.Duration(days) * 24 * time.Hour) }
 	idle := func(work, hours int) (list []float64) {
 		for i := range work + hours {
@@ -58,10 +58,10 @@ func TestVMsThatDoNothingAreFlagged(t *testing.T) {
 		}
 		return list
 	}
-	s.Add(vmtest.Instance{Name: "test-1", Region: "us-east-1", Plan: "nano_3_0", State: "running", Created: ago(3), Address: "203.0.113.9", Busy: idle(0, 72)})
-	s.Add(vmtest.Instance{Name: "web", Region: "eu-central-1", Plan: "micro_3_0", State: "running", Created: ago(90), Address: "203.0.113.8", Busy: idle(300, 0)})
-	s.Add(vmtest.Instance{Name: "off", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: ago(73)})
-	s.Add(vmtest.Instance{Name: "theirs", Region: "us-east-1", Plan: "nano_3_0", State: "stopped", Created: ago(0), Tags: map[string]string{vm.ColonyTag: "c0ffee"}})
+	s.Add(cloudtest.Instance{Name: "test-1", Region: "us-east-1", Plan: "nano_3_0", State: "running", Created: ago(3), Address: "203.0.113.9", Busy: idle(0, 72)})
+	s.Add(cloudtest.Instance{Name: "web", Region: "eu-central-1", Plan: "micro_3_0", State: "running", Created: ago(90), Address: "203.0.113.8", Busy: idle(300, 0)})
+	s.Add(cloudtest.Instance{Name: "off", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: ago(73)})
+	s.Add(cloudtest.Instance{Name: "theirs", Region: "us-east-1", Plan: "nano_3_0", State: "stopped", Created: ago(0), Tags: map[string]string{cloud.ColonyTag: "c0ffee"}})
 	text, code := output(t, "vm", "ls", "--currency", "JPY")
 	if code != command.Done {
 		t.Fatalf("exit code %d", code)
@@ -90,8 +90,8 @@ func TestVMsThatDoNothingAreFlagged(t *testing.T) {
 func TestVMsAreRefusedBeforeTheyCost(t *testing.T) {
 	dir := alone(t)
 	t.Setenv("HOME", dir)
-	s := vmtest.Lightsail(t)
-	s.Add(vmtest.Instance{Name: "web", Region: "eu-central-1", Plan: "nano_3_0", State: "running", Created: time.Now()})
+	s := cloudtest.Lightsail(t)
+	s.Add(cloudtest.Instance{Name: "web", Region: "eu-central-1", Plan: "nano_3_0", State: "running", Created: time.Now()})
 	for _, args := range [][]string{
 		{"create"}, {"create", "--yes", "--plan", "mega"}, {"create", "--yes", "--count", "0"}, {"create", "--yes", "--name", "web"}, {"create", "--yes", "--name", "a b"},
 		{"create", "--yes", "--join"}, {"create", "--yes", "--provider", "aol"}, {"create", "--yes", "--ssh-key", dir + "/none"}, {"create", "--yes", "--capacity", "lots"},
@@ -109,12 +109,12 @@ func TestVMsAreRefusedBeforeTheyCost(t *testing.T) {
 // A machine that does not come up is named, with what it costs, and is not forgotten.
 func TestAFailedVMIsNamed(t *testing.T) {
 	t.Setenv("HOME", alone(t))
-	s := vmtest.DigitalOcean(t)
+	s := cloudtest.DigitalOcean(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
 	s.Slow = 1000
 	text, code := output(t, "vm", "create", "--provider", "digitalocean", "--region", "fra1", "--yes", "--wait", "200ms", "--json")
 	var rows []struct {
-		vm.Made
+		cloud.Made
 		Error string
 	}
 	if err := json.Unmarshal([]byte(text), &rows); err != nil || code != command.Failed || len(rows) != 1 || !rows[0].Costs || rows[0].VM.Name != "ant-1" || !strings.Contains(rows[0].Error, "not within 200ms") {
@@ -124,9 +124,9 @@ func TestAFailedVMIsNamed(t *testing.T) {
 
 // machineAt runs the script of a new machine on this one, as cloud-init would there: with
 // directories of its own, and in place of systemd what starts the daemon.
-func machineAt(t *testing.T, address string) func(i vmtest.Instance) {
+func machineAt(t *testing.T, address string) func(i cloudtest.Instance) {
 	root := t.TempDir()
-	return func(i vmtest.Instance) {
+	return func(i cloudtest.Instance) {
 		for _, dir := range []string{"/bin", "/usr/local/bin", "/etc/systemd/system", "/var/log"} {
 			if err := os.MkdirAll(root+dir, 0o755); err != nil {
 				t.Error(err)
@@ -151,7 +151,7 @@ func machineAt(t *testing.T, address string) func(i vmtest.Instance) {
 		go func() {
 			defer close(done)
 			if err := setup.Run(); err != nil {
-				text, _ := os.ReadFile(root + vm.JoinLog)
+				text, _ := os.ReadFile(root + cloud.JoinLog)
 				t.Errorf("the machine's script: %v\n%s", err, text)
 			} else if err := daemon.Start(); err != nil {
 				t.Error(err)
@@ -188,19 +188,19 @@ func TestAVMJoinsAndLeaves(t *testing.T) {
 	dir := alone(t)
 	t.Setenv("HOME", dir)
 	here, there := freeport.For(t, "127.0.0.1"), freeport.For(t, "127.0.0.1")
-	if _, err := node.Init(t.Context(), node.Place{Dir: dir, Name: "first", Listen: here, Capacity: 64 << 20}); err != nil {
+	if _, err := daemon.Init(t.Context(), daemon.Place{Dir: dir, Name: "first", Listen: here, Capacity: 64 << 20}); err != nil {
 		t.Fatal(err)
 	}
-	n, err := node.Open(t.Context(), dir, node.Options{})
+	n, err := daemon.Open(t.Context(), dir, daemon.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer n.Close()
 	until(t, func() bool {
-		var s admin.Status
-		return admin.NewClient(dir).Call(t.Context(), "status", nil, &s) == nil && s.Leader != "" && len(s.Nodes) == 1
+		var s api.Status
+		return api.NewClient(dir).Call(t.Context(), "status", nil, &s) == nil && s.Leader != "" && len(s.Nodes) == 1
 	})
-	s := vmtest.Lightsail(t)
+	s := cloudtest.Lightsail(t)
 	s.Made = machineAt(t, there)
 
 	if _, code := output(t, "vm", "create", "--join", "--yes"); code != command.Refused || len(s.Instances()) != 0 {
@@ -226,8 +226,8 @@ func TestAVMJoinsAndLeaves(t *testing.T) {
 		t.Errorf("exit code %d, %d machines: %s", code, len(s.Instances()), text)
 	}
 	until(t, func() bool {
-		var s admin.Status
-		return admin.NewClient(dir).Call(t.Context(), "status", nil, &s) == nil && len(s.Nodes) == 1
+		var s api.Status
+		return api.NewClient(dir).Call(t.Context(), "status", nil, &s) == nil && len(s.Nodes) == 1
 	})
 	if _, err := os.Stat(filepath.Join(dir, "vm-times.json")); err != nil {
 		t.Error(err)
@@ -237,9 +237,9 @@ func TestAVMJoinsAndLeaves(t *testing.T) {
 // What may hold the last copy of something is not deleted, whatever is said.
 func TestAVMOfAnotherColonyStays(t *testing.T) {
 	dir := alone(t)
-	s := vmtest.Lightsail(t)
-	s.Add(vmtest.Instance{Name: "theirs", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: time.Now(), Tags: map[string]string{vm.ColonyTag: "c0ffee"}})
-	s.Add(vmtest.Instance{Name: "free", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: time.Now()})
+	s := cloudtest.Lightsail(t)
+	s.Add(cloudtest.Instance{Name: "theirs", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: time.Now(), Tags: map[string]string{cloud.ColonyTag: "c0ffee"}})
+	s.Add(cloudtest.Instance{Name: "free", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: time.Now()})
 	if _, code := output(t, "vm", "delete", "free", "theirs", "--yes"); code != command.Refused || len(s.Instances()) != 2 {
 		t.Errorf("exit code %d, %d machines are left", code, len(s.Instances()))
 	}
@@ -259,14 +259,14 @@ func TestAVMOfAnotherColonyStays(t *testing.T) {
 
 func TestVMDeleteSaysWhatTheRemovalEnds(t *testing.T) {
 	dir := alone(t)
-	s := vmtest.Lightsail(t)
-	s.Add(vmtest.Instance{Name: "ant-3", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: time.Now()})
-	daemon, err := admin.Listen(dir, admin.Methods{
+	s := cloudtest.Lightsail(t)
+	s.Add(cloudtest.Instance{Name: "ant-3", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: time.Now()})
+	daemon, err := api.Listen(dir, api.Methods{
 		"status": func(context.Context, json.RawMessage) (any, error) {
-			return admin.Status{Self: "n1", Leader: "n1", Nodes: []admin.NodeStatus{{ID: "n3", Name: "ant-3", Address: "10.0.0.3:7268"}}}, nil
+			return api.Status{Self: "n1", Leader: "n1", Nodes: []api.NodeStatus{{ID: "n3", Name: "ant-3", Address: "10.0.0.3:7268"}}}, nil
 		},
-		"node.try": admin.Typed(func(_ context.Context, step admin.NodeChange) (admin.Warning, error) {
-			return admin.Warning{Warning: "Points end with " + step.Node}, nil
+		"node.try": api.Typed(func(_ context.Context, step api.NodeChange) (api.Warning, error) {
+			return api.Warning{Warning: "Points end with " + step.Node}, nil
 		}),
 	}, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -284,37 +284,37 @@ func TestVMDeleteSaysWhatTheRemovalEnds(t *testing.T) {
 // The colony's proof comes first, and it must be whole; without that the machine stays.
 func TestAVMIsDeletedOnlyAfterItsProof(t *testing.T) {
 	dir := alone(t)
-	s := vmtest.Lightsail(t)
-	s.Add(vmtest.Instance{Name: "ant-3", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: time.Now()})
+	s := cloudtest.Lightsail(t)
+	s.Add(cloudtest.Instance{Name: "ant-3", Region: "eu-central-1", Plan: "nano_3_0", State: "stopped", Created: time.Now()})
 	var told []string
 	proven, stuck, health, state, current := false, true, "degraded", "up", true
-	does := func(name string, answer func() (any, error)) admin.Method {
+	does := func(name string, answer func() (any, error)) api.Method {
 		return func(context.Context, json.RawMessage) (any, error) {
 			told = append(told, name)
 			return answer()
 		}
 	}
-	nothing := func() (any, error) { return admin.None{}, nil }
-	daemon, err := admin.Listen(dir, admin.Methods{
+	nothing := func() (any, error) { return api.None{}, nil }
+	daemon, err := api.Listen(dir, api.Methods{
 		"status": func(context.Context, json.RawMessage) (any, error) {
-			s := admin.Status{Health: health, Heal: admin.HealStatus{Current: current}, Summary: []string{"n2 (second) is down."}, Self: "n1", Leader: "n1", Nodes: []admin.NodeStatus{{ID: "n1", Name: "first", Address: "10.0.0.1:7268"}}}
+			s := api.Status{Health: health, Heal: api.HealStatus{Current: current}, Summary: []string{"n2 (second) is down."}, Self: "n1", Leader: "n1", Nodes: []api.NodeStatus{{ID: "n1", Name: "first", Address: "10.0.0.1:7268"}}}
 			if !slices.Contains(told, "remove") {
-				s.Nodes = append(s.Nodes, admin.NodeStatus{ID: "n3", Name: "ant-3", Address: "10.0.0.3:7268", State: state})
+				s.Nodes = append(s.Nodes, api.NodeStatus{ID: "n3", Name: "ant-3", Address: "10.0.0.3:7268", State: state})
 			}
 			return s, nil
 		},
 		"node.show": does("show", func() (any, error) {
-			return node.ShowReply{Node: admin.NodeStatus{State: state}, Stores: []admin.StoreStatus{{ID: "s3"}}}, nil
+			return daemon.ShowReply{Node: api.NodeStatus{State: state}, Stores: []api.StoreStatus{{ID: "s3"}}}, nil
 		}),
 		"node.drain": does("drain", nothing),
 		"node.drained": does("drained", func() (any, error) {
 			if stuck {
-				return node.DrainProgress{Node: "n3", Scanned: true, Left: 1, Stuck: "no other machine has room"}, nil
+				return daemon.DrainProgress{Node: "n3", Scanned: true, Left: 1, Stuck: "no other machine has room"}, nil
 			}
 			if !proven {
 				return nil, honeyant.E("node.Drain", honeyant.Conflict, "n3", errors.New("it holds the last copy of something"))
 			}
-			return node.DrainProgress{Node: "n3", Done: true}, nil
+			return daemon.DrainProgress{Node: "n3", Done: true}, nil
 		}),
 		"node.remove": does("remove", nothing),
 	}, slog.New(slog.DiscardHandler))

@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/cli/status"
-	"github.com/honeyant/honeyant/internal/ui/typed"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/status"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/storage/bucket"
 )
 
 func volumeLink(o *options) *cobra.Command {
@@ -29,7 +29,7 @@ func volumeLink(o *options) *cobra.Command {
 			"until a program looks at it.\n\n" + credentialsHelp + " The colony keeps them encrypted. Run the command again to change them.",
 		Example: "  honeyant volume link s3://photos/2025 /srv/colony/old-photos --region eu-central-1",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			var req admin.LinkRequest
+			var req api.LinkRequest
 			if req.Path, err = daemonPath(args[1]); err != nil {
 				return err
 			}
@@ -52,9 +52,9 @@ func volumeLink(o *options) *cobra.Command {
 			if req.Prices, req.UsualPrices, err = bucketPrices(o, plan, req.Location); err != nil {
 				return err
 			}
-			return printAnswer(cmd.Context(), o, "volume.link", req, func(s admin.LinkStatus) {
+			return printAnswer(cmd.Context(), o, "volume.link", req, func(s api.LinkStatus) {
 				command.Printf(os.Stdout, "%s shows %s on every machine, read-only. Changes in the bucket appear within %s.\n"+
-					"Use chmod and chown on that directory to limit who can read it.\n", typed.UnescapePath(req.Path), s.URL, refreshText(s))
+					"Use chmod and chown on that directory to limit who can read it.\n", parse.UnescapePath(req.Path), s.URL, refreshText(s))
 				if s.Plan == "" && !public {
 					command.Printf(os.Stdout, status.UnknownPrices)
 				}
@@ -76,7 +76,7 @@ func publicLocation(cmd *cobra.Command, f s3Flags, url string) (bucket.Location,
 	return bucket.Parse(url, cmp.Or(f.endpoint, p.Endpoint), f.region)
 }
 
-func refreshText(s admin.LinkStatus) string {
+func refreshText(s api.LinkStatus) string {
 	return config.DurationText(time.Duration(s.RefreshSeconds) * time.Second)
 }
 
@@ -90,7 +90,7 @@ func volumeUnlink(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := o.client().Call(cmd.Context(), "volume.unlink", admin.LinkRequest{Path: typed.EscapePath(path)}, nil); err != nil {
+			if err := o.client().Call(cmd.Context(), "volume.unlink", api.LinkRequest{Path: parse.EscapePath(path)}, nil); err != nil {
 				return err
 			}
 			if o.json {
@@ -107,7 +107,7 @@ func volumeLinks(o *options) *cobra.Command {
 		Use: "links", Short: "List the linked buckets and test them", Args: cobra.NoArgs,
 		Example: "  honeyant volume links",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "volume.links", nil, func(links []admin.LinkStatus) {
+			return printAnswer(cmd.Context(), o, "volume.links", nil, func(links []api.LinkStatus) {
 				if len(links) == 0 {
 					fmt.Println("No bucket is linked. To begin: honeyant volume link s3://BUCKET PATH")
 					return

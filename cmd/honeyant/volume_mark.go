@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/api/volumes"
+	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func volumeMark(o *options) *cobra.Command {

@@ -20,13 +20,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/doctor"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/convert"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/convert"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/provision/doctor"
 )
 
 const (
@@ -52,7 +52,7 @@ func wallsList(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			all, err := changes.ListWalls(cmd.Context(), b.call, changes.WallQuery{Mount: b.mount()})
+			all, err := controller.ListWalls(cmd.Context(), b.call, controller.WallQuery{Mount: b.mount()})
 			if err != nil {
 				return err
 			}
@@ -61,7 +61,7 @@ func wallsList(o *options) *cobra.Command {
 	}
 }
 
-func (o *options) showWalls(mount string, all []changes.Wall) error {
+func (o *options) showWalls(mount string, all []controller.Wall) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, all)
 	}
@@ -87,7 +87,7 @@ func (o *options) showWalls(mount string, all []changes.Wall) error {
 		rows = append(rows, []string{path.Join(mount, w.Path), strings.Join(names, ", "), fmt.Sprint(w.Owner), fmt.Sprintf("%04o", w.Mode), state})
 	}
 	command.PrintWideTable(os.Stdout, []string{"directory", "of", "owner", "mode", "wall"}, rows, "of")
-	for _, gap := range changes.Gaps(all) {
+	for _, gap := range controller.Gaps(all) {
 		fmt.Println()
 		command.PrintText(os.Stdout, "! ", gap.Sentence(mount)+".")
 		fmt.Println(" ", command.Clean(gap.Do))
@@ -105,21 +105,21 @@ func wallsOpenSnapshots(o *options) *cobra.Command {
 			if err := call(cmd.Context(), "snapshot.open", nil, nil); err != nil {
 				return err
 			}
-			warnOfGaps(cmd.Context(), call, "", func(_ changes.Wall, g changes.Gap) bool { return g.Step == changes.HideSnapshots })
+			warnOfGaps(cmd.Context(), call, "", func(_ controller.Wall, g controller.Gap) bool { return g.Step == controller.HideSnapshots })
 			return o.done("Ordinary users can enter .snapshots.")
 		},
 	}
 }
 
 // glance has no answer for a client or an ordinary user, or from an older leader.
-func glance(ctx context.Context, call daemonCall, mount string) ([]changes.Wall, error) {
+func glance(ctx context.Context, call daemonCall, mount string) ([]controller.Wall, error) {
 	ctx, cancel := context.WithTimeout(ctx, glanceDeadline)
 	defer cancel()
-	all, err := changes.ListWalls(ctx, call, changes.WallQuery{Mount: mount, Snapshots: glanceSnapshots})
+	all, err := controller.ListWalls(ctx, call, controller.WallQuery{Mount: mount, Snapshots: glanceSnapshots})
 	return all, cmp.Or(ctx.Err(), err)
 }
 
-func warnOfGaps(ctx context.Context, call daemonCall, mount string, counts func(changes.Wall, changes.Gap) bool) {
+func warnOfGaps(ctx context.Context, call daemonCall, mount string, counts func(controller.Wall, controller.Gap) bool) {
 	all, _ := glance(ctx, call, mount) // status names them later
 	for _, w := range all {
 		for _, gap := range w.Gaps {
@@ -143,14 +143,14 @@ func (o *options) mendRestored(ctx context.Context, mount, restored string, wasG
 	if err != nil {
 		printWarning("The restored files may have the wrong owner: " + err.Error())
 	}
-	warnOfGaps(ctx, o.client().Call, mount, func(w changes.Wall, g changes.Gap) bool {
-		return (g.Step == changes.GiveUser || g.Step == changes.CloseTop) && changes.Within(w.Path, path.Join("/", restored))
+	warnOfGaps(ctx, o.client().Call, mount, func(w controller.Wall, g controller.Gap) bool {
+		return (g.Step == controller.GiveUser || g.Step == controller.CloseTop) && controller.Within(w.Path, path.Join("/", restored))
 	})
 }
 
 // openStatus is what status adds to the daemon's answer.
 type openStatus struct {
-	Open []changes.Gap `json:"open,omitempty"`
+	Open []controller.Gap `json:"open,omitempty"`
 	// Conversion is set until that is done.
 	Conversion *convert.Progress `json:"conversion,omitempty"`
 
@@ -158,7 +158,7 @@ type openStatus struct {
 	late  bool
 }
 
-func findOpen(ctx context.Context, call daemonCall, s *admin.Status) (found openStatus) {
+func findOpen(ctx context.Context, call daemonCall, s *api.Status) (found openStatus) {
 	if s.Leader == "" || len(s.Sites)+len(s.Services) == 0 {
 		return found
 	}
@@ -167,7 +167,7 @@ func findOpen(ctx context.Context, call daemonCall, s *admin.Status) (found open
 	}
 	found.Conversion = pendingConversion(ctx, call)
 	all, err := glance(ctx, call, found.mount)
-	found.Open, found.late = changes.Gaps(all), errors.Is(err, context.DeadlineExceeded)
+	found.Open, found.late = controller.Gaps(all), errors.Is(err, context.DeadlineExceeded)
 	return found
 }
 
@@ -181,8 +181,8 @@ func (s openStatus) show(w io.Writer) {
 		console.Line(w, "open", "not checked in time (honeyant walls ls)")
 	case len(s.Open) > statusGaps:
 		console.Line(w, "", "and %d more (honeyant walls ls)", len(s.Open)-statusGaps)
-	case slices.ContainsFunc(s.Open, func(g changes.Gap) bool { return g.Step != changes.ByHand }):
-		console.Line(w, "", "to close: %s", changes.CloseWallsCommand)
+	case slices.ContainsFunc(s.Open, func(g controller.Gap) bool { return g.Step != controller.ByHand }):
+		console.Line(w, "", "to close: %s", controller.CloseWallsCommand)
 	case len(s.Open) > 0:
 		console.Line(w, "", "what to do: honeyant walls ls")
 	}
@@ -196,7 +196,7 @@ func (o *options) wallFindings(ctx context.Context) (found []doctor.Finding) {
 		return nil
 	}
 	all, _ := glance(ctx, b.call, b.mount()) // the same
-	for _, gap := range changes.Gaps(all) {
+	for _, gap := range controller.Gaps(all) {
 		found = append(found, doctor.Finding{Subject: "walls", Level: doctor.Note, Text: command.Clean(gap.Sentence(b.mount())), Mend: command.Clean(gap.Do)})
 	}
 	return found

@@ -19,11 +19,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/convert"
-	"github.com/honeyant/honeyant/internal/hosting/rollout"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/convert"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func wallsClose(o *options) *cobra.Command {
@@ -60,7 +60,7 @@ func wallsOpen(o *options) *cobra.Command {
 // wallColony also works below the level of applications.
 func wallColony(ctx context.Context, b siteBook) (convert.Colony, error) {
 	level, err := formatLevel(ctx, b.call)
-	return convert.Colony{Colony: &rollout.Colony{Call: b.call, Mount: b.mount(), Level: level, Changes: b.changes(), Say: sayProgress}}, err
+	return convert.Colony{Colony: &deploy.Colony{Call: b.call, Mount: b.mount(), Level: level, Changes: b.changes(), Say: sayProgress}}, err
 }
 
 func (o *options) openWall(ctx context.Context, dir string, mode uint32) error {
@@ -77,7 +77,7 @@ func (o *options) openWall(ctx context.Context, dir string, mode uint32) error {
 		return err
 	}
 	w := &chosen[0]
-	top := changes.Top{Owner: w.Owner, Mode: w.Mode&^0o777 | mode}
+	top := controller.Top{Owner: w.Owner, Mode: w.Mode&^0o777 | mode}
 	if err := c.Changes.SetTop(ctx, c.Level, w, top, openDirectory, sayProgress); err != nil {
 		return err
 	}
@@ -112,24 +112,24 @@ func (o *options) closeWalls(ctx context.Context, dirs []string, yes bool) error
 	if err == nil {
 		err = o.showWalls(b.mount(), chosen)
 	}
-	if err == nil && len(changes.Gaps(chosen)) > 0 {
+	if err == nil && len(controller.Gaps(chosen)) > 0 {
 		return command.Silent(command.Failed)
 	}
 	return err
 }
 
-func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen []changes.Wall, _ error) {
+func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen []controller.Wall, _ error) {
 	if b.mount() == "" {
 		return nil, nil, errNotMounted
 	}
-	all, err := changes.ListWalls(ctx, b.call, changes.WallQuery{Mount: b.mount()})
+	all, err := controller.ListWalls(ctx, b.call, controller.WallQuery{Mount: b.mount()})
 	if err != nil || len(dirs) == 0 {
 		return all, all, err
 	}
 	for _, typed := range dirs {
 		abs, _ := filepath.Abs(typed) // then it is not found
 		dir, _ := b.below(abs)
-		named := func(w changes.Wall) bool { return w.Path == dir }
+		named := func(w controller.Wall) bool { return w.Path == dir }
 		i := slices.IndexFunc(all, named)
 		if i < 0 {
 			unknown := command.Usagef("%s is not the directory of a drive, PHP site or service; see: honeyant walls ls", typed)
@@ -142,19 +142,19 @@ func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen [
 	return all, chosen, nil
 }
 
-func (b siteBook) closingPlan(ctx context.Context, chosen, all []changes.Wall) string {
+func (b siteBook) closingPlan(ctx context.Context, chosen, all []controller.Wall) string {
 	var lines, last []string
 	for _, w := range chosen {
 		dir := command.Clean(fmt.Sprintf("%s (owner %d, mode %04o)", path.Join(b.mount(), w.Path), w.Owner, w.Mode))
 		for _, gap := range w.Gaps {
 			switch {
-			case gap.Step == changes.GiveUser:
+			case gap.Step == controller.GiveUser:
 				lines = append(lines, dir+" gets mode 0700. All files in it go to the site's own user."+command.Clean(convert.Leftovers(ctx, b.mount(), all)))
-			case gap.Step == changes.CloseTop && len(w.Services) > 0:
+			case gap.Step == controller.CloseTop && len(w.Services) > 0:
 				lines = append(lines, dir+" gets mode 0700, for the service's user alone. The service may be restarted.")
-			case gap.Step == changes.CloseTop:
+			case gap.Step == controller.CloseTop:
 				lines = append(lines, dir+" gets mode 0700, for root alone. Local users, services, SMB and NFS lose it.")
-			case gap.Step == changes.HideSnapshots:
+			case gap.Step == controller.HideSnapshots:
 				last = []string{"Only root and the drive will reach .snapshots, until: honeyant walls open-snapshots"}
 			}
 		}

@@ -10,22 +10,22 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 func TestARestoreSaysWhatItHasOpened(t *testing.T) {
-	var r node.RestoreReply
+	var r daemon.RestoreReply
 	r.Root, r.Path, r.Done = "/mnt", "/www", true
-	open := func(dir string) changes.Wall {
-		return changes.Wall{Path: dir, Gaps: []changes.Gap{{Path: dir, Step: changes.GiveUser}}}
+	open := func(dir string) controller.Wall {
+		return controller.Wall{Path: dir, Gaps: []controller.Gap{{Path: dir, Step: controller.GiveUser}}}
 	}
-	methods := admin.Methods{}
-	for name, answer := range map[string]any{"snapshot.restore": r, "snapshot.restored": r.Restored, "walls.list": []changes.Wall{open("/www"), open("/other")}} {
+	methods := api.Methods{}
+	for name, answer := range map[string]any{"snapshot.restore": r, "snapshot.restored": r.Restored, "walls.list": []controller.Wall{open("/www"), open("/other")}} {
 		methods[name] = func(context.Context, json.RawMessage) (any, error) { return answer, nil }
 	}
-	s, err := admin.Listen(alone(t), methods, slog.New(slog.DiscardHandler))
+	s, err := api.Listen(alone(t), methods, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 // parseTime reads a time in the past. A day means grace after its end. Other text gives zero.
@@ -25,7 +25,7 @@ func parseTime(text string, now time.Time, grace time.Duration) (none time.Time,
 		return now.Add(time.Hour), nil // clocks differ
 	}
 	if ago, err := snapshot.ParseAge(text); err == nil && ago >= 0 {
-		if err := typed.CheckMonths(text); err != nil { // a restore would take the wrong moment
+		if err := parse.CheckMonths(text); err != nil { // a restore would take the wrong moment
 			return none, command.Usage(err)
 		}
 		return now.Add(-ago), nil
@@ -35,7 +35,7 @@ func parseTime(text string, now time.Time, grace time.Duration) (none time.Time,
 
 // warnOfMonths is for a time at which three minutes for 3M do no harm.
 func warnOfMonths(text string) {
-	if doubt := typed.DurationDoubt(text); doubt != "" {
+	if doubt := parse.DurationDoubt(text); doubt != "" {
 		printWarning(doubt)
 	}
 }
@@ -46,8 +46,8 @@ func parseDay(text string, zone *time.Location, grace time.Duration) (none time.
 	if hasClock = hasClock && strings.Contains(clock, ":"); !hasClock {
 		written = text
 	}
-	day, err := typed.Date(written, 0)
-	if errors.As(err, new(*typed.AmbiguousDate)) {
+	day, err := parse.Date(written, 0)
+	if errors.As(err, new(*parse.AmbiguousDate)) {
 		return none, command.Usage(err)
 	}
 	if hasClock {
@@ -108,10 +108,10 @@ func (f *lifeFlag) String() string { return config.DurationText(f.span) }
 func (f *lifeFlag) Type() string   { return "time" }
 
 func (f *lifeFlag) Set(text string) error {
-	span, err := typed.Duration(text)
+	span, err := parse.Duration(text)
 	if err == nil {
 		*f = lifeFlag{span: span}
-		return typed.CheckMonths(text)
+		return parse.CheckMonths(text)
 	}
 	until, err := parseDay(text, time.Local, -dayMargin)
 	switch {

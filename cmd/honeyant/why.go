@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/cli/console"
-	"github.com/honeyant/honeyant/internal/ui/human"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newWhy(o *options) *cobra.Command {
@@ -29,7 +29,7 @@ func newWhy(o *options) *cobra.Command {
 			if err := o.client().Ping(cmd.Context()); err != nil {
 				return err
 			}
-			return printAnswer(cmd.Context(), o, "why", node.PathRequest{Path: path}, func(r admin.WhyReport) {
+			return printAnswer(cmd.Context(), o, "why", daemon.PathRequest{Path: path}, func(r api.WhyReport) {
 				showWhy(&r, o.console().Names(cmd.Context()))
 			})
 		},
@@ -39,7 +39,7 @@ func newWhy(o *options) *cobra.Command {
 // whyRows is how many chunks are listed to people; --json lists all.
 const whyRows = 20
 
-func showWhy(r *admin.WhyReport, names console.Names) {
+func showWhy(r *api.WhyReport, names console.Names) {
 	command.Printf(os.Stdout, "%s: %s, inode %d, %s\n", command.Clean(r.Path), r.Type, r.Ino, human.Size(int64(r.SizeBytes)))
 	for _, s := range r.Sentences {
 		command.Printf(os.Stdout, "  %s\n", s)

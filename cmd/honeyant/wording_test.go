@@ -9,17 +9,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
 )
 
 func TestStatusNamesLaptopsKeysAndPlainDisks(t *testing.T) {
 	var out strings.Builder
-	showStatus(&out, &admin.Status{Nodes: []admin.NodeStatus{
+	showStatus(&out, &api.Status{Nodes: []api.NodeStatus{
 		{ID: "n1", State: "up", Encryption: "off"}, {ID: "n2", State: "down", Locked: true, Encryption: "on"}, {ID: "n3", State: "out", Laptop: true, SilentSeconds: 60},
 	}})
 	for _, want := range []string{"down, waits for its key", "off for 1m", "none (laptop)", "disks   encrypted on n2; not encrypted on n1\n"} {
@@ -33,8 +33,8 @@ func TestStatusNamesLaptopsKeysAndPlainDisks(t *testing.T) {
 }
 
 func TestANewScheduleIsShown(t *testing.T) {
-	s, err := admin.Listen(alone(t), admin.Methods{
-		"snapshot.schedule": func(context.Context, json.RawMessage) (any, error) { return admin.None{}, nil },
+	s, err := api.Listen(alone(t), api.Methods{
+		"snapshot.schedule": func(context.Context, json.RawMessage) (any, error) { return api.None{}, nil },
 		"snapshot.schedules": func(context.Context, json.RawMessage) (any, error) {
 			return []snapshot.Schedule{{Path: "/photos", Every: "daily", Keep: "7"}}, nil
 		},
@@ -58,8 +58,8 @@ func TestJoinAsALaptop(t *testing.T) {
 }
 
 func TestAnAutomaticMinimumIsNotShownAsSet(t *testing.T) {
-	s, err := admin.Listen(alone(t), admin.Methods{"policy.get": func(context.Context, json.RawMessage) (any, error) {
-		return admin.PolicyStatus{Copies: 2, MinCopies: 2, MinAuto: true, Bucket: "archive"}, nil
+	s, err := api.Listen(alone(t), api.Methods{"policy.get": func(context.Context, json.RawMessage) (any, error) {
+		return api.PolicyStatus{Copies: 2, MinCopies: 2, MinAuto: true, Bucket: "archive"}, nil
 	}}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

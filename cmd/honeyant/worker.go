@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/ui/typed"
-	"github.com/honeyant/honeyant/node"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 func newWorker(o *options) *cobra.Command {
@@ -23,7 +23,7 @@ func newWorker(o *options) *cobra.Command {
 		Use: "ls", Short: "List jobs", Args: cobra.NoArgs,
 		Example: "  honeyant worker ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "worker.ls", nil, func(workers []admin.WorkerStatus) {
+			return printAnswer(cmd.Context(), o, "worker.ls", nil, func(workers []api.WorkerStatus) {
 				rows := [][]string{}
 				for _, w := range workers {
 					pace := "-" // an older leader does not report it
@@ -41,7 +41,7 @@ func newWorker(o *options) *cobra.Command {
 			Use: verb.use + " NAME", Short: verb.short, Args: cobra.ExactArgs(1),
 			Example: "  honeyant worker " + verb.use + " heal",
 			RunE: func(cmd *cobra.Command, args []string) error {
-				return o.client().Call(cmd.Context(), "worker."+verb.use, node.WorkerRequest{Name: args[0]}, nil)
+				return o.client().Call(cmd.Context(), "worker."+verb.use, daemon.WorkerRequest{Name: args[0]}, nil)
 			},
 		})
 	}
@@ -51,13 +51,13 @@ func newWorker(o *options) *cobra.Command {
 		Example: "  honeyant worker pace balance 100%\n  honeyant worker pace balance auto",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[1] == "auto" {
-				return o.client().Call(cmd.Context(), "worker.pace", node.WorkerRequest{Name: args[0], Auto: true}, nil)
+				return o.client().Call(cmd.Context(), "worker.pace", daemon.WorkerRequest{Name: args[0], Auto: true}, nil)
 			}
-			share, err := typed.Number(strings.TrimSuffix(args[1], "%"), typed.Point)
+			share, err := parse.Number(strings.TrimSuffix(args[1], "%"), parse.Point)
 			if err != nil {
 				return honeyant.E("honeyant worker pace", honeyant.Invalid, args[1], errors.New("expected a percentage, such as 50%, or auto"))
 			}
-			return o.client().Call(cmd.Context(), "worker.pace", node.WorkerRequest{Name: args[0], Percent: share}, nil)
+			return o.client().Call(cmd.Context(), "worker.pace", daemon.WorkerRequest{Name: args[0], Percent: share}, nil)
 		},
 	})
 	return c

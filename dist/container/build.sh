@@ -18,7 +18,7 @@ cd "$(dirname "$0")/../.."
 cp LICENSE "$root/usr/share/doc/honeyant"
 cp gateway/terminal/xterm/LICENSE "$root/usr/share/doc/honeyant/xterm-licence.txt"
 ln -s ../var/lib/honeyant/gateway "$root/etc/honeyant" # sites and users stay in the volume
-go run ./internal/deploy/roots >"$root/etc/ssl/certs/ca-certificates.crt"
+go run ./dist/tools/roots >"$root/etc/ssl/certs/ca-certificates.crt"
 image=$REGISTRY/honeyant tag=${VERSION//+/_} # a tag cannot have a plus
 names=$image:$tag,$image:latest
 edits=(-e "s|localhost/honeyant|$image|" -e "s/honeyant:VERSION/honeyant:$tag/")
@@ -27,6 +27,6 @@ if [ "$REGISTRY" != localhost ]; then
   edits+=(-e '/pull_policy: never/d')
 fi
 # The host's engine would not find a volume driver in here.
-go run ./internal/deploy/ociimage -cmd container -env 'PATH=/usr/local/bin HONEYANT_IMAGE=yes HONEYANT_DOCKER=off' \
+go run ./dist/tools/ociimage -cmd container -env 'PATH=/usr/local/bin HONEYANT_IMAGE=yes HONEYANT_DOCKER=off' \
   "$out/honeyant-image-$arch.tar" "$names" /usr/local/bin/honeyant "$arch=$root"
 dist/packaging/block.sh yaml 1 doc/guides/containers.md | sed "${edits[@]}" >"$out/compose.yaml"

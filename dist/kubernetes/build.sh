@@ -17,7 +17,7 @@ for arch in $ARCHS; do
   [ -z "$licences" ] || "$licences" licences "$work/$arch/honeyant-csi" "$work/$arch/licences.txt"
   layers+=("$arch=$work/$arch")
 done
-go run ./internal/deploy/ociimage "$out/honeyant-csi.tar" "$image" /honeyant-csi "${layers[@]}"
+go run ./dist/tools/ociimage "$out/honeyant-csi.tar" "$image" /honeyant-csi "${layers[@]}"
 sed "s|@IMAGE@|$image|" dist/kubernetes/honeyant-csi.yaml >"$out/honeyant-csi.yaml"
 # The other manifest is the daemons' opening comment, the driver with its namespace, and the daemons.
 {

@@ -31,7 +31,7 @@ push() {
   skopeo copy --quiet --all --preserve-digests --retry-times 3 "oci-archive:$1" "docker://$REGISTRY/$2"
   echo "Pushed $REGISTRY/$2"
 }
-go run ./internal/deploy/ociimage join "$work/image.tar" "$REGISTRY/honeyant:$VERSION" $files/honeyant-image-*.tar
+go run ./dist/tools/ociimage join "$work/image.tar" "$REGISTRY/honeyant:$VERSION" $files/honeyant-image-*.tar
 push $files/honeyant-csi.tar "honeyant-csi:$VERSION"
 push "$work/image.tar" "honeyant:$VERSION"
 push "$work/image.tar" honeyant:latest

@@ -53,7 +53,7 @@ edit CHANGELOG.md "${above}r /dev/stdin" <<<"$notes"$'\n'
 if [ -n "$level" ]; then
   edit doc/format/README.md "s/^| $level | open: /| $level | what release $version reads and writes: /"
   edit doc/reference/older-releases.md "s/^| $level | the next |/| $level | $version |/"
-  edit rpc/wire/level.go "s|// open: no release has it yet|// what release $version reads and writes|"
+  edit internal/rpc/wire/level.go "s|// open: no release has it yet|// what release $version reads and writes|"
 fi
 
 ways=$(sed "s|@FILES@|$REPOSITORY/releases/latest/download|" dist/packaging/ways-in.md)

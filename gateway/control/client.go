@@ -11,9 +11,9 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/gateway/graceful"
 	"github.com/honeyant/honeyant/internal/host/socket"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // Client asks the gateway processes of a directory.
@@ -46,7 +46,7 @@ func (c *Client) call(ctx context.Context, at Instance, method, path string, que
 			return fmt.Errorf("gateway process %d answered %s", at.PID, resp.Status)
 		}
 		if f.Kind == kindGone {
-			return fmt.Errorf("%s%w", trimGone(f.Text), ledger.ErrGone)
+			return fmt.Errorf("%s%w", trimGone(f.Text), inflight.ErrGone)
 		}
 		return errors.New(f.Text)
 	}
@@ -61,7 +61,7 @@ func (c *Client) call(ctx context.Context, at Instance, method, path string, que
 }
 
 func trimGone(text string) string {
-	if n := len(text) - len(ledger.ErrGone.Error()); n >= 0 && text[n:] == ledger.ErrGone.Error() {
+	if n := len(text) - len(inflight.ErrGone.Error()); n >= 0 && text[n:] == inflight.ErrGone.Error() {
 		return text[:n]
 	}
 	return text + ": "
@@ -93,8 +93,8 @@ func (c *Client) Statuses(ctx context.Context) ([]Status, error) {
 	return all, nil
 }
 
-// Entries lists live connections and requests of all processes; query is what ledger.Filter has, by
-// its names in lower case.
+// Entries lists live connections and requests of all processes; query is what inflight.Filter has,
+// by its names in lower case.
 func (c *Client) Entries(ctx context.Context, query url.Values) ([]Row, error) {
 	return c.gather(ctx, "/v1/entries", query)
 }
@@ -120,15 +120,15 @@ func (c *Client) gather(ctx context.Context, path string, query url.Values) ([]R
 	return all, nil
 }
 
-// Entry finds one connection or request, in whichever process it is. The error is ledger.ErrGone if
-// in none.
-func (c *Client) Entry(ctx context.Context, id ledger.ID) (Row, error) {
+// Entry finds one connection or request, in whichever process it is. The error is inflight.ErrGone
+// if in none.
+func (c *Client) Entry(ctx context.Context, id inflight.ID) (Row, error) {
 	return c.each(ctx, http.MethodGet, fmt.Sprintf("/v1/entries/%s", id), nil)
 }
 
-// Kill ends one connection or request, in whichever process it is. The error is ledger.ErrGone if
+// Kill ends one connection or request, in whichever process it is. The error is inflight.ErrGone if
 // in none.
-func (c *Client) Kill(ctx context.Context, id ledger.ID, reason string) (Row, error) {
+func (c *Client) Kill(ctx context.Context, id inflight.ID, reason string) (Row, error) {
 	return c.each(ctx, http.MethodPost, fmt.Sprintf("/v1/entries/%s/kill", id), url.Values{"reason": {reason}})
 }
 
@@ -140,7 +140,7 @@ func (c *Client) each(ctx context.Context, method, path string, query url.Values
 	for _, at := range instances {
 		var row Row
 		err = c.ask(ctx, at, method, path, query, &row)
-		if !errors.Is(err, ledger.ErrGone) {
+		if !errors.Is(err, inflight.ErrGone) {
 			return row, err
 		}
 	}
@@ -149,7 +149,7 @@ func (c *Client) each(ctx context.Context, method, path string, query url.Values
 
 // Stack writes the goroutines of one request (of whichever process), or all of every process if id
 // is 0.
-func (c *Client) Stack(ctx context.Context, id ledger.ID, w io.Writer) error {
+func (c *Client) Stack(ctx context.Context, id inflight.ID, w io.Writer) error {
 	instances, err := c.Dir.Instances()
 	if err != nil {
 		return err
@@ -165,7 +165,7 @@ func (c *Client) Stack(ctx context.Context, id ledger.ID, w io.Writer) error {
 			}
 		}
 		err = c.ask(ctx, at, http.MethodGet, "/v1/stack", query, w)
-		if id != 0 && !errors.Is(err, ledger.ErrGone) || err != nil && id == 0 {
+		if id != 0 && !errors.Is(err, inflight.ErrGone) || err != nil && id == 0 {
 			return err
 		}
 	}
@@ -183,8 +183,8 @@ func (c *Client) Reload(ctx context.Context) (Reloaded, error) {
 }
 
 // Upgrade lets a new process take over from the current one. The context bounds it.
-func (c *Client) Upgrade(ctx context.Context, program string) (life.Process, error) {
-	var p life.Process
+func (c *Client) Upgrade(ctx context.Context, program string) (graceful.Process, error) {
+	var p graceful.Process
 	at, err := c.Current()
 	if err == nil {
 		err = c.call(ctx, at, http.MethodPost, "/v1/upgrade", url.Values{"program": {program}}, &p)

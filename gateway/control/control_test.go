@@ -14,13 +14,13 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/gateway/graceful"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // fake is a daemon that says what it was told to.
 type fake struct {
-	self life.Process
+	self graceful.Process
 	err  error
 }
 
@@ -30,18 +30,18 @@ func (f *fake) Status() control.Status {
 func (f *fake) Reload(context.Context) (control.Reloaded, error) {
 	return control.Reloaded{Config: "Caddyfile", Changed: true}, f.err
 }
-func (f *fake) Upgrade(_ context.Context, program string) (life.Process, error) {
-	return life.Process{PID: len(program)}, f.err
+func (f *fake) Upgrade(_ context.Context, program string) (graceful.Process, error) {
+	return graceful.Process{PID: len(program)}, f.err
 }
 
 // serve lets a ledger and a fake be asked, until the end of the test.
-func serve(t *testing.T) (*ledger.Ledger, *fake, *control.Client) {
+func serve(t *testing.T) (*inflight.Ledger, *fake, *control.Client) {
 	t.Helper()
-	self, err := life.Self()
+	self, err := graceful.Self()
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, f, dir := ledger.New(0), &fake{self: self}, control.Dir(filepath.Join(t.TempDir(), "c"))
+	l, f, dir := inflight.New(0), &fake{self: self}, control.Dir(filepath.Join(t.TempDir(), "c"))
 	ln, err := dir.Listen(self)
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func serve(t *testing.T) (*ledger.Ledger, *fake, *control.Client) {
 func TestAskingARunningProcess(t *testing.T) {
 	l, f, c := serve(t)
 	ctx := t.Context()
-	req, reqCtx := l.Begin(ctx, ledger.About{Message: ledger.Message{Method: "GET", Host: "example.org", Path: "/x"}, Route: "r"})
+	req, reqCtx := l.Begin(ctx, inflight.About{Message: inflight.Message{Method: "GET", Host: "example.org", Path: "/x"}, Route: "r"})
 	rows, err := c.Entries(ctx, url.Values{"kind": {"request"}})
 	if err != nil || len(rows) != 1 || rows[0].ID != req.ID() || rows[0].Path != "/x" || rows[0].PID != os.Getpid() {
 		t.Fatalf("%+v, %v", rows, err)
@@ -80,14 +80,14 @@ func TestAskingARunningProcess(t *testing.T) {
 	if row, err := c.Entry(ctx, req.ID()); err != nil || row.Route != "r" {
 		t.Errorf("%+v, %v", row, err)
 	}
-	if _, err := c.Entry(ctx, 4711); !errors.Is(err, ledger.ErrGone) {
+	if _, err := c.Entry(ctx, 4711); !errors.Is(err, inflight.ErrGone) {
 		t.Errorf("an entry that is not there: %v", err)
 	}
 	if _, err := c.Kill(ctx, req.ID(), "test"); err != nil {
 		t.Error(err)
 	}
 	<-reqCtx.Done()
-	req.End(ledger.Outcome{Status: 499, Text: "killed", By: "operator"})
+	req.End(inflight.Outcome{Status: 499, Text: "killed", By: "operator"})
 	if recent, err := c.Recent(ctx); err != nil || len(recent) != 1 || recent[0].Done == nil {
 		t.Errorf("%+v, %v", recent, err)
 	}
@@ -108,10 +108,10 @@ func TestAskingARunningProcess(t *testing.T) {
 
 func TestStackFindsTheGoroutinesOfARequest(t *testing.T) {
 	l, _, c := serve(t)
-	req, _ := l.Begin(t.Context(), ledger.About{Message: ledger.Message{Path: "/x"}})
-	defer req.End(ledger.Outcome{Status: 200})
+	req, _ := l.Begin(t.Context(), inflight.About{Message: inflight.Message{Path: "/x"}})
+	defer req.End(inflight.Outcome{Status: 200})
 	stop, ended := make(chan struct{}), make(chan struct{})
-	go pprof.Do(t.Context(), pprof.Labels(ledger.StackLabel, req.ID().String()), func(context.Context) {
+	go pprof.Do(t.Context(), pprof.Labels(inflight.StackLabel, req.ID().String()), func(context.Context) {
 		defer close(ended)
 		waitsForTheTest(stop)
 	})
@@ -127,7 +127,7 @@ func TestStackFindsTheGoroutinesOfARequest(t *testing.T) {
 	if err := c.Stack(t.Context(), 0, &all); err != nil || !strings.Contains(all.String(), "testing.tRunner") {
 		t.Errorf("%v: %.300s", err, all.String())
 	}
-	if err := c.Stack(t.Context(), 4711, &all); !errors.Is(err, ledger.ErrGone) {
+	if err := c.Stack(t.Context(), 4711, &all); !errors.Is(err, inflight.ErrGone) {
 		t.Errorf("%v", err)
 	}
 }
@@ -141,7 +141,7 @@ func TestSocketsOfTheDeadAreForgotten(t *testing.T) {
 	if _, err := c.Current(); !errors.Is(err, control.ErrNone) {
 		t.Errorf("%v", err)
 	}
-	dead := life.Process{PID: os.Getpid(), Start: 1} // this number, but an earlier process
+	dead := graceful.Process{PID: os.Getpid(), Start: 1} // this number, but an earlier process
 	ln, err := dir.Listen(dead)
 	if err != nil {
 		t.Fatal(err)
@@ -165,8 +165,8 @@ func TestSocketsOfTheDeadAreForgotten(t *testing.T) {
 }
 
 func TestWhySaysItInWords(t *testing.T) {
-	e := ledger.Entry{ID: 7, Kind: ledger.Request, Phase: ledger.OriginRead, Progress: ledger.Progress{IdleSeconds: 42, AgeSeconds: 50, SizeBytes: -1,
-		Deadline: &ledger.Limit{Name: string(ledger.LimitOriginBodyIdle), LimitSeconds: 60, LeftSeconds: 18}}}
+	e := inflight.Entry{ID: 7, Kind: inflight.Request, Phase: inflight.OriginRead, Progress: inflight.Progress{IdleSeconds: 42, AgeSeconds: 50, SizeBytes: -1,
+		Deadline: &inflight.Limit{Name: string(inflight.LimitOriginBodyIdle), LimitSeconds: 60, LeftSeconds: 18}}}
 	if got := control.Why(e); got != "waiting for origin body, idle 42 s, limit 60 s" {
 		t.Errorf("%q", got)
 	}
@@ -174,7 +174,7 @@ func TestWhySaysItInWords(t *testing.T) {
 	if got := control.Why(e); got != "waiting for origin body, idle 42 s, no limit set" {
 		t.Errorf("%q", got)
 	}
-	e.Done = &ledger.Outcome{Code: "GW2104", Status: 200, Text: "the origin stopped"}
+	e.Done = &inflight.Outcome{Code: "GW2104", Status: 200, Text: "the origin stopped"}
 	if got := control.Why(e); got != "ended: the origin stopped (status 200), GW2104" {
 		t.Errorf("%q", got)
 	}
@@ -184,14 +184,14 @@ func TestWhySaysItInWords(t *testing.T) {
 }
 
 func TestStatsGroupsWhatHangs(t *testing.T) {
-	row := func(ctype, origin string, idle float64, done *ledger.Outcome) control.Row {
-		return control.Row{Entry: ledger.Entry{Kind: ledger.Request, Message: ledger.Message{Type: ctype}, Origin: origin, Done: done,
-			Progress: ledger.Progress{IdleSeconds: idle, OutBytes: 10, SizeBytes: 2 << 20}}}
+	row := func(ctype, origin string, idle float64, done *inflight.Outcome) control.Row {
+		return control.Row{Entry: inflight.Entry{Kind: inflight.Request, Message: inflight.Message{Type: ctype}, Origin: origin, Done: done,
+			Progress: inflight.Progress{IdleSeconds: idle, OutBytes: 10, SizeBytes: 2 << 20}}}
 	}
 	rows := []control.Row{
-		row("application/pdf; x", "a:1", 30, nil), row("application/pdf", "a:1", 0, &ledger.Outcome{Code: "GW2104"}),
-		row("text/html", "b:1", 0, nil), row("text/html", "b:1", 0, &ledger.Outcome{Status: 499, Code: "GW1201"}),
-		{Entry: ledger.Entry{Kind: ledger.Connection, Progress: ledger.Progress{IdleSeconds: 99}}},
+		row("application/pdf; x", "a:1", 30, nil), row("application/pdf", "a:1", 0, &inflight.Outcome{Code: "GW2104"}),
+		row("text/html", "b:1", 0, nil), row("text/html", "b:1", 0, &inflight.Outcome{Status: 499, Code: "GW1201"}),
+		{Entry: inflight.Entry{Kind: inflight.Connection, Progress: inflight.Progress{IdleSeconds: 99}}},
 	}
 	groups, err := control.Stats(rows, []string{"type", "size"}, false)
 	if err != nil || len(groups) != 2 {

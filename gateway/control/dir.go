@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/gateway/graceful"
 )
 
 // Dir is the directory of the control sockets.
@@ -33,20 +33,20 @@ func DefaultDir(getenv func(string) string) Dir {
 	return Dir(filepath.Join(os.TempDir(), fmt.Sprintf("honeyant-gateway-%d", os.Geteuid())))
 }
 
-func socketName(p life.Process) string { return fmt.Sprintf("%d-%d.sock", p.PID, p.Start) }
+func socketName(p graceful.Process) string { return fmt.Sprintf("%d-%d.sock", p.PID, p.Start) }
 
-func parseSocketName(name string) (life.Process, bool) {
+func parseSocketName(name string) (graceful.Process, bool) {
 	pid, start, ok := strings.Cut(strings.TrimSuffix(name, ".sock"), "-")
 	if !ok || !strings.HasSuffix(name, ".sock") {
-		return life.Process{}, false
+		return graceful.Process{}, false
 	}
 	number, err1 := strconv.Atoi(pid)
 	ticks, err2 := strconv.ParseUint(start, 10, 64)
-	return life.Process{PID: number, Start: ticks}, err1 == nil && err2 == nil && number > 0
+	return graceful.Process{PID: number, Start: ticks}, err1 == nil && err2 == nil && number > 0
 }
 
 // Listen makes this process's socket, with mode 0600 in a directory of mode 0700.
-func (d Dir) Listen(self life.Process) (net.Listener, error) {
+func (d Dir) Listen(self graceful.Process) (net.Listener, error) {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (d Dir) Listen(self life.Process) (net.Listener, error) {
 }
 
 // MakeCurrent lets the symlink name this process, at once and whole.
-func (d Dir) MakeCurrent(self life.Process) error {
+func (d Dir) MakeCurrent(self graceful.Process) error {
 	next := filepath.Join(string(d), fmt.Sprintf(".current-%d", self.PID))
 	if err := os.Remove(next); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -86,7 +86,7 @@ func (d Dir) MakeCurrent(self life.Process) error {
 }
 
 // Forget removes this process's socket, and the symlink if it still names it.
-func (d Dir) Forget(self life.Process) error {
+func (d Dir) Forget(self graceful.Process) error {
 	link := filepath.Join(string(d), current)
 	var errs []error
 	if to, err := os.Readlink(link); err == nil && to == socketName(self) {
@@ -101,7 +101,7 @@ func (d Dir) Forget(self life.Process) error {
 
 // Instance is a gateway process that has a socket.
 type Instance struct {
-	life.Process
+	graceful.Process
 	Current bool
 	path    string
 }
@@ -124,7 +124,7 @@ func (d Dir) Instances() ([]Instance, error) {
 			continue
 		}
 		path := filepath.Join(string(d), e.Name())
-		if now, err := life.Identify(p.PID); errors.Is(err, life.ErrGone) || err == nil && now != p {
+		if now, err := graceful.Identify(p.PID); errors.Is(err, graceful.ErrGone) || err == nil && now != p {
 			if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 				return nil, err
 			}

@@ -8,11 +8,11 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // Handler returns what comes over the control socket. metrics serves /metrics and may be nil.
-func Handler(l *ledger.Ledger, d Daemon, metrics http.Handler) http.Handler {
+func Handler(l *inflight.Ledger, d Daemon, metrics http.Handler) http.Handler {
 	s := &server{l, d}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/status", s.status)
@@ -30,7 +30,7 @@ func Handler(l *ledger.Ledger, d Daemon, metrics http.Handler) http.Handler {
 }
 
 type server struct {
-	ledger *ledger.Ledger
+	ledger *inflight.Ledger
 	daemon Daemon
 }
 
@@ -39,7 +39,7 @@ func answer(w http.ResponseWriter, v any, err error) {
 	if err != nil {
 		f := Failure{Text: err.Error()}
 		status := http.StatusUnprocessableEntity
-		if errors.Is(err, ledger.ErrGone) {
+		if errors.Is(err, inflight.ErrGone) {
 			f.Kind, status = kindGone, http.StatusNotFound
 		}
 		w.WriteHeader(status)
@@ -55,7 +55,7 @@ func (s *server) status(w http.ResponseWriter, _ *http.Request) {
 	answer(w, status, nil)
 }
 
-func (s *server) rows(entries []ledger.Entry) []Row {
+func (s *server) rows(entries []inflight.Entry) []Row {
 	status := s.daemon.Status()
 	rows := make([]Row, len(entries))
 	for i, e := range entries {
@@ -66,7 +66,7 @@ func (s *server) rows(entries []ledger.Entry) []Row {
 
 func (s *server) entries(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
-	f := ledger.Filter{Kind: ledger.Kind(q.Get("kind")), Side: ledger.Side(q.Get("side")), Phase: ledger.Phase(q.Get("phase")),
+	f := inflight.Filter{Kind: inflight.Kind(q.Get("kind")), Side: inflight.Side(q.Get("side")), Phase: inflight.Phase(q.Get("phase")),
 		Origin: q.Get("origin"), Route: q.Get("route")}
 	for key, to := range map[string]*time.Duration{"older": &f.Older, "idle": &f.Idle} {
 		if text := q.Get(key); text != "" {
@@ -86,29 +86,29 @@ func (s *server) recent(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *server) entry(w http.ResponseWriter, r *http.Request) {
-	id, err := ledger.ParseID(r.PathValue("id"))
+	id, err := inflight.ParseID(r.PathValue("id"))
 	if err != nil {
 		answer(w, nil, fmt.Errorf("%q is not a request number", r.PathValue("id")))
 		return
 	}
 	e, err := s.ledger.Get(id)
-	answer(w, s.rows([]ledger.Entry{e})[0], err)
+	answer(w, s.rows([]inflight.Entry{e})[0], err)
 }
 
 func (s *server) kill(w http.ResponseWriter, r *http.Request) {
-	id, err := ledger.ParseID(r.PathValue("id"))
+	id, err := inflight.ParseID(r.PathValue("id"))
 	if err != nil {
 		answer(w, nil, fmt.Errorf("%q is not a request number", r.PathValue("id")))
 		return
 	}
 	e, err := s.ledger.Kill(id, r.URL.Query().Get("reason"))
-	answer(w, s.rows([]ledger.Entry{e})[0], err)
+	answer(w, s.rows([]inflight.Entry{e})[0], err)
 }
 
 func (s *server) stack(w http.ResponseWriter, r *http.Request) {
-	var id ledger.ID
+	var id inflight.ID
 	if text := r.URL.Query().Get("id"); text != "" {
-		parsed, err := ledger.ParseID(text)
+		parsed, err := inflight.ParseID(text)
 		if err != nil {
 			answer(w, nil, fmt.Errorf("%q is not a request number", text))
 			return

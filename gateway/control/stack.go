@@ -7,13 +7,13 @@ import (
 	"runtime/pprof"
 	"strings"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // Stack dumps what the goroutines of this process do: all of them with everything if id is 0,
 // otherwise those that work for that request. It stops the process for well under a millisecond for
 // each thousand goroutines.
-func Stack(id ledger.ID) (string, error) {
+func Stack(id inflight.ID) (string, error) {
 	var all bytes.Buffer
 	if id == 0 {
 		if err := pprof.Lookup("goroutine").WriteTo(&all, 2); err != nil {
@@ -36,8 +36,8 @@ var addresses = regexp.MustCompile(`(?m)^#\t0x[0-9a-f]+\t`)
 
 // chooseStacks takes the blocks of a profile in text form that have the request's label. A block is
 // "N @ addresses", a line "# labels: {...}" and a line for each call.
-func chooseStacks(profile string, id ledger.ID) string {
-	label := fmt.Sprintf("%q:%q", ledger.StackLabel, id.String())
+func chooseStacks(profile string, id inflight.ID) string {
+	label := fmt.Sprintf("%q:%q", inflight.StackLabel, id.String())
 	var out strings.Builder
 	for block := range strings.SplitSeq(profile, "\n\n") {
 		lines := strings.SplitN(block, "\n", 3)

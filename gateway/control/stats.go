@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // Group is what some requests have in common, and how they fare.
@@ -40,7 +40,7 @@ func Stats(rows []Row, by []string, hungOnly bool) ([]Group, error) {
 	groups := map[string]*Group{}
 	for _, r := range rows {
 		hung := isHung(r.Entry)
-		if r.Kind != ledger.Request || hungOnly && !hung {
+		if r.Kind != inflight.Request || hungOnly && !hung {
 			continue
 		}
 		keys := make([]string, len(by))
@@ -78,11 +78,11 @@ func Stats(rows []Row, by []string, hungOnly bool) ([]Group, error) {
 // statusGone is how a request is logged whose client went away.
 const statusGone = 499
 
-func isHung(e ledger.Entry) bool {
+func isHung(e inflight.Entry) bool {
 	if e.Done == nil {
 		return e.IdleSeconds >= hungIdle
 	}
-	for _, limit := range ledger.LimitTable() {
+	for _, limit := range inflight.LimitTable() {
 		if e.Done.Code == string(limit.Code) {
 			return true
 		}
@@ -90,7 +90,7 @@ func isHung(e ledger.Entry) bool {
 	return false
 }
 
-func valueOf(e ledger.Entry, key string) string {
+func valueOf(e inflight.Entry, key string) string {
 	text := ""
 	switch key {
 	case "type":

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/gateway/life"
+	"github.com/honeyant/honeyant/gateway/graceful"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // Daemon is the process that is steered. Its methods are called from several goroutines at once.
@@ -17,20 +17,20 @@ type Daemon interface {
 	Reload(ctx context.Context) (Reloaded, error)
 	// Upgrade lets another process take over, running the given program ("" is the one that was
 	// started). If that one is not ready in time this one serves on, and the error says why.
-	Upgrade(ctx context.Context, program string) (life.Process, error)
+	Upgrade(ctx context.Context, program string) (graceful.Process, error)
 }
 
 // Status describes a gateway process.
 type Status struct {
-	life.Process
-	PIDMax    int            `json:"pid_max"` // process numbers stay below it, and are used again
-	Version   string         `json:"version"`
-	Started   time.Time      `json:"started"`
-	State     string         `json:"state"` // serving or draining
-	Config    string         `json:"config"`
-	Loaded    time.Time      `json:"config_loaded"`
-	Addresses []string       `json:"addresses"`
-	Counts    *ledger.Counts `json:"counts,omitempty"`
+	graceful.Process
+	PIDMax    int              `json:"pid_max"` // process numbers stay below it, and are used again
+	Version   string           `json:"version"`
+	Started   time.Time        `json:"started"`
+	State     string           `json:"state"` // serving or draining
+	Config    string           `json:"config"`
+	Loaded    time.Time        `json:"config_loaded"`
+	Addresses []string         `json:"addresses"`
+	Counts    *inflight.Counts `json:"counts,omitempty"`
 
 	UsersFiles []string `json:"users_files"` // those that the doors read; nil from an older version
 }
@@ -51,7 +51,7 @@ type Reloaded struct {
 
 // Row is an entry of the ledger of one process.
 type Row struct {
-	ledger.Entry
+	inflight.Entry
 	PID   int    `json:"pid"`
 	State string `json:"state"` // of the process
 }

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/code"
-	"github.com/honeyant/honeyant/gateway/ledger"
-	"github.com/honeyant/honeyant/internal/ui/human"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/inflight"
+	"github.com/honeyant/honeyant/internal/logcode"
 )
 
 // Why says in one line what an entry waits for, since when, and how long it may: "waiting for
 // origin body, idle 42 s, limit 60 s".
-func Why(e ledger.Entry) string {
+func Why(e inflight.Entry) string {
 	if e.Done != nil {
 		text := cmp.Or(e.Done.Text, "complete")
 		line := fmt.Sprintf("ended: %s (status %d)", text, e.Done.Status)
@@ -30,17 +30,17 @@ func Why(e ledger.Entry) string {
 
 // Explain tells all that is known of an entry, a line each, the answer to "why does it not go on"
 // first.
-func Explain(e ledger.Entry) []string {
+func Explain(e inflight.Entry) []string {
 	lines := []string{Why(e)}
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if e.Deadline != nil {
-		limit, when := ledger.Describe(ledger.Name(e.Deadline.Name)), "when %s (%s) runs out"
+		limit, when := inflight.Describe(inflight.Name(e.Deadline.Name)), "when %s (%s) runs out"
 		if limit.IsRate() {
 			when = "unless it gets faster: %s (%s)"
 		}
 		add("ends by itself in %s, "+when, Seconds(e.Deadline.LeftSeconds), limit.Name, limit.Text)
 	}
-	if e.Kind == ledger.Request {
+	if e.Kind == inflight.Request {
 		add("request: %s %s%s over %s", e.Method, e.Host, e.Path, e.Proto)
 	} else {
 		add("connection of the %s's side", e.Side)
@@ -55,13 +55,13 @@ func Explain(e ledger.Entry) []string {
 	if e.SizeBytes >= 0 {
 		size = "of " + Bytes(e.SizeBytes)
 	}
-	if e.Kind == ledger.Request {
+	if e.Kind == inflight.Request {
 		add("received %s, sent %s %s, %s/s", Bytes(e.InBytes), Bytes(e.OutBytes), size, Bytes(int64(e.Rate)))
 	} else {
 		add("received %s, sent %s", Bytes(e.InBytes), Bytes(e.OutBytes))
 	}
 	if e.Done != nil {
-		if entry, ok := code.Find(e.Done.Code); ok {
+		if entry, ok := logcode.Find(e.Done.Code); ok {
 			add("%s: %s %s", entry.ID, entry.Meaning, entry.Do)
 		}
 	} else {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // WrapListener reads along what inner accepts, above TLS. It makes the handshakes, so as to know
@@ -72,7 +72,7 @@ func (l *listener) run() {
 			l.answer(accepted{c, nil})
 			continue
 		}
-		if conn := ledger.ConnOf(c); conn != nil {
+		if conn := inflight.ConnOf(c); conn != nil {
 			conn.ExpectTLS()
 		}
 		go l.shake(tlsConn)

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/util/seedtest"
+	"github.com/honeyant/honeyant/internal/seedtest"
 )
 
 // asNetHTTP returns what net/http sees in the bytes: the heads of the requests that it takes, with

@@ -7,8 +7,8 @@ import (
 	"embed"
 	"io/fs"
 
-	"github.com/honeyant/honeyant/gateway/code"
-	"github.com/honeyant/honeyant/internal/ui/manual"
+	"github.com/honeyant/honeyant/internal/logcode"
+	"github.com/honeyant/honeyant/internal/manual"
 )
 
 //go:embed pages/*.md
@@ -27,7 +27,7 @@ func Pages() (manual.Manual, error) {
 // their own, so that others come first.
 func Codes() manual.Manual {
 	var all manual.Manual
-	for _, e := range code.All() {
+	for _, e := range logcode.All() {
 		all = append(all, manual.Page{Name: string(e.ID), Title: "log code " + string(e.ID) + " (" + e.Level + ")", Text: e.Meaning + "\n" + e.Do + "\nLogged by " + e.Source + "."})
 	}
 	return all

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/gateway/ledger"
 	"github.com/honeyant/honeyant/gateway/manual"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 func TestWordsLeadToTheirPage(t *testing.T) {
@@ -59,7 +59,7 @@ func TestEveryDeadlineIsInTheManual(t *testing.T) {
 	if !ok {
 		t.Fatal("there is no such page")
 	}
-	for _, l := range ledger.LimitTable() {
+	for _, l := range inflight.LimitTable() {
 		if !strings.Contains(p.Text, string(l.Name)) && !strings.HasSuffix(string(l.Name), "_rate") {
 			t.Errorf("%s is not explained", l.Name)
 		}

@@ -9,7 +9,7 @@ package plugin
 
 import (
 	"github.com/honeyant/honeyant/gateway"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
-func init() { gateway.Register(gateway.Parts{Ledger: ledger.New(0)}) }
+func init() { gateway.Register(gateway.Parts{Ledger: inflight.New(0)}) }

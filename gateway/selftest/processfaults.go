@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/gateway/life"
-	"github.com/honeyant/honeyant/internal/host/freeport"
+	"github.com/honeyant/honeyant/gateway/graceful"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
 )
 
 // processFaults are the operating system's doing. They are tried with what the gateway has for
@@ -50,7 +50,7 @@ func playDeafChild(ctx context.Context, t *trial) {
 	}
 	cmd := exec.Command("sh", "-c", "trap '' TERM INT; sleep 300 >&- & echo up; exec >&-; while :; do sleep 300; done")
 	cmd.Stdout = w
-	c, err := life.StartChild(cmd)
+	c, err := graceful.StartChild(cmd)
 	if err := errors.Join(err, w.Close()); err != nil {
 		t.wrong("%v", errors.Join(err, r.Close()))
 		return
@@ -59,12 +59,12 @@ func playDeafChild(ctx context.Context, t *trial) {
 		t.wrong("%v", err)
 	}
 	_ = r.Close() // read to its end
-	stopped, err := c.Stop(ctx, []life.Step{{Signal: unix.SIGTERM, Limit: 300 * time.Millisecond}, {Signal: unix.SIGINT, Limit: 300 * time.Millisecond}, {Signal: unix.SIGKILL, Limit: 10 * time.Second}}, nil)
+	stopped, err := c.Stop(ctx, []graceful.Step{{Signal: unix.SIGTERM, Limit: 300 * time.Millisecond}, {Signal: unix.SIGINT, Limit: 300 * time.Millisecond}, {Signal: unix.SIGKILL, Limit: 10 * time.Second}}, nil)
 	if err != nil {
 		t.wrong("%v", err)
 		return
 	}
-	if left, err := life.Family(c.Process); err != nil || len(left) > 0 {
+	if left, err := graceful.Family(c.Process); err != nil || len(left) > 0 {
 		t.wrong("left behind: %v %v", left, err)
 	}
 	t.row.Client = fmt.Sprintf("ended by %s after %s, with %d it had started", stopped.By, stopped.After.Round(time.Millisecond), len(stopped.Killed))
@@ -90,18 +90,18 @@ func playOrphan(ctx context.Context, t *trial) {
 		t.wrong("%v", err)
 		return
 	}
-	var holders []life.Holder
+	var holders []graceful.Holder
 	until(ctx, time.Second, 5*time.Millisecond, func() bool {
 		// Other faults start processes as well: each has all descriptors between its fork and its
 		// exec.
-		holders, err = life.Holders(at.Port())
+		holders, err = graceful.Holders(at.Port())
 		return err != nil || len(holders) <= 1
 	})
 	if err != nil || len(holders) != 1 || holders[0].PID == 0 {
 		t.wrong("the holder was not found: %v %v", holders, err)
 		return
 	}
-	stopped, err := life.Stop(ctx, holders[0].Process, []life.Step{{Signal: unix.SIGTERM, Limit: 300 * time.Millisecond}, {Signal: unix.SIGKILL, Limit: 10 * time.Second}}, nil)
+	stopped, err := graceful.Stop(ctx, holders[0].Process, []graceful.Step{{Signal: unix.SIGTERM, Limit: 300 * time.Millisecond}, {Signal: unix.SIGKILL, Limit: 10 * time.Second}}, nil)
 	if err != nil {
 		t.wrong("%v", err)
 		return
@@ -136,13 +136,13 @@ func (t *trial) own(ctx context.Context, shell string, play func(address string)
 	}
 	cmd := exec.Command("sh", "-c", shell, "sh", t.program, "run", "--control", filepath.Join(dir, "control"), "--site", "http://"+address, "--root", dir)
 	cmd.Env = append(os.Environ(), "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
-	child, err := life.StartChild(cmd)
+	child, err := graceful.StartChild(cmd)
 	if err != nil {
 		t.wrong("%v", err)
 		return
 	}
 	defer func() {
-		if _, err := child.Stop(context.WithoutCancel(ctx), []life.Step{{Signal: unix.SIGTERM, Limit: 2 * time.Second}, {Signal: unix.SIGKILL, Limit: 10 * time.Second}}, nil); err != nil {
+		if _, err := child.Stop(context.WithoutCancel(ctx), []graceful.Step{{Signal: unix.SIGTERM, Limit: 2 * time.Second}, {Signal: unix.SIGKILL, Limit: 10 * time.Second}}, nil); err != nil {
 			t.wrong("%v", err)
 		}
 	}()

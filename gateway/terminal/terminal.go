@@ -19,8 +19,8 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/ui/webpage"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/internal/webui"
 )
 
 const (
@@ -46,7 +46,7 @@ var (
 )
 
 var page = sync.OnceValue(func() http.Handler {
-	return webpage.Handler(strings.NewReplacer("/*xterm.css*/", xtermCSS, "/*xterm.js*/", xtermJS, "/*page.js*/", pageJS).Replace(pageHTML))
+	return webui.Handler(strings.NewReplacer("/*xterm.css*/", xtermCSS, "/*xterm.js*/", xtermJS, "/*page.js*/", pageJS).Replace(pageHTML))
 })
 
 // Options configure a Server.
@@ -138,7 +138,7 @@ func (s *Server) issue(w http.ResponseWriter, user string) {
 	}
 	id := rand.Text()
 	s.tickets[id] = ticket{user, time.Now().Add(ticketLife)}
-	webpage.JSON(w, http.StatusOK, map[string]string{"ticket": id})
+	webui.JSON(w, http.StatusOK, map[string]string{"ticket": id})
 }
 
 func (s *Server) redeem(id, user string) bool {

@@ -1,6 +1,6 @@
 // Package filelock implements the list of locks on one inode: which locks conflict, and how one
 // owner's locks split and merge. Storing the list and queueing waiters is left to its users:
-// package meta for a colony, and package volume/locks for the programs of one machine.
+// package meta for a colony, and package filesystem/vfs/locks for the programs of one machine.
 package filelock
 
 import (
@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // Kind is a family of locks. As on Linux, locks of different kinds never conflict.

@@ -11,9 +11,9 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Census lists and counts the contents of a view's tree. A Tally does so in far less memory.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // blockedCalls are the calls that wait for exclusive leases, with the inodes that they have

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/faultpoint"
+	"github.com/honeyant/honeyant/internal/failpoint"
 )
 
 // The leader evaluates a call first, and only then knows which inodes it used. The table then
@@ -144,7 +144,7 @@ func (t *Table) Take(v *View, applied uint64, a Access, wanted []honeyant.Ino) (
 			if n > 0 || !call.turn.Held { // with Held, a Return in flight must stay valid
 				t.grantExclusive(call.Session, f, call.Stamp)
 			}
-			if faultpoint.EarlyRecall.Hit() {
+			if failpoint.EarlyRecall.Hit() {
 				t.recallExclusive(t.inodes[f].owner, false)
 			}
 			granted[f] = true

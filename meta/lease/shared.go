@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/faultpoint"
+	"github.com/honeyant/honeyant/internal/failpoint"
 )
 
 // A shared lease lets a session answer from its cache. No new one is granted while the inode has an
@@ -81,7 +81,7 @@ func (t *Table) grantOne(s *session, f OpenFile, now time.Duration) bool {
 	if t.closedFor(f) || len(t.x.queues[f]) > 0 {
 		return false
 	}
-	if t.held >= 2*t.o.Max || faultpoint.RefusedLease.Hit() {
+	if t.held >= 2*t.o.Max || failpoint.RefusedLease.Hit() {
 		return false
 	}
 	if len(s.files)-len(s.queue) >= t.share() {

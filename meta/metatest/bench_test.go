@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/kv/pebblekv"
+	"github.com/honeyant/honeyant/internal/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 )

@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metatest"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 func TestOrphanLocksNeedLevel2AndGoWithTheirFile(t *testing.T) {

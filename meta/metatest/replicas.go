@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/util/wait"
-	"github.com/honeyant/honeyant/kv"
-	"github.com/honeyant/honeyant/kv/kvtest"
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/kv/kvtest"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/util/seedtest"
-	"github.com/honeyant/honeyant/kv/pebblekv"
+	"github.com/honeyant/honeyant/internal/kv/pebblekv"
+	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 

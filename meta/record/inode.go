@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/filelock"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // DataID identifies the set of extents that make up a file's content. An inode that is emptied or

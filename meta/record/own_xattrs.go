@@ -2,7 +2,7 @@ package record
 
 import "strings"
 
-// XattrVolume makes a directory the volume of a container; see package internal/records/volumes.
+// XattrVolume makes a directory the volume of a container; see package api/volumes.
 const XattrVolume = "trusted.honeyant.volume"
 
 // OwnXattr reports whether an extended attribute is the colony's own business. Mounts and exports

@@ -3,7 +3,7 @@
 package record
 
 import (
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // Raw is a record of the metadata as it is stored; see doc/format/meta.md.

@@ -3,7 +3,7 @@ package record
 import "strings"
 
 // Extended attributes that are requests, and are never stored. The gateway uses them through a
-// mount; see package internal/door.
+// mount; see package api/door.
 const (
 	XattrStage      = "user.honeyant.stage"      // set, with XATTR_REPLACE: a number of bytes
 	XattrSocket     = "user.honeyant.socket"     // get: the path of the daemon's socket

@@ -2,7 +2,7 @@ package record
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // MaxLogStores bounds the stores of a sync log.

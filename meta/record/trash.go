@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/acl"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Trash is the state of a volume's trash. Without this record, deleted files are not kept.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // The kinds of keys in TabTrashIndex, from level 4 on. The first two live as long as their entry.

@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 	"slices"
 
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
 )
 
 // A key of the trash's index may have a path in it, and so be longer than kv.MaxKey. Such a key is

@@ -1,8 +1,8 @@
 package record
 
 import (
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // Usage holds a volume's counters. They change in the same batch as what they count.

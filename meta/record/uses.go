@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // Use tells what is known about the extents of a chunk, from level 4 on.

@@ -2,8 +2,8 @@ package record
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/feature"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // A View is a tree as it was at one moment: a copy-on-write snapshot. It owns a range of numbers.

@@ -2,8 +2,8 @@ package shadow
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/rpc/wire"
 )
 
 // Child returns the inode of a name in a held directory, and its type, such as honeyant.ModeDir. ok

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/honeyant/honeyant/kv"
+	"github.com/honeyant/honeyant/internal/kv"
 )
 
 func TestTablesKeepKeyOrder(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const (
@@ -95,9 +95,9 @@ const supervisor = `trap 'kill $!; wait; exit' TERM; while :; do "$@" & wait; sl
 // awaitOwner returns the index of the machine that runs the only service, once another stands by.
 func (w *world) awaitOwner() (owner int) {
 	w.Until(stateLimit, "the service and a standby", func() bool {
-		owner = slices.IndexFunc(w.members, func(m *testcolony.Machine) bool {
-			var all []admin.ServiceStatus
-			err := admin.NewClient(m.Dir).Call(w.t.Context(), "service.ls", nil, &all)
+		owner = slices.IndexFunc(w.members, func(m *localcluster.Machine) bool {
+			var all []api.ServiceStatus
+			err := api.NewClient(m.Dir).Call(w.t.Context(), "service.ls", nil, &all)
 			return err == nil && len(all) == 1 && all[0].Here && len(all[0].Standby) > 0
 		})
 		return owner >= 0

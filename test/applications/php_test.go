@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const fpmAddress = "127.0.0.1:9000"
@@ -33,10 +33,10 @@ printf 'upload_max_filesize = 64M\npost_max_size = 64M\n' >.user.ini
 `
 
 // temporaryDir is the machine's own, for sessions, uploads and caches.
-func temporaryDir(m *testcolony.Machine) string { return m.Dir + "-tmp" }
+func temporaryDir(m *localcluster.Machine) string { return m.Dir + "-tmp" }
 
 // phpFlags take the place of the host's php.ini.
-func phpFlags(m *testcolony.Machine) []string {
+func phpFlags(m *localcluster.Machine) []string {
 	flags := []string{"-n", "-d", "display_errors=0", "-d", "log_errors=1", "-d", "sendmail_path=/bin/true"}
 	flags = append(flags, "-d", "sys_temp_dir="+temporaryDir(m), "-d", "session.save_path="+temporaryDir(m))
 	for name := range strings.FieldsSeq(phpExtensions) {
@@ -50,7 +50,7 @@ func (s *side) phpCommand() string { return "php " + strings.Join(phpFlags(s.mac
 
 // withOwnMount begins a command line. Applications store absolute paths, and the machines of a test
 // have their mounts at different ones. So for that command, each leads to m's own mount.
-func (w *world) withOwnMount(m *testcolony.Machine) []string {
+func (w *world) withOwnMount(m *localcluster.Machine) []string {
 	var script strings.Builder
 	for _, other := range w.members {
 		fmt.Fprintf(&script, "mount --no-mtab --bind %s %s; ", m.Mount, other.Mount)
@@ -58,14 +58,14 @@ func (w *world) withOwnMount(m *testcolony.Machine) []string {
 	return []string{"unshare", "--mount", "sh", "-ec", script.String() + `exec "$@"`, "sh"}
 }
 
-func (w *world) startFPM(m *testcolony.Machine) {
+func (w *world) startFPM(m *localcluster.Machine) {
 	programs, _ := filepath.Glob("/usr/sbin/php-fpm*") // the pattern is valid
 	if len(programs) == 0 {
 		w.t.Fatal("php-fpm is not installed")
 	}
 	config := m.Dir + "-fpm.conf"
 	w.Must(os.WriteFile(config, fmt.Appendf(nil, fpmConfig, m.Log+".fpm"), 0o644))
-	w.Must(testcolony.Run("install", "-d", "-o", webUser, temporaryDir(m)))
+	w.Must(localcluster.Run("install", "-d", "-o", webUser, temporaryDir(m)))
 
 	line := append(w.withOwnMount(m), programs[0], "-F", "-y", config)
 	line = append(line, phpFlags(m)...)

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // side is one of an application's two installations.
@@ -19,10 +19,10 @@ type side struct {
 	*world
 	name     string
 	host     string
-	root     string                // as the first machine sees it
-	machines []*testcolony.Machine // they get the requests in turn
-	samples  []string              // of the files that it came with
-	restart  func()                // makes a service run its new code
+	root     string                  // as the first machine sees it
+	machines []*localcluster.Machine // they get the requests in turn
+	samples  []string                // of the files that it came with
+	restart  func()                  // makes a service run its new code
 }
 
 // layOut gives both sides the same files.
@@ -38,7 +38,7 @@ func (w *world) layOut(app application) (apache, colony *side) {
 	samples, err := sampleFiles(local)
 	w.Must(err)
 	apache = &side{world: w, name: "apache", host: host, root: local, samples: samples}
-	apache.machines = []*testcolony.Machine{w.plain}
+	apache.machines = []*localcluster.Machine{w.plain}
 	colony = &side{world: w, name: "colony", host: host, root: filepath.Join(first.Mount, app.name), samples: samples}
 	colony.machines = w.members
 	return apache, colony
@@ -66,9 +66,9 @@ func (s *side) overwrite(name, content string) {
 
 // dial connects from the plain machine to m. A gateway refuses visitors while its probes fail and
 // another's do not, as just after an installation. So it tries until ctx ends.
-func (s *side) dial(ctx context.Context, m *testcolony.Machine) (net.Conn, error) {
+func (s *side) dial(ctx context.Context, m *localcluster.Machine) (net.Conn, error) {
 	for {
-		conn, err := testcolony.Dialer{From: s.plain}.DialContext(ctx, "tcp", addressOf(m)+":443")
+		conn, err := localcluster.Dialer{From: s.plain}.DialContext(ctx, "tcp", addressOf(m)+":443")
 		if !errors.Is(err, syscall.ECONNREFUSED) || wait.For(ctx, pollPause) != nil {
 			return conn, err
 		}
@@ -80,7 +80,7 @@ func (s *side) tlsConfig() *tls.Config {
 	return &tls.Config{ServerName: s.host, InsecureSkipVerify: true}
 }
 
-func (s *side) shakesHands(m *testcolony.Machine) bool {
+func (s *side) shakesHands(m *localcluster.Machine) bool {
 	ctx, cancel := context.WithTimeout(s.t.Context(), answerLimit)
 	defer cancel()
 	conn, err := s.dial(ctx, m)
@@ -92,7 +92,7 @@ func (s *side) shakesHands(m *testcolony.Machine) bool {
 }
 
 // transport leads to m. The second gateway is asked in HTTP/1.1, the others in HTTP/2.
-func (s *side) transport(m *testcolony.Machine) *http.Transport {
+func (s *side) transport(m *localcluster.Machine) *http.Transport {
 	return &http.Transport{
 		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return s.dial(ctx, m) },
 		TLSClientConfig:   s.tlsConfig(),

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const (
@@ -25,14 +25,14 @@ const (
 )
 
 type world struct {
-	*testcolony.Colony
+	*localcluster.Colony
 	t       *testing.T // of the current application
-	members []*testcolony.Machine
-	plain   *testcolony.Machine
+	members []*localcluster.Machine
+	plain   *localcluster.Machine
 }
 
 func newWorld(t *testing.T) *world {
-	c := testcolony.Start(t, testcolony.Options{
+	c := localcluster.Start(t, localcluster.Options{
 		Machines: members, Clients: 1, Later: 1, Namespaces: true, MountFlags: []string{"--once"},
 	})
 	w := &world{Colony: c, t: t, members: c.Machines[:members], plain: c.Machines[members]}
@@ -58,7 +58,7 @@ func (w *world) enter(t *testing.T) {
 	})
 }
 
-func (w *world) startGateway(m *testcolony.Machine) {
+func (w *world) startGateway(m *localcluster.Machine) {
 	w.honeyant(m, "node", "allow", "sites")
 	home := m.Dir + "/gateway"
 	program := filepath.Join(filepath.Dir(m.Program), "honeyant-gateway")
@@ -68,7 +68,7 @@ func (w *world) startGateway(m *testcolony.Machine) {
 }
 
 // start runs a server until the current test ends.
-func (w *world) start(m *testcolony.Machine, name string, line ...string) *testcolony.Process {
+func (w *world) start(m *localcluster.Machine, name string, line ...string) *localcluster.Process {
 	t := w.t
 	p := m.Spawn(m.Command(context.Background(), line[0], line[1:]...), m.Log+"."+name)
 	t.Cleanup(func() {
@@ -81,10 +81,10 @@ func (w *world) start(m *testcolony.Machine, name string, line ...string) *testc
 }
 
 // awaitPort waits until a server on the machine accepts connections.
-func (w *world) awaitPort(m *testcolony.Machine, network, address string) {
+func (w *world) awaitPort(m *localcluster.Machine, network, address string) {
 	w.t.Helper()
 	w.Until(stateLimit, address+" on "+m.Name, func() bool {
-		conn, err := testcolony.Dialer{From: m}.DialContext(w.t.Context(), network, address)
+		conn, err := localcluster.Dialer{From: m}.DialContext(w.t.Context(), network, address)
 		if err != nil {
 			return false
 		}
@@ -94,7 +94,7 @@ func (w *world) awaitPort(m *testcolony.Machine, network, address string) {
 }
 
 // shell runs a script in dir, and returns what it has printed.
-func (w *world) shell(m *testcolony.Machine, dir, script string) string {
+func (w *world) shell(m *localcluster.Machine, dir, script string) string {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), commandLimit)
 	defer cancel()
@@ -107,7 +107,7 @@ func (w *world) shell(m *testcolony.Machine, dir, script string) string {
 
 // honeyant runs a command that must succeed. --dir comes first, since a service's line ends in its
 // own arguments.
-func (w *world) honeyant(m *testcolony.Machine, args ...string) {
+func (w *world) honeyant(m *localcluster.Machine, args ...string) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), commandLimit)
 	defer cancel()
@@ -126,7 +126,7 @@ func (w *world) addSite(colony *side, flags ...string) {
 	}
 }
 
-func addressOf(m *testcolony.Machine) string {
+func addressOf(m *localcluster.Machine) string {
 	host, _, _ := net.SplitHostPort(m.Address) // testcolony has joined them
 	return host
 }

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/bench"
-	"github.com/honeyant/honeyant/internal/host/freeport"
+	"github.com/honeyant/honeyant/capacity/bench"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
 )
 
 // within is how far apart two tools may be.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/bench"
+	"github.com/honeyant/honeyant/capacity/bench"
 )
 
 // colony is the directory of a colony of three that test/on-colony.sh runs, "" otherwise.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/storage/bucket"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 const fileSize = 9<<20 + 1
@@ -90,7 +90,7 @@ func faults(r *rig, server string) {
 	r.run("honeyant backup restore --from %s --recovery-key @key --key-file disk.key --yes --dir %s %s", url, c.Dir, strings.Join(c.Place(), " "))
 	c.Start()
 	r.mount(c)
-	var token struct{ Join admin.Join }
+	var token struct{ Join api.Join }
 	c.JSON(&token, "token", "create")
 	d.Join(token.Join)
 	r.mount(d)

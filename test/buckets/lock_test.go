@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/storage/bucket"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 var reader = bucket.Credentials{AccessKey: "reader", SecretKey: "a-secret-for-reading"}
@@ -101,10 +101,10 @@ func TestObjectLockPolicyLimitsRenewals(t *testing.T) {
 	}
 }
 
-func (r *rig) awaitLocked(m *testcolony.Machine) {
+func (r *rig) awaitLocked(m *localcluster.Machine) {
 	r.Helper()
 	r.await("a current far copy that is locked", func() bool {
-		var s admin.Status
+		var s api.Status
 		out, _ := r.try("honeyant status --json --dir %s", m.Dir)
 		if json.Unmarshal([]byte(out), &s) != nil || len(s.Far) == 0 || s.Buckets[0].Lock == nil {
 			return false

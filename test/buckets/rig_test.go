@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/storage/bucket"
 )
 
 const patience = 3 * time.Minute
@@ -151,8 +151,8 @@ func (r *rig) server(program string) http.Handler {
 }
 
 // colony starts machines, and later ones that a test starts itself.
-func (r *rig) colony(machines, later int, memory string) []*testcolony.Machine {
-	return testcolony.Start(r, testcolony.Options{Program: r.program, Machines: machines + later, Later: later,
+func (r *rig) colony(machines, later int, memory string) []*localcluster.Machine {
+	return localcluster.Start(r, localcluster.Options{Program: r.program, Machines: machines + later, Later: later,
 		Capacity: "1GiB", Memory: memory, MountFlags: []string{"--once"}}).Machines
 }
 
@@ -165,7 +165,7 @@ func (r *rig) mountPoint(name string) string {
 }
 
 // mount mounts a machine that has just started.
-func (r *rig) mount(m *testcolony.Machine) {
+func (r *rig) mount(m *localcluster.Machine) {
 	r.awaitOutput("leader", "honeyant node ls --dir "+m.Dir)
 	m.OK("mount", "--once", m.Mount)
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const restartLimit = 2 * time.Minute
@@ -16,9 +16,9 @@ const restartLimit = 2 * time.Minute
 // colony is the side under test.
 type colony struct {
 	*side
-	daemons    *testcolony.Colony
-	machines   []*testcolony.Machine // by the program's numbers
-	restarting *testcolony.Machine
+	daemons    *localcluster.Colony
+	machines   []*localcluster.Machine // by the program's numbers
+	restarting *localcluster.Machine
 	launched   chan bool
 	disturbed  bool // since the machines were numbered
 }
@@ -27,7 +27,7 @@ func newColony(t *testing.T) *colony {
 	if *oneDaemon {
 		return newColonyOfOne(t)
 	}
-	daemons := testcolony.Start(t, testcolony.Options{})
+	daemons := localcluster.Start(t, localcluster.Options{})
 	c := &colony{side: newSide(t), daemons: daemons, disturbed: true}
 	// A busy host must not pass for a silent machine, which loses its leases and locks.
 	if *patience != "off" {
@@ -39,7 +39,7 @@ func newColony(t *testing.T) *colony {
 
 // newColonyOfOne cannot run programs with a restart, a reboot or a crash.
 func newColonyOfOne(t *testing.T) *colony {
-	daemons := testcolony.Start(t, testcolony.Options{Machines: 1})
+	daemons := localcluster.Start(t, localcluster.Options{Machines: 1})
 	c := &colony{side: newSide(t), daemons: daemons}
 	m := daemons.Machines[0]
 	c.mounts = [machines]string{m.Mount, filepath.Join(daemons.Dir, "m2"), filepath.Join(daemons.Dir, "m3")}

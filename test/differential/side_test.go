@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // callLimit is far beyond the 30 s after which a mount gives up a call.
@@ -53,8 +53,8 @@ func newExt4(t *testing.T) *side {
 	s.must(errors.Join(os.Chmod(dir, 0o755), unix.Statfs(dir, &fs)))
 	if fs.Type != unix.EXT4_SUPER_MAGIC || fs.Flags&unix.ST_NOEXEC != 0 {
 		image := filepath.Join(dir, "image")
-		s.must(testcolony.Run("mkfs.ext4", "-q", "-b", "4096", image, "512M"))
-		s.must(testcolony.Run("mount", "-o", "loop", image, dir))
+		s.must(localcluster.Run("mkfs.ext4", "-q", "-b", "4096", image, "512M"))
+		s.must(localcluster.Run("mount", "-o", "loop", image, dir))
 		t.Cleanup(func() { s.must(unix.Unmount(dir, unix.MNT_DETACH)) })
 	}
 	s.mounts = [machines]string{dir, dir, dir}

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/compose"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 )
 
 const contractProject = `services:
@@ -28,9 +28,9 @@ func TestDockersContract(t *testing.T) {
 	}
 	s := newSite(t)
 	d := s.newDeployedApp()
-	release := func(project, code string) hosting.Release {
+	release := func(project, code string) spec.Release {
 		build := "FROM box\nRUN mkdir -p /app /root /etc && echo node:x:1000:1000::/:/bin/sh >>/etc/passwd && head -c 99999 /dev/urandom >/base\nRUN echo " + code + " >/app/code\n"
-		return d.releaseOf(project, build, hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, DotEnv: true},
+		return d.releaseOf(project, build, spec.ReleaseRecord{Spec: spec.AppSpec{Kind: spec.ComposeApp, DotEnv: true},
 			Env: map[string]string{"KEY": "a$b", "MODE": "colony"}})
 	}
 	define := func(project, code string) { d.define(release(project, code)) }
@@ -77,13 +77,13 @@ func TestDockersContract(t *testing.T) {
 	inside(s.two, "grep -q rows /state/db")
 	d.says(s.two, "faults [{The container worker keeps crashing, with code 3.")
 
-	_, err := hosting.UpdateData(t.Context(), d.store, d.path, func(r *hosting.DataRecord) error { // as the --move-in of 0.7.0
+	_, err := spec.UpdateData(t.Context(), d.store, d.path, func(r *spec.DataRecord) error { // as the --move-in of 0.7.0
 		r.Moved = []string{compose.Anonymous("web", "/app"), compose.Anonymous("web", "/uploads")}
 		return nil
 	})
 	s.colony.Must(err)
-	s.colony.Must(standby.PrepareImages(t.Context(), d.store.Call, release(contractProject, "three")))
-	if err := standby.PrepareImages(t.Context(), d.store.Call, release(contractProject, "four")); err == nil || !strings.Contains(err.Error(), "would hide them") {
+	s.colony.Must(supervisor.PrepareImages(t.Context(), d.store.Call, release(contractProject, "three")))
+	if err := supervisor.PrepareImages(t.Context(), d.store.Call, release(contractProject, "four")); err == nil || !strings.Contains(err.Error(), "would hide them") {
 		s.Errorf("new code below a volume: %v", err)
 	}
 }

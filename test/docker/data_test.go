@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/engine"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
@@ -36,7 +36,7 @@ volumes:
 type app struct {
 	*site
 	path    string
-	runners []*testcolony.Process
+	runners []*localcluster.Process
 }
 
 func composeUp() []string {
@@ -47,18 +47,18 @@ func composeUp() []string {
 }
 
 // newApp runs a script in the new directory, with dataProject as $1.
-func (s *site) newApp(def hosting.Service, script string) *app {
+func (s *site) newApp(def spec.Service, script string) *app {
 	a := &app{site: s, path: def.Path}
 	def.StopSignal, def.StopTimeout, def.Timeout = "TERM", time.Minute, cmp.Or(def.Timeout, time.Minute)
 	value, _ := json.Marshal(def)
 	s.one.do("sh", "-ec", `mkdir -m 755 "$0"; cd "$0"; mkdir -m 777 out; `+script, a.dir(s.one), dataProject)
-	store := registry.Client{Call: admin.NewClient(s.one.Dir).Call}
-	s.colony.Must(store.Put(s.Context(), hosting.ServiceKey(def.Path), value))
+	store := registry.Client{Call: api.NewClient(s.one.Dir).Call}
+	s.colony.Must(store.Put(s.Context(), spec.ServiceKey(def.Path), value))
 	s.two.OK("node", "allow", "services")
 	s.three.OK("node", "allow", "services")
 	s.Cleanup(func() {
 		a.stop()
-		s.colony.Must(store.Put(context.Background(), hosting.ServiceKey(def.Path), nil))
+		s.colony.Must(store.Put(context.Background(), spec.ServiceKey(def.Path), nil))
 	})
 	return a
 }
@@ -66,7 +66,7 @@ func (s *site) newApp(def hosting.Service, script string) *app {
 func (a *app) dir(m *machine) string { return m.Mount + a.path }
 
 // run supervises a runner.
-func (a *app) run(m *machine, program string) *testcolony.Process {
+func (a *app) run(m *machine, program string) *localcluster.Process {
 	const loop = `trap 'kill $!; wait; exit' TERM; while :; do "$@" & wait; sleep 0.2; done`
 	p := m.Spawn(m.command(context.Background(), "sh", "-c", loop, "sh", program, "--dir", m.Dir, "service", "run", a.dir(m)), m.Log)
 	a.runners = append(a.runners, p)
@@ -104,8 +104,8 @@ func (a *app) until(want string, look func() string) {
 func (a *app) says(m *machine, want string) {
 	a.Helper()
 	a.until(want, func() string {
-		var all []hosting.Machine
-		_ = admin.NewClient(m.Dir).Call(a.Context(), "hosting.machines", nil, &all) // it is asked again
+		var all []spec.Machine
+		_ = api.NewClient(m.Dir).Call(a.Context(), "hosting.machines", nil, &all) // it is asked again
 		for _, one := range all {
 			for _, r := range one.Report.Services {
 				if one.Name == m.Name && r.Path == a.path {
@@ -128,9 +128,9 @@ func (a *app) sees(want string) {
 func (a *app) awaitStandby(m *machine) {
 	a.Helper()
 	a.colony.Until(limit, m.Name+" to stand by", func() bool {
-		var all []admin.ServiceStatus
-		_ = admin.NewClient(m.Dir).Call(a.Context(), "service.ls", nil, &all) // it is asked again
-		return slices.ContainsFunc(all, func(s admin.ServiceStatus) bool { return s.Path == a.dir(m) && len(s.Standby) > 0 })
+		var all []api.ServiceStatus
+		_ = api.NewClient(m.Dir).Call(a.Context(), "service.ls", nil, &all) // it is asked again
+		return slices.ContainsFunc(all, func(s api.ServiceStatus) bool { return s.Path == a.dir(m) && len(s.Standby) > 0 })
 	})
 }
 
@@ -150,7 +150,7 @@ func (s *site) importNotes(m *machine, edition string) {
 func (s *site) volumesMove() {
 	s.importNotes(s.three, "old")
 	s.importNotes(s.two, "new")
-	a := s.newApp(hosting.Service{Path: "/fresh", Command: composeUp()}, `echo "$1" >compose.yaml; echo 'PLACES=/seed /anonymous /declared' >.env`)
+	a := s.newApp(spec.Service{Path: "/fresh", Command: composeUp()}, `echo "$1" >compose.yaml; echo 'PLACES=/seed /anonymous /declared' >.env`)
 	a.run(s.two, s.two.Program)
 	third := a.run(s.three, s.three.Program)
 	a.sees("new seed n2,n2,n2,")
@@ -189,7 +189,7 @@ func (s *site) volumesMove() {
 func (s *site) volumesOfARelease() {
 	s.importNotes(s.two, "new")
 	s.three.docker("run --rm -v stored_data:/d", "echo stale >/d/log")
-	a := s.newApp(hosting.Service{Path: "/stored", Command: composeUp()}, `echo "$1" >compose.yaml; echo 'PLACES=/seed /declared /media' >.env
+	a := s.newApp(spec.Service{Path: "/stored", Command: composeUp()}, `echo "$1" >compose.yaml; echo 'PLACES=/seed /declared /media' >.env
 		echo 'services: {web: {volumes: ["/opt/media:/media"]}}' >compose.override.yaml`)
 	older := a.run(s.two, released.Program(s.T, released.Level6))
 	a.sees("new seed n2,n2,n2,")
@@ -213,7 +213,7 @@ func (s *site) volumesOfARelease() {
 // A runner of 0.6.0 removes its containers when it ends.
 func (s *site) layerOfARelease() {
 	s.importNotes(s.two, "new")
-	a := s.newApp(hosting.Service{Path: "/layer", Command: composeUp()}, `echo "$1" | sed 's,do hostname,do mkdir -p $$d; hostname,' >compose.yaml; echo 'PLACES=/seed /own' >.env`)
+	a := s.newApp(spec.Service{Path: "/layer", Command: composeUp()}, `echo "$1" | sed 's,do hostname,do mkdir -p $$d; hostname,' >compose.yaml; echo 'PLACES=/seed /own' >.env`)
 	program := s.two.Dir + "/runner"
 	s.two.do("ln", "-s", released.Program(s.T, released.Level6), program)
 	a.run(s.two, program)
@@ -237,7 +237,7 @@ func (s *site) localWrites() {
 		echo $(id -u) $(cat /opt/notes/deep/log),$(cat /opt/single),$(cat /opt/late/log) >out/seen; sleep 9999 & wait`
 	s.two.do("chmod", "777", "/opt")
 	s.three.do("sh", "-ec", "chmod 777 /opt; mkdir -p /opt/notes/deep; echo stale | tee /opt/notes/deep/log /opt/single")
-	a := s.newApp(hosting.Service{Path: "/plain", User: "1234", UID: 1234, GID: 1234, Command: []string{"sh", "-c", script}}, "")
+	a := s.newApp(spec.Service{Path: "/plain", User: "1234", UID: 1234, GID: 1234, Command: []string{"sh", "-c", script}}, "")
 	a.run(s.two, s.two.Program)
 	a.sees("1234 n2,n2,")
 	s.two.do("sh", "-c", "echo x >/opt/bystander")
@@ -270,7 +270,7 @@ volumes:
 func (s *site) imagesFollow() {
 	host := s.colony.Serve(engine.Registry(s.T, engine.Image(s.T, engine.Root(s.T, "docker"), "touch pulled"), nil))
 	s.three.docker("run --rm -v theirs:/d", "echo before >/d/log")
-	a := s.newApp(hosting.Service{Path: "/images", Command: composeUp(), Timeout: 20 * time.Second},
+	a := s.newApp(spec.Service{Path: "/images", Command: composeUp(), Timeout: 20 * time.Second},
 		`mkdir source; printf 'FROM box\nCOPY Dockerfile /\n' >source/Dockerfile; echo '`+fmt.Sprintf(imagesProject, strings.TrimPrefix(host, "http://"))+`' >compose.yaml`)
 	a.run(s.three, s.three.Program)
 	a.run(s.two, s.two.Program)
@@ -295,7 +295,7 @@ func (s *site) rebuilds() {
     stop_signal: SIGKILL
     volumes: ["./out:/out"]
 `
-	a := s.newApp(hosting.Service{Path: "/rebuilt", Command: append(composeUp(), "--build")},
+	a := s.newApp(spec.Service{Path: "/rebuilt", Command: append(composeUp(), "--build")},
 		`mkdir source; printf 'FROM box\nCOPY edition /\n' >source/Dockerfile; echo a >source/edition; echo '`+project+`' >compose.yaml`)
 	start := func(want string) {
 		a.run(s.two, s.two.Program)

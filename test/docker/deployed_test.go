@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/forward"
-	"github.com/honeyant/honeyant/internal/hosting/source"
-	"github.com/honeyant/honeyant/internal/hosting/standby"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/forward"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 )
 
 // The containers have an ordinary bridge. Each tells the variables that it has got.
@@ -57,13 +57,13 @@ func (d *deployedApp) put(key string, record any) {
 	d.colony.Must(d.store.Put(d.Context(), key, value))
 }
 
-func (d *deployedApp) release(project, edition, greeting string) hosting.Release {
+func (d *deployedApp) release(project, edition, greeting string) spec.Release {
 	build := "FROM box\nCOPY . /context\nRUN " + edition + " >/edition && cat /proc/sys/kernel/random/uuid >/id\n"
-	return d.releaseOf(project, build, hosting.ReleaseRecord{Spec: hosting.AppSpec{Kind: hosting.ComposeApp, AllVariables: true, InPlace: true, Sites: []string{"shop.test"}, Port: 8090},
+	return d.releaseOf(project, build, spec.ReleaseRecord{Spec: spec.AppSpec{Kind: spec.ComposeApp, AllVariables: true, InPlace: true, Sites: []string{"shop.test"}, Port: 8090},
 		Env: map[string]string{"GREETING": greeting, "NEEDED": "file", "OWN": "colony", "ODD": oddValue, "NUMBER": "1e3", "PATH": "/nowhere"}})
 }
 
-func (d *deployedApp) releaseOf(project, build string, r hosting.ReleaseRecord) hosting.Release {
+func (d *deployedApp) releaseOf(project, build string, r spec.ReleaseRecord) spec.Release {
 	dir, stored := d.TempDir(), d.TempDir()
 	d.colony.Must(os.WriteFile(dir+"/compose.yaml", []byte(project), 0o644))
 	d.colony.Must(os.WriteFile(dir+"/Dockerfile", []byte(build), 0o644))
@@ -73,21 +73,21 @@ func (d *deployedApp) releaseOf(project, build string, r hosting.ReleaseRecord) 
 		d.colony.Must(os.Rename(filepath.Join(dir, e.Path), filepath.Join(stored, e.Sum)))
 	}
 	if r.Spec.DotEnv {
-		d.colony.Must(hosting.StoreDotEnv(d.Context(), d.store, "shop", "ID", []byte("SEALED=yes\n")))
-		files.Entries = append(files.Entries, source.Entry{Path: source.EnvFile, Target: hosting.DotEnvTarget("shop", "ID")})
+		d.colony.Must(spec.StoreDotEnv(d.Context(), d.store, "shop", "ID", []byte("SEALED=yes\n")))
+		files.Entries = append(files.Entries, source.Entry{Path: source.EnvFile, Target: spec.DotEnvTarget("shop", "ID")})
 	}
 	list, sum := files.Encode()
 	d.colony.Must(os.WriteFile(filepath.Join(stored, sum), list, 0o600))
-	d.one.do("sh", "-ec", `mkdir -p "$1"; cp "$0"/* "$1"`, stored, d.one.Mount+hosting.StoreDir("shop"))
+	d.one.do("sh", "-ec", `mkdir -p "$1"; cp "$0"/* "$1"`, stored, d.one.Mount+spec.StoreDir("shop"))
 	d.last++
 	r.App, r.Number, r.Files = "shop", d.last, sum
-	d.put(hosting.ReleaseKey("shop", r.Number), r)
+	d.put(spec.ReleaseKey("shop", r.Number), r)
 	return r.Named()
 }
 
 // define leaves the port out, since these engines lead no connection to a container.
-func (d *deployedApp) define(r hosting.Release) {
-	d.put(hosting.ServiceKey(d.path), hosting.Service{Path: d.path, Command: strings.Fields("docker compose -p honeyant-shop up"),
+func (d *deployedApp) define(r spec.Release) {
+	d.put(spec.ServiceKey(d.path), spec.Service{Path: d.path, Command: strings.Fields("docker compose -p honeyant-shop up"),
 		StopSignal: "TERM", StopTimeout: time.Minute, Timeout: time.Minute, Release: r})
 }
 
@@ -109,15 +109,15 @@ func (s *site) newDeployedApp() *deployedApp {
 	if composePlugin != "" && !s.two.has("/run/.docker/cli-plugins") {
 		s.two.addComposePlugin()
 	}
-	s.one.do("mkdir", "-p", s.one.Mount+hosting.AppsDir)
-	d := &deployedApp{app: s.newApp(hosting.Service{Path: hosting.AppDir("shop")}, ""), store: registry.Client{Call: admin.NewClient(s.one.Dir).Call}}
-	d.put(hosting.AppKey("shop"), hosting.App{Name: "shop", Database: &hosting.AppDatabase{Address: "127.0.0.7:18081"}})
+	s.one.do("mkdir", "-p", s.one.Mount+spec.AppsDir)
+	d := &deployedApp{app: s.newApp(spec.Service{Path: spec.AppDir("shop")}, ""), store: registry.Client{Call: api.NewClient(s.one.Dir).Call}}
+	d.put(spec.AppKey("shop"), spec.App{Name: "shop", Database: &spec.AppDatabase{Address: "127.0.0.7:18081"}})
 	return d
 }
 
 // deployed takes an application through its releases.
 func (s *site) deployed() {
-	server := s.newApp(hosting.Service{Path: "/server", Port: 8081, AllowFrom: []string{"shop"}, Command: strings.Fields("python3 -m http.server -b 127.0.0.1 8081")}, "echo answer >index.html")
+	server := s.newApp(spec.Service{Path: "/server", Port: 8081, AllowFrom: []string{"shop"}, Command: strings.Fields("python3 -m http.server -b 127.0.0.1 8081")}, "echo answer >index.html")
 	server.run(s.two, s.two.Program)
 	d := s.newDeployedApp()
 	shows := func(edition, greeting string, starts int) {
@@ -145,7 +145,7 @@ func (s *site) deployed() {
 	shows("one", "hello", 2)
 	s.want("the image on another machine", d.file("out/id"), built)
 
-	prepare := func(r hosting.Release) error { return standby.PrepareImages(s.Context(), d.store.Call, r) }
+	prepare := func(r spec.Release) error { return supervisor.PrepareImages(s.Context(), d.store.Call, r) }
 	if err := prepare(d.release(deployedProject, "false", "hello")); err == nil || !strings.Contains(err.Error(), "built for web") {
 		s.Errorf("a build that fails: %v", err)
 	}

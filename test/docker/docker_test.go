@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 
@@ -26,14 +26,14 @@ while :; do echo $me >&3 || echo failed; (echo $me >>/d/log); sleep 0.1; done`
 // site is three machines with an engine each.
 type site struct {
 	*testing.T
-	colony          *testcolony.Colony
+	colony          *localcluster.Colony
 	one, two, three *machine
 }
 
 func newSite(t *testing.T) *site {
 	root := engine.Root(t, "docker")
 	group := engine.Group(t)
-	c := testcolony.New(t, testcolony.Options{Namespaces: true})
+	c := localcluster.New(t, localcluster.Options{Namespaces: true})
 	var all []*machine
 	for _, base := range c.Machines {
 		m := newMachine(base, root, group)
@@ -49,8 +49,8 @@ func newSite(t *testing.T) *site {
 		}
 	})
 	c.Found()
-	store := registry.Client{Call: admin.NewClient(all[0].Dir).Call}
-	c.Must(hosting.Conversion{Done: true}.Save(t.Context(), store)) // or its services would count as older ones
+	store := registry.Client{Call: api.NewClient(all[0].Dir).Call}
+	c.Must(spec.Conversion{Done: true}.Save(t.Context(), store)) // or its services would count as older ones
 	image := engine.Image(t, root, "mkdir seed; echo from the image >seed/file; chown -R 999 seed"+sqlite)
 	for _, m := range all {
 		m.awaitEngine()
@@ -97,7 +97,7 @@ func (s *site) want(what, got, want string) {
 }
 
 func (s *site) owner(volume string) string {
-	o, err := admin.NewClient(s.one.Dir).Ownership(s.Context(), s.one.volume(volume))
+	o, err := api.NewClient(s.one.Dir).Ownership(s.Context(), s.one.volume(volume))
 	s.colony.Must(err)
 	return o.Name
 }
@@ -143,7 +143,7 @@ func (s *site) options() {
 	s.one.docker("volume create -d honeyant -o size=2MiB -o copies=3 data")
 	s.want("on another machine", s.two.docker("volume inspect -f {{.Driver}},{{.Scope}},{{.Mountpoint}} data"), "honeyant,global,"+s.two.volume("data"))
 	s.want("list", s.three.docker("volume ls -q"), "data\nstack_data")
-	var policy admin.PolicyStatus
+	var policy api.PolicyStatus
 	if s.two.JSON(&policy, "policy", "get", s.two.volume("data")); policy.Copies != 3 {
 		s.Errorf("policy: %+v", policy)
 	}
@@ -156,7 +156,7 @@ func (s *site) options() {
 }
 
 // The daemon's mounts allow ID mapping. Debian 12's mount(8) and Docker cannot ask for it.
-// frontend/fuse tests what a mapping does.
+// filesystem/fuse tests what a mapping does.
 func (s *site) mapping() {
 	const script = `import ctypes, os, subprocess, sys
 if tuple(map(int, os.uname().release.split(".")[:2])) < (6, 12): sys.exit()

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/frontend/fuse/holder"
-	"github.com/honeyant/honeyant/internal/records/volumes"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/volumes"
+	"github.com/honeyant/honeyant/filesystem/fuse/holder"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
@@ -21,7 +21,7 @@ func (s *site) unused() {
 	m := s.three
 	m.docker("volume ls") // it has the driver from now on
 	s.unusedInARestart(m)
-	_, err := volumes.New("", admin.NewClient(s.one.Dir)).Create(s.Context(), "learnt", volumes.Options{})
+	_, err := volumes.New("", api.NewClient(s.one.Dir)).Create(s.Context(), "learnt", volumes.Options{})
 	s.colony.Must(err)
 	s.one.do("sh", "-c", "echo from the colony >"+s.one.volume("learnt/file"))
 	s.awaitNames(m, "learnt\n")
@@ -38,7 +38,7 @@ func (s *site) unused() {
 	s.want("a volume that was named without the daemon", m.docker("run --rm -v learnt:/d", "cat /d/file"), "from the colony")
 	m.docker("volume rm learnt")
 
-	_, err = volumes.New("", admin.NewClient(m.Dir)).Create(s.Context(), "hidden", volumes.Options{})
+	_, err = volumes.New("", api.NewClient(m.Dir)).Create(s.Context(), "hidden", volumes.Options{})
 	s.colony.Must(err)
 	if out, _ := m.try(m.Program, "doctor", "--dir", m.Dir); !strings.Contains(out, "have no copies: hidden\n") {
 		s.Errorf("doctor does not name the local volume:\n%s", out)
@@ -82,7 +82,7 @@ func (s *site) unusedBeforeAMount(m *machine) {
 	for range 2 { // the second daemon finds the holder
 		m.Launch()
 		s.colony.Until(limit, "the daemon and the holder", func() bool {
-			return admin.NewClient(m.Dir).Call(s.Context(), "mounts", nil, nil) == nil && holder.Listens(m.Dir)
+			return api.NewClient(m.Dir).Call(s.Context(), "mounts", nil, nil) == nil && holder.Listens(m.Dir)
 		})
 		m.docker("volume ls")
 		m.Crash()
@@ -112,7 +112,7 @@ func (s *site) end(m *machine, how syscall.Signal) {
 
 // unusedInARestart starts no daemon until the engine has had its answers.
 func (s *site) unusedInARestart(m *machine) {
-	elsewhere := volumes.New("", admin.NewClient(s.one.Dir))
+	elsewhere := volumes.New("", api.NewClient(s.one.Dir))
 	for _, name := range []string{"gone", "theirs"} {
 		_, err := elsewhere.Create(s.Context(), name, volumes.Options{})
 		s.colony.Must(err)

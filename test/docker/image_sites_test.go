@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 
@@ -17,7 +17,7 @@ func TestImageServesTheColonysSites(t *testing.T) {
 		t.Skip("runs the image: run make container")
 	}
 	root, group := engine.Root(t, "container"), engine.Group(t)
-	c := testcolony.New(t, testcolony.Options{Machines: 1, Namespaces: true})
+	c := localcluster.New(t, localcluster.Options{Machines: 1, Namespaces: true})
 	m := boot(c.Machines[0], root, group)
 	m.do("cp", filepath.Join(built, "compose.yaml"), "/run/app")
 	t.Cleanup(func() {

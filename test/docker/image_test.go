@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 
@@ -35,7 +35,7 @@ func TestImage(t *testing.T) {
 		t.Skip("runs the image: run make container")
 	}
 	root, group := engine.Root(t, "container"), engine.Group(t)
-	c := testcolony.New(t, testcolony.Options{Namespaces: true})
+	c := localcluster.New(t, localcluster.Options{Namespaces: true})
 	var all []*machine
 	for _, base := range c.Machines {
 		m := boot(base, root, group)
@@ -74,7 +74,7 @@ func TestImage(t *testing.T) {
 
 // boot starts a machine that has only an engine and Compose. Its /srv, and /run/app for the Compose
 // file, outlast it.
-func boot(base *testcolony.Machine, root, group string) *machine {
+func boot(base *localcluster.Machine, root, group string) *machine {
 	m := newMachine(base, root, group)
 	m.do("sh", "-ec", `mkdir -p "$0-srv" "$0-app" /run/app
 		mount --bind "$0-app" /run/app; mount --bind "$0-srv" /srv; mount --make-private /srv; mount --make-shared /srv`, m.Dir)
@@ -148,7 +148,7 @@ func (b *boxes) alone() {
 }
 
 func (b *boxes) join() {
-	var reply struct{ Join admin.Join }
+	var reply struct{ Join api.Join }
 	b.colony.Must(json.Unmarshal([]byte(b.sh(b.one, inside+"token create --json")), &reply))
 	b.token = reply.Join.Token
 	b.one.Cut(true)
@@ -175,7 +175,7 @@ func (b *boxes) key() {
 func (b *boxes) awaitHealth() {
 	b.Helper()
 	b.colony.Until(limit, "a healthy colony of three", func() bool {
-		var s admin.Status
+		var s api.Status
 		out, _ := b.two.shell("docker exec app_honeyant_1 honeyant status --json; sleep 1")
 		_ = json.Unmarshal([]byte(out), &s) // then it is not healthy
 		return s.Health == "ok" && strings.Count(out, `"role": "voter"`) == 3

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/engine"
 	"github.com/honeyant/honeyant/test/internal/lifetime"
 	"github.com/honeyant/honeyant/test/internal/released"
@@ -29,15 +29,15 @@ const page = "doc/guides/containers.md"
 // which TestImage covers.
 type composed struct {
 	t, whole    *testing.T
-	colony      *testcolony.Colony
+	colony      *localcluster.Colony
 	root, group string
 	machines    [lifetime.Machines]*machine // nil: there is none
 	releases    map[lifetime.Release]string // directories with an image and its compose.yaml
 	release     lifetime.Release            // of new machines
 	switches    int
-	postgres    string                             // its image
-	database    atomic.Pointer[testcolony.Machine] // where it was started last
-	destroyed   bool                               // that machine; a new one may have its number
+	postgres    string                               // its image
+	database    atomic.Pointer[localcluster.Machine] // where it was started last
+	destroyed   bool                                 // that machine; a new one may have its number
 }
 
 func TestLifetime(t *testing.T) {
@@ -46,7 +46,7 @@ func TestLifetime(t *testing.T) {
 		t.Skip("runs the image: run make container-lifetime")
 	}
 	c := &composed{t: t, whole: t, root: engine.Root(t, "container-lifetime"), group: engine.Group(t), releases: map[lifetime.Release]string{lifetime.Current: built}}
-	c.colony = testcolony.New(t, testcolony.Options{Machines: lifetime.Machines, Namespaces: true})
+	c.colony = localcluster.New(t, localcluster.Options{Machines: lifetime.Machines, Namespaces: true})
 	c.postgres = engine.Image(t, c.root, engine.Postgres)
 	t.Cleanup(func() {
 		for _, m := range c.running() {
@@ -130,7 +130,7 @@ func (c *composed) InstallForRestore() {
 }
 
 func (c *composed) Add(number int) {
-	var reply struct{ Join admin.Join }
+	var reply struct{ Join api.Join }
 	c.colony.Must(json.Unmarshal([]byte(c.sh(c.running()[0], "docker compose exec -T honeyant honeyant token create --json")), &reply))
 	c.awaitMount(c.install(number, "JOIN="+reply.Join.Address+" TOKEN="+reply.Join.Token))
 }
@@ -149,17 +149,17 @@ func (c *composed) Switch(r lifetime.Release) {
 		} else {
 			c.sh(m, "docker compose up -d honeyant")
 		}
-		c.awaitStatus(m, "a machine to spare", func(s admin.Status) bool { return s.Health == "ok" && s.CanLose > 0 && len(s.Mounts) > 0 })
+		c.awaitStatus(m, "a machine to spare", func(s api.Status) bool { return s.Health == "ok" && s.CanLose > 0 && len(s.Mounts) > 0 })
 	}
 	if c.withDatabase().docker(started) != before {
 		c.t.Error("the database was restarted")
 	}
 }
 
-func (c *composed) awaitStatus(m *machine, what string, ready func(admin.Status) bool) (s admin.Status) {
+func (c *composed) awaitStatus(m *machine, what string, ready func(api.Status) bool) (s api.Status) {
 	c.t.Helper()
 	c.colony.Until(limit, what+" on "+m.Name, func() bool {
-		s = admin.Status{}
+		s = api.Status{}
 		out, _ := m.shell("sleep 1; docker compose exec -T honeyant honeyant status --json 2>/dev/null") // the exit code tells the health
 		return json.Unmarshal([]byte(out), &s) == nil && ready(s)
 	})
@@ -203,7 +203,7 @@ func (c *composed) Retire(number int) {
 		c.StartDatabase()
 	}
 	c.machines[number] = m
-	id := c.awaitStatus(m, "its ID", func(admin.Status) bool { return true }).Self
+	id := c.awaitStatus(m, "its ID", func(api.Status) bool { return true }).Self
 	other := c.running()[0]
 	if other == m {
 		other = c.running()[1]
@@ -243,7 +243,7 @@ func (c *composed) Destroy(numbers ...int) {
 	for _, n := range numbers {
 		m := c.machines[n]
 		m.Kill()
-		c.colony.Must(testcolony.Run("sh", "-c", `chattr -i "$0-srv"/*; rm -r "$0-srv" "$0-app" "$0-docker"`, m.Dir))
+		c.colony.Must(localcluster.Run("sh", "-c", `chattr -i "$0-srv"/*; rm -r "$0-srv" "$0-app" "$0-docker"`, m.Dir))
 		c.machines[n] = nil
 		c.destroyed = c.destroyed || m.Machine == c.database.Load()
 	}

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 
@@ -36,14 +36,14 @@ exec sleep infinity`
 
 // machine has its own network, /run and /etc, and a Docker engine.
 type machine struct {
-	*testcolony.Machine
+	*localcluster.Machine
 	keeper int      // keeps its namespaces
 	enter  []string // runs a program in them
 	group  string
-	engine *testcolony.Process
+	engine *localcluster.Process
 }
 
-func newMachine(base *testcolony.Machine, root, group string) *machine {
+func newMachine(base *localcluster.Machine, root, group string) *machine {
 	m := &machine{Machine: base, group: group + "-" + base.Name}
 	m.keeper = m.Spawn(m.Command(context.Background(), "unshare", "--mount", "--uts", "--propagation=private", "sh", "-ec", box, m.Name), m.Log).Pid()
 	m.Colony.Until(limit, "the namespaces of "+m.Name, func() bool { return m.has("/run/boxed") })

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/engine"
 	"github.com/honeyant/honeyant/test/internal/shown"
 )
@@ -31,7 +31,7 @@ func TestImageFollowsItsPage(t *testing.T) {
 		t.Skip("runs the image with docker compose: run make container")
 	}
 	root, group := engine.Root(t, "container"), engine.Group(t)
-	c := testcolony.New(t, testcolony.Options{Machines: 1, Namespaces: true})
+	c := localcluster.New(t, localcluster.Options{Machines: 1, Namespaces: true})
 	m := boot(c.Machines[0], root, group)
 	t.Cleanup(m.Kill) // with its engine and containers
 	m.do("hostname", "web1")

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 
@@ -16,7 +16,7 @@ func TestRelease(t *testing.T) {
 		t.Skip("pulls a published image: run make release-check")
 	}
 	root, group := engine.Root(t, "release-check"), engine.Group(t)
-	c := testcolony.New(t, testcolony.Options{Machines: 1, Namespaces: true})
+	c := localcluster.New(t, localcluster.Options{Machines: 1, Namespaces: true})
 	serve, err := filepath.Abs("../release/serve.sh")
 	c.Must(err)
 	m := boot(c.Machines[0], root, group)

@@ -6,10 +6,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const serviceProject = `version: "3.8"
@@ -29,13 +29,13 @@ func (s *site) service() {
 	if c.Leader(s.one.Machine) == old.Machine { // an election would only take longer
 		old, next = next, old
 	}
-	def := hosting.Service{Path: "/web", Port: 8080, Command: composeUp(), StopSignal: "TERM", StopTimeout: time.Minute, Timeout: 10 * time.Second}
+	def := spec.Service{Path: "/web", Port: 8080, Command: composeUp(), StopSignal: "TERM", StopTimeout: time.Minute, Timeout: 10 * time.Second}
 	value, _ := json.Marshal(def)
-	store := registry.Client{Call: admin.NewClient(s.one.Dir).Call}
+	store := registry.Client{Call: api.NewClient(s.one.Dir).Call}
 	s.one.do("sh", "-ec", `mkdir "$0"; cd "$0"; echo "$1" >docker-compose.yaml; echo welcome >index.html`, s.one.Mount+def.Path, serviceProject)
-	c.Must(store.Put(s.Context(), hosting.ServiceKey(def.Path), value))
-	run := func(m *machine) *testcolony.Process {
-		c.Must(hosting.Consent{Services: true}.Save(m.Dir))
+	c.Must(store.Put(s.Context(), spec.ServiceKey(def.Path), value))
+	run := func(m *machine) *localcluster.Process {
+		c.Must(spec.Consent{Services: true}.Save(m.Dir))
 		return m.Spawn(m.command(context.Background(), m.Program, "--dir", m.Dir, "service", "run", m.Mount+def.Path), m.Log)
 	}
 	containers := func(m *machine) string { return m.docker("ps -aq --filter label=com.docker.compose.project=web") }
@@ -61,5 +61,5 @@ func (s *site) service() {
 
 	second.Signal(syscall.SIGKILL)
 	c.Until(limit, "the containers of a killed runner to end", func() bool { return containers(next) == "" })
-	c.Must(store.Put(s.Context(), hosting.ServiceKey(def.Path), nil))
+	c.Must(store.Put(s.Context(), spec.ServiceKey(def.Path), nil))
 }

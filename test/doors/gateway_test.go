@@ -20,8 +20,8 @@ import (
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/host/freeport"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
 )
 
 const (

@@ -73,7 +73,7 @@ func (p person) swipe() {
 func (s *story) album() (link string) {
 	s.addPhotos("otto/Summer", 4)
 	for _, name := range []string{"photo.heic", "video.mp4"} {
-		sample, err := os.ReadFile("../../gateway/internal/thumbnails/testdata/" + name)
+		sample, err := os.ReadFile("../../drive/thumbnails/testdata/" + name)
 		s.Must(err)
 		s.write("otto/Summer/"+name, sample)
 	}

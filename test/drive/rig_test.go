@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
@@ -29,20 +29,20 @@ const (
 
 // rig is a colony of three with a drive, whose administrator is Anna.
 type rig struct {
-	*testcolony.Colony
+	*localcluster.Colony
 	t        *testing.T
-	gateways []*testcolony.Machine
-	keeper   *testcolony.Machine // has no gateway, and never fails
-	home     *testcolony.Machine // only the network of the browsers
-	files    string              // the drive's directory on the keeper
-	password string              // Anna's
+	gateways []*localcluster.Machine
+	keeper   *localcluster.Machine // has no gateway, and never fails
+	home     *localcluster.Machine // only the network of the browsers
+	files    string                // the drive's directory on the keeper
+	password string                // Anna's
 }
 
 func newRig(t *testing.T) *rig {
-	if os.Getenv(testcolony.ProgramEnv) == "" || testing.Short() {
+	if os.Getenv(localcluster.ProgramEnv) == "" || testing.Short() {
 		t.Skip("starts a colony and browsers: make drive")
 	}
-	c := testcolony.Start(t, testcolony.Options{Machines: 4, Later: 1, Namespaces: true})
+	c := localcluster.Start(t, localcluster.Options{Machines: 4, Later: 1, Namespaces: true})
 	r := &rig{Colony: c, t: t, keeper: c.Machines[0], gateways: c.Machines[1:3], home: c.Machines[3]}
 	r.files = r.keeper.Mount + "/files"
 	for _, m := range r.gateways {
@@ -63,7 +63,7 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func (r *rig) startGateway(m *testcolony.Machine) {
+func (r *rig) startGateway(m *localcluster.Machine) {
 	dir := m.Dir + "/gateway"
 	cmd := m.Command(r.t.Context(), m.Program+"-gateway", "run", "--config", dir+"/Caddyfile", "--colony", m.Dir, "--control", dir)
 	cmd.Env = append(os.Environ(), "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
@@ -94,13 +94,13 @@ func (r *rig) logs() (all string) {
 	return all
 }
 
-func address(m *testcolony.Machine) string {
+func address(m *localcluster.Machine) string {
 	host, _, _ := net.SplitHostPort(m.Address)
 	return host
 }
 
 // curl asks one gateway from the browsers' network.
-func (r *rig) curl(m *testcolony.Machine, args ...string) (status, body string) {
+func (r *rig) curl(m *localcluster.Machine, args ...string) (status, body string) {
 	args = append(args, "-sk", "--noproxy", "*", "-m", "60", "--resolve", name+":443:"+address(m), "-w", "%{http_code}")
 	out, _ := r.home.Command(r.t.Context(), "curl", args...).Output() // a failure has the status 000
 	end := max(0, len(out)-3)
@@ -119,7 +119,7 @@ func (r *rig) everyGateway(status, want string, args ...string) {
 }
 
 // publish gives the sites' names the addresses of these machines.
-func (r *rig) publish(machines ...*testcolony.Machine) {
+func (r *rig) publish(machines ...*localcluster.Machine) {
 	hosts := "127.0.0.1 localhost\n"
 	for _, m := range machines {
 		hosts += address(m) + " " + name + " " + neighbour + "\n"
@@ -129,7 +129,7 @@ func (r *rig) publish(machines ...*testcolony.Machine) {
 
 func (r *rig) browse(d browser.Device) *browser.Tab {
 	r.publish(r.gateways...)
-	return d.Start(r.t, browser.Network{Hosts: r.Dir + "/hosts", Command: r.home.Command, Dial: testcolony.Dialer{From: r.home}.DialContext})
+	return d.Start(r.t, browser.Network{Hosts: r.Dir + "/hosts", Command: r.home.Command, Dial: localcluster.Dialer{From: r.home}.DialContext})
 }
 
 // write stores a file of the drive through a mount.
@@ -138,7 +138,7 @@ func (r *rig) write(path string, content []byte) {
 	path = filepath.Join(r.files, path)
 	r.Must(os.MkdirAll(filepath.Dir(path), 0o755))
 	r.Must(os.WriteFile(path, content, 0o644))
-	r.Must(testcolony.Run("sync", path))
+	r.Must(localcluster.Run("sync", path))
 }
 
 // holds checks a file of the drive through a mount.

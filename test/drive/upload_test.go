@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/served"
-	"github.com/honeyant/honeyant/internal/testing/ready"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/provision/localcluster/ready"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
@@ -42,7 +42,7 @@ func (r *rig) uploadOutlivesItsGateway(p person, folder string) {
 	// Chromium takes the next address by itself. Firefox keeps trying a first one that is silent,
 	// so it needs what `honeyant site dns` does.
 	if p.device.Program == browser.Firefox {
-		r.publish(slices.DeleteFunc(slices.Clone(r.gateways), func(m *testcolony.Machine) bool { return m == dead })...)
+		r.publish(slices.DeleteFunc(slices.Clone(r.gateways), func(m *localcluster.Machine) bool { return m == dead })...)
 	}
 
 	p.AwaitWithin(stepLimit, `$("transfer").hidden`)
@@ -67,9 +67,9 @@ func (r *rig) uploadOutlivesItsGateway(p person, folder string) {
 }
 
 // receiver returns the gateway to which the browser has sent megabytes on one connection.
-func (r *rig) receiver() *testcolony.Machine {
+func (r *rig) receiver() *localcluster.Machine {
 	r.t.Helper()
-	i := slices.IndexFunc(r.gateways, func(m *testcolony.Machine) bool {
+	i := slices.IndexFunc(r.gateways, func(m *localcluster.Machine) bool {
 		out, err := r.home.Command(r.t.Context(), "ss", "-Htin", "dst", address(m)).Output()
 		r.Must(err)
 		return regexp.MustCompile(`bytes_acked:\d{7}`).Match(out)

@@ -6,11 +6,11 @@ import (
 	"os"
 	"strings"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/internal/util/odd"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 // These commands take a value n. Each leaves the room that it took.
@@ -108,7 +108,7 @@ func (c *colony) schedules(n int) error {
 
 // owners runs the command only for the last tree: thousands of processes would take long.
 func (c *colony) owners(n int) error {
-	ctx, daemon := c.t.Context(), admin.NewClient(c.writer.Dir)
+	ctx, daemon := c.t.Context(), api.NewClient(c.writer.Dir)
 	top := c.mkdirAll(c.at(c.newDir() + "/" + odd.Text.Path(c.chance, 680)))
 	for i := range n {
 		dir := c.mkdirAll(fmt.Sprint(top, "/", i))
@@ -123,7 +123,7 @@ func (c *colony) owners(n int) error {
 		}
 		defer func() {
 			c.Must(daemon.ReleaseOwnership(ctx, dir, 0))
-			c.Must(daemon.Call(ctx, "owner.rm", admin.OwnerRequest{Path: dir}, nil))
+			c.Must(daemon.Call(ctx, "owner.rm", api.OwnerRequest{Path: dir}, nil))
 		}()
 	}
 	return c.do("owner", "ls")
@@ -143,7 +143,7 @@ func (c *colony) exports(n int) error {
 
 // buckets adds to those of the last call. They stay, so that the backup goes to all of them.
 func (c *colony) buckets(n int) error {
-	var stores []admin.StoreStatus
+	var stores []api.StoreStatus
 	if err := c.ask(&stores, "store", "ls"); err != nil {
 		return err
 	}

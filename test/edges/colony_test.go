@@ -12,11 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/cmd/command"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
@@ -25,10 +24,10 @@ const patience = 5 * time.Minute
 
 // colony is three machines. One of them makes all changes, and another one reads.
 type colony struct {
-	*testcolony.Colony
+	*localcluster.Colony
 	t              *testing.T
 	chance         *rand.Rand
-	writer, reader *testcolony.Machine
+	writer, reader *localcluster.Machine
 	doors          *doors
 	level          wire.Level
 	endpoint       string // of a bucket
@@ -46,7 +45,7 @@ func startColony(t *testing.T, seed uint64) *colony {
 	s3 := buckettest.New()
 	s3.Put("linked/object", []byte("x"))
 	c.endpoint = s3.Listen(t)
-	c.Colony = testcolony.Start(t, testcolony.Options{Program: released.Program(t, oldRelease)})
+	c.Colony = localcluster.Start(t, localcluster.Options{Program: released.Program(t, oldRelease)})
 	c.chooseRoles()
 	c.await("the trash", func() error { return c.do("policy", "set", c.at("/"), "trash=7d") })
 	return c
@@ -86,7 +85,7 @@ func (c *colony) run(args ...string) (out string, err error) {
 		return r.Out, err
 	}
 	err = fmt.Errorf("honeyant %.20q exits with %d: %q", args, r.Code, brief(r.Out+r.Errs))
-	if r.Code == command.Refused && !fromACodec.MatchString(r.Errs) {
+	if r.Code == exitRefused && !fromACodec.MatchString(r.Errs) {
 		err = refusal{err}
 	}
 	return r.Out, err
@@ -159,7 +158,7 @@ func (c *colony) awaitVoters() {
 	c.chooseRoles()
 }
 
-func (c *colony) awaitExit(m *testcolony.Machine) {
+func (c *colony) awaitExit(m *localcluster.Machine) {
 	if !m.Exited(patience) {
 		c.t.Fatalf("the daemon of %s does not end", m.Name)
 	}
@@ -227,7 +226,7 @@ func (c *colony) checkHealth() {
 	c.checkLists()
 	c.check("losses", c.do("losses", "ack"))
 	c.await("a clean fsck", func() error { return c.do("fsck") })
-	var jobs []admin.WorkerStatus
+	var jobs []api.WorkerStatus
 	c.check("jobs", c.ask(&jobs, "worker", "ls"))
 	for _, j := range jobs {
 		if j.Error != "" {
@@ -244,3 +243,6 @@ func (c *colony) checkHealth() {
 		}
 	}
 }
+
+// exitRefused is the exit code of a command that has changed nothing.
+const exitRefused = 2

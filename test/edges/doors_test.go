@@ -20,10 +20,10 @@ import (
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/internal/util/odd"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const (
@@ -49,7 +49,7 @@ const (
 
 // doors is a gateway that serves the writer's mount.
 type doors struct {
-	process *testcolony.Process
+	process *localcluster.Process
 	web     string
 	key     users.Key
 	conn    *ssh.Client

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/internal/util/odd"
-	"github.com/honeyant/honeyant/internal/util/seedtest"
+	"github.com/honeyant/honeyant/internal/seedtest"
+	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 var (
@@ -26,7 +26,7 @@ var (
 )
 
 func TestEdges(t *testing.T) {
-	program := os.Getenv(testcolony.ProgramEnv)
+	program := os.Getenv(localcluster.ProgramEnv)
 	if testing.Short() || program == "" {
 		t.Skip("it needs the built programs: make edges")
 	}

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 // remember notes what the writer sees of a sample. The reader must see the same.
@@ -63,11 +63,11 @@ func (c *colony) undelete(s *sample) error {
 }
 
 func (c *colony) findLoss(s *sample) error {
-	var list admin.LossList
+	var list api.LossList
 	if err := c.ask(&list, "losses"); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(list.Losses, func(l admin.Loss) bool { return l.Kind == "trash" && strings.HasPrefix(l.Path, s.top) }) {
+	if !slices.ContainsFunc(list.Losses, func(l api.Loss) bool { return l.Kind == "trash" && strings.HasPrefix(l.Path, s.top) }) {
 		return errors.New("it is not in the record of losses")
 	}
 	return nil
@@ -171,7 +171,7 @@ func (c *colony) snapshotAndRestore(s *sample) error {
 
 // removeSnapshot asks the daemon, since the name may look like a flag.
 func (c *colony) removeSnapshot(name string) error {
-	return admin.NewClient(c.writer.Dir).Call(c.t.Context(), "snapshot.rm", map[string]string{"name": name}, nil)
+	return api.NewClient(c.writer.Dir).Call(c.t.Context(), "snapshot.rm", map[string]string{"name": name}, nil)
 }
 
 func (c *colony) schedule(s *sample) error {

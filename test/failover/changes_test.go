@@ -8,25 +8,25 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func TestAServiceIsChangedRestartedAndRestored(t *testing.T) {
 	if testing.Short() {
 		t.Skip("run by make mounts")
 	}
-	c := testcolony.Start(t, testcolony.Options{Machines: 1})
+	c := localcluster.Start(t, localcluster.Options{Machines: 1})
 	m := c.Machines[0]
 	dir := m.Mount + "/app"
 	c.Must(os.Mkdir(dir, 0o755))
 	c.Must(os.WriteFile(dir+"/code", []byte("one"), 0o644))
 	m.OK("snapshot", "create", dir, "--name", "monday")
-	c.Must(hosting.Consent{Services: true}.Save(m.Dir))
-	c.Must(admin.NewClient(m.Dir).Call(t.Context(), "hosting.consent", nil, nil))
+	c.Must(spec.Consent{Services: true}.Save(m.Dir))
+	c.Must(api.NewClient(m.Dir).Call(t.Context(), "hosting.consent", nil, nil))
 	const supervisor = `while :; do "$@"; sleep 0.5; done`
 	m.Spawn(m.Command(context.Background(), "sh", "-c", supervisor, "sh", m.Program, "--dir", m.Dir, "service", "run", dir), m.Log)
 	add := func(script string) []string {
@@ -74,13 +74,13 @@ func TestAServiceIsChangedRestartedAndRestored(t *testing.T) {
 	says(0, "has restarted", "three", "service", "restart", dir)
 	lost = m.Spawn(m.Command(context.Background(), m.Program, "--dir", m.Dir, "restore", dir+"@monday", "--yes"), m.Log)
 	c.Until(deadline, "the restore's record", func() bool {
-		p, _ := changes.OpenProcedure(t.Context(), admin.NewClient(m.Dir).Call, "/app")
+		p, _ := controller.OpenProcedure(t.Context(), api.NewClient(m.Dir).Call, "/app")
 		return p != nil
 	})
 	lost.Signal(syscall.SIGKILL)
 	c.Until(2*deadline, "the restore without its command", func() bool { return runs("one") })
 	c.Until(deadline, "the end of that restore", func() bool {
-		p, err := changes.OpenProcedure(t.Context(), admin.NewClient(m.Dir).Call, "/app")
+		p, err := controller.OpenProcedure(t.Context(), api.NewClient(m.Dir).Call, "/app")
 		return p == nil && err == nil
 	})
 

@@ -12,11 +12,11 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/remote"
 	"github.com/honeyant/honeyant/internal/host/socket"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/remote"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // These machines have no journals of their own: test/systemd has the logs.
@@ -24,9 +24,9 @@ func TestACommandReachesAServiceBehindNAT(t *testing.T) {
 	if testing.Short() {
 		t.Skip("run by make mounts")
 	}
-	c := testcolony.Start(t, testcolony.Options{Machines: 2, NAT: 1, Clients: 1, Later: 1, Namespaces: true})
+	c := localcluster.Start(t, localcluster.Options{Machines: 2, NAT: 1, Clients: 1, Later: 1, Namespaces: true})
 	asker, hidden, client := c.Machines[0], c.Machines[1], c.Machines[2]
-	s := hosting.Service{Path: "/app", User: "65534", UID: 65534, GID: 65534, Command: []string{"sleep", "9999"}}
+	s := spec.Service{Path: "/app", User: "65534", UID: 65534, GID: 65534, Command: []string{"sleep", "9999"}}
 	define(c, s)
 	hidden.OK("node", "allow", "services")
 	standBy(hidden, s.Path)
@@ -58,14 +58,14 @@ func TestACommandReachesAServiceBehindNAT(t *testing.T) {
 		t.Fatalf("it goes on without a reader: %v", err)
 	}
 
-	resp, err := socket.New(admin.UserSocket(hidden.Dir), socket.Options{}).Do(ctx, http.MethodPost, "/remote/0", nil)
+	resp, err := socket.New(api.UserSocket(hidden.Dir), socket.Options{}).Do(ctx, http.MethodPost, "/remote/0", nil)
 	c.Must(err)
 	resp.Body.Close()
 	if resp.StatusCode != http.StatusNotFound {
 		t.Errorf("the socket of ordinary users answers %s", resp.Status)
 	}
 
-	var token struct{ Join admin.Join }
+	var token struct{ Join api.Join }
 	asker.JSON(&token, "token", "create", "--client")
 	client.Join(token.Join)
 	for _, verb := range []string{"exec", "logs"} {

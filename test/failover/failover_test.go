@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/door"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const patience = 2 * time.Minute
@@ -32,15 +32,15 @@ func TestRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("run by make mounts")
 	}
-	c := testcolony.Start(t, testcolony.Options{})
+	c := localcluster.Start(t, localcluster.Options{})
 	a, b := c.Machines[1], c.Machines[2]
 	c.Until(patience, "the newest format level", func() bool {
-		r, err := a.Call(testcolony.CallLimit, "upgrade", "--finish")
+		r, err := a.Call(localcluster.CallLimit, "upgrade", "--finish")
 		return err == nil && r.Code == 0
 	})
-	c.Must(testcolony.Run("install", "-d", "-o", "nobody", a.Mount+"/app", c.Dir+"/local"))
+	c.Must(localcluster.Run("install", "-d", "-o", "nobody", a.Mount+"/app", c.Dir+"/local"))
 	events := c.Dir + "/local/events"
-	c.Must(testcolony.Run("install", "-m", "666", os.DevNull, events))
+	c.Must(localcluster.Run("install", "-m", "666", os.DevNull, events))
 	read := func(path string) string { raw, _ := os.ReadFile(path); return string(raw) }
 	seen := ""
 	happens := func(lines ...string) {
@@ -51,16 +51,16 @@ func TestRun(t *testing.T) {
 			t.Fatalf("got:\n%swant:\n%s", got, seen)
 		}
 	}
-	run := func(m *testcolony.Machine) *testcolony.Process {
+	run := func(m *localcluster.Machine) *localcluster.Process {
 		hook := func(name string) string { return fmt.Sprintf("echo %s %s >>%s", name, m.Name, events) }
 		return m.Spawn(m.Command(context.Background(), m.Program, "run", "--dir", m.Dir, "--one", m.Mount+"/app", "--timeout", "5m",
 			"--user", "nobody", "--stop-signal", "int", "--up", hook("up"), "--down", hook("down"),
 			"--", "sh", "-c", service, "sh", events, m.Name, m.Mount+"/app"), m.Log)
 	}
 	child := func() (pid int) { fmt.Sscan(read(events+".child"), &pid); return pid }
-	standsBy := func(m *testcolony.Machine) {
+	standsBy := func(m *localcluster.Machine) {
 		c.Until(patience, m.Name+" to stand by", func() bool {
-			var all []admin.ServiceStatus
+			var all []api.ServiceStatus
 			m.Ask(patience, &all, "service", "ls")
 			return len(all) == 1 && all[0].Path == m.Mount+"/app" && all[0].State == "running" && slices.Contains(all[0].Standby, m.Name)
 		})
@@ -107,7 +107,7 @@ func TestRun(t *testing.T) {
 	second.Signal(syscall.SIGTERM)
 	happens("down n3", "up n2", "start n2 nobody")
 	first.Signal(syscall.SIGTERM)
-	for _, p := range []*testcolony.Process{first, second} {
+	for _, p := range []*localcluster.Process{first, second} {
 		if !p.Exited(patience) || p.Cmd.ProcessState.ExitCode() != 42 {
 			t.Errorf("a runner ends with %v", p.Cmd.ProcessState)
 		}
@@ -119,14 +119,14 @@ func TestRun(t *testing.T) {
 }
 
 // reportsProblems has a hand-over kill a command, and then runs one that forks.
-func reportsProblems(t *testing.T, c *testcolony.Colony) {
+func reportsProblems(t *testing.T, c *localcluster.Colony) {
 	a, b := c.Machines[1], c.Machines[2]
-	c.Must(testcolony.Run("install", "-d", "-m", "777", a.Mount+"/deaf"))
-	run := func(m *testcolony.Machine, script string) []string {
+	c.Must(localcluster.Run("install", "-d", "-m", "777", a.Mount+"/deaf"))
+	run := func(m *localcluster.Machine, script string) []string {
 		return []string{"run", "--dir", m.Dir, "--one", m.Mount + "/deaf", "--timeout", "5m", "--stop-timeout", "1s", "--user", "54321:54322", "--", "sh", "-c", script, m.Mount + "/deaf"}
 	}
-	var runners []*testcolony.Process
-	for _, m := range []*testcolony.Machine{a, b} {
+	var runners []*localcluster.Process
+	for _, m := range []*localcluster.Machine{a, b} {
 		args := run(m, `trap '' TERM; echo $(id -u):$(id -G) >>"$0/ids"; sleep 600`)
 		runners = append(runners, m.Spawn(m.Command(context.Background(), m.Program, args...), m.Log))
 	}
@@ -135,9 +135,9 @@ func reportsProblems(t *testing.T, c *testcolony.Colony) {
 	}
 	started("54321:54322\n")
 	c.Until(patience, "a machine to stand by", func() bool {
-		var all []admin.ServiceStatus
+		var all []api.ServiceStatus
 		a.Ask(patience, &all, "service", "ls")
-		return slices.ContainsFunc(all, func(s admin.ServiceStatus) bool { return s.State == "running" && len(s.Standby) == 1 })
+		return slices.ContainsFunc(all, func(s api.ServiceStatus) bool { return s.State == "running" && len(s.Standby) == 1 })
 	})
 	says := func(code int, want string, args ...string) {
 		t.Helper()
@@ -151,7 +151,7 @@ func reportsProblems(t *testing.T, c *testcolony.Colony) {
 	for _, p := range runners {
 		p.Signal(syscall.SIGTERM)
 	}
-	killed := func(p *testcolony.Process) bool { return p.Exited(patience) && p.Cmd.ProcessState.ExitCode() == 137 }
+	killed := func(p *localcluster.Process) bool { return p.Exited(patience) && p.Cmd.ProcessState.ExitCode() == 137 }
 	if first, second := killed(runners[0]), killed(runners[1]); !first && !second {
 		t.Error("no runner tells of the kill by its exit code")
 	}

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // Both machines have these settings. They take the owner's address and the certificate.
@@ -41,15 +41,15 @@ func BenchmarkForwarding(b *testing.B) {
 			b.Skip(err)
 		}
 	}
-	c := testcolony.Start(b, testcolony.Options{Namespaces: true, Sessions: true})
+	c := localcluster.Start(b, localcluster.Options{Namespaces: true, Sessions: true})
 	app, owner := c.Machines[1], c.Machines[2]
-	s := hosting.Service{Path: "/redis", Port: 6379, PortAccess: hosting.PortOpened, Command: []string{"redis-server", "--save", "", "--protected-mode", "no"}}
+	s := spec.Service{Path: "/redis", Port: 6379, PortAccess: spec.PortOpened, Command: []string{"redis-server", "--save", "", "--protected-mode", "no"}}
 	define(c, s)
 	standBy(owner, s.Path)
 	host, settings, certificate := strings.Split(owner.Address, ":")[0], c.Dir+"/haproxy.cfg", c.Dir+"/haproxy.pem"
-	c.Must(testcolony.Run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=owner", "-out", certificate, "-keyout", certificate+".key"))
+	c.Must(localcluster.Run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=owner", "-out", certificate, "-keyout", certificate+".key"))
 	c.Must(os.WriteFile(settings, fmt.Appendf(nil, proxySettings, host, certificate), 0o644))
-	for _, m := range []*testcolony.Machine{owner, app} {
+	for _, m := range []*localcluster.Machine{owner, app} {
 		m.Spawn(m.Command(context.Background(), "haproxy", "-db", "-f", settings), m.Log)
 	}
 
@@ -57,14 +57,14 @@ func BenchmarkForwarding(b *testing.B) {
 	pong, value := []byte("+PONG\r\n"), fmt.Appendf(nil, "$%d\r\n%sx\r\n", size, make([]byte, size-1))
 	for _, way := range []struct {
 		name, address string
-		from          *testcolony.Machine
+		from          *localcluster.Machine
 	}{
 		{"direct", host + ":6379", app}, {"haproxy", "127.0.0.1:16379", app}, {"forwarded", s.LocalAddress(), app},
 		{"haproxy-on-the-owner", "127.0.0.1:16379", owner}, {"on-the-owner", s.LocalAddress(), owner},
 		{"haproxy-with-tls", "127.0.0.1:16380", app}, // by now both listen
 	} {
 		dial := func() (net.Conn, error) {
-			return testcolony.Dialer{From: way.from}.DialContext(b.Context(), "tcp4", way.address)
+			return localcluster.Dialer{From: way.from}.DialContext(b.Context(), "tcp4", way.address)
 		}
 		var conn net.Conn
 		c.Until(deadline, way.name, func() bool { conn, _ = dial(); return conn != nil })

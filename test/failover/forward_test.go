@@ -10,35 +10,35 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/door"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/forward"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/forward"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const deadline = 2 * time.Minute
 
 // define stores a service whose timeout outlasts the stalls of a busy host.
-func define(c *testcolony.Colony, s hosting.Service) {
+func define(c *localcluster.Colony, s spec.Service) {
 	m := c.Machines[0]
 	s.StopSignal, s.StopTimeout, s.Timeout = "INT", time.Minute, 5*time.Minute
 	value, err := json.Marshal(s)
 	c.Must(err)
-	c.Must(testcolony.Run("mkdir", "-m", "755", m.Mount+s.Path))
-	store := registry.Client{Call: admin.NewClient(m.Dir).Call}
-	c.Must(hosting.Conversion{Done: true}.Save(context.Background(), store)) // or the service would count as an older one
-	c.Must(store.Put(context.Background(), hosting.ServiceKey(s.Path), value))
+	c.Must(localcluster.Run("mkdir", "-m", "755", m.Mount+s.Path))
+	store := registry.Client{Call: api.NewClient(m.Dir).Call}
+	c.Must(spec.Conversion{Done: true}.Save(context.Background(), store)) // or the service would count as an older one
+	c.Must(store.Put(context.Background(), spec.ServiceKey(s.Path), value))
 }
 
 // standBy returns when a machine runs the service, or stands by for it.
-func standBy(m *testcolony.Machine, dir string) {
-	m.Colony.Must(hosting.Consent{Services: true}.Save(m.Dir))
+func standBy(m *localcluster.Machine, dir string) {
+	m.Colony.Must(spec.Consent{Services: true}.Save(m.Dir))
 	m.Spawn(m.Command(context.Background(), m.Program, "--dir", m.Dir, "service", "run", m.Mount+dir), m.Log)
 	m.Colony.Until(deadline, "the runner of "+m.Name, func() bool {
-		var all []admin.ServiceStatus
-		_ = admin.NewClient(m.Dir).Call(context.Background(), "service.ls", nil, &all) // then there is none
+		var all []api.ServiceStatus
+		_ = api.NewClient(m.Dir).Call(context.Background(), "service.ls", nil, &all) // then there is none
 		return len(all) == 1 && all[0].State == "running" && (all[0].Here || len(all[0].Standby) > 0)
 	})
 }
@@ -56,16 +56,16 @@ func TestPostgreSQLTakesNoForwardedConnectionForLocal(t *testing.T) {
 	if testing.Short() || len(found) == 0 {
 		t.Skip("run by make mounts, with PostgreSQL")
 	}
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, NAT: 1})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, NAT: 1})
 	bin, data, open, hidden := found[len(found)-1], c.Dir+"/data", c.Machines[1], c.Machines[2]
-	c.Must(testcolony.Run("install", "-d", "-o", "nobody", "-m", "700", data))
-	c.Must(testcolony.Run("runuser", "-u", "nobody", "--", bin+"/initdb", "--no-sync", "-U", "postgres", data))
+	c.Must(localcluster.Run("install", "-d", "-o", "nobody", "-m", "700", data))
+	c.Must(localcluster.Run("runuser", "-u", "nobody", "--", bin+"/initdb", "--no-sync", "-U", "postgres", data))
 	c.Must(os.WriteFile(data+"/pg_hba.conf", []byte(hostRules), 0o644))
-	s := hosting.Service{Path: "/db", Port: 5432, User: "65534", UID: 65534, GID: 65534, Command: []string{bin + "/postgres", "-D", data, "-k", data, "-h", "127.0.0.1"}}
+	s := spec.Service{Path: "/db", Port: 5432, User: "65534", UID: 65534, GID: 65534, Command: []string{bin + "/postgres", "-D", data, "-k", data, "-h", "127.0.0.1"}}
 	define(c, s)
 	standBy(open, s.Path)
 	standBy(hidden, s.Path)
-	psql := func(m *testcolony.Machine, user, address, query string) string {
+	psql := func(m *localcluster.Machine, user, address, query string) string {
 		ctx, cancel := context.WithTimeout(t.Context(), deadline)
 		defer cancel()
 		out, _ := m.Command(ctx, bin+"/psql", "-Atc", query, fmt.Sprintf("postgres://%s@%s/postgres", user, address)).CombinedOutput()
@@ -73,7 +73,7 @@ func TestPostgreSQLTakesNoForwardedConnectionForLocal(t *testing.T) {
 	}
 	c.Until(deadline, "a local connection", func() bool { return psql(open, "postgres", "127.0.0.1:5432", "create user app") == "CREATE ROLE" })
 
-	for _, next := range []*testcolony.Machine{open, hidden} {
+	for _, next := range []*localcluster.Machine{open, hidden} {
 		open.OK("service", "handover", open.Mount+s.Path, "--to", next.Name)
 		for _, m := range c.Machines {
 			c.Until(deadline, m.Name+" to reach "+next.Name, func() bool {

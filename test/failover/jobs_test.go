@@ -11,38 +11,38 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/release"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/release"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // shop is a static application on machines that allow services. Its release is not installed yet.
 type shop struct {
-	*testcolony.Colony
+	*localcluster.Colony
 	t      *testing.T
-	m      *testcolony.Machine
+	m      *localcluster.Machine
 	colony registry.Client
 	dir    string
 }
 
-var shopRelease = hosting.ReleaseRecord{App: "shop", Number: 1, Note: "the first", Files: strings.Repeat("a", 64), Spec: hosting.AppSpec{Kind: hosting.StaticApp},
+var shopRelease = spec.ReleaseRecord{App: "shop", Number: 1, Note: "the first", Files: strings.Repeat("a", 64), Spec: spec.AppSpec{Kind: spec.StaticApp},
 	Env: map[string]string{"TOKEN": "it's $ecret"}}
 
-func startShop(t *testing.T, o testcolony.Options) *shop {
-	c := testcolony.Start(t, o)
+func startShop(t *testing.T, o localcluster.Options) *shop {
+	c := localcluster.Start(t, o)
 	m := c.Machines[0]
-	s := &shop{Colony: c, t: t, m: m, colony: registry.Client{Call: admin.NewClient(m.Dir).Call}, dir: m.Mount + hosting.AppDir("shop")}
+	s := &shop{Colony: c, t: t, m: m, colony: registry.Client{Call: api.NewClient(m.Dir).Call}, dir: m.Mount + spec.AppDir("shop")}
 	c.Must(os.MkdirAll(s.dir, 0o700))
-	c.Must(os.MkdirAll(m.Mount+hosting.StoreDir("shop"), 0o700))
-	s.put(hosting.AppKey("shop"), hosting.App{Name: "shop", Last: 1})
-	s.put(hosting.ReleaseKey("shop", 1), shopRelease)
-	site := hosting.Site{Name: "shop.example.org", Root: hosting.AppDir("shop"), Release: shopRelease.Named()}
+	c.Must(os.MkdirAll(m.Mount+spec.StoreDir("shop"), 0o700))
+	s.put(spec.AppKey("shop"), spec.App{Name: "shop", Last: 1})
+	s.put(spec.ReleaseKey("shop", 1), shopRelease)
+	site := spec.Site{Name: "shop.example.org", Root: spec.AppDir("shop"), Release: shopRelease.Named()}
 	s.put(site.Key(), site)
 	for _, m := range c.Machines {
-		c.Must(hosting.Consent{Services: true}.Save(m.Dir))
-		c.Must(admin.NewClient(m.Dir).Call(t.Context(), "hosting.consent", nil, nil))
+		c.Must(spec.Consent{Services: true}.Save(m.Dir))
+		c.Must(api.NewClient(m.Dir).Call(t.Context(), "hosting.consent", nil, nil))
 	}
 	return s
 }
@@ -58,16 +58,16 @@ func (s *shop) install() {
 }
 
 // addDue adds a job that has been due for a moment.
-func (s *shop) addDue(name, script string) hosting.JobID {
-	id, now := hosting.JobID{App: "shop", Name: name}, time.Now().UTC()
-	s.put(id.Key(), hosting.Job{ID: id, Schedule: now.Format("4 15 * * *"), Since: now.Add(-time.Hour), Command: []string{"sh", "-c", script}})
+func (s *shop) addDue(name, script string) spec.JobID {
+	id, now := spec.JobID{App: "shop", Name: name}, time.Now().UTC()
+	s.put(id.Key(), spec.Job{ID: id, Schedule: now.Format("4 15 * * *"), Since: now.Add(-time.Hour), Command: []string{"sh", "-c", script}})
 	return id
 }
 
-func (s *shop) await(id hosting.JobID, what string, reached func(hosting.JobState) bool) {
+func (s *shop) await(id spec.JobID, what string, reached func(spec.JobState) bool) {
 	s.Until(2*deadline, what, func() bool {
 		e, err := s.colony.Get(s.t.Context(), id.StateKey())
-		return err == nil && reached(hosting.DecodeJobState(e.Value))
+		return err == nil && reached(spec.DecodeJobState(e.Value))
 	})
 }
 
@@ -92,11 +92,11 @@ func TestScheduledJobs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("run by make mounts")
 	}
-	s := startShop(t, testcolony.Options{})
+	s := startShop(t, localcluster.Options{})
 	due := s.addDue("due", `echo "$TOKEN" >>runs`)
-	s.await(due, "the wait for the release", func(state hosting.JobState) bool { return strings.Contains(state.Obstacle.Text, "not installed") })
+	s.await(due, "the wait for the release", func(state spec.JobState) bool { return strings.Contains(state.Obstacle.Text, "not installed") })
 	s.install()
-	s.await(due, "the run that is due", func(state hosting.JobState) bool { return state.Last().Result == hosting.RunOK })
+	s.await(due, "the run that is due", func(state spec.JobState) bool { return state.Last().Result == spec.RunOK })
 
 	s.says(2, "the schedule", "app", "job", "add", "shop", "mail", "--schedule", "61 * * * *", "--", "true")
 	s.says(2, "sh -c", "app", "job", "add", "shop", "mail", "--schedule", "@daily", "--", "cd /x && true")
@@ -121,7 +121,7 @@ func TestScheduledJobs(t *testing.T) {
 	s.Must(err)
 	s.says(1, "runs already", "app", "job", "run", "shop", "long")
 	s.says(0, "removed", "app", "job", "rm", "shop", "long")
-	s.await(long, "the end of its claim", func(state hosting.JobState) bool { return state.Running == nil })
+	s.await(long, "the end of its claim", func(state spec.JobState) bool { return state.Running == nil })
 	if syscall.Kill(pid, 0) == nil {
 		t.Error("a process has outlived its run")
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const (
@@ -22,7 +22,7 @@ func TestProgramStaysInMemory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short")
 	}
-	c := testcolony.Start(t, testcolony.Options{Machines: 1})
+	c := localcluster.Start(t, localcluster.Options{Machines: 1})
 	m := c.Machines[0]
 	daemon := proc.Of(m.Daemon().Pid())
 	program, err := elf.Open(daemon.Program())

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // The command needs a file beside its machine's mount.
@@ -16,10 +16,10 @@ func TestARehearsalFindsWhatAStandbyLacks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("run by make mounts")
 	}
-	c := testcolony.Start(t, testcolony.Options{})
+	c := localcluster.Start(t, localcluster.Options{})
 	a, b := c.Machines[1], c.Machines[2]
 	c.Must(os.WriteFile(a.Mount+".module", nil, 0o644))
-	define(c, hosting.Service{Path: "/app", Command: []string{"sh", "-c", `test -e "${PWD%/app}.module" && exec sleep 600`}})
+	define(c, spec.Service{Path: "/app", Command: []string{"sh", "-c", `test -e "${PWD%/app}.module" && exec sleep 600`}})
 	standBy(a, "/app")
 	standBy(b, "/app")
 	says := func(code int, want string, args ...string) {
@@ -37,14 +37,14 @@ func TestARehearsalFindsWhatAStandbyLacks(t *testing.T) {
 	})
 	c.Must(os.WriteFile(b.Mount+".module", nil, 0o644))
 	says(0, "Trying", "service", "rehearse")
-	var all []admin.ServiceStatus
+	var all []api.ServiceStatus
 	a.Ask(deadline, &all, "service", "ls")
 	if s := all[0]; !s.Here || len(s.Failed)+len(s.Untried) != 0 || s.Memory == 0 {
 		t.Errorf("%+v", s)
 	}
 
-	store := registry.Client{Call: admin.NewClient(a.Dir).Call}
-	def, err := store.Get(t.Context(), hosting.ServiceKey("/app"))
+	store := registry.Client{Call: api.NewClient(a.Dir).Call}
+	def, err := store.Get(t.Context(), spec.ServiceKey("/app"))
 	c.Must(err)
 	c.Must(store.Put(t.Context(), def.Key, def.Value)) // as a restart does; the runners end
 	c.Until(deadline, "the end of the runners, with the same owner", func() bool {

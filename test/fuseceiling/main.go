@@ -24,9 +24,9 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/frontend/fuse"
-	"github.com/honeyant/honeyant/frontend/fuse/uring"
-	"github.com/honeyant/honeyant/internal/util/worker"
+	"github.com/honeyant/honeyant/filesystem/fuse"
+	"github.com/honeyant/honeyant/filesystem/fuse/uring"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/test/internal/floor"
 )
 

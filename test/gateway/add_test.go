@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/daemon"
+	"github.com/honeyant/honeyant/gateway/server"
 )
 
 // change runs add, rm or list for this gateway's Caddyfile.
@@ -88,7 +88,7 @@ func TestAdditions(t *testing.T) {
 		}
 	}
 	all()
-	if list := decode[[]daemon.Addition](t, g.change(0, "list", "--json")); len(list) != 3 {
+	if list := decode[[]server.Addition](t, g.change(0, "list", "--json")); len(list) != 3 {
 		t.Errorf("listed: %+v", list)
 	}
 

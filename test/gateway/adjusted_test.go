@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // twoWithPHP starts two gateways. The FPM of the second has more settings.
@@ -22,7 +22,7 @@ func twoWithPHP(t *testing.T, settings string, caddyfile ...string) (a, b member
 	if len(programs) == 0 {
 		t.Skip("php-fpm is not installed")
 	}
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	a, b = member{c.Machines[0], t}, member{c.Machines[1], t}
 	t.Setenv(phpfpm.Variable, "127.0.0.1:9000") // each machine has a network of its own
 	for m, more := range map[member]string{a: "", b: settings} {
@@ -131,7 +131,7 @@ func TestAdjustedSitesOfAColony(t *testing.T) {
 	// The probes see through the login.
 	a.save("/www/broken", "")
 	a.Colony.Until(2*time.Minute, "a report of the failure", func() bool {
-		r, _ := a.Call(testcolony.CallLimit, "site", "ls")
+		r, _ := a.Call(localcluster.CallLimit, "site", "ls")
 		return strings.Contains(r.Out+r.Errs, "it answers 500")
 	})
 	a.says(0, "has --login otto", "user", "rm", "otto")

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // send is get for uploads, which wait for each other and are told to try again.
@@ -27,7 +27,7 @@ func TestCollectingLinksOfAColony(t *testing.T) {
 		t.Skip("it starts a colony")
 	}
 	need(t, "curl")
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	maker, gateways := member{c.Machines[0], t}, []member{{c.Machines[1], t}, {c.Machines[2], t}}
 	t.Setenv("PATH", filepath.Dir(program)+":"+os.Getenv("PATH"))
 	for _, g := range gateways {

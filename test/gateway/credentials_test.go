@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/selftest"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func (m member) address() string {
@@ -79,7 +79,7 @@ func TestUsersAndCertificatesOfAColony(t *testing.T) {
 		t.Skip("it starts a colony")
 	}
 	need(t, "curl", "pebble", "pebble-challtestsrv", "ssh-keyscan", "unshare")
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	all := []member{{c.Machines[0], t}, {c.Machines[1], t}, {c.Machines[2], t}}
 	a, b := all[0], all[1]
 	t.Setenv("PATH", filepath.Dir(program)+":"+os.Getenv("PATH"))
@@ -198,7 +198,7 @@ func TestHalfAnAccountOnAMachineOfAColony(t *testing.T) {
 		t.Skip("it starts a colony")
 	}
 	need(t, "curl", "pebble", "pebble-challtestsrv")
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	m := member{c.Machines[0], t}
 	caddyfile, _ := startPebble(m)
 	account := m.home() + "/caddy/acme/" + m.address() + "-14000-dir/users/default"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func TestACutOffGatewaySendsItsVisitorsAway(t *testing.T) {
@@ -15,7 +15,7 @@ func TestACutOffGatewaySendsItsVisitorsAway(t *testing.T) {
 	}
 	need(t, "curl")
 	t.Parallel()
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	a, cut := member{c.Machines[0], t}, member{c.Machines[2], t}
 	for _, m := range []member{a, cut} {
 		check(t, os.Mkdir(m.home(), 0o700))

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const namedConf = `options { directory "%s"; listen-on port 5300 { any; }; listen-on-v6 { none; }; pid-file none; session-keyfile none;
@@ -25,7 +25,7 @@ func TestRecordsFollowTheGateways(t *testing.T) {
 		t.Skip("it starts a colony")
 	}
 	need(t, "named", "dig")
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	a := member{c.Machines[0], t}
 	host, _, _ := net.SplitHostPort(a.Address)
 	const key = "key \"colony\" {\n\talgorithm hmac-sha256;\n\tsecret \"bWFkZSB1cCBmb3IgdGhpcyB0ZXN0\";\n};\n"
@@ -72,7 +72,7 @@ func TestRecordsFollowTheGateways(t *testing.T) {
 
 	// The gateway that keeps the records hangs. Its ports still accept connections.
 	state := strings.Fields(a.OK("site", "dns").Out)
-	i := slices.IndexFunc(c.Machines, func(m *testcolony.Machine) bool { return slices.Contains(state, m.Name+".") })
+	i := slices.IndexFunc(c.Machines, func(m *localcluster.Machine) bool { return slices.Contains(state, m.Name+".") })
 	check(t, gateways[i].Signal(syscall.SIGSTOP))
 	pointsTo(time.Minute, slices.Delete(slices.Clone(addresses), i, i+1))
 	check(t, gateways[i].Signal(syscall.SIGCONT))

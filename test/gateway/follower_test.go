@@ -19,11 +19,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/records/registry/registrytest"
 )
 
 // follower is a gateway whose daemon the test plays.
@@ -31,7 +31,7 @@ type follower struct {
 	*gateway
 	node     string
 	registry registry.Client
-	report   atomic.Pointer[hosting.GatewayReport]
+	report   atomic.Pointer[spec.GatewayReport]
 	away     atomic.Bool
 	kill     func()
 }
@@ -53,22 +53,22 @@ func newFollower(t *testing.T, caddyfile string) *follower {
 	if caddyfile != "" {
 		check(t, os.WriteFile(f.config, []byte(caddyfile), 0o600))
 	}
-	check(t, hosting.Consent{Sites: true}.Save(node))
-	methods := admin.Methods{
-		"mounts": admin.Typed(func(context.Context, admin.None) (admin.MountsStatus, error) {
-			return admin.MountsStatus{Missing: []admin.MissingMount{{Path: filepath.Join(f.dir, "colony")}}}, nil
+	check(t, spec.Consent{Sites: true}.Save(node))
+	methods := api.Methods{
+		"mounts": api.Typed(func(context.Context, api.None) (api.MountsStatus, error) {
+			return api.MountsStatus{Missing: []api.MissingMount{{Path: filepath.Join(f.dir, "colony")}}}, nil
 		}),
-		"hosting.gateway": admin.Typed(func(_ context.Context, r hosting.GatewayReport) (admin.None, error) {
+		"hosting.gateway": api.Typed(func(_ context.Context, r spec.GatewayReport) (api.None, error) {
 			f.report.Store(&r)
-			return admin.None{}, nil
+			return api.None{}, nil
 		}),
-		"hosting.machines": admin.Typed(func(context.Context, admin.None) ([]hosting.Machine, error) { return nil, nil }),
+		"hosting.machines": api.Typed(func(context.Context, api.None) ([]spec.Machine, error) { return nil, nil }),
 		"registry.put":     relay[registry.Change](f, "registry.put"),
 	}
 	for _, name := range []string{"registry.get", "registry.list", "registry.watch"} {
 		methods[name] = relay[registry.Query](f, name)
 	}
-	daemon, err := admin.Listen(node, methods, slog.New(slog.DiscardHandler))
+	daemon, err := api.Listen(node, methods, slog.New(slog.DiscardHandler))
 	check(t, err)
 	t.Cleanup(func() { daemon.Close() })
 	f.launch()
@@ -76,7 +76,7 @@ func newFollower(t *testing.T, caddyfile string) *follower {
 }
 
 func relay[T any](f *follower, method string) func(context.Context, json.RawMessage) (any, error) {
-	return admin.Typed(func(ctx context.Context, params T) (answer json.RawMessage, err error) {
+	return api.Typed(func(ctx context.Context, params T) (answer json.RawMessage, err error) {
 		if f.away.Load() {
 			return nil, os.ErrDeadlineExceeded
 		}
@@ -108,25 +108,25 @@ func (f *follower) launch() {
 }
 
 // put stores a site, and returns what the gateway makes of it.
-func (f *follower) put(s hosting.Site) hosting.SiteReport {
+func (f *follower) put(s spec.Site) spec.SiteReport {
 	f.t.Helper()
 	value, _ := json.Marshal(s)
 	return f.putText(s.Name, string(value))
 }
 
-func (f *follower) putText(name, value string) hosting.SiteReport {
+func (f *follower) putText(name, value string) spec.SiteReport {
 	f.t.Helper()
-	check(f.t, f.registry.Put(f.t.Context(), hosting.SiteKey(name), []byte(value)))
-	e, err := f.registry.Get(f.t.Context(), hosting.SiteKey(name))
+	check(f.t, f.registry.Put(f.t.Context(), spec.SiteKey(name), []byte(value)))
+	e, err := f.registry.Get(f.t.Context(), spec.SiteKey(name))
 	check(f.t, err)
-	return f.until(name, func(r hosting.SiteReport) bool { return r.Version == e.Version })
+	return f.until(name, func(r spec.SiteReport) bool { return r.Version == e.Version })
 }
 
 // until waits for a report of a colony's site. It is empty if there is none.
-func (f *follower) until(name string, ok func(hosting.SiteReport) bool) (found hosting.SiteReport) {
+func (f *follower) until(name string, ok func(spec.SiteReport) bool) (found spec.SiteReport) {
 	f.t.Helper()
 	eventually(f.t, "a report of "+name, time.Minute, func() bool {
-		found = hosting.SiteReport{}
+		found = spec.SiteReport{}
 		for _, r := range f.report.Load().Sites {
 			if r.Name == name && !r.Local {
 				found = r
@@ -152,7 +152,7 @@ func port(t *testing.T) (name, url string) {
 func TestABadSiteCostsTheOthersNothing(t *testing.T) {
 	f := newFollower(t, "")
 	good, url := port(t)
-	f.put(hosting.Site{Name: good, To: origin(t, "honey")})
+	f.put(spec.Site{Name: good, To: origin(t, "honey")})
 	ctx, stop := context.WithCancel(t.Context())
 	failed := make(chan error, 1)
 	go func() {
@@ -169,18 +169,18 @@ func TestABadSiteCostsTheOthersNothing(t *testing.T) {
 	other, err := net.Listen("tcp", taken)
 	check(t, err)
 	defer other.Close()
-	for says, r := range map[string]hosting.SiteReport{
-		"is taken by":   f.put(hosting.Site{Name: taken, To: origin(t, "later")}),
+	for says, r := range map[string]spec.SiteReport{
+		"is taken by":   f.put(spec.Site{Name: taken, To: origin(t, "later")}),
 		"later version": f.putText(good, fmt.Sprintf(`{"name":%q,"to":["http://127.0.0.1:1"],"new":1}`, good)),
-		"no user":       f.put(hosting.Site{Name: "a.test", Dav: "/", Terminal: "no-such-user", Admins: []string{"anna"}, Internal: true}),
-		"protocols":     f.put(hosting.Site{Name: "b.test" + good, To: origin(t, "b"), Internal: true}),
+		"no user":       f.put(spec.Site{Name: "a.test", Dav: "/", Terminal: "no-such-user", Admins: []string{"anna"}, Internal: true}),
+		"protocols":     f.put(spec.Site{Name: "b.test" + good, To: origin(t, "b"), Internal: true}),
 	} {
 		if !r.Refused || r.Served != (r.Name == good) || r.Problem == nil || !strings.Contains(r.Problem.Text, says) {
 			t.Errorf("%s: %+v: %+v", says, r, r.Problem)
 		}
 	}
 	other.Close()
-	f.until(taken, func(r hosting.SiteReport) bool { return r.Served && !r.Refused })
+	f.until(taken, func(r spec.SiteReport) bool { return r.Served && !r.Refused })
 	f.serves(takenURL, "later")
 	stop()
 	check(t, <-failed)
@@ -190,9 +190,9 @@ func TestABadSiteCostsTheOthersNothing(t *testing.T) {
 	f.launch()
 	f.serves(url, "honey") // its last definition that worked
 	f.serves(takenURL, "later")
-	check(t, f.registry.Put(t.Context(), hosting.SiteKey(good), nil))
+	check(t, f.registry.Put(t.Context(), spec.SiteKey(good), nil))
 	f.away.Store(false)
-	f.until(good, func(r hosting.SiteReport) bool { return r.Name == "" })
+	f.until(good, func(r spec.SiteReport) bool { return r.Name == "" })
 }
 
 func TestSitesNeedTheConsent(t *testing.T) {
@@ -200,14 +200,14 @@ func TestSitesNeedTheConsent(t *testing.T) {
 	f := newFollower(t, own+" {\n\trespond own\n}\n")
 	check(t, os.WriteFile(f.config, []byte("half an { edit"), 0o600))
 	name, url := port(t)
-	f.put(hosting.Site{Name: name, To: origin(t, "honey")})
+	f.put(spec.Site{Name: name, To: origin(t, "honey")})
 	f.serves(url, "honey")
-	f.until(name, func(r hosting.SiteReport) bool { return r.Probed })
-	if r := f.put(hosting.Site{Name: own, To: origin(t, "other")}); !r.Refused || r.Served {
+	f.until(name, func(r spec.SiteReport) bool { return r.Probed })
+	if r := f.put(spec.Site{Name: own, To: origin(t, "other")}); !r.Refused || r.Served {
 		t.Errorf("the colony has taken a site of the machine: %+v", r)
 	}
-	check(t, hosting.Consent{}.Save(f.node))
-	f.until(name, func(r hosting.SiteReport) bool { return r.Name == "" })
+	check(t, spec.Consent{}.Save(f.node))
+	f.until(name, func(r spec.SiteReport) bool { return r.Name == "" })
 	if ask(t.Context(), httpClient(false, false), http.MethodGet, url, "") == nil {
 		t.Error("it is served without the consent")
 	}
@@ -223,24 +223,24 @@ func TestWhatCannotBeUnloadedIsReportedAndLetsNobodyIn(t *testing.T) {
 	check(t, os.WriteFile(part, []byte("(unused) {\n}\n"), 0o600))
 	f := newFollower(t, "import "+part+"\n")
 	name, _ := port(t)
-	if r := f.put(hosting.Site{Name: name, Dav: "/files", Dashboard: "off"}); !r.Served {
+	if r := f.put(spec.Site{Name: name, Dav: "/files", Dashboard: "off"}); !r.Served {
 		t.Fatalf("%+v: %+v", r, r.Problem)
 	}
 	users := filepath.Join(f.dir, "colony", "users")
 	_, err := os.Stat(users)
-	check(t, errors.Join(err, os.Remove(part), f.registry.Put(t.Context(), hosting.SiteKey(name), nil)))
+	check(t, errors.Join(err, os.Remove(part), f.registry.Put(t.Context(), spec.SiteKey(name), nil)))
 	later, _ := port(t)
-	f.put(hosting.Site{Name: later, To: origin(t, "later")}) // its report is from after the removal
-	if r := f.until(name, func(hosting.SiteReport) bool { return true }); !r.Served {
+	f.put(spec.Site{Name: later, To: origin(t, "later")}) // its report is from after the removal
+	if r := f.until(name, func(spec.SiteReport) bool { return true }); !r.Served {
 		t.Errorf("the report hides a site that is still served: %+v", r)
 	}
-	check(t, hosting.Consent{}.Save(f.node))
+	check(t, spec.Consent{}.Save(f.node))
 	eventually(t, "the end of the colony's logins", time.Minute, func() bool {
 		_, err := os.Stat(users)
 		return errors.Is(err, os.ErrNotExist)
 	})
 	check(t, os.WriteFile(part, []byte("(unused) {\n}\n"), 0o600))
-	f.until(name, func(r hosting.SiteReport) bool { return r.Name == "" })
+	f.until(name, func(r spec.SiteReport) bool { return r.Name == "" })
 }
 
 func TestTheReportTellsOfErrorsAndCertificates(t *testing.T) {
@@ -248,13 +248,13 @@ func TestTheReportTellsOfErrorsAndCertificates(t *testing.T) {
 	nobody := "https://" + free(t) + "/directory"
 	f := newFollower(t, "{\n\thttp_port "+plain+"\n\tacme_ca "+nobody+"\n}\n")
 	secure, _ := port(t)
-	f.put(hosting.Site{Name: "broken.test" + secure, To: []string{"http://" + free(t)}, Internal: true})
-	r := f.until("broken.test"+secure, func(r hosting.SiteReport) bool { return r.Problem != nil })
+	f.put(spec.Site{Name: "broken.test" + secure, To: []string{"http://" + free(t)}, Internal: true})
+	r := f.until("broken.test"+secure, func(r spec.SiteReport) bool { return r.Problem != nil })
 	if r.Refused || !strings.Contains(r.Problem.Text, "502") || !r.NeedsCertificate || !r.CertificateUntil.After(time.Now()) {
 		t.Errorf("%+v: %+v", r, r.Problem)
 	}
-	f.put(hosting.Site{Name: "example.org" + secure, To: origin(t, "honey")})
-	r = f.until("example.org"+secure, func(r hosting.SiteReport) bool { return r.CertificateError != "" })
+	f.put(spec.Site{Name: "example.org" + secure, To: origin(t, "honey")})
+	r = f.until("example.org"+secure, func(r spec.SiteReport) bool { return r.CertificateError != "" })
 	if !strings.Contains(r.CertificateError, nobody) || !r.CertificateUntil.IsZero() {
 		t.Errorf("the authority of the Caddyfile was not asked: %+v", r)
 	}
@@ -262,8 +262,8 @@ func TestTheReportTellsOfErrorsAndCertificates(t *testing.T) {
 	// Its directory lies on this machine's disk, below a mount that is missing.
 	check(t, os.MkdirAll(filepath.Join(f.dir, "colony", "www"), 0o755))
 	name, url := port(t)
-	f.put(hosting.Site{Name: name, Root: "/www"})
-	f.until(name, func(r hosting.SiteReport) bool {
+	f.put(spec.Site{Name: name, Root: "/www"})
+	f.until(name, func(r spec.SiteReport) bool {
 		return r.Problem != nil && strings.Contains(r.Problem.Text, "not mounted") && r.Problem.Do != ""
 	})
 	if err := ask(t.Context(), httpClient(false, false), http.MethodGet, url, ""); err == nil || !strings.Contains(err.Error(), "503") {

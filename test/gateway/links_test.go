@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // One machine makes a link and saves its file, and the gateways of the two others serve it.
@@ -16,7 +16,7 @@ func TestLinksOfAColony(t *testing.T) {
 		t.Skip("it starts a colony")
 	}
 	need(t, "curl")
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	maker, gateways := member{c.Machines[0], t}, []member{{c.Machines[1], t}, {c.Machines[2], t}}
 	t.Setenv("PATH", filepath.Dir(program)+":"+os.Getenv("PATH"))
 	for _, g := range gateways {
@@ -29,7 +29,7 @@ func TestLinksOfAColony(t *testing.T) {
 		check(t, os.Rename(dir+"/temp", dir+"/note"))
 	}
 	share := func(args ...string) string {
-		r, err := maker.Call(testcolony.CallLimit, append([]string{"share", "add"}, args...)...)
+		r, err := maker.Call(localcluster.CallLimit, append([]string{"share", "add"}, args...)...)
 		if err != nil || r.Code != 0 {
 			t.Fatal(r, err)
 		}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // stalling is an origin that answers "/stall..." with a part of what it promises, "/flood..."
@@ -104,7 +104,7 @@ func TestAStalledRequestIsListedExplainedAndKilled(t *testing.T) {
 		t.Errorf("why of a killed one: %s", out)
 	}
 	for _, args := range [][]string{{"why", "999999"}, {"kill", "999999"}} {
-		if code, out := g.run(args...); code != 1 || !strings.Contains(out, ledger.ErrGone.Error()) {
+		if code, out := g.run(args...); code != 1 || !strings.Contains(out, inflight.ErrGone.Error()) {
 			t.Errorf("%v: exit code %d: %s", args, code, out)
 		}
 	}

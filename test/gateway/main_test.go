@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/internal/host/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
 )
 
 // program is the gateway, built by TestMain.

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/accounts"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/accounts"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func (m member) write(names ...string) {
@@ -37,7 +37,7 @@ func TestSitesOfAColonyServeOnlyTheirOwn(t *testing.T) {
 		t.Skip("it starts a colony")
 	}
 	need(t, "curl")
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	m, other := member{c.Machines[0], t}, member{c.Machines[1], t}
 	m.serve()
 	const above, app, user = "http://127.0.0.1:8080", "http://127.0.0.1:8082/f", 4711
@@ -52,10 +52,10 @@ func TestSitesOfAColonyServeOnlyTheirOwn(t *testing.T) {
 	m.gets(above+"/files/f", " 404")
 	m.gets(above+"/old/.service/f", " 404")
 
-	r := registry.Client{Call: admin.NewClient(m.Dir).Call}
+	r := registry.Client{Call: api.NewClient(m.Dir).Call}
 	for _, later := range [][3]string{
-		{"/cache/f", hosting.ServiceKey("/cache"), `{"path":"/cache","command":["true"],"port":6379}`},
-		{"/shop/f", hosting.SiteKey(":8083"), `{"name":":8083","php":"/shop/public"}`},
+		{"/cache/f", spec.ServiceKey("/cache"), `{"path":"/cache","command":["true"],"port":6379}`},
+		{"/shop/f", spec.SiteKey(":8083"), `{"name":":8083","php":"/shop/public"}`},
 	} {
 		m.gets(above+later[0], " 200")
 		check(t, r.Put(t.Context(), later[1], []byte(later[2])))

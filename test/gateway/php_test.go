@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const uploadScript = `<?php session_start();
@@ -25,7 +25,7 @@ func TestAnUploadByPHPSurvivesItsMachine(t *testing.T) {
 	if len(programs) == 0 {
 		t.Skip("php-fpm is not installed")
 	}
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	a, b := member{c.Machines[0], t}, member{c.Machines[1], t}
 	dir, data := t.TempDir(), make([]byte, 500_000)
 	rand.NewChaCha8([32]byte{}).Read(data)

@@ -14,17 +14,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/hosting/changes"
-	"github.com/honeyant/honeyant/internal/hosting/source"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // store makes a release as a deploy does.
-func (m member) store(app string, number int, files map[string]string) hosting.Release {
-	t, dir, store := m.t, m.t.TempDir(), hosting.StoreDir(app)+"/"
+func (m member) store(app string, number int, files map[string]string) spec.Release {
+	t, dir, store := m.t, m.t.TempDir(), spec.StoreDir(app)+"/"
 	for name, text := range files {
 		check(t, os.MkdirAll(filepath.Dir(dir+"/"+name), 0o755))
 		check(t, os.WriteFile(dir+"/"+name, []byte(text), 0o644))
@@ -38,33 +38,33 @@ func (m member) store(app string, number int, files map[string]string) hosting.R
 	}
 	text, sum := list.Encode()
 	m.save(store+sum, string(text))
-	check(t, os.MkdirAll(m.Mount+hosting.AppDir(app), 0o755))
-	r := hosting.ReleaseRecord{App: app, Number: number, Files: sum}
+	check(t, os.MkdirAll(m.Mount+spec.AppDir(app), 0o755))
+	r := spec.ReleaseRecord{App: app, Number: number, Files: sum}
 	record, _ := json.Marshal(r)
-	colony := registry.Client{Call: admin.NewClient(m.Dir).Call}
-	_, err = hosting.UpdateApp(t.Context(), colony, app, func(a *hosting.App) { a.Last = number })
+	colony := registry.Client{Call: api.NewClient(m.Dir).Call}
+	_, err = spec.UpdateApp(t.Context(), colony, app, func(a *spec.App) { a.Last = number })
 	check(t, err)
-	check(t, colony.Put(t.Context(), hosting.ReleaseKey(app, number), record))
+	check(t, colony.Put(t.Context(), spec.ReleaseKey(app, number), record))
 	return r.Named()
 }
 
-func (m member) try(r changes.Request, works bool, why string) {
+func (m member) try(r controller.Request, works bool, why string) {
 	m.t.Helper()
 	r.Replace = true
 	if works { // a busy host must not fail it
 		r.Trial = 2 * time.Minute
 	}
 	began := time.Now()
-	c, err := (&changes.Client{Call: admin.NewClient(m.Dir).Call, Mount: m.Mount}).Try(m.t.Context(), r)
+	c, err := (&controller.Client{Call: api.NewClient(m.Dir).Call, Mount: m.Mount}).Try(m.t.Context(), r)
 	m.t.Logf("%v is %s after %s", r.Keys(), c.State, time.Since(began))
-	if err != nil || changes.Works(c) != works || !strings.Contains(changes.Explain(c), why) {
+	if err != nil || controller.Works(c) != works || !strings.Contains(controller.Explain(c), why) {
 		m.t.Fatalf("want works=%v for %q: %+v, %v", works, why, c, err)
 	}
 }
 
 // visit returns the page and its status, or the error.
 func (m member) visit(url string) string {
-	client := &http.Client{Transport: &http.Transport{DialContext: testcolony.Dialer{From: m.Machine}.DialContext, DisableKeepAlives: true}}
+	client := &http.Client{Transport: &http.Transport{DialContext: localcluster.Dialer{From: m.Machine}.DialContext, DisableKeepAlives: true}}
 	resp, err := client.Get(url)
 	if err != nil {
 		return err.Error()
@@ -146,10 +146,10 @@ func TestReleasesOfAColony(t *testing.T) {
 	}
 	run("php", func(t *testing.T, a member) {
 		// A request that ran across an install would have two names.
-		deploy := func(number int, name, more string) changes.Request {
+		deploy := func(number int, name, more string) controller.Request {
 			page := "<?php " + more + `echo file_get_contents('a'); usleep(200000); echo file_get_contents('z');`
 			r := a.store("blog", number, map[string]string{"index.php": page, "a": name, "z": name})
-			return changes.Request{Sites: []hosting.Site{{Name: ":8080", PHP: "/apps/blog", Release: r}}}
+			return controller.Request{Sites: []spec.Site{{Name: ":8080", PHP: "/apps/blog", Release: r}}}
 		}
 		a.try(deploy(1, "1", ""), true, "")
 		seen := visitors(t, "http://127.0.0.1:8080/", a, b)
@@ -158,9 +158,9 @@ func TestReleasesOfAColony(t *testing.T) {
 		onlyAnswers(t, seen("22 200"), "11 200", "22 200", "33 500")
 	})
 	run("static", func(t *testing.T, a member) {
-		deploy := func(number int, public string) changes.Request {
+		deploy := func(number int, public string) controller.Request {
 			r := a.store("www", number, map[string]string{filepath.Join(public, "index.html"): fmt.Sprint("page ", number)})
-			return changes.Request{Sites: []hosting.Site{{Name: ":8081", Root: filepath.Join("/apps/www", public), Release: r}}}
+			return controller.Request{Sites: []spec.Site{{Name: ":8081", Root: filepath.Join("/apps/www", public), Release: r}}}
 		}
 		a.try(deploy(1, "dist"), true, "")
 		seen := visitors(t, "http://127.0.0.1:8081/", a, b)
@@ -171,14 +171,14 @@ func TestReleasesOfAColony(t *testing.T) {
 		b.gets("http://127.0.0.1:8081/.release.next/page", " 404")
 		torn := deploy(3, ".")
 		sum, _, _ := source.Digest(strings.NewReader("page 3"))
-		check(t, os.Remove(a.Mount+hosting.StoreDir("www")+"/"+sum))
+		check(t, os.Remove(a.Mount+spec.StoreDir("www")+"/"+sum))
 		a.try(torn, false, "the release lacks index.html")
 		onlyAnswers(t, seen("page 2 200"), "page 1 200", "page 2 200")
 		a.says(2, "belongs to the application www", "site", "add", ":8081", "--redirect", "http://a.test", "--replace")
 
 		// The commands print one verdict, and the database is a part of it.
-		record, _ := json.Marshal(hosting.App{Name: "www", Database: &hosting.AppDatabase{Server: "/gone"}})
-		check(t, registry.Client{Call: admin.NewClient(a.Dir).Call}.Put(t.Context(), hosting.AppKey("www"), record))
+		record, _ := json.Marshal(spec.App{Name: "www", Database: &spec.AppDatabase{Server: "/gone"}})
+		check(t, registry.Client{Call: api.NewClient(a.Dir).Call}.Put(t.Context(), spec.AppKey("www"), record))
 		for _, command := range [][]string{{"status", "--json"}, {"app", "ls", "www", "--json"}} {
 			a.Colony.Until(time.Minute, "the verdict of "+command[0], func() bool {
 				said, _ := a.Call(time.Minute, command...) // it is asked again
@@ -187,17 +187,17 @@ func TestReleasesOfAColony(t *testing.T) {
 		}
 	})
 	run("service", func(t *testing.T, a member) {
-		deploy := func(number, port int) changes.Request {
+		deploy := func(number, port int) controller.Request {
 			r := a.store("api", number, map[string]string{"server.py": releasedServer, "name": fmt.Sprint("api ", number)})
-			return changes.Request{
-				Services: []hosting.Service{{Path: "/apps/api", Port: port, Command: []string{"python3", "server.py", fmt.Sprint(port)}, Release: r,
+			return controller.Request{
+				Services: []spec.Service{{Path: "/apps/api", Port: port, Command: []string{"python3", "server.py", fmt.Sprint(port)}, Release: r,
 					StopSignal: "TERM", StopTimeout: 10 * time.Second, Timeout: 5 * time.Minute}},
-				Sites: []hosting.Site{{Name: ":8082", Follow: fmt.Sprint("/apps/api:", port), Release: r}},
+				Sites: []spec.Site{{Name: ":8082", Follow: fmt.Sprint("/apps/api:", port), Release: r}},
 			}
 		}
 		first := deploy(1, 7001)
-		check(t, hosting.Consent{Sites: true, Services: true}.Save(a.Dir))
-		check(t, admin.NewClient(a.Dir).Call(t.Context(), "hosting.consent", nil, nil))
+		check(t, spec.Consent{Sites: true, Services: true}.Save(a.Dir))
+		check(t, api.NewClient(a.Dir).Call(t.Context(), "hosting.consent", nil, nil))
 		const supervisor = `while :; do "$@"; sleep 0.5; done`
 		a.Spawn(a.Command(context.Background(), "sh", "-c", supervisor, "sh", a.Program, "--dir", a.Dir, "service", "run", a.Mount+"/apps/api"), a.Log+".api")
 		a.try(first, true, "")
@@ -217,9 +217,9 @@ func TestReleasesOfAColony(t *testing.T) {
 		}
 	})
 	run("without a certificate", func(t *testing.T, a member) {
-		deploy := func(app, host, page string) changes.Request {
+		deploy := func(app, host, page string) controller.Request {
 			r := a.store(app, 1, map[string]string{"index.php": page})
-			return changes.Request{Sites: []hosting.Site{{Name: host, PHP: hosting.AppDir(app), Release: r}}}
+			return controller.Request{Sites: []spec.Site{{Name: host, PHP: spec.AppDir(app), Release: r}}}
 		}
 		a.try(deploy("good", "good.example.org:8443", "<?php echo 1;"), true, "")
 		a.try(deploy("bad", "bad.example.org:8443", "<?php http_response_code(500);"), false, "it answers 500")

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/gateway/ledger"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 // lines answers the lines of the gateway's log that have all of the words.
@@ -123,7 +123,7 @@ func TestEveryDeadlineIsCounted(t *testing.T) {
 	t.Parallel()
 	g := start(t, "\tdeadlines {\n\t\torigin_body_idle 200ms\n\t}\n\treverse_proxy "+stalling(t))
 	out := g.must("metrics")
-	for _, i := range ledger.LimitTable() {
+	for _, i := range inflight.LimitTable() {
 		if line := fmt.Sprintf("gw_timeouts_total{phase=%q,side=%q} 0\n", string(i.Name), i.Side()); !strings.Contains(out, line) {
 			t.Errorf("no %s", line)
 		}

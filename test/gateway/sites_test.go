@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // member is a machine of a real colony, with its gateway.
 type member struct {
-	*testcolony.Machine
+	*localcluster.Machine
 	t *testing.T
 }
 
@@ -47,7 +47,7 @@ func (m member) gets(url, want string) {
 
 func (m member) says(code int, want string, args ...string) {
 	m.t.Helper()
-	r, err := m.Call(testcolony.CallLimit, args...)
+	r, err := m.Call(localcluster.CallLimit, args...)
 	text := r.Out + r.Errs
 	m.t.Logf("$ honeyant %s\n%s", strings.Join(args, " "), text)
 	if err != nil || r.Code != code || !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
@@ -60,7 +60,7 @@ func TestSitesOfAColony(t *testing.T) {
 		t.Skip("it starts a colony")
 	}
 	need(t, "curl")
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	a, b, late := member{c.Machines[0], t}, member{c.Machines[1], t}, member{c.Machines[2], t}
 	t.Setenv("PATH", filepath.Dir(program)+":"+os.Getenv("PATH"))
 	t.Setenv("HONEYANT_GATEWAY_DIR", b.home())

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // The simulated tests of status play the gateways. This one shows that real ones say the same.
@@ -14,14 +14,14 @@ func TestStatusOfRealGateways(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts a colony")
 	}
-	c := testcolony.Start(t, testcolony.Options{Namespaces: true, MountFlags: []string{"--once"}})
+	c := localcluster.Start(t, localcluster.Options{Namespaces: true, MountFlags: []string{"--once"}})
 	a, b := member{c.Machines[0], t}, member{c.Machines[1], t}
 	await := func(want string) {
 		t.Helper()
 		var said string
 		defer func() { t.Log(said) }()
 		c.Until(2*time.Minute, want, func() bool {
-			r, _ := a.Call(testcolony.CallLimit, "status")
+			r, _ := a.Call(localcluster.CallLimit, "status")
 			said = r.Out
 			return strings.Contains(strings.Join(strings.Fields(said), " "), want)
 		})

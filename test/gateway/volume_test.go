@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const page = `<!DOCTYPE html>
@@ -115,7 +115,7 @@ func TestAPageOnAVolumeInABrowser(t *testing.T) {
 		t.Skip("part of make gateway: a colony, 1 GiB and a browser take half a minute")
 	}
 	need(t, "chromium", "curl")
-	c := testcolony.Start(t, testcolony.Options{Machines: 1, MountFlags: []string{"--once"}}).Machines[0]
+	c := localcluster.Start(t, localcluster.Options{Machines: 1, MountFlags: []string{"--once"}}).Machines[0]
 	big, sums := fill(t, c.Mount)
 	g := startWith(t, "{\n\tadmin off\n\tpersist_config off\n\tskip_install_trust\n\tauto_https disable_redirects\n\tfilesystem volume honeyant / {\n\t\tsocket "+
 		filepath.Join(c.Dir, "honeyant.sock")+"\n\t}\n}\n", "\tfs volume\n\tpublish .\n\tfile_server")

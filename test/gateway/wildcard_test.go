@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/hosting"
+	"github.com/honeyant/honeyant/api/spec"
 )
 
 func TestAWildcardChangesNoOtherCertificate(t *testing.T) {
@@ -16,8 +16,8 @@ func TestAWildcardChangesNoOtherCertificate(t *testing.T) {
 	secure, _ := port(t)
 	nobody := "https://" + free(t) + "/directory"
 	f := newFollower(t, "{\n\thttp_port "+plain+"\n\tacme_ca "+nobody+"\n}\nown.example.org"+secure+" {\n\ttls internal\n}\nown-public.example.org"+secure+" {\n}\n")
-	site := func(label string, internal bool) hosting.Site {
-		return hosting.Site{Name: label + ".example.org" + secure, To: origin(t, label), Internal: internal}
+	site := func(label string, internal bool) spec.Site {
+		return spec.Site{Name: label + ".example.org" + secure, To: origin(t, label), Internal: internal}
 	}
 	f.put(site("inner", true))
 	if r := f.put(site("*", false)); !r.Refused || !strings.Contains(r.Problem.Text, "DNS challenge") {
@@ -44,7 +44,7 @@ func TestAWildcardChangesNoOtherCertificate(t *testing.T) {
 	const orderDeadline = 2 * time.Minute
 	for _, label := range []string{"public.", "own-public."} {
 		eventually(t, "an order for "+label, orderDeadline, func() bool {
-			return slices.ContainsFunc(f.report.Load().Sites, func(r hosting.SiteReport) bool {
+			return slices.ContainsFunc(f.report.Load().Sites, func(r spec.SiteReport) bool {
 				return strings.HasPrefix(r.Name, label) && strings.Contains(r.CertificateError, nobody) && r.CertificateUntil.IsZero()
 			})
 		})

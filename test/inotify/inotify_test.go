@@ -13,17 +13,17 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
-// patience bounds each wait. The simulated tests of internal/host/inotify check the second.
+// patience bounds each wait. The simulated tests of filesystem/fuse/inotify check the second.
 const patience = time.Minute
 
 // pair is a directory as two machines see it. Programs watch it here.
 type pair struct {
 	*testing.T
-	c           *testcolony.Colony
-	watcher     *testcolony.Machine
+	c           *localcluster.Colony
+	watcher     *localcluster.Machine
 	here, there string
 	marks       int
 }
@@ -32,7 +32,7 @@ func TestInotify(t *testing.T) {
 	if _, err := exec.LookPath("inotifywait"); err != nil || testing.Short() {
 		t.Skip("needs inotifywait (apt-get install inotify-tools); make mounts runs it")
 	}
-	c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 2})
+	c := localcluster.Start(t, localcluster.Options{Machines: 1, Clients: 2})
 	type test struct {
 		name string
 		run  func(*pair)

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testing/ready"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster/ready"
 )
 
 func kernelCaches(p *pair) {

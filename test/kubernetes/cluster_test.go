@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const (
@@ -44,10 +44,10 @@ plugins:
 
 // cluster has its control plane on n1.
 type cluster struct {
-	*testcolony.Colony
-	n1, n2, n3 *testcolony.Machine
-	holders    map[*testcolony.Machine]int // a process that keeps the machine's mount namespace
-	kubelets   map[*testcolony.Machine]*testcolony.Process
+	*localcluster.Colony
+	n1, n2, n3 *localcluster.Machine
+	holders    map[*localcluster.Machine]int // a process that keeps the machine's mount namespace
+	kubelets   map[*localcluster.Machine]*localcluster.Process
 	repository string
 }
 
@@ -61,9 +61,9 @@ func newCluster(t *testing.T, machines int, needs ...string) *cluster {
 			t.Fatalf("%v; make help-kubernetes says what it needs", err)
 		}
 	}
-	k := &cluster{holders: map[*testcolony.Machine]int{}, kubelets: map[*testcolony.Machine]*testcolony.Process{}}
+	k := &cluster{holders: map[*localcluster.Machine]int{}, kubelets: map[*localcluster.Machine]*localcluster.Process{}}
 	k.repository, _ = os.Getwd()
-	k.Colony = testcolony.New(t, testcolony.Options{Machines: machines, Namespaces: true, NoMounts: true, DiskMiB: diskMiB, Prepare: func(m *testcolony.Machine) {
+	k.Colony = localcluster.New(t, localcluster.Options{Machines: machines, Namespaces: true, NoMounts: true, DiskMiB: diskMiB, Prepare: func(m *localcluster.Machine) {
 		m.Configure(func(c *config.Config) { c.MetadataReserve = diskMiB << 20 / 20 }) // as on a large disk
 		k.separate(m, m.Name)
 	}})
@@ -82,7 +82,7 @@ func start(t *testing.T) *cluster {
 	return k
 }
 
-func (k *cluster) startKubernetes(nodes ...*testcolony.Machine) {
+func (k *cluster) startKubernetes(nodes ...*localcluster.Machine) {
 	k.startControlPlane()
 	k.makeImages()
 	for _, m := range nodes {
@@ -99,7 +99,7 @@ func (k *cluster) onEachNode(value string) string {
 }
 
 // separate gives a machine its own name, /run, /srv and /var, so that all has its usual path.
-func (k *cluster) separate(m *testcolony.Machine, name string) {
+func (k *cluster) separate(m *localcluster.Machine, name string) {
 	k.Must(os.RemoveAll(m.Dir + ".ready"))
 	const script = `hostname "$1"
 		mkdir -p "$2" "$2.var/lib/honeyant" "$2.var/log" && ln -sfn /run "$2.var/run"
@@ -112,11 +112,11 @@ func (k *cluster) separate(m *testcolony.Machine, name string) {
 }
 
 // path returns where this process finds a file of a machine.
-func (k *cluster) path(m *testcolony.Machine, file string) string {
+func (k *cluster) path(m *localcluster.Machine, file string) string {
 	return fmt.Sprintf("/proc/%d/root%s", k.holders[m], file)
 }
 
-func (k *cluster) command(ctx context.Context, m *testcolony.Machine, line ...string) *exec.Cmd {
+func (k *cluster) command(ctx context.Context, m *localcluster.Machine, line ...string) *exec.Cmd {
 	cmd := m.Command(ctx, m.Enter[0], append(m.Enter[1:len(m.Enter):len(m.Enter)], line...)...)
 	cmd.Env = k.environ()
 	return cmd
@@ -126,11 +126,11 @@ func (k *cluster) environ() []string {
 	return append(os.Environ(), "HOME="+k.Dir, "KUBECONFIG="+filepath.Join(k.Dir, "kubeconfig"))
 }
 
-func (k *cluster) spawn(m *testcolony.Machine, line ...string) *testcolony.Process {
+func (k *cluster) spawn(m *localcluster.Machine, line ...string) *localcluster.Process {
 	return m.Spawn(k.command(context.Background(), m, line...), filepath.Join(k.Dir, m.Name+"-"+line[0]+".log"))
 }
 
-func (k *cluster) try(m *testcolony.Machine, input string, line ...string) (string, error) {
+func (k *cluster) try(m *localcluster.Machine, input string, line ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	cmd := k.command(ctx, m, line...)
@@ -142,7 +142,7 @@ func (k *cluster) try(m *testcolony.Machine, input string, line ...string) (stri
 	return strings.TrimSpace(string(out)), err
 }
 
-func (k *cluster) run(m *testcolony.Machine, input string, line ...string) string {
+func (k *cluster) run(m *localcluster.Machine, input string, line ...string) string {
 	k.T.Helper()
 	out, err := k.try(m, input, line...)
 	k.Must(err)
@@ -217,7 +217,7 @@ func (k *cluster) makeImages() {
 	k.run(k.n1, "", "ociimage", tree+"-pause.tar", pause, "/bin/sleep 1000000", runtime.GOARCH+"="+tree)
 }
 
-func (k *cluster) startContainerd(m *testcolony.Machine) {
+func (k *cluster) startContainerd(m *localcluster.Machine) {
 	// Neither it nor the kubelet may lower OOM scores: root lacks that right in many containers.
 	k.spawn(m, "containerd", "--config", k.write(m.Name+".toml", `version = 2
 disabled_plugins = ["io.containerd.snapshotter.v1.aufs", "io.containerd.internal.v1.opt"]
@@ -234,13 +234,13 @@ cni.conf_dir = "/var/lib/cni"
 	k.until("containerd", func() bool { _, err := k.try(m, "", "ctr", "version"); return err == nil })
 }
 
-func (k *cluster) importImages(m *testcolony.Machine, images ...string) {
+func (k *cluster) importImages(m *localcluster.Machine, images ...string) {
 	for _, image := range images {
 		k.run(m, "", "ctr", "-n", "k8s.io", "images", "import", image)
 	}
 }
 
-func (k *cluster) startKubelet(m *testcolony.Machine) {
+func (k *cluster) startKubelet(m *localcluster.Machine) {
 	host, _, _ := strings.Cut(m.Address, ":")
 	k.kubelets[m] = k.spawn(m, "kubelet", "--kubeconfig="+k.Dir+"/kubeconfig", "--node-ip="+host, "--config="+k.write(m.Name+".yaml", `
 apiVersion: kubelet.config.k8s.io/v1beta1
@@ -261,7 +261,7 @@ volumeStatsAggPeriod: 3s
 
 // powerOff also removes the control groups of the machines' containers. A kubelet that finds them
 // empty takes so long to start that it may give up.
-func (k *cluster) powerOff(machines ...*testcolony.Machine) {
+func (k *cluster) powerOff(machines ...*localcluster.Machine) {
 	var containers []string
 	for _, m := range machines {
 		containers = append(containers, strings.Fields(k.run(m, "", "ctr", "-n", "k8s.io", "containers", "ls", "-q"))...)

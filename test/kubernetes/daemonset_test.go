@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/shown"
 )
 
@@ -53,7 +53,7 @@ func (k *daemonSet) uninstall() {
 }
 
 // podOf returns the pod of the DaemonSet daemon or holder on a machine.
-func (k *daemonSet) podOf(set string, m *testcolony.Machine) (name string) {
+func (k *daemonSet) podOf(set string, m *localcluster.Machine) (name string) {
 	k.until("a "+set+" on "+m.Name, func() bool {
 		name = k.kubectl("get", "pods", "-n", "honeyant", "-l", "app=honeyant-"+set, "--field-selector=spec.nodeName="+m.Name, "-o", "name")
 		return name != ""
@@ -62,7 +62,7 @@ func (k *daemonSet) podOf(set string, m *testcolony.Machine) (name string) {
 }
 
 // process returns the process of a machine whose arguments begin so, or 0.
-func process(m *testcolony.Machine, args ...string) int {
+func process(m *localcluster.Machine, args ...string) int {
 	for _, pid := range m.Pids() {
 		raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		if _, rest, _ := strings.Cut(string(raw), "\x00"); strings.HasPrefix(rest, strings.Join(args, "\x00")+"\x00") {
@@ -184,7 +184,7 @@ func (k *daemonSet) updates(t *testing.T) {
 
 	// An upgrade: the manifest with another image.
 	const next = "localhost/honeyant:next"
-	daemons := map[*testcolony.Machine]int{}
+	daemons := map[*localcluster.Machine]int{}
 	for _, m := range k.Machines {
 		k.run(m, "", "ctr", "-n", "k8s.io", "images", "tag", k.image, next)
 		daemons[m] = process(m, "container", "pod")
@@ -235,19 +235,19 @@ func (k *daemonSet) longestPause(pod string, since time.Time) (longest time.Dura
 }
 
 // wipe deletes all that a machine has of the colony. Its daemon does not run.
-func (k *daemonSet) wipe(m *testcolony.Machine) {
+func (k *daemonSet) wipe(m *localcluster.Machine) {
 	k.run(m, "", "find", "/var/lib/honeyant", "-mindepth", "1", "-delete")
 }
 
 // awaitReplacement waits until a machine that has joined anew has taken its predecessor's place.
-func (k *daemonSet) awaitReplacement(m *testcolony.Machine, id string) {
+func (k *daemonSet) awaitReplacement(m *localcluster.Machine, id string) {
 	k.awaitRemoval(id)
 	k.awaitColony()
 	k.readOldFiles(m)
 }
 
 // readOldFiles reads what the step Install has written.
-func (k *daemonSet) readOldFiles(m *testcolony.Machine) {
+func (k *daemonSet) readOldFiles(m *localcluster.Machine) {
 	k.pod("reader", m, "data", "head -n 1 /data/times; sleep 1000")
 	k.await("the old files", "UTC", "logs", "reader")
 	k.kubectl("delete", "pod", "reader")
@@ -257,7 +257,7 @@ func (k *daemonSet) readOldFiles(m *testcolony.Machine) {
 	})
 }
 
-func (k *daemonSet) idOf(m *testcolony.Machine) string {
+func (k *daemonSet) idOf(m *localcluster.Machine) string {
 	s, err := m.Status()
 	k.Must(err)
 	return s.Self
@@ -265,7 +265,7 @@ func (k *daemonSet) idOf(m *testcolony.Machine) string {
 
 func (k *daemonSet) theFounderComesBackEmpty(t *testing.T) {
 	k.awaitColony()
-	founder := k.Machines[slices.IndexFunc(k.Machines, func(m *testcolony.Machine) bool { return k.idOf(m) == "n1" })]
+	founder := k.Machines[slices.IndexFunc(k.Machines, func(m *localcluster.Machine) bool { return k.idOf(m) == "n1" })]
 	k.reinstall(founder)
 	k.awaitReplacement(founder, "n1")
 }

@@ -7,22 +7,22 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // free returns the percentage of a machine's disk that is free.
-func (k *cluster) free(m *testcolony.Machine) float64 {
+func (k *cluster) free(m *localcluster.Machine) float64 {
 	var st syscall.Statfs_t
 	k.Must(syscall.Statfs(m.Disk, &st))
 	return 100 * float64(st.Bavail) / float64(st.Blocks)
 }
 
 // fill leaves that percentage of a machine's disk free until the step ends.
-func (k *cluster) fill(t *testing.T, m *testcolony.Machine, percent float64) {
+func (k *cluster) fill(t *testing.T, m *localcluster.Machine, percent float64) {
 	var st syscall.Statfs_t
 	k.Must(syscall.Statfs(m.Disk, &st))
 	bytes := int64((k.free(m)-percent)/100*float64(st.Blocks)) * st.Bsize
-	k.Must(testcolony.Run("fallocate", "-l", fmt.Sprint(bytes), m.Disk+"/other"))
+	k.Must(localcluster.Run("fallocate", "-l", fmt.Sprint(bytes), m.Disk+"/other"))
 	t.Cleanup(func() { k.Must(os.Remove(m.Disk + "/other")) })
 }
 

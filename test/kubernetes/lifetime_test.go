@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/lifetime"
 )
 
@@ -69,9 +69,9 @@ func TestLifetime(t *testing.T) {
 	lifetime.Run(t, k)
 }
 
-func (k *pool) machine(i int) *testcolony.Machine { return k.Machines[1+i] }
+func (k *pool) machine(i int) *localcluster.Machine { return k.Machines[1+i] }
 
-func (k *pool) machines(numbers []int) (all []*testcolony.Machine) {
+func (k *pool) machines(numbers []int) (all []*localcluster.Machine) {
 	for _, i := range numbers {
 		all = append(all, k.machine(i))
 	}
@@ -200,7 +200,7 @@ func (k *pool) Destroy(machines ...int) {
 	k.powerOff(k.machines(machines)...)
 	for _, i := range machines {
 		m := k.machine(i)
-		k.Must(testcolony.Run("rm", "-rf", "--one-file-system", m.Dir, m.Dir+".var"))
+		k.Must(localcluster.Run("rm", "-rf", "--one-file-system", m.Dir, m.Dir+".var"))
 		k.kubectl("delete", "node", k.names[i])
 		delete(k.names, i)
 	}
@@ -253,7 +253,7 @@ func (k *pool) Type(_ int, line string) (string, error) {
 }
 
 func (k *pool) Serve(h http.Handler) string {
-	defer func(step testcolony.T) { k.T = step }(k.T)
+	defer func(step localcluster.T) { k.T = step }(k.T)
 	k.T = k.whole
 	return k.Colony.Serve(h)
 }

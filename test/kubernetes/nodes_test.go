@@ -6,31 +6,31 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/internal/util/diskkey"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/diskkey"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // member returns a machine as the colony lists it, or nothing.
-func member(m *testcolony.Machine) admin.NodeStatus {
+func member(m *localcluster.Machine) api.NodeStatus {
 	s, _ := m.Status()
-	if i := slices.IndexFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == s.Self }); i >= 0 {
+	if i := slices.IndexFunc(s.Nodes, func(n api.NodeStatus) bool { return n.ID == s.Self }); i >= 0 {
 		return s.Nodes[i]
 	}
-	return admin.NodeStatus{}
+	return api.NodeStatus{}
 }
 
 // Two drains begin together. One ends, and the other says what it waits for.
 func (k *daemonSet) twoDrains(t *testing.T) {
 	k.await("the guards", k.onEachNode("Running"), "get", "pods", "-n", "honeyant", "-l", "app=honeyant-guard", "-o", "jsonpath={..status.phase}")
 	names := []string{k.n2.Name, k.n3.Name}
-	var drains []*testcolony.Process
+	var drains []*localcluster.Process
 	for _, name := range names {
 		drains = append(drains, k.spawn(k.n1, "kubectl", "drain", name, "--ignore-daemonsets"))
 	}
 	first := -1
 	k.until("a drain to end", func() bool {
-		first = slices.IndexFunc(drains, func(p *testcolony.Process) bool { return p.Exited(0) })
+		first = slices.IndexFunc(drains, func(p *localcluster.Process) bool { return p.Exited(0) })
 		return first >= 0
 	})
 	second := 1 - first
@@ -96,7 +96,7 @@ func (k *daemonSet) aDeletedNodeReturns(t *testing.T) {
 
 // reinstall empties a machine whose pods stay the same, as when a node is installed anew under its
 // name.
-func (k *daemonSet) reinstall(m *testcolony.Machine) {
+func (k *daemonSet) reinstall(m *localcluster.Machine) {
 	k.kubelets[m].Signal(syscall.SIGSTOP)
 	for _, pid := range []int{process(m, "container", "pod"), process(m, "container", "holder")} {
 		if pid == 0 {
@@ -113,6 +113,6 @@ func (k *daemonSet) reinstall(m *testcolony.Machine) {
 func (k *daemonSet) awaitRemoval(id string) {
 	k.until("the removal of "+id, func() bool {
 		s, err := k.n1.Status()
-		return err == nil && s.Leader != "" && !slices.ContainsFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == id })
+		return err == nil && s.Leader != "" && !slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.ID == id })
 	})
 }

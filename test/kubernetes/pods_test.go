@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // A writer appends its name and a rising number to two files: one that it keeps open, and one that
@@ -29,7 +29,7 @@ func (k *cluster) claim(name, mode, size, more string) {
 }
 
 // pod runs a script as an ordinary user, with a claim at /data.
-func (k *cluster) pod(name string, m *testcolony.Machine, claim, script string) {
+func (k *cluster) pod(name string, m *localcluster.Machine, claim, script string) {
 	command, _ := json.Marshal([]string{"sh", "-c", strings.ReplaceAll(script, "$", "$$"), name})
 	k.apply(fmt.Sprintf(`{apiVersion: v1, kind: Pod, metadata: {name: %s}, spec: {nodeSelector: {kubernetes.io/hostname: %s},
   hostNetwork: true, terminationGracePeriodSeconds: 1, securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 2000},

@@ -23,12 +23,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/deploy/drain"
-	"github.com/honeyant/honeyant/internal/deploy/kubeapi"
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/provision/drain"
+	"github.com/honeyant/honeyant/provision/kubeapi"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const guardsPath = "/api/v1/namespaces/honeyant/pods"
@@ -43,7 +43,7 @@ func TestAProviderUpdatesWithoutForce(t *testing.T) {
 	if _, err := exec.LookPath("kube-apiserver"); err != nil {
 		t.Skip("make kubernetes runs this")
 	}
-	k := &managed{cluster: &cluster{Colony: testcolony.Start(t, testcolony.Options{NoMounts: true})}}
+	k := &managed{cluster: &cluster{Colony: localcluster.Start(t, localcluster.Options{NoMounts: true})}}
 	k.n1 = k.Machines[0]
 	k.n1.Enter = []string{"env"}
 	t.Cleanup(func() { k.explain(t) })
@@ -179,7 +179,7 @@ func (k *managed) install() {
   status: {addresses: [{type: InternalIP, address: 127.0.0.1}], conditions: [{type: Ready, status: "True"}]}}`, m.Name))
 	}
 	token := k.write("controller.token", k.kubectl("create", "token", "-n", "honeyant", "controller"))
-	controller := &drain.Controller{API: k.api(token), Call: admin.NewClient(k.n1.Dir).Call, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
+	controller := &drain.Controller{API: k.api(token), Call: api.NewClient(k.n1.Dir).Call, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
 	kubelets := k.api(k.Dir + "/admin.token")
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup

@@ -67,7 +67,7 @@ def drop_caches():
 
 @functools.cache
 def driver() -> Path:
-    """Builds the program through which scripts use internal/testing/testcolony."""
+    """Builds the program through which scripts use provision/localcluster."""
     sh(['go', 'build', '-C', BIN.parent, '-o', BIN / 'on-colony', './test/on-colony'], timeout=900)
     return BIN / 'on-colony'
 

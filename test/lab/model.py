@@ -169,7 +169,7 @@ def cpu_speed(quiet, full):
 
 
 # The lab's four machines share two processors, which those of a plan do not: all work of a file, wherever it is done, has to
-# go through them. Milliseconds at speed 1 by the constants of advice/small.go: client, leader, two voters, both copies.
+# go through them. Milliseconds at speed 1 by the constants of capacity/advice/small.go: client, leader, two voters, both copies.
 LAB_CPU_MS = {'alone_4kib': 0.11 + 3 * 0.06, 'alone_64kib': 0.11 + 0.18 + 3 * 0.06 + 2 * 0.13, 'fsynced_4kib': 0.35 + 0.74 + 2 * 0.38,
               'fsynced_64kib': 0.35 + 0.55 + 0.74 + 0.33 + 2 * 0.38 + 2 * 0.25, 'shared_4kib': 2 * (0.11 + 3 * 0.06), 'open': 0.19 + 0.16}
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // A daemon that drops pages waits in the kernel for the READs that it has yet to answer. It must
@@ -21,11 +21,11 @@ func TestCrashWhileDroppingPages(t *testing.T) {
 		t.Skip("not with -short")
 	}
 	const size, crashes, readers = 8 << 20, 3, 4
-	c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 1})
+	c := localcluster.Start(t, localcluster.Options{Machines: 1, Clients: 1})
 	writer, victim := c.Machines[0], c.Machines[1]
 	must(t, os.WriteFile(filepath.Join(writer.Mount, "f"), bytes.Repeat([]byte{1}, size), 0o644))
 	log := filepath.Join(c.Dir, "reads")
-	repeat := func(m *testcolony.Machine, step string) {
+	repeat := func(m *localcluster.Machine, step string) {
 		m.Spawn(m.Command(t.Context(), "sh", "-c", `cd "$0"; while `+step+`; do :; done; echo failed`, m.Mount), log)
 	}
 	repeat(writer, "printf x | dd of=f conv=notrunc,fsync status=none")
@@ -59,7 +59,7 @@ func TestCrashWhileLoweringASize(t *testing.T) {
 		t.Skip("not with -short")
 	}
 	const crashes = 2
-	c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 1})
+	c := localcluster.Start(t, localcluster.Options{Machines: 1, Clients: 1})
 	there, victim := filepath.Join(c.Machines[0].Mount, "f"), c.Machines[1]
 	p := start(t, "resizer", "", "")
 	for range crashes {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // holder is a program that works under a lock, on files in a directory of its own.
@@ -41,7 +41,7 @@ func startHolders(t *testing.T, mount string) (all []holder) {
 var dataFiles = []string{"db", "journal", "shm"}
 
 // takeOver takes the holders' locks on another machine, and writes their files.
-func takeOver(t *testing.T, m *testcolony.Machine, holders []holder) (next []*program) {
+func takeOver(t *testing.T, m *localcluster.Machine, holders []holder) (next []*program) {
 	for _, h := range holders {
 		p := start(t, "next "+h.name, filepath.Join(m.Mount, h.name), "")
 		p.gets("ok", "open lock", h.take)
@@ -93,13 +93,13 @@ func TestWhoLostALockStaysOut(t *testing.T) {
 	}
 	for _, loss := range []struct {
 		name       string
-		away, back func(*testcolony.Machine)
+		away, back func(*localcluster.Machine)
 	}{
-		{"daemon paused", func(m *testcolony.Machine) { m.Signal(syscall.SIGSTOP) }, func(m *testcolony.Machine) { m.Signal(syscall.SIGCONT) }},
-		{"daemon crashed", (*testcolony.Machine).Crash, (*testcolony.Machine).Start},
+		{"daemon paused", func(m *localcluster.Machine) { m.Signal(syscall.SIGSTOP) }, func(m *localcluster.Machine) { m.Signal(syscall.SIGCONT) }},
+		{"daemon crashed", (*localcluster.Machine).Crash, (*localcluster.Machine).Start},
 	} {
 		t.Run(loss.name, func(t *testing.T) {
-			c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 1})
+			c := localcluster.Start(t, localcluster.Options{Machines: 1, Clients: 1})
 			other, m := c.Machines[0], c.Machines[1]
 			holders := startHolders(t, m.Mount)
 			bystander := start(t, "bystander", filepath.Join(m.Mount, "flock"), "")

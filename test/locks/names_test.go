@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func TestNameUsedAsALockHasOneHolder(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short")
 	}
-	c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 1, Namespaces: true})
+	c := localcluster.Start(t, localcluster.Options{Machines: 1, Clients: 1, Namespaces: true})
 	other, m := c.Machines[0], c.Machines[1]
 	rivals := func(t *testing.T, dir string) (first, second *program) {
 		must(t, os.Mkdir(filepath.Join(m.Mount, dir), 0o755))

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // The old owner's program holds no lock. It has dirty bytes and a dirty mapping.
@@ -17,7 +17,7 @@ func TestAnOldOwnerStaysOut(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short")
 	}
-	c := testcolony.Start(t, testcolony.Options{})
+	c := localcluster.Start(t, localcluster.Options{})
 	next, m := c.Leader(c.Machines[0]), c.Machines[2]
 	if m == next {
 		m = c.Machines[1]
@@ -59,7 +59,7 @@ func TestAnOldOwnerStaysOut(t *testing.T) {
 			c.Until(time.Minute, "a new session", func() bool { return other.call("mkdir d") == "EROFS" })
 			other.gets("EROFS", "open new", "unlink journal", "rename journal", "truncate db")
 			m.AwaitMount()
-			var all []admin.Ownership
+			var all []api.Ownership
 			if m.JSON(&all, "owner", "ls", here); len(all) != 1 || all[0].Node != "" || len(all[0].KeptOut) != 1 {
 				t.Errorf("owner ls: %+v", all)
 			}

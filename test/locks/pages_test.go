@@ -7,14 +7,14 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/frontend/fuse/uring"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/filesystem/fuse/uring"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // leaveDirtyPage starts a program that has changed a mapped page under a lock, and has unlocked.
 // The lock is delegated by then, so only the kernel has the change.
-func leaveDirtyPage(t *testing.T, m *testcolony.Machine, name string) *program {
+func leaveDirtyPage(t *testing.T, m *localcluster.Machine, name string) *program {
 	dir := filepath.Join(m.Mount, name)
 	must(t, os.Mkdir(dir, 0o755))
 	must(t, os.WriteFile(filepath.Join(dir, "db"), []byte("..."), 0o644))
@@ -25,7 +25,7 @@ func leaveDirtyPage(t *testing.T, m *testcolony.Machine, name string) *program {
 }
 
 // underTheLock returns what the next holder of the lock reads, before it writes "new".
-func underTheLock(t *testing.T, m *testcolony.Machine, name string) string {
+func underTheLock(t *testing.T, m *localcluster.Machine, name string) string {
 	f, err := os.OpenFile(filepath.Join(m.Mount, name, "db"), os.O_RDWR|os.O_SYNC, 0)
 	must(t, err)
 	defer f.Close()
@@ -41,7 +41,7 @@ func underTheLock(t *testing.T, m *testcolony.Machine, name string) string {
 	return string(seen)
 }
 
-func fileHas(t *testing.T, m *testcolony.Machine, name, want string) {
+func fileHas(t *testing.T, m *localcluster.Machine, name, want string) {
 	t.Helper()
 	got, err := os.ReadFile(filepath.Join(m.Mount, name, "db"))
 	if string(got) != want {
@@ -57,14 +57,14 @@ func TestAPageDoesNotOutliveItsLock(t *testing.T) {
 	}
 	for _, loss := range []struct {
 		name       string
-		away, back func(*testcolony.Machine)
+		away, back func(*localcluster.Machine)
 	}{
-		{"daemon paused", func(m *testcolony.Machine) { m.Signal(syscall.SIGSTOP) }, func(m *testcolony.Machine) { m.Signal(syscall.SIGCONT) }},
-		{"daemon crashed", (*testcolony.Machine).Crash, (*testcolony.Machine).Start},
+		{"daemon paused", func(m *localcluster.Machine) { m.Signal(syscall.SIGSTOP) }, func(m *localcluster.Machine) { m.Signal(syscall.SIGCONT) }},
+		{"daemon crashed", (*localcluster.Machine).Crash, (*localcluster.Machine).Start},
 	} {
 		t.Run(loss.name, func(t *testing.T) {
 			t.Parallel()
-			c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 1})
+			c := localcluster.Start(t, localcluster.Options{Machines: 1, Clients: 1})
 			other, m := c.Machines[0], c.Machines[1]
 			dirty, queued := leaveDirtyPage(t, m, "dirty"), leaveDirtyPage(t, m, "queued")
 			loss.away(m)
@@ -89,7 +89,7 @@ func TestAPageGoesWithItsLockAfterACrash(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short")
 	}
-	c := testcolony.Start(t, testcolony.Options{Machines: 1, Clients: 1})
+	c := localcluster.Start(t, localcluster.Options{Machines: 1, Clients: 1})
 	other, m := c.Machines[0], c.Machines[1]
 	dirty, queued := leaveDirtyPage(t, m, "dirty"), leaveDirtyPage(t, m, "queued")
 	m.Crash()
@@ -152,7 +152,7 @@ func TestRestartWhileAnUnlockWritesPagesBack(t *testing.T) {
 
 func restartAmidUnlocks(t *testing.T, transport string) {
 	const programs = 8
-	m := testcolony.Start(t, testcolony.Options{Machines: 1}).Machines[0]
+	m := localcluster.Start(t, localcluster.Options{Machines: 1}).Machines[0]
 	if transport != "dev" {
 		m.Stop()
 		m.Configure(func(c *config.Config) { c.FUSETransport = transport })

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // A daemon crashes while the newest commits are only in a sync log. The replay is no change by
@@ -21,7 +21,7 @@ func TestCrashWithASyncLog(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short")
 	}
-	c := testcolony.Start(t, testcolony.Options{})
+	c := localcluster.Start(t, localcluster.Options{})
 	other, m := c.Leader(c.Machines[0]), c.Machines[2]
 	if m == other {
 		m = c.Machines[1]
@@ -75,7 +75,7 @@ func TestCrashWithLoggedJournals(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short")
 	}
-	c := testcolony.Start(t, testcolony.Options{})
+	c := localcluster.Start(t, localcluster.Options{})
 	other, m := c.Leader(c.Machines[0]), c.Machines[2]
 	if m == other {
 		m = c.Machines[1]
@@ -108,7 +108,7 @@ func TestCrashWithLoggedJournals(t *testing.T) {
 		switch name {
 		case "after the replay":
 			c.Until(time.Minute, "the replay", func() bool {
-				return !slices.ContainsFunc(c.Machines, func(on *testcolony.Machine) bool {
+				return !slices.ContainsFunc(c.Machines, func(on *localcluster.Machine) bool {
 					logs, err := filepath.Glob(filepath.Join(on.Dir, "store", "*.sync"))
 					return on != m && (err != nil || len(logs) > 0)
 				})
@@ -123,7 +123,7 @@ func TestCrashWithLoggedJournals(t *testing.T) {
 		}
 		next.Launch()
 		must(t, errors.Join(db.Sync(), db.Close()))
-		for _, on := range []*testcolony.Machine{m, other} {
+		for _, on := range []*localcluster.Machine{m, other} {
 			if _, err := os.Stat(filepath.Join(on.Mount, journal)); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("%s: the deleted journal is back on %s: %v", name, on.Name, err)
 			}

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/users"
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const (
@@ -37,7 +37,7 @@ func start(t *testing.T) pair {
 	if gateway == "" || testing.Short() {
 		t.Skip("needs MinIO and the built gateway: make minio")
 	}
-	colony := testcolony.Start(t, testcolony.Options{Machines: 1})
+	colony := localcluster.Start(t, localcluster.Options{Machines: 1})
 	machine := colony.Machines[0]
 	p := pair{dir: t.TempDir(), mount: machine.Mount}
 	p.minio, p.honeyant = &server{address: freeport.For(t, "127.0.0.1")}, &server{address: freeport.For(t, "127.0.0.1")}

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
-func ip(args string) error { return testcolony.Run("ip", strings.Fields(args)...) }
+func ip(args string) error { return localcluster.Run("ip", strings.Fields(args)...) }
 
 // addresses tells where the colony believes its machines to be, by name.
 func (c *colony) addresses(ask *machine) map[string]string {

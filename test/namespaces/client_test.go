@@ -6,15 +6,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // Root on a client deletes all files. The snapshot and the trash stay.
 func TestAClientLeavesAWayBack(t *testing.T) {
 	c := newColony(t, plan{machines: 2, later: 1})
 	server, web := c.Machines[0], c.Machines[1]
-	var token struct{ Join admin.Join }
+	var token struct{ Join api.Join }
 	server.JSON(&token, "token", "create", "--client")
 	web.Join(token.Join)
 	web.OK("mount", web.Mount)
@@ -30,7 +30,7 @@ func TestAClientLeavesAWayBack(t *testing.T) {
 
 	c.Must(os.RemoveAll(filepath.Join(web.Mount, "site")))
 	for _, line := range []string{"snapshot rm before --yes", "trash empty --yes", "backup now", "alerts set webhook=off", "token create"} {
-		r, err := web.Call(testcolony.CallLimit, strings.Fields(line)...)
+		r, err := web.Call(localcluster.CallLimit, strings.Fields(line)...)
 		if err != nil || r.Code == 0 || !strings.Contains(r.Errs, "a client only uses files") {
 			t.Errorf("%s: %+v, %v", line, r, err)
 		}

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
-type machine = testcolony.Machine
+type machine = localcluster.Machine
 
 // plan says what colony a test wants. Zero means the default.
 type plan struct {
@@ -25,8 +25,8 @@ type plan struct {
 	found    bool                   // the machines find out their addresses by themselves
 }
 
-func (p plan) options() testcolony.Options {
-	o := testcolony.Options{Machines: cmp.Or(p.machines, 3), Clients: p.mounts, Later: p.later,
+func (p plan) options() localcluster.Options {
+	o := localcluster.Options{Machines: cmp.Or(p.machines, 3), Clients: p.mounts, Later: p.later,
 		Namespaces: true, Detect: p.found, DiskMiB: cmp.Or(p.diskMiB, 768), Attach: p.disk}
 	if p.settings != nil {
 		o.Prepare = func(m *machine) { m.Configure(p.settings) }
@@ -36,7 +36,7 @@ func (p plan) options() testcolony.Options {
 
 // colony is the machines of one test.
 type colony struct {
-	*testcolony.Colony
+	*localcluster.Colony
 	t *testing.T
 }
 
@@ -47,10 +47,10 @@ func newColony(t *testing.T, p plan) *colony {
 		t.Skip("takes long: run it without -short")
 	}
 	o := p.options()
-	c := &colony{testcolony.Start(t, o), t}
+	c := &colony{localcluster.Start(t, o), t}
 	c.Until(30*time.Second, "all stores to be active", func() bool {
-		var stores []admin.StoreStatus
-		if r, err := c.Machines[0].Call(testcolony.CallLimit, "store", "ls", "--json"); err != nil || json.Unmarshal([]byte(r.Out), &stores) != nil {
+		var stores []api.StoreStatus
+		if r, err := c.Machines[0].Call(localcluster.CallLimit, "store", "ls", "--json"); err != nil || json.Unmarshal([]byte(r.Out), &stores) != nil {
 			return false
 		}
 		room := 0
@@ -93,7 +93,7 @@ func (c *colony) other(than ...*machine) *machine {
 // healthy waits until status says that nothing is at risk.
 func (c *colony) healthy(ask *machine, limit time.Duration) time.Duration {
 	c.t.Helper()
-	var last admin.Status
+	var last api.Status
 	defer func() {
 		if c.t.Failed() {
 			c.t.Logf("last status: %s %q %+v", last.Health, last.Summary, last.Chunks)

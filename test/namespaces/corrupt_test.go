@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 // sectorBytes and recordHeader are of doc/format/segment.md: a generation is the number of a
@@ -20,7 +20,7 @@ const (
 
 // damage overwrites n bytes of a copy in the segment file of its store, offset bytes after the
 // beginning of the record's body.
-func damage(r admin.WhyReplica, m *machine, offset int64, n int) error {
+func damage(r api.WhyReplica, m *machine, offset int64, n int) error {
 	segment, sector := r.Generation>>24, r.Generation&(1<<24-1)
 	f, err := os.OpenFile(filepath.Join(m.Dir, "store", fmt.Sprintf("%012x.seg", segment)), os.O_WRONLY, 0)
 	if err != nil {
@@ -33,9 +33,9 @@ func damage(r admin.WhyReplica, m *machine, offset int64, n int) error {
 
 // copyOf finds a copy of a file's first chunk on another machine than the leader, which is to
 // stay it, and that machine.
-func (c *colony) copyOf(name string) (*machine, admin.WhyReplica) {
+func (c *colony) copyOf(name string) (*machine, api.WhyReplica) {
 	c.t.Helper()
-	var why admin.WhyReport
+	var why api.WhyReport
 	ask := c.Machines[0]
 	ask.JSON(&why, "why", filepath.Join(ask.Mount, name))
 	leader := c.Leader(ask)
@@ -49,13 +49,13 @@ func (c *colony) copyOf(name string) (*machine, admin.WhyReplica) {
 		}
 	}
 	c.t.Fatalf("%s has no copy beside the leader: %+v", name, why)
-	return nil, admin.WhyReplica{}
+	return nil, api.WhyReplica{}
 }
 
 // replaced waits until a chunk has two good copies and not the damaged one.
-func (c *colony) replaced(name string, bad admin.WhyReplica, ask *machine) time.Duration {
+func (c *colony) replaced(name string, bad api.WhyReplica, ask *machine) time.Duration {
 	c.t.Helper()
-	var why admin.WhyReport
+	var why api.WhyReport
 	defer func() {
 		if c.t.Failed() {
 			c.t.Logf("why says %+v", why)

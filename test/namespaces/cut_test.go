@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // callDeadline is what the machines of the cuts are configured to.
@@ -147,7 +147,7 @@ func cutClient(t *testing.T, c *colony, m *machine) {
 		_, err := os.Stat(path)
 		waiting <- err
 	}()
-	r, err := m.Call(testcolony.CallLimit, "umount", m.Mount)
+	r, err := m.Call(localcluster.CallLimit, "umount", m.Mount)
 	t.Logf("umount on a machine that is cut off: exit %d after %s: %s%s", r.Code, r.Took.Round(10*time.Millisecond), r.Out, r.Errs)
 	if err != nil || r.Took > callDeadline+6*time.Second {
 		t.Errorf("umount took %s, %v", r.Took, err)
@@ -166,7 +166,7 @@ func cutClient(t *testing.T, c *colony, m *machine) {
 	f.Close()
 	c.sever(m, "both", false)
 	c.Until(30*time.Second, "the mount to be made again", func() bool {
-		r, err := m.Call(testcolony.CallLimit, "mount", m.Mount)
+		r, err := m.Call(localcluster.CallLimit, "mount", m.Mount)
 		return err == nil && r.Code == 0
 	})
 	c.Until(30*time.Second, "the accepted write to be stored", func() bool {

@@ -2,7 +2,7 @@
 // each in a network namespace of its own with a disk of its own (an ext4 image), mounted,
 // killed, cut off, filled, slowed and robbed of their power.
 //
-// internal/testing/testcolony makes and removes the colonies, and says which variables steer it.
+// provision/localcluster makes and removes the colonies, and says which variables steer it.
 //
 // Invariants proven here:
 //  1. What was closed or fsynced is whole on every other node, whoever is killed [1, 2].

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // quick makes a silent machine count as gone after seconds.
@@ -20,7 +20,7 @@ func quick(cfg *config.Config) {
 }
 
 // fsck is what the check of metadata against stores says, and its exit code.
-func fsck(m *machine) (r admin.FsckReport, code int) {
+func fsck(m *machine) (r api.FsckReport, code int) {
 	m.Colony.T.Helper()
 	code = m.JSON(&r, "fsck").Code
 	return r, code
@@ -49,7 +49,7 @@ func TestHeal(t *testing.T) {
 	})
 	c.sub("back", func(t *testing.T) {
 		victim.Start()
-		var r admin.FsckReport
+		var r api.FsckReport
 		took := c.Until(90*time.Second, "the surplus to be dropped", func() bool {
 			r, _ = fsck(first)
 			return r.Replicas == 2*r.Chunks
@@ -81,7 +81,7 @@ func TestHeal(t *testing.T) {
 func (c *colony) removed(victim *machine) {
 	c.t.Helper()
 	c.Until(30*time.Second, "the removal of "+victim.Name, func() bool {
-		r, err := c.other(victim).Call(testcolony.CallLimit, "node", "remove", victim.Name, "--yes")
+		r, err := c.other(victim).Call(localcluster.CallLimit, "node", "remove", victim.Name, "--yes")
 		return err == nil && r.Code == 0
 	})
 }
@@ -89,7 +89,7 @@ func (c *colony) removed(victim *machine) {
 // copies counts the good copies of a file's chunks on each machine, the least of any chunk first.
 func (c *colony) copies(ask *machine, name string) map[string]int {
 	c.t.Helper()
-	var why admin.WhyReport
+	var why api.WhyReport
 	ask.JSON(&why, "why", filepath.Join(ask.Mount, name))
 	on := map[string]int{}
 	for _, chunk := range why.Chunks {
@@ -110,7 +110,7 @@ func TestTwoMachines(t *testing.T) {
 	alone := tree(one, "alone", 20, 1<<20)
 	c.sub("join", func(t *testing.T) {
 		var reply struct {
-			Join admin.Join `json:"join"`
+			Join api.Join `json:"join"`
 		}
 		one.JSON(&reply, "token", "create")
 		two.Join(reply.Join)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 // TestKill: kill -9 of any daemon costs those who keep a quorum at most 5 s, no error and no byte.
@@ -76,7 +76,7 @@ func (c *colony) state(ask, of *machine) string {
 
 // inodes counts the volume's inodes, orphans included.
 func (c *colony) inodes(ask *machine) uint64 {
-	var list []admin.VolumeStatus
+	var list []api.VolumeStatus
 	ask.JSON(&list, "volume", "ls")
 	if len(list) != 1 {
 		c.t.Fatalf("volume ls: %+v", list)

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // TestBehindNAT: two of three machines are behind routers that masquerade. They store, vote and
@@ -17,11 +17,11 @@ func TestBehindNAT(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long: run it without -short")
 	}
-	c := &colony{testcolony.Start(t, testcolony.Options{Namespaces: true, NAT: 2}), t}
+	c := &colony{localcluster.Start(t, localcluster.Options{Namespaces: true, NAT: 2}), t}
 	relay, home, office := c.Machines[0], c.Machines[1], c.Machines[2]
 	settled := func() {
 		t.Helper()
-		var s admin.Status
+		var s api.Status
 		defer func() { t.Logf("%s %q %v", s.Headline, s.Summary, s.Paths) }()
 		c.Until(2*time.Minute, "a colony that lacks only a second relay", func() bool {
 			if s, _ = office.Status(); s.CanLose > 0 {
@@ -44,7 +44,7 @@ func TestBehindNAT(t *testing.T) {
 	settled()
 	tree(office, "after", 4, 2<<20).whole(t, home)
 
-	var token struct{ Join admin.Join }
+	var token struct{ Join api.Join }
 	relay.JSON(&token, "token", "create")
 	out, err := home.Command(t.Context(), home.Program, "join", token.Join.Address, "--token", token.Join.Token, "--dir", t.TempDir(), "--listen", ":7269").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "--advertise nat") {

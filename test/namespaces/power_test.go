@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/internal/util/seedtest"
+	"github.com/honeyant/honeyant/internal/seedtest"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // volatileColony is a colony whose disks have write caches.
@@ -89,7 +89,7 @@ func TestPowerCut(t *testing.T) {
 			for _, m := range c.Machines {
 				whole(m)
 			}
-			if r, err := c.Machines[0].Call(testcolony.CallLimit, "fsck"); err != nil || r.Code != 0 {
+			if r, err := c.Machines[0].Call(localcluster.CallLimit, "fsck"); err != nil || r.Code != 0 {
 				t.Errorf("fsck says: exit %d, %v: %s%s", r.Code, err, r.Out, r.Errs)
 			}
 		})

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // TestSlowLink: a machine with much memory behind a slow link copies a large file into the colony.
@@ -35,7 +35,7 @@ func TestSlowLink(t *testing.T) {
 	data := pattern(1, size)
 	check(t, os.WriteFile(source, data, 0o644))
 	copied := make(chan error, 1)
-	go func() { copied <- testcolony.Run("cp", source, large) }()
+	go func() { copied <- localcluster.Run("cp", source, large) }()
 
 	small := &traffic{dir: ".", on: far, root: far.Mount, sums: map[string][32]byte{}}
 	seen := &traffic{}
@@ -63,7 +63,7 @@ func TestSlowLink(t *testing.T) {
 	if least := time.Duration(size*8/mbit) * time.Microsecond; took < least*9/10 {
 		t.Errorf("the link is too fast for %s: this tests nothing", least)
 	}
-	check(t, testcolony.Run("sync", large))
+	check(t, localcluster.Run("sync", large))
 	if got, err := sum(filepath.Join(near.Mount, "large")); err != nil || got != sha(data) {
 		t.Errorf("another machine reads other bytes: %v", err)
 	}

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // TestSmallMachine: a machine of 512 MiB stores, votes, mounts, publishes a site from the mount,
@@ -77,7 +77,7 @@ func makeRepository(t *testing.T, dir string) string {
 		check(t, os.WriteFile(name, pattern(uint64(i), 200+i*7), 0o644))
 	}
 	for _, args := range [][]string{{"init", "-q"}, {"add", "."}, {"-c", "user.Name=a", "-c", "user.email=a@example.org", "commit", "-qm", "files"}} {
-		check(t, testcolony.Run("git", append([]string{"-C", dir}, args...)...))
+		check(t, localcluster.Run("git", append([]string{"-C", dir}, args...)...))
 	}
 	return dir
 }
@@ -85,7 +85,7 @@ func makeRepository(t *testing.T, dir string) string {
 // publish runs the gateway in the group until the test ends, and answers where it serves.
 func publish(t *testing.T, c *colony, group memoryGroup, root string) (site string) {
 	gateway := filepath.Join(c.Dir, "honeyant-gateway")
-	check(t, testcolony.Run("go", "build", "-o", gateway, "github.com/honeyant/honeyant/cmd/honeyant-gateway"))
+	check(t, localcluster.Run("go", "build", "-o", gateway, "github.com/honeyant/honeyant/cmd/honeyant-gateway"))
 	at := freeport.For(t, "127.0.0.1")
 	_, port, _ := net.SplitHostPort(at)
 	line := append(group.enter(), gateway, "run", "--site", ":"+port, "--root", root, "--publish", "page", "--control", filepath.Join(c.Dir, "control"))

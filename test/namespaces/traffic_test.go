@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // pattern is size bytes that follow from seed and do not compress.
@@ -223,7 +223,7 @@ func tree(m *machine, dir string, count, size int) *traffic {
 // says demands a text in the words of status.
 func says(m *machine, text string) {
 	m.Colony.T.Helper()
-	r, err := m.Call(testcolony.CallLimit, "status")
+	r, err := m.Call(localcluster.CallLimit, "status")
 	if err != nil || !bytes.Contains([]byte(r.Out), []byte(text)) {
 		m.Colony.T.Errorf("status on %s does not say %q but (%v): %s", m.Name, text, err, r.Out)
 	}

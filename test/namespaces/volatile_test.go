@@ -13,7 +13,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // blockBytes is what a power cut keeps or loses as a whole.
@@ -206,7 +206,7 @@ func black(m *machine) {
 	if m.Running() {
 		m.Kill()
 	}
-	m.Colony.Must(testcolony.Run("umount", m.Disk))
+	m.Colony.Must(localcluster.Run("umount", m.Disk))
 }
 
 // relight mounts the disk of a black machine again, which replays its journal, and starts the

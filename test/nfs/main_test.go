@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // The addresses exist only in the test's namespace.
@@ -116,7 +116,7 @@ func (p *process) stop(signal syscall.Signal) {
 type lab struct {
 	t           *testing.T
 	dir, bin    string
-	nodes       []*testcolony.Machine
+	nodes       []*localcluster.Machine
 	host, guest *machine
 }
 
@@ -128,8 +128,8 @@ func newLab(t *testing.T) *lab {
 	must(t, err)
 	bin := filepath.Dir(self)
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-	must(t, testcolony.Run("ip", "link", "set", "lo", "up"))
-	c := testcolony.Start(t, testcolony.Options{Program: bin + "/honeyant", Memory: os.Getenv("HONEYANT_MEMORY")})
+	must(t, localcluster.Run("ip", "link", "set", "lo", "up"))
+	c := localcluster.Start(t, localcluster.Options{Program: bin + "/honeyant", Memory: os.Getenv("HONEYANT_MEMORY")})
 	l := &lab{t: t, dir: c.Dir, bin: bin, nodes: c.Machines, host: localMachine(t, c.Dir)}
 	t.Cleanup(func() { l.host.try("ip link del tap0") })
 	l.host.sh(t, "ip tuntap add tap0 mode tap; ip addr add %s/24 dev tap0; ip link set tap0 up", serverIP)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // order asks for one step on one machine, or for a delay between all.
@@ -21,15 +21,15 @@ type order struct {
 type place struct{ Name, Address, Namespace, Disk, Dir, Mount string }
 
 // drive lets a script run a colony step by step, in lines of JSON. The first line of the input is a
-// testcolony.Options, and its answer lists the machines. Each further line is an order, and its
+// localcluster.Options, and its answer lists the machines. Each further line is an order, and its
 // answer has the daemon's process ID or an error. The colony ends with the input.
-func drive(s *testcolony.Script, input io.Reader, output io.Writer) {
+func drive(s *localcluster.Script, input io.Reader, output io.Writer) {
 	in, out := json.NewDecoder(input), json.NewEncoder(output)
-	var o testcolony.Options
+	var o localcluster.Options
 	if err := in.Decode(&o); err != nil {
 		s.Fatalf("reading the options: %v", err)
 	}
-	d := &driver{Colony: testcolony.New(s, o)}
+	d := &driver{Colony: localcluster.New(s, o)}
 	var places []place
 	for _, m := range d.Machines {
 		places = append(places, place{m.Name, m.Address, m.Namespace(), m.Disk, m.Dir, m.Mount})
@@ -54,8 +54,8 @@ func drive(s *testcolony.Script, input io.Reader, output io.Writer) {
 }
 
 type driver struct {
-	*testcolony.Colony
-	invitation *admin.Join // nil until the first machine has joined
+	*localcluster.Colony
+	invitation *api.Join // nil until the first machine has joined
 }
 
 // obey returns the process ID of the machine's latest daemon, or 0.
@@ -64,7 +64,7 @@ func (d *driver) obey(o order) int {
 		d.Delay(o.RoundTrip)
 		return 0
 	}
-	i := slices.IndexFunc(d.Machines, func(m *testcolony.Machine) bool { return m.Name == o.Machine })
+	i := slices.IndexFunc(d.Machines, func(m *localcluster.Machine) bool { return m.Name == o.Machine })
 	if i < 0 {
 		d.T.Fatalf("there is no machine %q", o.Machine)
 	}

@@ -12,11 +12,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func main() {
-	s, code := &testcolony.Script{Log: os.Stderr}, 0
+	s, code := &localcluster.Script{Log: os.Stderr}, 0
 	err := s.Try(func() {
 		if slices.Equal(os.Args[1:], []string{"-drive"}) {
 			drive(s, os.Stdin, os.Stdout)
@@ -31,12 +31,12 @@ func main() {
 }
 
 // run returns the command's exit code.
-func run(s *testcolony.Script) (code int) {
+func run(s *localcluster.Script) (code int) {
 	machines, err := strconv.Atoi(cmp.Or(os.Getenv("HONEYANT_NODES"), "3"))
 	if err != nil || machines < 1 || len(os.Args) < 2 {
 		s.Fatalf("usage: [HONEYANT_NODES=3] on-colony COMMAND...")
 	}
-	c := testcolony.Start(s, testcolony.Options{Machines: machines, Memory: os.Getenv("HONEYANT_MEMORY"),
+	c := localcluster.Start(s, localcluster.Options{Machines: machines, Memory: os.Getenv("HONEYANT_MEMORY"),
 		MountFlags: strings.Fields(os.Getenv("HONEYANT_MOUNT_FLAGS")), Prepare: addSetting})
 	var daemons []string
 	for _, m := range c.Machines {
@@ -53,7 +53,7 @@ func run(s *testcolony.Script) (code int) {
 	return code
 }
 
-func addSetting(m *testcolony.Machine) {
+func addSetting(m *localcluster.Machine) {
 	path := filepath.Join(m.Dir, "honeyant.toml")
 	old, err := os.ReadFile(path)
 	m.Colony.Must(err)

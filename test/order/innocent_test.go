@@ -20,8 +20,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // The roles of such a round. Each is also the file by which its program says that it is ready.
@@ -60,14 +60,14 @@ func storyOf(p plan) (story, bool) {
 }
 
 // playStories runs a round for each story.
-func (s *schedule) playStories(t *testing.T, options testcolony.Options, colony int) {
+func (s *schedule) playStories(t *testing.T, options localcluster.Options, colony int) {
 	for n := colony; n < len(stories); n += *atOnce {
 		one := stories[n]
 		if !s.only.MatchString(one.name) {
 			continue
 		}
 		t.Run(one.name, func(t *testing.T) {
-			c := testcolony.Start(t, options)
+			c := localcluster.Start(t, options)
 			p := plan{Signal: one.name, Fault: one.fault, Leader: (n + int(s.seed%3)) % 3}
 			r := &round{plan: p, t: t, colony: c, clock: &s.clock, work: filepath.Join(c.Dir, "work")}
 			c.Must(mkdir(r.work))
@@ -111,7 +111,7 @@ func (r *round) playStory() {
 	r.awaitFenced()
 }
 
-func (r *round) awaitReady(role string, p *testcolony.Process) {
+func (r *round) awaitReady(role string, p *localcluster.Process) {
 	r.colony.Until(endLimit, "the program "+role, func() bool { return told(r.work, role) || p.Exited(0) })
 	if !told(r.work, role) {
 		r.t.Fatalf("a program failed:\n%s", r.lastWords())
@@ -120,12 +120,12 @@ func (r *round) awaitReady(role string, p *testcolony.Process) {
 
 // awaitFenced waits until the status of another machine names just these processes.
 func (r *round) awaitFenced(want ...uint32) {
-	r.colony.Await(r.third, func(s *admin.Status, _ int) error {
+	r.colony.Await(r.third, func(s *api.Status, _ int) error {
 		var got []uint32
 		for _, p := range s.Fenced {
 			got = append(got, p.PID)
 		}
-		named := slices.ContainsFunc(s.Findings, func(f admin.Finding) bool {
+		named := slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
 			return strings.HasPrefix(f.Key, "fenced/") && strings.Contains(f.Cause, serviceLock)
 		})
 		if !slices.Equal(got, want) || named != (len(want) > 0) {
@@ -141,7 +141,7 @@ func (p *program) act(s story) error {
 	case witness:
 		return s.check(p)
 	case standby:
-		err := testcolony.Run("flock", p.path(serviceLock), "true")
+		err := localcluster.Run("flock", p.path(serviceLock), "true")
 		if err == nil && s.meanwhile != nil {
 			err = s.meanwhile(p)
 		}

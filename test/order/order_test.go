@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/internal/util/seedtest"
+	"github.com/honeyant/honeyant/internal/seedtest"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/fairclock"
 )
 
@@ -152,7 +152,7 @@ func (s *schedule) take() (name string, p plan, ok bool) {
 }
 
 func TestOrder(t *testing.T) {
-	options := testcolony.Options{Namespaces: true, Program: os.Getenv(testcolony.ProgramEnv)}
+	options := localcluster.Options{Namespaces: true, Program: os.Getenv(localcluster.ProgramEnv)}
 	if testing.Short() {
 		t.Skip("run by make order")
 	}
@@ -164,7 +164,7 @@ func TestOrder(t *testing.T) {
 	dir := t.TempDir()
 	scratch, err := os.Create(filepath.Join(dir, "clock"))
 	if err == nil && options.Program == "" {
-		options.Program, err = testcolony.Build(dir)
+		options.Program, err = localcluster.Build(dir)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -192,8 +192,8 @@ func TestOrder(t *testing.T) {
 }
 
 // play gives each round a new colony, whose daemons remember nothing about earlier programs.
-func (s *schedule) play(t *testing.T, options testcolony.Options, name string, p plan) {
-	c := testcolony.Start(t, options)
+func (s *schedule) play(t *testing.T, options localcluster.Options, name string, p plan) {
+	c := localcluster.Start(t, options)
 	defer func() {
 		if t.Failed() {
 			t.Logf("to repeat it: make order SEED=%d ROUNDS=^%s; HONEYANT_KEEP=yes keeps %s", s.seed, name, c.Dir)

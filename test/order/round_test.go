@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/ready"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/provision/localcluster/ready"
 	"github.com/honeyant/honeyant/test/internal/fairclock"
 )
 
@@ -37,7 +37,7 @@ const (
 // roundDir is on the mounts.
 const roundDir = "round"
 
-type machine = testcolony.Machine
+type machine = localcluster.Machine
 
 // fault befalls the machine of the first program.
 type fault struct {
@@ -71,7 +71,7 @@ func boot(m *machine) { m.Start() }
 type round struct {
 	plan
 	t      *testing.T
-	colony *testcolony.Colony
+	colony *localcluster.Colony
 	clock  *fairclock.Clock
 	work   string // a directory of the host
 
@@ -89,7 +89,7 @@ func (r *round) play() {
 	r.colony.Must(err)
 	defer cue.Close()
 	defer tell(r.work, stopFile)
-	running := []*testcolony.Process{
+	running := []*localcluster.Process{
 		r.start(r.victim, program{Role: first}, ask),
 		r.start(r.partner, program{Role: second}),
 		r.start(r.partner, program{Role: bystander}),
@@ -228,7 +228,7 @@ func (r *round) history() []event {
 	return events
 }
 
-func (r *round) start(m *machine, p program, files ...*os.File) *testcolony.Process {
+func (r *round) start(m *machine, p program, files ...*os.File) *localcluster.Process {
 	p.Plan, p.Machine, p.Mount, p.Dir, p.Work = r.plan, m.Name, m.Mount, filepath.Join(m.Mount, roundDir), r.work
 	spec, err := json.Marshal(p)
 	r.colony.Must(err)
@@ -241,14 +241,14 @@ func (r *round) start(m *machine, p program, files ...*os.File) *testcolony.Proc
 }
 
 // ends waits for a program, and reports whether it succeeded.
-func (r *round) ends(p *testcolony.Process) bool {
+func (r *round) ends(p *localcluster.Process) bool {
 	if !p.Exited(endLimit) {
 		r.t.Fatalf("a program did not end within %s:\n%s", endLimit, r.lastWords())
 	}
 	return p.Cmd.ProcessState.Success()
 }
 
-func (r *round) must(p *testcolony.Process) {
+func (r *round) must(p *localcluster.Process) {
 	if !r.ends(p) {
 		r.t.Fatalf("a program failed:\n%s", r.lastWords())
 	}

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/sqlshell"
 )
 
@@ -114,7 +114,7 @@ func prepareImports(p *program) error { return mkdir(p.path(importsDir)) }
 func openImports(p *program) (user, error) {
 	service := p.path("service.lock")
 	if p.Role == second {
-		return user{step: func() error { return testcolony.Run("flock", service, "true") }}, nil
+		return user{step: func() error { return localcluster.Run("flock", service, "true") }}, nil
 	}
 	holder := sqlshell.Start(exec.Command("flock", "--no-fork", service, "sh"), "echo")
 	return user{p.importOnce, holder.Quit}, holder.Expect("", "")
@@ -134,7 +134,7 @@ func (p *program) importOnce() error {
 	}
 	p.cue(beforeSignal)
 	return p.do(event{Do: add, Key: importsDir, IDs: ids}, func(*event) error {
-		return testcolony.Run("flock", p.path("import.lock"), "mv", source, p.path(importsDir))
+		return localcluster.Run("flock", p.path("import.lock"), "mv", source, p.path(importsDir))
 	})
 }
 

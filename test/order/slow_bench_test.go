@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 var lineMbit = flag.Int64("mbit", 12, "the speed of the benchmark's line to the bucket")
@@ -22,7 +22,7 @@ var lineMbit = flag.Int64("mbit", 12, "the speed of the benchmark's line to the 
 const benchSeconds = 12
 
 func BenchmarkPostgreSQLBesideASlowCopy(b *testing.B) {
-	c := testcolony.Start(b, testcolony.Options{Namespaces: true, Sessions: true, Memory: "400MiB"})
+	c := localcluster.Start(b, localcluster.Options{Namespaces: true, Sessions: true, Memory: "400MiB"})
 	m, source := c.Machines[1], filepath.Join(c.Dir, "source")
 	photos := filepath.Join(m.Mount, photosDir)
 	bucket := addSlowBucket(m, photos, *lineMbit)

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 const (
@@ -56,7 +56,7 @@ func addSlowBucket(m *machine, dir string, mbit int64) *slowBucket {
 	return b
 }
 
-func mustRun(m *testcolony.Machine, name string, args ...string) (output string) {
+func mustRun(m *localcluster.Machine, name string, args ...string) (output string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*endLimit)
 	defer cancel()
 	cmd := m.Command(ctx, name, args...)

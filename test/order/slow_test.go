@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/fairclock"
 )
 
@@ -39,9 +39,9 @@ var slowRoles = map[string]func(*program) error{
 // slowRounds are apart, because a bystander's sync would make the notes durable.
 var slowRounds = map[string]func(*round){"slow-waits": (*round).waitBesideCopy, "slow-kill": (*round).dieBesideCopy}
 
-func (s *schedule) playSlow(t *testing.T, options testcolony.Options, play func(*round)) {
+func (s *schedule) playSlow(t *testing.T, options localcluster.Options, play func(*round)) {
 	options.Memory = "400MiB"
-	c := testcolony.Start(t, options)
+	c := localcluster.Start(t, options)
 	r := &round{plan: plan{Signal: "flock", Leader: thirdLeads, Seed: s.seed}, t: t, colony: c, clock: &s.clock, work: filepath.Join(c.Dir, "work")}
 	c.Must(mkdir(r.work))
 	c.Must(os.WriteFile(filepath.Join(r.work, historyFile), nil, 0o644))
@@ -75,7 +75,7 @@ func (r *round) awaitEvent(role string) {
 }
 
 func (r *round) waitBesideCopy() {
-	running := []*testcolony.Process{
+	running := []*localcluster.Process{
 		r.start(r.victim, program{Role: bystander}),
 		r.start(r.victim, program{Role: locker}),
 		r.start(r.partner, program{Role: locker}),

@@ -28,8 +28,8 @@ pack() { tar -C "$1" -cf "$1/clone.tar" clone; }
 unpack() { mkdir "$1/un" && tar -C "$1/un" -xf "$1/clone.tar"; }
 remove() { rm -rf "$1/un"; }
 gobuild() {
-  [ -d "$1/src" ] || { mkdir "$1/src" && (cd "$source" && tar -cf - go.mod go.sum ./*.go rpc internal) | tar -C "$1/src" -xf -; }
-  (cd "$1/src" && GOFLAGS=-mod=mod GOPROXY=off CGO_ENABLED=0 go build ./rpc/...)
+  [ -d "$1/src" ] || { mkdir "$1/src" && (cd "$source" && tar -cf - go.mod go.sum ./*.go internal) | tar -C "$1/src" -xf -; }
+  (cd "$1/src" && GOFLAGS=-mod=mod GOPROXY=off CGO_ENABLED=0 go build ./internal/rpc/...)
 }
 npmci() {
   rm -rf "$1/web" && mkdir -p "$1/web"

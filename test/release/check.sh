@@ -120,7 +120,7 @@ for way in "$@"; do
     # The test's cluster has no pod network.
     grep -q hostNetwork "$files/example.yaml" || sed -i 's/^      containers:/      hostNetwork: true\n&/' "$files/example.yaml"
     make --no-print-directory bin/kubernetes
-    go build -o bin/ ./internal/deploy/ociimage
+    go build -o bin/ ./dist/tools/ociimage
     go test -c -o bin/ ./test/kubernetes
     PATH=$PWD/bin:$PATH:$PWD/bin/kubernetes/bin HONEYANT_BIN=$files/honeyant-linux-$arch \
       test/kubernetes/box.sh bin/kubernetes.test -test.v -test.timeout 30m -test.run TestRelease

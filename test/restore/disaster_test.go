@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/replica/objects"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
+	"github.com/honeyant/honeyant/storage/objects"
 )
 
 // programsEnv names the directory of both programs, for the test's process inside its namespaces.
@@ -173,7 +173,7 @@ func awaitFarCopy(t *testing.T) {
 				Lag *float64 `json:"lag_seconds"`
 			} `json:"far_copies"`
 		}
-		if admin.NewClient("/var/lib/honeyant").Call(t.Context(), "status", nil, &s) == nil && len(s.Far) == 1 && s.Far[0].Lag != nil {
+		if api.NewClient("/var/lib/honeyant").Call(t.Context(), "status", nil, &s) == nil && len(s.Far) == 1 && s.Far[0].Lag != nil {
 			return
 		}
 	}
@@ -185,13 +185,13 @@ func awaitFarCopy(t *testing.T) {
 func runInNamespaces(t *testing.T) {
 	notShort(t)
 	t.Parallel()
-	if err := (testcolony.Options{Namespaces: true}).Check(); err != nil {
+	if err := (localcluster.Options{Namespaces: true}).Check(); err != nil {
 		t.Skip(err)
 	}
-	programs := filepath.Dir(os.Getenv(testcolony.ProgramEnv))
+	programs := filepath.Dir(os.Getenv(localcluster.ProgramEnv))
 	if _, err := os.Stat(filepath.Join(programs, "honeyant-gateway")); err != nil {
 		programs = t.TempDir()
-		if err := testcolony.Run("go", "build", "-o", programs, "../../cmd/honeyant", "../../cmd/honeyant-gateway"); err != nil {
+		if err := localcluster.Run("go", "build", "-o", programs, "../../cmd/honeyant", "../../cmd/honeyant-gateway"); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/records/retention"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/storage/retention"
 )
 
 // awaitKept waits for a kept recovery point that is not older than since. It returns a time after
@@ -18,7 +18,7 @@ import (
 func awaitKept(t *testing.T, dir string, since time.Time) string {
 	for began := time.Now(); time.Since(began) < 4*time.Minute; time.Sleep(100 * time.Millisecond) {
 		var s retention.Status
-		if admin.NewClient(dir).Call(t.Context(), "backup.past", nil, &s) == nil && len(s.Points) > 0 && !s.Points[0].Made.Before(since) {
+		if api.NewClient(dir).Call(t.Context(), "backup.past", nil, &s) == nil && len(s.Points) > 0 && !s.Points[0].Made.Before(since) {
 			at := time.Now().Truncate(time.Second).Add(time.Second) // times are whole seconds
 			time.Sleep(time.Until(at.Add(time.Second)))
 			return at.Format(time.RFC3339)
@@ -32,18 +32,18 @@ func awaitKept(t *testing.T, dir string, since time.Time) string {
 func TestExtractFromAZone(t *testing.T) {
 	notShort(t)
 	t.Parallel()
-	c := testcolony.Start(t, testcolony.Options{Machines: 2, Prepare: func(m *testcolony.Machine) {
+	c := localcluster.Start(t, localcluster.Options{Machines: 2, Prepare: func(m *localcluster.Machine) {
 		m.Configure(func(cfg *config.Config) { cfg.FarEvery = 5 * time.Second })
 	}})
 	near, far := c.Machines[0], c.Machines[1]
 	sh := func(script string) {
 		t.Helper()
-		c.Must(testcolony.Run("sh", "-ec", `cd "$0"; `+script, near.Mount))
+		c.Must(localcluster.Run("sh", "-ec", `cd "$0"; `+script, near.Mount))
 	}
 	extract := func(code int, says string, args ...string) string {
 		t.Helper()
 		to := filepath.Join(t.TempDir(), "copy")
-		r, err := far.Call(testcolony.CallLimit, append([]string{"backup", "extract", "--to", to}, args...)...)
+		r, err := far.Call(localcluster.CallLimit, append([]string{"backup", "extract", "--to", to}, args...)...)
 		if said := strings.Join(strings.Fields(r.Out+r.Errs), " "); err != nil || r.Code != code || !strings.Contains(said, says) {
 			t.Errorf("%q: exit code %d, %v: %s", args, r.Code, err, said)
 		}

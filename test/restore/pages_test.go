@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/storage/bucket"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/internal/shown"
 )
 

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/door"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func notShort(t *testing.T) {
@@ -23,16 +23,16 @@ func notShort(t *testing.T) {
 	}
 }
 
-func start(t *testing.T) (*testcolony.Colony, *testcolony.Machine) {
+func start(t *testing.T) (*localcluster.Colony, *localcluster.Machine) {
 	notShort(t)
-	c := testcolony.Start(t, testcolony.Options{Machines: 2})
+	c := localcluster.Start(t, localcluster.Options{Machines: 2})
 	return c, c.Machines[1] // not the leader
 }
 
 func TestOrdinaryUsers(t *testing.T) {
 	c, m := start(t)
 	program := filepath.Join(c.Dir, "for-users") // the user may be unable to reach the original
-	c.Must(testcolony.Run("install", "-m", "755", m.Program, program))
+	c.Must(localcluster.Run("install", "-m", "755", m.Program, program))
 	run := func(uid uint32, script string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", `cd "$1"; h() { "$0" "$@"; }; `+script, program, m.Mount)
 		cmd.Dir, cmd.Env = "/", append(os.Environ(), "HONEYANT_DIR="+m.Dir)

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func expectFile(t *testing.T, path string, want []byte) {
@@ -25,7 +25,7 @@ func expectFile(t *testing.T, path string, want []byte) {
 	}
 }
 
-func awaitInTrash(m *testcolony.Machine, dir string, names ...string) {
+func awaitInTrash(m *localcluster.Machine, dir string, names ...string) {
 	m.Colony.Until(time.Minute, "files in the trash", func() bool {
 		r, err := m.Call(time.Minute, "trash", "ls", dir, "--limit", "1000", "--json")
 		return err == nil && !slices.ContainsFunc(names, func(name string) bool { return !strings.Contains(r.Out, "/"+name+`"`) })
@@ -114,7 +114,7 @@ func TestRemovedDuringTheirUpload(t *testing.T) {
 		c.Must(os.Remove(filepath.Join(dir, name(count-1-n))))
 	}
 	awaitInTrash(m, dir, stored...)
-	r, err := m.Call(testcolony.CallLimit, "trash", "restore", dir, "--since", "1h")
+	r, err := m.Call(localcluster.CallLimit, "trash", "restore", dir, "--since", "1h")
 	if uploading := r.Code == 1 && strings.Contains(r.Out, "still has it open"); err != nil || r.Code != 0 && !uploading {
 		t.Fatalf("%+v, %v", r, err)
 	}

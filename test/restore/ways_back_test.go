@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/storage/bucket"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 // The page's first blocks undo accidents, and the last is a drill.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/volume"
 )
 
 // The rows are the requests of FUSE. A call by name includes its lookup. A call on a descriptor
@@ -90,7 +90,7 @@ func TestFileBudgets(t *testing.T) { files.check(t) }
 
 func TestEveryFileCallHasABudget(t *testing.T) {
 	requests := []string{"ReleaseDir"} // the only one without a channel that cancels it
-	inspect(t, "../../frontend/fuse/*.go", func(n ast.Node) {
+	inspect(t, "../../filesystem/fuse/*.go", func(n ast.Node) {
 		f, ok := n.(*ast.FuncDecl)
 		if !ok || f.Recv == nil || !f.Name.IsExported() || f.Type.Params.NumFields() == 0 {
 			return
@@ -119,7 +119,7 @@ func stat(p thread)            { p.stat("file") }
 func chmod(p thread)           { p.setAttr("file", meta.SetAttr{Valid: meta.SetMode, Mode: 0o600}) }
 func create(p thread)          { p.open("new", syscall.O_WRONLY|syscall.O_CREAT).close() }
 func createExclusive(p thread) { p.open("new", newFile).close() }
-func mkfifo(p thread)          { p.make("new", volume.NewNode{Mode: honeyant.ModeFifo | 0o644}) }
+func mkfifo(p thread)          { p.make("new", vfs.NewNode{Mode: honeyant.ModeFifo | 0o644}) }
 func mkdir(p thread)           { p.mkdirAll("new") }
 func symlink(p thread)         { p.symlink("new") }
 func link(p thread)            { p.link("file", "new") }
@@ -140,7 +140,7 @@ func seekHole(f *file) { f.seek(0, true) }
 func write(f *file)    { f.pwrite(smallSize) }
 func allocate(f *file) { f.check(f.Allocate(f.ctx, 0, 0, 1<<20)) }
 func punch(f *file) {
-	f.check(f.Allocate(f.ctx, volume.FallocPunchHole|volume.FallocKeepSize, 0, pageSize))
+	f.check(f.Allocate(f.ctx, vfs.FallocPunchHole|vfs.FallocKeepSize, 0, pageSize))
 }
 func tryLock(f *file)   { f.check(f.v.SetLock(f.Through(f.ctx), f.Ino(), posixLock, false)) }
 func awaitLock(f *file) { f.check(f.v.SetLock(f.Through(f.ctx), f.Ino(), posixLock, true)) }
@@ -163,7 +163,7 @@ func listxattr(p thread) {
 }
 
 func tmpfile(p thread) {
-	_, f, err := p.v.Create(p.ctx, volume.NewNode{Parent: p.stat(".").Ino, Mode: 0o600, Unnamed: true}, volume.OpenFlags{Write: true}, true)
+	_, f, err := p.v.Create(p.ctx, vfs.NewNode{Parent: p.stat(".").Ino, Mode: 0o600, Unnamed: true}, vfs.OpenFlags{Write: true}, true)
 	p.check(err)
 	(&file{thread: p, File: f}).close()
 }
@@ -179,7 +179,7 @@ func truncate(f *file) {
 }
 
 func appendBytes(f *file) {
-	_, err := f.WriteAt(f.ctx, noise()[:smallSize], 0, volume.WriteFlags{Append: true, By: f.kernel})
+	_, err := f.WriteAt(f.ctx, noise()[:smallSize], 0, vfs.WriteFlags{Append: true, By: f.kernel})
 	f.check(err)
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// The rows are the operations of gateway/s3. The gateway needs a kernel, so each row makes the file
+// The rows are the operations of drive/s3. The gateway needs a kernel, so each row makes the file
 // calls of its handler instead. An answer promises that the change is durable, so that takes one
 // commit. Cold, a row asks for each name on its path, and for each listing.
 var s3Budgets = []budget{
@@ -136,7 +136,7 @@ func TestS3Budgets(t *testing.T) { objects.check(t) }
 
 func TestEveryS3OperationHasABudget(t *testing.T) {
 	var operations []string
-	inspect(t, "../../gateway/s3/*.go", func(n ast.Node) {
+	inspect(t, "../../drive/s3/*.go", func(n ast.Node) {
 		v, ok := n.(*ast.ValueSpec)
 		if !ok || v.Names[0].Name != "operations" {
 			return

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/test/sim"
 )
 
 // cost is the round trips that a call waits for, and the commits and bytes that it causes, also
@@ -134,18 +134,18 @@ func (d door) measure(c *colony) {
 		}
 		c.a.in(cold).stat(".")
 		c.a.settle()
-		clustertest.Sleep(1100 * time.Millisecond) // so that no row prefetches for the next
+		sim.Sleep(1100 * time.Millisecond) // so that no row prefetches for the next
 		costs := []any{b.name, c.costOf(b.cell(0), b.call(c.a.fork().in(alone))), c.costOf(b.cell(1), b.call(c.a.fork().in(cold)))}
 		call := b.call(c.a.fork().in(beside))
 		closeReader := d.read(c.b.in(beside))
-		clustertest.Sleep(300 * time.Millisecond) // for what B prefetches
+		sim.Sleep(300 * time.Millisecond) // for what B prefetches
 		costs = append(costs, c.costOf(b.cell(2), call))
 		closeReader()
 		c.a.closeAll()
 		call = b.call(c.a.fork().in(contested))
 		d.change(c.b.fork().in(contested))
 		c.b.settle()
-		clustertest.Sleep(300 * time.Millisecond) // its turn is over
+		sim.Sleep(300 * time.Millisecond) // its turn is over
 		costs = append(costs, c.costOf(b.cell(competing), call), c.costBehind(b, d, c.a.fork().in(behind)))
 		c.TB.Logf("%-34s alone %-12v cold %-12v reader %-12v competitor %-12v pending %v", costs...)
 		c.a.closeAll()

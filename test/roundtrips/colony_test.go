@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/config"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/test/sim"
 )
 
 const trip = 20 * time.Millisecond
@@ -19,7 +19,7 @@ const machineA, machineB = 4, 5
 
 // colony is the machines of one group of rows. Its links are fast until spread.
 type colony struct {
-	*clustertest.Cluster
+	*sim.Cluster
 	store, a, b thread // store prepares what is cold for the others
 	trip        time.Duration
 	trace       tracer
@@ -50,12 +50,12 @@ func check(t *testing.T, limits map[string]float64, group func(*colony)) {
 }
 
 func simulate(t *testing.T, best map[string]float64, group func(*colony)) {
-	o := clustertest.Options{Nodes: 5, Seed: 1, Tune: func(c *config.Config) {
+	o := sim.Options{Nodes: 5, Seed: 1, Tune: func(c *config.Config) {
 		if c.Memory = 384 << 20; c.Name == "n4" || c.Name == "n5" {
 			c.Stores = []config.Store{}
 		}
 	}}
-	clustertest.Run(t, o, func(cluster *clustertest.Cluster) {
+	sim.Run(t, o, func(cluster *sim.Cluster) {
 		c := &colony{Cluster: cluster, best: best}
 		mount(c.Host(1), c.TB, ".").mkdirAll("work")
 		c.store, c.a, c.b = mount(c.Host(1), c.TB, "work"), mount(c.Host(machineA), c.TB, "work"), mount(c.Host(machineB), c.TB, "work")
@@ -94,7 +94,7 @@ func (c *colony) spread(trip time.Duration) {
 			c.SetRoundTrip(from.ID, to.ID, trip)
 		}
 	}
-	clustertest.Sleep(1500 * time.Millisecond)
+	sim.Sleep(1500 * time.Millisecond)
 }
 
 // once counts one run of work, which does something so many times.
@@ -115,7 +115,7 @@ func (c *colony) measure(row string, runs, times int, pause time.Duration, befor
 		if before != nil {
 			before(i)
 		}
-		clustertest.Sleep(pause)
+		sim.Sleep(pause)
 		began := time.Now()
 		c.trace.note("---- run %d begins", i)
 		work(i)

@@ -14,16 +14,16 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/test/sim"
 )
 
 // kernel is what Linux keeps for one mount. It caches pages, but no names or attributes: a real
 // kernel has those only under a lease, and then the volume answers without a message too.
 type kernel struct {
 	t       testing.TB
-	v       *volume.Volume
+	v       *vfs.Volume
 	numbers atomic.Uint32 // of threads and lock owners
 	closing sync.WaitGroup
 	kept    []*file // see keepOpen
@@ -51,14 +51,14 @@ type thread struct {
 	dir string
 }
 
-func mount(h *clustertest.Host, t testing.TB, dir string) thread {
+func mount(h *sim.Host, t testing.TB, dir string) thread {
 	k := &kernel{t: t, v: h.Volume(), locks: map[honeyant.Ino]chan struct{}{}, pages: map[page]bool{}}
 	return thread{kernel: k, dir: dir}.fork()
 }
 
 // fork returns another thread on the same machine.
 func (p thread) fork() thread {
-	p.ctx = context.WithValue(context.Background(), volume.ThreadKey{}, p.numbers.Add(1))
+	p.ctx = context.WithValue(context.Background(), vfs.ThreadKey{}, p.numbers.Add(1))
 	return p
 }
 
@@ -148,10 +148,10 @@ func (p thread) mkdirAll(name string) {
 	}
 	name, p.dir = path.Join(p.dir, name), "."
 	p.mkdirAll(path.Dir(name))
-	p.make(name, volume.NewNode{Mode: honeyant.ModeDir | 0o755})
+	p.make(name, vfs.NewNode{Mode: honeyant.ModeDir | 0o755})
 }
 
-func (p thread) make(name string, n volume.NewNode) {
+func (p thread) make(name string, n vfs.NewNode) {
 	n.Parent, n.Name = p.parent(name)
 	defer p.lock(n.Parent)()
 	p.lookup(n.Parent, n.Name)
@@ -160,7 +160,7 @@ func (p thread) make(name string, n volume.NewNode) {
 }
 
 func (p thread) symlink(name string) {
-	p.make(name, volume.NewNode{Mode: honeyant.ModeSymlink | 0o777, Target: "target"})
+	p.make(name, vfs.NewNode{Mode: honeyant.ModeSymlink | 0o777, Target: "target"})
 }
 
 func (p thread) link(from, to string) {
@@ -212,7 +212,7 @@ func (p thread) setXattr(ino honeyant.Ino, name string) {
 	p.check(p.v.SetXattr(p.ctx, &meta.SetXattr{Ino: ino, Name: name, Value: noise()[:150]}))
 }
 
-func (p thread) openDir(name string) *volume.Dir {
+func (p thread) openDir(name string) *vfs.Dir {
 	d, err := p.v.OpenDir(p.ctx, p.getAttr(p.stat(name).Ino).Ino)
 	p.check(err)
 	return d
@@ -239,7 +239,7 @@ func (p thread) syncDir(name string) {
 // file is a descriptor.
 type file struct {
 	thread
-	*volume.File
+	*vfs.File
 	flush  bool   // its close sends FLUSH
 	flock  uint64 // the owner of its lock, or 0
 	closed bool
@@ -266,7 +266,7 @@ func (k *kernel) closeAll() {
 
 func (p thread) open(name string, mode int) *file {
 	access := mode & syscall.O_ACCMODE
-	flags := volume.OpenFlags{Read: access != syscall.O_WRONLY, Write: access != syscall.O_RDONLY, Truncate: mode&syscall.O_TRUNC != 0}
+	flags := vfs.OpenFlags{Read: access != syscall.O_WRONLY, Write: access != syscall.O_RDONLY, Truncate: mode&syscall.O_TRUNC != 0}
 	f := &file{thread: p, flush: flags.Write}
 	dir, base := p.parent(name)
 	if mode&syscall.O_CREAT != 0 {
@@ -279,7 +279,7 @@ func (p thread) open(name string, mode int) *file {
 		return f
 	}
 	exclusive := mode&syscall.O_EXCL != 0
-	_, f.File, err = p.v.Create(p.ctx, volume.NewNode{Parent: dir, Name: base, Mode: 0o644}, flags, exclusive)
+	_, f.File, err = p.v.Create(p.ctx, vfs.NewNode{Parent: dir, Name: base, Mode: 0o644}, flags, exclusive)
 	p.check(err)
 	f.flush = !exclusive || flags.Read || !p.v.InBulkWork(p.ctx) || !f.WithoutFlush()
 	return f
@@ -314,7 +314,7 @@ func (f *file) writeAt(off int64, size int) {
 	if f.Flags().Read {
 		f.getXattr(f.Ino(), "security.capability")
 	}
-	_, err := f.WriteAt(f.ctx, noise()[off%(4<<20):][:size], off, volume.WriteFlags{At: true, By: f.kernel})
+	_, err := f.WriteAt(f.ctx, noise()[off%(4<<20):][:size], off, vfs.WriteFlags{At: true, By: f.kernel})
 	f.check(err)
 }
 
@@ -348,5 +348,5 @@ func (f *file) close() {
 		f.check(f.Flush(f.ctx, processOwner))
 	}
 	f.closing.Go(func() { f.check(f.Release(context.Background(), f.flock)) })
-	clustertest.Sleep(time.Nanosecond) // lets it begin
+	sim.Sleep(time.Nanosecond) // lets it begin
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/test/sim"
 )
 
 func TestLockHandovers(t *testing.T) { check(t, limits, handovers) }
@@ -50,9 +50,9 @@ func (c *colony) jobs(row string, length time.Duration, programs ...thread) {
 				done++
 				began, last, freed = done, n, time.Now().Add(length)
 				mu.Unlock()
-				clustertest.Sleep(length)
+				sim.Sleep(length)
 				f.check(f.v.Unlock(f.Through(f.ctx), f.Ino(), lock))
-				clustertest.Sleep(time.Millisecond)
+				sim.Sleep(time.Millisecond)
 			}
 		})
 	}

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/test/sim"
 )
 
 // What another machine uses is durable on return, unless the policy asks for less.
@@ -27,7 +27,7 @@ func removeListed(c *colony) { c.removeListed("") }
 
 func lazyNames(c *colony) {
 	c.store.check(c.store.v.Sync(c.store.ctx))
-	err := c.Leader().Node().SetPolicy(c.store.ctx, node.PolicyRequest{Path: "/work", Set: []string{"names=lazy"}})
+	err := c.Leader().Node().SetPolicy(c.store.ctx, daemon.PolicyRequest{Path: "/work", Set: []string{"names=lazy"}})
 	c.store.check(err)
 	c.removeListed(" with names=lazy")
 }
@@ -37,7 +37,7 @@ func (c *colony) removeListed(policy string) {
 	c.store.in("listed").unpack(names)
 	c.spread(trip)
 	c.b.listLong("listed")
-	clustertest.Sleep(2 * time.Second)
+	sim.Sleep(2 * time.Second)
 	before := c.a.v.Stats().Journal.Flushes
 	c.once("rm -r that B has just listed"+policy+", per file", len(names), func() { c.a.walk("listed", c.a.remove) })
 	c.record("that rm -r"+policy+", in flushes of the journal", float64(c.a.v.Stats().Journal.Flushes-before))
@@ -52,7 +52,7 @@ func followedLog(c *colony) {
 	c.a.createSynced("log", 5000)
 	tail := c.b.open("log", syscall.O_RDONLY)
 	defer tail.close()
-	log, err := c.a.v.Open(c.a.ctx, tail.Ino(), volume.OpenFlags{Write: true, Append: true})
+	log, err := c.a.v.Open(c.a.ctx, tail.Ino(), vfs.OpenFlags{Write: true, Append: true})
 	c.a.check(err)
 	c.spread(trip)
 	first := c.b.getAttr(tail.Ino())
@@ -61,16 +61,16 @@ func followedLog(c *colony) {
 	following.Go(func() {
 		for last.Size < first.Size+lines*length && !c.TB.Failed() {
 			last = c.b.getAttr(tail.Ino())
-			clustertest.Sleep(time.Millisecond)
+			sim.Sleep(time.Millisecond)
 		}
 	})
 	var waited time.Duration
 	for range lines {
 		began := time.Now()
-		_, err := log.WriteAt(c.a.ctx, noise()[:length], 0, volume.WriteFlags{})
+		_, err := log.WriteAt(c.a.ctx, noise()[:length], 0, vfs.WriteFlags{})
 		c.a.check(err)
 		waited += time.Since(began)
-		clustertest.Sleep(pause)
+		sim.Sleep(pause)
 	}
 	following.Wait()
 	c.a.check(log.Release(c.a.ctx, 0))
@@ -87,13 +87,13 @@ func listedLogs(c *colony) {
 	for n := range logs {
 		name := fmt.Sprint("logs/", n)
 		c.a.create(name, 5000)
-		log, err := c.a.v.Open(c.a.ctx, c.a.stat(name).Ino, volume.OpenFlags{Write: true, Append: true})
+		log, err := c.a.v.Open(c.a.ctx, c.a.stat(name).Ino, vfs.OpenFlags{Write: true, Append: true})
 		c.a.check(err)
 		writing.Go(func() {
 			for !done.Load() {
-				_, err := log.WriteAt(c.a.ctx, noise()[:100], 0, volume.WriteFlags{})
+				_, err := log.WriteAt(c.a.ctx, noise()[:100], 0, vfs.WriteFlags{})
 				c.a.check(err)
-				clustertest.Sleep(pause)
+				sim.Sleep(pause)
 			}
 			c.a.check(log.Release(c.a.ctx, 0))
 		})
@@ -103,7 +103,7 @@ func listedLogs(c *colony) {
 	// One stat depends on the writer's next step. So count a mean.
 	stat := func(n int) { c.b.stat(fmt.Sprint("logs/", n)) }
 	first := func(n int) {
-		clustertest.Sleep(1100 * time.Millisecond) // or B would prefetch all the logs
+		sim.Sleep(1100 * time.Millisecond) // or B would prefetch all the logs
 		stat(n)
 	}
 	c.each("a second stat of such a log", 3, 3*trip, first, stat)
@@ -118,17 +118,17 @@ func copiedLog(c *colony) {
 		c.a.createSynced(name, copiedSize)
 	}
 	c.spread(trip)
-	c.copyLog(busy, volume.OpenFlags{Write: true, Append: true})
-	c.copyLog(synced, volume.OpenFlags{Write: true, Append: true, Sync: true})
+	c.copyLog(busy, vfs.OpenFlags{Write: true, Append: true})
+	c.copyLog(synced, vfs.OpenFlags{Write: true, Append: true, Sync: true})
 	var following sync.WaitGroup
 	var done atomic.Bool
 	following.Go(func() {
 		for !done.Load() {
 			c.store.stat(followed)
-			clustertest.Sleep(trip / 4)
+			sim.Sleep(trip / 4)
 		}
 	})
-	c.copyLog(followed, volume.OpenFlags{Write: true, Append: true})
+	c.copyLog(followed, vfs.OpenFlags{Write: true, Append: true})
 	done.Store(true)
 	following.Wait()
 }
@@ -136,7 +136,7 @@ func copiedLog(c *colony) {
 const copiedSize = 2 << 20
 
 // copyLog lets the writer work for 10 ms after each line, and the reader after each read.
-func (c *colony) copyLog(name string, flags volume.OpenFlags) {
+func (c *colony) copyLog(name string, flags vfs.OpenFlags) {
 	const piece, length, pause = 8 << 10, 100, 10 * time.Millisecond
 	cat := c.b.open(name, syscall.O_RDONLY)
 	defer cat.close()
@@ -149,16 +149,16 @@ func (c *colony) copyLog(name string, flags volume.OpenFlags) {
 	writing.Go(func() {
 		for !done.Load() {
 			began := time.Now()
-			_, err := log.WriteAt(c.a.ctx, noise()[:length], 0, volume.WriteFlags{})
+			_, err := log.WriteAt(c.a.ctx, noise()[:length], 0, vfs.WriteFlags{})
 			c.a.check(err)
 			lines.Add(1)
 			waited += time.Since(began)
 			longest = max(longest, time.Since(began))
-			clustertest.Sleep(pause)
+			sim.Sleep(pause)
 		}
 		c.a.check(log.Release(c.a.ctx, 0))
 	})
-	clustertest.Sleep(time.Second)
+	sim.Sleep(time.Second)
 	c.once("cat of "+name+", per read", copiedSize/piece, func() {
 		got := make([]byte, piece)
 		for off := int64(0); off < copiedSize; off += piece {
@@ -169,7 +169,7 @@ func (c *colony) copyLog(name string, flags volume.OpenFlags) {
 			if size < written || !bytes.Equal(got, noise()[off:][:piece]) {
 				c.TB.Errorf("the read at %d has wrong bytes, or the size %d is below %d", off, size, written)
 			}
-			clustertest.Sleep(pause)
+			sim.Sleep(pause)
 		}
 	})
 	done.Store(true)

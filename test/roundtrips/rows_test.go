@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/test/sim"
 )
 
 func TestRoundTrips(t *testing.T) {
@@ -26,7 +26,7 @@ func git(c *colony) {
 	names := sources(2000)
 	c.spread(trip)
 	c.once("git clone, per file", len(names), func() { c.a.gitClone(names) })
-	clustertest.Sleep(2 * time.Second)
+	sim.Sleep(2 * time.Second)
 	c.a.gitStatus(names)
 	c.once("git status, warm", 1, func() { c.a.fork().gitStatus(names) })
 	c.once("git status, cold", 1, func() { c.b.gitStatus(names) })
@@ -42,7 +42,7 @@ func cold(c *colony) {
 	c.spread(trip)
 	order := rand.New(rand.NewPCG(1, 1)).Perm(len(names))
 	c.once("cold ls -lR, per directory", 40, func() { c.a.listLong("listed") })
-	clustertest.Sleep(time.Second)
+	sim.Sleep(time.Second)
 	c.once("cold grep -r, per directory", 40, func() {
 		c.a.walk("searched", func(name string) {
 			if a := c.a.stat(name); a.IsFile() {
@@ -50,7 +50,7 @@ func cold(c *colony) {
 			}
 		})
 	})
-	clustertest.Sleep(time.Second)
+	sim.Sleep(time.Second)
 	c.each("cold open and read by path", 40, 0, nil, func(i int) { c.a.read("opened/"+names[order[i]], whole) })
 	c.spread(2 * time.Millisecond)
 	c.once("cold ls -lR at 2 ms, per directory", 40, func() { c.b.listLong("near") })
@@ -74,7 +74,7 @@ func web(c *colony) {
 		on(i).runCode(code)
 		on(i).readCache()
 		on(i).session(i % 12)
-		clustertest.Sleep(pause)
+		sim.Sleep(pause)
 	}
 	c.spread(trip)
 	c.each("warm code", 20, pause, nil, func(i int) { on(i).runCode(code) })
@@ -89,7 +89,7 @@ func web(c *colony) {
 			on(i).replaceCache(i)
 		}
 	})
-	clustertest.Sleep(time.Second) // the journals of the last row are flushed
+	sim.Sleep(time.Second) // the journals of the last row are flushed
 	c.each("new session file", 16, pause, nil, newSession)
 	c.each("session in turn", 22, pause, nil, func(i int) { on(i).session((i + 1) % 11) })
 	c.each("replace a cache file", 12, pause, func(i int) { on(i + 1).readCache() }, func(i int) { on(i).replaceCache(i) })
@@ -106,7 +106,7 @@ func trees(c *colony) {
 	c.b.listLong("removed")
 	c.b.listLong("moved")
 	c.spread(trip)
-	clustertest.Sleep(70 * time.Second)
+	sim.Sleep(70 * time.Second)
 	c.once("rsync of a new tree, per file", len(many), func() { c.a.fork().in("copy").rsync(many) })
 	p := c.a.fork()
 	c.once("rm -r that only A has seen, per file", len(many), func() { p.walk("own", p.remove) })
@@ -147,7 +147,7 @@ func ranges(c *colony) {
 	}
 	sparse.close()
 	c.spread(trip)
-	for row, mode := range map[string]uint32{"fallocate": volume.FallocKeepSize, "posix_fallocate": 0} {
+	for row, mode := range map[string]uint32{"fallocate": vfs.FallocKeepSize, "posix_fallocate": 0} {
 		row = "1 MiB with " + row + " before each write"
 		before := c.trace.commits.Load()
 		c.once(row, 1, func() { c.a.writeAllocating(row, mode, 1<<20) })

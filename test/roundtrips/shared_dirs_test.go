@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/clustertest"
-	"github.com/honeyant/honeyant/internal/mount/kernelcache"
+	"github.com/honeyant/honeyant/filesystem/fuse/kernelcache"
+	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/rpc"
-	"github.com/honeyant/honeyant/volume"
+	"github.com/honeyant/honeyant/test/sim"
 )
 
 var sharedDirLimits = map[string]float64{
@@ -99,7 +99,7 @@ func (c *colony) onBoth(lag time.Duration, work func(p thread, machine int)) {
 	var both sync.WaitGroup
 	for machine, p := range []thread{c.a, c.b} {
 		both.Go(func() {
-			clustertest.Sleep(time.Duration(machine) * lag)
+			sim.Sleep(time.Duration(machine) * lag)
 			work(p, machine)
 		})
 	}
@@ -147,7 +147,7 @@ func sharedCreates(c *colony) {
 		c.b.listLong("shared")
 		c.a.listLong("shared")
 		[]thread{c.a, c.b}[i%2].create(fmt.Sprint("shared/", i), 100)
-		clustertest.Sleep(1500 * time.Millisecond)
+		sim.Sleep(1500 * time.Millisecond)
 	}
 	c.spread(trip)
 	sent := c.countRequests(machineA, machineB)
@@ -157,7 +157,7 @@ func sharedCreates(c *colony) {
 				f := p.open(fmt.Sprint("shared/", machine, "-", i), syscall.O_WRONLY|syscall.O_CREAT|syscall.O_TRUNC)
 				f.pwrite(4096)
 				f.close()
-				clustertest.Sleep(4 * time.Millisecond) // its own work, or one turn would do for all
+				sim.Sleep(4 * time.Millisecond) // its own work, or one turn would do for all
 			})
 		})
 	})
@@ -189,10 +189,10 @@ func statBesideWriter(c *colony) {
 	writing.Go(func() {
 		for i := 0; !done.Load(); i++ {
 			c.b.open(fmt.Sprint("busy/new", i), syscall.O_WRONLY|syscall.O_CREAT).close()
-			clustertest.Sleep(time.Millisecond)
+			sim.Sleep(time.Millisecond)
 		}
 	})
-	clustertest.Sleep(10 * trip)
+	sim.Sleep(10 * trip)
 	sent := c.countRequests(machineA)
 	c.each("stat beside a writer, with 300 cached names", 1, 0, nil, func(int) {
 		c.a.getAttr(dir)
@@ -223,8 +223,8 @@ func (p thread) cacheNames(dir honeyant.Ino) *cachedNames {
 	d, err := p.v.OpenDir(p.ctx, dir)
 	p.check(err)
 	defer d.Close()
-	_, k.stop = p.v.Keep(func(_ context.Context, inos []honeyant.Ino, why volume.Cause) {
-		_ = k.Recalled(inos, why == volume.ChangedRemotely).Run(k.do)
+	_, k.stop = p.v.Keep(func(_ context.Context, inos []honeyant.Ino, why vfs.Cause) {
+		_ = k.Recalled(inos, why == vfs.ChangedRemotely).Run(k.do)
 	})
 	p.check(d.Read(p.ctx, 0, false, func(e meta.DirEntry) bool {
 		lease := func() time.Duration { return p.v.NameLease(dir, e.Name, e.Ino) }

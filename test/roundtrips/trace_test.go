@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/clustertest"
+	"github.com/honeyant/honeyant/internal/rpc"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/rpc"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/test/sim"
 )
 
 var (
@@ -36,7 +36,7 @@ type call struct {
 }
 
 // tap begins to watch the links. Without -trace, those of A and B are enough.
-func (t *tracer) tap(c *clustertest.Cluster) {
+func (t *tracer) tap(c *sim.Cluster) {
 	t.calls = map[call]string{}
 	for _, from := range c.Hosts() {
 		for _, to := range c.Hosts() {
@@ -73,7 +73,7 @@ func (t *tracer) count(from, to honeyant.NodeID, p rpc.Proto, b []byte) {
 }
 
 // follow traces a row, if it is wanted, until stop is called.
-func (t *tracer) follow(c *clustertest.Cluster, row string) (stop func()) {
+func (t *tracer) follow(c *sim.Cluster, row string) (stop func()) {
 	if *traced == "" || !strings.Contains(row, *traced) {
 		return func() {}
 	}

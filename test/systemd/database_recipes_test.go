@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/test/internal/lifetime"
 )
 
@@ -153,9 +153,9 @@ func (s *site) changeACommand() {
 func (s *site) adopt() {
 	s.onServers(func(int) string { return "honeyant node allow services" })
 	s.until("the runners to be gone", func() bool {
-		var all []admin.ServiceStatus
+		var all []api.ServiceStatus
 		out, _ := s.machines[2].try("honeyant", "service", "ls", "--json")
-		return json.Unmarshal([]byte(out), &all) == nil && !slices.ContainsFunc(all, func(one admin.ServiceStatus) bool { return one.State != "ended" })
+		return json.Unmarshal([]byte(out), &all) == nil && !slices.ContainsFunc(all, func(one api.ServiceStatus) bool { return one.State != "ended" })
 	})
 	s.app = s.machines[2]
 	for _, d := range s.databases[:3] {

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/ready"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster/ready"
 	"github.com/honeyant/honeyant/test/internal/lifetime"
 )
 
@@ -257,12 +257,12 @@ func (s *site) moveTo(i int) {
 	name := fmt.Sprint("box", i+1)
 	for _, d := range s.databases {
 		dir := "/srv/colony/" + d.name
-		var found admin.ServiceStatus
+		var found api.ServiceStatus
 		s.until(dir+" to run and have a standby", func() bool {
-			var all []admin.ServiceStatus
+			var all []api.ServiceStatus
 			out, _ := s.machines[2].try("honeyant", "service", "ls", "--json")
 			_ = json.Unmarshal([]byte(out), &all) // there is no list during an election
-			at := slices.IndexFunc(all, func(one admin.ServiceStatus) bool { return one.Path == dir })
+			at := slices.IndexFunc(all, func(one api.ServiceStatus) bool { return one.Path == dir })
 			if at >= 0 {
 				found = all[at]
 			}

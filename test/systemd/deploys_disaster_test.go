@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 func (d *deploys) restoreFromFarCopy() {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 type deployRound struct {
@@ -161,7 +161,7 @@ func (d *deploys) replaceMachine() {
 		d.shell("honeyant up --capacity 4GiB --replace box1 " + strings.Join(d.hosts[1:], " "))
 		d.mendUntilPromised()
 		d.desk().until(5*time.Minute, "box4 to have its images", func() bool {
-			return !slices.ContainsFunc(d.status().Services, func(s admin.ServiceStatus) bool {
+			return !slices.ContainsFunc(d.status().Services, func(s api.ServiceStatus) bool {
 				return s.Name != "box4" && !slices.Contains(s.Standby, "box4")
 			})
 		})

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 

@@ -10,17 +10,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
 // fleet is machines with a real sshd in a network of their own, and a person's machine beside them.
 type fleet struct {
 	t        *testing.T
-	places   []*testcolony.Machine // have the networks of the machines
-	person   *testcolony.Machine
+	places   []*localcluster.Machine // have the networks of the machines
+	person   *localcluster.Machine
 	config   string // of ssh
 	machines []*container
 	hosts    []string // their names for ssh
@@ -42,9 +42,9 @@ func newFleetWithNAT(t *testing.T, count, hidden int) *fleet {
 	if _, err := os.Stat("/usr/sbin/sshd"); err != nil {
 		t.Fatal("needs sshd (apt-get install openssh-server)")
 	}
-	o := testcolony.Options{Machines: count, Clients: 1, NAT: hidden, Namespaces: true, Subnet: subnet, Program: "../../bin/honeyant"}
+	o := localcluster.Options{Machines: count, Clients: 1, NAT: hidden, Namespaces: true, Subnet: subnet, Program: "../../bin/honeyant"}
 	check(t, o.Check())
-	all := testcolony.New(t, o).Machines
+	all := localcluster.New(t, o).Machines
 	for _, m := range all {
 		if !m.BehindNAT() {
 			run(t, "ip", "-n", m.Namespace(), "route", "add", "default", "via", subnet+".254")
@@ -119,7 +119,7 @@ func (f *fleet) say(program string, args ...string) (string, error) {
 }
 
 // status is what a machine says of the colony.
-func (c *container) status() (s admin.Status) {
+func (c *container) status() (s api.Status) {
 	c.t.Helper()
 	check(c.t, json.Unmarshal([]byte(c.do("honeyant", "status", "--json")), &s))
 	return s
@@ -176,7 +176,7 @@ func (f *fleet) rest() (errors [][]string) {
 func laterProgram(t *testing.T) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "honeyant")
-	run(t, "go", "build", "-ldflags=-s -w -X github.com/honeyant/honeyant/internal/util/version.linked=later", "-o", program, "github.com/honeyant/honeyant/cmd/honeyant")
+	run(t, "go", "build", "-ldflags=-s -w -X github.com/honeyant/honeyant/internal/version.linked=later", "-o", program, "github.com/honeyant/honeyant/cmd/honeyant")
 	return program
 }
 
@@ -253,7 +253,7 @@ func TestFleetOfTheFirstRelease(t *testing.T) {
 	program, err := filepath.Abs("../../bin/honeyant")
 	check(t, err)
 	f := newFleet(t, 3)
-	var made struct{ Join admin.Join }
+	var made struct{ Join api.Join }
 	for i := range 3 {
 		f.add(true)
 		c := f.machines[i]

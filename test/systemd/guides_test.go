@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/internal/shown"
 )
 

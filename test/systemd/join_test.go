@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/dist"
-	"github.com/honeyant/honeyant/vm"
+	"github.com/honeyant/honeyant/provision/cloud"
 )
 
 // machineJoins: the script that `honeyant vm create` gives a new machine, as cloud-init runs it
@@ -18,12 +18,12 @@ func machineJoins(c *container) {
 	at := "127.0.0.1:" + port
 	c.do("honeyant", "init", "--dir", first, "--name", "first", "--listen", at, "--advertise", at, "--capacity", "64MiB")
 	c.do("systemd-run", "--unit=first", "honeyant", "serve", "--dir", first)
-	colony := admin.NewClient(filepath.Join(c.root, first))
-	var offer admin.ProgramOffer
-	var join admin.Join
+	colony := api.NewClient(filepath.Join(c.root, first))
+	var offer api.ProgramOffer
+	var join api.Join
 	c.until(30*time.Second, "the colony", func() bool {
-		return colony.Call(c.t.Context(), "program", admin.ProgramRequest{Seconds: 300}, &offer) == nil &&
-			colony.Call(c.t.Context(), "token.create", admin.TokenRequest{TTLSeconds: 300, Uses: 1}, &join) == nil
+		return colony.Call(c.t.Context(), "program", api.ProgramRequest{Seconds: 300}, &offer) == nil &&
+			colony.Call(c.t.Context(), "token.create", api.TokenRequest{TTLSeconds: 300, Uses: 1}, &join) == nil
 	})
 
 	// A new machine has nothing of honeyant.
@@ -32,9 +32,9 @@ func machineJoins(c *container) {
 		c.do("rm", file.Path)
 	}
 	c.do("systemctl", "daemon-reload")
-	script := vm.Script("ssh-ed25519 AAAA me@home", &vm.Joining{Program: "https://" + at + offer.Path, SHA256: offer.SHA256, Address: at, Token: join.Token, Name: "ant-1", Capacity: "64MiB"})
-	if out, err := c.try("sh", "-c", vm.Line(script)); err != nil {
-		log, _ := os.ReadFile(filepath.Join(c.root, vm.JoinLog))
+	script := cloud.Script("ssh-ed25519 AAAA me@home", &cloud.Joining{Program: "https://" + at + offer.Path, SHA256: offer.SHA256, Address: at, Token: join.Token, Name: "ant-1", Capacity: "64MiB"})
+	if out, err := c.try("sh", "-c", cloud.Line(script)); err != nil {
+		log, _ := os.ReadFile(filepath.Join(c.root, cloud.JoinLog))
 		c.t.Fatalf("%v: %s\n%s", err, out, log)
 	}
 	if s := c.property(nodeUnit, "ActiveState") + " " + c.property(nodeUnit, "UnitFileState"); s != "active enabled" {
@@ -46,7 +46,7 @@ func machineJoins(c *container) {
 		}
 	}
 	c.until(30*time.Second, "the machine in the colony", func() bool {
-		var s admin.Status
+		var s api.Status
 		err := colony.Call(c.t.Context(), "status", nil, &s)
 		return err == nil && len(s.Nodes) == 2 && s.Nodes[1].Name == "ant-1" && s.Nodes[1].Address == "127.0.0.1:7268" && s.Nodes[1].State == "up"
 	})

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 // TestFleetBehindNAT: one command takes three bare machines to a mounted colony, though the first
@@ -33,10 +33,10 @@ func TestFleetBehindNAT(t *testing.T) {
 			t.Errorf("read %s, wrote %s", got, sum)
 		}
 	}
-	var s admin.Status
+	var s api.Status
 	office.until(time.Minute, "two copies, and three voters", func() bool {
 		out, _ := office.try("honeyant", "status", "--json")
-		s = admin.Status{}
+		s = api.Status{}
 		return json.Unmarshal([]byte(out), &s) == nil && s.BesidesRelays == 1 && s.Chunks.Total > 0 && s.Chunks.UnderReplicated == 0
 	})
 	if s.CanLose != 0 || s.Nodes[0].Address != f.hosts[0]+":7268" || s.Nodes[1].Address != "nat" || s.Nodes[2].Address != "nat" {

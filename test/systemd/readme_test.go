@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/vm/vmtest"
+	"github.com/honeyant/honeyant/provision/cloud/cloudtest"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 // row is one of the table "Common tasks" in the manual's index.
@@ -174,7 +174,7 @@ type tasks struct {
 	// What stands for the Internet, all at one URL.
 	outside         string
 	archive, photos *buckettest.Server
-	provider        *vmtest.Server
+	provider        *cloudtest.Server
 	phone           chan string // the paths of the messages for ntfy
 }
 
@@ -184,7 +184,7 @@ func (f *fleet) commonTasks() {
 	whole := f.t
 	program, err := filepath.Abs("../../bin/honeyant")
 	check(whole, err)
-	u := &tasks{fleet: f, program: program, c: f.machines[0], archive: buckettest.New(), photos: buckettest.New(), provider: vmtest.Lightsail(whole), phone: make(chan string, 1)}
+	u := &tasks{fleet: f, program: program, c: f.machines[0], archive: buckettest.New(), photos: buckettest.New(), provider: cloudtest.Lightsail(whole), phone: make(chan string, 1)}
 	u.outside = f.person.Colony.Serve(http.HandlerFunc(u.playOutside))
 	become := func(t *testing.T) {
 		f.t = t

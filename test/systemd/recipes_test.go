@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/test/internal/shown"
 )
 
@@ -106,7 +106,7 @@ func TestRecipesForNetworks(t *testing.T) {
 	hosts := []string{"203.0.113.1", f.hosts[0], "198.51.100.2", f.hosts[1], "192.0.2.3", f.hosts[2]}
 	works := func(network, file string) {
 		t.Helper()
-		var s admin.Status
+		var s api.Status
 		f.machines[0].until(2*time.Minute, "a machine to spare", func() bool { s = f.machines[0].status(); return s.CanLose == 1 })
 		for i, n := range s.Nodes {
 			if n.Address != fmt.Sprintf("%s.%d:7268", network, i+1) || n.Zone == "" {

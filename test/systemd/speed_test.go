@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const (
@@ -146,7 +146,7 @@ func (f *fleet) addPlain(packages string) *container {
 func (f *fleet) contender(place int, machines ...*container) *contender {
 	transport := &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return testcolony.Dialer{From: f.person}.DialContext(ctx, "tcp", host(place)+":443")
+			return localcluster.Dialer{From: f.person}.DialContext(ctx, "tcp", host(place)+":443")
 		},
 		TLSClientConfig:    &tls.Config{InsecureSkipVerify: true},
 		DisableCompression: true,

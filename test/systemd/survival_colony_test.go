@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 
@@ -192,13 +192,13 @@ func (s *survival) attempt(c *container, command string) error {
 }
 
 // status asks the machines in turn, since one may be cut off.
-func (s *survival) status() (status admin.Status) {
+func (s *survival) status() (status api.Status) {
 	for place, c := range s.machines {
 		if place == s.dead {
 			continue
 		}
 		out, _ := c.try("timeout", "15", "honeyant", "status", "--json")
-		status = admin.Status{}
+		status = api.Status{}
 		err := json.Unmarshal([]byte(out), &status)
 		if err == nil && status.Availability.Sites.Total > 0 {
 			break

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/util/seedtest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/seedtest"
 )
 
 var (
@@ -82,10 +82,10 @@ func (s *survival) logf(format string, args ...any) {
 	s.t.Log(time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
 }
 
-func promises(status admin.Status) bool { return status.Availability.CanLose > 0 }
+func promises(status api.Status) bool { return status.Availability.CanLose > 0 }
 
 // followAdvice types each step that status prints.
-func (s *survival) followAdvice(status admin.Status) {
+func (s *survival) followAdvice(status api.Status) {
 	for _, finding := range status.Findings {
 		step := mendingStep.FindStringSubmatch(finding.Do)
 		if step != nil {
@@ -135,7 +135,7 @@ func (s *survival) mendByStatus(failure error) {
 	s.t.Helper()
 	status := s.status()
 	s.logf("%v\n%s", failure, status.Headline)
-	admits := slices.ContainsFunc(status.Findings, func(f admin.Finding) bool { return f.Effect == "failing" })
+	admits := slices.ContainsFunc(status.Findings, func(f api.Finding) bool { return f.Effect == "failing" })
 	if !admits && s.served() != nil {
 		s.t.Fatalf("visitors have failed for %s, and status has only %+v", admitTime, status.Findings)
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 const (
@@ -119,9 +119,9 @@ func (u *tasks) service() {
 func (u *tasks) awaitStandby(path, machine string) {
 	u.t.Helper()
 	u.c.until(time.Minute, machine+" to stand by", func() bool {
-		var services []admin.ServiceStatus
+		var services []api.ServiceStatus
 		check(u.t, json.Unmarshal([]byte(u.sh("honeyant service ls --json")), &services))
-		return slices.ContainsFunc(services, func(s admin.ServiceStatus) bool {
+		return slices.ContainsFunc(services, func(s api.ServiceStatus) bool {
 			return strings.HasSuffix(s.Path, path) && slices.Contains(s.Standby, machine)
 		})
 	})

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/vm/vmtest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/cloud/cloudtest"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 // taskChecks has a check for each row of the index's table, by its first column. A check runs all
@@ -66,7 +66,7 @@ func (u *tasks) save(path string) {
 // stores returns where the first chunk of a file has sound copies.
 func (u *tasks) stores(path string) (names []string) {
 	u.t.Helper()
-	var r admin.WhyReport
+	var r api.WhyReport
 	check(u.t, json.Unmarshal([]byte(u.sh("honeyant why --json "+path)), &r))
 	for _, chunk := range r.Chunks[:min(1, len(r.Chunks))] {
 		for _, replica := range chunk.Replicas {
@@ -277,7 +277,7 @@ func (u *tasks) bench() {
 func (u *tasks) rent() {
 	u.useAccount("AKIDEXAMPLE", "secret")
 	rented, script := u.machines[4], make(chan error, 1)
-	u.provider.Made = func(i vmtest.Instance) {
+	u.provider.Made = func(i cloudtest.Instance) {
 		go func() {
 			_, err := rented.try("env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "sh", "-c", i.Script)
 			script <- err

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 var tutorialMemory = flag.Int("memory", 1024, "MiB for each machine of the tutorial; 0: no limit")
@@ -240,7 +240,7 @@ func (h *hosting) newest() *container { return h.machines[h.living[len(h.living)
 // handDatabaseTo makes each failure the worst one.
 func (h *hosting) handDatabaseTo(place int) {
 	h.t.Helper()
-	var services []admin.ServiceStatus
+	var services []api.ServiceStatus
 	check(h.t, json.Unmarshal([]byte(h.newest().do("honeyant", "service", "ls", "--json")), &services))
 	if name := fmt.Sprint("box", place+1); services[0].Name != name {
 		h.newest().do("honeyant", "service", "handover", "/srv/colony/mariadb", "--to", name)

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 const (

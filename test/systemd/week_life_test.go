@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/admin"
-	records "github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
 )
 
 // diaryServer writes each entry to its database and to a file. As a job, it only notes who it is.
@@ -235,15 +235,15 @@ func (l *life) cutRemovals() {
 func (l *life) watchUntilSettled(look func()) {
 	l.world.await("the end of the change", func() error {
 		look()
-		daemon := admin.NewClient(fmt.Sprintf("/proc/%d/root/var/lib/honeyant", l.desk().init))
+		daemon := api.NewClient(fmt.Sprintf("/proc/%d/root/var/lib/honeyant", l.desk().init))
 		colony := registry.Client{Call: daemon.Call}
 		procedures, unread := registry.ListJSON[struct{ Ended bool }](l.t.Context(), colony, "procedures/")
 		if slices.Contains(procedures, struct{ Ended bool }{}) {
 			return errors.New("a procedure is open")
 		}
-		changes, err := registry.ListJSON[records.Change](l.t.Context(), colony, records.ChangePrefix)
+		changes, err := registry.ListJSON[spec.Change](l.t.Context(), colony, spec.ChangePrefix)
 		for _, c := range changes {
-			isWatched := c.State == records.Working && !c.Pause
+			isWatched := c.State == spec.Working && !c.Pause
 			if c.App == "diary" && c.State.Open() && !isWatched {
 				return fmt.Errorf("it goes on: %+v", c)
 			}

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/util/seedtest"
+	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/test/internal/engine"
 )
 

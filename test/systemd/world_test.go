@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const (
@@ -28,13 +28,13 @@ type world struct {
 	*fleet
 	dir, address string
 	key          string // the file with which one may change the zone
-	dialer       testcolony.Dialer
+	dialer       localcluster.Dialer
 	roots        *x509.CertPool
 }
 
 func newWorld(f *fleet) *world {
 	f.t.Helper()
-	w := &world{fleet: f, dialer: testcolony.Dialer{From: f.person}, dir: f.t.TempDir(), address: host(len(f.places))}
+	w := &world{fleet: f, dialer: localcluster.Dialer{From: f.person}, dir: f.t.TempDir(), address: host(len(f.places))}
 	w.key = w.at("key.conf")
 	w.startNameServer()
 	w.startAuthority()

@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/internal/testing/testcolony/cheap"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
+	"github.com/honeyant/honeyant/test/internal/cheap"
 )
 
 const (
@@ -29,13 +29,13 @@ const (
 	healLimit = 3 * time.Minute
 )
 
-type machine = testcolony.Machine
+type machine = localcluster.Machine
 
-var needs = testcolony.Options{Namespaces: true, DiskMiB: 2048}
+var needs = localcluster.Options{Namespaces: true, DiskMiB: 2048}
 
 // colony plays the operator and systemd for one colony, over several rounds.
 type colony struct {
-	*testcolony.Colony
+	*localcluster.Colony
 	*run
 	t       *testing.T
 	work    string // has the history and the programs' logs
@@ -44,8 +44,8 @@ type colony struct {
 	living   []*machine        // all but those whose fault never heals
 	off      map[*machine]bool // their daemons are not to run
 	full     map[*machine]bool
-	harmed   map[*machine]bool     // their daemons may end by themselves
-	daemons  []*testcolony.Process // the first of each machine
+	harmed   map[*machine]bool       // their daemons may end by themselves
+	daemons  []*localcluster.Process // the first of each machine
 	prepared []workload
 	timeline []string
 	maimed   bool      // it has lost more machines than its files have copies
@@ -73,7 +73,7 @@ func newColony(t *testing.T, r *run, size int) *colony {
 		o.DiskMiB = 8192 // for many copies of a tree
 		c.Colony, c.hardware = cheap.New(t, o)
 	} else {
-		c.Colony = testcolony.New(t, o)
+		c.Colony = localcluster.New(t, o)
 	}
 	c.living, c.history.path = c.Machines, filepath.Join(c.work, "history")
 	c.Must(os.Mkdir(c.work, 0o755))
@@ -89,7 +89,7 @@ func newColony(t *testing.T, r *run, size int) *colony {
 	}
 	c.awaitWhole()
 	c.await(healLimit, "the newest format level", func() bool {
-		r, err := c.Machines[0].Call(testcolony.CallLimit, "upgrade", "--finish")
+		r, err := c.Machines[0].Call(localcluster.CallLimit, "upgrade", "--finish")
 		return err == nil && r.Code == 0
 	})
 	return c
@@ -100,9 +100,9 @@ func (c *colony) end() {
 	if c.t.Failed() {
 		for _, m := range c.Machines {
 			s, _ := m.Call(slack, "status", "--json")
-			stacks, _ := output("", "curl", "-sm", "5", "--unix-socket", filepath.Join(m.Dir, admin.SocketName), "http://honeyant/debug/pprof/goroutine?debug=2")
+			stacks, _ := output("", "curl", "-sm", "5", "--unix-socket", filepath.Join(m.Dir, api.SocketName), "http://honeyant/debug/pprof/goroutine?debug=2")
 			os.WriteFile(filepath.Join(c.work, m.Name+".state"), []byte(s.Out+s.Errs+stacks), 0o644)
-			testcolony.Run("cp", m.Log, c.work)
+			localcluster.Run("cp", m.Log, c.work)
 		}
 		timeline := strings.Join(c.timeline, "\n") + "\n"
 		os.WriteFile(filepath.Join(c.work, "timeline"), []byte(timeline), 0o644)
@@ -256,7 +256,7 @@ func (c *colony) addBucketAt(server *buckettest.Server) {
 			c.note("%v", err)
 			return false
 		}
-		r, err := m.Call(testcolony.CallLimit, "backup", "now") // store add does not wait long for one
+		r, err := m.Call(localcluster.CallLimit, "backup", "now") // store add does not wait long for one
 		return err == nil && r.Code == 0
 	})
 }
@@ -277,7 +277,7 @@ func (c *colony) onBucket(m *machine, args ...string) error {
 }
 
 // insist repeats a command until it succeeds: the leader may change, or not be elected yet.
-func (c *colony) insist(m *machine, args ...string) (r testcolony.Result) {
+func (c *colony) insist(m *machine, args ...string) (r localcluster.Result) {
 	c.t.Helper()
 	var err error
 	if !c.within(healLimit, func() bool {
@@ -290,13 +290,13 @@ func (c *colony) insist(m *machine, args ...string) (r testcolony.Result) {
 }
 
 // spawn starts a checked program on a machine. under is put before its command line.
-func (c *colony) spawn(m *machine, p program, under ...string) *testcolony.Process {
+func (c *colony) spawn(m *machine, p program, under ...string) *localcluster.Process {
 	for _, m := range c.Machines {
 		p.Machines = append(p.Machines, m.Name)
 	}
 	p.Machine, p.Next = m.Name, c.next(m).Name
 	p.Mount, p.NodeDir, p.Honeyant, p.Work, p.Living = m.Mount, m.Dir, m.Program, c.work, len(c.living)
-	p.Unbroken = len(c.living) == len(c.Machines) && !slices.ContainsFunc(c.daemons, func(d *testcolony.Process) bool { return d.Exited(0) })
+	p.Unbroken = len(c.living) == len(c.Machines) && !slices.ContainsFunc(c.daemons, func(d *localcluster.Process) bool { return d.Exited(0) })
 	spec, _ := json.Marshal(p)
 	self, err := os.Executable()
 	c.Must(err)

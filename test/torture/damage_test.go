@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 const (
@@ -185,10 +185,10 @@ func (r *round) noticed() bool {
 func (r *round) askFsck() {
 	vouched := 0
 	r.within(notice, func() bool {
-		var report admin.FsckReport
+		var report api.FsckReport
 		_, err := r.healthy()[0].Ask(callsEnd, &report, "fsck")
 		s, _ := r.healthy()[0].Status()
-		up := slices.ContainsFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.Name == r.victim.Name && n.State == "up" })
+		up := slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == r.victim.Name && n.State == "up" })
 		if r.noticed() {
 			return true
 		}

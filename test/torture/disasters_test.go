@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 const (
@@ -191,9 +191,9 @@ func (r *round) removeOthers() {
 func (r *round) believeReports() {
 	r.awaitWhole()
 	r.task(r.victim, "list", r.workloads[0]) // that waits until each log is replayed or given up
-	var report admin.FsckReport
+	var report api.FsckReport
 	r.await(healLimit, "fsck to see all stores", func() bool {
-		report = admin.FsckReport{}
+		report = api.FsckReport{}
 		_, err := r.victim.Ask(callsEnd, &report, "fsck")
 		return err == nil && report.Inodes > 0 && len(report.StoresSkipped) == 0
 	})
@@ -201,12 +201,12 @@ func (r *round) believeReports() {
 		r.unreadable = append(r.unreadable, strings.TrimPrefix(f.Path, "/"))
 	}
 	r.note("fsck names %d lost files", len(r.unreadable))
-	var logs []admin.Loss
+	var logs []api.Loss
 	r.await(healLimit, "the record of losses to have all paths", func() bool {
-		var record admin.LossList
+		var record api.LossList
 		r.Must(json.Unmarshal([]byte(r.insist(r.victim, "losses", "--json").Out), &record))
-		logs = slices.DeleteFunc(record.Losses, func(l admin.Loss) bool { return l.Kind != "sync-log" })
-		return !slices.ContainsFunc(logs, func(l admin.Loss) bool { return l.Path == "" })
+		logs = slices.DeleteFunc(record.Losses, func(l api.Loss) bool { return l.Kind != "sync-log" })
+		return !slices.ContainsFunc(logs, func(l api.Loss) bool { return l.Path == "" })
 	})
 	for _, loss := range logs {
 		r.note("on record: the sync log of %s", loss.Path)
@@ -311,7 +311,7 @@ func restoreRewritten(r *round) func() {
 	r.stopPrograms()
 	r.Must(os.Remove(stopFile(r.work, r.number)))
 	extents := func() (n int) {
-		var why admin.WhyReport
+		var why api.WhyReport
 		r.Must(json.Unmarshal([]byte(r.insist(r.victim, "why", filepath.Join(r.victim.Mount, pieced), "--json").Out), &why))
 		for _, c := range why.Chunks {
 			n += c.Extents

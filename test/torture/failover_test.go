@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/sqlshell"
 )
 
@@ -140,11 +140,11 @@ func TestFailOver(t *testing.T) {
 // services is a colony whose machines all have a runner for each database.
 type services struct {
 	*round
-	runners map[*machine][]*testcolony.Process
+	runners map[*machine][]*localcluster.Process
 }
 
 func newServices(c *colony, chance *rand.Rand) *services {
-	s := &services{round: &round{colony: c, plan: plan{chance: chance}}, runners: map[*machine][]*testcolony.Process{}}
+	s := &services{round: &round{colony: c, plan: plan{chance: chance}}, runners: map[*machine][]*localcluster.Process{}}
 	for _, w := range databases {
 		s.prepare(w)
 	}
@@ -169,18 +169,18 @@ func (s *services) startRunners(m *machine) {
 }
 
 // settled waits until each database runs, and all other machines stand by.
-func (s *services) settled() (all []admin.ServiceStatus) {
+func (s *services) settled() (all []api.ServiceStatus) {
 	s.await(callsEnd, "the services to run, with two machines standing by", func() bool {
 		for m, runners := range s.runners {
-			if slices.ContainsFunc(runners, func(p *testcolony.Process) bool { return p.Exited(0) }) {
+			if slices.ContainsFunc(runners, func(p *localcluster.Process) bool { return p.Exited(0) }) {
 				s.found("a runner on %s has ended: see its log", m.Name)
 			}
 		}
 		ctx, cancel := context.WithTimeout(s.t.Context(), slack)
 		defer cancel()
 		all = nil
-		err := admin.NewClient(s.living[0].Dir).Call(ctx, "service.ls", nil, &all)
-		return err == nil && len(all) == len(databases) && !slices.ContainsFunc(all, func(one admin.ServiceStatus) bool {
+		err := api.NewClient(s.living[0].Dir).Call(ctx, "service.ls", nil, &all)
+		return err == nil && len(all) == len(databases) && !slices.ContainsFunc(all, func(one api.ServiceStatus) bool {
 			return one.State != "running" || len(one.Standby) < len(s.living)-1
 		})
 	})
@@ -257,7 +257,7 @@ func (s *services) failOver(p plan, y *tally) {
 	}
 	s.await(callsEnd, "the old processes and addresses of "+victim.Name+" to go", func() bool {
 		return len(victim.Programs()) <= len(databases) && !s.hasAddress(victim) ||
-			slices.ContainsFunc(s.settled(), func(one admin.ServiceStatus) bool { return one.Name == victim.Name }) // it has moved back
+			slices.ContainsFunc(s.settled(), func(one api.ServiceStatus) bool { return one.Name == victim.Name }) // it has moved back
 	})
 	delete(s.harmed, victim)
 	s.checkHistory()

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 // The promises about time.
@@ -176,10 +176,10 @@ func flipStore(r *round) func() {
 	}
 	return func() {
 		ask := r.victim
-		scrub := func() admin.WorkerStatus {
-			var all []admin.WorkerStatus
+		scrub := func() api.WorkerStatus {
+			var all []api.WorkerStatus
 			ask.JSON(&all, "worker", "ls")
-			return all[slices.IndexFunc(all, func(w admin.WorkerStatus) bool { return w.Name == "scrub" })]
+			return all[slices.IndexFunc(all, func(w api.WorkerStatus) bool { return w.Name == "scrub" })]
 		}
 		ask.OK("worker", "pace", "scrub", "100%")
 		before, began := scrub(), now()

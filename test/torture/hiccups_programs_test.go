@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // copies is the workload of hiccups. None of its parts syncs. Its lines in the history have the
@@ -76,7 +76,7 @@ func makeSource(root string, chance *rand.Rand) error {
 	}
 	large := fillRandomly(chance, make([]byte, largeBytes))
 	errs = append(errs, os.WriteFile(filepath.Join(pick(chance, parents), "large"), large, 0o644))
-	errs = append(errs, testcolony.Run("tar", "cf", root+".tar", "-C", root, "."))
+	errs = append(errs, localcluster.Run("tar", "cf", root+".tar", "-C", root, "."))
 	return errors.Join(errs...)
 }
 

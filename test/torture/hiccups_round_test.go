@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // arrivalLimit is how late accepted data may be, once the colony is whole.
@@ -21,7 +21,7 @@ type hiccupRound struct {
 	number         int
 	began          time.Duration
 	victim, writer *machine
-	running        []*testcolony.Process
+	running        []*localcluster.Process
 	visited        bool          // the programs of the other machines run
 	longest        time.Duration // hiccup, as measured
 	findings       []string
@@ -60,7 +60,7 @@ func (r *hiccupRound) inRole(role string) *machine {
 }
 
 // launch starts a part of the workload on a machine's hardware.
-func (r *hiccupRound) launch(m *machine, task, part string) *testcolony.Process {
+func (r *hiccupRound) launch(m *machine, task, part string) *localcluster.Process {
 	h := r.hardware[m]
 	p := program{Workload: copies.name, Task: task, Part: part, Round: r.number, RoundBegan: r.began,
 		Seed: *seed + uint64(r.number), Memory: h.Memory}
@@ -70,7 +70,7 @@ func (r *hiccupRound) launch(m *machine, task, part string) *testcolony.Process 
 }
 
 // finish demands that a program ends well. Only the one that eats the memory may be killed.
-func (r *hiccupRound) finish(p *testcolony.Process) {
+func (r *hiccupRound) finish(p *localcluster.Process) {
 	what := p.Cmd.Args[len(p.Cmd.Args)-2:]
 	r.await(callsEnd, fmt.Sprint("the calls of ", what, " to end"), func() bool { return p.Exited(tick) })
 	if s := p.Cmd.ProcessState; !s.Success() && (s.Exited() || what[1] != "eater") {
@@ -234,7 +234,7 @@ func (r *hiccupRound) checkArrival(m *machine) (whole bool) {
 // checkLosses asks each machine, because it may hold losses that the record lacks.
 func (r *hiccupRound) checkLosses() {
 	for _, m := range r.Machines {
-		var record admin.LossList
+		var record api.LossList
 		r.Must(json.Unmarshal([]byte(r.insist(m, "losses", "--json").Out), &record))
 		if len(record.Losses) > 0 {
 			first := record.Losses[0]

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 var (
@@ -193,7 +193,7 @@ func newHiccupColony(t *testing.T, r *run) *colony {
 // moveRealTree strikes again and again while one mv runs, and once more when it has ended.
 func moveRealTree(c *colony, dealer *hiccupDealer) {
 	const calm = 5 * time.Second // or two hiccups would be one long one
-	c.Must(testcolony.Run("cp", "-a", *realTree+"/.", sourceDir(c.work)))
+	c.Must(localcluster.Run("cp", "-a", *realTree+"/.", sourceDir(c.work)))
 	r := newHiccupRound(c, 1)
 	r.writer = r.inRole(pick(dealer.chance, dealer.roles))
 	r.note("%s moves a copy of %s", r.writer.Name, *realTree)

@@ -20,10 +20,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/node/commands"
-	"github.com/honeyant/honeyant/trash"
 )
 
 // Work in the background has no promised time. An audit asks for its result so many times, with a
@@ -36,7 +36,7 @@ const (
 func (p *program) ask(command string, params, result any) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	return admin.NewClient(p.NodeDir).Call(ctx, command, params, result)
+	return api.NewClient(p.NodeDir).Call(ctx, command, params, result)
 }
 
 // honeyantAs runs a command as a user, who may be unable to reach the program by its path.
@@ -225,8 +225,8 @@ func auditSettled(p *program) {
 
 // listTrash notes which deletions have arrived in the trash, and returns those that are not there.
 func (x *mixer) listTrash() (absent []string, _ error) {
-	var listing commands.TrashReply
-	if err := x.ask("trash.ls", commands.TrashRequest{Path: x.at(""), Limit: 1000}, &listing); err != nil {
+	var listing handlers.TrashReply
+	if err := x.ask("trash.ls", handlers.TrashRequest{Path: x.at(""), Limit: 1000}, &listing); err != nil {
 		return nil, err
 	}
 	for name, d := range x.Trash {
@@ -269,8 +269,8 @@ func (x *mixer) checkQuota(dir string) error {
 		}
 		return nil
 	})
-	var quotas []commands.QuotaStatus
-	if err = cmp.Or(err, x.ask("quota.ls", commands.PathRequest{Path: x.at(dir)}, &quotas)); err != nil {
+	var quotas []handlers.QuotaStatus
+	if err = cmp.Or(err, x.ask("quota.ls", handlers.PathRequest{Path: x.at(dir)}, &quotas)); err != nil {
 		return err
 	}
 	if len(quotas) == 1 && quotas[0].LimitBytes == mixedQuota && bytes <= mixedQuota {
@@ -296,8 +296,8 @@ func (x *mixer) checkCopies(name string, attempt int) error {
 	if p.Bucket {
 		need--
 	}
-	var why admin.WhyReport
-	err := x.ask("why", commands.PathRequest{Path: x.at(name)}, &why)
+	var why api.WhyReport
+	err := x.ask("why", handlers.PathRequest{Path: x.at(name)}, &why)
 	for _, c := range why.Chunks {
 		on := map[string]bool{}
 		for _, r := range c.Replicas {

@@ -18,12 +18,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/internal/util/odd"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/seedtest/odd"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/node/commands"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 // The workload mixed has a tree for each machine, and its model in a file of the host. One program
@@ -194,11 +194,11 @@ func (x *mixer) applyPolicy(dir string, p policy) error {
 // applyTier asks the daemon itself: with the command's shortest time, a minute, audits would keep
 // all data warm.
 func (x *mixer) applyTier(dir string, p policy) error {
-	var stores []admin.StoreStatus
+	var stores []api.StoreStatus
 	if err := x.ask("store.ls", nil, &stores); err != nil {
 		return err
 	}
-	at := slices.IndexFunc(stores, func(s admin.StoreStatus) bool { return s.Bucket == buckettest.Name })
+	at := slices.IndexFunc(stores, func(s api.StoreStatus) bool { return s.Bucket == buckettest.Name })
 	if at < 0 {
 		return errors.New("the bucket is not listed")
 	}
@@ -206,7 +206,7 @@ func (x *mixer) applyTier(dir string, p policy) error {
 	if err != nil {
 		return err
 	}
-	return x.ask("policy.set", commands.PolicyRequest{Path: x.at(dir), Policy: honeyant.Policy{Copies: uint8(p.Copies), Tier: tier, After: 3 * time.Second}}, nil)
+	return x.ask("policy.set", handlers.PolicyRequest{Path: x.at(dir), Policy: honeyant.Policy{Copies: uint8(p.Copies), Tier: tier, After: 3 * time.Second}}, nil)
 }
 
 func (x *mixer) mkdir() {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 // restoreOldest is the loss of a site whose bucket has lost objects, and which has a file without a
@@ -36,7 +36,7 @@ func restoreOldest() fault {
 			r.note("the bucket has lost %s", lost)
 		}
 		r.await(healLimit, "fsck to see all stores", func() bool {
-			var report admin.FsckReport
+			var report api.FsckReport
 			_, err := m.Ask(callsEnd, &report, "fsck")
 			return err == nil && report.Inodes > 0 && len(report.StoresSkipped) == 0
 		})
@@ -97,15 +97,15 @@ func (r *round) keepVersion(m *machine) keepsake {
 }
 
 // spoilFile damages the only copy of a new file, and waits for a point that is made anyway.
-func (r *round) spoilFile(m *machine) (far admin.FarStatus) {
+func (r *round) spoilFile(m *machine) (far api.FarStatus) {
 	dir := filepath.Join(m.Mount, "cache")
 	r.Must(os.Mkdir(dir, 0o755))
 	r.insist(m, "policy", "set", dir, "copies=1")
 	r.insist(m, "worker", "pause", "far")
 	r.await(healLimit, "the job far to rest", func() bool {
-		var jobs []admin.WorkerStatus
+		var jobs []api.WorkerStatus
 		_, err := m.Ask(callsEnd, &jobs, "worker", "ls")
-		return err == nil && slices.ContainsFunc(jobs, func(j admin.WorkerStatus) bool { return j.Name == "far" && j.State == "paused" })
+		return err == nil && slices.ContainsFunc(jobs, func(j api.WorkerStatus) bool { return j.Name == "far" && j.State == "paused" })
 	})
 	mark := r.put(filepath.Join(dir, "spoilt"))[1000:1032]
 	for _, one := range r.living {

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/internal/records/retention"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
+	"github.com/honeyant/honeyant/storage/retention"
 )
 
 // keepsake is a file as only the far copy's past has it.

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony/cheap"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/test/internal/cheap"
 )
 
 // programEnv makes the test binary a checked program. The test itself never touches a mount, so it
@@ -101,7 +101,7 @@ type program struct {
 	history *os.File
 	file    *os.File // kept open between steps
 	steps   int
-	daemon  *admin.Client
+	daemon  *api.Client
 }
 
 func (p *program) main() (err error) {

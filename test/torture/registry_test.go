@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // What gateways and commands do with the colony's sites, users and certificates.
@@ -32,7 +32,7 @@ func changeRegistry(p *program) {
 
 func (p *program) registry() registry.Client {
 	if p.daemon == nil {
-		p.daemon = admin.NewClient(p.NodeDir)
+		p.daemon = api.NewClient(p.NodeDir)
 	}
 	return registry.Client{Call: p.daemon.Call}
 }

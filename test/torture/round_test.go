@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // plan is what the seed decides about a round.
@@ -40,7 +40,7 @@ type round struct {
 	crashes  int  // of writers, if they are so many that fsck may ask about their leftovers
 	restore  func()
 	damage   *damage
-	running  map[*testcolony.Process]*machine
+	running  map[*localcluster.Process]*machine
 
 	blackedOut time.Duration
 	unreadable []string // files that fsck has called lost
@@ -52,7 +52,7 @@ type round struct {
 
 // play reports whether the colony can take another round.
 func (c *colony) play(p plan) bool {
-	r := &round{colony: c, plan: p, size: len(c.living), running: map[*testcolony.Process]*machine{}}
+	r := &round{colony: c, plan: p, size: len(c.living), running: map[*localcluster.Process]*machine{}}
 	r.defragment()
 	r.begin()
 	r.awaitWhole() // only then may a machine lose its disk
@@ -103,7 +103,7 @@ func (r *round) wait(d time.Duration) {
 // defragment starts a scan of the job defrag. The second of a round rewrites the files that have
 // not changed since the first, while the fault strikes. A released program has no such job.
 func (r *round) defragment() {
-	r.living[0].Call(testcolony.CallLimit, "worker", "resume", "defrag")
+	r.living[0].Call(localcluster.CallLimit, "worker", "resume", "defrag")
 }
 
 // begin starts the programs, and waits until each workload has got something done.
@@ -184,7 +184,7 @@ func (r *round) recorded(match func(op) bool) bool {
 	return slices.ContainsFunc(r.history.ops[r.first:], match)
 }
 
-func (r *round) start(m *machine, task string, w workload, part string) *testcolony.Process {
+func (r *round) start(m *machine, task string, w workload, part string) *localcluster.Process {
 	return r.spawn(m, program{Workload: w.name, Task: task, Part: part, Round: r.number, RoundBegan: r.began,
 		Seed: r.chance.Uint64(), Unreadable: r.unreadable})
 }
@@ -261,7 +261,7 @@ func (r *round) watchStatus() {
 	ask := pick(r.chance, r.healthy())
 	var lie string
 	if !r.within(r.grace-slack-tick, func() bool {
-		var s admin.Status
+		var s api.Status
 		ask.JSON(&s, "status")
 		r.note("status on %s: %d can fail: %s", ask.Name, s.CanLose, s.Headline)
 		switch lie = ""; {
@@ -280,7 +280,7 @@ func (r *round) watchStatus() {
 		r.awaitProgress(now())
 	}
 	if r.size == 3 && r.fault.name == "kill" {
-		var report admin.FsckReport
+		var report api.FsckReport
 		if ask.Ask(callsEnd, &report, "fsck"); report.OK {
 			r.found("fsck calls all well, although it cannot have seen the store of %s", r.victim.Name)
 		}
@@ -388,7 +388,7 @@ func (r *round) advises(command string) bool {
 	log, _ := os.ReadFile(r.victim.Log)
 	s, _ := r.victim.Status()
 	return strings.Contains(string(log), command) ||
-		slices.ContainsFunc(s.Findings, func(f admin.Finding) bool { return strings.Contains(f.Do, command) })
+		slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return strings.Contains(f.Do, command) })
 }
 
 // checkHealthy demands that the healthy majority went on. There, steady gets no error and does not
@@ -489,14 +489,14 @@ const leftByACrash = 5
 
 // checkFsck demands that fsck agrees with the audit: no fault, and all well if all machines live.
 func (r *round) checkFsck(ask *machine) {
-	var report admin.FsckReport
+	var report api.FsckReport
 	var err error
 	if !r.within(healLimit, func() bool {
 		forgetMissingStores(ask)
 		if r.promoted || report.Unknown > 0 && report.Unknown <= uint64(r.crashes*leftByACrash) { // fsck asks for that
-			ask.Call(testcolony.CallLimit, "fsck", "--confirm-incarnation", "--yes")
+			ask.Call(localcluster.CallLimit, "fsck", "--confirm-incarnation", "--yes")
 		}
-		report = admin.FsckReport{}
+		report = api.FsckReport{}
 		_, err = ask.Ask(callsEnd, &report, "fsck")
 		return err == nil && (report.OK || len(report.Faults) == 0 && len(r.living) < len(r.Machines))
 	}) {
@@ -507,7 +507,7 @@ func (r *round) checkFsck(ask *machine) {
 
 // checkReplicas demands that fsck has compared the replicas of the metadata, and that no earlier
 // comparison has replaced one.
-func (r *round) checkReplicas(ask *machine, report *admin.FsckReport) {
+func (r *round) checkReplicas(ask *machine, report *api.FsckReport) {
 	if len(r.living) == len(r.Machines) && len(r.living) > 1 && !r.within(healLimit, func() bool {
 		if len(report.Agreeing) >= min(len(r.living), 3) {
 			return true
@@ -527,11 +527,11 @@ func (r *round) checkReplicas(ask *machine, report *admin.FsckReport) {
 
 // forgetMissingStores does what status tells the operator after a store was emptied.
 func forgetMissingStores(ask *machine) {
-	var stores []admin.StoreStatus
-	ask.Ask(testcolony.CallLimit, &stores, "store", "ls")
+	var stores []api.StoreStatus
+	ask.Ask(localcluster.CallLimit, &stores, "store", "ls")
 	for _, s := range stores {
 		if s.State == "missing" {
-			ask.Call(testcolony.CallLimit, "store", "rm", s.ID) // if it fails, so does fsck
+			ask.Call(localcluster.CallLimit, "store", "rm", s.ID) // if it fails, so does fsck
 		}
 	}
 }

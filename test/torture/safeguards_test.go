@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 var onlySafeguards = flag.String("safeguards", "", "safeguards to take out, with commas, or all")
@@ -35,18 +35,18 @@ const lostData = `lost( or stale)?: |wrong: |cannot be read`
 const saysLost = `the drill fails|backup restore`
 
 var safeguards = []safeguard{
-	{"chunk-fsync", "chunk/commit.go", "return w.store.sync(w.place.seg)", "return nil", "kill-all", lostData},
-	{"sync-log-fsync", "chunk/synclog.go", "return l.file.Sync()", "return nil", "kill-all", `lost: .* appends/`},
-	{"metadata-fsync", "kv/pebblekv/db.go", "batch.Commit(w)", "batch.Commit(pebble.NoSync)", "kill-all", lostData + "|not whole"},
-	{"compaction-fsync", "chunk/compact.go", "if err := c.file.Sync(); err != nil {", "if err := error(nil); err != nil {", "kill-compaction", lostData},
-	{"checksum", "chunk/read.go", "if FrameCRC(rec.id, frame, p[:size]) != rec.crcs[frame] {", "if false {", "flip-store", lostData},
-	{"fence", "internal/mount/fence/fence.go", "return LostLock", "return Clear", "cut", "two owners|lost or stale"},
-	{"mirror-is-ahead", "consensus/past.go", "if mark.before(answer.end()) || answer.applied > mark.index {", "if mark.before(mark) {", "restore-disk", lostData + "|n2 ended for no reason"},
-	{"late-stores", "maintenance/synclog_seal.go", "case len(found.silent) > 0 && !l.givenUp:", "case false:", "promote-late", `lost: .* appends/`},
-	{"damaged-log", "maintenance/synclog_seal.go", "r.check(ctx, l, store)", "r.s.o.SyncLogs.Seal(ctx, l.ID, store)", "flip-sync-log", `lost: .* appends/`},
-	{"record-of-losses", "maintenance/synclog.go", "op.Lost = &meta.Loss{", "_ = &meta.Loss{", "flip-sync-logs", `lost: .* appends/`},
+	{"chunk-fsync", "storage/chunk/commit.go", "return w.store.sync(w.place.seg)", "return nil", "kill-all", lostData},
+	{"sync-log-fsync", "storage/chunk/synclog.go", "return l.file.Sync()", "return nil", "kill-all", `lost: .* appends/`},
+	{"metadata-fsync", "internal/kv/pebblekv/db.go", "batch.Commit(w)", "batch.Commit(pebble.NoSync)", "kill-all", lostData + "|not whole"},
+	{"compaction-fsync", "storage/chunk/compact.go", "if err := c.file.Sync(); err != nil {", "if err := error(nil); err != nil {", "kill-compaction", lostData},
+	{"checksum", "storage/chunk/read.go", "if FrameCRC(rec.id, frame, p[:size]) != rec.crcs[frame] {", "if false {", "flip-store", lostData},
+	{"fence", "filesystem/fence/fence.go", "return LostLock", "return Clear", "cut", "two owners|lost or stale"},
+	{"mirror-is-ahead", "meta/raft/past.go", "if mark.before(answer.end()) || answer.applied > mark.index {", "if mark.before(mark) {", "restore-disk", lostData + "|n2 ended for no reason"},
+	{"late-stores", "storage/maintenance/synclog_seal.go", "case len(found.silent) > 0 && !l.givenUp:", "case false:", "promote-late", `lost: .* appends/`},
+	{"damaged-log", "storage/maintenance/synclog_seal.go", "r.check(ctx, l, store)", "r.s.o.SyncLogs.Seal(ctx, l.ID, store)", "flip-sync-log", `lost: .* appends/`},
+	{"record-of-losses", "storage/maintenance/synclog.go", "op.Lost = &meta.Loss{", "_ = &meta.Loss{", "flip-sync-logs", `lost: .* appends/`},
 	{"far-inherited", "meta/tx_naming.go", "o = ownPolicy{h.then(o)", "h.Far = honeyant.FarPlace{}; o = ownPolicy{h.then(o)", "restore-bucket", lostData + "|" + saysLost},
-	{"kept-for-backup", "maintenance/restorable.go", "if !needed || k.s.o.Points == nil {", "if !needed || true {", "restore-rewritten", lostData + "|" + saysLost},
+	{"kept-for-backup", "storage/maintenance/restorable.go", "if !needed || k.s.o.Points == nil {", "if !needed || true {", "restore-rewritten", lostData + "|" + saysLost},
 }
 
 // takeOut returns the path of the safeguard's file, and its text without the safeguard.
@@ -87,7 +87,7 @@ func (g safeguard) buildWithout(t *testing.T, dir string) (program string) {
 			t.Fatal(err)
 		}
 	}
-	if err := testcolony.Run("go", "build", "-overlay", overlay, "-o", program, "github.com/honeyant/honeyant/cmd/honeyant"); err != nil {
+	if err := localcluster.Run("go", "build", "-overlay", overlay, "-o", program, "github.com/honeyant/honeyant/cmd/honeyant"); err != nil {
 		t.Fatal(err)
 	}
 	return program
@@ -124,7 +124,7 @@ func TestWithoutSafeguards(t *testing.T) {
 			return g.buildWithout(t, dir)
 		}()
 		cmd := exec.Command(self, "-test.run=^TestTour$", "-stops="+g.stop)
-		cmd.Env = append(os.Environ(), testcolony.ProgramEnv+"="+program, "TMPDIR="+dir)
+		cmd.Env = append(os.Environ(), localcluster.ProgramEnv+"="+program, "TMPDIR="+dir)
 		out, err := cmd.CombinedOutput()
 		found := findingText.FindSubmatch(out)
 		switch {

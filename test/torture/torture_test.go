@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/fairclock"
 )
 
@@ -134,7 +134,7 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 	if *far {
 		os.Setenv(farEnv, "1")
 	}
-	r := &run{dir: dir, program: os.Getenv(testcolony.ProgramEnv), clock: &fairclock.Clock{}, grace: slack + 50**delay} // promise 4
+	r := &run{dir: dir, program: os.Getenv(localcluster.ProgramEnv), clock: &fairclock.Clock{}, grace: slack + 50**delay} // promise 4
 	r.again = fmt.Sprint("make torture SEED=", *seed)
 	flag.Visit(func(f *flag.Flag) {
 		if f.Name != "seed" && !strings.HasPrefix(f.Name, "test.") {
@@ -142,13 +142,13 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 		}
 	})
 	if r.program == "" {
-		r.program, err = testcolony.Build(dir)
+		r.program, err = localcluster.Build(dir)
 		must(err)
 	}
 	info, err := os.Stat(r.program)
 	must(err)
 	if info.Mode()&0o001 == 0 { // other users run it too
-		must(testcolony.Run("install", "-m", "755", r.program, filepath.Join(dir, "for-all")))
+		must(localcluster.Run("install", "-m", "755", r.program, filepath.Join(dir, "for-all")))
 		r.program = filepath.Join(dir, "for-all")
 	}
 	scratch, err := os.Create(filepath.Join(dir, "clock"))

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/door"
+	"github.com/honeyant/honeyant/api/door"
 )
 
 // What web servers do on one tree.

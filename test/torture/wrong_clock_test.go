@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/bucket"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/replica/objects"
+	"github.com/honeyant/honeyant/storage/bucket"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
+	"github.com/honeyant/honeyant/storage/objects"
 )
 
 // wrongClock is the loss of a site whose clocks are far from that of its locked bucket.

@@ -15,14 +15,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/ready"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/node/commands"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/provision/localcluster/ready"
 )
 
-type machine = testcolony.Machine
+type machine = localcluster.Machine
 
 // patience bounds each wait: the machine that runs the tests may be busy.
 const patience = 2 * time.Minute
@@ -43,10 +43,10 @@ func TestMain(m *testing.M) {
 }
 
 var build = sync.OnceValues(func() (string, error) {
-	if program := os.Getenv(testcolony.ProgramEnv); program != "" {
+	if program := os.Getenv(localcluster.ProgramEnv); program != "" {
 		return program, nil
 	}
-	return testcolony.Build(builds)
+	return localcluster.Build(builds)
 })
 
 // present returns the program of this tree.
@@ -75,11 +75,11 @@ func until(m *machine, what string, holds func() error) {
 
 // agree waits until a comparison has found all replicas of the metadata equal. None may have been
 // replaced on the way.
-func agree(c *testcolony.Colony) {
+func agree(c *localcluster.Colony) {
 	c.T.Helper()
 	one := c.Machines[0]
 	until(one, "all replicas agree", func() error {
-		var report admin.FsckReport
+		var report api.FsckReport
 		_, err := one.Ask(patience, &report, "fsck")
 		if len(report.Agreeing) < min(len(c.Machines), 3) {
 			return fmt.Errorf("fsck says %+v, %v", report, err)
@@ -95,7 +95,7 @@ func agree(c *testcolony.Colony) {
 }
 
 // whole waits until all machines are up, and nothing has to be copied.
-func whole(m *machine) admin.Status {
+func whole(m *machine) api.Status {
 	m.Colony.T.Helper()
 	return m.Colony.Await(m, ready.Spare, 3)
 }
@@ -110,7 +110,7 @@ func hangUp(m *machine) {
 
 func level(m *machine) wire.Level {
 	m.Colony.T.Helper()
-	var r commands.UpgradeReply
+	var r handlers.UpgradeReply
 	m.JSON(&r, "upgrade")
 	return wire.Level(r.Level)
 }
@@ -143,7 +143,7 @@ func catchUp(m, other *machine) {
 
 // applied is how far the machine has applied the log of the metadata, by its metrics.
 func applied(m *machine) (index uint64, err error) {
-	socket := filepath.Join(m.Dir, admin.SocketName)
+	socket := filepath.Join(m.Dir, api.SocketName)
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}}

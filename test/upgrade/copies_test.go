@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
@@ -20,7 +20,7 @@ func TestRollingUpgradeMakesMissingCopies(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the released program: make upgrade")
 	}
-	c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, released.Level2)})
+	c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, released.Level2)})
 	one := c.Machines[0]
 	whole(one)
 	at := func(name string) string { return filepath.Join(one.Mount, name) }
@@ -41,7 +41,7 @@ func TestRollingUpgradeMakesMissingCopies(t *testing.T) {
 	have := func(copies int) func() error {
 		return func() error {
 			for _, name := range []string{"keep/copied", "keep/linked"} {
-				var r admin.WhyReport
+				var r api.WhyReport
 				if one.JSON(&r, "why", at(name)); len(r.Chunks) == 0 || len(r.Chunks[0].Replicas) != copies {
 					return fmt.Errorf("%s: %+v", name, r.Chunks)
 				}

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 // deepest is beyond the 4,096 bytes that the trash keeps below level 5.
@@ -28,7 +28,7 @@ func useFifthLevel(m featured) {
 	m.OK("snapshot", "create", m.at(latin1), "--name", "latin1")
 
 	client := c.Machines[1]
-	var made struct{ Join admin.Join }
+	var made struct{ Join api.Join }
 	m.JSON(&made, "token", "create", "--client")
 	client.Join(made.Join)
 	client.OK("mount", client.Mount)

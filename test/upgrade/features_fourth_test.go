@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/admin"
+	"github.com/honeyant/honeyant/api"
 )
 
 // longPath has 1,009 bytes, the most that 0.4.0 can put into the index of its trash.
@@ -43,7 +43,7 @@ func checkFourthLevel(t *testing.T, m featured) {
 	if out := m.OK("losses").Out; !strings.Contains(out, "/unfit") {
 		t.Errorf("losses: %s", out)
 	}
-	var s admin.Status
+	var s api.Status
 	m.JSON(&s, "status")
 	if s.Drill == nil {
 		t.Error("the drill is forgotten")

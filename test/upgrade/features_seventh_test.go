@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/hosting"
-	"github.com/honeyant/honeyant/internal/records/registry"
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // tree has the contents of files by their paths.
@@ -106,7 +106,7 @@ func checkShop(t *testing.T, m featured) {
 	})
 	info, err := os.Stat(m.at("apps/shop/index.php"))
 	m.Colony.Must(err)
-	if uid := info.Sys().(*syscall.Stat_t).Uid; !hosting.IsOwnUser(uid) {
+	if uid := info.Sys().(*syscall.Stat_t).Uid; !spec.IsOwnUser(uid) {
 		t.Errorf("a new file belongs to the user %d, not to the application's own", uid)
 	}
 
@@ -133,8 +133,8 @@ func checkApp(t *testing.T, m featured, app, when string, want tree) {
 // readInApp reads a sealed .env from the registry, since no program has started on this machine.
 func readInApp(m featured, app, path string) ([]byte, error) {
 	file := m.at("apps/" + app + "/" + path)
-	if target, _ := os.Readlink(file); hosting.IsDotEnvTarget(target) {
-		texts, err := hosting.LoadDotEnvs(context.Background(), registry.Client{Call: admin.NewClient(m.Dir).Call}, app)
+	if target, _ := os.Readlink(file); spec.IsDotEnvTarget(target) {
+		texts, err := spec.LoadDotEnvs(context.Background(), registry.Client{Call: api.NewClient(m.Dir).Call}, app)
 		return texts[filepath.Base(target)], err
 	}
 	return os.ReadFile(file)
@@ -159,7 +159,7 @@ func deploy(m featured, app string, files tree, flags ...string) {
 func playGateway(m featured) {
 	const pace = 500 * time.Millisecond
 	ctx, stop := context.WithCancel(context.Background())
-	colony := registry.Client{Call: admin.NewClient(m.Dir).Call}
+	colony := registry.Client{Call: api.NewClient(m.Dir).Call}
 	var running sync.WaitGroup
 	running.Go(func() {
 		for wait.For(ctx, pace) == nil {
@@ -177,13 +177,13 @@ func reportSites(ctx context.Context, colony registry.Client) error {
 	if err != nil {
 		return err
 	}
-	var report hosting.GatewayReport
+	var report spec.GatewayReport
 	for _, e := range entries {
-		var site hosting.Site
+		var site spec.Site
 		if err := json.Unmarshal(e.Value, &site); err != nil {
 			return err
 		}
-		answering := hosting.SiteReport{Name: site.Name, Version: e.Version, Release: site.Release, Served: true, Probed: true}
+		answering := spec.SiteReport{Name: site.Name, Version: e.Version, Release: site.Release, Served: true, Probed: true}
 		report.Sites = append(report.Sites, answering)
 	}
 	return colony.Call(ctx, "hosting.gateway", report, nil)

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/records/registry"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
 )
 
 // definitions are in the format of 0.6.0. Its commands would need a gateway and systemd.
@@ -23,7 +23,7 @@ func useSixthLevel(m featured) {
 
 	m.write("cache/file", nil)
 	m.write("drive/album/photo", contentOf("photo", 30_000))
-	entries := registry.Client{Call: admin.NewClient(m.Dir).Call}
+	entries := registry.Client{Call: api.NewClient(m.Dir).Call}
 	for key, value := range definitions {
 		m.Colony.Must(entries.Put(context.Background(), key, []byte(value)))
 	}

@@ -20,9 +20,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
@@ -49,7 +49,7 @@ type featured struct {
 // newFeatured also prepares so many further machines without a store.
 func newFeatured(t *testing.T, program string, clients int) featured {
 	// A disk of its own: the cache empties itself on a host that has little room left.
-	c := testcolony.New(t, testcolony.Options{Program: program, Machines: 1, Clients: clients, Namespaces: true, DiskMiB: 4096})
+	c := localcluster.New(t, localcluster.Options{Program: program, Machines: 1, Clients: clients, Namespaces: true, DiskMiB: 4096})
 	m := featured{c.Machines[0], buckettest.New()}
 	t.Setenv("AWS_ACCESS_KEY_ID", buckettest.Credentials.AccessKey)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", buckettest.Credentials.SecretKey)
@@ -103,7 +103,7 @@ func (m featured) write(path string, content []byte) {
 	m.Colony.Must(errors.Join(err, f.Sync(), f.Close()))
 }
 
-func (m featured) cache() (s admin.CacheStatus) { m.JSON(&s, "cache"); return s }
+func (m featured) cache() (s api.CacheStatus) { m.JSON(&s, "cache"); return s }
 
 // describe lists the files of the mount and its snapshot, with attributes and content.
 func (m featured) describe() string {
@@ -193,10 +193,10 @@ func checkFeatures(t *testing.T, m featured) {
 	m.set("key_file", m.own(diskKey))
 	m.set("backup_every", "1h")
 	for _, from := range [][]string{nil, {"--from", "s3://test/sealed", "--endpoint", "http://" + bucketAddress, "--recovery-key", "@" + m.own(recoveryKey)}} {
-		var found []admin.BackupFound
+		var found []api.BackupFound
 		m.JSON(&found, append([]string{"backup", "find"}, from...)...)
-		unverified := slices.ContainsFunc(found, func(f admin.BackupFound) bool { return !f.Verified })
-		isBase := func(f admin.BackupFound) bool { return f.Bytes/4 >= found[0].Bytes } // of the newest
+		unverified := slices.ContainsFunc(found, func(f api.BackupFound) bool { return !f.Verified })
+		isBase := func(f api.BackupFound) bool { return f.Bytes/4 >= found[0].Bytes } // of the newest
 		if unverified || !slices.ContainsFunc(found, isBase) {
 			t.Errorf("backup find %s has no verified differential backup: %+v", from, found)
 		}
@@ -308,7 +308,7 @@ func TestMakeStoredFeatures(t *testing.T) {
 		useEighthLevel(m)
 	}
 
-	var full, backups []admin.BackupStatus
+	var full, backups []api.BackupStatus
 	backUp(m)
 	m.JSON(&full, "backup", "ls")
 	m.write("later", []byte("only in the differential backup"))
@@ -393,7 +393,7 @@ func storeBytes(m featured) (sum int) {
 
 // backUp makes a backup of the metadata. The command also fails for a far copy that lags.
 func backUp(m featured) {
-	r, err := m.Call(testcolony.CallLimit, "backup", "now")
+	r, err := m.Call(localcluster.CallLimit, "backup", "now")
 	if err != nil || r.Code != 0 && !strings.Contains(r.Errs, "the backup is made") {
 		m.Colony.T.Fatalf("backup now: %v: %s%s", err, r.Out, r.Errs)
 	}

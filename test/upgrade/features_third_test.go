@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/records/retention"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/storage/retention"
 )
 
 // useThirdLevel stores what format level 3 brought.
@@ -34,7 +34,7 @@ func useThirdLevel(m featured) {
 
 func awaitFarCopy(m featured) {
 	m.Colony.Until(patience, "the far copy to be current", func() bool {
-		var s admin.Status
+		var s api.Status
 		m.JSON(&s, "status")
 		return len(s.Far) == 1 && s.Far[0].LagSeconds != nil && *s.Far[0].LagSeconds == 0 && !s.Far[0].Partial
 	})

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
@@ -63,7 +63,7 @@ func TestAColonyThatTheOldProgramHaltedGoesOn(t *testing.T) {
 		t.Skip("it builds a released program: make upgrade")
 	}
 	old, now := released.Program(t, released.Level4), present(t)
-	c := testcolony.Start(t, testcolony.Options{Program: old})
+	c := localcluster.Start(t, localcluster.Options{Program: old})
 	one, last := c.Machines[0], c.Machines[2]
 	whole(one)
 	one.OK("upgrade", "--hold")

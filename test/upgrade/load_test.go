@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/volume/fileapi"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/fileapi"
 )
 
 // load is programs at work on all machines while these are upgraded: one on each writes files, and
@@ -38,7 +38,7 @@ func work(t *testing.T, machines []*machine) *load {
 	l := &load{t: t, files: map[string][sha256.Size]byte{}, count: map[string]int{}}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	for n, m := range machines {
-		c := fileapi.New(filepath.Join(m.Dir, admin.SocketName), 20*time.Second)
+		c := fileapi.New(filepath.Join(m.Dir, api.SocketName), 20*time.Second)
 		random := rand.New(rand.NewPCG(7, uint64(n)))
 		l.wg.Go(func() { l.write(c, m.Name, random) })
 		l.wg.Go(func() { l.add(c, m.Name) })
@@ -195,7 +195,7 @@ func (l *load) check(machines []*machine) {
 	readers.SetLimit(8)
 	defer readers.Wait()
 	for n, m := range machines {
-		c := fileapi.New(filepath.Join(m.Dir, admin.SocketName), 20*time.Second)
+		c := fileapi.New(filepath.Join(m.Dir, api.SocketName), 20*time.Second)
 		all, err := readCounter(ctx, c)
 		for who, want := range count {
 			if got := all[who]; err != nil || got < want {

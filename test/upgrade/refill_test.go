@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
@@ -32,7 +32,7 @@ func TestRefillAmongVersions(t *testing.T) {
 	}
 	old, now := released.Program(t, released.Level2), present(t)
 	// A leader of 0.2.0 never gives up on a store. The copies are made once a newer one leads.
-	replaceLeader := func(c *testcolony.Colony) {
+	replaceLeader := func(c *localcluster.Colony) {
 		for i, program := range []string{now, old} {
 			catchUp(c.Machines[2], c.Leader(c.Machines[2]))
 			m := c.Machines[i]
@@ -43,11 +43,11 @@ func TestRefillAmongVersions(t *testing.T) {
 			catchUp(m, c.Machines[2])
 		}
 	}
-	nothing := func(*testcolony.Colony) {}
+	nothing := func(*localcluster.Colony) {}
 	for _, c := range []struct {
 		name, others, victim string
 		harm                 func(*machine)
-		then                 func(*testcolony.Colony)
+		then                 func(*localcluster.Colony)
 	}{
 		{"new store", old, now, emptyStore, replaceLeader},
 		{"new metadata", old, now, emptyMetadata, nothing},
@@ -56,7 +56,7 @@ func TestRefillAmongVersions(t *testing.T) {
 		{"old metadata", now, old, emptyMetadata, nothing},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			colony := testcolony.Start(t, testcolony.Options{Program: old, NoMounts: true})
+			colony := localcluster.Start(t, localcluster.Options{Program: old, NoMounts: true})
 			for i, m := range colony.Machines {
 				if program := []string{c.others, c.others, c.victim}[i]; program != old {
 					whole(colony.Machines[0])
@@ -71,7 +71,7 @@ func TestRefillAmongVersions(t *testing.T) {
 }
 
 // refill harms the last machine.
-func refill(t *testing.T, c *testcolony.Colony, harm func(*machine), then func(*testcolony.Colony)) {
+func refill(t *testing.T, c *localcluster.Colony, harm func(*machine), then func(*localcluster.Colony)) {
 	const enough = 60 // files
 	one, victim := c.Machines[0], c.Machines[2]
 	whole(one)
@@ -93,15 +93,15 @@ func refill(t *testing.T, c *testcolony.Colony, harm func(*machine), then func(*
 	l.end()
 	then(c)
 	until(one, "fsck finds all well", func() error {
-		var stores []admin.StoreStatus
-		one.Ask(testcolony.CallLimit, &stores, "store", "ls")
+		var stores []api.StoreStatus
+		one.Ask(localcluster.CallLimit, &stores, "store", "ls")
 		for _, s := range stores {
 			if s.State == "missing" {
-				one.Call(testcolony.CallLimit, "store", "rm", s.ID) // as status advises; if it fails, so does fsck
+				one.Call(localcluster.CallLimit, "store", "rm", s.ID) // as status advises; if it fails, so does fsck
 			}
 		}
-		var report admin.FsckReport
-		_, err := one.Ask(testcolony.CallLimit, &report, "fsck")
+		var report api.FsckReport
+		_, err := one.Ask(localcluster.CallLimit, &report, "fsck")
 		if err == nil && !report.OK {
 			err = fmt.Errorf("%+v", report)
 		}

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/config"
-	"github.com/honeyant/honeyant/frontend/fuse/uring"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/filesystem/fuse/uring"
+	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
@@ -20,7 +20,7 @@ func TestRollingUpgradeKeepsRelayedMounts(t *testing.T) {
 		t.Skip("it needs FUSE over io_uring: make upgrade")
 	}
 	now := present(t)
-	c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, released.Level2), Prepare: func(m *machine) {
+	c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, released.Level2), Prepare: func(m *machine) {
 		m.Configure(func(c *config.Config) { c.FUSETransport = "uring" })
 	}})
 	m := c.Machines[0]

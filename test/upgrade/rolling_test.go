@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
@@ -37,12 +37,12 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Skip("it takes minutes: make upgrade")
 	}
 	t.Run("0.1.0", func(t *testing.T) { // its mounts end with it
-		c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, released.Level1), NoMounts: true})
+		c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, released.Level1), NoMounts: true})
 		upgradeAll(t, c, 1, (*machine).Stop, (*machine).Stop, func() {})
 	})
 	for _, r := range chosen(t, released.All)[1:] {
 		t.Run(r.Version, func(t *testing.T) {
-			c := testcolony.Start(t, testcolony.Options{Program: released.Program(t, r.Commit)})
+			c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, r.Commit)})
 			whole(c.Machines[0])
 			u := startUsers(c)
 			upgradeAll(t, c, r.Level, hangUp, (*machine).Crash, u.check)
@@ -53,7 +53,7 @@ func TestRollingUpgrade(t *testing.T) {
 
 // upgradeAll ends the daemons with stop, but those of the release the second time with again. It
 // calls check after each start.
-func upgradeAll(t *testing.T, c *testcolony.Colony, from wire.Level, stop, again func(*machine), check func()) {
+func upgradeAll(t *testing.T, c *localcluster.Colony, from wire.Level, stop, again func(*machine), check func()) {
 	one := c.Machines[0]
 	old, now := one.Program, present(t)
 	whole(one)
@@ -94,7 +94,7 @@ func upgradeAll(t *testing.T, c *testcolony.Colony, from wire.Level, stop, again
 }
 
 // roll replaces the program of each machine, that of the leader last.
-func roll(c *testcolony.Colony, program string, end, started func(*machine)) {
+func roll(c *localcluster.Colony, program string, end, started func(*machine)) {
 	c.T.Helper()
 	whole(c.Machines[0])
 	leader := c.Leader(c.Machines[0])
@@ -117,7 +117,7 @@ func TestOldProgramIsRefused(t *testing.T) {
 		t.Skip("it builds the released programs: make upgrade")
 	}
 	older := chosen(t, released.All[:wire.Newest-1])
-	c := testcolony.Start(t, testcolony.Options{Program: present(t), Machines: 3 + len(older), Later: len(older), NoMounts: true})
+	c := localcluster.Start(t, localcluster.Options{Program: present(t), Machines: 3 + len(older), Later: len(older), NoMounts: true})
 	one, m := c.Machines[0], c.Machines[1]
 	whole(one)
 	finish(one)
@@ -126,7 +126,7 @@ func TestOldProgramIsRefused(t *testing.T) {
 	m.Stop()
 	refused := func(m *machine, says string, args ...string) {
 		t.Helper()
-		if r, err := m.Call(testcolony.CallLimit, args...); err != nil || r.Code == 0 || !strings.Contains(r.Errs, says) {
+		if r, err := m.Call(localcluster.CallLimit, args...); err != nil || r.Code == 0 || !strings.Contains(r.Errs, says) {
 			t.Errorf("%s %s: %+v, %v", m.Program, args[0], r, err)
 		}
 	}
@@ -135,7 +135,7 @@ func TestOldProgramIsRefused(t *testing.T) {
 		m.Program = released.Program(t, r.Commit)
 		newcomer.Program = m.Program
 		refused(m, "install a newer one", "serve")
-		var made struct{ Join admin.Join }
+		var made struct{ Join api.Join }
 		one.JSON(&made, "token", "create")
 		refused(newcomer, "install the version that the other machines run",
 			"join", made.Join.Address, "--token", made.Join.Token, "--listen", newcomer.Address, "--advertise", newcomer.Address, "--capacity", "1GiB")

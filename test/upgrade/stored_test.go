@@ -21,13 +21,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/host/freeport"
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
-	"github.com/honeyant/honeyant/node"
-	"github.com/honeyant/honeyant/snapshot"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/fileapi"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
-	"github.com/honeyant/honeyant/volume/fileapi"
 )
 
 // storedFiles are what each stored directory holds, by their sizes: none, inline, in a pack, in a
@@ -56,7 +56,7 @@ func TestStoredDirectories(t *testing.T) {
 			}
 			move(t, dir)
 			for range 2 { // what this program has written opens, too
-				n, err := node.Open(t.Context(), dir, node.Options{Log: slog.New(slog.DiscardHandler)})
+				n, err := daemon.Open(t.Context(), dir, daemon.Options{Log: slog.New(slog.DiscardHandler)})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -65,7 +65,7 @@ func TestStoredDirectories(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			backups, err := node.FindBackups(node.Search{Dir: dir})
+			backups, err := daemon.FindBackups(daemon.Search{Dir: dir})
 			if err != nil || len(backups) == 0 || !backups[0].Verified {
 				t.Errorf("backups in the store: %+v, %v", backups, err)
 			}
@@ -84,10 +84,10 @@ func TestStoredBackups(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "n1")
 			unpack(t, archive, dir)
 			move(t, dir)
-			if _, err := node.Restore(node.Search{Dir: dir}); err != nil {
+			if _, err := daemon.Restore(daemon.Search{Dir: dir}); err != nil {
 				t.Fatal(err)
 			}
-			n, err := node.Open(t.Context(), dir, node.Options{Log: slog.New(slog.DiscardHandler)})
+			n, err := daemon.Open(t.Context(), dir, daemon.Options{Log: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -101,7 +101,7 @@ func TestStoredBackups(t *testing.T) {
 
 func checkStoredFiles(t *testing.T, dir string) {
 	t.Helper()
-	files := fileapi.New(filepath.Join(dir, admin.SocketName), time.Minute)
+	files := fileapi.New(filepath.Join(dir, api.SocketName), time.Minute)
 	for path, size := range storedFiles {
 		if got, err := read(t.Context(), files, path); err != nil || !bytes.Equal(got, contentOf(path, size)) {
 			t.Errorf("%s: %d bytes, %v", path, len(got), err)
@@ -120,14 +120,14 @@ func withoutNights(all []snapshot.Snapshot) []snapshot.Snapshot {
 func checkStored(t *testing.T, dir string) {
 	t.Helper()
 	checkStoredFiles(t, dir)
-	commands := admin.NewClient(dir)
+	commands := api.NewClient(dir)
 	var trees []snapshot.Snapshot
 	unlisted := commands.Call(t.Context(), "snapshot.ls", nil, &trees)
 	trees = withoutNights(trees)
 	if unlisted != nil || len(trees) != 1 || trees[0].Name != "kept" {
 		t.Errorf("snapshots of trees: %+v, %v", trees, unlisted)
 	}
-	var backups []admin.BackupStatus
+	var backups []api.BackupStatus
 	if err := commands.Call(t.Context(), "backup.ls", nil, &backups); err != nil || len(backups) == 0 {
 		t.Errorf("backups: %+v, %v", backups, err)
 	}
@@ -155,15 +155,15 @@ func TestMakeStored(t *testing.T) {
 		t.Skip("make stored says what to make")
 	}
 	name, commit, _ := strings.Cut(name, "=")
-	m := testcolony.Start(t, testcolony.Options{Program: released.Program(t, commit), Machines: 1, NoMounts: true}).Machines[0]
-	files := fileapi.New(filepath.Join(m.Dir, admin.SocketName), time.Minute)
+	m := localcluster.Start(t, localcluster.Options{Program: released.Program(t, commit), Machines: 1, NoMounts: true}).Machines[0]
+	files := fileapi.New(filepath.Join(m.Dir, api.SocketName), time.Minute)
 	for path, size := range storedFiles {
 		if _, err := files.Write(t.Context(), path, contentOf(path, size)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	ctx, commands := t.Context(), admin.NewClient(m.Dir)
-	if err := commands.Call(ctx, "snapshot.begin", node.SnapshotRequest{Path: "some", Name: "kept"}, nil); err != nil {
+	ctx, commands := t.Context(), api.NewClient(m.Dir)
+	if err := commands.Call(ctx, "snapshot.begin", daemon.SnapshotRequest{Path: "some", Name: "kept"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	until(m, "the snapshot is made", func() error {
@@ -177,7 +177,7 @@ func TestMakeStored(t *testing.T) {
 	})
 	growLog(t, m, files)
 	until(m, "the backup is made", func() error { // the daemon's first one may be running by now
-		return commands.Call(ctx, "backup.make", node.BackupRequest{}, nil)
+		return commands.Call(ctx, "backup.make", daemon.BackupRequest{}, nil)
 	})
 	m.Stop()
 	pack(t, m.Dir, "testdata/stored-"+name+".tar.gz")

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 // userEnv makes this test program a user of a mount. Users are processes of their own, because a
@@ -75,14 +75,14 @@ func holdsLines(f *os.File, count int) error {
 
 // users are one program on each mount.
 type users struct {
-	c         *testcolony.Colony
-	processes []*testcolony.Process
+	c         *localcluster.Colony
+	processes []*localcluster.Process
 }
 
 func (u *users) stopFile() string           { return filepath.Join(u.c.Dir, "stop") }
 func (u *users) outputOf(m *machine) string { return filepath.Join(u.c.Dir, m.Name+".user") }
 
-func startUsers(c *testcolony.Colony) *users {
+func startUsers(c *localcluster.Colony) *users {
 	u := &users{c: c}
 	self, err := os.Executable()
 	c.Must(err)

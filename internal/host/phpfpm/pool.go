@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 const (

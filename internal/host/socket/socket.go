@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/util/howto"
+	"github.com/honeyant/honeyant/internal/host/howto"
 )
 
 // Options are a Client's. With none, it connects anew for each request and waits as long as the

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/internal/testing/ready"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/provision/localcluster/ready"
 )
 
 const (
@@ -68,10 +68,10 @@ func (l *life) ask(machine int, answer any, args ...string) error {
 }
 
 // awaitStatus returns the first status of a machine in which fault finds nothing.
-func (l *life) awaitStatus(machine int, what string, fault func(*admin.Status) error) (s admin.Status) {
+func (l *life) awaitStatus(machine int, what string, fault func(*api.Status) error) (s api.Status) {
 	l.t.Helper()
 	l.until(what, func() error {
-		s = admin.Status{}
+		s = api.Status{}
 		err := l.ask(machine, &s, "status")
 		if err != nil {
 			return err
@@ -85,14 +85,14 @@ func (l *life) awaitStatus(machine int, what string, fault func(*admin.Status) e
 	return s
 }
 
-func members(s *admin.Status) []admin.NodeStatus {
-	return slices.DeleteFunc(slices.Clone(s.Nodes), func(n admin.NodeStatus) bool { return n.State == "removed" })
+func members(s *api.Status) []api.NodeStatus {
+	return slices.DeleteFunc(slices.Clone(s.Nodes), func(n api.NodeStatus) bool { return n.State == "removed" })
 }
 
 // awaitSpare waits until the machines are one colony that can lose any of them.
-func (l *life) awaitSpare() admin.Status {
+func (l *life) awaitSpare() api.Status {
 	l.t.Helper()
-	return l.awaitStatus(l.machines[0], "a machine to spare", func(s *admin.Status) error {
+	return l.awaitStatus(l.machines[0], "a machine to spare", func(s *api.Status) error {
 		all := members(s)
 		if len(all) != len(l.machines) {
 			return fmt.Errorf("there are %d members, not %d", len(all), len(l.machines))

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/bucket/buckettest"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
 // loseQuorum destroys all machines but one voter, and follows the advice of its `status`. A
@@ -26,7 +26,7 @@ func (l *life) loseQuorum() {
 	l.machines = []int{survivor}
 
 	var line string
-	l.awaitStatus(survivor, "the advice to promote", func(s *admin.Status) error {
+	l.awaitStatus(survivor, "the advice to promote", func(s *api.Status) error {
 		line = promotion(s.Findings)
 		if line == "" {
 			return errors.New("there is none")
@@ -57,8 +57,8 @@ func (l *life) loseQuorum() {
 // follower returns a machine that votes and does not lead.
 func (l *life) follower() int {
 	for _, m := range l.machines {
-		s := l.awaitStatus(m, "a status", func(*admin.Status) error { return nil })
-		if slices.ContainsFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.ID == s.Self && n.Voter && !n.Leader }) {
+		s := l.awaitStatus(m, "a status", func(*api.Status) error { return nil })
+		if slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.ID == s.Self && n.Voter && !n.Leader }) {
 			return m
 		}
 	}
@@ -78,7 +78,7 @@ func (l *life) awaitCopies() {
 }
 
 // promotion returns the commands with which a finding's advice ends, if they promote.
-func promotion(findings []admin.Finding) string {
+func promotion(findings []api.Finding) string {
 	for _, f := range findings {
 		if f.Key == "outage" && strings.Contains(f.Do, "node promote") {
 			return f.Do[strings.LastIndex(f.Do, ": ")+len(": "):]
@@ -87,8 +87,8 @@ func promotion(findings []admin.Finding) string {
 	return ""
 }
 
-func (l *life) awaitLeader() admin.Status {
-	return l.awaitStatus(l.machines[0], "a leader", func(s *admin.Status) error {
+func (l *life) awaitLeader() api.Status {
+	return l.awaitStatus(l.machines[0], "a leader", func(s *api.Status) error {
 		if s.Leader == "" {
 			return errors.New("there is none")
 		}
@@ -141,7 +141,7 @@ func (l *life) awaitRecoveryPoint() (rows int) {
 	if out, err := l.in.Honeyant(l.machines[0], "", "backup", "now"); !strings.Contains(out, "verified on") { // the far copy may lag
 		l.t.Fatalf("honeyant backup now: %v\n%s", err, out)
 	}
-	l.awaitStatus(l.machines[0], "a recovery point", func(s *admin.Status) error {
+	l.awaitStatus(l.machines[0], "a recovery point", func(s *api.Status) error {
 		if len(s.Far) != 1 || s.Far[0].Partial || !s.Far[0].AsOf.After(now) {
 			return fmt.Errorf("the far copies are %+v", s.Far)
 		}

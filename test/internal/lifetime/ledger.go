@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/util/wait"
+	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // Ledger commits numbered rows, and remembers outside the machines which were acknowledged.

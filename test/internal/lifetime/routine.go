@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/honeyant/honeyant/admin"
-	"github.com/honeyant/honeyant/node/commands"
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 func (l *life) install(r Release) {
@@ -25,7 +25,7 @@ func (l *life) upgrade() {
 	l.honeyant("", "upgrade", "--hold")
 	for _, r := range []Release{Current, Previous, Current} {
 		l.in.Switch(r)
-		l.awaitStatus(l.machines[0], "the other version", func(s *admin.Status) error {
+		l.awaitStatus(l.machines[0], "the other version", func(s *api.Status) error {
 			for _, n := range members(s) {
 				if n.Version == "" || (n.Version == old) != (r == Previous) {
 					return fmt.Errorf("%s runs %q", n.ID, n.Version)
@@ -37,7 +37,7 @@ func (l *life) upgrade() {
 	}
 	l.honeyant("", "upgrade", "--finish")
 	l.until("the new formats", func() error {
-		var r commands.UpgradeReply
+		var r handlers.UpgradeReply
 		err := l.ask(l.machines[0], &r, "upgrade")
 		if err == nil && r.Level != uint32(wire.Newest) {
 			return fmt.Errorf("the level is %d", r.Level)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/rpc/wire"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // The commits of the releases, by the level of their formats.
@@ -45,7 +45,7 @@ var All = []Release{
 	{"0.8.0", 8, Level8},
 }
 
-// ldflags name the version "released". Its package has moved in 0.4.0.
+// ldflags name the version "released". Its package has had two paths.
 const ldflags = "-ldflags=-s -w" +
 	" -X github.com/honeyant/honeyant/internal/version.linked=released" +
 	" -X github.com/honeyant/honeyant/internal/util/version.linked=released"

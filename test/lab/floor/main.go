@@ -10,7 +10,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/util/worker"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/test/internal/floor"
 )
 

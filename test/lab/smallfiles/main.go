@@ -26,7 +26,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/testing/testcolony"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const dirs, perDir = 24, 100
@@ -52,7 +52,7 @@ var rows = []struct {
 type costs struct{ clock, processor, allocations, flushes []float64 }
 
 type build struct {
-	*testcolony.Colony
+	*localcluster.Colony
 	costs []costs // by row
 }
 
@@ -61,7 +61,7 @@ func main() {
 	if flag.NArg() < 2 {
 		log.Fatal("usage: smallfiles [-for 80s] OLD-PROGRAM NEW-PROGRAM...")
 	}
-	script := new(testcolony.Script)
+	script := new(localcluster.Script)
 	err := script.Try(func() { compare(script) })
 	err = errors.Join(err, script.End())
 	if err != nil {
@@ -69,10 +69,10 @@ func main() {
 	}
 }
 
-func compare(t testcolony.T) {
+func compare(t localcluster.T) {
 	var builds []build
 	for _, program := range flag.Args() {
-		c := testcolony.Start(t, testcolony.Options{Program: program, Clients: 1, Memory: "384MiB", Sessions: true})
+		c := localcluster.Start(t, localcluster.Options{Program: program, Clients: 1, Memory: "384MiB", Sessions: true})
 		builds = append(builds, build{c, make([]costs, len(rows))})
 	}
 	began := time.Now()
@@ -106,7 +106,7 @@ func (b build) measure(row int) {
 	}
 	b.Must(workers.Wait())
 	took := time.Since(began)
-	b.Must(testcolony.Run("sync", mount))
+	b.Must(localcluster.Run("sync", mount))
 	c := &b.costs[row]
 	c.clock = append(c.clock, perFile(took))
 	c.processor = append(c.processor, perFile(b.processorTime()-used))

@@ -1,0 +1,49 @@
+// Package api is the daemon's JSON API on a Unix socket in the node's directory: server, client
+// and types.
+//
+// A call is a POST of JSON to /v1/<method>. The reply is JSON, or an error that carries its Kind so
+// that errors.Is works at the caller. The node supplies the methods.
+//
+// Invariants:
+//
+//	A1  The socket is mode 0600: only the daemon's user (root) may command it. Other users get
+//	    a few methods on the UserSocket.
+//	A2  Names of JSON keys are a contract with scripts: only ever added, unit in the name.
+//	A3  Every call ends with its context or CallDeadline. Longer work is a Job.
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/honeyant/honeyant"
+)
+
+// SocketName is the file name of the socket in the node's directory.
+const SocketName = "honeyant.sock"
+
+// CallDeadline ends a call whose context has no earlier one.
+const CallDeadline = 2 * time.Minute
+
+// Method answers one call. Params is the JSON the caller sent, possibly empty.
+type Method func(ctx context.Context, params json.RawMessage) (any, error)
+
+// Methods maps names to methods.
+type Methods map[string]Method
+
+// Typed makes a Method of a function over structures. Unknown keys in params are refused.
+func Typed[P, R any](f func(ctx context.Context, p P) (R, error)) Method {
+	return func(ctx context.Context, raw json.RawMessage) (any, error) {
+		var p P
+		if len(raw) > 0 {
+			if err := strictUnmarshal(raw, &p); err != nil {
+				return nil, honeyant.E("admin.Call", honeyant.Invalid, "parameters", err)
+			}
+		}
+		return f(ctx, p)
+	}
+}
+
+// None is for methods without parameters or without an answer.
+type None struct{}

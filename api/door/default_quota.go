@@ -1,0 +1,96 @@
+package door
+
+// Private folders appear when their users come, so nobody is there to give them a quota. The
+// directory above holds a default, and each folder notes which one it has got.
+//
+// Invariant: the note follows the quota, so the next visit repeats what a crash has cut short. A
+// quota that differs from the note was set by a person, and stays.
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/meta/record"
+)
+
+const (
+	defaultQuota = "user.honeyant.quota.default"
+	givenQuota   = "user.honeyant.quota.given"
+
+	quotaDeadline = 10 * time.Second
+)
+
+// DefaultQuota returns the limits for the private folders in a directory. 0 is none.
+func DefaultQuota(dir *os.File) (record.Amount, error) { return readLimits(dir, defaultQuota) }
+
+// SetDefaultQuota changes them durably.
+func SetDefaultQuota(dir *os.File, limits record.Amount) error {
+	return writeLimits(dir, defaultQuota, limits)
+}
+
+// GiveQuota gives a private folder the default limits, unless it has its own.
+func GiveQuota(folder *os.File, limits record.Amount) error {
+	given, err := readLimits(folder, givenQuota)
+	if err != nil || given == limits {
+		return err
+	}
+	dir, socket, err := socketOf(folder.Name())
+	if err != nil || socket == "" {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), quotaDeadline)
+	defer cancel()
+	daemon := api.NewClient(filepath.Dir(socket))
+	has, err := ownLimits(ctx, daemon, dir)
+	if err == nil && has == given {
+		err = daemon.Call(ctx, "quota.set", map[string]any{"path": parse.EscapePath(dir), "bytes": limits.Bytes, "files": limits.Files}, nil)
+	}
+	if err != nil {
+		return err
+	}
+	return writeLimits(folder, givenQuota, limits)
+}
+
+// ownLimits does not compare paths, since the daemon may name them by another mount.
+func ownLimits(ctx context.Context, daemon *api.Client, dir string) (none record.Amount, _ error) {
+	var here, above []struct {
+		Bytes int64 `json:"limit_bytes"`
+		Files int64 `json:"limit_files"`
+	}
+	err := daemon.Call(ctx, "quota.ls", map[string]string{"path": parse.EscapePath(dir)}, &here)
+	if err == nil {
+		err = daemon.Call(ctx, "quota.ls", map[string]string{"path": parse.EscapePath(filepath.Dir(dir))}, &above)
+	}
+	if err != nil || len(here) <= len(above) {
+		return none, err
+	}
+	return record.Amount(here[len(here)-1]), nil
+}
+
+func readLimits(dir *os.File, name string) (limits record.Amount, _ error) {
+	text, err := get(dir, name)
+	if text == "" {
+		return limits, err
+	}
+	if _, err := fmt.Sscan(text, &limits.Bytes, &limits.Files); err != nil {
+		return limits, fmt.Errorf("%s has a damaged attribute; remove it with setfattr -x %s", dir.Name(), name)
+	}
+	return limits, nil
+}
+
+func writeLimits(dir *os.File, name string, limits record.Amount) error {
+	_, err := ask("setxattr", dir, func(fd int) (int, error) {
+		return 0, unix.Fsetxattr(fd, name, fmt.Append(nil, limits.Bytes, limits.Files), 0)
+	})
+	if err != nil {
+		return err
+	}
+	return dir.Sync()
+}

@@ -1,0 +1,29 @@
+// A gateway shows the trash of one path as that path's earlier versions. Only the daemon's user
+// can read them, so other gateways get fs.ErrPermission. An old daemon or leader gives ErrNoTrash.
+
+package door
+
+import (
+	"context"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/meta/record/trashed"
+)
+
+// History answers a query about a name below the directory. Its names are not escaped.
+func (t *Trash) History(ctx context.Context, q trashed.Query) (page trashed.Page, err error) {
+	q.Dir, q.Name = parse.EscapePath(t.dir), parse.EscapePath(q.Name)
+	err = t.call(ctx, "trash.door.history", q, &page)
+	for i := range page.Entries {
+		e := &page.Entries[i]
+		e.Name, e.Place = parse.UnescapePath(e.Name), parse.UnescapePath(e.Place)
+	}
+	return page, err
+}
+
+// Retention returns how long the trash would keep the file of that name; 0 if not at all.
+func (t *Trash) Retention(ctx context.Context, name string) (keep time.Duration, err error) {
+	err = t.call(ctx, "trash.door.retention", trashed.Query{Dir: parse.EscapePath(t.dir), Name: parse.EscapePath(name)}, &keep)
+	return keep, err
+}

@@ -1,0 +1,43 @@
+package door
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
+)
+
+// ServiceAddress returns a function that asks where a directory's service is reached, or "" if it
+// runs nowhere. The daemon forwards to one of the colony's services; any other is at its owner.
+// Without a socket, it asks the daemon that has mounted dir. Call it from one goroutine at a time.
+func ServiceAddress(dir, port, socket string) func(context.Context) (string, error) {
+	return func(ctx context.Context) (string, error) {
+		if socket == "" {
+			real, found, err := socketOf(dir)
+			if err != nil {
+				return "", err
+			}
+			if found == "" {
+				return "", fmt.Errorf("%s is not on a mount of a colony", dir)
+			}
+			dir, socket = real, found
+		}
+		daemon := api.NewClient(filepath.Dir(socket))
+		number, _ := strconv.Atoi(port) // no service has the port 0
+		var address, host string
+		err := daemon.Call(ctx, "service.address", map[string]any{"path": dir, "port": number}, &address)
+		if address != "" || errors.Is(err, honeyant.Unavailable) { // an older daemon lacks the command
+			return address, err
+		}
+		err = daemon.Call(ctx, "service.host", map[string]string{"path": dir}, &host)
+		if host == "" {
+			return "", err
+		}
+		return net.JoinHostPort(host, port), nil
+	}
+}

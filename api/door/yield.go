@@ -1,0 +1,27 @@
+package door
+
+// A PHP site stores pictures and sessions in the room that uploads fill.
+//
+// Invariant: a gateway without such a site gives its doors all the room, and asks nothing.
+
+import (
+	"os"
+	"sync/atomic"
+
+	"github.com/honeyant/honeyant/storage/placement/reserve"
+)
+
+var writingSites atomic.Int64
+
+// KeepRoom makes this process's uploads leave room for a site, until end is called.
+func KeepRoom() (end func()) {
+	writingSites.Add(1)
+	return func() { writingSites.Add(-1) }
+}
+
+// Yield marks an open file as an upload, for which a colony is full a little earlier.
+func Yield(f *os.File) {
+	if writingSites.Load() > 0 {
+		_, _ = get(f, reserve.XattrYield) // the writes tell what is wrong
+	}
+}

@@ -1,0 +1,37 @@
+package api
+
+import (
+	"github.com/honeyant/honeyant/api/price"
+	"github.com/honeyant/honeyant/internal/bucketinfo"
+)
+
+// LinkRequest links a bucket at a path. For an unlink, only the path counts.
+type LinkRequest struct {
+	Path           string                 `json:"path"`
+	InVolume       bool                   `json:"in_volume,omitempty"` // Path is from the volume's root, not on a mount
+	Location       bucketinfo.Location    `json:"location"`
+	Credentials    bucketinfo.Credentials `json:"credentials"`
+	RefreshSeconds int64                  `json:"refresh_seconds,omitempty"` // 0: as before, or the default
+	Prices         *price.Offer           `json:"prices,omitempty"`
+	// UsualPrices apply if Prices were never given.
+	UsualPrices *price.Offer `json:"usual_prices,omitempty"`
+}
+
+// LinkStatus is a bucket that is shown as a directory.
+type LinkStatus struct {
+	Path           string `json:"path"` // from the volume's root
+	URL            string `json:"url"`
+	Endpoint       string `json:"endpoint,omitempty"`
+	RefreshSeconds int64  `json:"refresh_seconds"`
+	Plan           string `json:"plan,omitempty"`
+	Problem        string `json:"problem,omitempty"` // why this machine cannot list it
+}
+
+// LinkUsage is what all machines have asked of a linked bucket in this month (UTC).
+type LinkUsage struct {
+	Name   string            `json:"name"`
+	Usage  bucketinfo.Usage  `json:"usage"`
+	Public bool              `json:"public,omitempty"` // its owner pays
+	Prices *price.Offer      `json:"prices,omitempty"`
+	Cost   *price.BucketCost `json:"cost,omitempty"` // without storage; nil without prices
+}

@@ -1,0 +1,138 @@
+// A release is all that a deploy has said: the files, how to run them, and the environment.
+//
+// Invariant: only this record, the database's and those of its .env hold an application's secrets.
+
+package spec
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"strconv"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/registry"
+)
+
+// AppKind is how an application runs.
+type AppKind string
+
+// The kinds. Only the last two have a service.
+const (
+	StaticApp  AppKind = "static"
+	PHPApp     AppKind = "php"
+	CommandApp AppKind = "command"
+	ComposeApp AppKind = "compose"
+)
+
+// AppSpec is the flags of `deploy`. The next deploy has them too.
+type AppSpec struct {
+	Kind     AppKind  `json:"kind"`
+	Sites    []string `json:"sites,omitempty"`
+	Public   string   `json:"public,omitempty"` // the directory that a site serves, if not the top
+	Port     int      `json:"port,omitempty"`
+	Command  []string `json:"command,omitempty"`
+	Internal bool     `json:"internal,omitempty"`
+	// AskedPort is --port of a Compose project. Port follows from it and the project's files.
+	AskedPort int `json:"asked_port,omitempty"`
+	// These three are those of its service.
+	PortAccess PortAccess `json:"port_access,omitempty"`
+	OpenPorts  PortList   `json:"open_ports,omitempty"`
+	AllowFrom  []string   `json:"allow_from,omitempty"`
+	// Private is "hide" or "publish". An application from before level 8 has neither.
+	Private string `json:"private,omitempty"`
+	// DotEnv makes the .env a file of each release.
+	DotEnv bool `json:"dot_env,omitempty"`
+	// AllVariables gives each container all variables, whatever its Compose file says. InPlace also
+	// lets Compose read the application's directory instead of the release. See app_stored.go.
+	AllVariables bool `json:"-"`
+	InPlace      bool `json:"-"`
+	// KeepChanged leaves the files that the application has changed, without a question.
+	KeepChanged bool `json:"keep_changed,omitempty"`
+
+	// Checks are the paths that must work on each of its sites. They need level 8.
+	Checks []string `json:"checks,omitempty"`
+	// Workers has their command lines, by name.
+	Workers map[string]string `json:"workers,omitempty"`
+	// Procfile says that each deploy reads its command, workers and migration from that file.
+	Procfile bool `json:"procfile,omitempty"`
+
+	Migration Migration `json:"migration,omitzero"`
+
+	Options SiteOptions `json:"options,omitzero"`
+}
+
+// ReleaseRecord is one version of an application.
+type ReleaseRecord struct {
+	App      string    `json:"app"`
+	Number   int       `json:"number"`
+	Previous int       `json:"previous,omitempty"` // the one that was live before it
+	Time     time.Time `json:"time"`
+	Note     string    `json:"note"` // what it changes, for people
+	// Restored says that it came with earlier data. The snapshots from before it never expire.
+	Restored bool `json:"restored,omitempty"`
+
+	// Fronts are the sites whose front page must work, as it did before. They need level 8.
+	Fronts []string `json:"fronts,omitempty"`
+
+	Files string            `json:"files"` // the sum of its manifest
+	Spec  AppSpec           `json:"spec"`
+	Env   map[string]string `json:"env,omitempty"`
+}
+
+// ReleasePrefix begins the keys of an application's releases.
+func ReleasePrefix(app string) string { return registry.Releases + app + "/" }
+
+// ReleaseKey is where the registry has one. The keys sort by number.
+func ReleaseKey(app string, number int) string {
+	return fmt.Sprintf("%s%08d", ReleasePrefix(app), number)
+}
+
+// Named returns how definitions name the release.
+func (r *ReleaseRecord) Named() Release {
+	return Release{App: r.App, Number: r.Number, Files: r.Files}
+}
+
+// LoadRelease returns a release. Errors: NotExist.
+func LoadRelease(ctx context.Context, colony registry.Client, app string, number int) (ReleaseRecord, error) {
+	var r ReleaseRecord
+	found, err := get(ctx, colony, ReleaseKey(app, number), &r)
+	if err == nil && !found {
+		err = honeyant.E("", honeyant.NotExist, "", fmt.Errorf("%s has no release %d; see: honeyant app ls %[1]s", app, number))
+	}
+	return r, err
+}
+
+// ReleaseEnvironment returns the variables of a release's programs. A person's own come last.
+func ReleaseEnvironment(ctx context.Context, colony registry.Client, named Release) (map[string]string, error) {
+	a, err := LoadApp(ctx, colony, named.App)
+	if err != nil {
+		return nil, err
+	}
+	r, err := LoadRelease(ctx, colony, named.App, named.Number)
+	if err != nil {
+		return nil, err
+	}
+	env := a.Database.Variables()
+	if r.Spec.Kind == CommandApp && r.Spec.Port != 0 {
+		env["PORT"] = strconv.Itoa(r.Spec.Port)
+	}
+	maps.Copy(env, r.Env)
+	return env, nil
+}
+
+// CurrentRelease returns the live release of an application, or else its last good one. Errors:
+// NotExist.
+func CurrentRelease(ctx context.Context, colony registry.Client, name string) (ReleaseRecord, error) {
+	a, err := LoadApp(ctx, colony, name)
+	if err != nil {
+		return ReleaseRecord{}, err
+	}
+	live, err := ListLiveApps(ctx, colony)
+	if err != nil {
+		return ReleaseRecord{}, err
+	}
+	return LoadRelease(ctx, colony, name, cmp.Or(live[name].Release.Number, a.Worked, a.Last))
+}

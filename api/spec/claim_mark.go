@@ -1,0 +1,86 @@
+// A definition names a directory by its path, and only while it exists. So the directory itself
+// gets a mark, which outlasts the definition and follows a rename, a snapshot and `cp -a`.
+//
+// Invariant: a mark only hides. Nothing but a person removes it.
+
+package spec
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+
+	"golang.org/x/sys/unix"
+)
+
+// MarkAttribute is the extended attribute that has the mark.
+const MarkAttribute = "user.honeyant.private"
+
+const (
+	phpMark     = "php"
+	driveMark   = "drive"
+	serviceMark = "service"
+)
+
+func markOf(u Use) string {
+	switch {
+	case u.IsService():
+		return serviceMark
+	case u.HasLogins(): // one without a login may have users' folders too
+		return driveMark
+	}
+	return phpMark
+}
+
+// ReadMark returns what a directory is or was used for. Without a mark, that is ForPages.
+func ReadMark(dir string) (Use, error) {
+	var value [64]byte
+	for {
+		n, err := unix.Getxattr(dir, MarkAttribute, value[:])
+		switch {
+		case err == unix.EINTR:
+			continue
+		case err == unix.ENODATA, err == unix.ENOTSUP, err == unix.EACCES:
+			return ForPages, nil
+		case err != nil && err != unix.ERANGE:
+			return ForPages, &fs.PathError{Op: "getxattr", Path: dir, Err: err}
+		case err == nil && string(value[:n]) == phpMark:
+			return ForPHP, nil
+		case err == nil && string(value[:n]) == serviceMark:
+			return ForJob, nil
+		}
+		return ForDrive, nil // also for a later version's
+	}
+}
+
+// Mark keeps sites out of the claim's directory, whose path must be this machine's.
+func (c Claim) Mark() error {
+	if c.Use == ForPages {
+		return nil
+	}
+	was, err := ReadMark(c.Dir)
+	if err != nil || was != ForPages && markOf(was) == markOf(c.Use) {
+		return err
+	}
+	for err = unix.EINTR; errors.Is(err, unix.EINTR); {
+		err = unix.Setxattr(c.Dir, MarkAttribute, []byte(markOf(c.Use)), 0)
+	}
+	if err != nil {
+		return &fs.PathError{Op: "setxattr", Path: c.Dir, Err: err}
+	}
+	return nil
+}
+
+// CheckMark refuses static files whose directory is or was a drive's or a service's. The site has
+// this machine's paths.
+func (s Site) CheckMark() error {
+	if s.Root == "" {
+		return nil
+	}
+	use, _ := ReadMark(s.Root) // the gateway looks at each request
+	if own := s.Claims()[0]; own.GivesAway(use) {
+		return errors.New(path.Clean(s.Root) + " has the files of " + use.String() +
+			". Serve a subdirectory, or publish them all with --expose others")
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+// The way back to an application's release must lead to the very images that it ran, also after a
+// later one has built others of the same name.
+//
+// Invariant: an application's pin stays as it is while one of its last releases uses it.
+
+package spec
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+)
+
+const (
+	// keptReleases is how many keep their images.
+	keptReleases = 10
+	// mostImages keeps a record within the registry's limit. Then fewer releases do.
+	mostImages = 40
+)
+
+// ImageUse is the images of a release.
+type ImageUse struct {
+	Number int               `json:"number"`
+	Files  string            `json:"files"`
+	Images map[string]string `json:"images"` // keys of DataRecord.Images, by the names in the project
+}
+
+// Preparation asks the service's machine to get the images of a release that is not live yet, or
+// to stage its files.
+type Preparation struct {
+	Release Release `json:"release"`
+	Files   bool    `json:"files,omitempty"`
+	Began   bool    `json:"began,omitempty"`
+	Failure string  `json:"failure,omitempty"`
+}
+
+// Is reports whether both ask for the same. The other may be nil.
+func (p Preparation) Is(other *Preparation) bool {
+	return other != nil && p.Release == other.Release && p.Files == other.Files
+}
+
+// UseOf returns the images of a release, or else of the latest one with its files, or nil.
+func (r *DataRecord) UseOf(release Release) (images map[string]string) {
+	for _, u := range r.Uses {
+		if u.Files == release.Files {
+			images = u.Images
+			if u.Number == release.Number {
+				break
+			}
+		}
+	}
+	return images
+}
+
+// NoteUse stores the images of a release, and forgets those of the oldest. The one that has started
+// last stays too, since a change may be taken back.
+func (r *DataRecord) NoteUse(use ImageUse, pins map[string]PinnedImage) {
+	for key, pin := range pins {
+		if r.Images[key].Sum != pin.Sum { // else the record may know of an archive by now
+			r.Images[key] = pin
+		}
+	}
+	if slices.ContainsFunc(r.Uses, func(u ImageUse) bool { return reflect.DeepEqual(u, use) }) { // a restart forgets none
+		return
+	}
+	r.Uses = slices.DeleteFunc(r.Uses, func(u ImageUse) bool { return u.Number == use.Number })
+	r.Uses = append(r.Uses, use)
+	slices.SortFunc(r.Uses, func(a, b ImageUse) int { return a.Number - b.Number })
+	for {
+		maps.DeleteFunc(r.Images, func(key string, _ PinnedImage) bool { return !r.uses(key) })
+		oldest := slices.IndexFunc(r.Uses, func(u ImageUse) bool { return u.Number != use.Number && u.Number != r.Started.Number })
+		if oldest < 0 || len(r.Uses)-oldest <= keptReleases && len(r.Images) <= mostImages {
+			return
+		}
+		r.Uses = slices.Delete(r.Uses, oldest, oldest+1)
+	}
+}
+
+func (r *DataRecord) uses(key string) bool {
+	return slices.ContainsFunc(r.Uses, func(u ImageUse) bool { return slices.Contains(slices.Collect(maps.Values(u.Images)), key) })
+}

@@ -1,0 +1,66 @@
+// No visitor is to be the test of a release. So the gates let only probes reach a new one, until
+// the leader has admitted the visitors.
+//
+// Invariant: while a change has Unvisited set, no gate has let a visitor reach its release. Only
+// the leader clears that mark, and it does so before any gate opens.
+
+package spec
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/registry"
+)
+
+// These bound the paths of --check, which each probe asks for.
+const (
+	MostChecks   = 10
+	LongestCheck = 200
+)
+
+// GateNote is what a gate tells the gateway: the release, and the pages that must work in it.
+type GateNote struct {
+	Release
+	Checks []string `json:"checks,omitempty"` // see AppSpec
+	Fronts []string `json:"fronts,omitempty"` // see ReleaseRecord
+	// Earlier is the sum of the files before, whose hashed assets are still served, or "".
+	Earlier string `json:"earlier,omitempty"`
+}
+
+// KeepsOut reports whether this change keeps visitors from a release.
+func (c *Change) KeepsOut(r Release) bool {
+	return c.Unvisited && c.App == r.App && c.Release == r.Number
+}
+
+// IsUnvisited reports whether it is certain that no gate has let a visitor reach a release. That is
+// final once no site names the release. It says nothing of jobs, shells or the service's own port.
+func IsUnvisited(ctx context.Context, colony registry.Client, r Release) (bool, error) {
+	all, err := registry.ListJSON[Change](ctx, colony, ChangePrefix)
+	if err != nil && !errors.Is(err, honeyant.Corrupt) { // a damaged record must not keep all gates closed
+		return false, err
+	}
+	return slices.ContainsFunc(all, func(c Change) bool { return c.KeepsOut(r) }), nil
+}
+
+// CheckPaths refuses what --check cannot ask a site for.
+func CheckPaths(paths []string) error {
+	if len(paths) > MostChecks {
+		return fmt.Errorf("--check takes %d paths at most, since the gateways keep asking for each", MostChecks)
+	}
+	for _, path := range paths {
+		_, err := url.ParseRequestURI(path)
+		switch {
+		case len(path) > LongestCheck:
+			return fmt.Errorf("--check takes paths of %d bytes at most; choose a shorter one", LongestCheck)
+		case err != nil, !strings.HasPrefix(path, "/"), strings.HasPrefix(path, "//"), strings.ContainsAny(path, " #"):
+			return fmt.Errorf("--check %q: write a path as it follows the site's name in an address, such as /login", path)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,202 @@
+// A worker is a job that stays. Its release names it, it is always due, and it has a job's claim.
+//
+// Invariant: a state's crashes are those of the release that it names, so each release and each
+// restart begins without any.
+
+package spec
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/internal/wait"
+)
+
+const (
+	// WorkerStatePrefix begins the keys of the workers' states.
+	WorkerStatePrefix = registry.Locks + "workers/"
+	// ManyCrashes in a row are a problem.
+	ManyCrashes = 3
+
+	// workerLabel tells a worker from a job in the name of a unit.
+	workerLabel = "worker."
+	// A worker may end by itself after shortRun, as some do to limit their life. A failure is
+	// a crash up to steadyRun, and begins a new row after that.
+	shortRun  = 10 * time.Second
+	steadyRun = time.Minute
+	// The pause before a start doubles with each crash, up to longestPause.
+	longestPause = 30 * time.Second
+)
+
+// plainLine matches a command line to which a shell would do nothing but split it.
+var plainLine = regexp.MustCompile(`^[\w./-]+( +[\w./:,=@%+-]+)*$`)
+
+// LineCommand returns the command that runs a line. A plain one gets no shell, since sh drops
+// variables with a dot in their name.
+func LineCommand(line string) []string {
+	words := strings.Fields(line)
+	if plainLine.MatchString(line) && words[0] != "exec" {
+		return words
+	}
+	return []string{"sh", "-c", line}
+}
+
+// Label is its name among the jobs and workers of its application.
+func (id JobID) Label() string {
+	if id.Worker {
+		return workerLabel + id.Name
+	}
+	return id.Name
+}
+
+// LabelledJob is the reverse of Label.
+func LabelledJob(app, label string) JobID {
+	name, isWorker := strings.CutPrefix(label, workerLabel)
+	return JobID{App: app, Name: name, Worker: isWorker}
+}
+
+// LoadWorkers returns those of a release, by name. A release whose record is gone has none.
+func LoadWorkers(ctx context.Context, colony registry.Client, named Release) ([]Job, error) {
+	r, err := LoadRelease(ctx, colony, named.App, named.Number)
+	if errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Corrupt) {
+		return nil, nil
+	}
+	return r.Workers(), err
+}
+
+// Workers returns the release's, by name. They have no schedule.
+func (r *ReleaseRecord) Workers() (all []Job) {
+	for _, name := range slices.Sorted(maps.Keys(r.Spec.Workers)) {
+		all = append(all, Job{ID: JobID{App: r.App, Name: name, Worker: true}, Command: LineCommand(r.Spec.Workers[name])})
+	}
+	return all
+}
+
+// NextStart returns when a worker that does not run may start with a release.
+func (s *JobState) NextStart(r Release, now time.Time) time.Time {
+	ended := s.Last().Ended
+	if s.Release != r || s.Crashes == 0 || ended.After(now) { // that was another leader's clock
+		return now
+	}
+	return ended.Add(wait.Nth(s.Crashes-1, time.Second, longestPause))
+}
+
+// ClaimWorker begins a worker's run.
+func (s *JobState) ClaimWorker(run JobRun, r Release) {
+	if s.Release != r {
+		s.Release, s.Crashes, s.Past = r, 0, nil
+	}
+	s.Claim(run)
+}
+
+// CountCrash follows the End of a run that the worker itself has ended.
+func (s *JobState) CountCrash() {
+	last := s.Last()
+	switch ran := last.Ended.Sub(last.Began); {
+	case last.Result == RunOK && ran >= shortRun:
+		s.Crashes = 0
+	case ran >= steadyRun:
+		s.Crashes = 1
+	default:
+		s.Crashes++
+	}
+}
+
+// WorkerState is how a worker fares.
+type WorkerState string
+
+// The states.
+const (
+	WorkerRunning  WorkerState = "running"
+	WorkerWaiting  WorkerState = "waiting" // for its release, a machine, or its next start
+	WorkerStopping WorkerState = "stopping"
+	WorkerCrashing WorkerState = "crashing" // ManyCrashes or more, also while it runs again
+)
+
+// WorkerStatus is a worker as people see it. It lacks the command, which may hold a secret.
+type WorkerStatus struct {
+	App     string      `json:"app"`
+	Name    string      `json:"name"`
+	State   WorkerState `json:"state"`
+	Machine string      `json:"machine,omitempty"` // on which it runs now
+	Since   time.Time   `json:"since,omitzero"`
+	Crashes int         `json:"crashes,omitempty"` // in a row
+	Why     Problem     `json:"why,omitzero"`      // of the last crash, or of the wait
+}
+
+// Words names it in a sentence.
+func (w *WorkerStatus) Words() string { return JobID{App: w.App, Name: w.Name, Worker: true}.Words() }
+
+// JudgeWorker returns how a worker of the live release fares, from the entry of its state.
+func JudgeWorker(id JobID, state registry.Entry, live Release, now time.Time) WorkerStatus {
+	s := DecodeJobState(state.Value)
+	s.loseIfSilent(state.Modified, now)
+	w := WorkerStatus{App: id.App, Name: id.Name, State: WorkerWaiting, Why: s.Obstacle}
+	if s.Running != nil {
+		w.State, w.Machine, w.Since = WorkerStopping, s.Running.Machine, s.Running.Began
+	}
+	if s.Release != live {
+		return w
+	}
+	last := s.Last()
+	restarts := last.Result == RunOK && s.Crashes == 0 && now.Sub(last.Ended) < shortRun
+	if s.Running != nil || restarts {
+		w.State = WorkerRunning
+	}
+	if s.Crashes == 0 || s.Running != nil && now.Sub(w.Since) >= steadyRun {
+		return w
+	}
+	w.Crashes = s.Crashes
+	if w.Why.Text == "" {
+		w.Why = last.Why
+	}
+	if s.Crashes >= ManyCrashes {
+		w.State = WorkerCrashing
+	}
+	return w
+}
+
+// ListWorkers returns how the workers of a release fare. now is the leader's time.
+func ListWorkers(ctx context.Context, colony registry.Client, live Release, now time.Time) (all []WorkerStatus, _ error) {
+	workers, err := LoadWorkers(ctx, colony, live)
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range workers {
+		state, err := colony.Get(ctx, w.StateKey())
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, JudgeWorker(w.ID, state, live, now))
+	}
+	return all, nil
+}
+
+// ClaimedWorker returns the name of a worker that may still run, of whatever release, or "".
+func ClaimedWorker(ctx context.Context, colony registry.Client, app string) (string, error) {
+	prefix := fmt.Sprint(WorkerStatePrefix, app, "/")
+	states, err := colony.List(ctx, prefix)
+	if err != nil || len(states) == 0 {
+		return "", err
+	}
+	now, err := LeaderTime(ctx, colony)
+	if err != nil {
+		return "", err
+	}
+	for _, e := range states {
+		s := DecodeJobState(e.Value)
+		s.loseIfSilent(e.Modified, now) // no machine may be left to end the claim
+		if s.Running != nil {
+			return strings.TrimPrefix(e.Key, prefix), nil
+		}
+	}
+	return "", nil
+}

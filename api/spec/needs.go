@@ -1,0 +1,42 @@
+// A bare machine lacks the programs that an application runs on. A person's machine asks for them
+// by these names, and package supply installs them.
+//
+// Invariant: a need is one of a fixed list, so nothing that a colony stores can name a package.
+
+package spec
+
+import (
+	"slices"
+)
+
+// The needs that are not named after a database recipe or an interpreter.
+const (
+	NeedPHP       = "php"        // PHP-FPM, for the pools that the colony starts
+	NeedSharedPHP = "shared-php" // the distribution's own PHP-FPM, running
+	NeedCompose   = "compose"
+)
+
+// Interpreters are the first words of a command that a package of the distribution provides.
+var Interpreters = []string{"python3", "node", "npm", "ruby", "bundle"}
+
+// PHPDriver returns the need for PHP's extension that talks to a recipe's server.
+func PHPDriver(recipe string) string { return NeedPHP + "-" + recipe }
+
+// AppNeeds returns what the machines need for an application. recipe is its database, or "".
+func AppNeeds(kind AppKind, command []string, recipe string) (needs []string) {
+	switch {
+	case kind == PHPApp:
+		needs = append(needs, NeedPHP)
+	case kind == ComposeApp:
+		needs = append(needs, NeedCompose)
+	case len(command) > 0 && slices.Contains(Interpreters, command[0]):
+		needs = append(needs, command[0])
+	}
+	if recipe != "" {
+		needs = append(needs, recipe)
+	}
+	if recipe != "" && kind == PHPApp {
+		needs = append(needs, PHPDriver(recipe))
+	}
+	return needs
+}

@@ -1,0 +1,27 @@
+package alerts_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/internal/bucketinfo"
+)
+
+func TestBudgetNamesChurnOnlyIfItMatters(t *testing.T) {
+	dollars := func(n float64) *advice.BucketCost {
+		return &advice.BucketCost{Total: advice.Money{Amount: n, Currency: "USD"}}
+	}
+	held := bucketinfo.Holdings{ReplacedPerDay: 2e9, Churn: bucketinfo.Churn{Path: "/db", Policy: "bucket"}}
+	for lasting, named := range map[float64]bool{1: false, 30: true} {
+		s := &alerts.Snapshot{Now: time.Now(), Buckets: []alerts.Bucket{
+			{Name: "large", Cost: dollars(50)}, {Name: "busy", Cost: dollars(0), Lasting: dollars(lasting), Holdings: held}}}
+		told := fmt.Sprint(alerts.Judge(s, &alerts.Settings{Budget: dollars(10).Total}, nil))
+		if !strings.Contains(told, fmt.Sprintf("bucket busy $%.2f", lasting)) || strings.Contains(told, "For /db: copy it less often, with bucket=off far=busy") != named {
+			t.Error(told)
+		}
+	}
+}

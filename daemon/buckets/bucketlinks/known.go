@@ -1,0 +1,34 @@
+package bucketlinks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/dirpath"
+	"github.com/honeyant/honeyant/meta/setting"
+)
+
+// Known lists the links without testing them, since each request to a bucket may cost money.
+func Known(ctx context.Context, d meta.Doer) ([]api.LinkStatus, error) {
+	all, err := setting.LoadJSON[records](ctx, d, Setting)
+	if err != nil {
+		return nil, err
+	}
+	list := []api.LinkStatus{}
+	for root, r := range all {
+		at, err := dirpath.Find(ctx, d, root)
+		if errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.NotExist) || err == nil && at.Orphan {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		list = append(list, r.status(at.Path))
+	}
+	slices.SortFunc(list, func(a, b api.LinkStatus) int { return cmp.Compare(a.Path, b.Path) })
+	return list, nil
+}

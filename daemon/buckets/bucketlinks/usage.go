@@ -1,0 +1,166 @@
+package bucketlinks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/setting"
+	"github.com/honeyant/honeyant/storage/bucket"
+)
+
+const (
+	ledgerSetting = "bucket_links.usage"
+	monthFormat   = "2006-01"
+	// maxAccounts keeps the ledger within a setting's size. Further buckets are summed by plan.
+	maxAccounts = 50
+
+	reportAfter   = 10 * time.Second
+	reportTimeout = 3 * time.Second
+)
+
+// billing says what a link's requests cost.
+type billing struct {
+	Prices *advice.Offer `json:"prices,omitempty"`
+	Public bool          `json:"public,omitempty"`
+}
+
+func billingFor(req api.LinkRequest, old billing) billing {
+	prices := cmp.Or(req.Prices, old.Prices)
+	if prices == nil && req.Credentials.AccessKey == "" {
+		return billing{Public: true}
+	}
+	if prices = cmp.Or(prices, req.UsualPrices); prices != nil {
+		prices = new(*prices)
+		prices.Source, prices.Note = "", "" // settings are small
+	}
+	return billing{Prices: prices}
+}
+
+// meter holds a bucket's usage that this node has not reported yet.
+type meter struct {
+	bucket.Meter
+	billing
+}
+
+// account is the usage of one bucket through all its links. It outlasts them, as the bill does.
+type account struct {
+	Usage bucket.Usage `json:"usage"`
+	billing
+}
+
+type ledger struct {
+	Month    string             `json:"month"`
+	Accounts map[string]account `json:"accounts"`
+}
+
+// turn begins a new ledger if the month has ended.
+func (l *ledger) turn() {
+	if month := time.Now().UTC().Format(monthFormat); month > l.Month {
+		*l = ledger{month, map[string]account{}}
+	}
+}
+
+func (l ledger) add(name string, a account) {
+	if _, ok := l.Accounts[name]; !ok && len(l.Accounts) >= maxAccounts {
+		if name = "others"; a.Prices != nil {
+			name += " at " + a.Prices.Name()
+		}
+	}
+	old := l.Accounts[name]
+	if a.Usage = a.Usage.Plus(old.Usage); a.Prices == nil && old.Prices != nil {
+		a.billing = old.billing
+	}
+	l.Accounts[name] = a
+}
+
+// Usage returns this month's usage and cost of each linked bucket.
+func Usage(ctx context.Context, d meta.Doer) (list []api.LinkUsage, err error) {
+	l, err := setting.LoadJSON[ledger](ctx, d, ledgerSetting)
+	l.turn()
+	for _, name := range slices.Sorted(maps.Keys(l.Accounts)) {
+		a := l.Accounts[name]
+		u := api.LinkUsage{Name: name, Usage: a.Usage, Public: a.Public, Prices: a.Prices}
+		if a.Prices != nil {
+			u.Cost = new(a.Prices.UsageCost(a.Usage))
+		}
+		list = append(list, u)
+	}
+	return list, err
+}
+
+// signal returns the channel on which the meters announce usage.
+func (t *Table) signal() chan struct{} {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.used == nil {
+		t.used, t.meters = make(chan struct{}, 1), map[string]*meter{}
+	}
+	return t.used
+}
+
+// meter returns the meter of a link's bucket.
+func (t *Table) meter(r record) *bucket.Meter {
+	name, used := fmt.Sprintf("s3://%s at %s", r.Location.Bucket, r.Location.Host()), t.signal()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	m := t.meters[name]
+	if m == nil {
+		m = &meter{Meter: bucket.Meter{Added: used}}
+		t.meters[name] = m
+	}
+	if r.Prices != nil || m.Prices == nil {
+		m.billing = r.billing
+	}
+	return &m.Meter
+}
+
+// Run reports usage until ctx ends. It sleeps while no link is used.
+func (t *Table) Run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+		case <-t.signal():
+		}
+		if wait.For(ctx, reportAfter) != nil {
+			return
+		}
+		t.Report(ctx)
+	}
+}
+
+// Report adds this node's usage to the ledger. If that fails, it keeps it for the next report.
+func (t *Table) Report(ctx context.Context) {
+	taken := map[string]account{}
+	t.mu.Lock()
+	meters := maps.Clone(t.meters)
+	for name, m := range meters {
+		if u := m.Take(); u != (bucket.Usage{}) {
+			taken[name] = account{u, m.billing}
+		}
+	}
+	t.mu.Unlock()
+	if len(taken) > 0 && t.book(ctx, taken) != nil {
+		for name, a := range taken {
+			meters[name].Add(a.Usage)
+		}
+	}
+}
+
+func (t *Table) book(ctx context.Context, accounts map[string]account) error {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	return setting.UpdateJSON(ctx, t.Meta, ledgerSetting, func(l *ledger) {
+		l.turn()
+		for name, a := range accounts {
+			l.add(name, a)
+		}
+	})
+}

@@ -1,0 +1,78 @@
+package daemon
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/daemon/drill"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/syncx"
+	"github.com/honeyant/honeyant/internal/worker/defect"
+)
+
+// newCommands gives commands the parts of the node that they work on.
+func (n builder) newCommands() *handlers.Node {
+	calls := n.parts.jobCalls(n.leader, n.chunks)
+	return &handlers.Node{
+		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
+		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets, Reserve: &n.reserved, Defects: defect.ListOf(n.leadership.ctx),
+		Referee: n.leadership.currentReferee,
+		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
+		Losses: n.losses, Leading: n.leadership, Long: n.leadership.longCommands, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,
+		Mounts: n.mounts, Resumed: n.mounts.Resumed, Exports: n.exported.own, TrashListing: syncx.New(1),
+		Devices: n.mounts.Devices, Counted: n.docker.Counted, Findings: n.options.Findings, Offer: n.forwarder.Offer,
+		LeaderNow: n.locator.leaderNow, Level: n.level, Address: n.address.get, Facts: n.facts, Memory: n.memoryStatus, Examine: n.exams.reportOf,
+		Drill: drill.New(drill.Options{Leader: calls.Meta, Applied: appliedState{n.database}, View: n.database.View, Map: n.tracker.Map,
+			Backups: n.leadership.Backups, Jobs: n.leadership.Jobs, Chunks: calls.Chunks, Buckets: n.buckets, Unpack: n.database.unpack, Log: n.log}),
+	}
+}
+
+// methods returns the socket's commands: those of package commands, and those that need this
+// package's internals.
+func (n *Node) methods() api.Methods {
+	all := n.commands.Local()
+	mounts := mountCommands{n.mounts}
+	all["mount"] = tellingDocker(n.docker, api.Typed(mounts.add))
+	all["umount"] = tellingDocker(n.docker, api.Typed(mounts.remove))
+	all["mounts"] = api.Typed(mounts.list)
+	all["export"] = api.Typed(n.exports.Add)
+	all["export.ls"] = api.Typed(n.exports.List)
+	all["export.rm"] = api.Typed(n.exports.Remove)
+	all["node.meet"] = api.Typed(n.peers.meetCommand)
+	all["service.address"] = api.Typed(forwardCommands{n.mounts.Locate, n.forwarder}.address)
+	all["cache"] = api.Typed(n.cache.status)
+	all["cache.clear"] = api.Typed(n.cache.clear)
+	links := &linkCommands{locate: n.mounts.Locate, reachLevel: n.commands.ReachLevel, table: n.bucketLinks}
+	all["volume.link"] = api.Typed(links.link)
+	all["volume.unlink"] = api.Typed(links.unlink)
+	all["volume.links"] = api.Typed(n.bucketLinks.List)
+	all["colony.exports"] = api.Typed(n.exported.all)
+	all["colony.trips"] = api.Typed(tripReport{n.identity.Self(), n.colony.Map, n.distances.from}.trips)
+	all["hosting.consent"] = api.Typed(n.readConsent)
+	all["hosting.gateway"] = api.Typed(n.noteGateway)
+	all["hosting.service"] = api.Typed(n.units.Note)
+	all["days"] = api.Typed(n.day.days)
+	all["program"] = api.Typed((&program{log: n.log, net: n.net, address: n.address.get, start: n.start}).offer)
+	return all
+}
+
+// facts returns the machine's facts for the alerts.
+func (n *Node) facts() alerts.Facts {
+	f := n.parts.Facts(n.path)
+	if at := n.cloud.Load(); at != nil {
+		f.Cloud, f.Plan = at.Cloud, at.Plan
+	}
+	for _, u := range n.stores.usage() {
+		f.Stored += u.Used
+	}
+	f.OpenFiles, f.Chunks = n.mounts.OpenFiles(), n.stores.mostChunks()
+	f.CallDeadline = n.cfg.CallDeadline
+	f.Inodes = cmp.Or(f.Inodes, n.fullestInodes())
+	f.OddCopy = n.home.newestOddCopy()
+	f.Clones = cloneFacts(n.identity.Self(), n.guard, n.stores)
+	f.Hosting, f.Uptime = n.hostingFacts(), time.Since(n.began)
+	f.Cache = n.cached.total().Monthly(time.Since(n.began))
+	return f
+}

@@ -1,0 +1,53 @@
+// Every daemon forwards connections to the colony's services, whatever its machine allows.
+//
+// Invariant: it asks the leader only for what a client may know, so both use the same code.
+
+package daemon
+
+import (
+	"context"
+	"path"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/forward"
+)
+
+// newForwarder may take half of the memory cap if all its connections are stalled, and a sixteenth
+// for loans. Idle ones take a fifth of that half.
+func (n builder) newForwarder() *forward.Forwarder {
+	return forward.New(forward.Options{
+		Self: n.identity.Self(), Network: n.net, Resolve: n.colony.resolve, Loopback: n.parts.Loopback, Log: n.log,
+		Most: int(n.cfg.MemoryBytes() / 2 / forward.Bytes), Problems: n.hosting.SetForwarding, Unreached: n.hosting.SetUnreached,
+		Endpoints: compose.AllEndpoints, Locate: n.mounts.Locate,
+		Owner: func(ctx context.Context, dir string) (owner honeyant.NodeID, err error) {
+			err = n.commands.AskLeader(ctx, "service.owner", dir, &owner)
+			return owner, err
+		},
+		Routes: func(ctx context.Context) (routes []forward.Listing, err error) {
+			err = n.commands.AskLeader(ctx, "service.routes", nil, &routes)
+			return routes, err
+		},
+	})
+}
+
+// forwardCommands answer the gateway.
+type forwardCommands struct {
+	locate    func(local string) (string, error)
+	forwarder *forward.Forwarder
+}
+
+// address takes a path on a mount.
+func (c forwardCommands) address(_ context.Context, r forward.Route) (string, error) {
+	dir, err := c.locate(r.Path)
+	if err != nil {
+		return "", err
+	}
+	return c.forwarder.Address(forward.Route{Path: path.Clean("/" + dir), Port: r.Port})
+}
+
+// hearServices takes the stamp of the services, which is 0 without any.
+func (o *others) hearServices(stamp uint64) {
+	o.forwarder.Hear(stamp)
+	o.reserved.Hear(stamp != 0)
+}

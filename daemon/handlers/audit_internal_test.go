@@ -1,0 +1,163 @@
+package handlers
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/alerts/safeguard"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/storage/retention"
+)
+
+func TestEveryMethodIsClassifiedForTheAudit(t *testing.T) {
+	f := &families{}
+	f.relay = &relay{methods: f.leaderMethods()}
+	names := slices.Collect(maps.Keys(f.localMethods()))
+	files, _ := filepath.Glob("../*.go") // the pattern is valid
+	added := regexp.MustCompile(`\ball\["([\w.]+)"\]`)
+	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") {
+			continue
+		}
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range added.FindAllSubmatch(source, -1) {
+			names = append(names, string(match[1]))
+		}
+	}
+	if !slices.Contains(names, "export") {
+		t.Error("the methods that package node adds were not found")
+	}
+	describers := new(auditor).describers()
+	for _, name := range names {
+		if (describers[name] != nil) == slices.Contains(quietMethods, name) {
+			t.Errorf("%s must be in either describers or quietMethods (audit_methods.go)", name)
+		}
+	}
+}
+
+// auditorOf returns the auditor of n1, and its log.
+func auditorOf(r *rig) (*auditor, *bytes.Buffer) {
+	log := new(bytes.Buffer)
+	return &auditor{self: 1, log: slog.New(slog.NewTextHandler(log, nil)), direct: r.direct, state: r, known: r.tracker.Map, level: r.levelNow}, log
+}
+
+// takeRemovals empties the queue of alerts.
+func (r *rig) takeRemovals() []safeguard.Removal {
+	list, err := safeguard.List(r.ctx, r.direct)
+	r.ok(nil, errors.Join(err, safeguard.Done(r.ctx, r.direct, list)))
+	return list
+}
+
+func TestWhichCommandsAreLoggedAndWarnedOf(t *testing.T) {
+	withRig(t, func(r *rig) {
+		a, log := auditorOf(r)
+		keep := func(days int) func() error {
+			return func() error { return retention.Set(r.ctx, r.direct, days) }
+		}
+		fail := func(kind honeyant.Kind) func() error {
+			return func() error { return honeyant.E("", kind, "SECRET", nil) }
+		}
+		put := func(name, value string) func() error {
+			return func() error {
+				_, err := r.direct.Do(r.ctx, &meta.PutSetting{Name: name, Value: []byte(value)})
+				return err
+			}
+		}
+		daily := func(keep string) func() error {
+			return put("snapshot_schedules", `[{"every":"daily","keep":"`+keep+`"}]`)
+		}
+		ok := func() error { return nil }
+		const bucket = `{"location":{"bucket":"b"},"credentials":{"secret_key":"SECRET"}}`
+		for _, c := range []struct {
+			method, params string
+			run            func() error
+			logged         string
+			warns          bool
+		}{
+			{"snapshot.rm", `{"NAME":"a\nb"} and more`, ok, `removed the snapshot a\\nb`, true},
+			{"snapshot.rm", `{"name":"a"}`, fail(honeyant.Unavailable), "perhaps removed", true},
+			{"store.rm", `{"store":"s3://key:SECRET@b"}`, fail(honeyant.NotExist), "was refused", false},
+			{"store.rm", `{"store":"archive"}`, ok, "archive", true},
+			{"store.add", bucket, put("buckets", `[{"store":9,"secrets":"AAAA"}]`), "s3://b", false},
+			{"store.add", bucket, put("buckets", `[{"store":9,"secrets":"BBBB"}]`), "s3://b", true},
+			{"volume.link", bucket, ok, "linked", false},
+			{"token.revoke", `{"token":"SECRET"}`, ok, "revoked", false},
+			{"alerts.set", `{"set":["ntfy=https://example.org/SECRET"]}`, ok, "alerts", false},
+			{"backup.keep", `{"days":30}`, keep(30), "keep 30", false},
+			{"backup.keep", `{"days":8}`, keep(8), "keep 8", true},
+			{"backup.make.start", `{}`, ok, "", false},
+			{"backup.make.start", `{"accept_smaller":true}`, ok, "--accept-smaller", true},
+			{"snapshot.plan", `{"keep":"7"}`, daily("7"), "keep=7", false},
+			{"snapshot.plan", `{"keep":"2w"}`, daily("2w"), "keep=2w", false},
+			{"snapshot.plan", `{"keep":"13"}`, daily("13"), "keep=13", true},
+			{"snapshot.plan", `{"path":"d","remove":true}`, ok, "/d", true},
+			{"trash.start", `{"command":"ls"}`, ok, "", false},
+			{"trash.start", `{"command":"empty","path":"d"}`, ok, "trash of /d", true},
+			{"worker.pause", `{"name":"balance"}`, ok, "balance", false},
+			{"worker.pause", `{"name":"far"}`, ok, "far", true},
+			{"worker.pace", `{"name":"far","percent":1}`, ok, "1%", true},
+			{"node.label", `{"node":"n3","zone":"attic"}`, ok, "n3 (node3) to the zone attic", false},
+			{"node.label", `{"node":"n3","zone":"Witness"}`, ok, "Witness", true},
+			{"brand.new", `{"key":"SECRET"}`, ok, "ran brand.new", false},
+		} {
+			log.Reset()
+			ctx, hangUp := context.WithCancel(withCaller(r.ctx, 2))
+			method := func(context.Context, json.RawMessage) (any, error) {
+				hangUp()
+				return nil, c.run()
+			}
+			_, _ = a.watch(api.Methods{c.method: method}, nil)[c.method](ctx, json.RawMessage(c.params))
+			got := log.String()
+			if !strings.Contains(got, c.logged) || strings.Contains(got, "caller=n2") != (c.logged != "") || strings.Contains(got, "SECRET") {
+				r.t.Errorf("%s %s logged: %s", c.method, c.params, got)
+			}
+			if queued := r.takeRemovals(); len(queued) > 0 != c.warns {
+				r.t.Errorf("%s %s queued: %v", c.method, c.params, queued)
+			}
+		}
+	})
+}
+
+func TestWhichPoliciesAreWeaker(t *testing.T) {
+	withRig(t, func(r *rig) {
+		for _, strong := range []honeyant.Policy{{Far: honeyant.FarPlace{Zone: "osaka"}}, {Bucket: 9}, {Copies: 3}} {
+			if m := r.tracker.m; !weakerPolicy(m, strong, honeyant.Policy{}) || weakerPolicy(m, honeyant.Policy{}, strong) {
+				r.t.Errorf("%+v is not stronger than the default", strong)
+			}
+		}
+	})
+}
+
+func TestTheQueueOfRemovalsIsBoundedAndLosesNoCount(t *testing.T) {
+	withRig(t, func(r *rig) {
+		long := auditText(strings.Repeat("<", 5000)) // six bytes each in JSON
+		for i := range 30 {
+			r.ok(nil, safeguard.Add(r.ctx, r.direct, fmt.Sprint(i), long))
+		}
+		told, err := safeguard.List(r.ctx, r.direct)
+		if err != nil || len(told) != 21 || told[20].Count != 10 {
+			r.t.Fatalf("%d groups, %v", len(told), err)
+		}
+		r.ok(nil, safeguard.Add(r.ctx, r.direct, "3", "meanwhile"))
+		r.ok(nil, safeguard.Done(r.ctx, r.direct, told))
+		if left := r.takeRemovals(); len(left) != 1 || left[0].Text != "meanwhile" || left[0].Count != 1 {
+			r.t.Errorf("left: %v", left)
+		}
+	})
+}

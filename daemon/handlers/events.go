@@ -1,0 +1,106 @@
+// The owner wants to know what has happened, and who has acted in a dashboard. Alerts, joins and
+// acts go into the record of events.
+//
+// Invariant: the record is a convenience. A failure to write it fails nothing else, and the logs
+// have each event too.
+
+package handlers
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/daemon/handlers/events"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/rights"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// eventDeadline bounds a write of the record.
+const eventDeadline = 2 * time.Second
+
+// eventRecorder writes the record, on the leader.
+type eventRecorder struct {
+	log    *slog.Logger
+	direct meta.Doer
+	level  func() wire.Level
+}
+
+func (er *eventRecorder) add(ctx context.Context, list ...events.Event) {
+	if er == nil || len(list) == 0 || er.level() < feature.Registry { // it came with the same level
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, eventDeadline)
+	defer cancel()
+	if err := events.Add(ctx, er.direct, time.Now(), list...); err != nil {
+		er.log.Info("cannot record an event", "event", list[0].Text, "error", err)
+	}
+}
+
+func (er *eventRecorder) addAlerts(ctx context.Context, told []alerts.Message) {
+	er.add(ctx, alertEvents(told)...)
+}
+
+// alertEvents leaves out the messages that only repeat an alert.
+func alertEvents(told []alerts.Message) (list []events.Event) {
+	for _, m := range told {
+		switch m.Event {
+		case alerts.Lasts:
+		case alerts.Over:
+			text := fmt.Sprintf("Over, after %s: %s", human.About(m.Until.Sub(m.Since)), m.Title)
+			list = append(list, events.Event{At: m.At, Kind: events.Over, Text: text})
+		default:
+			list = append(list, events.Event{At: m.At, Kind: string(m.Level), Text: m.Title})
+		}
+	}
+	return list
+}
+
+// eventCommands run on the leader.
+type eventCommands struct {
+	direct  meta.Doer
+	known   func() *honeyant.Map
+	leading Leading
+}
+
+// list adds the last alerts, which are all that a colony below the record's level has.
+func (ec *eventCommands) list(ctx context.Context, q dashboard.Question) (events.Record, error) {
+	w, err := watcherOf(ec.leading)
+	if err != nil {
+		return events.Record{}, err
+	}
+	report, err := w.Report(ctx)
+	if err != nil {
+		return events.Record{}, err
+	}
+	r, err := events.List(ctx, ec.direct, time.Now(), alertEvents(report.Told)...)
+	if q.Limited || rights.IsClient(ec.known(), callerOf(ctx)) { // acts name users and their folders
+		r.Events = slices.DeleteFunc(r.Events, func(e events.Event) bool { return e.Kind == events.Act })
+	}
+	return r, err
+}
+
+// dashboardAct logs what a gateway says of an administrator, beside the gateway's own machine.
+func (a *auditor) dashboardAct(ctx context.Context, req dashboard.Act) (api.None, error) {
+	text := fmt.Sprintf("for %s (%s, at %s): %s: %s", req.User, req.From, req.Site, req.State, req.Text)
+	a.record(ctx, callerOf(ctx), &act{command: "dashboard", text: text}, nil)
+	event := req.User + " asked to " + req.Text + "."
+	switch req.State {
+	case dashboard.Done:
+	case dashboard.Failed:
+		event += " That ended with an error."
+	default:
+		return api.None{}, nil
+	}
+	a.events.add(ctx, events.Event{At: time.Now(), Kind: events.Act, Text: auditText(event)})
+	return api.None{}, nil
+}

@@ -1,0 +1,101 @@
+// Package events keeps what has happened to the colony in the last month. The alerts remember only
+// their last 20 messages, and each log stays on its machine.
+//
+// Invariant: the record fits into one setting, and says so if it had to drop an event early. Only
+// the leader can use it, so no other machine can rewrite it.
+package events
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/setting"
+)
+
+const name = meta.SettingSecret + "events"
+
+// Kept is how long an event stays.
+const Kept = 31 * 24 * time.Hour
+
+const maxText = 400 // bytes
+
+// The kinds of events, besides the levels of alerts.
+const (
+	Over   = "over"   // an alert has ended
+	Joined = "joined" // a machine
+	Act    = "act"    // of an administrator in the dashboard
+)
+
+// Event is one line of the record.
+type Event struct {
+	At   time.Time `json:"at"`
+	Kind string    `json:"kind"`
+	Text string    `json:"text"`
+}
+
+// Record is the month.
+type Record struct {
+	Events  []Event   `json:"events"`           // the newest first
+	Dropped time.Time `json:"dropped,omitzero"` // the newest event for which there was no room
+}
+
+// Add stores events. A record that cannot be read begins anew.
+func Add(ctx context.Context, leader meta.Doer, now time.Time, more ...Event) error {
+	return setting.Update(ctx, leader, name, func(old []byte) ([]byte, error) {
+		r := decode(old, now)
+		r.merge(now, more)
+		for {
+			raw, err := json.Marshal(r)
+			if err != nil || len(raw) <= meta.MaxSetting {
+				return raw, err
+			}
+			last := len(r.Events) - 1
+			if at := r.Events[last].At; at.After(r.Dropped) {
+				r.Dropped = at
+			}
+			r.Events = r.Events[:last]
+		}
+	})
+}
+
+// List returns the record, with those of more that it lacks.
+func List(ctx context.Context, leader meta.Doer, now time.Time, more ...Event) (Record, error) {
+	stored, err := meta.Do(ctx, leader, &meta.GetSetting{Name: name})
+	if err != nil {
+		return Record{}, err
+	}
+	r := decode(stored.Value, now)
+	r.merge(now, more)
+	return r, nil
+}
+
+func decode(raw []byte, now time.Time) Record {
+	r, err := setting.Decode[Record](name, raw)
+	if err != nil {
+		return Record{Dropped: now}
+	}
+	return r
+}
+
+// merge adds the events that are new, and forgets what is older than Kept.
+func (r *Record) merge(now time.Time, more []Event) {
+	all := append([]Event{}, r.Events...)
+	for _, e := range more {
+		e.Text = string([]rune(e.Text)) // as JSON stores bytes that are not UTF-8
+		if len(e.Text) > maxText {
+			e.Text = strings.ToValidUTF8(e.Text[:maxText], "") + "..."
+		}
+		if !slices.ContainsFunc(all, func(known Event) bool { return known.At.Equal(e.At) && known.Text == e.Text }) {
+			all = slices.Insert(all, 0, e)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Event) int { return b.At.Compare(a.At) })
+	r.Events = slices.DeleteFunc(all, func(e Event) bool { return now.Sub(e.At) > Kept })
+	if now.Sub(r.Dropped) > Kept {
+		r.Dropped = time.Time{}
+	}
+}

@@ -1,0 +1,179 @@
+package handlers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// UpgradeRequest holds back or releases new formats.
+type UpgradeRequest struct {
+	Hold   bool `json:"hold,omitempty"`
+	Finish bool `json:"finish,omitempty"`
+}
+
+// UpgradeReply lists the running versions and the format level in use.
+type UpgradeReply struct {
+	Level     uint32           `json:"level"` // in force
+	Next      uint32           `json:"next"`  // what all machines know
+	Held      bool             `json:"held"`
+	InSeconds float64          `json:"in_seconds"` // until next comes into force
+	Waits     []UpgradeWaiting `json:"waits"`
+	Off       []string         `json:"laptops_off,omitempty"` // nothing waits for these
+	Note      string           `json:"note,omitempty"`        // what the new formats change by themselves
+}
+
+// UpgradeWaiting is a machine that does not support the next level yet.
+type UpgradeWaiting struct {
+	Node    string `json:"node"`
+	Name    string `json:"name"`
+	Version string `json:"version,omitempty"` // not there: it was not heard since the leader changed
+}
+
+func (w *UpgradeWaiting) String() string {
+	if w.Version == "" {
+		return fmt.Sprintf("%s (%s), which has not been heard since the leader changed", w.Node, w.Name)
+	}
+	return fmt.Sprintf("%s (%s), which runs %s", w.Node, w.Name, w.Version)
+}
+
+// Text describes the state and the possible next steps.
+func (r *UpgradeReply) Text() string {
+	text := strings.TrimSpace(r.state() + "\n" + r.Note)
+	if len(r.Off) == 0 {
+		return text
+	}
+	return text + "\nNew formats do not wait for laptops that are off: " + strings.Join(r.Off, ", ") +
+		". One that comes back too old for them is refused until you install this version there."
+}
+
+func (r *UpgradeReply) state() string {
+	var waits []string
+	for n := range r.Waits {
+		waits = append(waits, r.Waits[n].String())
+	}
+	switch {
+	case len(waits) > 0:
+		return fmt.Sprintf("New formats wait for %s.\nUpgrade it, or take it out for good: honeyant node remove. Until then each machine can go back to its old version.\nWhat the colony lacks meanwhile: honeyant help older-releases", strings.Join(waits, ", "))
+	case r.Next > r.Level && r.Held:
+		return "All machines support the new formats. These are held back, so that each machine can go back to its old version.\nTo use them: honeyant upgrade --finish"
+	case r.Next > r.Level:
+		return fmt.Sprintf("All machines support the new formats. These are used in %.0f s; then no machine can go back to its old version.\nTo keep the way back: honeyant upgrade --hold", r.InSeconds)
+	case r.Held:
+		return "The colony uses all formats that its machines know. New ones will be held back; to let them come: honeyant upgrade --finish"
+	}
+	return "The colony uses all formats that its machines know. There is nothing to do."
+}
+
+// upgradeCommands hold back and release new formats.
+type upgradeCommands struct {
+	meta      meta.Doer // wherever the leader is
+	ask       askFunc
+	known     func() *honeyant.Map // this node's newest map
+	level     func() wire.Level
+	leaderNow func() honeyant.NodeID
+	roster    *roster
+}
+
+// upgrade is a command of every node: an old leader keeps the setting, but does not know of levels.
+func (uc *upgradeCommands) upgrade(ctx context.Context, req UpgradeRequest) (r UpgradeReply, err error) {
+	note := inheritanceNote(uc.known()) // first, since the level may rise at once
+	if req.Hold || req.Finish {
+		hold := &meta.PutSetting{Name: cluster.SettingHold}
+		if req.Hold {
+			hold.Value = []byte("yes")
+		}
+		if _, err := uc.meta.Do(ctx, hold); err != nil {
+			return r, err
+		}
+	}
+	leader := uc.leaderNow()
+	if err = uc.ask(ctx, "upgrade.state", req, &r); errors.Is(err, honeyant.Unsupported) {
+		one, _ := uc.known().Node(leader)
+		return UpgradeReply{Level: uint32(uc.level()), Next: uint32(uc.level()), Held: req.Hold, Waits: []UpgradeWaiting{{Node: leader.String(), Name: one.Name, Version: "an older version"}}}, nil
+	}
+	r.Note = note
+	return r, err
+}
+
+// inheritanceNote warns that level 4 may send more files to a bucket or a far zone.
+func inheritanceNote(m *honeyant.Map) string {
+	offSite := func(s honeyant.Store) bool { return s.State != honeyant.StoreRemoved && (s.Far || s.IsBucket()) }
+	if m == nil || wire.LevelOf(m) >= feature.Inheritance || !slices.ContainsFunc(m.Stores, offSite) {
+		return ""
+	}
+	return "With the new formats, a directory with far=off or bucket=off inherits the value above it, and its files are copied there. " +
+		"If you have one, set it to off again as soon as they are in use: honeyant policy set DIR far=off bucket=off"
+}
+
+// leaderUpgrade is the leader's side of upgradeCommands.
+type leaderUpgrade struct {
+	tracker tracker
+}
+
+// firstBeatWait bounds the wait for the first heartbeats under a new leader.
+const firstBeatWait = 3 * cluster.DefaultEvery
+
+// levels waits for the versions of the machines that are up. Otherwise the answer just after an
+// election would advise removing them.
+func (lu *leaderUpgrade) levels(ctx context.Context) (cluster.LevelState, error) {
+	for began := time.Now(); ; {
+		s, err := lu.tracker.Levels(ctx)
+		m := lu.tracker.Map()
+		due := m != nil && slices.ContainsFunc(s.Waits, func(w cluster.LevelWait) bool {
+			n, _ := m.Node(w.Node)
+			return w.Knows == 0 && n.State == honeyant.NodeUp
+		})
+		if err != nil || !due || time.Since(began) >= firstBeatWait || wait.For(ctx, mapPoll) != nil {
+			return s, err
+		}
+	}
+}
+
+// upgradeState returns the leader's part.
+func (lu *leaderUpgrade) upgradeState(ctx context.Context, req UpgradeRequest) (UpgradeReply, error) {
+	if req.Finish {
+		lu.tracker.SkipCalm()
+	}
+	s, err := lu.levels(ctx)
+	if err != nil {
+		return UpgradeReply{}, err
+	}
+	r := UpgradeReply{Level: uint32(s.Level), Next: uint32(s.Next), Held: s.Held, InSeconds: s.In.Seconds(), Waits: []UpgradeWaiting{}}
+	for _, w := range s.Waits {
+		r.Waits = append(r.Waits, UpgradeWaiting{Node: w.Node.String(), Name: w.Name, Version: w.Version})
+	}
+	if m := lu.tracker.Map(); m != nil {
+		for _, one := range m.Nodes {
+			if (one.State == honeyant.NodeDown || one.State == honeyant.NodeOut) && m.IsLaptop(one) {
+				r.Off = append(r.Off, human.Machine(one.ID.String(), one.Name))
+			}
+		}
+	}
+	return r, nil
+}
+
+// reachLevel reports whether a format level is in force. If only the calm minute is missing, it
+// asks the leader to skip that.
+func (uc *upgradeCommands) reachLevel(ctx context.Context, l wire.Level) bool {
+	if uc.level() >= l {
+		return true
+	}
+	var r UpgradeReply
+	if uc.ask(ctx, "upgrade.state", UpgradeRequest{}, &r) != nil || r.Held || wire.Level(r.Next) < l {
+		return false
+	}
+	return uc.ask(ctx, "upgrade.state", UpgradeRequest{Finish: true}, &r) == nil &&
+		uc.roster.await(ctx, func(m *honeyant.Map) bool { return wire.LevelOf(m) >= l })
+}

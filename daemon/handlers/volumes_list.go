@@ -1,0 +1,99 @@
+package handlers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/volumes"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/meta"
+)
+
+// mostVolumes bounds a listing, so that it fits into the daemon's memory and into one answer.
+const mostVolumes = 20_000
+
+// list asks the leader twice for each page of volumes, since it may be far away.
+func (vc *volumeCommands) list(ctx context.Context, _ api.None) ([]volumes.Volume, error) {
+	all := []volumes.Volume{}
+	above, err := meta.Do(ctx, vc.meta, &meta.Lookup{Volume: honeyant.MainVolume, Parent: honeyant.RootIno, Name: volumes.Dir})
+	if errors.Is(err, honeyant.NotExist) || err == nil && !above.Attr.IsDir() {
+		return all, nil
+	} else if err != nil {
+		return nil, err
+	}
+	index := map[honeyant.Ino]int{}
+	for op := (&meta.ReadDirXattr{Volume: honeyant.MainVolume, Dir: above.Attr.Ino, Name: volumes.Marker}); len(all) < mostVolumes; {
+		page, err := vc.markers(ctx, op)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range page.Entries {
+			if e.Type != honeyant.ModeDir || volumes.CheckName(e.Name) != nil { // such as an unfinished volume
+				continue
+			}
+			d := &volumeDir{name: e.Name, attr: honeyant.Attr{Ino: e.Ino}}
+			if err := d.readMarker(e.Value); err != nil {
+				return nil, err
+			}
+			index[e.Ino], all = len(all), append(all, d.describe())
+		}
+		if op.Cookie, op.After = page.Cookie, page.After; page.EOF {
+			break
+		}
+	}
+	for op := (&meta.GetQuotas{Volume: honeyant.MainVolume}); len(all) > 0 && vc.owners.level() >= feature.Quotas; {
+		page, err := meta.Do(ctx, vc.meta, op)
+		if err != nil {
+			return nil, err
+		}
+		for _, q := range page.Quotas {
+			if i, ok := index[q.Dir]; ok {
+				noteQuota(&all[i], q)
+			}
+			op.After = q.ID
+		}
+		if len(page.Quotas) < meta.QuotasPerPage {
+			break
+		}
+	}
+	slices.SortFunc(all, func(a, b volumes.Volume) int { return cmp.Compare(a.Name, b.Name) })
+	return all, nil
+}
+
+// markersAtOnce is how many calls markers has under way below level 4.
+const markersAtOnce = 128
+
+// markers runs op. A leader of an earlier level may lack it, and gets a call for each entry.
+func (vc *volumeCommands) markers(ctx context.Context, op *meta.ReadDirXattr) (*meta.DirXattrReply, error) {
+	if vc.owners.level() >= feature.VolumeUsers {
+		return meta.Do(ctx, vc.meta, op)
+	}
+	names, err := meta.Do(ctx, vc.meta, &meta.ReadDir{Volume: op.Volume, Dir: op.Dir, Cookie: op.Cookie, After: op.After})
+	if err != nil {
+		return nil, err
+	}
+	page := &meta.DirXattrReply{EOF: names.EOF}
+	for batch := range slices.Chunk(names.Entries, markersAtOnce) {
+		values, faults := make([]*meta.XattrReply, len(batch)), make([]error, len(batch))
+		var calls sync.WaitGroup
+		for i, e := range batch {
+			calls.Go(func() {
+				values[i], faults[i] = meta.Do(ctx, vc.meta, &meta.GetXattr{Volume: op.Volume, Ino: e.Ino, Name: op.Name})
+			})
+		}
+		calls.Wait()
+		for i, e := range batch {
+			if page.Cookie, page.After = e.Cookie, e.Name; faults[i] == nil {
+				page.Entries = append(page.Entries, meta.EntryXattr{Name: e.Name, Ino: e.Ino, Type: e.Type, Value: values[i].Value})
+			} else if !noVolume(faults[i]) {
+				return nil, faults[i]
+			}
+		}
+	}
+	return page, nil
+}

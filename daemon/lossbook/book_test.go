@@ -1,0 +1,140 @@
+package lossbook
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/metatest"
+)
+
+// colony is a leader that takes a second for each call.
+type colony struct {
+	mu   sync.Mutex
+	bare *metatest.Bare
+	away atomic.Bool
+}
+
+func (c *colony) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
+	if time.Sleep(time.Second); c.away.Load() {
+		return nil, honeyant.Unavailable
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.bare.Do(op)
+}
+
+func open(t *testing.T, fs vfs.FS, level wire.Level) (*Book, *colony) {
+	c := &colony{bare: metatest.NewBare(t, nil)}
+	c.bare.Env.Level = level
+	b := Open(Options{FS: fs, Dir: "/", Meta: c, Level: func() wire.Level { return level }})
+	ctx, stop := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() { b.Run(ctx) })
+	t.Cleanup(func() { stop(); wg.Wait() })
+	return b, c
+}
+
+func paths(b *Book) (text string) {
+	all, _ := b.Held()
+	for _, l := range all {
+		text += l.Path
+	}
+	return text
+}
+
+func afterPowerCut(fs *vfs.MemFS) *Book {
+	return Open(Options{FS: fs.CrashClone(vfs.CrashCloneCfg{}), Dir: "/"})
+}
+
+func TestALossIsKeptUntilItIsDeliveredOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewCrashableMem()
+		b, c := open(t, fs, wire.Fourth)
+		c.away.Store(true)
+		b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/a", Bytes: 1})
+		if synctest.Wait(); paths(afterPowerCut(fs)) != "/a" {
+			t.Error("it is not durable while the leader is asked")
+		}
+		if err := b.Record(t.Context(), meta.Loss{Kind: meta.LossLog, Path: "/b"}); !errors.Is(err, honeyant.Unavailable) {
+			t.Errorf("recorded without a leader: %v", err)
+		}
+		c.away.Store(false)
+		for range 20 { // also while it is on its way
+			time.Sleep(300 * time.Millisecond)
+			b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/a", Bytes: 1})
+		}
+		time.Sleep(time.Minute)
+		if all, err := Read(t.Context(), c, nil, 2, nil); err != nil || len(all.Losses) != 1 || all.Losses[0].Bytes != 21 || all.Losses[0].Count != 21 {
+			t.Errorf("%+v, %v", all, err)
+		}
+		if left := paths(b) + paths(afterPowerCut(fs)); left != "" {
+			t.Errorf("still held: %s", left)
+		}
+	})
+}
+
+func TestAFullDiskStopsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var full atomic.Bool
+		full.Store(true)
+		mem := vfs.NewCrashableMem()
+		fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if full.Load() && op.Kind == errorfs.OpFileWrite {
+				return syscall.ENOSPC
+			}
+			return nil
+		}))
+		old, _ := open(t, fs, wire.Third)
+		if err := old.Record(t.Context(), meta.Loss{Kind: meta.LossLog, Path: "/db"}); err != nil || paths(old) != "/db" {
+			t.Errorf("%q, %v", paths(old), err)
+		}
+		full.Store(false)
+		if time.Sleep(time.Minute); paths(afterPowerCut(mem)) != "/db" {
+			t.Error("it was not saved once there was room")
+		}
+	})
+}
+
+func TestTheBookIsBoundedAndForgetsOnlyWhatWasSeen(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	b := Open(Options{FS: fs, Dir: "/"})
+	for i := range 3 * limit.MaxHeldLosses {
+		b.Note(meta.Loss{Kind: meta.LossTrash, Path: fmt.Sprint("/mail/", i/100, "/", i)})
+	}
+	all, seen := b.Held()
+	if rest := all[len(all)-1]; len(all) != limit.MaxHeldLosses+1 || !rest.Rest || rest.Path != "/mail" || rest.Count != 2*limit.MaxHeldLosses {
+		t.Errorf("%d entries, the last is %+v", len(all), rest)
+	}
+	b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/late"})
+	if err := b.Ack(t.Context(), seen); err != nil || paths(afterPowerCut(fs)) != "/late" {
+		t.Errorf("%.40q, %v", paths(afterPowerCut(fs)), err)
+	}
+}
+
+func TestADamagedFileIsALoss(t *testing.T) {
+	fs := vfs.NewMem()
+	if err := writeFile(fs, "/", []meta.Loss{{Kind: meta.LossFile, Path: "/abcdef"}}); err != nil {
+		t.Fatal(err)
+	}
+	f, err := fs.OpenReadWrite("/"+fileName, vfs.WriteCategoryUnspecified)
+	if err == nil {
+		_, err = f.WriteAt([]byte("x"), 6)
+	}
+	if all, _ := Open(Options{FS: fs, Dir: "/"}).Held(); errors.Join(err, f.Close()) != nil || len(all) != 1 || all[0].Path != "" || all[0].Detail == "" {
+		t.Errorf("%+v, %v", all, err)
+	}
+}

@@ -1,0 +1,24 @@
+package daemon
+
+import (
+	"context"
+
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/setup"
+)
+
+// keepSetup adds the commands about machines' exports and sites. A daemon also keeps its own up to
+// date; other processes do not speak for their machine's gateway and services.
+func (n builder) keepSetup(all api.Methods, daemon bool) api.Methods {
+	places := setup.Places{Node: n.path, Gateway: n.path, Units: n.path}
+	if daemon {
+		places = setup.PlacesOf(n.path)
+	}
+	k := setup.NewKeeper(setup.Options{Self: n.identity.Self(), Places: places, Meta: n.doer, Map: n.colony.Map, Vault: n.agent.Vault, Ask: n.commands.AskLeader, Log: n.log})
+	all["setup.ls"], all["setup.get"], all["setup.forget"] = api.Typed(k.List), api.Typed(k.Get), api.Typed(k.Forget)
+	all["setup.save"] = api.Typed(func(ctx context.Context, none api.None) (api.None, error) { return none, k.Save(ctx) })
+	if daemon && !n.isClient() { // a client has no key to seal it with
+		n.start(k.Run)
+	}
+	return all
+}

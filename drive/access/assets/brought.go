@@ -1,0 +1,37 @@
+// A site tells an upload from a deployed file by a list in the application's store.
+//
+// Invariant: that list is read once for each release, and only when a request needs it.
+
+package assets
+
+import (
+	"sync"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
+)
+
+// broughtLists has a *broughtList for each store.
+var broughtLists sync.Map
+
+type broughtList struct {
+	mu      sync.Mutex
+	release spec.Release
+	paths   source.Brought
+}
+
+// IsNew reports whether a path of an application has certainly come with no release.
+func IsNew(store string, live spec.Release, name string) bool {
+	found, _ := broughtLists.LoadOrStore(store, &broughtList{})
+	l := found.(*broughtList)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.release != live {
+		paths, err := source.LoadBrought(store, live.Files)
+		if err != nil { // the next request tries again
+			return false
+		}
+		l.release, l.paths = live, paths
+	}
+	return l.paths.IsNew(name)
+}

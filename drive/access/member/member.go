@@ -1,0 +1,45 @@
+// Package member tells a door whether it belongs to the colony. Caddy makes doors from JSON, which
+// cannot carry a connection, so a door finds the colony by the users file that it names.
+//
+// Only the gateway's copy of the colony's users is registered. A machine's own doors find nothing.
+package member
+
+import (
+	"path"
+	"path/filepath"
+	"sync"
+
+	"github.com/honeyant/honeyant/api/registry"
+)
+
+// Colony is the colony as one door sees it.
+type Colony struct {
+	Registry registry.Client
+	Mount    string // where this gateway has the volume
+	Dir      string // the door's directory, from the volume's root
+}
+
+var colonies sync.Map // Colony without Dir, by its users file
+
+// Register makes the doors with this users file the colony's.
+func Register(usersFile string, r registry.Client, mount string) {
+	colonies.Store(usersFile, Colony{Registry: r, Mount: mount})
+}
+
+// Unregister undoes Register.
+func Unregister(usersFile string) { colonies.Delete(usersFile) }
+
+// Of returns the colony of the door that serves dir, or nil for a door of this machine.
+func Of(usersFile, dir string) *Colony {
+	found, ok := colonies.Load(usersFile)
+	if !ok {
+		return nil
+	}
+	c := found.(Colony)
+	below, err := filepath.Rel(c.Mount, dir)
+	if err != nil || !filepath.IsLocal(below) {
+		return nil
+	}
+	c.Dir = path.Join("/", below)
+	return &c
+}

@@ -1,0 +1,164 @@
+// Package staged is the one way in which WebDAV, the page, S3, collecting links and restores store
+// a file: it grows under a hidden name, and then takes its own.
+//
+// Invariants: no crash leaves a visible name with a part of its bytes. Once Publish or Checkpoint
+// has returned nil, no crash takes away what it was called for.
+package staged
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"syscall"
+
+	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/drive/served"
+)
+
+// ErrBusy means that another request writes the file, or has just ended it.
+var ErrBusy = errors.New("another request is at work on this upload; try again")
+
+// File is a file under its hidden name.
+type File struct {
+	*os.File
+	Temp string // that name, in the view
+
+	// SyncDir makes a directory's names durable. A door that prunes directories sets its own.
+	SyncDir func(name string) error
+
+	view   *access.View
+	unlock func() // nil unless it can be resumed
+	stays  bool   // Close leaves Temp alone
+}
+
+func open(view *access.View, temp string, flags int, perm fs.FileMode) (*File, error) {
+	view = view.Staging()
+	f, err := view.OpenFile(temp, flags, perm)
+	if err != nil {
+		return nil, err
+	}
+	door.Yield(f)
+	return &File{File: f, Temp: temp, SyncDir: view.SyncDir, view: view}, nil
+}
+
+// Create begins a file that one request writes. Close removes it, unless it was published or kept.
+func Create(view *access.View, temp string, perm fs.FileMode) (*File, error) {
+	return open(view, temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm) // so it bypasses a mount's page cache
+}
+
+// Resume opens and locks a file that outlives its requests. flags are those of os.OpenFile.
+func Resume(view *access.View, temp string, flags int, perm fs.FileMode) (*File, error) {
+	f, err := open(view, temp, flags, perm)
+	if err != nil {
+		return nil, err
+	}
+	f.stays = true
+	f.unlock, err = served.TryLock(f.File)
+	if err == nil {
+		return f, nil
+	}
+	f.File.Close()
+	if errors.Is(err, syscall.EWOULDBLOCK) { // a request whose connection broke may still wait
+		return nil, ErrBusy
+	}
+	return nil, err
+}
+
+// CheckName fails with ErrBusy if the hidden name no longer leads to this file.
+func (f *File) CheckName() error {
+	written, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	named, err := f.view.Lstat(f.Temp)
+	if err != nil || !os.SameFile(written, named) {
+		return ErrBusy
+	}
+	return nil
+}
+
+// Keep makes the bytes durable, and leaves the file where it is. The caller syncs its directory.
+func (f *File) Keep() error {
+	f.stays = true
+	return f.Sync()
+}
+
+// Checkpoint makes the bytes so far and their hidden name durable, for a later Resume.
+func (f *File) Checkpoint() error {
+	if err := f.Keep(); err != nil {
+		return err
+	}
+	return f.SyncDir(path.Dir(f.Temp))
+}
+
+// Publish makes the file durable, lets name give it a name in its directory, and makes that
+// durable. The first step can take long, so name is the place for a door's last checks.
+func (f *File) Publish(name func(Whole) error) error {
+	ordered, err := f.storeBytes()
+	if err != nil {
+		return err
+	}
+	if f.unlock != nil { // after a cancel, another upload may have the same hidden name
+		if err := f.CheckName(); err != nil {
+			return err
+		}
+	}
+	if err := name(Whole{f}); err != nil {
+		return err
+	}
+	if f.renamesLazily() {
+		err = f.Sync() // fails if the colony has refused the rename
+		f.stays = err == nil
+	}
+	if err != nil || ordered {
+		return err
+	}
+	return f.SyncDir(path.Dir(f.Temp))
+}
+
+func (f *File) renamesLazily() bool { return strings.HasPrefix(path.Base(f.Temp), door.PutPrefix) }
+
+// storeBytes reports whether a colony will commit the bytes together with the rename.
+func (f *File) storeBytes() (ordered bool, err error) {
+	if f.renamesLazily() {
+		ordered, err = door.Upload(f.File)
+	}
+	if ordered || err != nil {
+		return ordered, err
+	}
+	return false, f.Sync()
+}
+
+// Close ends the request's use of the file.
+func (f *File) Close() error {
+	if f.unlock != nil {
+		f.unlock()
+	}
+	if !f.stays {
+		f.view.Remove(f.Temp) // if it stays, a listing removes it later
+	}
+	return f.File.Close()
+}
+
+// Whole is a file whose bytes no name can overtake. Only Publish makes one.
+type Whole struct{ file *File }
+
+// Replace gives it a name, whether or not that is taken.
+func (w Whole) Replace(name string) error { return w.move(w.file.view.Rename, name) }
+
+// Add gives it a name that is free, or fails with fs.ErrExist.
+func (w Whole) Add(name string) error { return w.move(w.file.view.RenameNew, name) }
+
+// Link is Add by a hard link, which also works on NFS.
+func (w Whole) Link(name string) error { return w.file.view.Link(w.file.Temp, name) }
+
+func (w Whole) move(rename func(from, to string) error, name string) error {
+	if err := rename(w.file.Temp, name); err != nil {
+		return err
+	}
+	w.file.stays = true
+	return nil
+}

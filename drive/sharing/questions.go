@@ -1,0 +1,77 @@
+// Each token costs the leader a question, and anybody can make tokens up. Invariant: addresses that
+// do so get few questions a second between them, and never hold up the others. They are slowed and
+// not refused, since a visitor with a good link may have the same address.
+
+package sharing
+
+import (
+	"context"
+	"crypto/rand"
+	"net/netip"
+	"time"
+
+	"github.com/honeyant/honeyant/api/links"
+	"github.com/honeyant/honeyant/drive/users/guesses"
+)
+
+const (
+	maxQuestions = 16 // at a time
+	// missPause is how long the slow queue rests after an unknown token.
+	missPause = 100 * time.Millisecond
+)
+
+// questionQueue gives out the turns to ask the colony for a token.
+type questionQueue struct {
+	fast, slow chan struct{}
+	misses     *guesses.Counter
+}
+
+var questions = newQuestionQueue(guesses.At(links.Prefix + "tokens"))
+
+func newQuestionQueue(misses *guesses.Counter) *questionQueue {
+	return &questionQueue{fast: make(chan struct{}, maxQuestions), slow: make(chan struct{}, 1), misses: misses}
+}
+
+// turn is the right to ask one question.
+type turn struct {
+	missed func() // tells that the token is unknown
+	leave  func()
+}
+
+// enter waits for a turn. Call its leave.
+func (q *questionQueue) enter(ctx context.Context, from netip.Addr) (turn, error) {
+	guess := guesses.New(from, "", rand.Text()) // a token that is repeated costs a question too
+	if err := takeTurn(ctx, q.fast); err != nil {
+		return turn{}, err
+	}
+	if !q.exhausted(guess) { // only now, since guesses may come together
+		return turn{missed: func() { q.count(guess) }, leave: func() { <-q.fast }}, nil
+	}
+	<-q.fast
+	if err := takeTurn(ctx, q.slow); err != nil {
+		return turn{}, err
+	}
+	// The visitor's leaving must not shorten the pause.
+	return turn{missed: func() { time.Sleep(missPause) }, leave: func() { <-q.slow }}, nil
+}
+
+func (q *questionQueue) exhausted(guess guesses.Guess) bool {
+	q.misses.Lock()
+	defer q.misses.Unlock()
+	return q.misses.Exhausted(guess)
+}
+
+func (q *questionQueue) count(guess guesses.Guess) {
+	q.misses.Lock()
+	defer q.misses.Unlock()
+	q.misses.Count(guess)
+}
+
+func takeTurn(ctx context.Context, turns chan struct{}) error {
+	select {
+	case turns <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

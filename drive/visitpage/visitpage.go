@@ -1,0 +1,56 @@
+// Package visitpage is the page that the visitor of a link sees. It is the same text for all links
+// in all states, so it tells nothing of one. Its script asks the link's door for the rest.
+package visitpage
+
+import (
+	_ "embed"
+	"net/http"
+	"strings"
+	"sync"
+
+	"github.com/honeyant/honeyant/drive/web"
+	"github.com/honeyant/honeyant/drive/web/gallery"
+	"github.com/honeyant/honeyant/internal/webui"
+)
+
+var (
+	//go:embed page.html
+	pageHTML string
+	//go:embed page.css
+	pageCSS string
+	//go:embed words.js
+	wordsJS string
+	//go:embed send.js
+	sendJS string
+	//go:embed page.js
+	pageJS string
+)
+
+var page = sync.OnceValue(func() http.Handler {
+	words, upload, style := web.Assets()
+	script := words + wordsJS + gallery.Script() + upload + sendJS + pageJS
+	parts := strings.NewReplacer("/*style*/", style+gallery.Style+pageCSS, "/*script*/", script, "<!--viewer-->", gallery.Viewer)
+	return webui.Handler(parts.Replace(pageHTML))
+})
+
+// Serve sends the page with a status.
+func Serve(w http.ResponseWriter, r *http.Request, status int) {
+	// Without the request's conditions and ranges, the answer is always the whole page.
+	page().ServeHTTP(answer{w, status}, &http.Request{Method: r.Method})
+}
+
+// answer keeps the address, which is a secret, from referrers, caches and search engines.
+type answer struct {
+	http.ResponseWriter
+	status int
+}
+
+func (a answer) WriteHeader(int) {
+	h := a.Header()
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Cache-Control", "no-store")
+	h.Set("X-Robots-Tag", "noindex, nofollow")
+	h.Del("ETag")
+	h.Del("Accept-Ranges")
+	a.ResponseWriter.WriteHeader(a.status)
+}

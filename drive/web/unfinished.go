@@ -1,0 +1,71 @@
+// An upload that was given up keeps its room for a day, in a file that no list has. So the page
+// tells those who may write there, and lets them free it.
+//
+// Invariant: only uploads that can be resumed are removed, and none while a request writes it. Its
+// sender then finds that nothing has arrived, and starts again.
+
+package web
+
+import (
+	"errors"
+	"os"
+	"path"
+	"regexp"
+
+	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/served/staged"
+)
+
+// resumable matches the partial files of the page and of collecting links.
+var resumable = regexp.MustCompile("^" + regexp.QuoteMeta(served.TempPrefix) + "[0-9a-f]{32}$")
+
+// unfinishedSize returns the size of a name in the call's folder if that is such a file, or else 0.
+func (c *call) unfinishedSize(name string) int64 {
+	if !c.Writable || !resumable.MatchString(name) {
+		return 0
+	}
+	info, err := c.staging.Lstat(path.Join(c.name, name))
+	if err != nil || !info.Mode().IsRegular() {
+		return 0
+	}
+	return info.Size()
+}
+
+// discardUnfinished removes those in the call's folder, and tells whether one is being written.
+func (c *call) discardUnfinished() error {
+	if err := c.root.MayWrite(c.name + "/"); err != nil {
+		return err
+	}
+	names, err := c.staging.Names(c.name)
+	if err != nil {
+		return err
+	}
+	running := false
+	for _, name := range names {
+		if c.unfinishedSize(name) == 0 {
+			continue
+		}
+		switch err := c.discard(path.Join(c.name, name)); {
+		case errors.Is(err, staged.ErrBusy):
+			running = true
+		case err != nil && !served.Missing(err):
+			return err
+		}
+	}
+	return c.reply(map[string]bool{"running": running})
+}
+
+func (c *call) discard(partial string) error {
+	if err := c.Step(); err != nil {
+		return err
+	}
+	f, err := staged.Resume(c.root, partial, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := f.CheckName(); err != nil {
+		return err
+	}
+	return c.staging.Remove(partial)
+}

@@ -1,0 +1,145 @@
+package fuse
+
+import (
+	"os"
+	"sync"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/filesystem/fuse/holder"
+)
+
+// notifiers opens the notifiers of one mount. If the daemon did their work, it could not exit after
+// a kill, and its service manager would start no other.
+//
+// A holder knows a connection by its path. So it gets a copy under another name once a newer mount
+// has that path. The holder of version 0.2.0 has no notifiers, so a second holder gets a copy.
+type notifiers struct {
+	held   *Outlive
+	path   string
+	fd     int    // the device's; valid until close
+	number uint32 // of the connection
+
+	mu         sync.Mutex
+	keeper     *holder.Client // has the copy; nil before that is needed
+	name       string         // of the copy
+	superseded bool           // the holder has a newer mount under path
+	closed     bool
+}
+
+// newestAt has the notifiers of the newest mount at each path.
+var newestAt sync.Map
+
+func newNotifiers(held *Outlive, path string, fd int, number uint32) *notifiers {
+	n := &notifiers{held: held, path: path, fd: fd, number: number}
+	newestAt.Store(path, n)
+	return n
+}
+
+// supersede is due before the holder gets a new connection under path. A former mount there lives
+// on while a container or an open file uses it.
+func supersede(path string) {
+	former, found := newestAt.LoadAndDelete(path)
+	if !found {
+		return
+	}
+	n := former.(*notifiers)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.superseded = true
+}
+
+// copyNames has the names of all copies at holders.
+var copyNames sync.Map
+
+// claimCopyName returns an unused name that leads to path, since nudges open it. A detached mount
+// can have the same path as the present one.
+func claimCopyName(path string) string {
+	for name := path + "/"; ; name += "/" {
+		if _, taken := copyNames.LoadOrStore(name, nil); !taken {
+			return name
+		}
+	}
+}
+
+func (n *notifiers) open() (*holder.Notifier, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	first := n.held.Holder()
+	if first == nil || n.closed {
+		return nil, os.ErrClosed
+	}
+	// Never go back from a copy: the device knows only one process as its nudger.
+	if n.keeper == nil && !n.superseded {
+		notifier, refused := first.Notifier(n.path)
+		if refused == nil || n.held.Second == nil {
+			return notifier, refused
+		}
+	}
+	if n.keeper == nil {
+		if err := n.share(first); err != nil {
+			return nil, err
+		}
+	}
+	return n.keeper.Notifier(n.name)
+}
+
+// openPusher uses no copy: a mount works without pushes.
+func (n *notifiers) openPusher() (*holder.Notifier, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	first := n.held.Holder()
+	if first == nil || n.closed || n.superseded {
+		return nil, os.ErrClosed
+	}
+	return first.Pusher(n.path)
+}
+
+// share gives a copy to the second holder if there is one, and otherwise to the first.
+// n.mu is held.
+func (n *notifiers) share(first *holder.Client) error {
+	keeper := first
+	if n.held.Second != nil {
+		keeper = n.held.Second()
+	}
+	if keeper == nil {
+		return os.ErrClosed
+	}
+	fd, err := unix.FcntlInt(uintptr(n.fd), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	device := os.NewFile(uintptr(fd), n.path)
+	defer device.Close()
+	// A copy with a number is aborted after this daemon. No other can resume a superseded mount.
+	var number uint32
+	if n.superseded {
+		number = n.number
+	}
+	name := claimCopyName(n.path)
+	if err := keeper.Hold(name, number, device); err != nil {
+		copyNames.Delete(name)
+		return err
+	}
+	n.keeper, n.name = keeper, name
+	return nil
+}
+
+func (n *notifiers) isClosed() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.closed
+}
+
+// close takes the copy back. It would keep the connection open after the mount has ended.
+func (n *notifiers) close() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.closed = true
+	newestAt.CompareAndDelete(n.path, n)
+	if n.keeper != nil {
+		_ = n.keeper.Drop(n.name) // a holder that does not answer is replaced
+		copyNames.Delete(n.name)
+		n.keeper = nil
+	}
+}

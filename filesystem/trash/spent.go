@@ -1,0 +1,96 @@
+package trash
+
+// Databases delete their old logs all day, and PHP its sessions. Nobody restores those. But at the
+// moment of a deletion, a rotated log looks like the start of an `rm -r`, and for Redis the log is
+// the data. So they are judged a little later.
+//
+// Invariant: a log goes only while a later one of its series exists in the same, owned directory.
+
+import (
+	"context"
+	"path"
+	"regexp"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/meta/record"
+)
+
+// spentAfter outlasts the removal of a directory of logs.
+const spentAfter = time.Minute
+
+// lookBack is how many of the newest entries a new leader judges. The others expire as usual.
+const lookBack = 100
+
+// sessionPaths matches each session that the gateway has PHP keep.
+var sessionPaths = regexp.MustCompile(`/\.honeyant/(php-sessions|sessions/[^/]+)/sess_`)
+
+// logNames has, by the name of their directory, patterns for a log's number and series.
+var logNames = map[string]*regexp.Regexp{
+	"appendonlydir": regexp.MustCompile(`^appendonly\.aof\.(\d+)\.(base|incr)\.(?:aof|rdb)$`),
+	"pg_wal":        regexp.MustCompile(`^([0-9A-F]{24})()$`),
+}
+
+func logPattern(at string) *regexp.Regexp { return logNames[path.Base(path.Dir(at))] }
+
+// dropSpent purges old logs and sessions.
+func (j *tender) dropSpent(ctx context.Context, p *worker.Pace, s *record.Trash) (more bool, err error) {
+	if j.judged == 0 && s.Last > lookBack {
+		j.judged = s.Last - lookBack
+	}
+	if j.judged >= s.Last {
+		return false, nil
+	}
+	var ids []uint64
+	var logs []item
+	last, read := s.Last, 0
+	err = j.scanAfter(record.TabDeleted, j.judged, func(id uint64, d *record.Deleted) bool {
+		more = read == stepEntries
+		read++
+		isLog := logPattern(d.Path) != nil
+		switch {
+		case more || isLog && j.o.Now().Sub(d.At.Std()).Abs() < spentAfter:
+			last = id - 1
+			return false
+		case isLog:
+			logs = append(logs, itemOf(id, d, d.Path))
+		case sessionPaths.MatchString(d.Path):
+			ids = append(ids, id)
+		}
+		return true
+	})
+	for i := range logs {
+		if j.superseded(&logs[i]) {
+			ids = append(ids, logs[i].id)
+		}
+	}
+	if err == nil {
+		err = j.drop(ctx, p, ids, 0)
+	}
+	if err == nil {
+		j.judged = last
+	}
+	return more, err
+}
+
+// superseded reports whether a later log exists. In doubt, none does.
+func (b Bin) superseded(it *item) (later bool) {
+	pattern := logPattern(it.path)
+	old := pattern.FindStringSubmatch(path.Base(it.path))
+	var dir record.Inode
+	var failed error
+	if old == nil || !it.file() || !b.load(record.InoKey(record.TabInode, b.Volume, it.parent), dir.Fields, &failed) || dir.Attr.Tree == 0 {
+		return false
+	}
+	prefix, read := record.InoKey(record.TabDentry, b.Volume, it.parent), 0
+	err := b.State.Scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
+		_, name := record.SplitDentry(k)
+		if live := pattern.FindStringSubmatch(name); live != nil && live[2] == old[2] {
+			later = len(live[1]) > len(old[1]) || len(live[1]) == len(old[1]) && live[1] > old[1]
+		}
+		read++
+		return !later && read < stepEntries
+	})
+	return later && err == nil
+}

@@ -1,0 +1,150 @@
+// Package sessions keeps a directory in the colony for each PHP site's sessions. It lies outside
+// the site, since applications walk and replace their own trees. It goes by the site's path as that
+// is configured, so a release by a turned symlink logs nobody out.
+//
+// Invariant: sessions that an earlier release has put into a site stay in use there.
+package sessions
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/drive/access"
+)
+
+const (
+	stateDir = ".honeyant"
+	// sitesDir lies in the colony's stateDir, and inSiteDir in that of a site.
+	sitesDir, inSiteDir = "sessions", "php-sessions"
+
+	// A later question needs another name: gateways of both releases may serve one colony.
+	questionName = "+settings.php" // no site's directory has that name, since + is escaped
+	question     = `<?php foreach (['save_handler', 'save_path', 'gc_probability'] as $name)
+	header("X-$name: " . rawurlencode(ini_get("session.$name")));
+`
+)
+
+// Site finds the sessions of one site. It is safe for concurrent use.
+type Site struct {
+	root    string
+	mountOf func(real string) (string, error)
+	last    atomic.Pointer[location]
+}
+
+// location is where a site lies.
+type location struct{ mount, name string }
+
+// New returns those of the site in a directory, which need not exist yet.
+func New(root string) *Site { return &Site{root: root, mountOf: access.ColonyOf} }
+
+// Place is a directory for sessions that exists.
+type Place struct {
+	Dir      string
+	Question string // a script that tells PHP's settings, or ""
+	mount    string
+}
+
+// Open makes what is missing. top is the site's real directory, and fpm the address of its FPM.
+// If the gateway cannot have a directory at the colony's top, the sessions lie in the site.
+func (s *Site) Open(top *os.File, fpm string) (Place, error) {
+	mount, err := s.mountOf(top.Name())
+	if err != nil {
+		return Place{}, err
+	}
+	p := Place{mount: mount}
+	inSite, err := hasOwn(top)
+	if err != nil {
+		return p, err
+	}
+	all, err := openShared(mount)
+	if err != nil && !errors.Is(err, errForeign) {
+		return p, &fs.PathError{Op: "make", Path: path.Join(mount, stateDir, sitesDir), Err: err}
+	}
+	if err == nil {
+		defer unix.Close(all)
+		p.Question = path.Join(mount, stateDir, sitesDir, questionName)
+	}
+	if inSite || err != nil {
+		p.Dir = path.Join(top.Name(), stateDir, inSiteDir)
+		err = makeInSite(top, fpm)
+	} else {
+		name := s.nameIn(mount, top.Name())
+		p.Dir = path.Join(mount, stateDir, sitesDir, name)
+		err = makeApart(all, name, top, fpm)
+	}
+	if err != nil {
+		return p, &fs.PathError{Op: "make", Path: p.Dir, Err: err}
+	}
+	return p, nil
+}
+
+// nameIn names the site by its path in the colony. Only symlinks on the way there are followed.
+func (s *Site) nameIn(mount, real string) string {
+	if last := s.last.Load(); last != nil && last.mount == mount {
+		return last.name
+	}
+	for end := 1; end <= len(s.root); end++ {
+		if end < len(s.root) && s.root[end] != '/' {
+			continue
+		}
+		rest, inside := strings.CutPrefix(access.RealPath(s.root[:end])+"/", mount+"/")
+		if inside {
+			name := escape(path.Join(rest, s.root[end:]))
+			s.last.Store(&location{mount, name})
+			return name
+		}
+	}
+	return escape(strings.TrimPrefix(real, mount))
+}
+
+func escape(dir string) string {
+	name := url.QueryEscape(cmp.Or(strings.Trim(dir, "/"), "/"))
+	name = strings.ReplaceAll(name, "+", "%20")
+	if len(name) > unix.NAME_MAX {
+		return fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
+	}
+	return name
+}
+
+var (
+	// ours matches a path that an earlier request has left in the worker.
+	ours = regexp.MustCompile(`/\.honeyant/(php-sessions$|sessions/)`)
+	// iniText escapes what php.ini would read between quotes.
+	iniText = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`)
+)
+
+// IsAnswer reports whether PHP has run the Question.
+func IsAnswer(told http.Header) bool { return told.Values("X-save_handler") != nil }
+
+// Settings returns the lines of php.ini that a request needs. told is the answer to the Question.
+func (p Place) Settings(told http.Header) (lines []string) {
+	setting := func(name string) string {
+		value, _ := url.PathUnescape(told.Get("X-" + name)) // what cannot be read is not known
+		return value
+	}
+	handler, dir := setting("save_handler"), setting("save_path")
+	dir = dir[strings.LastIndexByte(dir, ';')+1:]
+	if handler != "" && handler != "files" {
+		return nil
+	}
+	if !strings.HasPrefix(dir, p.mount+"/") || ours.MatchString(dir) || handler == "" {
+		lines = append(lines, `session.save_path="0;0600;`+iniText.Replace(p.Dir)+`"`)
+	}
+	// Debian turns PHP's own expiry off, and its timer knows only the machine's directory.
+	if chance := setting("gc_probability"); len(lines) > 0 && (chance == "" || chance == "0") {
+		lines = append(lines, "session.gc_probability=1")
+	}
+	return lines
+}

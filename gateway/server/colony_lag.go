@@ -1,0 +1,46 @@
+// The gateway and the daemon each follow the sites, so either may learn of a release first.
+// Requests that still pass the gate are for the release before, and need its port and directory.
+//
+// Invariant: a site of another release waits until the gate holds requests, for gateLag at most.
+
+package server
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/wait"
+)
+
+// gateLag is how long the gateway waits for its daemon to close a gate.
+const gateLag = 5 * time.Second
+
+// awaitClosing returns when no changed site leads to a gate that is open on another release.
+func awaitClosing(ctx context.Context, nodeDir string, before, now []registry.Entry) {
+	ctx, cancel := context.WithTimeout(ctx, gateLag)
+	defer cancel()
+	known := map[string][]byte{}
+	for _, e := range before {
+		known[e.Key] = e.Value
+	}
+	for _, e := range now {
+		var s spec.Site
+		if bytes.Equal(known[e.Key], e.Value) || json.Unmarshal(e.Value, &s) != nil || s.Release.App == "" {
+			continue
+		}
+		gate := spec.GateOf(nodeDir, s.Release.App)
+		for ctx.Err() == nil && opensOnAnother(gate, s.Release) {
+			_ = wait.For(ctx, closedPace) // the loop sees the end
+		}
+	}
+}
+
+func opensOnAnother(gate spec.Gate, r spec.Release) bool {
+	var open spec.Release
+	since := gate.Opened(&open)
+	return !since.IsZero() && open != r
+}

@@ -1,0 +1,50 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+)
+
+func TestTheSitesOfAReleaseWaitForTheGateToClose(t *testing.T) {
+	release := func(number int) spec.Release {
+		return spec.Release{App: "shop", Number: number, Files: strings.Repeat("0", 64)}
+	}
+	sites := func(r spec.Release) []registry.Entry {
+		text, _ := json.Marshal(spec.Site{Name: "shop.test", Root: "/apps/shop", Release: r})
+		return []registry.Entry{{Key: spec.SiteKey("shop.test"), Value: text}}
+	}
+	for name, test := range map[string]struct {
+		before, now  []registry.Entry
+		closes, want time.Duration
+	}{
+		"the next release":           {sites(release(1)), sites(release(2)), time.Second, time.Second},
+		"a daemon that hangs":        {sites(release(1)), sites(release(2)), time.Hour, gateLag},
+		"the release of the gate":    {sites(release(2)), sites(release(1)), time.Hour, 0},
+		"a site that stays as it is": {sites(release(2)), sites(release(2)), time.Hour, 0},
+		"a site of no application":   {nil, sites(spec.Release{}), time.Hour, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				dir := t.TempDir()
+				gate := spec.GateOf(dir, "shop")
+				if err := gate.Open(spec.GateNote{Release: release(1)}); err != nil {
+					t.Fatal(err)
+				}
+				closing := time.AfterFunc(test.closes, func() { _ = gate.Close(context.Background()) }) // the time shows a failure
+				defer closing.Stop()
+				began := time.Now()
+				awaitClosing(t.Context(), dir, test.before, test.now)
+				if took := time.Since(began); took < test.want || took > test.want+closedPace {
+					t.Errorf("it has waited for %s, want %s", took, test.want)
+				}
+			})
+		})
+	}
+}

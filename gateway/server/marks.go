@@ -1,0 +1,90 @@
+// The directory of a drive or PHP site must stay private when its site goes.
+//
+// Invariant: the gateway marks what it serves, so sites of every release get their marks. It marks
+// no directory to which a symlink leads that it would refuse.
+
+package server
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/internal/wait"
+)
+
+// markPace is the longest pause between two rounds. A restore or a turned symlink can put a
+// directory without a mark in a site's place.
+const markPace = 10 * time.Minute
+
+// Claims returns the directories that the addition serves.
+func (a Addition) Claims() []spec.Claim {
+	site := Source(a).asSite("")
+	site.SFTP = a.SFTP
+	return site.Claims()
+}
+
+// privateDirs returns the directories that sites above them must leave out.
+func privateDirs(p *prepared) (all []spec.Claim) {
+	for _, a := range p.own.added {
+		all = append(all, a.Claims()...)
+	}
+	for _, s := range p.sites {
+		all = append(all, s.site.Claims()...)
+		if s.site.Home != "" && s.site.Home != s.site.PHP {
+			all = append(all, spec.Claim{Dir: s.site.Home, Use: spec.ForPHP})
+		}
+	}
+	return slices.DeleteFunc(all, func(c spec.Claim) bool { return c.Use == spec.ForPages })
+}
+
+// keepMarked returns when ctx ends. A directory may be missing or read-only for a time.
+func keepMarked(ctx context.Context, dirs []spec.Claim) {
+	for failures := 0; len(dirs) > 0; failures++ {
+		pause := markPace
+		for _, c := range dirs {
+			if ctx.Err() == nil && mark(c) != nil {
+				pause = wait.Nth(failures, time.Second, markPace)
+			}
+		}
+		if wait.For(ctx, pause) != nil {
+			return
+		}
+	}
+}
+
+var errTurned = errors.New("the directory is just being replaced")
+
+func mark(c spec.Claim) error {
+	before, err := filepath.EvalSymlinks(c.Dir)
+	if err != nil {
+		return err
+	}
+	if err := access.CheckDirectory(c.Dir); err != nil {
+		return err
+	}
+	if after, _ := filepath.EvalSymlinks(c.Dir); after != before {
+		return errTurned
+	}
+	c.Dir = before
+	return c.Mark()
+}
+
+// checkOwnDir explains why a site at the directory of a drive or a service is not served.
+func (t target) checkOwnDir(ctx context.Context) error {
+	dir := t.add.Root + t.add.PHP
+	if dir == "" || t.add.AppDir != "" || slices.Contains(t.add.Expose, spec.ExposeOthers) {
+		return nil
+	}
+	if t.add.PHP != "" {
+		ctx = access.HidePHP(ctx, access.Application)
+	}
+	if err := access.CheckPages(ctx, dir); err != nil {
+		return &fault{err.Error(), "Serve a subdirectory. To publish all those files, add the site with --expose others --replace."}
+	}
+	return nil
+}

@@ -1,0 +1,48 @@
+// A service's directory can be changed only on the machine that runs the service.
+//
+// Invariant: the jobs of such an application start nowhere else, also while no machine runs it.
+
+package agent
+
+import (
+	"context"
+	"slices"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+)
+
+// isPlace reports whether an application's jobs may start on a machine.
+func isPlace(ctx context.Context, colony registry.Client, live spec.LiveApp, self honeyant.NodeID) (bool, error) {
+	if live.Service == nil {
+		return true, nil
+	}
+	owner, err := ownerOf(ctx, colony, live)
+	return owner == self, err
+}
+
+// ownerOf returns 0 if no machine runs the service, or there is none.
+func ownerOf(ctx context.Context, colony registry.Client, live spec.LiveApp) (owner honeyant.NodeID, err error) {
+	if live.Service != nil {
+		err = colony.Call(ctx, "service.owner", live.Service.Path, &owner)
+	}
+	return owner, err
+}
+
+// isPaused reports whether a restore is under way. That takes a service's definition away.
+func isPaused(live spec.LiveApp) bool {
+	return live.Release.Paused || slices.ContainsFunc(live.Sites, func(s spec.Site) bool {
+		return s.Release.Paused || s.Follow != "" && live.Service == nil
+	})
+}
+
+// noteObstacle leaves a claim alone, whose age would begin anew.
+func noteObstacle(ctx context.Context, colony registry.Client, id spec.JobID, p spec.Problem) error {
+	return spec.UpdateJobState(ctx, colony, id, func(s *spec.JobState) error {
+		if s.Running == nil {
+			s.Obstacle = p
+		}
+		return nil
+	})
+}

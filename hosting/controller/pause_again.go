@@ -1,0 +1,63 @@
+// A release that fails after its migration may take its data along. The release before must not
+// serve on the migrated data meanwhile, so such a change gives way to the pause that it has ended.
+//
+// Invariant: the pause leads back to the same definitions as the change would have.
+
+package controller
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/honeyant/honeyant/api/spec"
+)
+
+// pauseAgain reports whether a pause has taken the place of a failed change.
+func (k *Coordinator) pauseAgain(ctx context.Context, b *books, t *trial) (bool, error) {
+	if !t.Repause || t.Worked {
+		return false, nil
+	}
+	pause := b.find(t.Ends)
+	if pause != nil && pause.State.Open() { // it has begun again, or the change was never stored whole
+		return pause.Number > t.Number, nil
+	}
+	holder, err := k.holder(ctx, t.Ends)
+	if holder == nil {
+		return false, err
+	}
+	again := &trial{plan: plan{Steps: b.pausing(t)}}
+	again.Change = spec.Change{ID: t.Ends, Began: time.Now().UTC(), Pause: true, Migration: true, Keys: t.Keys, More: t.More, App: t.App}
+	again.Number = b.trials[0].Number + 1
+	if pause != nil {
+		again.version = pause.version
+	}
+	if err := k.journal.begin(ctx, again); err != nil {
+		return false, err
+	}
+	b.trials = slices.DeleteFunc(b.trials, func(other *trial) bool { return other == pause })
+	b.trials = slices.Insert(b.trials, 0, again)
+	return true, k.store(ctx, b, again)
+}
+
+// pausing returns the steps that stop what a change has started.
+func (b *books) pausing(t *trial) (steps []step) {
+	live, _ := b.live(t)
+	for _, s := range live {
+		var after []byte
+		if s.isDeployed() {
+			site := decode[spec.Site](s.After)
+			site.Release.Paused = true
+			after = encode(site)
+		}
+		paused := b.step(s.Key, after)
+		paused.Before = s.Before
+		steps = append(steps, paused)
+	}
+	return steps
+}
+
+// isMigration reports whether a service that a pause has removed is there only for a migration.
+func (b *books) isMigration(t *trial, s step) bool {
+	return t.Pause && s.isService() && decode[spec.Service](b.entries[s.Key].Value).Release.Paused
+}

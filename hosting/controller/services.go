@@ -1,0 +1,219 @@
+// A changed service works when the machine that has it reports an answer under the new definition.
+//
+// Invariant: slow is not dead. The clock stands while the old command stops, a machine prepares,
+// the new command works on its files, or the colony stalls. The old command's exits do not count.
+
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/failover"
+)
+
+const (
+	// manyExits end a trial at once.
+	manyExits = 3
+	// A machine that moves workBytes within workSpan may be recovering a database.
+	workBytes = 512 << 10
+	workSpan  = 10 * time.Second
+)
+
+// run tells a service's starts apart.
+type run struct{ epoch, version uint64 }
+
+// serviceClocks are what this leader has seen of one changed service.
+type serviceClocks struct {
+	run     run           // the last one that answered
+	broke   bool          // such a run has stopped answering by itself
+	lacking time.Duration // for which no machine could run it
+
+	counting bool // the old command has ended
+	oldExits int
+	excused  bool // oldExits has those during an outage of a database
+
+	bytes   uint64 // that its machine had moved at sampled
+	sampled time.Time
+	working bool
+}
+
+// crew is what the machines that allow services have made of one version of a definition.
+type crew struct {
+	owner     *spec.Machine // nil unless it follows that version, and lacks nothing
+	answers   bool
+	idle      bool
+	faults    []spec.Problem // of the owner
+	warming   bool
+	able      int
+	pending   int // they have not reported on it
+	preparing bool
+	lacks     spec.Notes
+}
+
+func (l *look) crew(path string, version uint64, owner string) (c crew) {
+	for i := range l.machines {
+		m := &l.machines[i]
+		if !m.Up || !m.Report.Allowed.Services {
+			continue
+		}
+		at := slices.IndexFunc(m.Report.Services, func(r spec.ServiceReport) bool { return r.Path == path && r.Version == version })
+		if at < 0 {
+			c.pending++
+			continue
+		}
+		r := m.Report.Services[at]
+		c.preparing = c.preparing || r.Preparing && (owner == "" || owner == m.ID)
+		for _, lack := range r.Lacks {
+			c.lacks.Add("", m.Name, &lack)
+		}
+		if len(r.Lacks) > 0 {
+			continue
+		}
+		c.able++
+		if m.ID == owner {
+			c.owner, c.answers, c.idle = m, r.Answers, r.Idle
+			c.faults, c.warming = r.Faults, r.Warming
+		}
+	}
+	return c
+}
+
+func (h *hearing) service(s step) verdict {
+	if h.clocks.services[s.Key] == nil {
+		h.clocks.services[s.Key] = &serviceClocks{}
+	}
+	seen := h.clocks.services[s.Key]
+	board := h.now.service(s.path())
+	version := h.books.entries[s.Key].Version
+	c := h.now.crew(s.path(), version, board.Node)
+	outage := h.trial.Worked && h.lostDatabase()
+	switch {
+	case outage:
+		seen.counting, seen.excused = false, true
+	case s.Write && board.Version == version && !seen.excused: // it has dropped the old exits itself
+		seen.counting, seen.oldExits = true, 0
+	}
+	now := run{board.Epoch, version}
+	seen.broke = seen.broke || now == seen.run && board.State == failover.Starting
+	exits := seen.newExits(&board, &c)
+	lacking := seen.lacking
+	seen.lacking = 0
+	def := decode[spec.Service](s.After)
+	switch {
+	case c.answers && board.State == failover.Running:
+		seen.noteAnswer(now, h.clocks)
+		return h.parts(&c, outage)
+	case c.owner != nil && c.owner.Report.Stalled:
+		return verdict{health: unknown}
+	case exits != nil && exits.Kind == failover.Exits: // the board's advice is for a definition that stays
+		return because(broken, exits.Text, "Read its log there: "+spec.LogCommand(def.Release.App, def.Unit()))
+	case exits != nil:
+		return because(broken, exits.Text, exits.Do)
+	case c.owner == nil && hasRunner(&board):
+		return verdict{health: unknown}
+	case outage, board.State == failover.Stopping:
+		return silence(slow, &def, &board)
+	case c.preparing, c.owner != nil && seen.works(c.owner) && !c.idle, c.able == 0 && c.pending > 0:
+		return silence(slow, &def, &board)
+	case c.able > 0:
+		return silence(failing, &def, &board)
+	case h.trial.Worked || len(c.lacks) == 0: // the machines have changed, not the definition
+		return verdict{health: unknown}
+	}
+	seen.lacking = lacking + h.clocks.tick
+	if seen.lacking < h.Steady { // the old command may still have had the port
+		return verdict{health: unknown}
+	}
+	var v verdict
+	for _, n := range c.lacks {
+		v = v.and(because(broken, fmt.Sprintf("%s cannot run it: %s.", spec.Listed(n.Machines), strings.TrimSuffix(n.Text, ".")), n.Do))
+	}
+	return v
+}
+
+// parts judges a service that answers. A part may fail for a while because it waits for another.
+func (h *hearing) parts(c *crew, outage bool) (v verdict) {
+	for _, p := range c.faults {
+		health := failing
+		if outage {
+			health = slow
+		}
+		v = v.and(because(health, p.Text, p.Do))
+	}
+	if len(c.faults) == 0 && c.warming && !h.trial.Worked {
+		return because(slow, "A part of it is still starting.", "See: honeyant app ls")
+	}
+	return v
+}
+
+// noteAnswer keeps the starts of a rehearsal or a fail-over from adding up to a failure.
+func (seen *serviceClocks) noteAnswer(now run, c *clocks) {
+	if now == seen.run {
+		return
+	}
+	seen.run, c.well = now, 0
+	if !seen.broke {
+		c.failed = 0
+	}
+}
+
+// lostDatabase reports whether a recipe's server has stopped since the change. Applications exit
+// then. Any other service may have stopped because it needs the changed one.
+func (h *hearing) lostDatabase() bool {
+	return slices.ContainsFunc(h.trial.Running, func(path string) bool {
+		def := decode[spec.Service](h.books.entries[spec.ServiceKey(path)].Value)
+		return def.Recipe != "" && h.now.service(path).State != failover.Running
+	})
+}
+
+// neverRan reports whether a step replaces a service whose start has failed, and which is down.
+func (l *look) neverRan(b *books, s step) bool {
+	last := slices.IndexFunc(b.trials, func(t *trial) bool { return t.State != spec.TakenBack && slices.Contains(t.Keys, s.Key) })
+	return s.isService() && last >= 0 && b.trials[last].State == spec.Failed && l.service(s.path()).State != failover.Running
+}
+
+// newExits returns the problem of a command that forks or keeps exiting under the new definition.
+func (seen *serviceClocks) newExits(board *api.ServiceStatus, c *crew) *api.ServiceProblem {
+	var p api.ServiceProblem
+	for _, one := range board.Problems {
+		if one.Kind == failover.Exits || one.Kind == failover.Forked {
+			p = one
+		}
+	}
+	switch {
+	case !seen.counting:
+		seen.oldExits = p.Count
+		seen.counting = c.pending == 0 || c.owner != nil
+	case p.Count < seen.oldExits: // the board has begun a new row
+		seen.oldExits = 0
+	}
+	if count := p.Count - seen.oldExits; count >= manyExits || count > 0 && p.Kind == failover.Forked {
+		return &p
+	}
+	return nil
+}
+
+// works reports whether a machine has lately read or written much in the colony.
+func (seen *serviceClocks) works(m *spec.Machine) bool {
+	if span := time.Since(seen.sampled); span >= workSpan {
+		seen.working = span < 2*workSpan && m.Report.Bytes >= seen.bytes+workBytes
+		seen.bytes, seen.sampled = m.Report.Bytes, time.Now()
+	}
+	return seen.working
+}
+
+func silence(h health, def *spec.Service, board *api.ServiceStatus) verdict {
+	log := "Read its log there: " + spec.LogCommand(def.Release.App, def.Unit())
+	switch {
+	case board.Name == "":
+		return because(h, "It runs on no machine.", "Read its log on each: "+spec.LogCommand(def.Release.App, def.Unit()))
+	case def.Port == 0:
+		return because(h, "It does not keep running on "+board.Name+".", log)
+	}
+	return because(h, fmt.Sprintf("It does not answer at %s on %s.", failover.Address(def.Port), board.Name), log)
+}

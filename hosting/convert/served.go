@@ -1,0 +1,88 @@
+// A site serves only what sites are made of, and obeys the denials of .htaccess. A gateway does so
+// as soon as it runs the new program, so people must hear of it beforehand.
+//
+// Invariant: these steps change no definition. They only give a store its list of deployed files.
+
+package convert
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/release"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/htaccess"
+	"github.com/honeyant/honeyant/internal/private"
+)
+
+var (
+	hiddenFiles   = Step{Name: "hidden-files", Find: findHiddenFiles}
+	staticDenials = Step{Name: "static-denials", Find: findStaticDenials}
+	deployedFiles = Step{Name: "deployed-files", Find: findUnlistedApps, Do: listDeployedFiles}
+)
+
+// fileSites returns the static and PHP sites, and only one of each application.
+func fileSites(ctx context.Context, c Colony) ([]spec.Site, error) {
+	sites, err := registry.ListJSON[spec.Site](ctx, c.Registry(), registry.Sites)
+	seen := map[string]bool{}
+	return slices.DeleteFunc(sites, func(s spec.Site) bool {
+		again := seen[s.Release.App]
+		seen[s.Release.App] = s.Release.App != ""
+		return again || s.Root+s.PHP == ""
+	}), err
+}
+
+func findHiddenFiles(ctx context.Context, c Colony) (items []Item, _ error) {
+	sites, err := fileSites(ctx, c)
+	for _, s := range sites {
+		names, whole := release.Hidden(ctx, s, c.Mount)
+		if s.Private == spec.HidePrivate { // it hides those already
+			names = slices.DeleteFunc(names, func(name string) bool { return private.HasDot(name) || private.ByName(name) })
+		}
+		text := fmt.Sprintf("%s will hide %s.", s.Name, private.Some(names, whole))
+		if len(names) == 0 && !whole {
+			text = s.Name + " will hide downloads such as archives, if it has any. Only a part of it was searched."
+		}
+		if len(names) > 0 || !whole {
+			items = append(items, Item{Subject: s.Name, Text: text, Keep: s.PublishCommand("PATH")})
+		}
+	}
+	return items, err
+}
+
+func findStaticDenials(ctx context.Context, c Colony) (items []Item, _ error) {
+	sites, err := fileSites(ctx, c)
+	for _, s := range sites {
+		if s.Root == "" {
+			continue
+		}
+		if files := htaccess.Denying(ctx, filepath.Join(c.Mount, s.Root)); len(files) > 0 {
+			text := fmt.Sprintf("%s will obey the denials in %s. To keep those paths open, remove the rules.", s.Name, private.Some(files, true))
+			items = append(items, Item{Subject: s.Name, Text: text})
+		}
+	}
+	return items, err
+}
+
+func findUnlistedApps(ctx context.Context, c Colony) (items []Item, _ error) {
+	sites, err := fileSites(ctx, c)
+	for _, s := range sites {
+		if s.Release.App == "" {
+			continue
+		}
+		if _, missing := os.Stat(filepath.Join(c.Mount, spec.StoreDir(s.Release.App), source.BroughtFile)); missing != nil {
+			items = append(items, Item{Subject: s.Release.App})
+		}
+	}
+	return items, err
+}
+
+func listDeployedFiles(ctx context.Context, c Colony, app string) (string, error) {
+	return c.withApp(ctx, app, func(a *deploy.Application) (string, error) { return "", deploy.NoteBrought(ctx, a) })
+}

@@ -1,0 +1,252 @@
+// Static sites, and the sites and drives of `gateway add`, have no wall in the leader's survey.
+// Their directories close too, so that no neighbour reads what a stranger cannot get.
+//
+// Invariant: no owner changes, and a directory stays open if another user or program may need it.
+
+package convert
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/release"
+	"github.com/honeyant/honeyant/internal/private"
+)
+
+var (
+	siteFolders   = Step{Name: "site-folders", Find: findSiteFolders, Do: convertSiteFolder}
+	machinesFiles = Step{Name: "machines-files", Find: hiddenOnMachines}
+)
+
+// additionsFile ends the name under which a machine's setup has what `gateway add` has added.
+const additionsFile = "Caddyfile.added"
+
+// machinesSites returns the sites of `gateway add`, with the paths of their machines.
+func machinesSites(ctx context.Context, c Colony) (all []spec.Site, _ error) {
+	var machines []map[string]any
+	if err := c.Call(ctx, "setup.ls", nil, &machines); err != nil {
+		if errors.Is(err, honeyant.Unsupported) {
+			return nil, nil
+		}
+		return nil, err
+	}
+	for _, machine := range machines {
+		if machine["removed"] == true {
+			continue
+		}
+		var setup struct{ Files map[string][]byte }
+		if err := c.Call(ctx, "setup.names", machine, &setup); err != nil {
+			return nil, err
+		}
+		isAdditions := func(name string) bool { return strings.HasSuffix(name, additionsFile) }
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(setup.Files)), isAdditions) {
+			continue // the colony logs a warning when the contents are read
+		}
+		if err := c.Call(ctx, "setup.get", machine, &setup); err != nil {
+			return nil, err
+		}
+		for name, text := range setup.Files {
+			var added []struct {
+				spec.Site          // an addition has the same fields for its directories
+				Names     []string `json:"site"`
+			}
+			if !isAdditions(name) || json.Unmarshal(text, &added) != nil {
+				continue
+			}
+			for _, one := range added {
+				one.Name = strings.Join(one.Names, ",")
+				all = append(all, one.Site)
+			}
+		}
+	}
+	return all, nil
+}
+
+// hiddenOnMachines lists what those sites will hide. Only files in the colony can be seen here.
+func hiddenOnMachines(ctx context.Context, c Colony) (items []Item, _ error) {
+	sites, err := machinesSites(ctx, c)
+	for _, s := range sites {
+		dir := s.Root + s.PHP
+		if dir == "" || s.Private == spec.PublishPrivate {
+			continue
+		}
+		what := "downloads such as archives, if it has any"
+		if controller.Within(dir, c.Mount) {
+			names, whole := release.Hidden(ctx, s, "")
+			if len(names) == 0 && whole {
+				continue
+			}
+			what = private.Some(names, whole)
+		}
+		item := Item{Subject: s.Name, Text: fmt.Sprintf("%s, a site of one machine, will hide %s.", s.Name, what)}
+		item.Keep = fmt.Sprintf("honeyant gateway add --site %s --replace --publish PATH", spec.ShellWord(s.Name))
+		if !slices.Contains(items, item) { // several machines may have the same site
+			items = append(items, item)
+		}
+	}
+	return items, err
+}
+
+// folderUse is what sites do with one directory.
+type folderUse struct {
+	static     []spec.Site
+	php, drive bool
+}
+
+// folderUses maps those directories, from the volume's root, to their uses.
+func folderUses(ctx context.Context, c Colony) (map[string]*folderUse, error) {
+	ours, err := registry.ListJSON[spec.Site](ctx, c.Registry(), registry.Sites)
+	if err != nil {
+		return nil, err
+	}
+	theirs, err := machinesSites(ctx, c)
+	uses := map[string]*folderUse{}
+	at := func(local string) *folderUse {
+		dir, isInColony := strings.CutPrefix(path.Clean(local), c.Mount+"/")
+		if !isInColony {
+			return &folderUse{}
+		}
+		if uses["/"+dir] == nil {
+			uses["/"+dir] = &folderUse{}
+		}
+		return uses["/"+dir]
+	}
+	for _, s := range ours {
+		if s.Root != "" && s.Release.App == "" {
+			use := at(c.Mount + s.Root)
+			use.static = append(use.static, s)
+		}
+	}
+	for _, s := range theirs {
+		use := at(s.Root)
+		use.static = append(use.static, s)
+		at(s.PHP).php = true
+		for _, dir := range s.Writable() {
+			at(dir).drive = true
+		}
+	}
+	return uses, err
+}
+
+// mayClose reports whether a directory has something to protect, and nobody else needs it.
+func mayClose(ctx context.Context, c Colony, uses map[string]*folderUse, dir string) (bool, error) {
+	use, local := uses[dir], c.Mount+dir
+	if use == nil || controller.Actual(c.Mount, dir) != controller.Actual(c.Mount, "/")+dir {
+		return false, nil
+	}
+	overlaps := func(other string) bool { return controller.Within(dir, other) || controller.Within(other, dir) }
+	for other, its := range uses {
+		if its.php && other != dir && overlaps(other) {
+			return false, nil
+		}
+	}
+	walls, err := c.walls(ctx)
+	isInTheWay := func(w controller.Wall) bool {
+		return controller.Within(dir, w.Path) || overlaps(w.Path) && len(w.Sites)+len(w.Services) > 0
+	}
+	if err != nil || slices.ContainsFunc(walls, isInTheWay) {
+		return false, err
+	}
+	isOwner := spec.IsThisUser
+	if use.php {
+		isOwner = spec.IsWebUser
+	}
+	withholds := func(s spec.Site) bool { return s.Withholds(ctx, local) }
+	hasSecrets := use.php || use.drive || slices.ContainsFunc(use.static, withholds)
+	if !hasSecrets || !spec.IsOpenButUnshared(ctx, local, isOwner) {
+		return false, nil
+	}
+	why, err := whyOpen(ctx, c, &controller.Wall{Path: dir})
+	return why == "" && err == nil, err
+}
+
+func findSiteFolders(ctx context.Context, c Colony) (items []Item, _ error) {
+	uses, err := folderUses(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	for _, dir := range slices.Sorted(maps.Keys(uses)) {
+		closes, err := mayClose(ctx, c, uses, dir)
+		if err != nil {
+			return nil, err
+		}
+		info, missing := os.Stat(c.Mount + dir)
+		if !closes || missing != nil {
+			continue
+		}
+		item := Item{Subject: dir, Text: c.Mount + dir + " closes to local users, services and PHP pages, because it has private files."}
+		item.Keep = fmt.Sprintf("chmod %04o %s", info.Mode().Perm(), spec.ShellWord(c.Mount+dir))
+		if isOpenInASnapshot(c, dir) {
+			item.Text += " Snapshots have them too, so .snapshots closes to all but root."
+			item.Keep += "; honeyant walls open-snapshots"
+		}
+		items = append(items, item)
+	}
+	return items, nil
+}
+
+func isOpenInASnapshot(c Colony, dir string) bool {
+	top := path.Join(c.Mount, honeyant.SnapshotDir)
+	all, _ := os.ReadDir(top) // then nobody reads them
+	return slices.ContainsFunc(all, func(e os.DirEntry) bool {
+		info, err := os.Lstat(path.Join(top, e.Name(), dir))
+		return err == nil && info.IsDir() && info.Mode()&0o077 != 0
+	})
+}
+
+func convertSiteFolder(ctx context.Context, c Colony, dir string) (string, error) {
+	uses, err := folderUses(ctx, c)
+	if err != nil {
+		return "", err
+	}
+	closes, err := mayClose(ctx, c, uses, dir)
+	if err != nil || !closes {
+		return "", err
+	}
+	if !isOpenInASnapshot(c, dir) {
+		return closeFolder(c, dir), nil
+	}
+	// This comes first, since a repeated task skips a closed directory.
+	if err := c.Call(ctx, "snapshot.close", nil, nil); err != nil {
+		return "", err
+	}
+	return closeFolder(c, dir) + " Only root can enter .snapshots, until: honeyant walls open-snapshots", nil
+}
+
+// CloseSiteFolder closes the directory of a static site that was just added, if that is due and
+// harms nobody. It returns a sentence, or "".
+func CloseSiteFolder(ctx context.Context, c Colony, dir string) (string, error) {
+	uses, err := folderUses(ctx, c)
+	if err != nil {
+		return "", err
+	}
+	closes, err := mayClose(ctx, c, uses, dir)
+	if err != nil || !closes {
+		return "", err
+	}
+	return closeFolder(c, dir), nil
+}
+
+// closeFolder only reports a failure, since a snapshot or a linked bucket never takes a mode.
+func closeFolder(c Colony, dir string) string {
+	top, err := OpenDirectory(controller.Actual(c.Mount, "/") + dir)
+	if err == nil {
+		defer top.Close()
+		_, err = spec.CloseDirectory(top)
+	}
+	if err != nil {
+		return fmt.Sprintf("%s stays open to other users: %v", c.Mount+dir, err)
+	}
+	return c.Mount + dir + " is closed to all but its owner, because it has private files."
+}

@@ -1,0 +1,64 @@
+// A failed migration takes its database back by itself, which would lose the writes of others.
+//
+// Invariant: this only reads. Any error counts as "not alone".
+
+package database
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/wait"
+)
+
+const (
+	// Alone fails if somebody is connected to the database, or if another user was let into it.
+	Alone Step = "alone"
+	// leavePatience lets the server notice that the application's own connections have ended.
+	leavePatience = 3 * time.Second
+	// aloneDeadline bounds the question, since visitors wait meanwhile.
+	aloneDeadline = 30 * time.Second
+)
+
+// These print a line for each other user of the database {name}.
+const (
+	postgresOthers = `select usename || ' is connected' from pg_stat_activity where datname = '{name}' and backend_type = 'client backend'
+union select pg_get_userbyid(grantee) || ' has been let in' from pg_database, aclexplode(datacl) where datname = '{name}' and grantee <> datdba;`
+	mariaDBOthers = `select concat(user, ' is connected') from information_schema.processlist where db = '{name}' or user = '{name}';
+select concat(user, ' has been let in') from mysql.db where '{name}' like db and user <> '{name}';
+select distinct concat(user, ' has been let in') from mysql.tables_priv where db = '{name}' and user <> '{name}';`
+)
+
+// CheckAlone fails unless a database is only its stopped application's.
+func (c *Client) CheckAlone(ctx context.Context, db *spec.AppDatabase) error {
+	ctx, cancel := context.WithTimeout(ctx, aloneDeadline)
+	defer cancel()
+	server, err := c.server(ctx, db)
+	if err != nil {
+		return err
+	}
+	return c.Send(ctx, server, request(Alone, server, db, token()))
+}
+
+func (j *job) checkAlone(ctx context.Context) error {
+	client, query := mariaDBApp{j}.live().admin(), mariaDBOthers
+	if j.recipe.Name == "postgres" {
+		client, query = postgresApp{j}.live(), postgresOthers
+	}
+	for began := time.Now(); ; {
+		others, err := client.ask(ctx, strings.ReplaceAll(query, "{name}", j.name))
+		if others == "" || err != nil {
+			return err
+		}
+		first, _, _ := strings.Cut(others, "\n")
+		if time.Since(began) > leavePatience || !strings.Contains(others, " is connected") {
+			return fmt.Errorf("the user %s", first)
+		}
+		if err := wait.For(ctx, pace); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,260 @@
+// Each deploy, rollback and change of the environment is a new release, so one list tells all.
+//
+// Invariant: a number is used once, also if its release never went live.
+
+package deploy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"time"
+
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/parse/dotenv"
+)
+
+// maxEnv leaves the rest of a release's record to its flags.
+const maxEnv = registry.MaxValue - 12<<10
+
+// Outcome is how a release has fared.
+type Outcome struct {
+	Release  *spec.ReleaseRecord
+	Change   spec.Change
+	Repeated bool // the release was there before
+	// CutOff is an earlier try of a rollback. Only its snapshots may have the data from before.
+	CutOff int
+	// Migrated is nil for a release that has come without a migration.
+	Migrated *Migrated
+}
+
+func sameSpec(a, b spec.AppSpec) bool {
+	a.KeepChanged, b.KeepChanged = false, false // it changes nothing that runs
+	return reflect.DeepEqual(a, b)
+}
+
+func checkEnv(r *spec.ReleaseRecord) error {
+	text, _ := json.Marshal(r.Env) // strings cannot fail
+	switch {
+	case len(text) > maxEnv:
+		return refusal("the environment may have %d KiB; put large values into files", maxEnv>>10)
+	case len(r.Env) > 0 && r.Spec.Kind == spec.StaticApp:
+		return refusal("static files have no environment; give the variables to their build")
+	}
+	return nil
+}
+
+// Try makes a release live, and returns once it works or has been taken back. One without a Note
+// is the current one again. how has the flags of the trial.
+func (a *Application) Try(ctx context.Context, next *spec.ReleaseRecord, how controller.Request) (Outcome, error) {
+	if next.Note == "" {
+		named := a.Current.Named()
+		named.Restarts = a.Live.Release.Restarts
+		out, err := a.run(ctx, a.Current, named, how)
+		out.Repeated = true
+		return out, err
+	}
+	if err := stage(ctx, a, next, how); err != nil {
+		return Outcome{}, err
+	}
+	if err := a.snapshot(ctx, next); err != nil {
+		return Outcome{}, err
+	}
+	if err := a.prepareFiles(ctx, next); err != nil { // they would only swell the snapshot
+		return Outcome{}, fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
+	}
+	return a.run(ctx, next, next.Named(), how)
+}
+
+// stage stores a release, and gets its images.
+func stage(ctx context.Context, a *Application, next *spec.ReleaseRecord, how controller.Request) error {
+	if err := checkContainers(ctx, a, next); err != nil {
+		return err
+	}
+	if err := checkStoredProgram(a, next); err != nil {
+		return err
+	}
+	if err := expectFronts(ctx, a, next, how); err != nil {
+		return err
+	}
+	if err := Store(ctx, a, next); err != nil {
+		return err
+	}
+	if err := a.prepareImages(ctx, next); err != nil {
+		return err
+	}
+	return checkContainersAgain(ctx, a)
+}
+
+// Store gives a release its number and its record, and starts nothing.
+func Store(ctx context.Context, a *Application, next *spec.ReleaseRecord) error {
+	if err := (sealer{a}).reviseFiles(ctx, next); err != nil {
+		return err
+	}
+	if err := a.number(ctx, next); err != nil {
+		return err
+	}
+	return a.store(ctx, next)
+}
+
+// prepareImages pulls and builds while the live release still serves.
+func (a *Application) prepareImages(ctx context.Context, next *spec.ReleaseRecord) error {
+	if next.Spec.Kind != spec.ComposeApp || a.Live.Service == nil {
+		return nil
+	}
+	a.Say("Preparing its images...")
+	return supervisor.PrepareImages(ctx, a.Call, next.Named())
+}
+
+// prepareFiles copies while the live release still serves. A container's root could alter the copy.
+func (a *Application) prepareFiles(ctx context.Context, next *spec.ReleaseRecord) error {
+	if !a.IsLive() || next.Spec.Kind == spec.ComposeApp {
+		return nil
+	}
+	tree, err := a.tree()
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	if needed, err := tree.NeedsPreparation(next.Files); !needed {
+		return err
+	}
+	a.Say("Preparing its files...")
+	if a.Live.Service != nil {
+		return supervisor.PrepareFiles(ctx, a.Call, next.Named())
+	}
+	return tree.Prepare(ctx, next.Files)
+}
+
+func (a *Application) number(ctx context.Context, next *spec.ReleaseRecord) (err error) {
+	a.App, err = spec.UpdateApp(ctx, a.registry(), a.App.Name, func(app *spec.App) { app.Last++ })
+	next.App, next.Number, next.Time, next.Previous = a.App.Name, a.App.Last, time.Now().UTC(), 0
+	if a.Current != nil {
+		next.Previous = a.Current.Number
+	}
+	return err
+}
+
+func (a *Application) store(ctx context.Context, r *spec.ReleaseRecord) error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return a.registry().Put(ctx, spec.ReleaseKey(r.App, r.Number), text)
+}
+
+func (a *Application) run(ctx context.Context, r *spec.ReleaseRecord, named spec.Release, how controller.Request) (out Outcome, err error) {
+	spec := r.Spec
+	if r == a.Current {
+		spec = a.present()
+	}
+	request := a.definitions(named, &spec, a.App.UID)
+	request.Trial, request.Keep = how.Trial, how.Keep
+	request.Unvisited = r != a.Current && a.Level >= feature.Admission
+	out.Release = r
+	out.Change, err = a.Changes.Try(ctx, request)
+	if err != nil || !controller.Works(out.Change) {
+		return out, err
+	}
+	return out, a.conclude(ctx, r, dropped(a.Live, &spec))
+}
+
+// conclude follows a release that works. The next deploy catches up on what it has not pruned.
+func (a *Application) conclude(ctx context.Context, r *spec.ReleaseRecord, gone []spec.Site) error {
+	if a.Level < feature.Procedures {
+		if err := a.concludeForLeader(ctx, r, gone); err != nil {
+			return err
+		}
+	}
+	for _, s := range gone {
+		a.Say("Removed the site " + s.Name + ".")
+	}
+	if err := a.prune(ctx, r); err != nil {
+		a.Changes.Warn("Old releases stay until the next deploy: " + err.Error())
+	}
+	return nil
+}
+
+// concludeForLeader does what a leader of 0.7.0 leaves to the command.
+func (a *Application) concludeForLeader(ctx context.Context, r *spec.ReleaseRecord, gone []spec.Site) error {
+	for _, s := range gone {
+		if err := a.registry().Put(ctx, s.Key(), nil); err != nil {
+			return err
+		}
+	}
+	_, err := spec.UpdateApp(ctx, a.registry(), r.App, func(app *spec.App) { app.Worked = r.Number })
+	return err
+}
+
+// Restart starts the live release again.
+func (a *Application) Restart(ctx context.Context) (Outcome, error) {
+	if err := a.needLive(); err != nil {
+		return Outcome{}, err
+	}
+	named := a.Live.Release
+	named.Restarts++
+	return a.run(ctx, a.Current, named, controller.Request{})
+}
+
+// WithEnv returns the next release, with variables set and removed.
+func (a *Application) WithEnv(set map[string]string, unset []string) (*spec.ReleaseRecord, error) {
+	firstHasFailed := a.Current != nil && a.App.Worked == 0 // the next deploy goes on from its last release
+	if err := a.needLive(); err != nil && !firstHasFailed {
+		return nil, err
+	}
+	next := &spec.ReleaseRecord{Files: a.Current.Files, Spec: a.present(), Env: map[string]string{}}
+	maps.Copy(next.Env, a.Current.Env)
+	maps.Copy(next.Env, set)
+	for _, name := range unset {
+		if _, known := next.Env[name]; !known {
+			return nil, refusal("%s has no variable %q of yours; see: honeyant app env %[1]s", a.App.Name, name)
+		}
+		delete(next.Env, name)
+	}
+	if err := a.variables(&next.Spec, "").check(next.Env); err != nil {
+		return nil, err
+	}
+	dotenv.Complete(next.Env, a.App.Database.Variables())
+	if !maps.Equal(next.Env, a.Current.Env) {
+		next.Note = "environment"
+	}
+	return next, checkEnv(next)
+}
+
+// UseDatabase completes the variables that name the database's. It makes a new release of one that
+// would change nothing else, if the database is new.
+func (a *Application) UseDatabase(next *spec.ReleaseRecord, db *spec.AppDatabase) {
+	if next.Note == "" && (a.App.Database == nil || a.App.Database.Address != db.Address) {
+		next.Note = "database"
+	}
+	a.App.Database = db
+	dotenv.Complete(next.Env, db.Variables())
+}
+
+// AwaitEarlier returns when the definitions that a failed release has given way to work again.
+func (a *Application) AwaitEarlier(ctx context.Context) error {
+	all, err := spec.ListLiveApps(ctx, a.registry())
+	if err != nil {
+		return err
+	}
+	live := all[a.App.Name]
+	r := controller.Request{Sites: live.Sites}
+	if live.Service != nil {
+		r.Await = []string{live.Service.Path}
+	}
+	ctx, cancel := context.WithTimeout(ctx, controller.ServiceTrial)
+	defer cancel()
+	colony := controller.Client{Call: a.Call, Mount: a.Mount}
+	change, err := colony.Try(ctx, r)
+	if err == nil && !controller.Works(change) {
+		return errors.New(controller.Explain(change))
+	}
+	return err
+}

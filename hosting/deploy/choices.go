@@ -1,0 +1,165 @@
+// Which paths are data, and which stay out, is said once. It holds for each later deploy, from any
+// machine, and for each rollback.
+//
+// Invariant: that is in the application's record before a release that relies on it is stored.
+
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"sync"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
+)
+
+// maxChoices keeps an application's record small.
+const maxChoices = 100
+
+// choices is what a deploy has asked for, with what is remembered.
+type choices struct {
+	roles      spec.PathRoles
+	newData    []string // those of this request
+	exclusions []string
+	excluded   source.Patterns // also by the directory's own file
+	fresh      source.Patterns // the exclusions that this request adds
+	offered    []source.Entry  // without what is excluded or stays behind
+	dotEnv     []byte          // nil unless the release gets this one
+
+	dotEnvLink string            // the target of the link that stands for it; "" for a plain file
+	dotEnvs    map[string][]byte // the texts in the registry
+
+	left     spec.Paths     // stay behind without being excluded
+	settings []string       // the local settings among those, and the file of --env-file
+	unnamed  source.Unnamed // are offered, but refuse the deploy
+}
+
+// picker is an application while a deploy chooses what it sends.
+type picker struct{ *Application }
+
+// choosePaths adds the flags of a request to the application, and takes what they leave out from
+// the request's manifest. It stores nothing.
+func (a *Application) choosePaths(r *source.Request) (err error) {
+	if len(r.Data)+len(r.Code)+len(r.Exclude)+len(r.Include) > 0 {
+		if err := a.needLevel(feature.AppData, "--data, --code, --include or --exclude"); err != nil {
+			return err
+		}
+	}
+	a.roles, err = a.App.Roles.With(r.Data, r.Code)
+	if err != nil {
+		return refusal("%w", err)
+	}
+	a.newData = r.Data
+	patterns, err := picker{a}.chooseExclusions(r)
+	if err != nil {
+		return err
+	}
+	excluded := patterns.Roots(r.Manifest.Entries)
+	if err := checkIncluded(r, excluded); err != nil {
+		return err
+	}
+	a.offered = without(r.Manifest.Entries, excluded)
+	picker{a}.leaveBehind(r)
+	maps.DeleteFunc(r.Compose, func(name string, _ []byte) bool { return a.left.Covers(name) || a.excluded.Covers(path.Clean(name)) })
+	return a.checkReadable(checkout(r).Unreadable, excluded, a.exists)
+}
+
+func without(entries []source.Entry, paths spec.Paths) []source.Entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e source.Entry) bool { return paths.Covers(e.Path) })
+}
+
+// chooseExclusions returns the patterns that the colony is to remember. The file of --env-file
+// becomes one, since the next deploy may come without that flag.
+func (a picker) chooseExclusions(r *source.Request) (source.Patterns, error) {
+	lines := withInclusions(withExclusions(a.App.Exclude, r.Exclude), r.Include)
+	patterns, err := source.ParsePatterns(".", lines...)
+	if err != nil {
+		return nil, refusal("--exclude or --include: %w", err)
+	}
+	a.settings = nil
+	if all := slices.Concat(checkout(r).Excluded, patterns); r.EnvFile != "" && !all.Spells(r.EnvFile) && !all.Covers(r.EnvFile) {
+		a.settings = []string{r.EnvFile}
+		lines = append(lines, source.Literal(r.EnvFile))
+		patterns, _ = source.ParsePatterns(".", lines...) // a literal is valid
+	}
+	if len(a.roles.Data)+len(a.roles.Code)+len(lines) > maxChoices {
+		return nil, refusal("an application remembers %d paths and patterns at most; name whole directories, or use %s", maxChoices, source.IgnoreFile)
+	}
+	if a.Level >= feature.AppData {
+		a.exclusions = lines
+	}
+	a.excluded = slices.Concat(checkout(r).Excluded, patterns)
+	isKnown := func(line string) bool { return slices.Contains(a.App.Exclude, line) }
+	a.fresh, _ = source.ParsePatterns(".", slices.DeleteFunc(slices.Clone(lines), isKnown)...) // as above
+	if r.KeepDotEnv == nil && (slices.Contains(r.Include, source.EnvFile) || slices.Contains(r.Include, source.Literal(source.EnvFile))) {
+		r.KeepDotEnv = new(true)
+	}
+	return patterns, nil
+}
+
+// checkIncluded refuses a path in an excluded directory, which git's patterns cannot bring back.
+func checkIncluded(r *source.Request, excluded spec.Paths) error {
+	included, _ := source.ParsePatterns(".", r.Include...) // chooseExclusions has checked them
+	for _, name := range included.Roots(r.Manifest.Entries).Sorted() {
+		isSpelt := slices.Contains(r.Include, name) || slices.Contains(r.Include, source.Literal(name))
+		if above := excluded.Above(name); above != "" && isSpelt {
+			return refusal("--include cannot send %s, because all of %s is excluded. Add --include %s --exclude %s",
+				name, above, spec.ShellWord(source.Literal(above)), spec.ShellWord(source.Literal(above)+"/*"))
+		}
+	}
+	return nil
+}
+
+// leaveBehind takes what is only the laptop's from the offered entries.
+func (a picker) leaveBehind(r *source.Request) {
+	appSpec := a.present()
+	s := newSorter(&a.choices, checkout(r).Git, cmp.Or(r.Public, appSpec.Public), commandWords(appSpec, r))
+	live := sync.OnceValue(func() spec.Paths { return livePaths(a.Application) }) // most deploys need not read that list here
+	s.isLive = func(name string) bool { return live()[name] }
+	left, open := s.sort()
+	a.left, a.offered = left, without(a.offered, left)
+	a.settings = append(a.settings, slices.DeleteFunc(s.local.Sorted(), func(name string) bool { return !left[name] })...)
+	a.unnamed = questions(a.offered, open, s.ignored, s.isLive)
+}
+
+// checkout is empty if the sender is 0.7.0.
+func checkout(r *source.Request) *source.Checkout {
+	if r.Checkout == nil {
+		return &source.Checkout{}
+	}
+	return r.Checkout
+}
+
+// checkReadable lets pass what would not be sent anyway, such as data that the colony has.
+func (c *choices) checkReadable(unread source.Unreadable, excluded spec.Paths, exists func(string) bool) error {
+	for _, name := range unread {
+		data := spec.PathsOf(c.roles.Data).Above(name)
+		if !excluded.Covers(name) && !c.excluded.Match(name, true) && (data == "" || !exists(data)) {
+			return refusal("%w", source.Unreadable{name})
+		}
+	}
+	return nil
+}
+
+func (a *Application) exists(name string) bool {
+	tree, err := a.tree()
+	if err != nil {
+		return false
+	}
+	defer tree.Close()
+	_, err = tree.Dir.Lstat(name)
+	return err == nil
+}
+
+func (a *Application) rememberPaths(ctx context.Context) (err error) {
+	if slices.Equal(a.roles.Data, a.App.Roles.Data) && slices.Equal(a.roles.Code, a.App.Roles.Code) && slices.Equal(a.exclusions, a.App.Exclude) {
+		return nil
+	}
+	a.App, err = spec.UpdateApp(ctx, a.registry(), a.App.Name, func(app *spec.App) { app.Roles, app.Exclude = a.roles, a.exclusions })
+	return err
+}

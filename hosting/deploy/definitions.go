@@ -1,0 +1,91 @@
+// An application runs as ordinary sites and one service.
+//
+// Invariant: all of them get the same release in one change. A site that is to go never serves
+// that release without its login.
+
+package deploy
+
+import (
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
+)
+
+func needsUser(kind spec.AppKind) bool {
+	return kind == spec.PHPApp || kind == spec.CommandApp
+}
+
+func hasService(kind spec.AppKind) bool {
+	return kind == spec.CommandApp || kind == spec.ComposeApp
+}
+
+// definitions returns the change that runs a release as a user.
+func (a *Application) definitions(named spec.Release, appSpec *spec.AppSpec, uid uint32) controller.Request {
+	r := controller.Request{Replace: true}
+	if hasService(appSpec.Kind) {
+		r.Services = []spec.Service{service(named, appSpec, uid)}
+	}
+	for _, name := range appSpec.Sites {
+		s := site(named, appSpec, uid)
+		s.Name, s.SiteOptions = name, appSpec.Options
+		s.Internal = appSpec.Internal && s.TLS()
+		r.Sites = append(r.Sites, s)
+	}
+	r.Sites = spec.Respell(r.Sites, siteNames(a.Live))
+	for _, old := range dropped(a.Live, appSpec) {
+		if a.Level >= feature.Procedures {
+			r.Drop = append(r.Drop, old.Key())
+			continue
+		}
+		s := site(named, appSpec, uid) // an older leader drops none, so it stays until the release works
+		s.Name, s.Internal, s.SiteOptions = old.Name, old.Internal, old.SiteOptions
+		if len(appSpec.Options.Login) > 0 {
+			s.SiteOptions = appSpec.Options
+		}
+		r.Sites = append(r.Sites, s)
+	}
+	return r
+}
+
+// dropped returns the live sites that a spec lacks.
+func dropped(live spec.LiveApp, appSpec *spec.AppSpec) []spec.Site {
+	return slices.DeleteFunc(slices.Clone(live.Sites), func(s spec.Site) bool { return spec.FindSite(appSpec.Sites, s.Name) >= 0 })
+}
+
+func site(named spec.Release, appSpec *spec.AppSpec, uid uint32) spec.Site {
+	dir := spec.AppDir(named.App)
+	s := spec.Site{Release: named}
+	switch appSpec.Kind {
+	case spec.StaticApp:
+		s.Root, s.Private = path.Join(dir, appSpec.Public), appSpec.Private
+	case spec.PHPApp:
+		s.PHP, s.Home, s.UID = path.Join(dir, appSpec.Public), dir, uid
+		s.Private = appSpec.Private
+	default:
+		s.Follow = fmt.Sprint(dir, ":", appSpec.Port)
+	}
+	return s
+}
+
+func service(named spec.Release, appSpec *spec.AppSpec, uid uint32) spec.Service {
+	s := spec.Service{
+		Path: spec.AppDir(named.App), Port: appSpec.Port, Command: appSpec.Command, Release: named,
+		PortAccess: appSpec.PortAccess, OpenPorts: appSpec.OpenPorts, AllowFrom: appSpec.AllowFrom,
+		StopSignal: "TERM", StopTimeout: failover.DefaultStopTimeout, Timeout: failover.DefaultTimeout,
+	}
+	if appSpec.Kind == spec.ComposeApp {
+		s.Command = source.ComposeCommand(named.App)
+		return s
+	}
+	s.SetOwnUser(uid)
+	if isOwnProgram(appSpec.Command[0]) { // the machines look for a program before the release is installed
+		s.Command = append([]string{"env"}, appSpec.Command...)
+	}
+	return s
+}

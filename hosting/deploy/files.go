@@ -1,0 +1,271 @@
+// The store has most files of a release from the ones before.
+//
+// Invariant: all files of a release are durable before its record is stored.
+
+package deploy
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/release"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/human"
+)
+
+// namedConflicts is how many paths a message lists.
+const namedConflicts = 10
+
+// Asker returns the contents of some entries of a manifest. See source.Receiver.Ask.
+type Asker func(entries []int) (io.Reader, error)
+
+// Receive stores the files of a request, and completes the release with them.
+func (a *Application) Receive(ctx context.Context, next *spec.ReleaseRecord, r *source.Request, ask Asker) error {
+	tree, err := a.tree()
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	releases, err := a.Releases(ctx)
+	if err != nil {
+		return err
+	}
+	before := a.currentManifest(tree)
+	m, conflicts, err := a.plan(tree, before, next, r)
+	if err != nil {
+		return err
+	}
+	if !hasService(next.Spec.Kind) {
+		if err := noteBrought(tree, m, releases); err != nil {
+			return err
+		}
+	}
+	stored := storedFiles(tree.Store, releases, a.usedBy(m, conflicts))
+	err = release.Durably(tree.Store.Root, func() error {
+		if err := a.saveReplaced(tree, m, conflicts, stored); err != nil {
+			return err
+		}
+		if err := (sealer{a}).storeDotEnv(ctx, tree.Store, m, stored); err != nil {
+			return err
+		}
+		if err := a.fetch(tree.Store, m, r.Manifest, stored, ask); err != nil {
+			return err
+		}
+		text, sum := m.Encode()
+		if len(text) > source.MaxManifestBytes {
+			return refusal("the names of the release's files take more than %d MiB; leave some out", source.MaxManifestBytes>>20)
+		}
+		next.Files = sum
+		return putText(tree.Store, text, stored)
+	})
+	if err != nil {
+		return err
+	}
+	next.Note = note(a.Current, next, difference(before, m))
+	if next.Note == "" && !sameSpec(a.present(), next.Spec) {
+		next.Note = "sites" // a name returns after `site rm`
+	}
+	if next.Note == "" && r.SharedTmp != nil {
+		next.Note = "flags" // the programs must start again
+	}
+	if next.Note == "" && a.IsLive() && a.lacksRelease(tree) {
+		next.Note = "all files again" // the machines install only for a new definition
+	}
+	if commit := checkout(r).Git.Commit; next.Note != "" && commit != "" {
+		next.Note += fmt.Sprintf(", on commit %.60s", commit)
+	}
+	return a.rememberPaths(ctx)
+}
+
+// lacksRelease reports whether a person has emptied the directory, or has restored an earlier one.
+func (a *Application) lacksRelease(tree *release.Tree) bool {
+	_, err := tree.Dir.Lstat(release.StateFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return true
+	}
+	installed, err := release.Installed(tree.Dir)
+	hasWorked := a.App.Worked == a.Live.Release.Number // else the machines may still be installing it
+	return err == nil && hasWorked && installed != a.Live.Release.Files
+}
+
+func textEntry(text []byte) source.Entry {
+	sum, size, _ := source.Digest(bytes.NewReader(text)) // memory cannot fail
+	return source.Entry{Sum: sum, Size: size}
+}
+
+func putText(store release.Store, text []byte, stored map[string]bool) error {
+	e := textEntry(text)
+	if stored[e.Sum] {
+		return nil
+	}
+	stored[e.Sum] = true
+	return store.Put(e, bytes.NewReader(text))
+}
+
+// currentManifest returns nil before the first release.
+func (a *Application) currentManifest(tree *release.Tree) *source.Manifest {
+	if a.Current == nil {
+		return nil
+	}
+	m, err := tree.Store.Manifest(a.Current.Files)
+	if err != nil { // a person may have deleted the store
+		return tree.Manifest(a.Current.Files)
+	}
+	return m
+}
+
+// neededFiles returns the names in the store that the releases need, as far as their manifests can
+// be read. One that is gone needs nothing.
+func neededFiles(store release.Store, releases []spec.ReleaseRecord) (needed map[string]bool, unread error) {
+	needed = map[string]bool{}
+	for _, r := range releases {
+		if needed[r.Files] {
+			continue
+		}
+		m, err := store.Manifest(r.Files)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			unread = err
+		}
+		if err != nil {
+			continue
+		}
+		needed[r.Files] = true
+		for _, e := range slices.Concat(m.Entries, m.Replaces) {
+			needed[e.Sum] = true
+		}
+	}
+	return needed, unread
+}
+
+// storedFiles returns those that are known to be whole. A person may have deleted some. It reads
+// the releases from the newest on, and only until it knows that of each file that is asked for.
+func storedFiles(store release.Store, releases []spec.ReleaseRecord, asked func(sum string) bool) map[string]bool {
+	present, _ := store.Names() // the others are sent again
+	stored := map[string]bool{}
+	doubtful := func(name string) bool { return !stored[name] && asked(name) }
+	for _, r := range slices.Backward(releases) {
+		if !slices.ContainsFunc(present, doubtful) {
+			break
+		}
+		needed, _ := neededFiles(store, []spec.ReleaseRecord{r}) // the same
+		for _, name := range present {
+			stored[name] = stored[name] || needed[name]
+		}
+	}
+	return stored
+}
+
+func anyFile(string) bool { return true }
+
+// usedBy returns a test for the names in the store that a release may write.
+func (a *Application) usedBy(m *source.Manifest, replaced []string) func(sum string) bool {
+	if len(replaced) > 0 { // their sums are not known yet
+		return anyFile
+	}
+	_, own := m.Encode()
+	sums := map[string]bool{own: true, textEntry(a.dotEnv).Sum: true}
+	for _, e := range m.Entries {
+		sums[e.Sum] = true
+	}
+	return func(sum string) bool { return sums[sum] }
+}
+
+// saveReplaced stores the application's versions of some files, so that a rollback returns them.
+func (a *Application) saveReplaced(tree *release.Tree, m *source.Manifest, paths []string, stored map[string]bool) error {
+	if len(paths) == 0 {
+		return nil
+	}
+	m.Replaces, m.Base = nil, ""
+	if a.Current != nil {
+		m.Base = a.Current.Files
+	}
+	for _, name := range paths {
+		e, err := tree.Save(name, stored)
+		if err != nil {
+			return err
+		}
+		m.Replaces = append(m.Replaces, e)
+		stored[e.Sum] = true
+	}
+	return nil
+}
+
+func listPaths(paths []string) string {
+	var text strings.Builder
+	for _, name := range paths[:min(len(paths), namedConflicts)] {
+		text.WriteString("\n  " + name)
+	}
+	if more := len(paths) - namedConflicts; more > 0 {
+		fmt.Fprintf(&text, "\n  and %d more", more)
+	}
+	return text.String()
+}
+
+// fetch gets the contents that m needs from the offered ones.
+func (a *Application) fetch(store release.Store, m, offered *source.Manifest, stored map[string]bool, ask Asker) error {
+	needed := map[source.Entry]bool{}
+	for _, e := range m.Entries {
+		needed[e] = true
+	}
+	var wanted []int
+	var size int64
+	for i, e := range offered.Entries {
+		if needed[e] && e.Sum != "" && !stored[e.Sum] && !store.HasLarge(e) {
+			wanted = append(wanted, i)
+			size += e.Size
+			stored[e.Sum] = true
+		}
+	}
+	if len(wanted) > 0 {
+		a.Say(fmt.Sprintf("Sending %s, %s...", countFiles(len(wanted)), human.Size(size)))
+	}
+	contents, err := ask(wanted)
+	if err != nil {
+		return err
+	}
+	for _, i := range wanted {
+		if err := store.Put(offered.Entries[i], contents); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// difference counts the files and links that are new, changed or gone.
+func difference(before, after *source.Manifest) string {
+	old := map[source.Entry]bool{}
+	touched := map[string]bool{}
+	if before != nil {
+		for _, e := range before.Entries {
+			old[e] = true
+			touched[e.Path] = !e.IsDir()
+		}
+	}
+	for _, e := range after.Entries {
+		touched[e.Path] = !e.IsDir() && !old[e]
+	}
+	for _, e := range after.Replaces {
+		touched[e.Path] = true
+	}
+	var count int
+	for _, changed := range touched {
+		if changed {
+			count++
+		}
+	}
+	return countFiles(count)
+}
+
+func countFiles(n int) string {
+	if n == 1 {
+		return "1 file"
+	}
+	return fmt.Sprint(n, " files")
+}

@@ -1,0 +1,154 @@
+// A deploy decides about all files, and says so, before it gets the first one.
+//
+// Invariant: a dry run and a deploy decide alike, and the decision itself changes nothing.
+
+package deploy
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/release"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/loss"
+)
+
+// Preview says what Receive would make of a request.
+func (a *Application) Preview(next *spec.ReleaseRecord, r *source.Request) error {
+	tree, err := a.tree()
+	if errors.Is(err, fs.ErrNotExist) {
+		_, _, err = a.plan(nil, nil, next, r)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	if _, _, err := a.plan(tree, a.currentManifest(tree), next, r); err != nil || a.Current == nil {
+		return err
+	}
+	next.Files = a.Current.Files
+	if others := note(a.Current, next, ""); others != "" {
+		a.Say("Changes  its " + others)
+	}
+	return nil
+}
+
+// plan returns the next release's manifest, and the application's files that a person wants
+// replaced. tree is nil for an application that has none yet.
+func (a *Application) plan(tree *release.Tree, before *source.Manifest, next *spec.ReleaseRecord, r *source.Request) (_ *source.Manifest, replaced []string, _ error) {
+	g := a.gathering(before, &next.Spec, r)
+	g.knowsInherited = a.Level >= feature.AppData
+	m := g.gather()
+	if err := m.Check(); err != nil {
+		return nil, nil, refusal("with the files that stay from earlier releases, %w. To remove such a path, add --code PATH", err)
+	}
+	if before != nil && slices.Equal(before.Entries, m.Entries) {
+		m.Replaces, m.Base = before.Replaces, before.Base
+	}
+	v, err := preview(tree, m)
+	if err != nil {
+		return nil, nil, err
+	}
+	if page := path.Join(next.Spec.Public, "index.php"); next.Spec.Kind == spec.PHPApp && losesFrontPage(m, v, page) {
+		err = loss.Loss{What: r.Source + " has no " + page + ", so the site would lose its front page.", Named: g.code.Covers(page),
+			Advice: "Check the directory. To remove that file, add --code " + page}.Check()
+	}
+	replacing := r.Changed == source.Replace
+	if err == nil && len(v.Conflicts) > 0 && !next.Spec.KeepChanged {
+		err = loss.Loss{What: "the application has written what this release would overwrite:" + listPaths(v.Conflicts), Named: replacing,
+			Advice: "Add --changed keep to leave those files as they are, or --changed replace. A rollback brings replaced files back. " +
+				"To leave a path to the application for good, add --data PATH"}.Check()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if tree != nil && before != nil && g.knowsInherited { // below that level, no path can be named
+		if err := checkUploads(a, tree.Dir, before, m, v.Removed); err != nil {
+			return nil, nil, err
+		}
+	}
+	a.Summary = a.summary(g, m, v, replacing)
+	for _, line := range a.Summary.Lines(r.DryRun) {
+		a.Say(line)
+	}
+	if replacing {
+		replaced = v.Conflicts
+	}
+	return a.settleData(m, before, v.Data, a.Level, next.Spec.Kind), replaced, nil
+}
+
+func (c *choices) gathering(before *source.Manifest, s *spec.AppSpec, r *source.Request) *gathering {
+	g := &gathering{offered: c.offered, before: before, git: checkout(r).Git, excluded: c.excluded, code: spec.PathsOf(c.roles.Code)}
+	g.fresh, g.left = c.fresh, c.left
+	g.lacksDotEnv = s.DotEnv && c.dotEnv == nil
+	if c.dotEnv != nil {
+		g.offered = append(slices.Clone(g.offered), c.dotEnvEntry())
+		source.SortEntries(g.offered)
+	}
+	return g
+}
+
+func losesFrontPage(m *source.Manifest, v *release.Preview, page string) bool {
+	return slices.Contains(v.Removed, page) && !has(m, path.Join(path.Dir(page), "index.html"))
+}
+
+func preview(tree *release.Tree, m *source.Manifest) (*release.Preview, error) {
+	if tree == nil {
+		return release.FirstPreview(m), nil
+	}
+	return tree.Preview(m)
+}
+
+func (c *choices) summary(g *gathering, m *source.Manifest, v *release.Preview, replacing bool) *Summary {
+	s := summarize(v, m, replacing)
+	had := map[source.Entry]bool{}
+	if g.before != nil {
+		for _, e := range g.before.Entries {
+			had[e] = true
+		}
+	}
+	s.Settings = c.settings
+	s.Litter = slices.DeleteFunc(c.left.Sorted(), func(name string) bool { return slices.Contains(c.settings, name) })
+	unsent := spec.Paths{}
+	for _, e := range g.offered {
+		thing := cmp.Or(v.Data.Above(e.Path), v.Data.Above(spec.MainFileOf(e.Path)))
+		if thing != "" && !had[e] && !v.Written[thing] && !slices.Contains(c.roles.Data, thing) {
+			unsent[thing] = true
+		}
+	}
+	s.Unsent = unsent.Sorted()
+	if replacing {
+		s.Overwritten = slices.DeleteFunc(v.Written.Sorted(), v.Data.Holds)
+	}
+	for _, name := range c.newData {
+		if !v.Data[name] && !has(m, name) {
+			s.Unknown = append(s.Unknown, name)
+		}
+	}
+	return &s
+}
+
+// settleData returns the manifest to store. It is the earlier one, if only data differ.
+func (c *choices) settleData(m, before *source.Manifest, data spec.Paths, level uint32, kind spec.AppKind) *source.Manifest {
+	leaveData(m, before, data)
+	if before != nil && slices.Equal(before.Entries, m.Entries) {
+		same := *before
+		return &same
+	}
+	if level < feature.AppData {
+		m.Ignored, m.Inherited = nil, nil
+		return m
+	}
+	if kind == spec.ComposeApp { // its images are built from the release
+		return m
+	}
+	named := slices.DeleteFunc(slices.Clone(c.roles.Data), func(name string) bool { return !data[name] })
+	drop(m, spec.PathsOf(named)) // the store would keep their first state for ever
+	return m
+}

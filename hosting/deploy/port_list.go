@@ -1,0 +1,102 @@
+// A person must learn which ports stay closed before a mail server's senders do.
+//
+// Invariant: these lists only inform. A machine closes what Compose and the kernel show it.
+
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/parse/dotenv"
+)
+
+// PortSurvey has the ports that other machines could reach, apart from that of a site.
+type PortSurvey struct {
+	Open, Closed spec.PortList
+	// Unknown means that its containers may have more, such as on the machine's own network.
+	Unknown bool
+
+	opening spec.Opening
+}
+
+func surveyProject(project *source.ComposeProject, ports []source.ComposePort, open spec.Opening) PortSurvey {
+	var opened, closed []spec.PortRange
+	for _, p := range ports {
+		r, known := p.Outside()
+		switch {
+		case !known || p.IsLocal():
+		case p.IsNamedIn(open):
+			opened = append(opened, r)
+		default:
+			closed = append(closed, r)
+		}
+	}
+	return PortSurvey{spec.JoinPorts(opened), spec.JoinPorts(closed), project.Partial || project.UsesHostNetwork(), open}
+}
+
+// withPort adds the port of a service that has no site.
+func (v PortSurvey) withPort(port int, open spec.Opening) PortSurvey {
+	v.opening = open
+	if port != 0 && !open.Has(port) {
+		v.Closed = spec.Opening{Ports: v.Closed}.With(spec.PortList{fmt.Sprint(port)}).Ports
+	}
+	return v
+}
+
+// ServicePorts surveys a service of `service add`, whose directory is dir on this machine.
+func ServicePorts(dir string, s *spec.Service) PortSurvey {
+	line := compose.Parse(dir, s.Command)
+	if line == nil {
+		return PortSurvey{}.withPort(s.Port, s.Opening())
+	}
+	project, err := line.Skim()
+	if err != nil {
+		return PortSurvey{Unknown: true}.withPort(s.Port, s.Opening())
+	}
+	v := surveyProject(project, project.Entries(), s.Opening())
+	if v.Unknown {
+		return v.withPort(s.Port, s.Opening())
+	}
+	return v
+}
+
+// AppPorts surveys the live release of an application, by the files in its directory.
+func (c *Colony) AppPorts(ctx context.Context, s *spec.Service) (PortSurvey, error) {
+	r, err := spec.LoadRelease(ctx, c.registry(), s.Release.App, s.Release.Number)
+	if err != nil || r.Spec.Kind != spec.ComposeApp {
+		return PortSurvey{}, err
+	}
+	dir := c.Mount + s.Path
+	dotEnv, _ := os.ReadFile(filepath.Join(dir, source.EnvFile)) // it is optional
+	project, err := source.SkimCompose(dir, dotenv.Skim(dotEnv, r.Env))
+	if err != nil {
+		return PortSurvey{Unknown: true}, nil
+	}
+	ports := project.Entries()
+	if len(r.Spec.Sites) > 0 {
+		_, ports, err = project.PublishedPort(r.App, r.Spec.Port)
+	}
+	v := surveyProject(project, ports, s.Opening())
+	v.Unknown = v.Unknown || err != nil
+	return v, nil
+}
+
+// ClosedLine says which ports stay closed, and how to open them. It is "" if none does.
+func (v PortSurvey) ClosedLine() string {
+	open, closed := v.opening, slices.Clone(v.Closed)
+	if v.Unknown && !open.All {
+		closed = append(closed, "any other port of its containers")
+	}
+	if len(closed) == 0 {
+		return ""
+	}
+	named := append(slices.Clone(open.Ports), "PORT") // a ready list would invite opening the database too
+	return fmt.Sprintf("Closed to other machines: %s. To open one: --open-port=%s", spec.Listed(closed), named)
+}

@@ -1,0 +1,98 @@
+// A project's folder has files that no visitor should get.
+//
+// Invariant: a folder that needs a build is not published by a guess.
+
+package deploy
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/htaccess"
+	"github.com/honeyant/honeyant/internal/private"
+)
+
+func (a *Application) choosePrivate(s *spec.AppSpec, r *source.Request) error {
+	if a.Current == nil && isGuess(s) && needsBuild(r.Manifest) {
+		return refusal("%s has a package.json and source code, which visitors could download. "+
+			"Build it, and name the result, such as --public dist. To publish all files as they are: --public .", r.Source)
+	}
+	switch {
+	case hasService(s.Kind) && r.Private != "":
+		return refusal("--private is for static files and --php")
+	case hasService(s.Kind):
+	case r.Private != "":
+		s.Private = r.Private
+		return a.needLevel(feature.PrivateFiles, "--private")
+	case a.Current == nil && a.Level >= feature.PrivateFiles: // a gateway of 0.8.0 hides only on request
+		s.Private = source.Hide
+	}
+	return nil
+}
+
+// isGuess reports whether a whole folder is published only because it has an index.html.
+func isGuess(s *spec.AppSpec) bool { return s.Kind == spec.StaticApp && s.Public == "" }
+
+// needsBuild reports whether a folder is a project whose pages do not work as they are.
+func needsBuild(m *source.Manifest) bool {
+	return has(m, "package.json") && slices.ContainsFunc(m.Entries, func(e source.Entry) bool {
+		compiled := slices.Contains([]string{".ts", ".tsx", ".jsx", ".vue", ".svelte"}, path.Ext(e.Path))
+		return strings.HasPrefix(e.Path, "vite.config.") || strings.HasPrefix(e.Path, "src/") && compiled
+	})
+}
+
+// ProjectMark returns a file which shows that a guess has published a project's folder, or "".
+func (a *Application) ProjectMark(r *spec.ReleaseRecord) string {
+	if !isGuess(&r.Spec) {
+		return ""
+	}
+	m := a.entriesOf(r)
+	for _, name := range []string{"package.json", "Dockerfile"} {
+		if has(m, name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// ChangesAccessRules reports whether a release has other .htaccess files than the one before.
+func (a *Application) ChangesAccessRules(r *spec.ReleaseRecord) bool {
+	rulesOf := func(r *spec.ReleaseRecord) []source.Entry {
+		return slices.DeleteFunc(a.entriesOf(r).Entries, func(e source.Entry) bool { return path.Base(e.Path) != htaccess.Name })
+	}
+	return a.Current == nil || !slices.Equal(rulesOf(a.Current), rulesOf(r))
+}
+
+// entriesOf is for warnings, so it takes a manifest that cannot be read for an empty one.
+func (a *Application) entriesOf(r *spec.ReleaseRecord) *source.Manifest {
+	tree, err := a.tree()
+	if err != nil {
+		return &source.Manifest{}
+	}
+	defer tree.Close()
+	m, err := tree.Store.Manifest(r.Files)
+	if err != nil {
+		return &source.Manifest{}
+	}
+	return m
+}
+
+// MakePrivateDir makes the directory that is never served. Only its own machine may change the
+// directory of a service, so a service gets it at its start.
+func (a *Application) MakePrivateDir() {
+	if a.Current != nil && hasService(a.Current.Spec.Kind) {
+		return
+	}
+	tree, err := a.tree()
+	if err != nil { // the trial tells of that
+		return
+	}
+	defer tree.Close()
+	if err := private.MakeDir(tree.Dir); err != nil {
+		a.Changes.Warn("The application has no directory for private files: " + err.Error())
+	}
+}

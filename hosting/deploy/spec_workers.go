@@ -1,0 +1,94 @@
+// An application's workers come from --worker, or with its command from a Procfile.
+//
+// Invariant: a fault in a Procfile stops no deploy that does not use the file.
+
+package deploy
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
+)
+
+// These keep a release's record small.
+const (
+	maxWorkers    = 16
+	maxWorkerLine = 400
+)
+
+// usesProcfile reports whether that file says how the next release runs.
+func usesProcfile(before *spec.AppSpec, r *source.Request) bool {
+	return r.UseProcfile || before.Procfile && namedKind(r) == ""
+}
+
+// readProcfile gives a request the flags that its Procfile stands for, if that counts.
+func readProcfile(a *Application, before *spec.AppSpec, r *source.Request) error {
+	before.Procfile = usesProcfile(before, r)
+	present := has(r.Manifest, source.Procfile)
+	if !before.Procfile {
+		if present && before.Kind == "" && r.PHP && len(r.Workers) == 0 {
+			a.notice("The Procfile is not read, because the application is PHP. Give it its workers with --worker NAME=COMMAND.")
+		}
+		return nil
+	}
+	p, err := source.ParseProcfile(checkout(r).Procfile)
+	switch {
+	case !present && r.UseProcfile:
+		return refusal("%s has no Procfile; write one, or give the command after --", r.Source)
+	case !present:
+		return refusal("%s has no Procfile any more; bring it back, or give the command after --", r.Source)
+	case r.Checkout == nil:
+		return refusal("your honeyant is too old to read a Procfile; upgrade it, or give the command after --")
+	case err != nil:
+		return refusal("Procfile: %w", err)
+	case p.Web == "":
+		return refusal("the Procfile has no line `web: COMMAND`; add one, or give the command after --")
+	case len(r.Workers) > 0, r.Migrate != nil:
+		return refusal("the Procfile names the workers and the migration; change it instead of giving --worker or --migrate")
+	}
+	before.Workers = nil
+	r.Command, r.Workers, r.Migrate = spec.LineCommand(p.Web), p.Workers, &p.Release
+	return a.needLevel(feature.Workers, "a Procfile")
+}
+
+func chooseWorkers(a *Application, s *spec.AppSpec, r *source.Request) error {
+	all := map[string]string{}
+	maps.Copy(all, s.Workers)
+	maps.Copy(all, r.Workers)
+	maps.DeleteFunc(all, func(_, line string) bool { return strings.TrimSpace(line) == "" })
+	s.Workers = nil
+	switch {
+	case len(all) == 0:
+		return nil
+	case s.Kind == spec.StaticApp:
+		return refusal("static files cannot have a worker; leave --worker out, or add a job: honeyant help jobs")
+	case s.Kind == spec.ComposeApp:
+		return refusal("a Compose project has its workers in its file; add a service there, and leave --worker out")
+	case len(all) > maxWorkers:
+		return refusal("an application can have %d workers; let one of them start several processes", maxWorkers)
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if err := checkWorker(name, all[name], r); err != nil {
+			return err
+		}
+	}
+	s.Workers = all
+	return a.needLevel(feature.Workers, "a worker")
+}
+
+func checkWorker(name, line string, r *source.Request) error {
+	switch {
+	case !spec.IsAppName(name):
+		return refusal("the worker %q needs a name of up to 32 small letters, digits and inner hyphens", name)
+	case len(line) > maxWorkerLine:
+		return refusal("the command of the worker %s has more than %d bytes; put it into a script", name, maxWorkerLine)
+	}
+	if err := checkProgram(spec.LineCommand(line)[0], r); err != nil {
+		return refusal("the worker %s: %w", name, err)
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package deploy
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
+)
+
+func (r *rig) hasProcesses(want string) {
+	r.Helper()
+	live, err := spec.CurrentRelease(r.Context(), r.store, "shop")
+	r.ok(err)
+	if got := fmt.Sprint(live.Spec.Kind, live.Spec.Command, live.Spec.Workers); got != want {
+		r.Errorf("it runs %s, want %s", got, want)
+	}
+}
+
+// packed returns a dry run of some files.
+func (r *rig) packed(files string) *source.Request {
+	request := &source.Request{DryRun: true}
+	r.write(r.source, files)
+	_, err := request.Pack(r.Context(), r.source)
+	r.ok(err)
+	return request
+}
+
+func workers(name, line string) source.Request {
+	return source.Request{Workers: map[string]string{name: line}}
+}
+
+func TestWorkersAreRememberedRemovedAndRolledBack(t *testing.T) {
+	play(t, func(r *rig) {
+		r.Level = feature.Workers - 1
+		r.deploy("index.php=1", php)
+		r.refuses("index.php=1", workers("mail", "php mail.php"), "format level")
+		r.Level = feature.Workers
+		r.refuses("index.php=1", workers("mail", "./mail --all"), "has no ./mail")
+		r.refuses("index.php=1", workers("../x", "true"), "needs a name")
+		r.deploy("index.php=1", workers("mail", "php mail.php"))
+		r.deploy("index.php=2", workers("feed", "php feed.php"))
+		r.hasProcesses("php[] map[feed:php feed.php mail:php mail.php]")
+		r.deploy("index.php=2", workers("mail", ""))
+		r.hasProcesses("php[] map[feed:php feed.php]")
+		_, err := r.rollback(Way{})
+		r.ok(err)
+		r.hasProcesses("php[] map[feed:php feed.php mail:php mail.php]")
+	})
+}
+
+func TestALaterProcfileChangesNoKind(t *testing.T) {
+	for _, c := range []struct {
+		files   string
+		request source.Request
+		want    string
+	}{
+		{"index.html=1", source.Request{Sites: php.Sites}, "static[] map[]"},
+		{"a=1", source.Request{Sites: php.Sites, Public: "."}, "static[] map[]"},
+		{"index.php=1", php, "php[] map[]"},
+		{"a=1", source.Request{Command: []string{"own"}}, "command[own] map[]"},
+	} {
+		play(t, func(r *rig) {
+			r.Level = feature.Workers
+			r.deploy(c.files+" Procfile=unreadable", c.request)
+			r.deploy(c.files+" Procfile=web:server", again)
+			r.hasProcesses(c.want)
+		})
+	}
+}
+
+func TestEachDeployReadsTheProcfileUntilACommandIsGiven(t *testing.T) {
+	play(t, func(r *rig) {
+		r.Level = feature.Workers
+		r.refuses("Procfile=mail:send", again, "no line `web: COMMAND`")
+		r.deploy("Procfile=web:server", source.Request{Sites: php.Sites})
+		r.hasProcesses("command[server] map[]")
+		r.deploy("Procfile=web:server|more;mail:send index.html=1", again)
+		r.hasProcesses("command[sh -c server|more] map[mail:send]")
+		r.refuses("Procfile=web:server", workers("mail", "send"), "change it instead")
+		_, next, err := r.Begin(r.Context(), r.packed("Procfile=web:server;release:migrate"))
+		if err != nil || next.Spec.Migration.Line != "migrate" {
+			r.Errorf("%+v, %v", next, err)
+		}
+		r.refuses("a=1", again, "no Procfile any more")
+		r.deploy("Procfile=web:server", source.Request{Command: []string{"own"}})
+		r.deploy("Procfile=web:other", again)
+		r.hasProcesses("command[own] map[mail:send]")
+	})
+}

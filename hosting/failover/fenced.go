@@ -1,0 +1,33 @@
+// A process that has lost a lock is fenced: its writes fail until it closes its files. A server may
+// live on like that, and still answer at its port.
+//
+// Invariant: only a process of the service itself causes a restart, and only if it stays fenced.
+
+package failover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/honeyant/honeyant/internal/wait"
+)
+
+// watchFence sends at most one verdict.
+func (t *tenure) watchFence(ctx context.Context, verdict chan<- hang) {
+	var before []int
+	for t.Processes != nil && wait.For(ctx, checkEvery) == nil {
+		fenced := t.activity(ctx).Fenced
+		var own []int
+		if len(fenced) > 0 {
+			own = t.Processes(ctx)
+		}
+		for _, pid := range fenced {
+			if slices.Contains(before, pid) && slices.Contains(own, pid) {
+				verdict <- hang{cause: fmt.Sprintf("its process %d is fenced and cannot write", pid), fenced: true}
+				return
+			}
+		}
+		before = fenced
+	}
+}

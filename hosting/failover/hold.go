@@ -1,0 +1,63 @@
+// Standbys that report four times a second would keep an idle colony awake. So the board holds
+// its answers to them.
+//
+// Invariant: a change of the owner ends each hold at once.
+
+package failover
+
+import (
+	"context"
+	"time"
+
+	"github.com/honeyant/honeyant/internal/worker"
+)
+
+const (
+	// LongestHold is how long Hold takes at most. An owner that counts as present at its start
+	// has not timed out by its end.
+	LongestHold = worker.Pulse
+	// mostHolds bounds the calls that wait for one machine, whose heartbeats share their
+	// connection.
+	mostHolds = 32
+)
+
+// Hold delays the answer to a standby's Report while the command runs elsewhere: until the next
+// pulse, or until the owner changes. So a standby reports less often, yet learns of its turn as
+// soon. The first order to wait is news, and is not delayed.
+func (b *Board) Hold(ctx context.Context, r Report, owner Owner) {
+	changed := b.beginHold(r, owner)
+	if changed == nil {
+		return
+	}
+	defer b.endHold(r)
+	select {
+	case <-changed:
+	case <-ctx.Done():
+	case <-time.After(untilNext(LongestHold)):
+	}
+}
+
+// beginHold returns nil if the answer must go at once.
+func (b *Board) beginHold(r Report, owner Owner) <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s := b.services[r.Dir]
+	if s == nil || s.owner != owner || !s.runs() || s.runners[r.Node].waits < 2 || b.held[r.Node] == mostHolds {
+		return nil
+	}
+	b.held[r.Node]++
+	return s.changed
+}
+
+func (b *Board) endHold(r Report) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.held[r.Node]--
+}
+
+// untilNext returns the time until the wall clock's next multiple of period. The daemons wake at
+// those of worker.Pulse anyway, and the leader checks its leadership then.
+func untilNext(period time.Duration) time.Duration {
+	now := time.Now()
+	return now.Truncate(period).Add(period).Sub(now)
+}

@@ -1,0 +1,92 @@
+// The kernel ends the largest process. So an application of many small ones would outlive all of
+// its neighbours.
+//
+// Invariant: after Rank, each process of an application counts as if it held the memory of all.
+
+package isolation
+
+import (
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
+)
+
+// mostScore is the kernel's limit.
+const mostScore = 1000
+
+// Tenant says how the processes of an application are known.
+type Tenant struct {
+	App   string
+	UID   uint32 // of its own user, or 0
+	Roots []int  // the first processes of its containers
+}
+
+// Holding is what an application has on a machine.
+type Holding struct {
+	App       string
+	Bytes     int64
+	Processes []int
+}
+
+// process is what Measure needs of one.
+type process struct {
+	pid, parent int
+	uid         uint32
+	bytes       int64
+}
+
+// Measure returns the holdings of applications, in their order.
+func Measure(tenants []Tenant) []Holding {
+	pids, _ := proc.All() // then nobody holds anything
+	var all []process
+	for _, pid := range pids {
+		p := proc.Of(pid)
+		status := p.Status()
+		// Mapped files can be dropped, and shared memory would count once for each process.
+		kib := int64(status.Number("RssAnon", 10) + status.Number("VmSwap", 10))
+		all = append(all, process{pid, int(status.Number("PPid", 10)), p.Owner(), kib << 10})
+	}
+	return holdings(tenants, all)
+}
+
+func holdings(tenants []Tenant, all []process) (held []Holding) {
+	children := map[int][]process{}
+	for _, p := range all {
+		children[p.parent] = append(children[p.parent], p)
+	}
+	for _, t := range tenants {
+		var own []process
+		for _, p := range all {
+			if t.UID != 0 && p.uid == t.UID || slices.Contains(t.Roots, p.pid) {
+				own = append(own, p)
+			}
+		}
+		for i := 0; t.UID == 0 && i < len(own); i++ {
+			own = append(own, children[own[i].pid]...)
+			delete(children, own[i].pid)
+		}
+		h := Holding{App: t.App}
+		for _, p := range own {
+			h.Bytes += p.bytes
+			h.Processes = append(h.Processes, p.pid)
+		}
+		held = append(held, h)
+	}
+	return held
+}
+
+// Rank gives the processes their score, which their children inherit. total is the machine's
+// memory. A process that a person has protected by a negative score keeps that.
+func (h *Holding) Rank(total int64) {
+	score := int(min(Score+h.Bytes*mostScore/total, mostScore))
+	for _, pid := range h.Processes {
+		text, _ := os.ReadFile(proc.Of(pid).KillScore()) // then it has ended
+		old, err := strconv.Atoi(strings.TrimSpace(string(text)))
+		if err == nil && old >= 0 && old != score {
+			setScore(proc.Of(pid), score)
+		}
+	}
+}

@@ -1,0 +1,99 @@
+// A full colony or a missing file must stop an Install before it has touched the application.
+//
+// Invariant: all new files are durable in the staging directory before the first is renamed into
+// place. So no path ever has half a file, which would look like one of the application's.
+
+package release
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
+)
+
+// Tree is an application's directory. Nothing else may install in it meanwhile.
+type Tree struct {
+	Dir   *os.Root
+	Store Store
+	UID   uint32 // gets the new files, as their user and group
+	Roles spec.PathRoles
+
+	step func() error // lets tests cut an Install off; may be nil
+}
+
+// Install gives the directory the files of a release, and returns once they are durable. It returns
+// the paths at which it has kept what the application has written instead.
+func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error) {
+	if installed, err := Installed(t.Dir); err != nil || installed == sum {
+		return nil, err
+	}
+	p, known, err := t.plan(sum)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.Dir.RemoveAll(stagingDir); err != nil {
+		return nil, err
+	}
+	if known.isCutOff {
+		t.clearDetours(ctx, p)
+	}
+	defer t.Dir.RemoveAll(stagingDir) // else the next Install does
+	if !t.takePrepared(p.puts) {
+		if err := t.stage(ctx, stagingDir, p.puts); err != nil {
+			return nil, err
+		}
+	}
+	known.releases[sum] = p.target
+	known.Own = slices.Sorted(maps.Keys(p.own))
+	known.Bringing = p.bringing()
+	if err := t.writeState("", known); err != nil {
+		return nil, err
+	}
+	if err := Durably(t.Dir, func() error { return t.swap(ctx, p) }); err != nil {
+		return nil, err
+	}
+	known.releases = map[string]*source.Manifest{sum: p.target}
+	known.paths = p.outcome()
+	return p.kept, t.writeState(sum, known)
+}
+
+func (t *Tree) plan(sum string) (*plan, state, error) {
+	var target *source.Manifest
+	var missing error
+	var reading sync.WaitGroup // visitors wait, and these two lists take most of a small Install
+	reading.Go(func() { target, missing = t.Store.Manifest(sum) })
+	known, unread := t.readState()
+	reading.Wait()
+	if err := cmp.Or(missing, unread); err != nil {
+		return nil, known, err
+	}
+	p, err := t.newPlan(known, sum, target)
+	return p, known, err
+}
+
+// Save copies a file or link of the application into the store, for Manifest.Replaces. It leaves a
+// content alone that is stored already.
+func (t *Tree) Save(name string, stored map[string]bool) (source.Entry, error) {
+	e, err := describe(t.Dir, name, func(int64) bool { return true })
+	switch {
+	case err != nil:
+		return entry{}, err
+	case e == nil || e.IsDir() || e.Sum == foreign:
+		return entry{}, fmt.Errorf("%s cannot be replaced, since it is no file; move it away with: honeyant app exec", name)
+	case e.Sum == "" || stored[e.Sum]:
+		return *e, nil
+	}
+	f, err := openRegular(t.Dir, name)
+	if err != nil {
+		return *e, err
+	}
+	defer f.Close()
+	return *e, t.Store.Put(*e, f)
+}

@@ -1,0 +1,97 @@
+// A snapshot may outlive the release that it has, and the store then lacks that release's files.
+//
+// Invariant: only the content decides whether a file of the past is one of the release.
+
+package release
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
+)
+
+// Past is an application's directory in a snapshot.
+type Past struct {
+	Dir   *os.Root
+	store *os.Root // nil if the snapshot has only the directory
+}
+
+// OpenPast takes the directory in which a snapshot has the colony's root.
+func OpenPast(top, app string) (*Past, error) {
+	dir, err := openBelow(top, spec.AppDir(app))
+	if err != nil {
+		return nil, err
+	}
+	store, err := openBelow(top, spec.StoreDir(app))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, errors.Join(err, dir.Close())
+	}
+	return &Past{dir, store}, nil
+}
+
+// Close closes its directories.
+func (p *Past) Close() {
+	_ = p.Dir.Close() // both were only read
+	if p.store != nil {
+		_ = p.store.Close()
+	}
+}
+
+// HasStored reports whether the snapshot's store has a manifest, so that a deploy has made it.
+func (p *Past) HasStored(sum string) bool {
+	if p.store == nil {
+		return false
+	}
+	_, err := Store{p.store}.Manifest(sum)
+	return err == nil
+}
+
+// Manifest returns that of the release which was installed whole, or nil. The application may have
+// written it.
+func (p *Past) Manifest() (*source.Manifest, error) {
+	sum, err := Installed(p.Dir)
+	if err != nil {
+		return nil, err
+	}
+	known, err := (&Tree{Dir: p.Dir}).readState()
+	return known.releases[sum], err
+}
+
+// Revive copies the files of a manifest into a store, unless they are stored. It returns the paths
+// of those that the application had changed or deleted, and that the snapshot has nowhere else.
+func (p *Past) Revive(ctx context.Context, m *source.Manifest, into Store, stored map[string]bool) (missing []string, _ error) {
+	for _, e := range m.Entries {
+		if e.Sum == "" || stored[e.Sum] {
+			continue
+		}
+		found, err := copyIfSame(p.Dir, e.Path, e, into)
+		if !found && err == nil && p.store != nil {
+			found, err = copyIfSame(p.store, e.Sum, e, into)
+		}
+		if err := errors.Join(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		stored[e.Sum] = found
+		if !found {
+			missing = append(missing, e.Path)
+		}
+	}
+	return missing, nil
+}
+
+func copyIfSame(dir *os.Root, name string, e entry, into Store) (same bool, _ error) {
+	found, _ := describe(dir, name, func(size int64) bool { return size == e.Size }) // then it counts as missing
+	if found == nil || found.Sum != e.Sum {
+		return false, nil
+	}
+	f, err := openRegular(dir, name)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	return true, into.Put(e, f)
+}

@@ -1,0 +1,343 @@
+// A path that differs between releases may hold a release's file, or something that the application
+// has written since.
+//
+// Invariant: only the content decides which it is, never a size or a time alone.
+
+package release
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"sync"
+	"syscall"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
+)
+
+type entry = source.Entry
+
+// foreign is the sum of what no release can have brought.
+const foreign = "?"
+
+// plan leads from whatever mix of releases a directory has to one.
+type plan struct {
+	dir     *os.Root
+	target  *source.Manifest
+	want    map[string]entry
+	brought map[string][]entry // by the releases that it may have
+	own     map[string]bool    // see state
+	// returned are the application's versions that a later release has replaced.
+	returned []entry
+
+	names   []string // all that it has looked at
+	removes []string // parents first
+	puts    []entry  // the same
+	kept    []string // the application's, in the place of something that is wanted
+	fates   map[string]fate
+	seen    sync.Map // of *entry, by path
+
+	data    *data
+	added   spec.Paths // the puts that replace nothing
+	dropped []string   // the application's, where a release had something that is not wanted
+}
+
+// fate is what becomes of a directory that has changes below it.
+type fate int
+
+const (
+	stays   fate = iota
+	vacant       // nothing is below it yet
+	blocked      // the application has something else there
+)
+
+func (t *Tree) newPlan(known state, sum string, target *source.Manifest) (*plan, error) {
+	p := &plan{dir: t.Dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]fate{}}
+	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), spec.Paths{}
+	for _, name := range known.Own {
+		p.own[name] = true
+	}
+	for _, e := range target.Entries {
+		p.want[e.Path] = e
+	}
+	for _, e := range target.Replaces {
+		p.brought[e.Path] = append(p.brought[e.Path], e)
+		delete(p.own, e.Path)
+	}
+	for name, m := range known.releases {
+		p.learn(m)
+		if m.Base != sum {
+			continue
+		}
+		if err := p.bringBack(t.Store, name); err != nil {
+			return nil, err
+		}
+	}
+	for _, e := range slices.Concat(target.Replaces, p.returned) {
+		p.data.replaced[e.Path] = true
+	}
+	p.names = p.changed(known)
+	p.lookAhead(p.names)
+	for _, name := range p.names {
+		if err := p.decide(name); err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
+}
+
+// learn may believe the directory's copy of a manifest: a false one only lets the Install replace
+// or remove what the application could itself.
+func (p *plan) learn(m *source.Manifest) {
+	for _, e := range m.Entries {
+		p.brought[e.Path] = append(p.brought[e.Path], e)
+	}
+}
+
+// bringBack wants what a release has replaced. Root makes those files, so only the store may name
+// them.
+func (p *plan) bringBack(store Store, sum string) error {
+	m, err := store.Manifest(sum)
+	if errors.Is(err, fs.ErrNotExist) { // it is forged, or has gone with the files that it had saved
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, e := range m.Replaces {
+		p.want[e.Path] = e
+		p.returned = append(p.returned, e)
+	}
+	return nil
+}
+
+// outcome tells what is the application's once the plan is carried out.
+func (p *plan) outcome() paths {
+	own, kept := maps.Clone(p.own), slices.Clone(p.kept)
+	maps.DeleteFunc(own, func(name string, _ bool) bool { return p.want[name].Path == "" })
+	for _, e := range p.returned {
+		own[e.Path] = true
+	}
+	for _, e := range p.target.Entries {
+		if !e.SameContent(p.want[e.Path]) {
+			kept = append(kept, e.Path)
+		}
+	}
+	for _, name := range p.data.left.Sorted() {
+		if _, wanted := p.want[name]; wanted {
+			kept = append(kept, name)
+		}
+	}
+	return paths{Own: slices.Sorted(maps.Keys(own)), Kept: kept}
+}
+
+// changed returns the paths on which the releases disagree, and those within what was kept.
+// Each comes after its parents.
+func (p *plan) changed(known state) []string {
+	due := map[string]bool{}
+	for _, name := range known.Kept {
+		due[name] = true
+	}
+	isDue := func(name string) bool {
+		for name != "." && !due[name] {
+			name = path.Dir(name)
+		}
+		return name != "."
+	}
+	names := map[string]bool{}
+	add := func(name string) {
+		for ; name != "." && !names[name]; name = path.Dir(name) {
+			names[name] = true
+		}
+	}
+	for name := range p.brought {
+		if _, wanted := p.want[name]; !wanted {
+			add(name)
+		}
+	}
+	for name, e := range p.want {
+		if known.First || len(p.brought[name]) < len(known.releases) || p.differs(e) || isDue(name) {
+			add(name)
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+func (p *plan) differs(want entry) bool {
+	return slices.ContainsFunc(p.brought[want.Path], func(e entry) bool { return e != want })
+}
+
+func (p *plan) decide(name string) error {
+	want, wanted := p.want[name]
+	above := p.fates[path.Dir(name)]
+	if above == blocked {
+		p.fates[name] = blocked
+		return nil
+	}
+	var found *entry
+	var left bool
+	var err error
+	if above == stays {
+		found, err = p.lookOnce(name)
+	}
+	if above == stays && err == nil {
+		left, err = p.leaveData(name, found)
+	}
+	switch {
+	case err != nil:
+		return err
+	case left:
+		p.fates[name] = blocked
+		return nil
+	case found == nil:
+		p.added[name] = true
+		p.fates[name] = vacant
+		delete(p.own, name)
+	case wanted && found.SameContent(want) && !want.IsDir() && (p.own[name] || !slices.ContainsFunc(p.brought[name], found.SameContent)):
+		p.own[name] = true // such as an upload that a person has copied into the release
+		return nil
+	case wanted && found.SameContent(want) && (want.IsDir() || found.Mode == want.Mode):
+		return nil
+	default:
+		ours, err := p.isOurs(found, wanted)
+		if err != nil {
+			return err
+		}
+		if !ours {
+			p.keep(found, wanted)
+			return nil
+		}
+		if !found.IsDir() {
+			p.fates[name] = vacant
+		}
+		if !wanted || found.IsDir() || want.IsDir() { // else the rename replaces it
+			p.removes = append(p.removes, name)
+		}
+	}
+	if wanted {
+		p.puts = append(p.puts, want)
+	}
+	return nil
+}
+
+func (p *plan) keep(found *entry, wanted bool) {
+	p.fates[found.Path] = blocked
+	if wanted {
+		p.kept = append(p.kept, found.Path)
+	} else {
+		p.dropped = append(p.dropped, found.Path)
+	}
+}
+
+// isOurs reports whether a release has brought what was found. A directory that must make way for a
+// file counts with all that is in it.
+func (p *plan) isOurs(found *entry, wholly bool) (bool, error) {
+	if p.own[found.Path] || !p.explains(found) {
+		return false, nil
+	}
+	if !wholly || !found.IsDir() {
+		return true, nil
+	}
+	all, err := fs.ReadDir(p.dir.FS(), found.Path)
+	if err != nil {
+		return false, err
+	}
+	for _, d := range all {
+		inner, err := p.look(path.Join(found.Path, d.Name()))
+		if err != nil || inner == nil {
+			return false, err
+		}
+		if isData, err := p.data.has(inner); isData || err != nil {
+			return false, err
+		}
+		if ours, err := p.isOurs(inner, true); !ours {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// versions returns all that releases have for a path.
+func (p *plan) versions(name string) []entry {
+	all := slices.Clone(p.brought[name])
+	if want, wanted := p.want[name]; wanted {
+		all = append(all, want)
+	}
+	return all
+}
+
+func (p *plan) explains(found *entry) bool {
+	return slices.ContainsFunc(p.versions(found.Path), found.SameContent)
+}
+
+// lookAhead reads the files of earlier releases side by side. It leaves failures to lookOnce.
+func (p *plan) lookAhead(names []string) {
+	_ = forEach(context.Background(), names, func(name string) error {
+		if len(p.brought[name]) == 0 {
+			return nil
+		}
+		if found, err := p.look(name); err == nil {
+			p.seen.Store(name, found)
+		}
+		if is, err := hasSignature(p.dir, name); err == nil {
+			p.data.signed.Store(name, is)
+		}
+		return nil
+	})
+}
+
+func (p *plan) lookOnce(name string) (*entry, error) {
+	if found, seen := p.seen.LoadAndDelete(name); seen {
+		return found.(*entry), nil
+	}
+	return p.look(name)
+}
+
+// look returns what is at a path, or nil. It reads a file only if a release has one of that size.
+func (p *plan) look(name string) (*entry, error) {
+	if name == source.EnvFile {
+		first, err := head(p.dir, name, len(source.EnvFileHead))
+		if string(first) == source.EnvFileHead || err != nil { // it has only stood in for the project's own
+			return nil, err
+		}
+	}
+	return describe(p.dir, name, func(size int64) bool {
+		return slices.ContainsFunc(p.versions(name), func(e entry) bool { return e.Size == size })
+	})
+}
+
+func describe(dir *os.Root, name string, worthReading func(size int64) bool) (*entry, error) {
+	info, err := dir.Lstat(name)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	e := &entry{Path: name, Mode: info.Mode().Perm()}
+	switch {
+	case info.IsDir():
+	case info.Mode().Type() == fs.ModeSymlink:
+		e.Mode = 0
+		e.Target, err = dir.Readlink(name)
+	case info.Mode().IsRegular() && worthReading(info.Size()):
+		e.Sum, e.Size, err = digest(dir, name)
+	default:
+		e.Sum = foreign
+	}
+	return e, err
+}
+
+func digest(dir *os.Root, name string) (sum string, size int64, _ error) {
+	f, err := openRegular(dir, name)
+	if err != nil {
+		return "", 0, err
+	}
+	defer f.Close()
+	return source.Digest(f)
+}

@@ -1,0 +1,133 @@
+// To tell a release's files from the application's own, an Install must know what earlier ones have
+// brought. That lies in the directory itself, so each snapshot and copy has the state that fits it.
+//
+// Invariant: the state names every release of which the directory may have a file. The application
+// can rewrite the state, so an Install makes nothing by its word alone.
+
+package release
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/honeyant/honeyant/hosting/source"
+)
+
+const (
+	// StateFile has a line with the sum of the installed release, and then its manifest. During an
+	// Install, that line is empty, and several manifests follow. The last line has the paths.
+	StateFile = ".release"
+	// stagingDir has what is about to be renamed into place.
+	stagingDir = ".release.new"
+	// maxState bounds what is read of a file that the application could replace.
+	maxState = 4 * source.MaxManifestBytes
+)
+
+// Installed returns the sum of the release that a directory has whole, or "".
+func Installed(dir *os.Root) (string, error) {
+	f, err := openRegular(dir, StateFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	line, err := bufio.NewReader(io.LimitReader(f, 100)).ReadString('\n')
+	if err == io.EOF {
+		return "", nil
+	}
+	return strings.TrimSpace(line), err
+}
+
+// openRegular waits for no FIFO that the application has put in a file's place.
+func openRegular(dir *os.Root, name string) (*os.File, error) {
+	f, err := dir.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, err
+	}
+	info, err := f.Stat()
+	if err == nil && !info.Mode().IsRegular() {
+		err = fmt.Errorf("%s is no regular file; remove it", f.Name())
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// state tells the files of releases from the application's.
+type state struct {
+	releases map[string]*source.Manifest // by their sums
+	isCutOff bool                        // an Install has begun to change the directory, and has not ended
+	paths
+}
+
+// paths are the application's, although a release names them.
+type paths struct {
+	Own  []string `json:"own,omitempty"`  // it had these first, with the same content
+	Kept []string `json:"kept,omitempty"` // it has another content, so each Install looks again
+	// First says that no Install has ended yet, so any file of the releases may be missing.
+	First bool `json:"first,omitempty"`
+	// Bringing has the databases of which an Install that was cut off may have put only some files.
+	Bringing []string `json:"bringing,omitempty"`
+}
+
+// readState skips what is damaged. Files that no manifest explains count as the application's, so
+// that loses nothing.
+func (t *Tree) readState() (state, error) {
+	known := state{releases: map[string]*source.Manifest{}}
+	f, err := openRegular(t.Dir, StateFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		known.First = true
+		return known, nil
+	}
+	if err != nil {
+		return known, err
+	}
+	defer f.Close()
+	lines := bufio.NewScanner(io.LimitReader(f, maxState))
+	lines.Buffer(nil, maxState+1)
+	for lines.Scan() {
+		known.isCutOff = known.isCutOff || len(lines.Bytes()) == 0
+		m := &source.Manifest{}
+		if json.Unmarshal(lines.Bytes(), m) == nil && len(m.Entries) > 0 && m.Check() == nil {
+			_, sum := m.Encode()
+			known.releases[sum] = m
+			continue
+		}
+		_ = json.Unmarshal(lines.Bytes(), &known.paths) // the first line is no JSON
+	}
+	alone := known.isCutOff && len(known.releases) == 1 // 0.7.0 does not note that
+	known.First = known.First || alone || len(known.releases) == 0
+	return known, lines.Err()
+}
+
+func (t *Tree) writeState(installed string, known state) error {
+	text := []byte(installed + "\n")
+	for _, m := range known.releases {
+		line, _ := m.Encode()
+		text = append(text, line...)
+		text = append(text, '\n')
+	}
+	line, _ := json.Marshal(known.paths) // strings cannot fail
+	text = fmt.Appendf(text, "%s\n", line)
+	return Durably(t.Dir, func() error {
+		const next = stagingDir + "/state"
+		err := t.create(next, 0o644, func(f *os.File) error {
+			_, err := f.Write(text)
+			return errors.Join(err, f.Sync())
+		})
+		if err != nil {
+			return err
+		}
+		return t.Dir.Rename(next, StateFile)
+	})
+}

@@ -1,0 +1,131 @@
+// A person's directory has more than a release should: its history, secrets, and what tools leave.
+//
+// Invariant: Scan follows no link below the top, and names all data that it leaves out.
+
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/fsutil/companion"
+)
+
+const (
+	// EnvFile is left out at the top, since it has secrets.
+	EnvFile = ".env"
+	// EnvFileHead tells a .env that Honeyant has made from one that an application has written.
+	EnvFileHead = "# Honeyant keeps this file. The values are those of: honeyant app env\n"
+	// IgnoreFile has patterns for what a deploy leaves out.
+	IgnoreFile = ".honeyantignore"
+)
+
+var errTooMany = fmt.Errorf("a release has at most %d files and directories; list what the application does not need in %s", MaxEntries, IgnoreFile)
+
+// Leftovers are what editors, desktops and tools leave behind. No application needs them.
+var Leftovers, _ = ParsePatterns(".", strings.Fields(`.DS_Store ._* Thumbs.db .*.sw[op] *~ .idea/ .vscode/ .hg/ .svn/
+	__pycache__/ .pytest_cache/ .mypy_cache/ .ruff_cache/ .tox/ **/node_modules/.cache/ **/.next/cache/ /`+IgnoreFile)...)
+
+// Unreadable lists the paths that Scan was not allowed to read. Its manifest has all others.
+type Unreadable []string
+
+func (u Unreadable) Error() string {
+	return fmt.Sprintf("%s cannot be read; change its rights, or leave it out with --exclude", u[0])
+}
+
+// Scan lists a directory, without the leftovers and what the patterns match. It also returns the
+// paths that it has left out.
+func Scan(ctx context.Context, dir string, excluded ...string) (m *Manifest, left []string, _ error) {
+	m = &Manifest{}
+	patterns := slices.Concat(Leftovers, excluded)
+	var unread Unreadable
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case name == ".":
+			return err
+		case isLeftOut(name, d) || patterns.Match(name, d.IsDir()):
+			left = append(left, name)
+			return skip(d)
+		case !utf8.ValidString(name):
+			return fmt.Errorf("the name %q is not UTF-8; rename it, or list it in %s", name, IgnoreFile)
+		case len(m.Entries) == MaxEntries:
+			return errTooMany
+		}
+		var e Entry
+		if err == nil {
+			e, err = describe(dir, name, d)
+		}
+		if errors.Is(err, fs.ErrPermission) {
+			unread = append(unread, name)
+			return skip(d)
+		}
+		m.Entries = append(m.Entries, e)
+		return cmp.Or(err, ctx.Err())
+	})
+	m.dropIndexes()
+	if err == nil && unread != nil {
+		err = unread
+	}
+	return m, left, err
+}
+
+func skip(d fs.DirEntry) error {
+	if d.IsDir() {
+		return fs.SkipDir
+	}
+	return nil
+}
+
+func isLeftOut(name string, d fs.DirEntry) bool {
+	special := d.Type()&^(fs.ModeDir|fs.ModeSymlink) != 0
+	return special || name == EnvFile || path.Base(name) == ".git" || slices.Contains(Reserved, name)
+}
+
+// dropIndexes drops the shared memory of SQLite's logs, which each reader changes and none needs.
+func (m *Manifest) dropIndexes() {
+	indexes := spec.Paths{}
+	for _, e := range m.Entries {
+		if db, isLog := companion.Database(e.Path, companion.WAL); isLog {
+			indexes[db+companion.Index] = true
+		}
+	}
+	m.Entries = slices.DeleteFunc(m.Entries, func(e Entry) bool { return indexes[e.Path] && e.Sum != "" })
+}
+
+func describe(dir, name string, d fs.DirEntry) (e Entry, _ error) {
+	info, err := d.Info()
+	if err != nil {
+		return e, err
+	}
+	e.Path = name
+	full := filepath.Join(dir, name)
+	switch {
+	case d.IsDir():
+		e.Mode = info.Mode().Perm() | 0o700
+		return e, nil
+	case d.Type() == fs.ModeSymlink:
+		e.Target, err = os.Readlink(full)
+		if err == nil && !utf8.ValidString(e.Target) {
+			err = fmt.Errorf("the target of the link %s is not UTF-8; rename it", name)
+		}
+		return e, err
+	}
+	f, err := os.Open(full)
+	if err != nil {
+		return e, err
+	}
+	defer f.Close()
+	e.Mode = info.Mode().Perm() | 0o400
+	e.Sum, e.Size, err = Digest(f)
+	return e, err
+}

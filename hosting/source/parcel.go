@@ -1,0 +1,111 @@
+// A parcel carries a deploy from a person's directory to a member of the colony, through the
+// input and output of one command.
+//
+// The receiver greets. The sender sends the Request, the receiver names the files that it lacks,
+// and the sender sends those. What the receiver prints afterwards is for the person.
+//
+// Invariant: secrets travel in that stream, and never in a command line.
+
+package source
+
+import (
+	"time"
+
+	"github.com/honeyant/honeyant/api/spec"
+)
+
+// These begin the receiver's own lines. A login script may print others.
+const (
+	greeting   = "honeyant-parcel 1"
+	wantPrefix = "honeyant-parcel wants "
+	// takesCheckout follows the greeting of a receiver that knows Request.Checkout.
+	takesCheckout = " checkout"
+	// takesNamed follows the greeting of a receiver that keeps the sites and flags left out.
+	takesNamed = " named"
+)
+
+// The values of Request.Changed.
+const (
+	Keep    = "keep"
+	Replace = "replace"
+)
+
+// The values of Request.Private.
+const (
+	Hide    = "hide"
+	Publish = "publish"
+)
+
+// Request is what a person has asked for. A zero field leaves what the application has.
+type Request struct {
+	Name   string `json:"name,omitempty"`
+	Source string `json:"source"` // the directory's absolute path
+
+	// Sites are added to the application's names. Named lists the given flags that adjust them.
+	Sites    []string         `json:"sites,omitempty"`
+	Internal bool             `json:"internal,omitempty"`
+	Options  spec.SiteOptions `json:"options,omitzero"`
+	Named    spec.Named       `json:"named,omitempty"`
+
+	PHP      bool     `json:"php,omitempty"`
+	Public   string   `json:"public,omitempty"`
+	Private  string   `json:"private,omitempty"`
+	Port     int      `json:"port,omitempty"`
+	Command  []string `json:"command,omitempty"`
+	Database string   `json:"database,omitempty"`
+
+	UseProcfile bool `json:"use_procfile,omitempty"`
+	UseCompose  bool `json:"use_compose,omitempty"`
+	// MayChoose says that the sender can ask a person how the directory runs. See Way.
+	MayChoose bool `json:"may_choose,omitempty"`
+
+	// OpenPort says whether other machines may reach the ports: the OpenPorts, or else all.
+	OpenPort  *bool         `json:"open_port,omitempty"`
+	OpenPorts spec.PortList `json:"open_ports,omitempty"`
+	AllowFrom []string      `json:"allow_from,omitempty"` // as typed; an empty name stands for none
+
+	Checks []string `json:"checks,omitempty"` // an empty path stands for none
+
+	// Migrate is the line of a migration, or "" to have none. MigrateIn is its container.
+	Migrate   *string `json:"migrate,omitempty"`
+	MigrateIn string  `json:"migrate_in,omitempty"`
+	// Workers has command lines by name. An empty one removes that worker.
+	Workers map[string]string `json:"workers,omitempty"`
+
+	// Compose has the files of such a project by their names, which are needed before all others.
+	Compose map[string][]byte `json:"compose,omitempty"`
+
+	Env    map[string]string `json:"env,omitempty"`
+	DotEnv map[string]string `json:"dot_env,omitempty"` // of a Compose project, between programs that lack Checkout
+	// EnvFile is where Env comes from. Pack makes that a path of the manifest, or "".
+	EnvFile string `json:"env_file,omitempty"`
+
+	// KeepDotEnv says whether the .env is to be a file of the release.
+	KeepDotEnv *bool `json:"keep_dot_env,omitempty"`
+
+	// These change the settings of the same names, unless they are nil.
+	SharedTmp    *bool `json:"shared_tmp,omitempty"`
+	AllVariables *bool `json:"all_variables,omitempty"`
+	InPlace      *bool `json:"in_place,omitempty"`
+
+	Data    []string `json:"data,omitempty"` // see spec.PathRoles
+	Code    []string `json:"code,omitempty"`
+	Exclude []string `json:"exclude,omitempty"` // lines as in a .gitignore
+	Include []string `json:"include,omitempty"` // the same
+
+	// MayAnswer says that the sender can ask its person about ignored paths.
+	MayAnswer bool `json:"may_answer,omitempty"`
+
+	DryRun  bool           `json:"dry_run,omitempty"`
+	Changed string         `json:"changed,omitempty"`
+	Trial   *time.Duration `json:"trial_nanoseconds,omitempty"`
+
+	// WantsEntrances is set by the sender, if the receiver knows it. See Entrance.
+	WantsEntrances bool `json:"wants_entrances,omitempty"`
+
+	Manifest *Manifest `json:"manifest"`
+	Checkout *Checkout `json:"checkout,omitempty"` // nil from 0.7.0
+
+	// Warn gets what the sender itself has to say. It may be nil.
+	Warn func(string) `json:"-"`
+}

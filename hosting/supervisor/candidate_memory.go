@@ -1,0 +1,66 @@
+// A service is placed by the memory that it uses, so that nobody has to declare a figure.
+//
+// Invariant: caches count as free, and swap does not.
+
+package supervisor
+
+import (
+	"context"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/honeyant/honeyant/hosting/isolation"
+	"github.com/honeyant/honeyant/internal/host/proc"
+)
+
+// Processes returns those of the service: the descendants of this one, and those in its containers.
+func (c *Candidate) Processes(ctx context.Context) []int {
+	stats, _ := proc.Stats() // then only the containers are known
+	children := map[int][]int{}
+	for pid, s := range stats {
+		children[s.Parent] = append(children[s.Parent], pid)
+	}
+	all := slices.Concat(children[os.Getpid()], c.Containers(ctx))
+	for i := 0; i < len(all); i++ {
+		all = append(all, children[all[i]]...)
+		delete(children, all[i])
+	}
+	return all
+}
+
+// gauge measures the memory of processes. That walks their page tables, which costs more than a
+// database at rest. So it waits until they have changed, or used the processor.
+type gauge struct {
+	footprint func(proc.Process) int64
+
+	ticks map[int]uint64 // at the last measurement, by process
+	bytes int64
+}
+
+func (g *gauge) read(ticks map[int]uint64) int64 {
+	if maps.Equal(ticks, g.ticks) {
+		return g.bytes
+	}
+	g.ticks, g.bytes = ticks, 0
+	for pid := range ticks {
+		g.bytes += g.footprint(proc.Of(pid))
+	}
+	return g.bytes
+}
+
+// ticksOf returns the processor time of each process.
+func ticksOf(processes []int) map[int]uint64 {
+	ticks := map[int]uint64{}
+	for _, pid := range processes {
+		s, _ := proc.Of(pid).Stat() // then it has ended
+		ticks[pid] = s.Used
+	}
+	return ticks
+}
+
+// freeMemory returns 0 only if it is unknown.
+func freeMemory() int64 {
+	_, free := isolation.Memory()
+	return free
+}

@@ -1,0 +1,65 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
+)
+
+// wake asks a member for its status, and starts its daemon if that does not run. It is no error if
+// the machine knows that it was removed.
+func (h *host) wake(ctx context.Context) (err error) {
+	if h.removed {
+		return nil
+	}
+	h.view, err = h.status(ctx)
+	switch {
+	case err == nil, errors.Is(err, honeyant.Unavailable), ctx.Err() != nil, saysRemoved(err):
+	case h.encrypted() && !h.has(ctx, h.keyFile):
+		return errors.New("its disks are encrypted, and it waits for the key. Send that with honeyant up --key-file")
+	default:
+		h.say("honeyant is installed, but does not run: starting it")
+		h.view, err = h.start(ctx, "start")
+		h.woken = true
+	}
+	if h.removed = saysRemoved(err); h.removed {
+		return nil
+	}
+	return err
+}
+
+// saysRemoved goes by the words, which all versions have. Earlier lines of a log may be old.
+func saysRemoved(err error) bool {
+	return err != nil && strings.Contains(lastLine(err.Error()), "this machine was removed from the colony")
+}
+
+// viewOf returns a status of a colony from the named machines: the leader's, if one has that.
+func (f *fleet) viewOf(cluster string) (best *api.Status) {
+	for _, h := range f.hosts {
+		if s := &h.view; s.Cluster == cluster && !h.removed && (best == nil || best.Leader == "" && s.Leader != "") {
+			best = s
+		}
+	}
+	return best
+}
+
+// findRemoved marks the machines that have no leader because the leader does not list them. With an
+// older program they never learn that themselves.
+func (f *fleet) findRemoved() {
+	for _, h := range f.hosts {
+		if h.removed || h.view.Self == "" || h.view.Leader != "" {
+			continue
+		}
+		s := f.viewOf(h.view.Cluster)
+		h.removed = s.Leader != "" && !slices.ContainsFunc(members(s), func(n api.NodeStatus) bool { return n.ID == h.view.Self })
+	}
+}
+
+// members leaves out the removed nodes, which version 0.1.0 may list.
+func members(s *api.Status) []api.NodeStatus {
+	return slices.DeleteFunc(slices.Clone(s.Nodes), func(n api.NodeStatus) bool { return n.State == "removed" })
+}

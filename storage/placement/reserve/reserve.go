@@ -1,0 +1,84 @@
+// Package reserve keeps the last part of each store for the colony's services. A database stops if
+// one write fails, and here even an overwrite needs new room.
+//
+// Invariant: for all other writers, and for the jobs that free space for them, a store is full when
+// only its reserve is left. A colony without services has no reserve.
+package reserve
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/storage/placement"
+)
+
+const (
+	// The reserve of a store is one part in storePart, up to storeMost.
+	storePart = 10
+	storeMost = 512 << 20
+
+	// Uploads leave one part in SitePart of the reserve's size to sites. With placement.Margin that
+	// is less than the twentieth at which the trash and dead chunks are freed in a hurry.
+	SitePart = 4
+
+	// XattrYield is an attribute that the gateway reads to mark an open file as an upload.
+	XattrYield = "user.honeyant.yield"
+
+	// linger outlasts the heartbeats in which a new leader has not read the services yet.
+	linger = 10 * time.Second
+)
+
+// Switch knows whether the colony has services. It is safe for concurrent use, and off if nil.
+type Switch struct {
+	on   atomic.Bool
+	none atomic.Pointer[time.Time] // since when the leader has told of none
+}
+
+// Hear takes the leader's word.
+func (s *Switch) Hear(services bool) {
+	now := time.Now()
+	switch since := s.none.Load(); {
+	case services:
+		s.none.Store(nil)
+		s.on.Store(true)
+	case since == nil:
+		s.none.Store(&now)
+	case now.Sub(*since) >= linger:
+		s.on.Store(false)
+	}
+}
+
+// On reports whether there is a reserve.
+func (s *Switch) On() bool { return s != nil && s.on.Load() }
+
+// Hide returns the map with only the room that lies outside the reserve.
+func (s *Switch) Hide(m *honeyant.Map) *honeyant.Map {
+	if m == nil || !s.On() {
+		return m
+	}
+	return withRoom(m, func(st *honeyant.Store) int64 { return max(0, st.Available-of(st)) })
+}
+
+// Size returns how many bytes an untouched reserve takes under a policy.
+func Size(m *honeyant.Map, p honeyant.Policy) int64 {
+	_, size := placement.Room(withRoom(m, of), p)
+	return size
+}
+
+func of(st *honeyant.Store) int64 {
+	if st.Far {
+		return 0
+	}
+	return min(st.Capacity/storePart, storeMost)
+}
+
+func withRoom(m *honeyant.Map, room func(*honeyant.Store) int64) *honeyant.Map {
+	changed := *m
+	changed.Stores = slices.Clone(m.Stores)
+	for i := range changed.Stores {
+		changed.Stores[i].Available = room(&m.Stores[i])
+	}
+	return &changed
+}

@@ -1,0 +1,111 @@
+package sim_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/volumes"
+	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/storage/bucket/buckettest"
+	"github.com/honeyant/honeyant/test/sim"
+)
+
+func (b *bucketColony) setWords(dir, words string) (s api.PolicyStatus) {
+	b.TB.Helper()
+	b.must(b.Leader().Command("policy.set", daemon.PolicyRequest{Path: dir, InVolume: true, Set: strings.Fields(words)}, &s))
+	return s
+}
+
+// awaitCover waits until status counts so many files of write, and names these directories.
+func (b *bucketColony) awaitCover(covered, pending, uncovered int64, dirs string) {
+	b.TB.Helper()
+	const size = 150_000
+	var o *api.OffSiteStatus
+	defer func() {
+		if b.TB.Failed() {
+			b.TB.Logf("%+v", o)
+		}
+	}()
+	b.await("the cover is "+dirs, func() bool {
+		o = status(b.Cluster).OffSite
+		return o.Counted && o.CoveredBytes == covered*size && o.PendingBytes == pending*size && o.UncoveredBytes == uncovered*size &&
+			fmt.Sprint(o.Covered, o.Uncovered) == dirs
+	})
+}
+
+// Directories and volumes with their own copies come back from the far copy of the root.
+func TestFarCopyOfTheRootHasOtherPolicies(t *testing.T) {
+	inBothPlaces(t, ids(1, 2), func(f *farColony) {
+		create := func(name string) {
+			f.must(f.Leader().Command("volumes.create", volumes.Request{Name: name, Options: volumes.Options{Copies: 3}}, nil))
+			f.must(f.write(volumes.Dir + "/" + name + "/f"))
+		}
+		f.must(f.policy("photos", "copies=3"))
+		f.must(f.write("photos/f"))
+		f.must(f.policy("scratch", "far=off"))
+		f.must(f.policy("scratch/kept", "copies=3"))
+		f.must(f.write("scratch/kept/f"))
+		create("early")
+		f.awaitCover(0, 0, 3, "[] [{/ it has no far= or bucket=}]")
+		f.steer("pause", "far")
+		f.setWords("/", "far="+f.place)
+		f.awaitCover(0, 2, 1, "[/] [{/scratch far=off}]")
+		f.steer("resume", "far")
+		f.start("/", "")
+		create("late")
+
+		v := f.Leader().Volume()
+		scratch, err := v.Lookup(f.TB.Context(), honeyant.RootIno, "scratch")
+		f.must(err)
+		f.must(v.Rename(f.TB.Context(), &meta.Rename{OldParent: scratch.Ino, OldName: "kept", NewParent: honeyant.RootIno, NewName: "kept"}))
+		f.must(v.Sync(f.TB.Context()))
+		f.files["kept/f"] = f.files["scratch/kept/f"]
+		delete(f.files, "scratch/kept/f")
+		f.awaitCurrent()
+		f.must(f.write("scratch/f"))
+		delete(f.files, "scratch/f")
+		f.awaitCover(4, 0, 1, "[/] [{/scratch far=off}]")
+		h := f.destroyNear()
+		h.Volume()
+		f.readAll(h)
+	})
+}
+
+func TestOlderPoliciesInheritWhenLevel4Comes(t *testing.T) {
+	s3 := buckettest.New()
+	sim.Run(t, sim.Options{Nodes: 3, Buckets: s3, Level: 3, Seed: 1}, func(c *sim.Cluster) {
+		b := &bucketColony{c, s3, map[string][]byte{}}
+		b.must(c.Leader().Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+		b.must(c.Leader().Command("store.add", coldBucket, nil))
+		b.must(b.policy("photos", "copies=3"))
+		b.must(b.write("photos/f"))
+		says := func(s api.PolicyStatus, text string) bool {
+			return slices.ContainsFunc(s.Notes, func(note string) bool { return strings.Contains(note, text) })
+		}
+		if s := b.setWords("/", "far=cold"); len(s.Unreached) != 1 || s.Unreached[0].Path != "/photos" || !says(s, "Until format level 4") {
+			t.Errorf("at level 3: %+v", s)
+		}
+		b.must(b.policy("copied", "copies=3")) // it has the root's place as its own
+		if s := b.setWords("photos", "far=off"); !says(s, "far=off lasts only until") {
+			t.Errorf("off at level 3: %+v", s)
+		}
+		b.awaitCover(0, 0, 1, "[/] [{/photos its policy inherits far= and bucket= only from format level 4}]")
+
+		b.must(c.Leader().Command("upgrade", handlers.UpgradeRequest{Finish: true}, nil))
+		b.awaitCopies("photos/f", 3, 1)
+		if s := b.setWords("/", "far=off"); len(s.Unreached) != 1 || s.Unreached[0].Path != "/copied" {
+			t.Errorf("off at level 4: %+v", s)
+		}
+		b.setWords("copied", "far=auto")
+		b.setWords("/", "bucket=cold")
+		b.awaitCopies("photos/f", 2, 1)
+		b.must(c.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		b.awaitCover(1, 0, 0, "[/] []")
+	})
+}
