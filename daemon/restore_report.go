@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/unreadable"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/chunk"
 	"github.com/honeyant/honeyant/storage/maintenance"
@@ -143,7 +142,7 @@ func (c *restoreCheck) checkFiles(ctx context.Context) error {
 		}
 		return len(holders) == 0
 	}
-	err := unreadable.Walk(ctx, c.db, honeyant.MainVolume, honeyant.RootIno, gone, func(f *meta.WalkedFile, lost uint64) {
+	err := meta.WalkUnreadable(ctx, c.db, honeyant.MainVolume, honeyant.RootIno, gone, func(f *meta.WalkedFile, lost uint64) {
 		if lost > 0 {
 			if c.report.Lost++; c.report.Lost <= maxLostListed {
 				c.report.LostFiles = append(c.report.LostFiles, api.LostFile{Path: f.Path(), SizeBytes: f.Attr.Size, LostBytes: lost})

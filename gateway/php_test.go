@@ -20,7 +20,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/gateway/server"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
-	"github.com/honeyant/honeyant/meta/record/syncmark"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // startFPM runs the machine's PHP-FPM with a pool of its own, and returns its socket.
@@ -236,7 +236,7 @@ const phpReadAheadSize = 256 << 10
 // Two pools stand for two machines, and an attribute makes the directory look like a colony's.
 func TestPHPSessionsAreShared(t *testing.T) {
 	dir := phpFiles(t, filepath.Join(t.TempDir(), `a;b $c'd`), map[string]string{"index.php": `<?php session_start(); echo $_SESSION['n'] = ($_SESSION['n'] ?? 0) + 1;`})
-	if err := unix.Setxattr(dir, syncmark.Mark, []byte("1"), 0); err != nil {
+	if err := unix.Setxattr(dir, record.XattrSyncMark, []byte("1"), 0); err != nil {
 		t.Fatal(err)
 	}
 	url := loadFlags(t, server.Source{PHP: dir})

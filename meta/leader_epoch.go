@@ -12,9 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta/lease"
-	"github.com/honeyant/honeyant/meta/lease/lockqueue"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/meta/rounds"
 )
 
 // leadership is the leader's state for one epoch. One goroutine (evaluate) runs operations in turn
@@ -32,14 +30,14 @@ type leadership struct {
 	fresh         freshOrphans
 	spared        sparedFiles
 	leases        *lease.Table
-	lockQueue     *lockqueue.Table
+	lockQueue     *lease.LockQueue
 	logs          openLogs
 	surveys       surveys
 	ttls          *leaseTTLs
 	patience      *leaderPatience
 	policyChanges atomic.Uint32 // applied batches for which changesPolicies holds
 	owners        atomic.Uint64 // the applied record.CounterOwners
-	verifier      *rounds.Verifier
+	verifier      *Verifier
 	defects       *defect.List
 	// reaping is write-locked while a Reap is evaluated and added to the overlay. It is read-locked
 	// while an open is registered and checked. So whichever comes second sees the other.
@@ -156,7 +154,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.opens = t.leases.Opens()
 	t.lockQueue = newLockQueue(t)
 	t.ctx, t.fail = context.WithCancelCause(ctx)
-	t.verifier = rounds.New(t.ctx, l.proposer.Verify)
+	t.verifier = NewRounds(t.ctx, l.proposer.Verify)
 	t.defects = defect.ListOf(ctx)
 	t.cur = t.newProposal(1)
 	t.view = newRecent(t.overlay)

@@ -10,12 +10,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/meta/lease/lockqueue"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
-func newLockQueue(t *leadership) *lockqueue.Table {
-	return lockqueue.New(lockqueue.Options{
+func newLockQueue(t *leadership) *lease.LockQueue {
+	return lease.NewLockQueue(lease.QueueOptions{
 		Locks: func(f OpenFile) Locks { // if they cannot be read, the waiters' requests report that
 			return newTx(t.overlay, Env{}).locks(f.Volume).load(f.Ino).Expire(honeyant.TimeOf(t.l.o.Now()))
 		},
@@ -38,7 +38,7 @@ func awaitLock(ctx context.Context, t *leadership, call *Call, op *AwaitLock) (R
 		t.lockQueue.Leave(f, alone[0])
 		return &LockReply{}, nil
 	}
-	hold := lockqueue.Hold
+	hold := lease.Hold
 	if until, ok := ctx.Deadline(); ok { // as in park
 		hold = min(hold, max(time.Until(until)*4/5, time.Millisecond))
 	}
@@ -61,7 +61,7 @@ func awaitLock(ctx context.Context, t *leadership, call *Call, op *AwaitLock) (R
 }
 
 // wakeKeeper tells the session whose delegation has refused a call.
-func wakeKeeper(queue *lockqueue.Table, call *Call, ev *evaluated) {
+func wakeKeeper(queue *lease.LockQueue, call *Call, ev *evaluated) {
 	r, ok := ev.reply.(*LockReply)
 	if !ok || ev.err != nil || !IsDelegation(r.Conflict) {
 		return
@@ -75,7 +75,7 @@ func wakeKeeper(queue *lockqueue.Table, call *Call, ev *evaluated) {
 
 // yieldToWaiters turns a grant into a refusal if it is another session's turn. The refusal names a
 // delegation, since that too may stand for no lock: a call that does not block then asks again.
-func yieldToWaiters(queue *lockqueue.Table, call *Call, ev *evaluated) {
+func yieldToWaiters(queue *lease.LockQueue, call *Call, ev *evaluated) {
 	f, locks := requestedLocks(call.Op)
 	r, ok := ev.reply.(*LockReply)
 	if !ok || !r.Granted || ev.err != nil || len(locks) == 0 || !queue.Reserved(f, call.Session, locks...) {
@@ -102,7 +102,7 @@ func requestedLocks(op Op) (OpenFile, Locks) {
 
 // wakeWaiters is due once changes are in the overlay. A waiter's request is evaluated after them,
 // so it need not wait for their commit.
-func wakeWaiters(queue *lockqueue.Table, changes *kv.Batch) {
+func wakeWaiters(queue *lease.LockQueue, changes *kv.Batch) {
 	for _, ch := range changes.Changes() {
 		if ch.Key[0] == record.TabLocks {
 			queue.EndRecall(fileOfKey(ch.Key))

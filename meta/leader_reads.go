@@ -8,7 +8,6 @@ import (
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/meta/rounds"
 )
 
 // read evaluates a read-only call against the applied state, on the caller's goroutine. Meanwhile a
@@ -56,7 +55,7 @@ func mayYield(t *leadership, r *LockReply) bool {
 }
 
 // beginCheck starts the leadership check of a read, or returns nil if it will probably need none.
-func (c *Call) beginCheck(t *leadership) *rounds.Round {
+func (c *Call) beginCheck(t *leadership) *Round {
 	if c.Unchecked && t.l.state.Level() >= feature.LeaseReads {
 		return nil
 	}
@@ -65,7 +64,7 @@ func (c *Call) beginCheck(t *leadership) *rounds.Round {
 
 // answerRead returns a read's reply once the leadership is confirmed and no session caches data
 // that the reply shows to be stale.
-func (t *leadership) answerRead(ctx context.Context, call *Call, round *rounds.Round, ev *evaluated, b *lease.Barrier) (Reply, error) {
+func (t *leadership) answerRead(ctx context.Context, call *Call, round *Round, ev *evaluated, b *lease.Barrier) (Reply, error) {
 	if round == nil && call.leases.Granted.Term == 0 {
 		round = t.verifier.Join()
 	}

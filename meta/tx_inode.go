@@ -6,7 +6,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/meta/record/mtime"
 )
 
 // MaxLinks bounds an inode's link count, and with it a directory's number of subdirectories.
@@ -102,13 +101,13 @@ func (t *Tx) mtimeAfter(old, at honeyant.Time) honeyant.Time {
 	if dropsDate(t, old, at) {
 		return at
 	}
-	return mtime.Advance(old, at)
+	return record.AdvanceMtime(old, at)
 }
 
 // dropsDate reports whether a write at a time replaces a date because it lies in the future. A
 // shadow does not know the leader's level, and leaves that case to it.
 func dropsDate(t *Tx, date, at honeyant.Time) bool {
-	drops := t.Level >= feature.PresentMtime && mtime.InFuture(date, at, t.Now)
+	drops := t.Level >= feature.PresentMtime && record.MtimeInFuture(date, at, t.Now)
 	if drops && t.Shadow {
 		t.fail(ErrNotHeld)
 	}

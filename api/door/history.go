@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/parse"
-	"github.com/honeyant/honeyant/meta/record/trashed"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // History answers a query about a name below the directory. Its names are not escaped.
-func (t *Trash) History(ctx context.Context, q trashed.Query) (page trashed.Page, err error) {
+func (t *Trash) History(ctx context.Context, q record.TrashQuery) (page record.TrashPage, err error) {
 	q.Dir, q.Name = parse.EscapePath(t.dir), parse.EscapePath(q.Name)
 	err = t.call(ctx, "trash.door.history", q, &page)
 	for i := range page.Entries {
@@ -24,6 +24,6 @@ func (t *Trash) History(ctx context.Context, q trashed.Query) (page trashed.Page
 
 // Retention returns how long the trash would keep the file of that name; 0 if not at all.
 func (t *Trash) Retention(ctx context.Context, name string) (keep time.Duration, err error) {
-	err = t.call(ctx, "trash.door.retention", trashed.Query{Dir: parse.EscapePath(t.dir), Name: parse.EscapePath(name)}, &keep)
+	err = t.call(ctx, "trash.door.retention", record.TrashQuery{Dir: parse.EscapePath(t.dir), Name: parse.EscapePath(name)}, &keep)
 	return keep, err
 }

@@ -5,17 +5,17 @@ package door
 import (
 	"os"
 
-	"github.com/honeyant/honeyant/meta/record/syncmark"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // Mark names the present moment on dir's colony. It is "" outside a colony.
-func Mark(dir *os.File) (string, error) { return get(dir, syncmark.Mark) }
+func Mark(dir *os.File) (string, error) { return get(dir, record.XattrSyncMark) }
 
 // SyncSince makes durable what programs on this machine have written and closed since the mark.
 func SyncSince(dir *os.File, mark string) error {
 	if mark == "" {
 		return nil
 	}
-	_, err := get(dir, syncmark.SyncSince+mark)
+	_, err := get(dir, record.XattrSyncSince+mark)
 	return err
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 )
 
 // WatchOp is a metaclient.Watch. It audits the commands that reach the leader as operations.
@@ -80,9 +79,9 @@ func putSetting(caller honeyant.NodeID, op *meta.PutSetting) *act {
 
 // dirName reads the applied state, so that it waits for no lease of a silent machine.
 func (a *auditor) dirName(ctx context.Context, dir honeyant.Ino) string {
-	at, err := dirpath.Find(ctx, applied{a.state}, cmp.Or(dir, honeyant.RootIno))
+	at, err := meta.FindDirPath(ctx, applied{a.state}, cmp.Or(dir, honeyant.RootIno))
 	if err != nil || at.Orphan {
-		return dirpath.StandIn(dir)
+		return meta.DirPathStandIn(dir)
 	}
 	return at.Path
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 	"github.com/honeyant/honeyant/storage/bucket"
 )
 
@@ -127,7 +126,7 @@ func (sc *storeCommands) releasePolicies(ctx context.Context, id honeyant.StoreI
 		return p.Policy.Bucket != id && p.Policy.Tier != id && p.Policy.Far.Bucket != id && !slices.Contains(p.Policy.Pinned, id)
 	})
 	for _, p := range policies {
-		at, err := dirpath.Find(ctx, applied{sc.state}, cmp.Or(p.At, honeyant.RootIno))
+		at, err := meta.FindDirPath(ctx, applied{sc.state}, cmp.Or(p.At, honeyant.RootIno))
 		if err == nil && !at.Orphan {
 			return honeyant.E("node.RemoveBucket", honeyant.Conflict, "", fmt.Errorf("the policy of %s in the volume uses the bucket; change it first with honeyant policy set or policy rm", at.Path))
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 )
 
 // shownQuotas bounds the answer: a colony may have a quota for each user.
@@ -78,7 +77,7 @@ func fullestQuotas(ctx context.Context, d meta.Doer) (list []QuotaStatus, more i
 		if len(list) == shownQuotas {
 			return list, len(all) - i, nil
 		}
-		p, err := dirpath.Find(ctx, d, q.Dir)
+		p, err := meta.FindDirPath(ctx, d, q.Dir)
 		if errors.Is(err, honeyant.Stale) || err == nil && p.Orphan {
 			continue // the directory was deleted
 		} else if err != nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/maintenance"
 	"github.com/honeyant/honeyant/storage/retention"
@@ -168,7 +167,7 @@ func (fr *farReport) paths(ctx context.Context, policies []meta.PolicyReply, pla
 		if p.Policy.Far != place || len(paths) == maxFarPaths {
 			continue
 		}
-		at, err := dirpath.Find(ctx, applied{fr.state}, cmp.Or(p.At, honeyant.RootIno))
+		at, err := meta.FindDirPath(ctx, applied{fr.state}, cmp.Or(p.At, honeyant.RootIno))
 		if err == nil && !at.Orphan {
 			paths = append(paths, at.Path)
 		}

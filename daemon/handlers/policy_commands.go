@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 )
 
 // policyCommands show, try and set the policy of a directory.
@@ -48,7 +47,7 @@ func (pc *policyCommands) getPolicy(ctx context.Context, req PathRequest) (api.P
 		return s, err
 	}
 	if r.At != 0 {
-		if p, err := dirpath.Find(ctx, pc.meta, r.At); err == nil {
+		if p, err := meta.FindDirPath(ctx, pc.meta, r.At); err == nil {
 			s.From = p.Path + " of the volume"
 		}
 	}

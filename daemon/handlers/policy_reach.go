@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 )
 
 // maxNamedDirs bounds a list of directories in an answer. The rest is counted.
@@ -153,12 +152,12 @@ func (tr *treeReport) policyReach(ctx context.Context, c policyChange) (r policy
 
 // pathOf returns the path of a policy's directory in the volume.
 func (tr *treeReport) pathOf(ctx context.Context, dir honeyant.Ino) (string, error) {
-	at, err := dirpath.Find(ctx, applied{tr.state}, cmp.Or(dir, honeyant.RootIno))
+	at, err := meta.FindDirPath(ctx, applied{tr.state}, cmp.Or(dir, honeyant.RootIno))
 	switch kind := honeyant.KindOf(err); {
 	case err == nil && !at.Orphan:
 		return at.Path, nil
 	case err == nil, kind == honeyant.Stale, kind == honeyant.NotExist:
-		return dirpath.StandIn(dir), nil // deleted just now
+		return meta.DirPathStandIn(dir), nil // deleted just now
 	}
 	return "", err
 }

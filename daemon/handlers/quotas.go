@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 )
 
 // QuotaRequest changes the limits of a directory. A nil limit stays as it is, and 0 is none.
@@ -93,13 +92,13 @@ func (qc *quotaCommands) listQuotas(ctx context.Context, req PathRequest) ([]Quo
 		}
 		for _, q := range r.Quotas {
 			op.After = q.ID
-			p, err := dirpath.Find(ctx, qc.meta, q.Dir)
+			p, err := meta.FindDirPath(ctx, qc.meta, q.Dir)
 			if errors.Is(err, honeyant.Stale) || err == nil && p.Orphan {
 				continue // the directory was deleted
 			} else if err != nil {
 				return nil, err
 			}
-			if caller(ctx) != nil && p.Path == dirpath.StandIn(q.Dir) {
+			if caller(ctx) != nil && p.Path == meta.DirPathStandIn(q.Dir) {
 				continue // without its path, nobody can tell whether this user reaches it
 			}
 			q.Limit = shownLimit(p.Path, q.Limit)

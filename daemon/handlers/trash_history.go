@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/meta/record/trashed"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // forHistory makes a leader's command take the gateway's local directory.
 func (tc *trashCommands) forHistory(name string) api.Method {
-	return api.Typed(func(ctx context.Context, q trashed.Query) (reply json.RawMessage, err error) {
+	return api.Typed(func(ctx context.Context, q record.TrashQuery) (reply json.RawMessage, err error) {
 		var root string
 		root, q.Dir, err = tc.paths.within(q.Dir)
 		if err == nil && q.ID == 0 { // an entry with an ID has arrived
@@ -29,10 +29,10 @@ func (tc *trashCommands) forHistory(name string) api.Method {
 	})
 }
 
-func (lt *leaderTrash) history(ctx context.Context, q trashed.Query) (trashed.Page, error) {
+func (lt *leaderTrash) history(ctx context.Context, q record.TrashQuery) (record.TrashPage, error) {
 	return lt.bin().History(ctx, q)
 }
 
-func (lt *leaderTrash) retention(ctx context.Context, q trashed.Query) (time.Duration, error) {
+func (lt *leaderTrash) retention(ctx context.Context, q record.TrashQuery) (time.Duration, error) {
 	return lt.bin().Retention(ctx, path.Join("/", q.Dir, path.Clean("/"+q.Name)))
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 	"github.com/honeyant/honeyant/storage/maintenance"
 )
 
@@ -42,7 +41,7 @@ func (tr *treeReport) list(ctx context.Context, m *honeyant.Map) ([]tree, error)
 		}
 		t := tree{path: "/", policy: p.Policy, Keeping: p.Policy.On(m), roomy: len(withRoom(m, p.Policy))}
 		if p.At != 0 && p.At != honeyant.RootIno {
-			at, err := dirpath.Find(ctx, applied{tr.state}, p.At)
+			at, err := meta.FindDirPath(ctx, applied{tr.state}, p.At)
 			if err != nil || at.Orphan {
 				continue // it has just been deleted
 			}

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/fsutil/filename"
-	"github.com/honeyant/honeyant/meta/record/pagetrash"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // Honeyant's own names. Only mounts show them.
@@ -16,7 +16,7 @@ const (
 	TempPrefix = ".honeyant-dav-"    // a file that is being written, by any protocol
 	OldPrefix  = TempPrefix + "old-" // what is being overwritten; never removed for its age
 	Uploads    = ".honeyant-uploads" // the multipart uploads of a bucket
-	OldTrash   = pagetrash.Dir       // the page's own
+	OldTrash   = record.PageTrashDir // the page's own
 	Deleted    = "Z.honeyant-"       // is in the names of the directories in the colony's trash
 
 	stateDir = ".honeyant" // holds the gateway's certificates and keys

@@ -14,14 +14,14 @@ import (
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/meta/record/pagetrash"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // The page's own trash is for directories outside a colony, and has what version 0.2.0 deleted.
 // See package pagetrash.
 const (
-	itemName   = "/" + pagetrash.Item
-	originName = "/" + pagetrash.Origin
+	itemName   = "/" + record.PageTrashItem
+	originName = "/" + record.PageTrashOrigin
 )
 
 // CarryTrash has the colony take over what it can of the page's own trash in dir. It returns how
@@ -51,7 +51,7 @@ func CarryTrash(ctx context.Context, dir *served.Dir) (left int, err error) {
 }
 
 func isOwn(id string) bool {
-	_, ok := pagetrash.Time(id)
+	_, ok := record.PageTrashTime(id)
 	return ok
 }
 
@@ -59,7 +59,7 @@ func slot(id string) string { return served.Trash + "/" + id }
 
 // toTrash moves or links the call's name into the trash.
 func (c *call) toTrash(move func(from, to string) error) (id string, err error) {
-	id = pagetrash.NewID(time.Now())
+	id = record.NewPageTrashID(time.Now())
 	// Private, since the item leaves the directories that protected it.
 	for _, dir := range []string{served.Trash, slot(id)} {
 		if err := c.staging.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -94,8 +94,8 @@ func (c *call) expire() ([]string, error) {
 		return nil, nil
 	}
 	return slices.DeleteFunc(ids, func(id string) bool {
-		deleted, ok := pagetrash.Time(id)
-		return !ok || time.Since(deleted) > pagetrash.Life && c.staging.RemoveAll(slot(id), c.Step) == nil
+		deleted, ok := record.PageTrashTime(id)
+		return !ok || time.Since(deleted) > record.PageTrashLife && c.staging.RemoveAll(slot(id), c.Step) == nil
 	}), err
 }
 
@@ -114,8 +114,8 @@ func (c *call) listOwn(filter string) ([]entry, error) {
 		if err != nil || !c.ownsSlot(id, origin) || !strings.Contains(strings.ToLower(origin), filter) {
 			continue
 		}
-		deleted, _ := pagetrash.Time(id)
-		entries = append(entries, entry{Name: origin, Folder: info.IsDir(), Size: info.Size(), Time: deleted.UnixMilli(), Expires: deleted.Add(pagetrash.Life).UnixMilli(), ID: id})
+		deleted, _ := record.PageTrashTime(id)
+		entries = append(entries, entry{Name: origin, Folder: info.IsDir(), Size: info.Size(), Time: deleted.UnixMilli(), Expires: deleted.Add(record.PageTrashLife).UnixMilli(), ID: id})
 		if len(entries) == maxTrash {
 			break
 		}
@@ -124,7 +124,7 @@ func (c *call) listOwn(filter string) ([]entry, error) {
 }
 
 func (c *call) ownsSlot(id, origin string) bool {
-	deleted, _ := pagetrash.Time(id)
+	deleted, _ := record.PageTrashTime(id)
 	return c.root.Owns(origin) && c.root.WasOwn(origin, deleted)
 }
 

@@ -24,8 +24,7 @@ import (
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/meta/record/pagetrash"
-	"github.com/honeyant/honeyant/meta/record/trashed"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const (
@@ -197,8 +196,8 @@ func (h *history) inOwnTrash() (found []version, _ error) {
 
 // inSlot returns the name's version in one deletion: of the name itself, or of a folder above it.
 func (h *history) inSlot(trash *os.File, id string) (version, error) {
-	deleted, ok := pagetrash.Time(id)
-	if !ok || time.Since(deleted) > pagetrash.Life {
+	deleted, ok := record.PageTrashTime(id)
+	if !ok || time.Since(deleted) > record.PageTrashLife {
 		return version{}, fs.ErrNotExist
 	}
 	origin, err := h.origin(id)
@@ -225,10 +224,10 @@ func (h *history) openTrash() (*door.Trash, error) {
 	return door.OpenTrash(h.past.Folder)
 }
 
-func (h *history) askTrash(name string, q trashed.Query) (trashed.Page, error) {
+func (h *history) askTrash(name string, q record.TrashQuery) (record.TrashPage, error) {
 	trash, err := h.openTrash()
 	if err != nil {
-		return trashed.Page{}, err
+		return record.TrashPage{}, err
 	}
 	q.Name = h.past.Below(name)
 	h.Pause() // the daemon's calls have deadlines of their own
@@ -237,14 +236,14 @@ func (h *history) askTrash(name string, q trashed.Query) (trashed.Page, error) {
 	if errors.Is(err, fs.ErrPermission) && !q.Contents { // the gateway is not the daemon's user
 		err = door.ErrNoTrash
 	}
-	page.Entries = slices.DeleteFunc(page.Entries, func(e trashed.Entry) bool { return !h.root.WasOwn(name, time.UnixMilli(e.Deleted)) })
+	page.Entries = slices.DeleteFunc(page.Entries, func(e record.TrashedVersion) bool { return !h.root.WasOwn(name, time.UnixMilli(e.Deleted)) })
 	return page, err
 }
 
 // inTrash returns the name's newest versions in the colony's trash. whole is false if the trash
 // does not answer, or is still sorting them in.
 func (h *history) inTrash() (found []version, whole bool) {
-	page, err := h.askTrash(h.name, trashed.Query{})
+	page, err := h.askTrash(h.name, record.TrashQuery{})
 	for _, e := range page.Entries {
 		found = append(found, h.deletedVersion(h.name, e))
 	}
@@ -252,7 +251,7 @@ func (h *history) inTrash() (found []version, whole bool) {
 }
 
 func (h *history) findDeleted(id uint64) (version, error) {
-	page, err := h.askTrash(h.name, trashed.Query{ID: id})
+	page, err := h.askTrash(h.name, record.TrashQuery{ID: id})
 	switch {
 	case errors.Is(err, door.ErrNoTrash), err == nil && len(page.Entries) == 0:
 		return version{}, fs.ErrNotExist
@@ -269,7 +268,7 @@ type trashEntry struct {
 	place   string
 }
 
-func (h *history) deletedVersion(name string, e trashed.Entry) version {
+func (h *history) deletedVersion(name string, e record.TrashedVersion) version {
 	mode := fs.FileMode(0o644) // for a ZIP file; a copy gets the mode of the file itself
 	if e.Dir {
 		mode = fs.ModeDir | 0o755
@@ -290,7 +289,7 @@ func (t *trashEntry) open(v version) (*os.File, error) {
 }
 
 func (t *trashEntry) contents(folder version, do func(version) error) error {
-	for q := (trashed.Query{ID: t.id, Contents: true}); ; {
+	for q := (record.TrashQuery{ID: t.id, Contents: true}); ; {
 		page, err := t.history.askTrash(folder.name, q)
 		if page.Behind {
 			return refuse(http.StatusServiceUnavailable, "the trash is still sorting this deletion in; try again in a minute")

@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/unreadable"
 )
 
 // MissingFile is a restored file that is not as it was at one moment.
@@ -50,14 +49,14 @@ func checkData(ctx context.Context, k *Keeper, b *bringing, dir honeyant.Ino, pa
 	switch {
 	case err != nil:
 	case top.IsDir():
-		err = unreadable.Walk(ctx, k.o.State, k.o.Volume, top.Ino, k.o.Gone, func(f *meta.WalkedFile, lost uint64) {
+		err = meta.WalkUnreadable(ctx, k.o.State, k.o.Volume, top.Ino, k.o.Gone, func(f *meta.WalkedFile, lost uint64) {
 			if lost > 0 {
 				lacks(f.Path(), lost, f.Attr.Size)
 			}
 		})
 	case top.IsFile():
 		var lost uint64
-		if lost, err = unreadable.Bytes(k.o.State, k.o.Volume, top.Ino, k.o.Gone); lost > 0 {
+		if lost, err = meta.UnreadableBytes(k.o.State, k.o.Volume, top.Ino, k.o.Gone); lost > 0 {
 			lacks("", lost, top.Size)
 		}
 	}

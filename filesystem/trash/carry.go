@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/meta/record/pagetrash"
 )
 
 // errStays leaves a deletion in the page's trash, where it is kept as long as was promised.
@@ -46,7 +45,7 @@ type carrying struct {
 // it, and it takes only what that user or root has put there.
 func (b Bin) Carry(ctx context.Context, dir string) (more bool, err error) {
 	c := &carrying{Bin: b, drive: clean(dir), oldDirs: map[string][]item{}}
-	top, found, err := b.walk(ctx, path.Join(c.drive, pagetrash.Dir))
+	top, found, err := b.walk(ctx, path.Join(c.drive, record.PageTrashDir))
 	if err != nil || !found {
 		return false, err
 	}
@@ -66,8 +65,8 @@ func (b Bin) Carry(ctx context.Context, dir string) (more bool, err error) {
 	// The newest first: the directories above a file were deleted after it, and tell its gates.
 	slices.SortFunc(slots, func(a, b meta.DirEntry) int { return cmp.Compare(b.Name, a.Name) })
 	for _, slot := range slots {
-		at, ok := pagetrash.Time(slot.Name)
-		if age := time.Since(at); !ok || age < 0 || age > pagetrash.Life || !c.trusts(slot.Attr) {
+		at, ok := record.PageTrashTime(slot.Name)
+		if age := time.Since(at); !ok || age < 0 || age > record.PageTrashLife || !c.trusts(slot.Attr) {
 			continue
 		}
 		if err = c.plan(ctx, slot.Ino, at); err == nil {
@@ -146,11 +145,11 @@ func (c *carrying) entries(ctx context.Context, dir honeyant.Ino) (all []meta.Di
 // plan lists the moves for one deletion. It is carried whole or not at all.
 func (c *carrying) plan(ctx context.Context, slot honeyant.Ino, at time.Time) error {
 	c.moves, c.dirs, c.need, c.unseen = nil, map[*meta.Carry]item{}, record.TrashUsage{}, map[honeyant.Ino]uint32{}
-	it, err := meta.Do(ctx, c.Meta, &meta.Lookup{Volume: c.Volume, Parent: slot, Name: pagetrash.Item})
+	it, err := meta.Do(ctx, c.Meta, &meta.Lookup{Volume: c.Volume, Parent: slot, Name: record.PageTrashItem})
 	if err != nil {
 		return err
 	}
-	link, err := meta.Do(ctx, c.Meta, &meta.Lookup{Volume: c.Volume, Parent: slot, Name: pagetrash.Origin})
+	link, err := meta.Do(ctx, c.Meta, &meta.Lookup{Volume: c.Volume, Parent: slot, Name: record.PageTrashOrigin})
 	if err != nil || link.Attr.Mode&honeyant.ModeType != honeyant.ModeSymlink {
 		return cmp.Or(err, errStays)
 	}
@@ -166,7 +165,7 @@ func (c *carrying) plan(ctx context.Context, slot honeyant.Ino, at time.Time) er
 	if err := c.place(ctx, &d); err != nil {
 		return err
 	}
-	if err := c.add(ctx, meta.Carry{Volume: c.Volume, Within: slot, Parent: slot, Name: pagetrash.Item, As: d}, it.Attr); err != nil {
+	if err := c.add(ctx, meta.Carry{Volume: c.Volume, Within: slot, Parent: slot, Name: record.PageTrashItem, As: d}, it.Attr); err != nil {
 		return err
 	}
 	for _, names := range c.unseen {
@@ -226,7 +225,7 @@ func (c *carrying) place(ctx context.Context, d *record.Deleted) error {
 	if err != nil || keep.Seconds < 0 {
 		return cmp.Or(err, errStays)
 	}
-	d.Expires = d.At.Sec + 1 + max(keep.Seconds, int64(pagetrash.Life/time.Second))
+	d.Expires = d.At.Sec + 1 + max(keep.Seconds, int64(record.PageTrashLife/time.Second))
 	return nil
 }
 
@@ -300,7 +299,7 @@ func (c *carrying) move(ctx context.Context, top honeyant.Ino, slot meta.DirEntr
 		}
 	}
 	// After a crash here, the rest expires in the page's trash.
-	if err := c.do(ctx, &meta.Unlink{Volume: c.Volume, Parent: slot.Ino, Name: pagetrash.Origin}); err != nil {
+	if err := c.do(ctx, &meta.Unlink{Volume: c.Volume, Parent: slot.Ino, Name: record.PageTrashOrigin}); err != nil {
 		return err
 	}
 	return c.do(ctx, &meta.Rmdir{Volume: c.Volume, Parent: top, Name: slot.Name})

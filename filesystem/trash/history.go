@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/meta/record/trashed"
 )
 
 const (
@@ -28,26 +27,26 @@ const (
 )
 
 // History answers a query about a path below the directory q.Dir.
-func (b Bin) History(ctx context.Context, q trashed.Query) (trashed.Page, error) {
+func (b Bin) History(ctx context.Context, q record.TrashQuery) (record.TrashPage, error) {
 	dir := clean(q.Dir)
 	at := path.Join(dir, clean(q.Name))
 	if q.ID == 0 {
 		if err := b.settle(ctx, at); err != nil {
-			return trashed.Page{}, err
+			return record.TrashPage{}, err
 		}
 	}
 	top, _, err := b.walk(ctx, dir)
 	if err != nil {
-		return trashed.Page{}, err
+		return record.TrashPage{}, err
 	}
 	f, err := b.find(ctx, at, below(at))
 	if err != nil {
-		return trashed.Page{}, err
+		return record.TrashPage{}, err
 	}
 	h := historian{finder: f, dir: dir, inside: map[honeyant.Ino]bool{top.Ino: true, 0: false}}
 	ids, err := h.choose(ctx, at, q)
 	if err != nil {
-		return trashed.Page{}, err
+		return record.TrashPage{}, err
 	}
 	slices.SortFunc(ids, func(a, b uint64) int { return cmp.Compare(b, a) })
 	ids = slices.DeleteFunc(ids, func(id uint64) bool { return q.Before != 0 && id >= q.Before })
@@ -62,7 +61,7 @@ type historian struct {
 }
 
 // choose returns the IDs that a query is about.
-func (h *historian) choose(ctx context.Context, at string, q trashed.Query) (ids []uint64, err error) {
+func (h *historian) choose(ctx context.Context, at string, q record.TrashQuery) (ids []uint64, err error) {
 	if !q.Contents {
 		for it := range h.at(ctx, at) {
 			if q.ID == 0 || q.ID == it.id {
@@ -111,7 +110,7 @@ func (h *historian) holds(dir honeyant.Ino) bool {
 }
 
 // page describes the first entries of ids, which are sorted with the newest first.
-func (h *historian) page(ctx context.Context, ids []uint64) (p trashed.Page, err error) {
+func (h *historian) page(ctx context.Context, ids []uint64) (p record.TrashPage, err error) {
 	shown := h.state.Shown
 	for n := 0; n < historyShows && len(ids) > 0 && shown < ids[0]; n++ {
 		if _, err := h.Meta.Do(ctx, &meta.ShowTrash{Volume: h.Volume}); err != nil {
@@ -141,8 +140,8 @@ func (h *historian) page(ctx context.Context, ids []uint64) (p trashed.Page, err
 	return p, h.err
 }
 
-func (h *historian) describe(id uint64, d *record.Deleted) trashed.Entry {
-	e := trashed.Entry{ID: id, Name: Escape(path.Base(d.Path)), Dir: d.IsDir(), Ino: uint64(d.Ino), UID: d.UID, Size: int64(d.Size), Deleted: d.At.Std().UnixMilli()}
+func (h *historian) describe(id uint64, d *record.Deleted) record.TrashedVersion {
+	e := record.TrashedVersion{ID: id, Name: Escape(path.Base(d.Path)), Dir: d.IsDir(), Ino: uint64(d.Ino), UID: d.UID, Size: int64(d.Size), Deleted: d.At.Std().UnixMilli()}
 	if d.Origin != nil {
 		e.Seconds, e.Nanoseconds = d.Origin.Mtime.Sec, int64(d.Origin.Mtime.Nsec)
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/record/trashed"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
-func (r *bare) history(q trashed.Query) trashed.Page {
+func (r *bare) history(q record.TrashQuery) record.TrashPage {
 	r.t.Helper()
 	_, err := r.Do(r.t.Context(), &meta.Reap{Volume: r.Volume})
 	r.ok(err)
@@ -33,21 +33,21 @@ func TestAHistoryHasOnlyWhatWasDeletedInItsDirectory(t *testing.T) {
 		r.rename("/anna/d/new", "/anna/d/f")
 		r.remove("/anna/d/f", time.Minute)
 		r.remove("/boss/project/pay", time.Minute)
-		count := func(dir, name string, want int) []trashed.Entry {
+		count := func(dir, name string, want int) []record.TrashedVersion {
 			t.Helper()
-			got := r.history(trashed.Query{Dir: dir, Name: name}).Entries
+			got := r.history(record.TrashQuery{Dir: dir, Name: name}).Entries
 			if len(got) != want {
 				t.Fatalf("level %d, %s in %s: %+v, want %d", level, name, dir, got, want)
 			}
 			return got
 		}
 		both := count("/anna", "d/f", 2)
-		old := both[slices.IndexFunc(both, func(e trashed.Entry) bool { return e.Ino == uint64(first) })]
+		old := both[slices.IndexFunc(both, func(e record.TrashedVersion) bool { return e.Ino == uint64(first) })]
 		if r.ino(old.Place) != first.ForSnapshot() {
 			t.Errorf("the first state is not at its place: %+v", old)
 		}
 		pay := count("/boss", "project/pay", 1)[0]
-		if got := r.history(trashed.Query{Dir: "/anna", Name: "d/f", ID: pay.ID}); len(got.Entries) > 0 {
+		if got := r.history(record.TrashQuery{Dir: "/anna", Name: "d/f", ID: pay.ID}); len(got.Entries) > 0 {
 			t.Errorf("an ID gives another path's entry: %+v", got)
 		}
 		count("/anna", "../boss/project/pay", 0)
@@ -76,7 +76,7 @@ func TestTheContentsOfADeletedDirectoryComeInPages(t *testing.T) {
 	r.remove("/d", 0)
 	var got []string
 	pages := 0
-	for q := (trashed.Query{Dir: "/", Name: "d", ID: r.history(trashed.Query{Dir: "/", Name: "d"}).Entries[0].ID, Contents: true}); pages == 0 || q.Before != 0; pages++ {
+	for q := (record.TrashQuery{Dir: "/", Name: "d", ID: r.history(record.TrashQuery{Dir: "/", Name: "d"}).Entries[0].ID, Contents: true}); pages == 0 || q.Before != 0; pages++ {
 		page := r.history(q)
 		for _, e := range page.Entries {
 			got = append(got, e.Name)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/meta/unreadable"
 )
 
 // What makes a restore incomplete.
@@ -54,7 +54,7 @@ func (r *restoring) lostData(it *item) (why string, _ error) {
 	if r.Chunks == nil || !it.file() || it.link || it.size == 0 {
 		return "", nil
 	}
-	lost, err := unreadable.Bytes(r.State, r.Volume, it.ino.ForSnapshot(), r.Chunks.Gone)
+	lost, err := meta.UnreadableBytes(r.State, r.Volume, it.ino.ForSnapshot(), r.Chunks.Gone)
 	if lost == 0 {
 		return "", err
 	}

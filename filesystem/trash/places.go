@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/meta/record/pagetrash"
 )
 
 // places follows the renames of the directories that entries were deleted from. An entry in such a
@@ -133,7 +132,7 @@ func (p *places) resolve(dir honeyant.Ino) string {
 		return at
 	}
 	p.paths[dir] = "" // directories were deleted at different times, so they may form a circle
-	if i, ok := p.directory(dir); ok && i.Name != pagetrash.Dir && p.lists(i.Parent) {
+	if i, ok := p.directory(dir); ok && i.Name != record.PageTrashDir && p.lists(i.Parent) {
 		if parent := p.resolve(i.Parent); parent != "" {
 			p.paths[dir] = path.Join(parent, i.Name)
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/meta/record/syncmark"
 	"github.com/honeyant/honeyant/storage/placement/reserve"
 )
 
@@ -66,10 +65,10 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 	case name == reserve.XattrYield:
 		v.inodes.markUpload(ino)
 		return []byte("1"), true, nil
-	case name == syncmark.Mark:
+	case name == record.XattrSyncMark:
 		return v.writer.mark(), true, nil
-	case strings.HasPrefix(name, syncmark.SyncSince):
-		return []byte("1"), true, v.writer.syncSince(ctx, strings.TrimPrefix(name, syncmark.SyncSince))
+	case strings.HasPrefix(name, record.XattrSyncSince):
+		return []byte("1"), true, v.writer.syncSince(ctx, strings.TrimPrefix(name, record.XattrSyncSince))
 	case name == record.XattrVersion || name == record.XattrGrown:
 		value, err = v.version(ctx, ino, name)
 		return value, true, err

@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/syncx/spin"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/record/mtime"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // inode is the in-memory state of an inode that is open on this volume or has uncommitted bytes.
@@ -277,7 +277,7 @@ func (in *inode) touch(a *honeyant.Attr) {
 	if in.dropsDate(a.Mtime) {
 		a.Mtime = in.lastWrite
 	} else {
-		a.Mtime = mtime.Advance(a.Mtime, in.lastWrite)
+		a.Mtime = record.AdvanceMtime(a.Mtime, in.lastWrite)
 	}
 	if a.Ctime.Before(a.Mtime) || in.dropsDate(a.Ctime) {
 		a.Ctime = a.Mtime
@@ -287,7 +287,7 @@ func (in *inode) touch(a *honeyant.Attr) {
 // dropsDate reports whether that commit will replace a date because it lies in the future. in.mu
 // is held.
 func (in *inode) dropsDate(date honeyant.Time) bool {
-	return in.lastWrite.Before(date) && mtime.InFuture(date, in.lastWrite, honeyant.TimeOf(time.Now())) &&
+	return in.lastWrite.Before(date) && record.MtimeInFuture(date, in.lastWrite, honeyant.TimeOf(time.Now())) &&
 		wire.LevelOf(in.t.o.Map()) >= feature.PresentMtime
 }
 

@@ -33,12 +33,12 @@ func (m *syncMarks) noteClose(in *inode) {
 	}
 }
 
-// mark answers syncmark.Mark.
+// mark answers record.XattrSyncMark.
 func (wr *writer) mark() []byte {
 	return fmt.Appendf(nil, markFormat, wr.marks.life, wr.marks.last.Add(1), wr.losses.Count())
 }
 
-// syncSince answers syncmark.SyncSince.
+// syncSince answers record.XattrSyncSince.
 func (wr *writer) syncSince(ctx context.Context, mark string) error {
 	const op = "volume.SyncSince"
 	var life, number, losses uint64

@@ -10,12 +10,12 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
-	"github.com/honeyant/honeyant/meta/record/syncmark"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 func takeMark(t *testing.T, v *vfs.Volume) string {
 	t.Helper()
-	mark, err := v.GetXattr(bg, honeyant.RootIno, syncmark.Mark)
+	mark, err := v.GetXattr(bg, honeyant.RootIno, record.XattrSyncMark)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func takeMark(t *testing.T, v *vfs.Volume) string {
 }
 
 func syncSince(v *vfs.Volume, mark string) error {
-	_, err := v.GetXattr(bg, honeyant.RootIno, syncmark.SyncSince+mark)
+	_, err := v.GetXattr(bg, honeyant.RootIno, record.XattrSyncSince+mark)
 	return err
 }
 

@@ -22,7 +22,6 @@ import (
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/retention"
@@ -205,7 +204,7 @@ func (f *farCopier) unsettledDirs(ctx context.Context, then *past) (paths []stri
 		return len(dirs) <= gapNames
 	})
 	for _, dir := range dirs {
-		at, err := dirpath.Find(ctx, then, dir)
+		at, err := meta.FindDirPath(ctx, then, dir)
 		if err != nil { // it stands for all directories, or is a file
 			paths = append(paths, "/")
 			continue

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 	"github.com/honeyant/honeyant/storage/bucket"
 )
 
@@ -160,7 +159,7 @@ func (t *Table) List(ctx context.Context, _ api.None) ([]api.LinkStatus, error) 
 	var tries sync.WaitGroup
 	defer tries.Wait()
 	for root, r := range all {
-		at, err := dirpath.Find(ctx, t.Meta, root)
+		at, err := meta.FindDirPath(ctx, t.Meta, root)
 		if errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.NotExist) {
 			if err = t.store(ctx, root, nil); err == nil {
 				continue

@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/dirpath"
 	"github.com/honeyant/honeyant/meta/setting"
 )
 
@@ -21,7 +20,7 @@ func Known(ctx context.Context, d meta.Doer) ([]api.LinkStatus, error) {
 	}
 	list := []api.LinkStatus{}
 	for root, r := range all {
-		at, err := dirpath.Find(ctx, d, root)
+		at, err := meta.FindDirPath(ctx, d, root)
 		if errors.Is(err, honeyant.Stale) || errors.Is(err, honeyant.NotExist) || err == nil && at.Orphan {
 			continue
 		} else if err != nil {

@@ -1,4 +1,4 @@
-package lockqueue
+package lease
 
 // A session may keep a delegation without the file's lease. No recall then tells it that another
 // one wants a lock, so it waits here for that. A hint that is missed costs only time: whoever meets
@@ -11,11 +11,10 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/filelock"
-	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // AwaitRival reports whether another session than s has a lock on a file, or wants one within hold.
-func (t *Table) AwaitRival(ctx context.Context, f lease.OpenFile, s honeyant.SessionID, hold time.Duration) bool {
+func (t *LockQueue) AwaitRival(ctx context.Context, f OpenFile, s honeyant.SessionID, hold time.Duration) bool {
 	wanted := make(chan struct{})
 	t.mu.Lock()
 	t.keepers[f] = append(t.keepers[f], wanted)
@@ -34,7 +33,7 @@ func (t *Table) AwaitRival(ctx context.Context, f lease.OpenFile, s honeyant.Ses
 }
 
 // Wanted is due when a delegation has refused a request or a test for a lock.
-func (t *Table) Wanted(f lease.OpenFile) {
+func (t *LockQueue) Wanted(f OpenFile) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, wanted := range t.keepers[f] {
@@ -51,7 +50,7 @@ const (
 
 // Recall is Wanted for a write. It returns a channel that is closed when the write should look
 // again, or nil if it should wait no longer.
-func (t *Table) Recall(f lease.OpenFile) <-chan struct{} {
+func (t *LockQueue) Recall(f OpenFile) <-chan struct{} {
 	t.Wanted(f)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -67,20 +66,20 @@ func (t *Table) Recall(f lease.OpenFile) <-chan struct{} {
 }
 
 // EndRecall is due when a file's locks have changed.
-func (t *Table) EndRecall(f lease.OpenFile) {
+func (t *LockQueue) EndRecall(f OpenFile) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.recalls, f)
 }
 
-func (t *Table) hasRival(f lease.OpenFile, s honeyant.SessionID) bool {
+func (t *LockQueue) hasRival(f OpenFile, s honeyant.SessionID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.dropExpired(f)
 	return len(t.files[f]) > 0 || slices.ContainsFunc(t.o.Locks(f), func(l filelock.Lock) bool { return l.Session != s })
 }
 
-func (t *Table) endKeeper(f lease.OpenFile, wanted chan struct{}) {
+func (t *LockQueue) endKeeper(f OpenFile, wanted chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.keepers[f] = slices.DeleteFunc(t.keepers[f], func(other chan struct{}) bool { return other == wanted })

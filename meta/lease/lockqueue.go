@@ -1,4 +1,4 @@
-// Package lockqueue orders the sessions that wait for file locks at the leader.
+// This file orders the sessions that wait for file locks at the leader.
 //
 // Whoever has just released a lock is the quickest to ask for it again, so without a queue the
 // others starve. The queue grants nothing. It tells a waiter when to ask, and has other sessions'
@@ -8,7 +8,8 @@
 // A waiter holds others back only while it is due: no lock is in its way, and no earlier waiter
 // that is due. That is the order in which Linux may run them too, so it adds no deadlock. A waiter
 // that does not take its lock is dropped after TurnTime.
-package lockqueue
+
+package lease
 
 import (
 	"context"
@@ -19,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta/filelock"
-	"github.com/honeyant/honeyant/meta/lease"
 )
 
 const (
@@ -33,24 +33,24 @@ const (
 	maxWaiters = 1024
 )
 
-// Options connect a Table to the leader.
-type Options struct {
+// QueueOptions connect a Table to the leader.
+type QueueOptions struct {
 	// Locks returns a file's locks, with all changes that have been evaluated.
-	Locks func(lease.OpenFile) filelock.List
+	Locks func(OpenFile) filelock.List
 	// IsDelegation reports whether a lock only stands for those that its session grants.
 	IsDelegation func(filelock.Lock) bool
 	// Silent reports whether a request for a lock may end the session that has it.
 	Silent func(honeyant.SessionID) bool
 }
 
-// Table has the waiters of all files. It is safe for concurrent use.
-type Table struct {
-	o Options
+// LockQueue has the waiters of all files. It is safe for concurrent use.
+type LockQueue struct {
+	o QueueOptions
 
-	mu      sync.Mutex                         // guards what follows, and the waiters
-	files   map[lease.OpenFile][]*waiter       // the longest wait first
-	keepers map[lease.OpenFile][]chan struct{} // the calls of AwaitRival
-	recalls map[lease.OpenFile]time.Time       // since when a write has waited for the delegation
+	mu      sync.Mutex                   // guards what follows, and the waiters
+	files   map[OpenFile][]*waiter       // the longest wait first
+	keepers map[OpenFile][]chan struct{} // the calls of AwaitRival
+	recalls map[OpenFile]time.Time       // since when a write has waited for the delegation
 	swept   time.Time
 }
 
@@ -66,18 +66,18 @@ type waiter struct {
 	wake    chan struct{} // capacity 1
 }
 
-// New returns a Table without waiters.
-func New(o Options) *Table {
-	return &Table{
-		o: o, files: map[lease.OpenFile][]*waiter{},
-		keepers: map[lease.OpenFile][]chan struct{}{}, recalls: map[lease.OpenFile]time.Time{},
+// NewLockQueue returns a Table without waiters.
+func NewLockQueue(o QueueOptions) *LockQueue {
+	return &LockQueue{
+		o: o, files: map[OpenFile][]*waiter{},
+		keepers: map[OpenFile][]chan struct{}{}, recalls: map[OpenFile]time.Time{},
 	}
 }
 
 // Await queues a lock that its session has wanted for the given time. It returns when the session
 // should ask for the lock, or else after hold with what is in the way. After Leave it returns
 // neither.
-func (t *Table) Await(ctx context.Context, f lease.OpenFile, lock filelock.Lock, waited, hold time.Duration) (ask bool, blocker filelock.Lock) {
+func (t *LockQueue) Await(ctx context.Context, f OpenFile, lock filelock.Lock, waited, hold time.Duration) (ask bool, blocker filelock.Lock) {
 	w := t.enter(f, lock, time.Now().Add(-waited))
 	if w == nil {
 		return wait.For(ctx, checkEvery) == nil, blocker
@@ -106,7 +106,7 @@ func (t *Table) Await(ctx context.Context, f lease.OpenFile, lock filelock.Lock,
 }
 
 // enter returns the waiter for a lock, or nil if the file has too many.
-func (t *Table) enter(f lease.OpenFile, lock filelock.Lock, since time.Time) *waiter {
+func (t *LockQueue) enter(f OpenFile, lock filelock.Lock, since time.Time) *waiter {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.sweep()
@@ -128,7 +128,7 @@ func (t *Table) enter(f lease.OpenFile, lock filelock.Lock, since time.Time) *wa
 	return w
 }
 
-func (t *Table) rest(w *waiter) {
+func (t *LockQueue) rest(w *waiter) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	w.calls--
@@ -137,7 +137,7 @@ func (t *Table) rest(w *waiter) {
 
 // verdict reports whether w should ask for its lock. Only a request recalls a delegation, or ends a
 // silent holder's session. So it also asks once for each delegation, and then at every check.
-func (t *Table) verdict(w *waiter, checked bool) (ask bool, blocker filelock.Lock) {
+func (t *LockQueue) verdict(w *waiter, checked bool) (ask bool, blocker filelock.Lock) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
@@ -154,7 +154,7 @@ func (t *Table) verdict(w *waiter, checked bool) (ask bool, blocker filelock.Loc
 }
 
 // Leave removes a waiter, if it is there.
-func (t *Table) Leave(f lease.OpenFile, lock filelock.Lock) {
+func (t *LockQueue) Leave(f OpenFile, lock filelock.Lock) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.drop(f, func(w *waiter) bool { return w.lock == lock })
@@ -162,7 +162,7 @@ func (t *Table) Leave(f lease.OpenFile, lock filelock.Lock) {
 }
 
 // Changed wakes the waiters that a change of a file's locks has made due.
-func (t *Table) Changed(f lease.OpenFile) {
+func (t *LockQueue) Changed(f OpenFile) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.update(f)
@@ -170,7 +170,7 @@ func (t *Table) Changed(f lease.OpenFile) {
 
 // Reserved reports whether it is another session's turn for any part of the locks. A session orders
 // its own waiters.
-func (t *Table) Reserved(f lease.OpenFile, s honeyant.SessionID, locks ...filelock.Lock) bool {
+func (t *LockQueue) Reserved(f OpenFile, s honeyant.SessionID, locks ...filelock.Lock) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.update(f)
@@ -186,7 +186,7 @@ func (t *Table) Reserved(f lease.OpenFile, s honeyant.SessionID, locks ...filelo
 }
 
 // update decides which of a file's waiters are due. t.mu is held.
-func (t *Table) update(f lease.OpenFile) {
+func (t *LockQueue) update(f OpenFile) {
 	t.dropExpired(f)
 	if len(t.files[f]) == 0 {
 		return
@@ -211,7 +211,7 @@ func (t *Table) update(f lease.OpenFile) {
 }
 
 // find returns the waiter for a lock, or nil. t.mu is held.
-func (t *Table) find(f lease.OpenFile, lock filelock.Lock) *waiter {
+func (t *LockQueue) find(f OpenFile, lock filelock.Lock) *waiter {
 	for _, w := range t.files[f] {
 		if w.lock == lock {
 			return w
@@ -221,7 +221,7 @@ func (t *Table) find(f lease.OpenFile, lock filelock.Lock) *waiter {
 }
 
 // sweep drops the expired waiters of files that nobody uses any more. t.mu is held.
-func (t *Table) sweep() {
+func (t *LockQueue) sweep() {
 	if time.Since(t.swept) >= TurnTime {
 		t.swept = time.Now()
 		for f := range t.files {
@@ -230,14 +230,14 @@ func (t *Table) sweep() {
 	}
 }
 
-func (t *Table) dropExpired(f lease.OpenFile) {
+func (t *LockQueue) dropExpired(f OpenFile) {
 	t.drop(f, func(w *waiter) bool {
 		return w.calls == 0 && time.Since(w.rested) >= TurnTime || !w.due.IsZero() && time.Since(w.due) >= TurnTime
 	})
 }
 
 // drop removes the matching waiters of a file. t.mu is held.
-func (t *Table) drop(f lease.OpenFile, match func(*waiter) bool) {
+func (t *LockQueue) drop(f OpenFile, match func(*waiter) bool) {
 	rest := slices.DeleteFunc(t.files[f], func(w *waiter) bool {
 		w.left = match(w)
 		if w.left {

@@ -1,7 +1,8 @@
-// Package rounds lets many calls share one leadership check, in which a quorum confirms that this
+// This file lets many calls share one leadership check, in which a quorum confirms that this
 // node still leads (rule 39). It guarantees that a call's check starts after the call began. What
 // follows from that is up to the caller.
-package rounds
+
+package meta
 
 import (
 	"context"
@@ -26,9 +27,9 @@ type Verifier struct {
 	confirmed time.Time
 }
 
-// New returns a Verifier that works until ctx ends, and then always returns NotLeader. ask must
-// return nil only if a quorum has confirmed this node's leadership after ask was called.
-func New(ctx context.Context, ask func(context.Context) error) *Verifier {
+// NewRounds returns a Verifier that works until ctx ends, and then always returns NotLeader. ask
+// must return nil only if a quorum has confirmed this node's leadership after ask was called.
+func NewRounds(ctx context.Context, ask func(context.Context) error) *Verifier {
 	return &Verifier{ctx: ctx, ask: ask}
 }
 

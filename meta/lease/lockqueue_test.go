@@ -1,4 +1,4 @@
-package lockqueue_test
+package lease_test
 
 import (
 	"testing"
@@ -8,7 +8,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
-	"github.com/honeyant/honeyant/meta/lease/lockqueue"
 )
 
 var file = lease.OpenFile{Volume: 1, Ino: 7}
@@ -19,7 +18,7 @@ func lockOf(s honeyant.SessionID) filelock.Lock {
 
 // rig is a table whose file session 1 has locked.
 type rig struct {
-	*lockqueue.Table
+	*lease.LockQueue
 	t     *testing.T
 	locks chan filelock.List // has one
 }
@@ -28,7 +27,7 @@ func withQueue(t *testing.T, test func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, locks: make(chan filelock.List, 1)}
 		r.locks <- filelock.List{lockOf(1)}
-		r.Table = lockqueue.New(lockqueue.Options{
+		r.LockQueue = lease.NewLockQueue(lease.QueueOptions{
 			Locks: func(lease.OpenFile) filelock.List {
 				l := <-r.locks
 				r.locks <- l
@@ -79,7 +78,7 @@ func TestTheLongestWaitGoesFirst(t *testing.T) {
 func TestAWaiterKeepsItsPlaceThroughARestart(t *testing.T) {
 	withQueue(t, func(r *rig) {
 		r.await(2, 0, time.Millisecond)
-		r.await(3, 0, lockqueue.Hold)
+		r.await(3, 0, lease.Hold)
 		r.await(2, 0, 0)
 		r.unlock()
 		r.wantTurn(2)
@@ -90,7 +89,7 @@ func TestAWaiterThatNeverTakesItsLockIsDropped(t *testing.T) {
 	withQueue(t, func(r *rig) {
 		r.await(2, 0, 0)
 		r.unlock()
-		for began := time.Now(); time.Since(began) < lockqueue.TurnTime; time.Sleep(lockqueue.TurnTime / 4) {
+		for began := time.Now(); time.Since(began) < lease.TurnTime; time.Sleep(lease.TurnTime / 4) {
 			r.await(2, time.Hour, 0)
 			r.wantTurn(2)
 		}
@@ -101,7 +100,7 @@ func TestAWaiterThatNeverTakesItsLockIsDropped(t *testing.T) {
 func TestAMissedChangeDelaysAWaiterBriefly(t *testing.T) {
 	withQueue(t, func(r *rig) {
 		time.AfterFunc(time.Millisecond, r.unlock)
-		if !r.await(2, 0, lockqueue.Hold) {
+		if !r.await(2, 0, lease.Hold) {
 			r.t.Error("the waiter was not told")
 		}
 	})

@@ -1,9 +1,10 @@
-// Package trashed has the messages by which a gateway asks the leader for the earlier versions of
+// This file has the messages by which a gateway asks the leader for the earlier versions of
 // a path in the trash. Nothing of it is stored. Paths and names are escaped by parse.EscapePath.
-package trashed
 
-// Query asks for the entries of the path Name below the directory Dir.
-type Query struct {
+package record
+
+// TrashQuery asks for the entries of the path Name below the directory Dir.
+type TrashQuery struct {
 	Dir      string `json:"dir"`
 	Name     string `json:"name"`
 	ID       uint64 `json:"id,omitempty"`       // only this entry
@@ -11,15 +12,15 @@ type Query struct {
 	Before   uint64 `json:"before,omitempty"`   // Page.Next
 }
 
-// Page has entries, the newest first.
-type Page struct {
-	Entries []Entry `json:"entries"`
-	Next    uint64  `json:"next,omitempty"`   // 0: this is the last page
-	Behind  bool    `json:"behind,omitempty"` // some are too new to have a Place
+// TrashPage has entries, the newest first.
+type TrashPage struct {
+	Entries []TrashedVersion `json:"entries"`
+	Next    uint64           `json:"next,omitempty"`   // 0: this is the last page
+	Behind  bool             `json:"behind,omitempty"` // some are too new to have a Place
 }
 
-// Entry is a deleted name.
-type Entry struct {
+// TrashedVersion is a deleted name.
+type TrashedVersion struct {
 	ID   uint64 `json:"id"`
 	Name string `json:"name"` // without its directory
 	Dir  bool   `json:"dir,omitempty"`

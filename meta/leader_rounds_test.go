@@ -1,4 +1,4 @@
-package rounds_test
+package meta_test
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta/rounds"
+	"github.com/honeyant/honeyant/meta"
 )
 
 // quorum answers after a millisecond and notes when it was asked.
@@ -31,7 +31,7 @@ func (q *quorum) ask(context.Context) error {
 func TestCallsInNoHurryShareARound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := &quorum{born: time.Now()}
-		v := rounds.New(t.Context(), q.ask)
+		v := meta.NewRounds(t.Context(), q.ask)
 		var calls sync.WaitGroup
 		for i := range 3 {
 			calls.Go(func() {
@@ -52,7 +52,7 @@ func TestCallsInNoHurryShareARound(t *testing.T) {
 func TestACallInAHurryTakesTheOthersAlong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := &quorum{born: time.Now()}
-		v := rounds.New(t.Context(), q.ask)
+		v := meta.NewRounds(t.Context(), q.ask)
 		var calls sync.WaitGroup
 		calls.Go(func() {
 			if err := v.VerifyWithin(t.Context(), 100*time.Millisecond); err != nil {
@@ -78,7 +78,7 @@ func TestTheEndOfALeadershipEndsPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := &quorum{born: time.Now()}
 		leadership, end := context.WithCancel(t.Context())
-		v := rounds.New(leadership, q.ask)
+		v := meta.NewRounds(leadership, q.ask)
 		time.AfterFunc(10*time.Millisecond, end)
 		if err := v.VerifyWithin(t.Context(), time.Second); honeyant.KindOf(err) != honeyant.NotLeader {
 			t.Fatalf("got %v, want NotLeader", err)
@@ -94,7 +94,7 @@ func TestTheEndOfALeadershipEndsPatience(t *testing.T) {
 func TestSlowRoundsOverlap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const trip = 300 * time.Millisecond
-		v := rounds.New(t.Context(), func(context.Context) error { time.Sleep(trip); return nil })
+		v := meta.NewRounds(t.Context(), func(context.Context) error { time.Sleep(trip); return nil })
 		var calls sync.WaitGroup
 		for range 50 {
 			calls.Go(func() {
