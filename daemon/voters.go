@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cluster/health"
-	"github.com/honeyant/honeyant/cluster/voting"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -109,14 +109,14 @@ func (a *voterController) step(ctx context.Context, p *worker.Pace) (bool, error
 // candidates are the nodes that may keep metadata: those with a store, unless these are too
 // few for three voters. Then the eligible machines that only mount are witnesses.
 func candidates(m *honeyant.Map) []honeyant.Node {
-	eligible := voting.Eligible(m)
+	eligible := cluster.EligibleVoters(m)
 	var list, witnesses []honeyant.Node
 	live := 0
 	for _, one := range withoutLaptops(m) {
 		switch {
 		case one.State == honeyant.NodeOut, one.State == honeyant.NodeRemoved, one.Far:
 			list = append(list, one)
-		case voting.Stores(m, one.ID), one.Role != honeyant.RoleNone:
+		case cluster.HasStore(m, one.ID), one.Role != honeyant.RoleNone:
 			list = append(list, one)
 			live++
 		case slices.Contains(eligible, one.ID):

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
-	"github.com/honeyant/honeyant/cluster/voting"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
@@ -73,7 +73,7 @@ func (a *auditor) zoneChange(id honeyant.NodeID, zone string) *act {
 	did := &act{text: fmt.Sprintf("moved %s to the zone %s", a.name(id), zone)}
 	zone = strings.ToLower(zone)
 	far := one.Far || slices.Contains(m.FarPlaces(), honeyant.FarPlace{Zone: zone})
-	decides := far || zone == voting.WitnessZone || zone == honeyant.LaptopZone
+	decides := far || zone == cluster.WitnessZone || zone == honeyant.LaptopZone
 	return did.warnIf(decides && !strings.EqualFold(zone, one.Zone))
 }
 
@@ -86,7 +86,7 @@ func (a *auditor) nodeRemove(_ context.Context, req RemoveRequest) *act {
 	if req.Force {
 		did.text += " by force"
 	}
-	return did.warnIf(req.Force || one.Role != honeyant.RoleNone || voting.Stores(a.members(), one.ID))
+	return did.warnIf(req.Force || one.Role != honeyant.RoleNone || cluster.HasStore(a.members(), one.ID))
 }
 
 func registryPut(_ context.Context, c registry.Change) *act {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/cluster/voting"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/raft"
 	"github.com/honeyant/honeyant/storage/placement/reliance"
@@ -73,7 +73,7 @@ func (d *departures) survey(ctx context.Context, req reliance.Request) (reliance
 func surveyed(one honeyant.Node, fit *honeyant.Map, quorum []raft.Member) reliance.Member {
 	judged, _ := fit.Node(one.ID)
 	m := reliance.Member{ID: one.ID, Name: one.Name, Address: one.Address, State: one.State,
-		Fit: judged.State == honeyant.NodeUp, Stores: voting.Stores(fit, one.ID)}
+		Fit: judged.State == honeyant.NodeUp, Stores: cluster.HasStore(fit, one.ID)}
 	for _, member := range quorum {
 		if member.Node == one.ID {
 			m.Role = member.Role

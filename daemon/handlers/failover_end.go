@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/cluster/voting"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -25,7 +25,7 @@ func machineName(m *honeyant.Map, id honeyant.NodeID) string {
 
 // mayVote lists the machines that can keep the metadata, with or without those that are out.
 func mayVote(m *honeyant.Map, withOut bool) (names []string) {
-	for _, id := range voting.Eligible(m) {
+	for _, id := range cluster.EligibleVoters(m) {
 		if one, _ := m.Node(id); withOut || one.State != honeyant.NodeOut {
 			names = append(names, machineName(m, id))
 		}
@@ -58,9 +58,9 @@ func failoverEnd(before, after *honeyant.Map) string {
 // newWitnesses returns a warning if a change lets machines that only mount keep the metadata.
 func newWitnesses(before, after *honeyant.Map) string {
 	var names []string
-	were := voting.Eligible(before)
-	for _, id := range voting.Eligible(after) {
-		if !slices.Contains(were, id) && !voting.Stores(after, id) {
+	were := cluster.EligibleVoters(before)
+	for _, id := range cluster.EligibleVoters(after) {
+		if !slices.Contains(were, id) && !cluster.HasStore(after, id) {
 			names = append(names, machineName(after, id))
 		}
 	}

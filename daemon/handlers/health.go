@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/availability"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/cluster/voting"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
@@ -184,7 +184,7 @@ func (h *healthReporter) heldLevel(ctx context.Context, m *honeyant.Map) int {
 // machineFacts returns what the leader itself knows of a machine.
 func (h *healthReporter) machineFacts(m *honeyant.Map, one honeyant.Node, silent time.Duration) alerts.Machine {
 	a := alerts.Machine{ID: one.ID, Name: one.Name, State: one.State, Silent: silent, Laptop: m.IsLaptop(one), Far: one.Far}
-	a.NoVote = one.Role == honeyant.RoleNone && !voting.Stores(m, one.ID) && !slices.Contains(voting.Eligible(m), one.ID)
+	a.NoVote = one.Role == honeyant.RoleNone && !cluster.HasStore(m, one.ID) && !slices.Contains(cluster.EligibleVoters(m), one.ID)
 	a.Locked = one.State != honeyant.NodeUp && h.locked(one.ID)
 	for _, st := range m.Stores {
 		if st.Node == one.ID && st.State != honeyant.StoreRemoved {

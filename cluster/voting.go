@@ -1,6 +1,7 @@
-// Package voting decides which machines may keep the metadata. Such a machine has the colony's keys
+// This file decides which machines may keep the metadata. Such a machine has the colony's keys
 // and all small files, so no failure or policy may make one of a server that only mounts.
-package voting
+
+package cluster
 
 import (
 	"slices"
@@ -15,16 +16,16 @@ const WitnessZone = "witness"
 // seats is how many voters automatic fail-over takes.
 const seats = 3
 
-// Eligible lists the machines that keep the metadata or may get it, also while they are down or
-// out. doc/guides/layouts.md has the rule.
-func Eligible(m *honeyant.Map) []honeyant.NodeID {
+// EligibleVoters lists the machines that keep the metadata or may get it, also while they are down
+// or out. doc/guides/layouts.md has the rule.
+func EligibleVoters(m *honeyant.Map) []honeyant.NodeID {
 	var chosen, others []honeyant.NodeID
 	storing, taken := 0, 0
 	for _, one := range m.Nodes {
 		if one.State == honeyant.NodeRemoved || one.Client || m.Roams(one) {
 			continue
 		}
-		stores := Stores(m, one.ID)
+		stores := HasStore(m, one.ID)
 		if stores {
 			storing++
 		}
@@ -49,7 +50,7 @@ func Eligible(m *honeyant.Map) []honeyant.NodeID {
 	return chosen
 }
 
-// Stores reports whether a machine has a store.
-func Stores(m *honeyant.Map, id honeyant.NodeID) bool {
+// HasStore reports whether a machine has a store.
+func HasStore(m *honeyant.Map, id honeyant.NodeID) bool {
 	return slices.ContainsFunc(m.Stores, func(s honeyant.Store) bool { return s.Node == id && s.State != honeyant.StoreRemoved })
 }
