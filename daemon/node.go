@@ -41,7 +41,7 @@ import (
 	"github.com/honeyant/honeyant/meta/metaclient"
 	"github.com/honeyant/honeyant/meta/raft"
 	"github.com/honeyant/honeyant/storage/chunk"
-	"github.com/honeyant/honeyant/storage/placement/reserve"
+	"github.com/honeyant/honeyant/storage/placement"
 	"github.com/honeyant/honeyant/storage/replica"
 )
 
@@ -117,7 +117,7 @@ type others struct {
 	net       *finder
 	hub       *nat.Hub
 	forwarder *forward.Forwarder
-	reserved  reserve.Switch
+	reserved  placement.ReserveSwitch
 	calls     calls
 	agent     *cluster.Agent
 	colony    *membership

@@ -23,7 +23,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/disk"
-	"github.com/honeyant/honeyant/storage/maintenance/jobcalls"
+	"github.com/honeyant/honeyant/storage/maintenance"
 	"github.com/honeyant/honeyant/storage/replica"
 )
 
@@ -49,7 +49,7 @@ type Parts struct {
 	// Buckets carries the requests to buckets.
 	Buckets http.RoundTripper
 	// JobCalls lets a test fail the calls of the background jobs.
-	JobCalls jobcalls.Wrapper
+	JobCalls maintenance.JobWrapper
 	// Clock keeps running during suspend; leases expire by it too. See metaclient.Options.Clock.
 	Clock func() time.Duration
 	// Instance tells a machine from its images. It is not 0, and may change only with a boot.
@@ -108,8 +108,8 @@ func listenTLS(c *config.Config, id *cluster.Identity, o rpc.Options) (Network, 
 }
 
 // jobCalls returns what the background jobs call.
-func (p Parts) jobCalls(leader *meta.Leader, chunks *replica.Client) jobcalls.Calls {
-	calls := jobcalls.Calls{Meta: leader.Direct(), Chunks: chunks, SyncLogs: chunks.SyncLogs()}
+func (p Parts) jobCalls(leader *meta.Leader, chunks *replica.Client) maintenance.JobCalls {
+	calls := maintenance.JobCalls{Meta: leader.Direct(), Chunks: chunks, SyncLogs: chunks.SyncLogs()}
 	if p.JobCalls != nil {
 		return p.JobCalls.Wrap(calls)
 	}

@@ -8,7 +8,7 @@ import (
 	"os"
 	"sync/atomic"
 
-	"github.com/honeyant/honeyant/storage/placement/reserve"
+	"github.com/honeyant/honeyant/storage/placement"
 )
 
 var writingSites atomic.Int64
@@ -22,6 +22,6 @@ func KeepRoom() (end func()) {
 // Yield marks an open file as an upload, for which a colony is full a little earlier.
 func Yield(f *os.File) {
 	if writingSites.Load() > 0 {
-		_, _ = get(f, reserve.XattrYield) // the writes tell what is wrong
+		_, _ = get(f, placement.XattrYield) // the writes tell what is wrong
 	}
 }

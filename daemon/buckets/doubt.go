@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/objects"
-	"github.com/honeyant/honeyant/storage/objects/doubted"
 )
 
 var errDoubted = errors.New("it had lost " + markerKey + ", and is being checked and filled again")
@@ -23,7 +22,7 @@ func (t *Table) noteLostMarker(ctx context.Context, leader meta.Doer, client *bu
 	if _, err := readMarker(ctx, client); !objects.Damaged(err) {
 		return err
 	}
-	return doubted.Add(ctx, leader, c.Store)
+	return objects.AddDoubted(ctx, leader, c.Store)
 }
 
 // Doubt returns why the backups that are listed for a bucket may not restore this colony, or nil.
@@ -32,7 +31,7 @@ func (t *Table) Doubt(ctx context.Context, d meta.Doer, id honeyant.StoreID) err
 	if err := t.entry(id).disowned.Load(); err != nil {
 		return *err
 	}
-	all, err := doubted.Load(ctx, d)
+	all, err := objects.LoadDoubted(ctx, d)
 	if err == nil && all[id] != "" {
 		return errDoubted
 	}

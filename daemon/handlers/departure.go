@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/raft"
-	"github.com/honeyant/honeyant/storage/placement/reliance"
+	"github.com/honeyant/honeyant/storage/placement"
 )
 
 // resignationLife is how long the leader remembers node.resign. Its caller repeats it.
@@ -27,17 +27,17 @@ type departures struct {
 }
 
 // survey tells what the colony depends on each machine for.
-func (d *departures) survey(ctx context.Context, req reliance.Request) (reliance.Survey, error) {
+func (d *departures) survey(ctx context.Context, req placement.RelianceRequest) (placement.Reliance, error) {
 	nc := d.nodes
 	found := nc.fitness(ctx, req.Fresh)
 	m := nc.tracker.Map()
 	jobs, ok := nc.leading.Jobs()
 	if m == nil || !ok {
-		return reliance.Survey{}, errNewLeader("")
+		return placement.Reliance{}, errNewLeader("")
 	}
 	quorum, err := nc.voters.members(ctx)
 	if err != nil {
-		return reliance.Survey{}, err
+		return placement.Reliance{}, err
 	}
 	seen, _ := heard(m, nc.tracker.Reports(), found)
 	fit := without(seen, func(id honeyant.NodeID) bool {
@@ -46,7 +46,7 @@ func (d *departures) survey(ctx context.Context, req reliance.Request) (reliance
 		return !judged || v.Unfit() || v.Doubt != "" && !v.Older || slices.ContainsFunc(quorum, lags)
 	})
 	state := jobs.State()
-	s := reliance.Survey{Colony: m.Cluster, Counted: state.Current(m), Healing: state.Pending > 0 && state.Stuck == ""}
+	s := placement.Reliance{Colony: m.Cluster, Counted: state.Current(m), Healing: state.Pending > 0 && state.Stuck == ""}
 	for _, one := range m.Nodes {
 		if one.State != honeyant.NodeRemoved {
 			s.Members = append(s.Members, surveyed(one, fit, quorum))
@@ -54,7 +54,7 @@ func (d *departures) survey(ctx context.Context, req reliance.Request) (reliance
 	}
 	// A removed voter counts for the quorum until consensus has dropped it.
 	for _, one := range quorum {
-		if !slices.ContainsFunc(s.Members, func(m reliance.Member) bool { return m.ID == one.Node }) {
+		if !slices.ContainsFunc(s.Members, func(m placement.RelianceMember) bool { return m.ID == one.Node }) {
 			s.Counted = false
 		}
 	}
@@ -70,9 +70,9 @@ func (d *departures) survey(ctx context.Context, req reliance.Request) (reliance
 }
 
 // surveyed describes a member. fit is the map with only the fit machines up.
-func surveyed(one honeyant.Node, fit *honeyant.Map, quorum []raft.Member) reliance.Member {
+func surveyed(one honeyant.Node, fit *honeyant.Map, quorum []raft.Member) placement.RelianceMember {
 	judged, _ := fit.Node(one.ID)
-	m := reliance.Member{ID: one.ID, Name: one.Name, Address: one.Address, State: one.State,
+	m := placement.RelianceMember{ID: one.ID, Name: one.Name, Address: one.Address, State: one.State,
 		Fit: judged.State == honeyant.NodeUp, Stores: cluster.HasStore(fit, one.ID)}
 	for _, member := range quorum {
 		if member.Node == one.ID {
@@ -92,10 +92,10 @@ func surveyed(one honeyant.Node, fit *honeyant.Map, quorum []raft.Member) relian
 	return m
 }
 
-func (d *departures) policies(ctx context.Context, fit *honeyant.Map) (all []reliance.Policy, _ error) {
+func (d *departures) policies(ctx context.Context, fit *honeyant.Map) (all []placement.ReliancePolicy, _ error) {
 	trees, err := d.trees.list(ctx, fit)
 	for _, t := range trees {
-		all = append(all, reliance.Policy{Files: t.files(), Single: t.Asked == 1, Copies: t.Copies,
+		all = append(all, placement.ReliancePolicy{Files: t.files(), Single: t.Asked == 1, Copies: t.Copies,
 			Floor: t.policy.Floor(len(t.Holders)), Holders: t.Holders, Open: withRoom(fit, t.policy)})
 	}
 	return all, err

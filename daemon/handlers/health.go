@@ -22,13 +22,12 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/maintenance"
 	"github.com/honeyant/honeyant/storage/placement"
-	"github.com/honeyant/honeyant/storage/placement/reserve"
 )
 
 // picture is the colony as its leader sees it at one moment: what status prints, and what
 // alerts.Judge judges.
 type picture struct {
-	reserve *reserve.Switch
+	reserve *placement.ReserveSwitch
 	m       *honeyant.Map
 	counts  *meta.CountsReply
 	jobs    maintenance.State
@@ -59,7 +58,7 @@ type healthReporter struct {
 	log          *slog.Logger
 	defects      *defect.List
 	outAfter     time.Duration
-	reserve      *reserve.Switch
+	reserve      *placement.ReserveSwitch
 	direct       meta.Doer // this node's own leader
 	tracker      tracker
 	leading      Leading

@@ -39,7 +39,7 @@ import (
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/metaclient"
 	"github.com/honeyant/honeyant/meta/raft"
-	"github.com/honeyant/honeyant/storage/placement/reserve"
+	"github.com/honeyant/honeyant/storage/placement"
 )
 
 // Node holds the dependencies of the commands. All must be set before the first call.
@@ -61,7 +61,7 @@ type Node struct {
 
 	Leading Leading
 	Defects *defect.List
-	Reserve *reserve.Switch // may be nil
+	Reserve *placement.ReserveSwitch // may be nil
 	Losses  *lossbook.Book
 	Mounts  Mounts
 	Buckets *buckets.Table

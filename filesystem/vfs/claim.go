@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/storage/placement"
-	"github.com/honeyant/honeyant/storage/placement/reserve"
 )
 
 // rank says how much of the free space a writer may take.
@@ -71,14 +70,14 @@ type freeSpace struct {
 	reserve int64 // its size, even if it is off
 }
 
-func measureSpace(m *honeyant.Map, policy honeyant.Policy, services *reserve.Switch) freeSpace {
+func measureSpace(m *honeyant.Map, policy honeyant.Policy, services *placement.ReserveSwitch) freeSpace {
 	total, all := placement.Room(m, policy)
 	_, open := placement.Room(services.Hide(m), policy)
 	margin := placement.Margin(m, total)
-	s := freeSpace{total: total, reserve: reserve.Size(m, policy)}
+	s := freeSpace{total: total, reserve: placement.ReserveSize(m, policy)}
 	s.byRank[rankService] = all - margin
 	s.byRank[rankProgram] = open - margin
-	s.byRank[rankUpload] = open - margin - s.reserve/reserve.SitePart
+	s.byRank[rankUpload] = open - margin - s.reserve/placement.ReserveSitePart
 	return s
 }
 
@@ -99,10 +98,10 @@ func (r *spaceCredit) charge(c claim, n int64, now time.Time) {
 		return
 	}
 	if r.services == nil {
-		r.services = map[honeyant.TreeID]*reserve.Use{}
+		r.services = map[honeyant.TreeID]*placement.ReserveUse{}
 	}
 	if r.services[c.tree] == nil {
-		r.services[c.tree] = new(reserve.Use)
+		r.services[c.tree] = new(placement.ReserveUse)
 	}
 	r.services[c.tree].Add(n, c.growth, now)
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/storage/placement"
-	"github.com/honeyant/honeyant/storage/placement/reserve"
 )
 
 // spaceCredit ensures that data accepted by write(2) fits when it is flushed (rule 26).
@@ -32,7 +31,7 @@ type spaceCredit struct {
 	space    freeSpace
 	members  int64 // each has an equal share of the space: its credit
 	short    [ranks]shortfall
-	services map[honeyant.TreeID]*reserve.Use
+	services map[honeyant.TreeID]*placement.ReserveUse
 	reserved int64 // bytes admitted but not yet counted as dirty
 	stored   [storedParts]storedPart
 

@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
-	"github.com/honeyant/honeyant/storage/placement/reserve"
+	"github.com/honeyant/honeyant/storage/placement"
 )
 
 // The gateway reaches files through a mount. It makes its few requests as extended attributes.
@@ -62,7 +62,7 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 	case name == record.XattrServer:
 		v.fences.Serves(metacache.ThreadOf(ctx))
 		return []byte("1"), true, nil
-	case name == reserve.XattrYield:
+	case name == placement.XattrYield:
 		v.inodes.markUpload(ino)
 		return []byte("1"), true, nil
 	case name == record.XattrSyncMark:
@@ -83,7 +83,7 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 	return []byte("1"), true, err
 }
 
-// markUpload answers reserve.XattrYield. Any reader can ask, so it skips owned directories.
+// markUpload answers placement.XattrYield. Any reader can ask, so it skips owned directories.
 func (t *inodeTable) markUpload(ino honeyant.Ino) {
 	in, done := t.peekLocked(ino)
 	defer done()

@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/placement"
-	"github.com/honeyant/honeyant/storage/placement/reserve"
 )
 
 // A Loss describes lost writes or changes of one file or directory.
@@ -66,7 +65,7 @@ type Options struct {
 	Socket string                 // of the daemon, for programs that ask a mount; may be empty
 
 	// Reserve keeps room for services. It may be nil.
-	Reserve *reserve.Switch
+	Reserve *placement.ReserveSwitch
 	// SyncLogs needs a leader that replays them. If it is nil, each fsync commits.
 	SyncLogs SyncLogs
 

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/readahead"
 	"github.com/honeyant/honeyant/filesystem/vfs/readcache"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/storage/chunk/nearby"
+	"github.com/honeyant/honeyant/storage/chunk"
 )
 
 // reader is the read path. It takes a file's bytes from the write buffer, its cached extents and
@@ -20,7 +20,7 @@ type reader struct {
 	state  *metacache.State
 	cache  *readcache.Cache
 	loader *loader
-	missed nearby.Reads // by ReadAround
+	missed chunk.NearbyReads // by ReadAround
 }
 
 // maxRefetch is how often a read fetches the extents again because chunks are gone (rule 25).

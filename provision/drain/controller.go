@@ -29,7 +29,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/provision/kubeapi"
-	"github.com/honeyant/honeyant/storage/placement/reliance"
+	"github.com/honeyant/honeyant/storage/placement"
 )
 
 const (
@@ -122,8 +122,8 @@ func (c *Controller) call(ctx context.Context, method string, params, result any
 
 // gather adds the colony's view to the cluster's.
 func (c *Controller) gather(ctx context.Context, o *objects) facts {
-	f := facts{nodes: map[string]node{}, record: o.record, survey: new(reliance.Survey)}
-	var req reliance.Request
+	f := facts{nodes: map[string]node{}, record: o.record, survey: new(placement.Reliance)}
+	var req placement.RelianceRequest
 	for name, one := range o.nodes {
 		n := node{ready: one.Status.Conditions.Ready(), cordoned: cordoned(one)}
 		for _, a := range one.Status.Addresses {

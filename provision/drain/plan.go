@@ -10,15 +10,15 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/provision/kubeapi"
-	"github.com/honeyant/honeyant/storage/placement/reliance"
+	"github.com/honeyant/honeyant/storage/placement"
 )
 
 // facts are the cluster and the colony at one moment.
 type facts struct {
 	nodes   map[string]node // by name
 	record  record
-	survey  *reliance.Survey // nil if the colony does not answer
-	silence string           // why not
+	survey  *placement.Reliance // nil if the colony does not answer
+	silence string              // why not
 }
 
 // node is a Node of Kubernetes.
@@ -75,7 +75,7 @@ const (
 
 // member is a member of the colony that is or was on a Node.
 type member struct {
-	reliance.Member
+	placement.RelianceMember
 	node    node
 	deleted bool // its Node is gone, or runs a successor
 }
@@ -139,7 +139,7 @@ func (p *planner) holdAll() {
 // is none of the controller's business.
 func (p *planner) match() {
 	now := p.locate()
-	tenant := map[string]reliance.Member{} // of several members on a Node: one that is up, or else the newest
+	tenant := map[string]placement.RelianceMember{} // of several members on a Node: one that is up, or else the newest
 	for _, m := range p.survey.Members {
 		e, ours := now[m.ID]
 		if !ours {
@@ -157,7 +157,7 @@ func (p *planner) match() {
 			continue
 		}
 		n, exists := p.nodes[e.Node]
-		m := member{Member: one, node: n, deleted: !exists || tenant[e.Node].ID != one.ID}
+		m := member{RelianceMember: one, node: n, deleted: !exists || tenant[e.Node].ID != one.ID}
 		e.Keeps = m.keeps()
 		e.Emptied = e.Emptied && (m.Draining || m.deleted || n.cordoned)
 		now[m.ID] = e
@@ -192,7 +192,7 @@ func (p *planner) locate() map[honeyant.NodeID]entry {
 
 // nodeOf trusts an address alone only while the member answers there and the Node is ready, since
 // providers reuse addresses.
-func (p *planner) nodeOf(m reliance.Member, recorded string) (_ string, sure bool) {
+func (p *planner) nodeOf(m placement.RelianceMember, recorded string) (_ string, sure bool) {
 	host, _, _ := net.SplitHostPort(m.Address)
 	var byAddress, byName string
 	for _, name := range slices.Sorted(maps.Keys(p.nodes)) {
@@ -275,9 +275,9 @@ func (p *planner) relieve(m member, waiting bool) {
 	others := p.staying(m, false)
 	inTheWay := (m.deleted || m.drained() && waiting) && others >= enough
 	// The others keep two copies of everything else, unless the colony has only one other.
-	single := p.survey.HasSingleCopies(m.ID) && others >= min(2, p.count(func(o reliance.Member) bool { return o.Stores })-1)
+	single := p.survey.HasSingleCopies(m.ID) && others >= min(2, p.count(func(o placement.RelianceMember) bool { return o.Stores })-1)
 	emptying := slices.ContainsFunc(p.plan.steps, func(s step) bool { return s.action == empty }) // it changes the counts
-	if (inTheWay || single) && m.Stores && !m.Draining && !emptying && p.survey.CanEmpty(m.Member, p.away) {
+	if (inTheWay || single) && m.Stores && !m.Draining && !emptying && p.survey.CanEmpty(m.RelianceMember, p.away) {
 		e := p.plan.record.Members[m.ID]
 		e.Emptied = true
 		p.plan.record.Members[m.ID] = e
@@ -289,7 +289,7 @@ func (p *planner) relieve(m member, waiting bool) {
 	}
 }
 
-func (p *planner) count(has func(reliance.Member) bool) (count int) {
+func (p *planner) count(has func(placement.RelianceMember) bool) (count int) {
 	for _, m := range p.survey.Members {
 		if has(m) {
 			count++
@@ -301,7 +301,7 @@ func (p *planner) count(has func(reliance.Member) bool) (count int) {
 // mirrorCanTakeOver reports whether the colony has one voter, and a mirror that stays.
 func (p *planner) mirrorCanTakeOver() bool {
 	stays := func(m member) bool { return m.Role == honeyant.RoleLearner && m.Fit && !m.away() && !m.node.cordoned }
-	return p.count(func(m reliance.Member) bool { return m.Role != honeyant.RoleNone }) == 2 && slices.ContainsFunc(p.members, stays)
+	return p.count(func(m placement.RelianceMember) bool { return m.Role != honeyant.RoleNone }) == 2 && slices.ContainsFunc(p.members, stays)
 }
 
 // replace has a silent machine without a Node replaced at once. It is locked out only when the

@@ -8,18 +8,18 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/storage/placement/reliance"
+	"github.com/honeyant/honeyant/storage/placement"
 )
 
 type ids = []honeyant.NodeID
 
 // sound returns a colony on the Nodes a, b, c and so on, with two copies on each pair of them.
 func sound(size int) facts {
-	s := &reliance.Survey{Colony: "c", Counted: true}
+	s := &placement.Reliance{Colony: "c", Counted: true}
 	f := facts{nodes: map[string]node{}, survey: s, record: record{Colony: "c", Members: map[honeyant.NodeID]entry{}}}
 	var all ids
 	for i := range size {
-		m := reliance.Member{ID: honeyant.NodeID(i + 1), Name: string(rune('a' + i)), Address: fmt.Sprintf("10.0.0.%d:7268", i+1),
+		m := placement.RelianceMember{ID: honeyant.NodeID(i + 1), Name: string(rune('a' + i)), Address: fmt.Sprintf("10.0.0.%d:7268", i+1),
 			State: honeyant.NodeUp, Fit: true, Stores: true, Used: 10, Available: 100}
 		switch {
 		case size == 2 && i == 1:
@@ -28,20 +28,20 @@ func sound(size int) facts {
 			m.Role = honeyant.RoleVoter
 		}
 		for _, other := range all {
-			s.Data = append(s.Data, reliance.Data{On: ids{other, m.ID}, Safe: ids{other, m.ID}})
+			s.Data = append(s.Data, placement.RelianceData{On: ids{other, m.ID}, Safe: ids{other, m.ID}})
 		}
 		all, s.Members = append(all, m.ID), append(s.Members, m)
 		f.nodes[m.Name] = node{addresses: []string{fmt.Sprint("10.0.0.", i+1)}, ready: true, hasGuard: true, guarded: true}
 		f.record.Members[m.ID] = entry{Node: m.Name, Keeps: true}
 	}
-	s.Policies = []reliance.Policy{{Files: "all files", Copies: min(2, size), Floor: 1, Holders: all, Open: slices.Clone(all)}}
+	s.Policies = []placement.ReliancePolicy{{Files: "all files", Copies: min(2, size), Floor: 1, Holders: all, Open: slices.Clone(all)}}
 	return f
 }
 
 // change applies a text such as "drained a" to the facts.
 func (f *facts) change(t *testing.T, text string) {
 	verb, name, _ := strings.Cut(text, " ")
-	s, n, m := f.survey, f.nodes[name], &reliance.Member{}
+	s, n, m := f.survey, f.nodes[name], &placement.RelianceMember{}
 	if name != "" {
 		m = &s.Members[name[0]-'a']
 	}
@@ -74,9 +74,9 @@ func (f *facts) change(t *testing.T, text string) {
 		drop(&s.Policies[0].Open)
 		drop(&s.Policies[0].Holders)
 	case "bare":
-		s.Data = slices.DeleteFunc(s.Data, func(d reliance.Data) bool { return slices.Contains(d.On, m.ID) })
+		s.Data = slices.DeleteFunc(s.Data, func(d placement.RelianceData) bool { return slices.Contains(d.On, m.ID) })
 	case "last", "single":
-		s.Data = append(s.Data, reliance.Data{On: ids{m.ID}, Single: verb == "single"})
+		s.Data = append(s.Data, placement.RelianceData{On: ids{m.ID}, Single: verb == "single"})
 		if m.Fit {
 			s.Data[len(s.Data)-1].Safe = ids{m.ID}
 		}
@@ -97,11 +97,11 @@ func (f *facts) change(t *testing.T, text string) {
 	case "unrecorded":
 		delete(f.record.Members, m.ID)
 	case "reinstalled":
-		s.Members = append(s.Members, reliance.Member{ID: 9, Name: m.Name, Address: m.Address, State: honeyant.NodeUp, Fit: true, Stores: true})
+		s.Members = append(s.Members, placement.RelianceMember{ID: 9, Name: m.Name, Address: m.Address, State: honeyant.NodeUp, Fit: true, Stores: true})
 	case "namesake": // outside the cluster
-		s.Members = append(s.Members, reliance.Member{ID: 9, Name: m.Name, Address: "192.0.2.9:7268", State: honeyant.NodeUp, Fit: true, Stores: true})
+		s.Members = append(s.Members, placement.RelianceMember{ID: 9, Name: m.Name, Address: "192.0.2.9:7268", State: honeyant.NodeUp, Fit: true, Stores: true})
 	case "mirrored": // by the private address of a machine outside the cluster
-		s.Members = append(s.Members, reliance.Member{ID: 9, Name: "far", Address: m.Address, State: honeyant.NodeUp, Fit: true, Stores: true})
+		s.Members = append(s.Members, placement.RelianceMember{ID: 9, Name: "far", Address: m.Address, State: honeyant.NodeUp, Fit: true, Stores: true})
 	case "readdressed": // it has the address of a dead Node
 		f.nodes["0"] = node{addresses: n.addresses}
 	case "healing":

@@ -5,7 +5,6 @@ import (
 	"hash/crc32"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/storage/chunk/crcjoin"
 )
 
 // A record may keep the value that each frame's CRC had after each block. A small read then needs
@@ -79,18 +78,18 @@ func (seg *segment) readBlocks(rec *record, frame uint32, from, to int, buf []by
 // covers them, and the frame's CRC. The part's bytes are in buf.
 //
 // Kinds as ReadAt; Corrupt also if the frame has no such bytes.
-func (s *Store) ReadPart(id honeyant.ChunkID, gen honeyant.Generation, frame uint32, from, to int, buf *[honeyant.FrameSize]byte) (crcjoin.Part, uint32, error) {
+func (s *Store) ReadPart(id honeyant.ChunkID, gen honeyant.Generation, frame uint32, from, to int, buf *[honeyant.FrameSize]byte) (CRCPart, uint32, error) {
 	const op = "chunk.ReadPart"
 	seg, rec, err := s.find(op, id, gen)
 	if err != nil {
-		return crcjoin.Part{}, 0, err
+		return CRCPart{}, 0, err
 	}
 	defer seg.release()
 	if rec.status == suspect {
-		return crcjoin.Part{}, 0, corrupt(op, id.String(), "the record's state cannot be read")
+		return CRCPart{}, 0, corrupt(op, id.String(), "the record's state cannot be read")
 	}
 	if uint64(frame) >= uint64(len(rec.crcs)) || from < 0 || from >= to || to > rec.frameSize(frame) {
-		return crcjoin.Part{}, 0, corrupt(op, id.String(), "it has no bytes %d to %d in frame %d", from, to, frame)
+		return CRCPart{}, 0, corrupt(op, id.String(), "it has no bytes %d to %d in frame %d", from, to, frame)
 	}
 	start, end, err := seg.readBlocks(rec, frame, from, to, buf[:])
 	if err != nil {
@@ -98,10 +97,10 @@ func (s *Store) ReadPart(id honeyant.ChunkID, gen honeyant.Generation, frame uin
 		if err == errMoved {
 			return s.ReadPart(id, gen, frame, from, to, buf)
 		}
-		return crcjoin.Part{}, 0, err
+		return CRCPart{}, 0, err
 	}
-	part := crcjoin.Part{Data: buf[start:end], Head: start, Tail: rec.frameSize(frame) - end}
-	part.Before = crcjoin.Between(rec.crcAt(frame, 0), rec.crcAt(frame, start), part.Head)
-	part.After = crcjoin.Between(rec.crcAt(frame, end), rec.crcs[frame], part.Tail)
+	part := CRCPart{Data: buf[start:end], Head: start, Tail: rec.frameSize(frame) - end}
+	part.Before = CRCBetween(rec.crcAt(frame, 0), rec.crcAt(frame, start), part.Head)
+	part.After = CRCBetween(rec.crcAt(frame, end), rec.crcs[frame], part.Tail)
 	return part, rec.crcs[frame], nil
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/storage/chunk"
-	"github.com/honeyant/honeyant/storage/chunk/nearby"
 )
 
 // Source is a chunk and the ways to get it.
@@ -27,7 +26,7 @@ type Reader struct {
 	Neighbours *Neighbours
 
 	hits, borrowed, misses atomic.Int64
-	seen                   nearby.Reads
+	seen                   chunk.NearbyReads
 	buffers                [7]sync.Pool // of 1, 2, 4 ... 64 frames
 }
 
@@ -111,7 +110,7 @@ func (r *Reader) fromOrigin(ctx context.Context, s Source, p []byte, off uint32)
 const (
 	// streamRead is the size from which a read belongs to a scan. Most scans are not repeated, and
 	// writing one to the disk slows it by a third.
-	streamRead = nearby.Span
+	streamRead = chunk.NearbySpan
 	// smallRead is the size up to which the rest of a frame costs far more than the read itself.
 	smallRead = frameSize / 4
 )

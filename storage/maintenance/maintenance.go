@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/chunk"
-	"github.com/honeyant/honeyant/storage/placement/reserve"
+	"github.com/honeyant/honeyant/storage/placement"
 	"github.com/honeyant/honeyant/storage/retention"
 )
 
@@ -87,7 +87,7 @@ type Options struct {
 	Volume     honeyant.VolumeID
 	Log        *slog.Logger
 	// Reserve is room that does not count as free for programs. It may be nil.
-	Reserve *reserve.Switch
+	Reserve *placement.ReserveSwitch
 	// Steer is worker.Group.Steer.
 	Steer func(worker.Job) (paused bool, pace float64)
 

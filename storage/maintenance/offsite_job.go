@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
-	"github.com/honeyant/honeyant/storage/objects/doubted"
+	"github.com/honeyant/honeyant/storage/objects"
 )
 
 // A place is stuck once it lacks a change for so many of its intervals. Unless it reports a
@@ -52,7 +52,7 @@ type offSiteView struct {
 	applied  uint64
 	list     *backup.List
 	policies []meta.PolicyReply
-	doubted  doubted.Buckets
+	doubted  objects.DoubtedBuckets
 }
 
 // hurried is the last backup that was hurried for a bucket.
@@ -83,7 +83,7 @@ func (j *offSiter) read(ctx context.Context) (v offSiteView, err error) {
 	if v.policies, err = meta.Policies(state, j.s.o.Volume); err != nil {
 		return v, err
 	}
-	v.doubted, err = doubted.Load(ctx, local{state})
+	v.doubted, err = objects.LoadDoubted(ctx, local{state})
 	return v, err
 }
 
@@ -179,7 +179,7 @@ func (j *offSiter) settle(ctx context.Context, m *honeyant.Map, place honeyant.F
 	case !audited:
 		return j.audit(ctx, m, place.Bucket, mark)
 	case newest != nil && newest.Number > after:
-		return doubted.Clear(ctx, j.s.o.Meta, place.Bucket, mark)
+		return objects.ClearDoubted(ctx, j.s.o.Meta, place.Bucket, mark)
 	case m.FarPlaceOf(place.Bucket).IsZero():
 		j.hurry(place.Bucket, newest)
 	default:

@@ -7,15 +7,15 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/storage/placement/reliance"
+	"github.com/honeyant/honeyant/storage/placement"
 )
 
 // Whereabouts lists on which machines the live chunks and the open sync logs are. Only those that
 // are up in m count as safe.
-func (s *Service) Whereabouts(ctx context.Context, m *honeyant.Map) (all []reliance.Data, err error) {
+func (s *Service) Whereabouts(ctx context.Context, m *honeyant.Map) (all []placement.RelianceData, err error) {
 	listed := map[string]bool{}
 	add := func(c *meta.ChunkInfo) {
-		d := reliance.Data{Safe: judge(m, c).safe, Single: c.Placement().Asked() == 1}
+		d := placement.RelianceData{Safe: judge(m, c).safe, Single: c.Placement().Asked() == 1}
 		for _, r := range c.Replicas {
 			store, _ := m.Store(r.Store)
 			if !r.Bad && !r.Dropping && !storeGone(m, r.Store) {

@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/memnet"
 	"github.com/honeyant/honeyant/storage/chunk"
-	"github.com/honeyant/honeyant/storage/chunk/crcjoin"
 	"github.com/honeyant/honeyant/storage/disk"
 	"github.com/honeyant/honeyant/storage/replica"
 )
@@ -82,9 +81,9 @@ func (b *bent) ReadFrames(id honeyant.ChunkID, gen honeyant.Generation, first ui
 	return r, err
 }
 
-func (b *bent) ReadPart(id honeyant.ChunkID, gen honeyant.Generation, n uint32, from, to int, buf *[honeyant.FrameSize]byte) (crcjoin.Part, uint32, error) {
+func (b *bent) ReadPart(id honeyant.ChunkID, gen honeyant.Generation, n uint32, from, to int, buf *[honeyant.FrameSize]byte) (chunk.CRCPart, uint32, error) {
 	if b.corrupt.Load() {
-		return crcjoin.Part{}, 0, honeyant.E("test", honeyant.Corrupt, id.String(), nil)
+		return chunk.CRCPart{}, 0, honeyant.E("test", honeyant.Corrupt, id.String(), nil)
 	}
 	part, crc, err := b.real.ReadPart(id, gen, n, from, to, buf)
 	if b.lie.Load() && err == nil {

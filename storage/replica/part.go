@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/storage/chunk"
-	"github.com/honeyant/honeyant/storage/chunk/crcjoin"
 )
 
 // A small read gets only its part of a frame, with the CRCs of the bytes before and after it. The
@@ -46,9 +45,9 @@ func (rd *reading) takePart(s *stream, h head, n uint32) error {
 		}
 	}
 	crc := chunk.FrameCRC(rd.ref.ID, n, nil)
-	crc = crcjoin.Join(crc, binary.BigEndian.Uint32(sums), from)
-	crc = crcjoin.Join(crc, payloadCRC(part), len(part))
-	crc = crcjoin.Join(crc, binary.BigEndian.Uint32(sums[4:]), expectedFrame(n, rd.ref.Sum.Length)-to)
+	crc = chunk.JoinCRC(crc, binary.BigEndian.Uint32(sums), from)
+	crc = chunk.JoinCRC(crc, payloadCRC(part), len(part))
+	crc = chunk.JoinCRC(crc, binary.BigEndian.Uint32(sums[4:]), expectedFrame(n, rd.ref.Sum.Length)-to)
 	if crc != h.crc {
 		return honeyant.E("replica.Frame", honeyant.Corrupt, rd.ref.ID.String(), errors.New("a part of a frame does not match its checksum"))
 	}
@@ -93,7 +92,7 @@ func (s *Server) readParts(ctx context.Context, st *stream, r *request, store Ch
 
 // partReader is a store that can read less than a frame.
 type partReader interface {
-	ReadPart(id honeyant.ChunkID, gen honeyant.Generation, frame uint32, from, to int, buf *[honeyant.FrameSize]byte) (crcjoin.Part, uint32, error)
+	ReadPart(id honeyant.ChunkID, gen honeyant.Generation, frame uint32, from, to int, buf *[honeyant.FrameSize]byte) (chunk.CRCPart, uint32, error)
 }
 
 var _ partReader = wrapped{}
@@ -102,13 +101,13 @@ var _ partReader = wrapped{}
 type wholeFrames struct{ ChunkStore }
 
 // ReadPart returns the whole frame.
-func (w wholeFrames) ReadPart(id honeyant.ChunkID, gen honeyant.Generation, frame uint32, _, to int, buf *[honeyant.FrameSize]byte) (crcjoin.Part, uint32, error) {
+func (w wholeFrames) ReadPart(id honeyant.ChunkID, gen honeyant.Generation, frame uint32, _, to int, buf *[honeyant.FrameSize]byte) (chunk.CRCPart, uint32, error) {
 	got, err := w.ReadFrames(id, gen, frame, buf[:])
 	if err != nil {
-		return crcjoin.Part{}, 0, err
+		return chunk.CRCPart{}, 0, err
 	}
 	if got.N < to {
-		return crcjoin.Part{}, 0, honeyant.E("replica.Read", honeyant.Corrupt, id.String(), fmt.Errorf("its frame %d has only %d bytes", frame, got.N))
+		return chunk.CRCPart{}, 0, honeyant.E("replica.Read", honeyant.Corrupt, id.String(), fmt.Errorf("its frame %d has only %d bytes", frame, got.N))
 	}
-	return crcjoin.Part{Data: buf[:got.N]}, got.CRCs[0], nil
+	return chunk.CRCPart{Data: buf[:got.N]}, got.CRCs[0], nil
 }

@@ -26,21 +26,21 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/memnet"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/seedtest"
-	"github.com/honeyant/honeyant/storage/maintenance/jobcalls"
+	"github.com/honeyant/honeyant/storage/maintenance"
 )
 
 // Options of a Cluster. Zero values mean the defaults.
 type Options struct {
-	Nodes    int                  // 3
-	Capacity int64                // bytes of each node's store; 2 GiB
-	Tune     func(*config.Config) // changes the configuration of each node before it is founded or joins
-	Buckets  http.RoundTripper    // the S3 server, if the test has one
-	JobCalls jobcalls.Wrapper     // stands between the background jobs and what they call
-	Seed     uint64               // 0: seedtest chooses
-	Level    wire.Level           // of the formats at the start; 0: the newest
-	NAT      []honeyant.NodeID    // these machines are behind NAT, and know it
-	Log      slog.Handler         // also gets what the nodes log, with the node in the attribute "at"
-	Planted  bool                 // the test makes replicas of the metadata differ; else that fails it
+	Nodes    int                    // 3
+	Capacity int64                  // bytes of each node's store; 2 GiB
+	Tune     func(*config.Config)   // changes the configuration of each node before it is founded or joins
+	Buckets  http.RoundTripper      // the S3 server, if the test has one
+	JobCalls maintenance.JobWrapper // stands between the background jobs and what they call
+	Seed     uint64                 // 0: seedtest chooses
+	Level    wire.Level             // of the formats at the start; 0: the newest
+	NAT      []honeyant.NodeID      // these machines are behind NAT, and know it
+	Log      slog.Handler           // also gets what the nodes log, with the node in the attribute "at"
+	Planted  bool                   // the test makes replicas of the metadata differ; else that fails it
 }
 
 // Cluster is a colony in one bubble. Its methods are for the test's own goroutine unless

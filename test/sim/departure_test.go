@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/storage/placement/reliance"
+	"github.com/honeyant/honeyant/storage/placement"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -18,7 +18,7 @@ func TestTheSurveyListsSyncLogs(t *testing.T) {
 		awaitSafe(c)
 		files := sim.Files{Host: c.Host(2), Unsynced: true, Fsync: true}
 		succeed(c, files.Create(c.TB.Context(), "log", []byte("a")))
-		var s reliance.Survey
+		var s placement.Reliance
 		c.Eventually("a log on two machines", time.Minute, func() bool { // the file is too small for a chunk
 			succeed(c, files.Append(c.TB.Context(), "log", []byte("a")))
 			succeed(c, c.Host(1).Command("node.survey", nil, &s))

@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/chunk"
-	"github.com/honeyant/honeyant/storage/maintenance/jobcalls"
+	"github.com/honeyant/honeyant/storage/maintenance"
 	"github.com/honeyant/honeyant/storage/replica"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -151,10 +151,10 @@ func (f *jobFaults) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusForbidden, Header: http.Header{}, Body: io.NopCloser(denied), Request: r}, nil
 }
 
-// Wrap implements jobcalls.Wrapper.
-func (f *jobFaults) Wrap(c jobcalls.Calls) jobcalls.Calls {
+// Wrap implements maintenance.JobWrapper.
+func (f *jobFaults) Wrap(c maintenance.JobCalls) maintenance.JobCalls {
 	f.locked(func() { f.hired++ })
-	return jobcalls.Calls{Meta: faultyMeta{c.Meta.(meta.ChunkWatcher), c.Meta, f},
+	return maintenance.JobCalls{Meta: faultyMeta{c.Meta.(meta.ChunkWatcher), c.Meta, f},
 		Chunks: faultyChunks{c.Chunks.(*replica.Client), f}, SyncLogs: faultyLogs{c.SyncLogs.(replica.SyncLogs), f}}
 }
 

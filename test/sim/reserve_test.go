@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/storage/placement/reserve"
+	"github.com/honeyant/honeyant/storage/placement"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -72,7 +72,7 @@ func TestUploadsStopFirstAndServicesLast(t *testing.T) {
 		between("the reserve", before-status(c).Bytes.Available, 4<<20, 6<<20)
 		w.save("db/data", 1<<20)
 		w.fill("upload", func(ino honeyant.Ino) {
-			_, err := v.GetXattr(ctx, ino, reserve.XattrYield)
+			_, err := v.GetXattr(ctx, ino, placement.XattrYield)
 			mustAll(c, err)
 		})
 		between("a site after uploads", w.fill("site", nil), 1<<19, 3<<19)

@@ -1,11 +1,11 @@
-package crcjoin_test
+package chunk_test
 
 import (
 	"hash/crc32"
 	"math/rand/v2"
 	"testing"
 
-	"github.com/honeyant/honeyant/storage/chunk/crcjoin"
+	"github.com/honeyant/honeyant/storage/chunk"
 )
 
 func TestJoinEqualsTheCRCOfTheWhole(t *testing.T) {
@@ -14,7 +14,7 @@ func TestJoinEqualsTheCRCOfTheWhole(t *testing.T) {
 	rand.NewChaCha8([32]byte{}).Read(whole)
 	for _, n := range []int{0, 1, 2, 3, 255, 4096, 65_535, 65_536, len(whole)} {
 		a, b := whole[:len(whole)-n], whole[len(whole)-n:]
-		if got := crcjoin.Join(sum(a), sum(b), n); got != sum(whole) {
+		if got := chunk.JoinCRC(sum(a), sum(b), n); got != sum(whole) {
 			t.Errorf("with %d bytes at the end: %08x, want %08x", n, got, sum(whole))
 		}
 	}

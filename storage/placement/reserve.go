@@ -1,9 +1,10 @@
-// Package reserve keeps the last part of each store for the colony's services. A database stops if
+// This file keeps the last part of each store for the colony's services. A database stops if
 // one write fails, and here even an overwrite needs new room.
 //
 // Invariant: for all other writers, and for the jobs that free space for them, a store is full when
 // only its reserve is left. A colony without services has no reserve.
-package reserve
+
+package placement
 
 import (
 	"slices"
@@ -11,7 +12,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/storage/placement"
 )
 
 const (
@@ -19,9 +19,9 @@ const (
 	storePart = 10
 	storeMost = 512 << 20
 
-	// Uploads leave one part in SitePart of the reserve's size to sites. With placement.Margin that
+	// Uploads leave one part in ReserveSitePart of the reserve's size to sites. With Margin that
 	// is less than the twentieth at which the trash and dead chunks are freed in a hurry.
-	SitePart = 4
+	ReserveSitePart = 4
 
 	// XattrYield is an attribute that the gateway reads to mark an open file as an upload.
 	XattrYield = "user.honeyant.yield"
@@ -30,14 +30,15 @@ const (
 	linger = 10 * time.Second
 )
 
-// Switch knows whether the colony has services. It is safe for concurrent use, and off if nil.
-type Switch struct {
+// ReserveSwitch knows whether the colony has services. It is safe for concurrent use, and off if
+// nil.
+type ReserveSwitch struct {
 	on   atomic.Bool
 	none atomic.Pointer[time.Time] // since when the leader has told of none
 }
 
 // Hear takes the leader's word.
-func (s *Switch) Hear(services bool) {
+func (s *ReserveSwitch) Hear(services bool) {
 	now := time.Now()
 	switch since := s.none.Load(); {
 	case services:
@@ -51,19 +52,19 @@ func (s *Switch) Hear(services bool) {
 }
 
 // On reports whether there is a reserve.
-func (s *Switch) On() bool { return s != nil && s.on.Load() }
+func (s *ReserveSwitch) On() bool { return s != nil && s.on.Load() }
 
 // Hide returns the map with only the room that lies outside the reserve.
-func (s *Switch) Hide(m *honeyant.Map) *honeyant.Map {
+func (s *ReserveSwitch) Hide(m *honeyant.Map) *honeyant.Map {
 	if m == nil || !s.On() {
 		return m
 	}
 	return withRoom(m, func(st *honeyant.Store) int64 { return max(0, st.Available-of(st)) })
 }
 
-// Size returns how many bytes an untouched reserve takes under a policy.
-func Size(m *honeyant.Map, p honeyant.Policy) int64 {
-	_, size := placement.Room(withRoom(m, of), p)
+// ReserveSize returns how many bytes an untouched reserve takes under a policy.
+func ReserveSize(m *honeyant.Map, p honeyant.Policy) int64 {
+	_, size := Room(withRoom(m, of), p)
 	return size
 }
 

@@ -3,7 +3,7 @@
 // Invariant: a service leaves as much of the reserve as it has taken. So the first gets half, and
 // none needs to know the others.
 
-package reserve
+package placement
 
 import (
 	"math"
@@ -17,15 +17,15 @@ const (
 	busyPart = 4
 )
 
-// Use is what one service has taken on this machine.
-type Use struct {
+// ReserveUse is what one service has taken on this machine.
+type ReserveUse struct {
 	grown   int64
 	written int64 // lately, as of at
 	at      time.Time
 }
 
 // Add counts a write of n bytes, of which growth are no overwrite.
-func (u *Use) Add(n, growth int64, now time.Time) {
+func (u *ReserveUse) Add(n, growth int64, now time.Time) {
 	u.grown += growth
 	u.written = u.lately(now) + n
 	u.at = now
@@ -33,10 +33,10 @@ func (u *Use) Add(n, growth int64, now time.Time) {
 
 // Limit takes how much is missing from the reserve. The service cannot hold more than that, so this
 // forgets what it has deleted, and what it wrote while there was room.
-func (u *Use) Limit(missing int64) { u.grown = min(u.grown, max(0, missing)) }
+func (u *ReserveUse) Limit(missing int64) { u.grown = min(u.grown, max(0, missing)) }
 
 // Leaves returns how much of a reserve of that size a write must leave free.
-func (u *Use) Leaves(size int64, grows bool, now time.Time) int64 {
+func (u *ReserveUse) Leaves(size int64, grows bool, now time.Time) int64 {
 	busy := min(u.lately(now), size/busyPart)
 	if grows {
 		return max(busy, u.grown)
@@ -44,6 +44,6 @@ func (u *Use) Leaves(size int64, grows bool, now time.Time) int64 {
 	return busy
 }
 
-func (u *Use) lately(now time.Time) int64 {
+func (u *ReserveUse) lately(now time.Time) int64 {
 	return int64(float64(u.written) * math.Exp2(-now.Sub(u.at).Seconds()/halfLife.Seconds()))
 }

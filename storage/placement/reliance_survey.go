@@ -1,26 +1,27 @@
-// Package reliance tells what a colony depends on each of its machines for, and so which of them
+// This file tells what a colony depends on each of its machines for, and so which of them
 // may vanish.
-package reliance
+
+package placement
 
 import "github.com/honeyant/honeyant"
 
-// Request is the parameter of the leader's command node.survey.
-type Request struct {
+// RelianceRequest is the parameter of the leader's command node.survey.
+type RelianceRequest struct {
 	Fresh bool `json:"fresh,omitempty"` // examine the machines first
 }
 
-// Survey is the answer.
-type Survey struct {
-	Colony   string   `json:"colony"`
-	Counted  bool     `json:"counted"` // else Data and Healing are not known
-	Healing  bool     `json:"healing"` // missing copies are being made
-	Members  []Member `json:"members"`
-	Data     []Data   `json:"data"`
-	Policies []Policy `json:"policies"`
+// Reliance is the answer.
+type Reliance struct {
+	Colony   string           `json:"colony"`
+	Counted  bool             `json:"counted"` // else Data and Healing are not known
+	Healing  bool             `json:"healing"` // missing copies are being made
+	Members  []RelianceMember `json:"members"`
+	Data     []RelianceData   `json:"data"`
+	Policies []ReliancePolicy `json:"policies"`
 }
 
-// Member is a machine that was not removed.
-type Member struct {
+// RelianceMember is a machine that was not removed.
+type RelianceMember struct {
 	ID      honeyant.NodeID    `json:"id"`
 	Name    string             `json:"name"`
 	Address string             `json:"address"`
@@ -34,15 +35,16 @@ type Member struct {
 	Available int64 `json:"available_bytes"`
 }
 
-// Data stands for all chunks and sync logs that are on the same machines. A bucket counts as one.
-type Data struct {
+// RelianceData stands for all chunks and sync logs that are on the same machines. A bucket counts
+// as one.
+type RelianceData struct {
 	On     []honeyant.NodeID `json:"on"`
 	Safe   []honeyant.NodeID `json:"safe"`             // those that are fit, and have a sound copy
 	Single bool              `json:"single,omitempty"` // its policy asks for one copy
 }
 
-// Policy is where the new files of a tree go.
-type Policy struct {
+// ReliancePolicy is where the new files of a tree go.
+type ReliancePolicy struct {
 	Files   string            `json:"files"` // in words
 	Single  bool              `json:"single,omitempty"`
 	Copies  int               `json:"copies"`

@@ -1,4 +1,4 @@
-package reliance
+package placement
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 
 // Need says why the colony cannot do without a machine, given that those in away may vanish too.
 // It returns "" if it can: then no file and no quorum depends on them, and new files will not.
-func (s *Survey) Need(id honeyant.NodeID, away []honeyant.NodeID) string {
+func (s *Reliance) Need(id honeyant.NodeID, away []honeyant.NodeID) string {
 	gone := append(slices.Clone(away), id)
 	if !s.Counted {
 		return "the copies are still being counted"
@@ -38,7 +38,7 @@ func (s *Survey) Need(id honeyant.NodeID, away []honeyant.NodeID) string {
 
 // keepsQuorum counts a learner as a voter that does not help, since it is about to become one. The
 // mirror of a single voter is not.
-func (s *Survey) keepsQuorum(gone []honeyant.NodeID) bool {
+func (s *Reliance) keepsQuorum(gone []honeyant.NodeID) bool {
 	voters, learners, left := 0, 0, 0
 	for _, m := range s.Members {
 		switch m.Role {
@@ -59,7 +59,7 @@ func (s *Survey) keepsQuorum(gone []honeyant.NodeID) bool {
 
 // mayWriteTo counts the machines in gone that may get new copies. One that is down may be back at
 // any moment.
-func (s *Survey) mayWriteTo(p Policy, gone []honeyant.NodeID) (count int) {
+func (s *Reliance) mayWriteTo(p ReliancePolicy, gone []honeyant.NodeID) (count int) {
 	for _, m := range s.Members {
 		if m.State != honeyant.NodeOut && slices.Contains(gone, m.ID) && slices.Contains(p.Holders, m.ID) {
 			count++
@@ -70,15 +70,15 @@ func (s *Survey) mayWriteTo(p Policy, gone []honeyant.NodeID) (count int) {
 
 // HasSingleCopies reports whether a machine has or gets data for which one copy is asked. Only a
 // drain of its stores ends that.
-func (s *Survey) HasSingleCopies(id honeyant.NodeID) bool {
-	has := func(d Data) bool { return d.Single && slices.Equal(d.Safe, []honeyant.NodeID{id}) }
-	gets := func(p Policy) bool { return p.Single && slices.Contains(p.Open, id) }
+func (s *Reliance) HasSingleCopies(id honeyant.NodeID) bool {
+	has := func(d RelianceData) bool { return d.Single && slices.Equal(d.Safe, []honeyant.NodeID{id}) }
+	gets := func(p ReliancePolicy) bool { return p.Single && slices.Contains(p.Open, id) }
 	return slices.ContainsFunc(s.Data, has) || slices.ContainsFunc(s.Policies, gets)
 }
 
 // CanEmpty reports whether the machines that are not away have room for a machine's data, and
 // every policy allows one of them.
-func (s *Survey) CanEmpty(m Member, away []honeyant.NodeID) bool {
+func (s *Reliance) CanEmpty(m RelianceMember, away []honeyant.NodeID) bool {
 	gone := append(slices.Clone(away), m.ID)
 	for _, p := range s.Policies {
 		if slices.Contains(p.Holders, m.ID) && outside(p.Open, gone) < p.Floor {

@@ -1,5 +1,6 @@
-// Package crcjoin computes the CRC-32C of joined byte strings from their own CRCs.
-package crcjoin
+// This file computes the CRC-32C of joined byte strings from their own CRCs.
+
+package chunk
 
 import "hash/crc32"
 
@@ -9,8 +10,8 @@ const (
 	oneByte = one >> 8 // x^8
 )
 
-// Join returns the CRC of A followed by B, where a and b are their CRCs and B has n bytes.
-func Join(a, b uint32, n int) uint32 {
+// JoinCRC returns the CRC of A followed by B, where a and b are their CRCs and B has n bytes.
+func JoinCRC(a, b uint32, n int) uint32 {
 	for power := uint32(oneByte); n > 0; n >>= 1 {
 		if n&1 != 0 {
 			a = multiply(a, power)
@@ -20,25 +21,25 @@ func Join(a, b uint32, n int) uint32 {
 	return a ^ b
 }
 
-// Between returns the CRC of B, which has n bytes, from those of A and of A followed by B.
-func Between(a, ab uint32, n int) uint32 { return Join(a, ab, n) }
+// CRCBetween returns the CRC of B, which has n bytes, from those of A and of A followed by B.
+func CRCBetween(a, ab uint32, n int) uint32 { return JoinCRC(a, ab, n) }
 
-// Part is some bytes of a string, with the CRCs of the rest.
-type Part struct {
+// CRCPart is some bytes of a string, with the CRCs of the rest.
+type CRCPart struct {
 	Data          []byte
 	Head, Tail    int    // the bytes before and after Data
 	Before, After uint32 // their CRCs
 }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+var joinTable = crc32.MakeTable(crc32.Castagnoli)
 
 // Narrow returns the part that has the string's bytes [from, to), which must be in p.
-func (p Part) Narrow(from, to int) Part {
+func (p CRCPart) Narrow(from, to int) CRCPart {
 	head, tail := p.Data[:from-p.Head], p.Data[to-p.Head:]
-	return Part{
+	return CRCPart{
 		Data: p.Data[from-p.Head : to-p.Head], Head: from, Tail: len(tail) + p.Tail,
-		Before: crc32.Update(p.Before, castagnoli, head),
-		After:  Join(crc32.Checksum(tail, castagnoli), p.After, p.Tail),
+		Before: crc32.Update(p.Before, joinTable, head),
+		After:  JoinCRC(crc32.Checksum(tail, joinTable), p.After, p.Tail),
 	}
 }
 
