@@ -101,7 +101,7 @@ demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill
 # make test runs these. With an empty build cache it must stay within 9 minutes of processor time,
 # most of which is compiling. make test-more runs all other packages.
 core-packages = . ./storage/chunk ./meta/raft ./filesystem/fuse/kernelcache ./meta ./meta/acl ./meta/filelock \
-  ./meta/lease ./meta/shadow ./storage/replica ./filesystem/vfs ./filesystem/vfs/dirty ./filesystem/vfs/extents ./filesystem/vfs/locks \
+  ./meta/lease ./meta/shadow ./storage/replica ./filesystem/vfs ./filesystem/vfs ./filesystem/vfs/extents ./filesystem/vfs/locks \
   ./test/sim/years ./test/roundtrips
 
 # make test-more also runs these slow tests of the core.

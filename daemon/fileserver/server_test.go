@@ -21,7 +21,6 @@ import (
 	"github.com/honeyant/honeyant/daemon/fileserver"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -67,7 +66,7 @@ func get(t *testing.T, c *fileapi.Client, p string, version uint64, offset, leng
 }
 
 func TestWriteReadListRemove(t *testing.T) {
-	c := start(t, synclogtest.NewCluster(t, 1, 1<<30))
+	c := start(t, vfstest.NewSyncLogCluster(t, 1, 1<<30))
 	ctx := t.Context()
 	big := strings.Repeat("0123456789abcdef", 200_000) // 3.2 MB: more than one piece
 	s, err := c.Write(ctx, "/www/a/big.bin", []byte(big))
@@ -121,7 +120,7 @@ func TestWriteReadListRemove(t *testing.T) {
 }
 
 func TestErrorsHaveKinds(t *testing.T) {
-	c := start(t, synclogtest.NewCluster(t, 1, 1<<30))
+	c := start(t, vfstest.NewSyncLogCluster(t, 1, 1<<30))
 	ctx := t.Context()
 	if _, err := c.Write(ctx, "/f", []byte("x")); err != nil {
 		t.Fatal(err)
@@ -152,7 +151,7 @@ func second[T any](_ T, err error) error { return err }
 // Two daemons of one colony: a lock is held by one process at a time, renewed by its owner, and
 // free again when it is given back or runs out (F4).
 func TestLocksExcludeAndRunOut(t *testing.T) {
-	cluster := synclogtest.NewCluster(t, 1, 1<<30)
+	cluster := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	a, b := start(t, cluster), start(t, cluster)
 	ctx := t.Context()
 	take := func(c *fileapi.Client, owner string, ttl time.Duration, want bool) {
@@ -189,7 +188,7 @@ func TestLocksExcludeAndRunOut(t *testing.T) {
 
 // A server that is closed gives back what its processes hold, and takes nothing more.
 func TestLostLockIsNotRenewed(t *testing.T) {
-	cluster := synclogtest.NewCluster(t, 1, 1<<30)
+	cluster := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	session := cluster.NewSession(t)
 	v := cluster.Open(t, func(o *vfs.Options) { o.Meta = session })
 	a, b := startOver(t, v), start(t, cluster)
@@ -209,7 +208,7 @@ func TestLostLockIsNotRenewed(t *testing.T) {
 }
 
 func TestCloseGivesLocksBack(t *testing.T) {
-	c := synclogtest.NewCluster(t, 1, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	v := c.Open(t, nil)
 	files := fileserver.New(func(context.Context) (*vfs.Volume, error) { return v, nil })
 	lock := func() *httptest.ResponseRecorder {
@@ -258,7 +257,7 @@ func TestSilentDaemonIsAnErrorInTime(t *testing.T) {
 }
 
 func TestAWriteThatBreaksOffChangesNothing(t *testing.T) {
-	v := synclogtest.NewCluster(t, 1, 1<<30).Open(t, nil)
+	v := vfstest.NewSyncLogCluster(t, 1, 1<<30).Open(t, nil)
 	c := startOver(t, v)
 	if _, err := c.Write(t.Context(), "/key", []byte("whole")); err != nil {
 		t.Fatal(err)

@@ -18,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/filesystem/fuse/holder"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/internal/limit"
@@ -33,7 +32,7 @@ type outliving struct {
 	dir    string // the node's
 	log    *slog.Logger
 	begin  func(context.Context, string) error // starts a holder; nil: nothing outlives this daemon
-	ledger atomic.Pointer[ledger.Ledger]
+	ledger atomic.Pointer[handover.Ledger]
 	// expected is set when another daemon will follow. That one must not start before this process
 	// has exited, because threads here may still read requests.
 	expected atomic.Bool
@@ -91,7 +90,7 @@ func (m *Table) findLeft() {
 				m.o.Log.Warn("cannot read the last daemon's write buffers; unsynced writes are lost", "error", err)
 			}
 		case ledgerName:
-			l, err := ledger.Open(h.File)
+			l, err := handover.OpenLedger(h.File)
 			if err != nil {
 				m.o.Log.Warn("cannot read the last daemon's ledger of open files", "error", err)
 			}
@@ -198,7 +197,7 @@ func (m *Table) keep() error {
 	}
 	l, err := o.ledger.Load(), error(nil)
 	if l == nil {
-		l, err = ledger.New()
+		l, err = handover.NewLedger()
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

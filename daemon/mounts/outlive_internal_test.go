@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fuse/holder"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/internal/config"
 )
 
@@ -25,7 +24,7 @@ func TestALedgerIsNotResumedWithoutWriteBuffers(t *testing.T) {
 	if err := m.keep(); err != nil || m.outlive(t.Context()) != nil || m.outliving.share(nil) != nil {
 		t.Errorf("a first daemon fails, or lets its mounts outlive it: %v", err)
 	}
-	left, err := ledger.New()
+	left, err := handover.NewLedger()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fuse/kernelcache"
 	"github.com/honeyant/honeyant/filesystem/fuse/nudge"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/buffers/twins"
+	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -25,7 +25,7 @@ type cache struct {
 	minor      *atomic.Uint32
 	generation *uint32
 
-	twins     twins.Table
+	twins     buffers.Twins
 	untwinned atomic.Bool   // a page has got no twin, and that is logged
 	arrivals  atomic.Uint64 // of locks, up to which afterGrant has run
 

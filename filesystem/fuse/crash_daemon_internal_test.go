@@ -18,11 +18,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
@@ -105,7 +103,7 @@ type crashPoint struct {
 // and its calls to the leader hang, so nothing that it does afterwards has an effect.
 type simDaemon struct {
 	*simSetup
-	ledger  *ledger.Ledger
+	ledger  *handover.Ledger
 	arena   *buffers.Arena
 	held    atomic.Pointer[os.File] // the write buffers that the holder has
 	bytes   *handover.Bytes         // of the earlier daemon
@@ -123,11 +121,11 @@ type simDaemon struct {
 func newSimDaemon(s *simSetup, earlier *simDaemon, at crashPoint) *simDaemon {
 	d := &simDaemon{simSetup: s, arena: sure(buffers.NewArena(s.writeMemory)), crashed: make(chan struct{}), over: make(chan struct{})}
 	if earlier == nil {
-		d.ledger = sure(ledger.New())
+		d.ledger = sure(handover.NewLedger())
 		d.held.Store(d.arena.File())
 		handover.ToMount(d.ledger, simConnection).Mount(&handover.Mount{Salt: 1001})
 	} else {
-		d.ledger = sure(ledger.Open(earlier.records.open()))
+		d.ledger = sure(handover.OpenLedger(earlier.records.open()))
 		d.held.Store(earlier.data.open())
 		d.bytes = sure(handover.LoadBytes(d.held.Load()))
 	}
@@ -282,7 +280,7 @@ func newSimMachine(t *testing.T, crashes ...crashPoint) *simMachine {
 }
 
 func newSimMachineWith(t *testing.T, s *simSetup, crashes ...crashPoint) *simMachine {
-	s.c = synclogtest.NewCluster(t, 3, 1<<30)
+	s.c = vfstest.NewSyncLogCluster(t, 3, 1<<30)
 	m := &simMachine{simSetup: s, crashes: crashes, absent: func() {}}
 	m.other = m.c.Open(t, nil)
 	t.Cleanup(func() {

@@ -20,7 +20,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
@@ -40,7 +39,7 @@ func TestCrashAfterEveryRecord(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			var replays int64
 			records := crashAfterEveryRecord(t, seed, func(p *program) error {
-				defer func() { replays += synclogtest.Of(p.m.c).Replays.Load() }()
+				defer func() { replays += vfstest.SyncLogsOf(p.m.c).Replays.Load() }()
 				return p.run()
 			})
 			if levelOf(seed) >= feature.SyncLogs && replays == 0 {
@@ -132,7 +131,7 @@ func TestCrashWhileJournalsPassALog(t *testing.T) {
 	for _, seed := range seeds {
 		var replays int64
 		crashAfterEveryRecord(t, seed, func(p *program) error {
-			defer func() { replays += synclogtest.Of(p.m.c).Replays.Load() }()
+			defer func() { replays += vfstest.SyncLogsOf(p.m.c).Replays.Load() }()
 			err := p.makeDatabase()
 			for n := 0; err == nil && n < 4 && len(p.m.daemons) == 1; n++ {
 				if err = p.create("db-journal"); err == nil {

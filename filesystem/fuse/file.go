@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/fuse/kernelcache"
-	"github.com/honeyant/honeyant/filesystem/posix/sparse"
+	"github.com/honeyant/honeyant/filesystem/posix"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -390,7 +390,7 @@ func (fs *FS) Lseek(cancel <-chan struct{}, in *gofuse.LseekIn, out *gofuse.Lsee
 	if err != nil {
 		return status(err)
 	}
-	off, err := sparse.Seek(c.ctx, f, int64(a.Size), int64(in.Offset), in.Whence == unix.SEEK_HOLE)
+	off, err := posix.SeekSparse(c.ctx, f, int64(a.Size), int64(in.Offset), in.Whence == unix.SEEK_HOLE)
 	if err != nil {
 		return status(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/historytest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 )
 
@@ -16,7 +15,7 @@ import (
 func TestMountsAreLinearizable(t *testing.T) {
 	d := serve(t, 3)
 	seed := seedtest.One(t)
-	h := historytest.Run(t, historytest.Options{
+	h := vfstest.RunHistory(t, vfstest.HistoryOptions{
 		Seed: seed, Nodes: 3, Clients: 2, Phases: 5, Phase: 4 * time.Second, Pause: 10 * time.Millisecond,
 		Use: func(node int, do func(vfstest.FS)) bool {
 			do(vfstest.OverPath(d.paths[node]))

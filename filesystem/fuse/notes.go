@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 )
 
@@ -75,7 +74,7 @@ func (fs *FS) forgetDir(number uint64) {
 
 // takeOver reopens the files and directories that the kernel has open. It asks the leader nothing
 // about a file: its first use does (see loaded), and returns ESTALE if it no longer exists.
-func (fs *FS) takeOver(ctx context.Context, l *ledger.Ledger, connection uint32, left *handover.MountState) error {
+func (fs *FS) takeOver(ctx context.Context, l *handover.Ledger, connection uint32, left *handover.MountState) error {
 	if left.Err != nil {
 		return left.Err
 	}

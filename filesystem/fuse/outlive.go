@@ -14,8 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fuse/holder"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/inbox"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 )
 
 // A connection ends when its last descriptor is closed, and programs on the mount then get
@@ -25,7 +23,7 @@ import (
 
 // Outlive is what a mount needs to continue under the next daemon.
 type Outlive struct {
-	Ledger *ledger.Ledger
+	Ledger *handover.Ledger
 	// Hold gives the holder a connection and the memory of its requests. The caller keeps both.
 	Hold func(path string, connection uint32, fd int, requests *os.File) error
 	// Holder returns the holder, once it has a connection.
@@ -81,7 +79,7 @@ func connectFS(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) 
 
 // openDevice answers INIT over /dev/fuse and completes note. It owns fd.
 func openDevice(fs *FS, fd int, with *gofuse.MountOptions, note *handover.Mount, o ConnectOptions) (*Connection, *os.File, error) {
-	box, err := inbox.New(largeRequest(with.MaxWrite))
+	box, err := handover.NewInbox(largeRequest(with.MaxWrite))
 	if err != nil {
 		return nil, nil, errors.Join(err, unix.Close(fd))
 	}
@@ -112,7 +110,7 @@ type Held struct {
 }
 
 // FindHeld looks up a held connection in the ledger. On success the Held owns fd and requests.
-func FindHeld(l *ledger.Ledger, connection uint32, fd int, requests *os.File) (*Held, error) {
+func FindHeld(l *handover.Ledger, connection uint32, fd int, requests *os.File) (*Held, error) {
 	left := handover.PeekMount(l, connection)
 	if left.Mount == nil || requests == nil {
 		return nil, errors.New("the last daemon left no record of it")
@@ -140,7 +138,7 @@ func (h *Held) Drop() error {
 func (h *Held) Connection() uint32 { return h.connection }
 
 // Open lists the inodes that programs have open on the mount.
-func (h *Held) Open(l *ledger.Ledger) []honeyant.Ino {
+func (h *Held) Open(l *handover.Ledger) []honeyant.Ino {
 	return handover.LoadMount(l, h.connection).Open()
 }
 
@@ -198,7 +196,7 @@ func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func())
 
 func (h *Held) resumeDevice(fs *FS, s *server) (c *Connection, err error) {
 	defer h.requests.Close()
-	if s.inbox, err = inbox.Open(h.requests, largeRequest(int(h.note.MaxWrite))); err != nil {
+	if s.inbox, err = handover.OpenInbox(h.requests, largeRequest(int(h.note.MaxWrite))); err != nil {
 		return nil, err
 	}
 	if s.inherited, err = s.inbox.Unanswered(h.fd); err != nil {

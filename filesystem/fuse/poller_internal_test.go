@@ -11,7 +11,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/filesystem/handover/inbox"
+	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/internal/syncx/instant"
 )
 
@@ -99,7 +99,7 @@ func serverPolls(t *testing.T, cachesNames bool, ops ...uint32) (hits int) {
 		check(unix.Shutdown(fds[1], unix.SHUT_WR))
 
 		with := &gofuse.MountOptions{MaxWrite: bulkBytes}
-		box, err := inbox.New(largeRequest(with.MaxWrite))
+		box, err := handover.NewInbox(largeRequest(with.MaxWrite))
 		check(err)
 		defer box.Close()
 		s := newServer(fds[0], new(FS), with, box, slog.New(slog.DiscardHandler))

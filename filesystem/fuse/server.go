@@ -14,8 +14,8 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/filesystem/fuse/uring/lockgate"
-	"github.com/honeyant/honeyant/filesystem/handover/inbox"
+	"github.com/honeyant/honeyant/filesystem/fuse/uring"
+	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/syncx/instant"
 )
@@ -35,8 +35,8 @@ type server struct {
 	cachesNames func() bool
 	log         *slog.Logger
 
-	inbox     *inbox.Inbox
-	inherited []inbox.Request
+	inbox     *handover.Inbox
+	inherited []handover.InboxRequest
 	room      syncx.Turn // bounds the large buffers in use
 	answers   [answerSizes]sync.Pool
 	role      *readerRole
@@ -48,7 +48,7 @@ type server struct {
 	endOnce  sync.Once
 	loops    sync.WaitGroup
 	requests sync.WaitGroup // in progress, except waits for locks
-	locks    lockgate.Gate
+	locks    uring.LockGate
 
 	mu      sync.RWMutex // held while an answer is written
 	leaving bool         // no new request is started
@@ -90,7 +90,7 @@ const (
 	opReadDirPlus = 44
 )
 
-func newServer(fd int, fs *FS, with *gofuse.MountOptions, box *inbox.Inbox, log *slog.Logger) *server {
+func newServer(fd int, fs *FS, with *gofuse.MountOptions, box *handover.Inbox, log *slog.Logger) *server {
 	room := min(mostLarge, max(leastLarge, with.MaxInflightRequestBytes/largeRequest(with.MaxWrite)))
 	s := &server{fd: fd, protocol: gofuse.NewProtocolServer(served(fs), with), fs: fs, gone: fs.interruptAll, log: log, needed: make(chan struct{}), over: make(chan struct{}), inbox: box, room: syncx.New(room)}
 	s.role = newReaderRole(s.addReader)
@@ -160,7 +160,7 @@ func (s *server) serve() {
 	_ = unix.Close(s.fd) // nothing is buffered
 }
 
-func (s *server) answerInherited(r inbox.Request) {
+func (s *server) answerInherited(r handover.InboxRequest) {
 	if op := opcodeOf(r.Data); s.locks.Enter(op) && s.begin(op) && s.answer(new(worker), op, r.Data) {
 		r.Pool.Put(r.Data)
 	}

@@ -14,14 +14,13 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
 func TestNoProgramReplacesAVolume(t *testing.T) {
 	movers := []uint32{processNamed(t, "mv"), processNamed(t, "gmv")}
 	synctest.Test(t, func(t *testing.T) {
-		v, _ := synclogtest.NewCluster(t, 3, 1<<30).OpenLeased(t, nil)
+		v, _ := vfstest.NewSyncLogCluster(t, 3, 1<<30).OpenLeased(t, nil)
 		time.Sleep(time.Second)
 		ctx, files, owners := t.Context(), vfstest.OverVolume(v), vfs.OwnersOf(v)
 		mkdir := func(path string, marked bool) honeyant.Ino {

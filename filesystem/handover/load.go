@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
@@ -27,17 +26,17 @@ type State struct {
 
 	StalePages []honeyant.Ino // files whose mapped pages were changed under a lost lock
 
-	ledger *ledger.Ledger
+	ledger *Ledger
 }
 
 // Load reads the records in l, which may be nil. connections are the mounts that still exist.
-func Load(l *ledger.Ledger, bytes *Bytes, connections ...uint32) *State {
+func Load(l *Ledger, bytes *Bytes, connections ...uint32) *State {
 	s := &State{
 		Locks: LoadLocks(l), Journal: LoadJournal(l), Requests: LoadRequests(l),
 		Losses: loadMarked(l, kindLoss), Revived: loadMarked(l, kindRevived), StalePages: loadMarked(l, kindStale),
 		Content: map[honeyant.Ino]Content{}, Bytes: bytes, Mounts: map[uint32]*MountState{}, ledger: l,
 	}
-	if value, ok := l.Get(ledger.Key{Kind: kindSession}); ok && wire.Receive(value, sessionFields(&s.Session)) != nil {
+	if value, ok := l.Get(LedgerKey{Kind: kindSession}); ok && wire.Receive(value, sessionFields(&s.Session)) != nil {
 		s.Session = metaclient.Saved{}
 	}
 	for ino, value := range l.All(kindContent, 0) {
@@ -55,7 +54,7 @@ func Load(l *ledger.Ledger, bytes *Bytes, connections ...uint32) *State {
 
 // Take returns *left and clears it, so that the options which hold it do not keep the old journal
 // in memory. If it is nil, Take loads the state from l.
-func Take(left **State, l *ledger.Ledger) *State {
+func Take(left **State, l *Ledger) *State {
 	s := *left
 	if *left = nil; s == nil {
 		s = Load(l, nil)
@@ -94,7 +93,7 @@ type Locks struct {
 }
 
 // LoadLocks reads State.Locks.
-func LoadLocks(l *ledger.Ledger) Locks {
+func LoadLocks(l *Ledger) Locks {
 	all := Locks{ByFile: map[honeyant.Ino]meta.Locks{}, Agreed: map[honeyant.Ino]bool{}}
 	for ino, value := range l.All(kindLocks, 0) {
 		var list meta.Locks
@@ -118,16 +117,16 @@ type Journal struct {
 }
 
 // LoadJournal reads State.Journal.
-func LoadJournal(l *ledger.Ledger) Journal {
+func LoadJournal(l *Ledger) Journal {
 	j := Journal{Base: map[honeyant.Ino]uint64{}}
-	if value, ok := l.Get(ledger.Key{Kind: kindDone}); ok {
+	if value, ok := l.Get(LedgerKey{Kind: kindDone}); ok {
 		j.Done = number(value)
 	}
 	for ino, value := range l.All(kindBase, 0) {
 		j.Base[honeyant.Ino(ino)] = number(value)
 	}
 	var flush Flush
-	if value, ok := l.Get(ledger.Key{Kind: kindFlush}); ok {
+	if value, ok := l.Get(LedgerKey{Kind: kindFlush}); ok {
 		if j.Err = wire.Receive(value, flush.fields); j.Err != nil {
 			return j
 		}
@@ -172,7 +171,7 @@ type Requests struct {
 }
 
 // LoadRequests reads State.Requests.
-func LoadRequests(l *ledger.Ledger) Requests {
+func LoadRequests(l *Ledger) Requests {
 	all, positions := Requests{ByNumber: map[uint64]Request{}}, map[uint64]uint64{}
 	for position, value := range l.All(kindRequest, 0) {
 		var r Request
@@ -190,7 +189,7 @@ func LoadRequests(l *ledger.Ledger) Requests {
 	}
 	r, known := all.ByNumber[newest.Request]
 	retried := known && r.State == RequestFailed &&
-		l.Newer(ledger.Key{Kind: kindChange, ID: newest.Seq}, ledger.Key{Kind: kindRequest, ID: positions[r.Number]})
+		l.Newer(LedgerKey{Kind: kindChange, ID: newest.Seq}, LedgerKey{Kind: kindRequest, ID: positions[r.Number]})
 	if !known || retried {
 		all.unrecorded = Request{Number: newest.Request, Value: uint64(newest.Ino)}
 		all.ByNumber[newest.Request] = all.unrecorded
@@ -198,7 +197,7 @@ func LoadRequests(l *ledger.Ledger) Requests {
 	return all
 }
 
-func loadMarked(l *ledger.Ledger, kind uint16) (all []honeyant.Ino) {
+func loadMarked(l *Ledger, kind uint16) (all []honeyant.Ino) {
 	for ino := range l.All(kind, 0) {
 		all = append(all, honeyant.Ino(ino))
 	}
@@ -216,17 +215,17 @@ type MountState struct {
 }
 
 // PeekMount is LoadMount without the open files and directories.
-func PeekMount(l *ledger.Ledger, connection uint32) *MountState {
+func PeekMount(l *Ledger, connection uint32) *MountState {
 	m := &MountState{Mount: new(Mount), Files: map[uint64]*File{}, Dirs: map[uint64]honeyant.Ino{}}
-	if value, ok := l.Get(ledger.Key{Kind: kindMount, Of: connection}); !ok || wire.Receive(value, m.Mount.fields) != nil {
+	if value, ok := l.Get(LedgerKey{Kind: kindMount, Of: connection}); !ok || wire.Receive(value, m.Mount.fields) != nil {
 		m.Mount = nil
 	}
-	_, m.Parked = l.Get(ledger.Key{Kind: kindParked, Of: connection})
+	_, m.Parked = l.Get(LedgerKey{Kind: kindParked, Of: connection})
 	return m
 }
 
 // LoadMount reads one of State.Mounts.
-func LoadMount(l *ledger.Ledger, connection uint32) *MountState {
+func LoadMount(l *Ledger, connection uint32) *MountState {
 	m := PeekMount(l, connection)
 	for handle, value := range l.All(kindFile, connection) {
 		f := new(File)

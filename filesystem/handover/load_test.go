@@ -6,13 +6,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
-func newLedger(t *testing.T) *ledger.Ledger {
-	l, err := ledger.New()
+func newLedger(t *testing.T) *handover.Ledger {
+	l, err := handover.NewLedger()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +50,7 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	m.File(1, &file)
 	m.Dir(1, 8)
 	m.Parked(true)
-	l.Set(ledger.Key{Kind: 16}, []byte{2, 1, 3})
+	l.Set(handover.LedgerKey{Kind: 16}, []byte{2, 1, 3})
 	w.Locks(7, locks)
 	w.Change(&handover.Change{Seq: 2, Request: 9, JournalRecord: meta.JournalRecord{Ino: 7, Closed: true}})
 	w.Base(7, 4)
@@ -60,7 +59,7 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	w.Ring(handover.Requests{}).Add(request)
 	w.Content(7, handover.Content{Size: 5})
 	w.Loss(7, true)
-	for key, want := range map[ledger.Key]string{
+	for key, want := range map[handover.LedgerKey]string{
 		{Kind: 1, Of: 3}:        "\x02/m\x01\x09\x01\x02\x03\x05\x02\x04\x06\x02\x00\x02\x06",
 		{Kind: 2, Of: 3, ID: 1}: "\x07\x81\x04\x01\x05\x09\x01\x02",
 		{Kind: 3, Of: 3, ID: 1}: "\x08",

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
@@ -14,15 +13,15 @@ import (
 // Writer writes records to a ledger. Each is valid when its method returns. The zero Writer
 // discards them. It is safe for concurrent use.
 type Writer struct {
-	l          *ledger.Ledger
+	l          *Ledger
 	connection uint32
 }
 
 // To returns a Writer for l, which may be nil.
-func To(l *ledger.Ledger) Writer { return Writer{l: l} }
+func To(l *Ledger) Writer { return Writer{l: l} }
 
-func (w Writer) key(kind uint16, id uint64) ledger.Key {
-	return ledger.Key{Kind: kind, Of: w.connection, ID: id}
+func (w Writer) key(kind uint16, id uint64) LedgerKey {
+	return LedgerKey{Kind: kind, Of: w.connection, ID: id}
 }
 
 func (w Writer) set(kind uint16, id uint64, fields func(*wire.Codec)) {
@@ -145,7 +144,7 @@ func (r *Ring) Add(q Request) {
 type MountWriter struct{ w Writer }
 
 // ToMount returns a MountWriter for the connection with this number.
-func ToMount(l *ledger.Ledger, connection uint32) MountWriter {
+func ToMount(l *Ledger, connection uint32) MountWriter {
 	return MountWriter{Writer{l, connection}}
 }
 

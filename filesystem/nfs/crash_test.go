@@ -12,7 +12,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
@@ -23,7 +22,7 @@ import (
 // paths that this one reports as losses. The directory d holds the empty files f and g.
 func (r *rig) killed(lazy bool, work func(*testClient)) (lost string) {
 	const memory = 1 << 20
-	book, err := ledger.New()
+	book, err := handover.NewLedger()
 	r.ok(err)
 	arena, err := buffers.NewArena(memory)
 	r.ok(err)

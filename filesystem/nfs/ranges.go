@@ -7,7 +7,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/posix"
-	"github.com/honeyant/honeyant/filesystem/posix/sparse"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 )
 
@@ -25,7 +24,7 @@ func (c *compound) seek() error {
 	if err != nil {
 		return err
 	}
-	at, err := sparse.Seek(c.ctx, f, int64(a.Size), int64(off), hole)
+	at, err := posix.SeekSparse(c.ctx, f, int64(a.Size), int64(off), hole)
 	if err != nil {
 		return err
 	}

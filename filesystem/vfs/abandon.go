@@ -5,7 +5,7 @@ import (
 	"maps"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
+	"github.com/honeyant/honeyant/filesystem/vfs/session"
 )
 
 var errStopped = errors.New("the daemon stopped before it could store all changes")
@@ -14,7 +14,7 @@ var errStopped = errors.New("the daemon stopped before it could store all change
 // process will take that over.
 func (h Handover) Abandon() {
 	v := h.v
-	lost := map[honeyant.Ino]losses.Loss{}
+	lost := map[honeyant.Ino]session.Loss{}
 	maps.Copy(lost, v.state.LoseAll(v.link.Current()))
 	for _, in := range v.inodes.all() {
 		in.mu.Lock()

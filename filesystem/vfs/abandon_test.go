@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
 // A daemon that has no time left closes its volume with changes that were never sent.
@@ -17,7 +17,7 @@ func TestWhatAFailedCloseLeavesIsPublishedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		lost := map[string]int64{}
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, func(o *vfs.Options) {
 			o.OnLoss = func(l vfs.Loss) {
 				mu.Lock()

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/posix"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
 	"github.com/honeyant/honeyant/meta/record"
@@ -26,7 +26,7 @@ func allocate(t *testing.T, f *vfs.File, mode uint32, off, length int64) {
 func TestAllocateUnderALeaseIsLocal(t *testing.T) {
 	const keep, page = vfs.FallocKeepSize, 4096
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, s := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		f := create(t, a, "f")
@@ -76,7 +76,7 @@ func TestAllocateUnderALeaseIsLocal(t *testing.T) {
 func TestAllocateKeepsWhatOthersHaveAdded(t *testing.T) {
 	for _, cutOff := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 2, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 			a, cut := wire(t, c)
 			b, _ := c.OpenLeased(t, nil)
 			f := create(t, a, "f")
@@ -147,7 +147,7 @@ func TestAllocateBuffersNoZerosAfterItsLease(t *testing.T) {
 
 func TestAllocateClearsPrivileges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v, _ := synclogtest.NewCluster(t, 2, 1<<30).OpenLeased(t, nil)
+		v, _ := vfstest.NewSyncLogCluster(t, 2, 1<<30).OpenLeased(t, nil)
 		f, g := create(t, v, "setuid"), create(t, v, "capable")
 		defer closeFile(t, f)
 		defer closeFile(t, g)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
+	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
@@ -67,7 +67,7 @@ func (v *Volume) SetAttr(ctx context.Context, op *meta.SetAttr) (honeyant.Attr, 
 	defer in.mu.Unlock()
 	if err != nil {
 		if cut > 0 { // the file may keep its size, but the trimmed bytes are gone
-			in.recordLoss(losses.Loss{Bytes: cut, Err: err})
+			in.recordLoss(session.Loss{Bytes: cut, Err: err})
 		}
 		return honeyant.Attr{}, err
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -29,7 +28,7 @@ func TestAttrsAreKeptOverCommits(t *testing.T) {
 }
 
 func keepAttrs(t *testing.T, rng *rand.Rand) {
-	c := synclogtest.NewCluster(t, 1, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	v, _ := c.OpenLeased(t, nil)
 	other, _ := c.OpenLeased(t, nil)
 	var mu sync.Mutex // guards ino and told
@@ -143,7 +142,7 @@ func keepAttrs(t *testing.T, rng *rand.Rand) {
 // Who was told of size and times with bytes that are lost then is told that they are not so.
 func TestLostBytesAreToldOf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		var mu sync.Mutex // guards told
 		told := map[honeyant.Ino]bool{}
@@ -256,7 +255,7 @@ func TestOwnChangesAreSeenWhileTheyAreFlushed(t *testing.T) {
 // knows.
 func twoNodes(t *testing.T) (a *vfs.Volume, asked *vfstest.Leased, b *vfs.Volume, d honeyant.Ino) {
 	t.Helper()
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	a, asked = c.OpenLeased(t, nil)
 	b, _ = c.OpenLeased(t, nil)
 	d = mkdir(t, a, honeyant.RootIno, "d")
@@ -340,7 +339,7 @@ func changedHere(t *testing.T) (a *vfs.Volume, asked *vfstest.Leased, b *vfs.Vol
 // One write may fill a chunk and begin the next. Both commits must leave the mtime as it was shown.
 func TestMtimeStaysAfterALargeWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		made, f, err := v.Create(bg, vfs.NewNode{Parent: d, Name: "f", Mode: 0o644}, readWrite, true)

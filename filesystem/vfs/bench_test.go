@@ -7,14 +7,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
 // Sequential writing through the volume, in the kernel's portions, over stores in memory.
 func BenchmarkSequentialWrite(b *testing.B) {
 	for _, size := range []int{128 << 10, 1 << 20} {
 		b.Run(fmt.Sprint(size>>10, "K"), func(b *testing.B) {
-			c := synclogtest.NewCluster(b, 1, 1<<40)
+			c := vfstest.NewSyncLogCluster(b, 1, 1<<40)
 			c.Chunks.Discard(true)
 			v := c.Open(b, nil)
 			f := create(b, v, "f")
@@ -32,7 +32,7 @@ func BenchmarkSequentialWrite(b *testing.B) {
 
 // filled is a file of so many bytes, open for reading.
 func filled(b *testing.B, size int) *vfs.File {
-	v := synclogtest.NewCluster(b, 1, 1<<40).Open(b, nil)
+	v := vfstest.NewSyncLogCluster(b, 1, 1<<40).Open(b, nil)
 	f := create(b, v, "f")
 	p := pattern(1<<20, 1)
 	for off := 0; off < size; off += len(p) {
@@ -61,7 +61,7 @@ func BenchmarkSequentialRead(b *testing.B) {
 func BenchmarkSmallFile(b *testing.B) {
 	for _, size := range []int{4 << 10, 20 << 10} {
 		b.Run(fmt.Sprint(size>>10, "K"), func(b *testing.B) {
-			c := synclogtest.NewCluster(b, 1, 1<<40)
+			c := vfstest.NewSyncLogCluster(b, 1, 1<<40)
 			v := c.Open(b, nil)
 			p := pattern(size, 1)
 			b.ReportAllocs()
@@ -86,7 +86,7 @@ func BenchmarkPackedFileHeld(b *testing.B) { benchmarkHeld(b, 12<<10) }
 func BenchmarkTinyFileHeld(b *testing.B) { benchmarkHeld(b, 100) }
 
 func benchmarkHeld(b *testing.B, size int) {
-	c := synclogtest.NewCluster(b, 1, 1<<40)
+	c := vfstest.NewSyncLogCluster(b, 1, 1<<40)
 	c.Chunks.Discard(true)
 	v, _ := c.OpenLeased(b, nil)
 	p := pattern(size, 1)
@@ -129,7 +129,7 @@ func BenchmarkRandomRead4K(b *testing.B) {
 }
 
 func BenchmarkGetAttr(b *testing.B) {
-	v := synclogtest.NewCluster(b, 1, 1<<40).Open(b, nil)
+	v := vfstest.NewSyncLogCluster(b, 1, 1<<40).Open(b, nil)
 	for b.Loop() {
 		if _, err := v.GetAttr(bg, honeyant.RootIno); err != nil {
 			b.Fatal(err)
@@ -140,7 +140,7 @@ func BenchmarkGetAttr(b *testing.B) {
 // BenchmarkListRemembered lists a large directory that is remembered whole.
 func BenchmarkListRemembered(b *testing.B) {
 	const files = 20_000
-	c := synclogtest.NewCluster(b, 1, 1<<40)
+	c := vfstest.NewSyncLogCluster(b, 1, 1<<40)
 	maker := c.Open(b, nil)
 	dir := mkdir(b, maker, honeyant.RootIno, "d")
 	for i := range files {

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -128,7 +127,7 @@ func TestAllNodesTellTheSameBlocks(t *testing.T) {
 
 func sameBlocks(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	var mounts []*keepingMount
 	for range 3 {
 		v, _ := c.OpenLeased(t, nil)

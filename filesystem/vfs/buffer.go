@@ -8,7 +8,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
-	"github.com/honeyant/honeyant/filesystem/vfs/dirty"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 )
 
@@ -148,7 +147,7 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 		if killPriv {
 			b.KillPriv()
 		}
-		in.dirty = in.dirty.Insert(&dirty.Run{Off: at, Buf: b})
+		in.dirty = in.dirty.Insert(&DirtyRun{Off: at, Buf: b})
 	}
 	if len(in.dirty) >= maxRuns || memory.Pressed(in.dirtyBytes) {
 		wr.startWriteback(in)
@@ -157,7 +156,7 @@ func (wr *writer) buffer(ctx context.Context, in *inode, p []byte, off int64, w 
 }
 
 // enlarge moves a run to a buffer of the next class, and reports whether it could. in.mu is held.
-func (wr *writer) enlarge(in *inode, memory *buffers.Account, r *dirty.Run, killPriv bool) bool {
+func (wr *writer) enlarge(in *inode, memory *buffers.Account, r *DirtyRun, killPriv bool) bool {
 	if r.Buf.Class >= memory.Top() {
 		return false
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
 // Closed files are stored as soon as they fill a pack. No time passes here, so the flusher is idle,
@@ -59,7 +59,7 @@ func TestCrashAmongQueuedPacks(t *testing.T) {
 	const storeTime, files, size = 100 * time.Millisecond, 120, 64 << 10
 	for _, synced := range []int{0, files / 2, files - 20, files - 1} { // stored, queued, last in the queue, dirty
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 3, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 			a, cut := wire(t, c)
 			d := mkdir(t, a, honeyant.RootIno, "d")
 			proveQuick(t, a, d)

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -33,7 +32,7 @@ type closed struct {
 // to be stored.
 func closeSlowly(t *testing.T, change func(*vfs.Options)) *closed {
 	t.Helper()
-	r := &closed{c: synclogtest.NewCluster(t, 2, 1<<30), data: pattern(100_000, 1)}
+	r := &closed{c: vfstest.NewSyncLogCluster(t, 2, 1<<30), data: pattern(100_000, 1)}
 	r.v, r.s = r.c.OpenLeased(t, change)
 	r.d = mkdir(t, r.v, honeyant.RootIno, "d")
 	save(t, r.v, r.d, "other", nil)

@@ -7,14 +7,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
+	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // conflict makes a file's descriptors report that a change did not take effect. The leader enters
 // that in the record of losses. If kept is not nil, all uncommitted bytes go there: they build on a
 // content that the file no longer has.
-func (wr *writer) conflict(l losses.Loss, kept *metacache.Copy) {
+func (wr *writer) conflict(l session.Loss, kept *metacache.Copy) {
 	l.Err = honeyant.E("volume.Flush", honeyant.Unavailable, fmt.Sprintf("inode %d", l.Ino), metacache.ErrConflict)
 	wr.o.Log.Warn("another machine changed a file while this one was silent", "inode", uint64(l.Ino))
 	in, done := wr.inodes.peekLocked(l.Ino)
@@ -27,14 +27,14 @@ func (wr *writer) conflict(l losses.Loss, kept *metacache.Copy) {
 
 // setAside is conflict for changes that fencing has refused. l has the cause. The expected content
 // stays: the copy may not be made yet, and is to be based on that.
-func (wr *writer) setAside(l losses.Loss, kept *metacache.Copy) {
+func (wr *writer) setAside(l session.Loss, kept *metacache.Copy) {
 	in, done := wr.inodes.peekLocked(l.Ino)
 	defer done()
 	wr.divert(in, l, kept)
 }
 
 // divert implements both. in may be nil; otherwise in.mu is held.
-func (wr *writer) divert(in *inode, l losses.Loss, kept *metacache.Copy) {
+func (wr *writer) divert(in *inode, l session.Loss, kept *metacache.Copy) {
 	if in != nil {
 		l.Dir, l.Name = in.parent, in.name
 		in.forgetContent()

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
@@ -48,7 +47,7 @@ func readFile(t testing.TB, v *vfs.Volume, dir honeyant.Ino, name string) []byte
 // Reading many small files costs a few requests, reading them again none.
 func TestSmallFilesAreReadFromPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		const files = 100
 		dir := mkdir(t, w, honeyant.RootIno, "d")
@@ -92,7 +91,7 @@ func TestSmallFilesAreReadFromPages(t *testing.T) {
 // only lists soon gets only names again.
 func TestTreeIsReadByListings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		const dirs, files = 20, 50
 		var all []honeyant.Ino
@@ -141,7 +140,7 @@ func TestTreeIsReadByListings(t *testing.T) {
 // What lies in chunks is loaded for the files that are read next, a chunk that several share once.
 func TestNeighboursAreLoaded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		const files, size = 60, 10_000
 		dir := mkdir(t, w, honeyant.RootIno, "d")
@@ -174,7 +173,7 @@ func TestNeighboursAreLoaded(t *testing.T) {
 // Contents that are remembered name chunks; when these are gone newer extents are asked for.
 func TestRememberedChunkIsGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		ino := makeFile(t, w, honeyant.RootIno, "f", pattern(10_000, 1))
 		v, s := c.OpenLeased(t, nil)
@@ -220,7 +219,7 @@ func TestUnlinkWhileOpenElsewhere(t *testing.T) {
 		for _, same := range []bool{false, true} {
 			t.Run(fmt.Sprint(c.name, same), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					cl := synclogtest.NewCluster(t, 1, 1<<30)
+					cl := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 					v, s, way := openOverRoad(t, cl, [2]uint64{1, 2}, func(o *vfs.Options) { o.NoJournal = !c.journal })
 					content := pattern(10_000, 7)
 					dir := mkdir(t, v, honeyant.RootIno, "d")
@@ -293,7 +292,7 @@ func outlive(t *testing.T, seed uint64, journal bool) {
 	if journal { // who is cut off for longer than its leases last counts as crashed
 		longest, most, slow = 300*time.Millisecond, 10*time.Millisecond, 20
 	}
-	c := synclogtest.NewCluster(t, 1, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	var volumes []*vfs.Volume
 	var roads []*rpctest.Road
 	var sessions []*vfstest.Leased
@@ -393,7 +392,7 @@ func openAndUnlink(t *testing.T, v *vfs.Volume, dir honeyant.Ino, rng *rand.Rand
 // One reply has all that a program asks about a name, and none of it outlives a change.
 func TestLookupBringsTheDetails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		dir := mkdir(t, w, honeyant.RootIno, "d")
 		if _, err := w.Make(bg, vfs.NewNode{Parent: honeyant.RootIno, Name: "link", Mode: honeyant.ModeSymlink, Target: "d/f"}); err != nil {
@@ -435,7 +434,7 @@ func TestLookupBringsTheDetails(t *testing.T) {
 func TestStartsOfLargeFilesAreLoaded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const files, size, start = 48, 300 << 10, 128 << 10
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		dir := mkdir(t, w, honeyant.RootIno, "d")
 		var byName []int

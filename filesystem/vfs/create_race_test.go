@@ -11,13 +11,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 )
 
 // An exclusive create waits for the leader. Its file counts as open meanwhile, whoever removes it.
 func TestCreateOpensAFileThatIsRemovedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, _, _ := openOverBoundedRoad(t, c, [2]uint64{1, 2}, 20*time.Millisecond, 20, nil)
 		fs := vfstest.OverVolume(v)
 		for n := range 300 {

@@ -6,14 +6,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
 // Another machine may make a symbolic link between the kernel's lookup and its create. open(2) must
 // then follow the link, and only O_EXCL may give EEXIST.
 func TestUncheckedCreateMeetsASymlink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v := c.Open(t, func(*vfs.Options) {})
 		_, err := v.Make(bg, vfs.NewNode{Parent: honeyant.RootIno, Name: "f", Mode: honeyant.ModeSymlink | 0o777, Target: "g"})
 		if err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -41,7 +40,7 @@ func TestAcceptedWritesFindTheirPlace(t *testing.T) {
 		t.Run(fmt.Sprintf("leased=%t", leased), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const capacity, each = 24 << 20, 300_000
-				c := synclogtest.NewCluster(t, 3, capacity)
+				c := vfstest.NewSyncLogCluster(t, 3, capacity)
 				slow := func(ctx context.Context, _ honeyant.ChunkID, _ int) error {
 					time.Sleep(300 * time.Millisecond)
 					return nil
@@ -126,7 +125,7 @@ func TestAcceptedWritesFindTheirPlace(t *testing.T) {
 // by close.
 func TestSmallFilesInAFullCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 4<<20)
+		c := vfstest.NewSyncLogCluster(t, 3, 4<<20)
 		v, _ := c.OpenLeased(t, nil)
 		dir := mkdir(t, v, honeyant.RootIno, "d")
 		make := func(name string, n int) (*vfs.File, error) {
@@ -194,7 +193,7 @@ func TestSmallFilesInAFullCluster(t *testing.T) {
 // is lost.
 func TestFullMetadataAreToldAtTheCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		dir := mkdir(t, v, honeyant.RootIno, "d")
 		touch := func(name string) error {
@@ -255,7 +254,7 @@ func TestFullMetadataAreToldAtTheCall(t *testing.T) {
 // Writes to a held file succeed as soon as the leader has room again.
 func TestWritesGoOnWhenMetadataHaveRoomAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		f := create(t, v, "f")
 		defer closeFile(t, f)
@@ -281,7 +280,7 @@ func TestWritesGoOnWhenMetadataHaveRoomAgain(t *testing.T) {
 // others have: later there would be no place for it, and the program is gone.
 func TestFullStoreOfAPolicyIsToldAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		full := func() *honeyant.Map {
 			m := c.Map()
 			m.Stores[0].Available = 0
@@ -309,7 +308,7 @@ func TestFullStoreOfAPolicyIsToldAtOnce(t *testing.T) {
 // A write is not refused because of a policy that was replaced long ago.
 func TestOldPolicyRefusesNoWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		var full atomic.Bool
 		v, _ := c.OpenLeased(t, func(o *vfs.Options) {
 			o.Map = func() *honeyant.Map {
@@ -336,7 +335,7 @@ func TestOldPolicyRefusesNoWrite(t *testing.T) {
 // Small files that are closed together are not packed into a chunk that no store can take.
 func TestSmallFilesWithoutStores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		v, _ := c.OpenLeased(t, func(o *vfs.Options) {
 			o.Map = func() *honeyant.Map { m := c.Map(); m.Stores = nil; return m }
 		})
@@ -356,7 +355,7 @@ func TestSmallFilesWithoutStores(t *testing.T) {
 // Other policies may fill a pinned store between a close and its upload, so the close must wait.
 func TestPinnedStoreFillsAfterClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 900<<20)
+		c := vfstest.NewSyncLogCluster(t, 3, 900<<20)
 		var full atomic.Bool
 		v, _ := c.OpenLeased(t, func(o *vfs.Options) {
 			o.Map = func() *honeyant.Map {

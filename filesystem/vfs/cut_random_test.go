@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/failpoint/failpointtest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
@@ -34,7 +34,7 @@ func TestWhatIsSyncedOutlivesCuts(t *testing.T) {
 }
 
 func cutRun(t *testing.T, seed uint64) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	failpointtest.On(t, seed, failpointtest.Random(seed)...)
 	a, cut := wire(t, c)
 	b, _ := c.OpenLeased(t, nil)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
+	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -32,7 +32,7 @@ type Dir struct {
 	name    string          // its name, to distinguish equal cookies
 	batch   uint32
 
-	told    losses.Mark
+	told    session.LossMark
 	closing sync.Once
 }
 
@@ -45,7 +45,7 @@ func (d *Dir) Sync(ctx context.Context) error { return d.sync(ctx, d.v.losses.Te
 // opened. It leaves an earlier loss to the next Sync.
 func (d *Dir) SyncSinceOpen(ctx context.Context) error { return d.sync(ctx, d.v.losses.Tell) }
 
-func (d *Dir) sync(ctx context.Context, tell func(honeyant.Ino, *losses.Mark) error) error {
+func (d *Dir) sync(ctx context.Context, tell func(honeyant.Ino, *session.LossMark) error) error {
 	ctx, cancel := d.v.o.within(ctx)
 	defer cancel()
 	if err := d.v.state.FlushFor(ctx, metacache.DurableChanges, 0); err != nil {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -62,7 +62,7 @@ func TestSyncedBytesSurvive(t *testing.T) {
 		for _, size := range []int{100, 20_000, 5 << 20} { // with the inode, in a pack, in chunks of its own
 			t.Run(fmt.Sprintf("%s of %d bytes", c.name, size), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					cluster := synclogtest.NewCluster(t, 2, 1<<30)
+					cluster := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 					a, cut := wire(t, cluster)
 					d := mkdir(t, a, honeyant.RootIno, "d")
 					_, f, err := a.Create(bg, vfs.NewNode{Parent: d, Name: "f", Mode: 0o644}, c.flags, true)
@@ -146,7 +146,7 @@ func TestSyncedNamesSurvive(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cluster := synclogtest.NewCluster(t, 2, 1<<30)
+				cluster := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 				a, cut := wire(t, cluster)
 				d := mkdir(t, a, honeyant.RootIno, "d")
 				f := save(t, a, d, "f", old)
@@ -176,7 +176,7 @@ func TestFsyncDoesNotWaitForOtherFiles(t *testing.T) {
 		t.Run(fmt.Sprintf("leases %v", leased), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const large, rate = 32 << 20, 1 << 20 // bytes, and of each upload in a second
-				c := synclogtest.NewCluster(t, 2, 1<<30)
+				c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 				memory := func(o *vfs.Options) { o.WriteMemory, o.Deadline = 64<<20, 30*time.Second }
 				v := c.Open(t, memory)
 				if leased {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -24,7 +24,7 @@ func TestEvictionLosesNoChange(t *testing.T) {
 	}
 	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 2, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 			v, _ := c.OpenLeased(t, func(o *vfs.Options) {
 				o.JournalMemory, o.FlushInterval = 100_000<<(seed%2), 100*time.Millisecond
 			})
@@ -54,7 +54,7 @@ func TestEvictionLosesNoChange(t *testing.T) {
 // would refuse them, and a sync would report that as a loss.
 func TestRemovedFileWithoutExtentsIsGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a := c.Open(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -81,7 +81,7 @@ func TestRemovedFileWithoutExtentsIsGone(t *testing.T) {
 func TestSyncPassesAnEviction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const memory, returnTime = 1 << 20, 3 * time.Second
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, func(o *vfs.Options) { o.JournalMemory = memory })
 		var returning atomic.Bool
 		slow := func([]meta.OpenFile) { returning.Store(true); time.Sleep(returnTime) }

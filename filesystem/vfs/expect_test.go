@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
 // A machine writes under a lease and is cut off before the commit. Its late commit overwrites
@@ -26,7 +26,7 @@ func TestLateCommitOverwritesNothing(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cluster := synclogtest.NewCluster(t, 2, 1<<30)
+				cluster := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 				a, cut := wire(t, cluster)
 				b, _ := cluster.OpenLeased(t, nil)
 				ino := save(t, a, honeyant.RootIno, "f", []byte("original."))

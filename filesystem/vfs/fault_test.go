@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -40,7 +39,7 @@ func failWrites(c *vfstest.Cluster, err error) {
 // opened later, since somebody knows.
 func TestLostWriteIsToldOncePerDescriptor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		g, idle := open(t, v, "f", readWrite), open(t, v, "f", readWrite)
@@ -79,7 +78,7 @@ func TestLostWriteIsToldOncePerDescriptor(t *testing.T) {
 // A store that fails in the middle is replaced by another; a short outage of all is waited for.
 func TestStoresFailAndComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 4, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 4, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		c.Chunks.Fail(1, true)
@@ -105,7 +104,7 @@ func TestStoresFailAndComeBack(t *testing.T) {
 
 func TestFullClusterIsNoSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 3<<20)
+		c := vfstest.NewSyncLogCluster(t, 2, 3<<20)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		var err error
@@ -134,7 +133,7 @@ func TestFullClusterIsNoSpace(t *testing.T) {
 // Dirty bytes are sent after FlushInterval without anybody asking.
 func TestFlushInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, w := c.Open(t, nil), c.Open(t, nil)
 		f := create(t, v, "f")
 		size := func() uint64 {
@@ -167,7 +166,7 @@ func TestFlushInterval(t *testing.T) {
 // V4: writers block when the memory is used up, and go on when the stores do.
 func TestWritersWaitForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v := c.Open(t, func(o *vfs.Options) { o.WriteMemory = 1 << 20 })
 		gate := make(chan struct{})
 		fn := func(ctx context.Context, _ honeyant.ChunkID, _ int) error {
@@ -218,7 +217,7 @@ func TestWritersWaitForMemory(t *testing.T) {
 // not lost if the outage was short.
 func TestNoQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		write(t, f, []byte("before"), 0)
@@ -254,7 +253,7 @@ func TestNoQuorum(t *testing.T) {
 // goes on.
 func TestFencedSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		first := c.NewSession(t)
 		fenced := make(chan vfs.Meta, 10)
 		v := c.Open(t, func(o *vfs.Options) {
@@ -302,7 +301,7 @@ func TestFencedSession(t *testing.T) {
 
 // V6: a chunk that is gone makes the reader ask for newer extents [25].
 func TestReaderRacesWithReclaim(t *testing.T) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	a, b := c.Open(t, nil), c.Open(t, nil)
 	f := create(t, a, "f")
 	write(t, f, pattern(50_000, 1), 0)
@@ -333,7 +332,7 @@ func TestReaderRacesWithReclaim(t *testing.T) {
 // A read waits for stores that restart, and ends at its deadline if they do not.
 func TestReadWaitsForStores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		write(t, f, pattern(50_000, 1), 0)
@@ -361,7 +360,7 @@ func TestReadWaitsForStores(t *testing.T) {
 // What is written while there is no live session waits for the next one.
 func TestWritesWaitForTheNextSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		first := c.NewSession(t)
 		v := c.Open(t, func(o *vfs.Options) { o.Meta = first })
 		f := create(t, v, "f")
@@ -388,7 +387,7 @@ func TestWritesWaitForTheNextSession(t *testing.T) {
 
 // V7: the low-water mark stays below every chunk on its way, and follows what is settled [10].
 func TestLowWaterMark(t *testing.T) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	s := c.NewSession(t)
 	v := c.Open(t, func(o *vfs.Options) { o.Meta = s })
 	var mu sync.Mutex
@@ -443,7 +442,7 @@ func TestLowWaterMark(t *testing.T) {
 // A policy that asks for more copies than it did when a chunk was placed makes the leader refuse
 // the commit: the chunk is placed anew, nothing is lost.
 func TestPolicyRaisedDuringWrite(t *testing.T) {
-	c := synclogtest.NewCluster(t, 3, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 	s := c.NewSession(t)
 	v := c.Open(t, func(o *vfs.Options) { o.Meta = s })
 	set := func(copies uint8) {
@@ -477,7 +476,7 @@ func TestPolicyRaisedDuringWrite(t *testing.T) {
 func TestRandomIOOverFailingStores(t *testing.T) {
 	seed := seedtest.One(t)
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		small := func(o *vfs.Options) { o.WriteMemory, o.ReadMemory = 256<<10, 256<<10 }
 		a, b := c.Open(t, small), c.Open(t, small)
 		var mu sync.Mutex // guards r
@@ -531,7 +530,7 @@ type slowMeta struct {
 
 // openSlow opens a volume over one.
 func openSlow(t *testing.T) (*vfstest.Cluster, *slowMeta, *vfs.Volume) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	s := &slowMeta{Session: c.NewSession(t)}
 	return c, s, c.Open(t, func(o *vfs.Options) { o.Meta = s })
 }
@@ -552,7 +551,7 @@ func (s *slowMeta) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 // under the next.
 func TestOpensDuringResetBelongToTheNewSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		first := &slowMeta{Session: c.NewSession(t)}
 		var v *vfs.Volume
 		reset := func() {
@@ -664,7 +663,7 @@ func TestWriteDuringCloseAndCommit(t *testing.T) {
 // is one for all its tries. Accepted bytes are stored later.
 func TestLastingConflictIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		s := c.NewSession(t)
 		v := c.Open(t, func(o *vfs.Options) { o.Meta = s })
 		before := func(op meta.Op) error {
@@ -695,7 +694,7 @@ func TestLastingConflictIsUnavailable(t *testing.T) {
 // A store that fails while it is written to is never replaced by another one of a node that has a
 // copy.
 func TestReplacementIsOnAnotherNode(t *testing.T) {
-	c := synclogtest.NewCluster(t, 4, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 4, 1<<30)
 	twoDisks := func() *honeyant.Map { // store 3 is in node 1, too
 		m := c.Map()
 		m.Stores[2].Node = 1

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -53,7 +52,7 @@ func stallUploads(c *vfstest.Cluster) (resume func()) {
 
 func TestWaitingWriteEndsWithItsLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		v := c.Open(t, func(o *vfs.Options) { o.WriteMemory = buffers.MinPool })
 		f := create(t, v, "f")
 		lockThrough(t, v, f)
@@ -76,7 +75,7 @@ func TestWaitingWriteEndsWithItsLock(t *testing.T) {
 
 func TestMappedPagesStayOutWhileAFencedFileIsOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		v := c.Open(t, nil)
 		f := create(t, v, "f")
 		lockThrough(t, v, f)
@@ -156,7 +155,7 @@ func TestBytesOfADeadSessionAreNotRestored(t *testing.T) {
 			defer left.Close()
 			return len(left.Runs)
 		}
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		v := c.Open(t, func(o *vfs.Options) { o.Arena = arena })
 		defer stallUploads(c)()
 		write(t, create(t, v, "f"), pattern(1<<20, 1), 0)

@@ -7,8 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
-	"github.com/honeyant/honeyant/filesystem/vfs/readahead"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
+	"github.com/honeyant/honeyant/filesystem/vfs/session"
 )
 
 // File is an open file description. Safe for concurrent use.
@@ -16,10 +15,10 @@ type File struct {
 	v     *Volume
 	in    *inode
 	f     OpenFlags
-	ahead readahead.Window
+	ahead readaheadWindow
 	made  bool        // the Create that opened the file also created it
 	eager atomic.Bool // see WithoutFlush
-	told  losses.Mark
+	told  session.LossMark
 	guard *fence.Descriptor
 
 	shuts   uint32      // inode.shuts at the open

@@ -7,7 +7,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -76,7 +75,7 @@ func (f files) Register(ctx context.Context, ino honeyant.Ino) error {
 }
 
 // Lose implements metacache.Files.
-func (f files) Lose(l losses.Loss) { f.v.writer.loseInode(l) }
+func (f files) Lose(l session.Loss) { f.v.writer.loseInode(l) }
 
 // HasLocks implements metacache.Files.
 func (f files) HasLocks(inos []honeyant.Ino) bool { return f.v.locks.Any(inos) }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -17,7 +17,7 @@ import (
 // Both machines agree on the first inode of a file, whoever saves it and whatever they have cached.
 func TestFirstInodeSurvivesOnlyRenamesOverIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		chance := rand.New(rand.NewPCG(1, 1))

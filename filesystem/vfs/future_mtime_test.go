@@ -8,14 +8,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // The writer, under its lease, shows the same times before the commit as all do after it.
 func TestAWriteEndsADateInTheFuture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		other, _ := c.OpenLeased(t, nil)
 		here, there := vfstest.OverVolume(v), vfstest.OverVolume(other)

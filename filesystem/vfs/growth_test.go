@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -37,7 +37,7 @@ func watchGrowth(t *testing.T, v *vfs.Volume, ino honeyant.Ino) (onlyGrown func(
 // Appends keep the proof, wherever they are made. No proof survives a change of the first bytes.
 func TestProofThatAFileHasOnlyGrown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		chance := rand.New(rand.NewPCG(1, 1))
@@ -102,7 +102,7 @@ func TestProofThatAFileHasOnlyGrown(t *testing.T) {
 // No version tells of bytes that are shown and then overwritten before their commit.
 func TestOverwrittenBufferEndsTheProof(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v, _ := synclogtest.NewCluster(t, 2, 1<<30).OpenLeased(t, nil)
+		v, _ := vfstest.NewSyncLogCluster(t, 2, 1<<30).OpenLeased(t, nil)
 		f := create(t, v, "log")
 		defer closeFile(t, f)
 		write(t, f, []byte("committed"), 0)

@@ -11,8 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/historytest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 )
@@ -32,7 +30,7 @@ type node struct {
 // goroutines that run at the same time allow.
 func TestHistoriesAreLinearizable(t *testing.T) {
 	for _, seed := range seedtest.Several(t, 2) {
-		var h *historytest.History
+		var h *vfstest.History
 		synctest.Test(t, func(t *testing.T) { h = historyRun(t, seed) })
 		if h.Check(t); t.Failed() {
 			t.Fatalf("seed %d", seed)
@@ -40,8 +38,8 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 	}
 }
 
-func historyRun(t *testing.T, seed uint64) *historytest.History {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+func historyRun(t *testing.T, seed uint64) *vfstest.History {
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	start := func(i int, stream uint64) *node {
 		n := &node{}
 		n.v, n.s, n.road = openOverBoundedRoad(t, c, [2]uint64{seed, stream}, 20*time.Millisecond, 20, func(o *vfs.Options) { o.TakeNames = i }) // 0: as many as fit
@@ -65,7 +63,7 @@ func historyRun(t *testing.T, seed uint64) *historytest.History {
 		return trouble(c, roads, rng.Uint64(), 500*time.Millisecond, 400*time.Millisecond)
 	}
 	end := begin()
-	h := historytest.Run(t, historytest.Options{
+	h := vfstest.RunHistory(t, vfstest.HistoryOptions{
 		Seed: seed, Nodes: 3, Clients: 2, Phases: 12, Phase: 15 * time.Second, Pause: 40 * time.Millisecond,
 		Use: func(i int, do func(vfstest.FS)) bool {
 			mu.Lock()

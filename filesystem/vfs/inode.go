@@ -11,11 +11,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
-	"github.com/honeyant/honeyant/filesystem/vfs/dirty"
 	"github.com/honeyant/honeyant/filesystem/vfs/extents"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
@@ -70,7 +68,7 @@ type inode struct {
 	locks      int              // nonzero if a lock was requested since it was opened
 
 	// Written bytes whose writeback has not started.
-	dirty       dirty.Runs
+	dirty       DirtyRuns
 	dirtyBytes  int64
 	dirtyLeased bool          // written under an exclusive lease
 	expected    meta.Content  // see expect.go
@@ -304,7 +302,7 @@ func (in *inode) timesKept() bool {
 
 // recordLoss records a loss of the file, which each File then reports once. Call it before waking
 // those who wait for the lost data (V9). in.mu is held.
-func (in *inode) recordLoss(l losses.Loss) {
+func (in *inode) recordLoss(l session.Loss) {
 	l.Ino, l.Dir, l.Name = in.ino, in.parent, in.name
 	in.changes.number++
 	in.changes.growth = 0

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -28,7 +28,7 @@ func TestEmptiedDirectoriesComeWhole(t *testing.T) {
 // With known nothing is looked up meanwhile, as by a program whose kernel has been told all names.
 func emptyDirectories(t *testing.T, sorted, known bool) {
 	const dirs, files, each, road = 20, 30, time.Millisecond, 20 * time.Millisecond
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	a, _ := c.OpenLeased(t, nil)
 	v, s := c.OpenLeased(t, nil)
 	top := mkdir(t, a, honeyant.RootIno, "top")
@@ -98,7 +98,7 @@ func emptyDirectories(t *testing.T, sorted, known bool) {
 // together: names with their bytes, those of half an interval at a time.
 func TestHeldChangesGoTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		save(t, v, d, "first", pattern(1000, 1))
@@ -135,7 +135,7 @@ func TestHeldChangesGoTogether(t *testing.T) {
 func TestEmptiedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const each, files, rounds = 2, 100, 20
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		v, s := c.OpenLeased(t, nil)
 		dirs := plant(t, a, each*rounds, files)

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -22,7 +21,7 @@ import (
 // is told so by that very call: a file whose fsync returned nothing is there.
 func TestSyncNeverAnswersBeforeItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		c.Level = withoutLateChanges
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
@@ -78,7 +77,7 @@ func TestSyncNeverAnswersBeforeItsResult(t *testing.T) {
 // else.
 func TestRefusalsConcernTheirFilesOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		c.Level = withoutLateChanges
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
@@ -150,7 +149,7 @@ func TestRefusalsConcernTheirFilesOnly(t *testing.T) {
 // the one that took its name.
 func TestNothingIsBuiltOnWhatWasRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		c.Level = withoutLateChanges
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
@@ -191,7 +190,7 @@ func TestNothingIsBuiltOnWhatWasRefused(t *testing.T) {
 // fsync hears of it.
 func TestDeletedFilesTakeNoChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		d, other := mkdir(t, v, honeyant.RootIno, "d"), mkdir(t, v, honeyant.RootIno, "other")
 		for n := range 20 {
@@ -224,7 +223,7 @@ func TestDeletedFilesTakeNoChanges(t *testing.T) {
 // waits, so that programs hear of it themselves.
 func TestCloseTellsAfterALoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		kept := save(t, v, d, "kept", pattern(10_000, 1))
@@ -269,7 +268,7 @@ func TestCloseTellsAfterALoss(t *testing.T) {
 // A new file whose bytes are lost does not take the place of an old one: the rename fails.
 func TestLostFileReplacesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		save(t, v, d, "config", pattern(10_000, 1))
@@ -299,7 +298,7 @@ func TestNothingLandsBehindALoss(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := synclogtest.NewCluster(t, 2, 1<<30)
+				c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 				v := c.Open(t, nil)
 				from, f := create(t, v, "from"), create(t, v, "f")
 				write(t, from, pattern(300_000, 0), 0)
@@ -351,7 +350,7 @@ func (p *picky) DoLeased(ctx context.Context, op meta.Op, w meta.Want) (meta.Rep
 // A change that the leader cannot take at all is lost alone.
 func TestOneBadRecordIsLostAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		s := &picky{c.NewLeased(t, nil), 0o707}
 		v := c.Open(t, func(o *vfs.Options) { o.Meta = s })
 		time.Sleep(3 * time.Second) // it has leases by then

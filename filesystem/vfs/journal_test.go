@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
@@ -52,7 +51,7 @@ func load(t testing.TB, v *vfs.Volume, ino honeyant.Ino) []byte {
 // same.
 func TestSoleUserMakesFilesLocally(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, sa := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -86,7 +85,7 @@ func TestSoleUserMakesFilesLocally(t *testing.T) {
 // goes on by itself.
 func TestNumbersDoNotRunOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, s := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
 		save(t, a, d, "first", nil)
@@ -134,7 +133,7 @@ func TestChangesSurviveInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		for round := range 20 {
-			c := synclogtest.NewCluster(t, 2, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 			a, cut := wire(t, c)
 			d := mkdir(t, a, honeyant.RootIno, "d")
 			if err := a.Sync(bg); err != nil {
@@ -191,7 +190,7 @@ func TestRenameReplacesWholeFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		for range 30 {
-			c := synclogtest.NewCluster(t, 2, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 			a, cut := wire(t, c)
 			d := mkdir(t, a, honeyant.RootIno, "d")
 			save(t, a, d, "config", pattern(20_000, 0))
@@ -242,7 +241,7 @@ func TestRenameReplacesWholeFiles(t *testing.T) {
 // descriptor and by the next Sync, and goes on.
 func TestLostLeaseIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -292,7 +291,7 @@ func TestLostLeaseIsTold(t *testing.T) {
 // What stat tells of a file's times does not change when its bytes are committed.
 func TestTimesStayAtCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		leased, _ := c.OpenLeased(t, nil)
 		for name, v := range map[string]*vfs.Volume{"leased": leased, "plain": c.Open(t, nil)} {
 			d := mkdir(t, v, honeyant.RootIno, name)
@@ -328,7 +327,7 @@ func TestTimesStayAtCommit(t *testing.T) {
 // page at a time.
 func TestGivenBackFilesAreFoundByPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, func(o *vfs.Options) { o.JournalMemory = 200_000 })
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		const files = 2000
@@ -360,7 +359,7 @@ func TestGivenBackFilesAreFoundByPages(t *testing.T) {
 func TestLargeDirectoryIsTakenInParts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const files = 9000
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		root := honeyant.Ino(honeyant.RootIno)
 		name := func(n int) string { return fmt.Sprintf("f%05d", n) }
@@ -439,7 +438,7 @@ func TestLeasesComeBesideDeletions(t *testing.T) {
 		t.Run(fmt.Sprintf("told=%v", told), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const files = 500
-				c := synclogtest.NewCluster(t, 2, 1<<30)
+				c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 				a, _ := c.OpenLeased(t, nil)
 				v, s := c.OpenLeased(t, nil)
 				d := mkdir(t, a, honeyant.RootIno, "d")
@@ -504,7 +503,7 @@ func first(entry string) string { name, _, _ := strings.Cut(entry, " "); return 
 // deleted.
 func TestLargeDirectoryStaysHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, func(o *vfs.Options) { o.JournalMemory = 400_000 })
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		const files = 4500 // more names than one Take tells
@@ -551,7 +550,7 @@ func TestOpenFlushComesFirst(t *testing.T) {
 	seed := seedtest.One(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 4))
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		b, _ := c.OpenLeased(t, nil)
 		for round := range 30 {
 			cut := &atomic.Bool{}
@@ -601,7 +600,7 @@ func TestOpenFlushComesFirst(t *testing.T) {
 // went to the leader before it was deleted, nor if the answer to its deletion is not there yet.
 func TestDeletedFilesAreClaimed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, s := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
 		beginRun(t, a, d)
@@ -642,7 +641,7 @@ func TestDeletedFilesAreClaimed(t *testing.T) {
 // be covered by that one: it is not remembered, since nobody would be recalled when it changes.
 func TestAnswersUnderAReturningLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, s := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -682,7 +681,7 @@ func TestAnswersUnderAReturningLease(t *testing.T) {
 // Who asks the leader by number finds what was published.
 func TestPublish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		beginRun(t, v, d)

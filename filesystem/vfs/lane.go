@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/forecast"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/backlog"
+	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -36,7 +36,7 @@ const (
 type lane struct {
 	policy         honeyant.Policy
 	memory         *buffers.Account
-	backlog        *backlog.Backlog // of its writebacks
+	backlog        *session.Backlog // of its writebacks
 	uploads, packs syncx.Turn
 	probes         syncx.Turn // held by the chunk that is tried next while the lane fails
 
@@ -90,7 +90,7 @@ func (ls *lanes) of(policy honeyant.Policy) *lane {
 		return l
 	}
 	l := &lane{
-		policy: policy, memory: ls.pool.NewAccount(), backlog: backlog.New(metacache.MostLate * ls.o.FlushInterval),
+		policy: policy, memory: ls.pool.NewAccount(), backlog: session.NewBacklog(metacache.MostLate * ls.o.FlushInterval),
 		uploads: syncx.New(maxUploads), packs: syncx.New(maxPacking), probes: syncx.New(1), line: forecast.New(maxUploads),
 	}
 	l.working, l.fail = context.WithCancel(context.Background())

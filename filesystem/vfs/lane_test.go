@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -47,7 +47,7 @@ func TestOneChunkDoesNotCloseItsLane(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cluster := synclogtest.NewCluster(t, 3, 1<<30)
+				cluster := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 				link := &smallChunksOnly{Chunks: cluster.Chunks, delay: c.delay}
 				v, _ := cluster.OpenLeased(t, func(o *vfs.Options) { o.Chunks, o.Deadline = link, 30*time.Second })
 				large, small := create(t, v, "large"), create(t, v, "small")

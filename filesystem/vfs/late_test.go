@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -49,7 +48,7 @@ type lateRig struct {
 }
 
 func newLateRig(t *testing.T) *lateRig {
-	r := &lateRig{c: synclogtest.NewCluster(t, 3, 1<<30)}
+	r := &lateRig{c: vfstest.NewSyncLogCluster(t, 3, 1<<30)}
 	v, s := r.c.OpenLeased(t, func(o *vfs.Options) { o.Deadline = 30 * time.Second })
 	r.v = v
 	write := func(ctx context.Context, _ honeyant.ChunkID, _ int) error { return r.stores.pass(ctx) }
@@ -204,7 +203,7 @@ func slowLink(rate int64, inTurn bool) *func(context.Context, honeyant.ChunkID, 
 // much the link carries.
 func TestSmallFilesBesideALargeOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 4<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 4<<30)
 		v, _ := c.OpenLeased(t, func(o *vfs.Options) { o.Deadline, o.WriteMemory = 30*time.Second, 128<<20 })
 		c.Chunks.BeforeWrite.Store(slowLink(600_000, true))
 		f := create(t, v, "large")
@@ -238,7 +237,7 @@ func TestSmallFilesBesideALargeOne(t *testing.T) {
 func TestManyFilesOverASlowLink(t *testing.T) {
 	for _, size := range []int{3 << 10, 60 << 10, 1 << 20} {
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 3, 4<<30)
+			c := vfstest.NewSyncLogCluster(t, 3, 4<<30)
 			v, _ := c.OpenLeased(t, func(o *vfs.Options) { o.Deadline, o.WriteMemory = 30*time.Second, 128<<20 })
 			c.Chunks.BeforeWrite.Store(slowLink(1<<20, false))
 			for n := range 150 << 20 / size {
@@ -267,7 +266,7 @@ func TestSlowLinksAreKeptBusy(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%d-%d-%v", tc.rate>>10, tc.memory>>20, tc.program), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := synclogtest.NewCluster(t, 3, 4<<30)
+				c := vfstest.NewSyncLogCluster(t, 3, 4<<30)
 				v, _ := c.OpenLeased(t, func(o *vfs.Options) { o.Deadline, o.WriteMemory = 30*time.Second, tc.memory })
 				c.Chunks.BeforeWrite.Store(slowLink(tc.rate, false))
 				c.Chunks.Discard(true)

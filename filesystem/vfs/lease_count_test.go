@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
@@ -39,7 +38,7 @@ func TestLeasesAreHeldWhereTheyAreCounted(t *testing.T) {
 		t.Run(fmt.Sprintf("troubled=%v", troubled), func(t *testing.T) {
 			seed := seedtest.One(t)
 			synctest.Test(t, func(t *testing.T) {
-				c := synclogtest.NewCluster(t, 2, 1<<30)
+				c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 				var volumes []*vfs.Volume
 				var roads []*rpctest.Road
 				for i := range 3 {
@@ -134,7 +133,7 @@ func disorder(v *vfs.Volume, r *rand.Rand) {
 // that are held, not all that were.
 func TestManyFilesLeaveNoLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, func(o *vfs.Options) { o.JournalMemory = 300_000 })
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		const files = 2000
@@ -159,7 +158,7 @@ func TestManyFilesLeaveNoLeases(t *testing.T) {
 // A directory that grows past the memory for held records is returned.
 func TestGrowingDirectoryIsEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		v, _ := c.OpenLeased(t, func(o *vfs.Options) { o.JournalMemory = 100_000 })
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		for n := range 2000 {

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/failpoint/failpointtest"
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	"github.com/honeyant/honeyant/internal/seedtest"
@@ -93,7 +92,7 @@ func TestNamesAreLinearizable(t *testing.T) {
 
 func linearRun(t *testing.T, seed uint64) (sessions []*vfstest.Leased) {
 	t.Logf("seed %d", seed)
-	c := synclogtest.NewCluster(t, 1, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	failpointtest.On(t, seed, failpointtest.Random(seed)...)
 	var volumes []*vfs.Volume
 	var roads []*rpctest.Road

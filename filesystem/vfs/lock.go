@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/filesystem/vfs/locks"
-	"github.com/honeyant/honeyant/filesystem/vfs/locks/waiters"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/feature"
@@ -60,7 +59,7 @@ type lockCalls struct {
 	fences *fence.Table
 	locks  *locks.Table
 
-	waiters *waiters.Table
+	waiters *locks.Waiters
 	paces   lockPaces
 
 	joining syncx.Turn // keeps JoinLock from joining an owner that it is about to refuse

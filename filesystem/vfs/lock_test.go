@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -24,7 +23,7 @@ import (
 // error.
 func TestLocksOfAFileThatTheLeaderDoesNotKnow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		dir := mkdir(t, v, honeyant.RootIno, "d")
 		made := func(name string) *vfs.File {
@@ -73,7 +72,7 @@ func posixLock(owner uint64, write bool) meta.FileLock {
 // with what was written under them.
 func TestLocksUnderALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, asked := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		f := create(t, a, "f")
@@ -126,7 +125,7 @@ func TestLocksUnderALease(t *testing.T) {
 // written to it.
 func TestLockedFilesAreTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, sa := c.OpenLeased(t, nil)
 		closeFile(t, create(t, a, "f"))
 		if err := errors.Join(a.Close(bg), sa.Close(bg)); err != nil {
@@ -159,7 +158,7 @@ func TestLockedFilesAreTaken(t *testing.T) {
 // any, and those that there are stay.
 func TestLocksAreToldLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, asked := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		f := create(t, a, "f")
@@ -194,7 +193,7 @@ func TestLocksHoldNoFlushUp(t *testing.T) {
 		t.Run(fmt.Sprintf("deleted %v", deleted), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const files = 1000
-				c := synclogtest.NewCluster(t, 3, 1<<30)
+				c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 				v, asked := c.OpenLeased(t, func(o *vfs.Options) { o.JournalMemory = 400_000 })
 				d := mkdir(t, v, honeyant.RootIno, "d")
 				slow := func(op meta.Op, do func()) {
@@ -255,7 +254,7 @@ func TestLocksHoldNoFlushUp(t *testing.T) {
 // else can change the file: steps of a counter under locks were lost.
 func TestLeaseOnAnOpenFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, asked := c.OpenLeased(t, nil)
 		b, sb := c.OpenLeased(t, nil)
 		closeFile(t, create(t, a, "f"))
@@ -303,7 +302,7 @@ func TestCountingUnderLocks(t *testing.T) {
 }
 
 func countUnderLocks(t *testing.T, seed uint64) {
-	c := synclogtest.NewCluster(t, 3, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 	const nodes, bursts, steps = 3, 10, 20
 	var group sync.WaitGroup
 	var swapped atomic.Int64
@@ -340,7 +339,7 @@ func TestCurrentFilesShowTheLastHoldersWrites(t *testing.T) {
 	var current, behind int
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
-			c, r := synclogtest.NewCluster(t, 3, 1<<30), rand.New(rand.NewPCG(seed, 0))
+			c, r := vfstest.NewSyncLogCluster(t, 3, 1<<30), rand.New(rand.NewPCG(seed, 0))
 			var volumes [2]*vfs.Volume
 			var files [2]*vfs.File
 			for n := range volumes {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/buffers/twins"
-	"github.com/honeyant/honeyant/filesystem/vfs/locks/waiters"
+	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
+	"github.com/honeyant/honeyant/filesystem/vfs/locks"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
@@ -92,8 +92,8 @@ func (lc *lockCalls) lockAtOnce(ctx context.Context, ino honeyant.Ino, lock meta
 	}
 }
 
-func (lc *lockCalls) newWaiters() *waiters.Table {
-	return waiters.New(waiters.Options{
+func (lc *lockCalls) newWaiters() *locks.Waiters {
+	return locks.NewWaiters(locks.WaiterOptions{
 		Volume:       lc.o.Volume,
 		Session:      func() honeyant.SessionID { return lc.link.Current().Meta.ID() },
 		Owns:         func(ino honeyant.Ino, lock meta.FileLock) bool { return len(lc.locks.Own(ino, lock)) > 0 },
@@ -117,7 +117,7 @@ func (lc *lockCalls) worthKeeping(ino honeyant.Ino) bool {
 	}
 	in, done := lc.inodes.peekLocked(ino)
 	defer done()
-	return in != nil && !twins.Fit(in.size())
+	return in != nil && !buffers.FitTwins(in.size())
 }
 
 // awaitNoRival is locks.Options.AwaitNoRival.

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	format "github.com/honeyant/honeyant/internal/rpc/wire"
@@ -40,7 +39,7 @@ const beforeQueues = format.Level(feature.LockQueues - 1)
 
 func withLocks(t *testing.T, level format.Level, machines int, test func(r *lockRig)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &lockRig{t: t, c: synclogtest.NewClusterAt(t, 3, 1<<30, level)}
+		r := &lockRig{t: t, c: vfstest.NewSyncLogClusterAt(t, 3, 1<<30, level)}
 		server := metaclient.NewServer(metaclient.ServerOptions{Leader: func() (*meta.Leader, bool) { return r.c.Leader, true }})
 		for n := range machines {
 			road := rpctest.NewRoad(rpctest.Within(1, server), time.Hour, 1, 1, 1)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -31,7 +31,7 @@ func TestMappedWritesWithoutALockAreNoted(t *testing.T) {
 		"a late writeback":         {&whole, "before", false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			v, _ := synclogtest.NewCluster(t, 2, 1<<30).OpenLeased(t, nil)
+			v, _ := vfstest.NewSyncLogCluster(t, 2, 1<<30).OpenLeased(t, nil)
 			ok := func(err error) {
 				if err != nil {
 					t.Fatal(name, err)
@@ -72,7 +72,7 @@ func TestMappedWritesWithoutALockAreNoted(t *testing.T) {
 // A program that starts again must not wipe out what its last run did.
 func TestMappingsOfEarlierOpensStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v, _ := synclogtest.NewCluster(t, 2, 1<<30).OpenLeased(t, nil)
+		v, _ := vfstest.NewSyncLogCluster(t, 2, 1<<30).OpenLeased(t, nil)
 		closeFile(t, create(t, v, "f"))
 		for n := range 6 {
 			f := open(t, v, "f", readWrite)

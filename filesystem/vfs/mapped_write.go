@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
+	"github.com/honeyant/honeyant/filesystem/vfs/session"
 )
 
 // Mappings lists the files whose mapped pages this machine has lately written without a lock.
@@ -46,5 +46,5 @@ func (f *File) noteRefused(err error, n int) {
 	}
 	f.in.mu.Lock()
 	defer f.in.mu.Unlock()
-	f.in.recordLoss(losses.Loss{Bytes: int64(n), Err: err})
+	f.in.recordLoss(session.Loss{Bytes: int64(n), Err: err})
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -23,7 +22,7 @@ func TestSuiteLeased(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			vfstest.Suite(t, func(t *testing.T) (a, b vfstest.FS) {
-				cluster := synclogtest.NewCluster(t, 3, 1<<30)
+				cluster := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 				va, _ := cluster.OpenLeased(t, change)
 				vb, _ := cluster.OpenLeased(t, change)
 				return vfstest.OverVolume(va), vfstest.OverVolume(vb)
@@ -61,7 +60,7 @@ func names(t testing.TB, v *vfs.Volume, dir honeyant.Ino) (list []string) {
 // Everything that a does is seen by b's next call and by a's own, whatever both remember.
 func TestEveryChangeIsSeen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		fresh := c.Open(t, nil) // remembers nothing
@@ -177,7 +176,7 @@ func TestEveryChangeIsSeen(t *testing.T) {
 // What is known costs no request, and neither does what a directory is known not to have.
 func TestWarmTreeCostsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		v, s := c.OpenLeased(t, nil)
 		d := mkdir(t, v, honeyant.RootIno, "d")
 		for i := range 100 {
@@ -230,7 +229,7 @@ func TestWarmTreeCostsNothing(t *testing.T) {
 
 // Many at once over little memory; the race detector looks on.
 func TestManyAtOnceOverLittleMemory(t *testing.T) {
-	c := synclogtest.NewCluster(t, 1, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	a, _ := c.OpenLeased(t, func(o *vfs.Options) { o.NameMemory = 8000 })
 	b, _ := c.OpenLeased(t, nil)
 	var all sync.WaitGroup
@@ -262,7 +261,7 @@ func TestManyAtOnceOverLittleMemory(t *testing.T) {
 // directory, knows that there are none, until somebody sets one.
 func TestNoXattrsAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		a, asked := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, b, honeyant.RootIno, "d")

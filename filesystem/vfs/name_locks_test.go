@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -80,7 +79,7 @@ type rivals struct {
 func withRivals(t *testing.T, name string, test func(*rivals)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			r := &rivals{T: t, c: synclogtest.NewCluster(t, 2, 1<<30)}
+			r := &rivals{T: t, c: vfstest.NewSyncLogCluster(t, 2, 1<<30)}
 			r.a, r.cut = wire(t, r.c)
 			defer r.cut.Store(false)
 			r.b, _ = r.c.OpenLeased(t, nil)
@@ -208,7 +207,7 @@ func TestNameThatWasTakenMeanwhileExists(t *testing.T) {
 
 func TestUnpackingStaysLocal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		const commit = time.Millisecond
 		c.SlowCommits(commit)
@@ -236,7 +235,7 @@ func TestSlowRemovalLosesNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := synclogtest.NewCluster(t, 2, 1<<30)
+				c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 				v, _ := c.OpenLeased(t, nil)
 				beginRun(t, v, honeyant.RootIno)
 				closeFile(t, create(t, v, "new"))

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -31,7 +30,7 @@ func (g *grudging) DoLeased(ctx context.Context, op meta.Op, w meta.Want) (meta.
 func TestARefusedLeaseDoesNotMeanUnused(t *testing.T) {
 	for refusals := range int64(4) {
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 3, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 			s := &grudging{Leased: c.NewLeased(t, nil)}
 			here := vfs.Observer{Volume: c.Open(t, func(o *vfs.Options) { o.Meta = s })}
 			other, _ := c.OpenLeased(t, nil)

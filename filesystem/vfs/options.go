@@ -9,10 +9,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
@@ -20,7 +18,7 @@ import (
 )
 
 // A Loss describes lost writes or changes of one file or directory.
-type Loss = losses.Loss
+type Loss = session.Loss
 
 // Meta is a session with the metadata leader.
 type Meta = session.Meta
@@ -91,7 +89,7 @@ type Options struct {
 	OnFenced func(dead Meta)
 	// Ledger lets the next process recover the writes and changes that this one has not stored. If
 	// it is nil, they are lost with the process.
-	Ledger *ledger.Ledger
+	Ledger *handover.Ledger
 	Left   *handover.State // what an earlier process left in Ledger; if nil, New loads it
 	Arena  *buffers.Arena  // WriteMemory bytes of buffers; Resume recovers their contents
 	// OnLocks receives the locks that programs hold on a file, on each change and before the

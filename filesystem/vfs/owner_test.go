@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/fsck"
 	"github.com/honeyant/honeyant/meta/metaclient"
@@ -31,7 +30,7 @@ type claimant struct {
 // withClaimants runs a test with two machines and the directory db, and then checks the metadata.
 func withClaimants(t *testing.T, test func(t *testing.T, a, b claimant)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		on := func(node honeyant.NodeID) claimant {
 			s := c.NewLeased(t, func(o *metaclient.Options) { o.Node = node })
 			v := c.Open(t, func(o *vfs.Options) { o.Meta, o.Node = s, node })

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/dirty"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/readcache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
@@ -308,7 +307,7 @@ func (p *packer) done(ctx context.Context, w *writeback, err error) {
 
 // store puts the bytes of writebacks into one chunk. On success it sets their chunks and extents.
 func (p *packer) store(ctx context.Context, s *session.Session, l *lane, files []*writeback) error {
-	var runs []*dirty.Run
+	var runs []*DirtyRun
 	for _, w := range files {
 		runs = append(runs, w.runs...)
 	}

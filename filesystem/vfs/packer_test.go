@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -23,7 +22,7 @@ import (
 // nothing.
 func settled(t *testing.T) (c *vfstest.Cluster, a, b *vfs.Volume, d honeyant.Ino) {
 	t.Helper()
-	c = synclogtest.NewCluster(t, 3, 1<<30)
+	c = vfstest.NewSyncLogCluster(t, 3, 1<<30)
 	a, _ = c.OpenLeased(t, nil)
 	b, _ = c.OpenLeased(t, nil)
 	d = mkdir(t, a, honeyant.RootIno, "d")
@@ -236,7 +235,7 @@ func TestClosedWithoutFlush(t *testing.T) {
 // syncs meanwhile is told.
 func TestSmallFilesOutwaitTheirStores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		const deadline = 20 * time.Second
 		a, _ := c.OpenLeased(t, func(o *vfs.Options) { o.Deadline = deadline })
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -281,7 +280,7 @@ func TestSmallFilesOutwaitTheirStores(t *testing.T) {
 // them without any.
 func TestPacksAreReadByDirectory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		little := func(o *vfs.Options) { o.ReadMemory = 2 << 20 }
 		a, _ := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, little)
@@ -355,7 +354,7 @@ func TestRecalledFilesTravelTogether(t *testing.T) {
 // Stores that refuse chunks now and then delay packs, and lose nothing of them.
 func TestPacksOfUnwillingStores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
@@ -387,7 +386,7 @@ func TestPacksOfUnwillingStores(t *testing.T) {
 // A volume that is closed while stores hang gives up in time, and tells what is lost.
 func TestCloseWithHangingPacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")
 		save(t, a, d, "first", pattern(100, 1))
@@ -419,7 +418,7 @@ func TestCloseWithHangingPacks(t *testing.T) {
 // Who reads small files waits for what is loaded around them no longer than its caller does.
 func TestCompanyIsNotWaitedForTooLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, _ := c.OpenLeased(t, func(o *vfs.Options) { o.ReadMemory = 128 << 10 })
 		d := mkdir(t, a, honeyant.RootIno, "d")
 		const files = 60

@@ -4,13 +4,13 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
 // An epoch lasts through the writes and commits of one cache, and no longer.
 func TestEpoch(t *testing.T) {
 	const cache = "pages"
-	f := create(t, synclogtest.NewCluster(t, 1, 1<<30).Open(t, nil), "f")
+	f := create(t, vfstest.NewSyncLogCluster(t, 1, 1<<30).Open(t, nil), "f")
 	defer closeFile(t, f)
 	after := func(through any) uint64 {
 		t.Helper()

@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -25,7 +24,7 @@ type webServers struct {
 
 func withWebServers(t *testing.T, test func(webServers)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := webServers{T: t, c: synclogtest.NewCluster(t, 2, 1<<30)}
+		w := webServers{T: t, c: vfstest.NewSyncLogCluster(t, 2, 1<<30)}
 		w.a, w.sa = w.c.OpenLeased(t, nil)
 		w.b, w.sb = w.c.OpenLeased(t, nil)
 		w.dir = mkdir(t, w.a, honeyant.RootIno, "d")

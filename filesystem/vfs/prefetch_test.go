@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -53,7 +53,7 @@ func TestWalkAsksForPages(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cl := synclogtest.NewCluster(t, 1, 1<<30)
+				cl := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 				dir := fill(t, cl.Open(t, nil), "d", c.files)
 				v, s := cl.OpenLeased(t, nil)
 				before := s.All()
@@ -98,7 +98,7 @@ func list(t testing.TB, v *vfs.Volume, dir honeyant.Ino) (count int) {
 func TestRandomNamesAskForFewPages(t *testing.T) {
 	for _, memory := range []int64{100_000, 2000} {
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 1, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 			const files = 4000
 			dir := fill(t, c.Open(t, nil), "d", files)
 			v, s := c.OpenLeased(t, func(o *vfs.Options) { o.NameMemory = memory })
@@ -117,7 +117,7 @@ func TestRandomNamesAskForFewPages(t *testing.T) {
 // once.
 func TestPageTellsWhatIsNotThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		other, _ := c.OpenLeased(t, nil)
 		dir := fill(t, other, "d", 50)
 		if err := other.Sync(bg); err != nil {
@@ -150,7 +150,7 @@ func TestPageTellsWhatIsNotThere(t *testing.T) {
 func TestManyWaitForOnePage(t *testing.T) {
 	for _, hangs := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 1, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 			dir := fill(t, c.Open(t, nil), "d", 200)
 			v, s := c.OpenLeased(t, nil)
 			list(t, v, dir)
@@ -196,7 +196,7 @@ func TestManyWaitForOnePage(t *testing.T) {
 func TestWalkOverWhatWasLetGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const dirs, files = 40, 400
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		v, s := c.OpenLeased(t, nil)
 		made := plant(t, v, dirs, files)
 		time.Sleep(5 * time.Second)
@@ -246,7 +246,7 @@ func plant(t *testing.T, v *vfs.Volume, dirs, files int) []honeyant.Ino {
 func TestLetGoOfWhatWasUsedLeast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const dirs, files, more = 40, 200, 120 // 8,000 files, of which 6,500 are not used any more, and 4,800 that are made then
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		v, s := c.OpenLeased(t, nil)
 		made := plant(t, v, dirs, files)
 		var inos []honeyant.Ino

@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/internal/feature"
 	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
@@ -103,7 +102,7 @@ func TestGetLockSeesWhatWasLockedDuringASilence(t *testing.T) {
 func TestGetLockFlushesNothing(t *testing.T) {
 	for _, level := range []format.Level{feature.LockLeases - 1, format.Newest} {
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewClusterAt(t, 3, 1<<30, level)
+			c := vfstest.NewSyncLogClusterAt(t, 3, 1<<30, level)
 			v, asked := c.OpenLeased(t, nil)
 			f := create(t, v, "f") // by the leader
 			defer closeFile(t, f)

@@ -9,10 +9,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/dirty"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/backlog"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -21,7 +19,7 @@ import (
 type writeback struct {
 	in        *inode
 	parent    honeyant.Ino // directory of a newly created file
-	runs      dirty.Runs   // immutable
+	runs      DirtyRuns    // immutable
 	bytes     int64
 	killPriv  bool
 	leased    bool          // written under an exclusive lease
@@ -30,7 +28,7 @@ type writeback struct {
 	since     time.Time     // time of the first write
 	began     time.Time
 	memory    int64 // bytes of the buffer pool in use at began
-	item      backlog.Item
+	item      session.BacklogItem
 	log       meta.LogMark
 
 	// See stalled.go.

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/dirty"
 )
 
 // In whatever order uploads end, exactly the writebacks before the first failed one are committed,
@@ -36,7 +35,7 @@ func TestQueueCommitsAPrefix(t *testing.T) {
 			start: func(func()) bool { return false },
 		}
 		for n := range count {
-			all = append(all, &writeback{runs: dirty.Runs{{Off: random.Int64N(count), N: 1}}, done: make(chan struct{})})
+			all = append(all, &writeback{runs: DirtyRuns{{Off: random.Int64N(count), N: 1}}, done: make(chan struct{})})
 			q.add(all[n])
 		}
 		failed, done := random.IntN(count+1), 0

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
@@ -30,7 +29,7 @@ type quotaRig struct {
 
 func withQuota(t *testing.T, limit meta.Amount, test func(r *quotaRig)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &quotaRig{t: t, c: synclogtest.NewCluster(t, 3, 1<<30)}
+		r := &quotaRig{t: t, c: vfstest.NewSyncLogCluster(t, 3, 1<<30)}
 		r.c.SlowCommits(time.Millisecond)
 		for n := range r.v {
 			r.v[n], r.s[n] = r.c.OpenLeased(t, nil)

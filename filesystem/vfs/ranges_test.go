@@ -9,12 +9,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
 func TestRanges(t *testing.T) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	v := c.Open(t, nil)
 	f, g := create(t, v, "f"), create(t, v, "g")
 	data := pattern(3<<20, 1)
@@ -74,7 +74,7 @@ func TestRanges(t *testing.T) {
 // Small files of a tree that was just written are copied in the journal: no request each.
 func TestSmallFilesAreCopiedInTheJournal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, nil)
 		from, to := mkdir(t, v, honeyant.RootIno, "from"), mkdir(t, v, honeyant.RootIno, "to")
 		sizes := []int{1, 100, 5000, 128 << 10, 200_000, 256 << 10}
@@ -127,7 +127,7 @@ func TestSmallFilesAreCopiedInTheJournal(t *testing.T) {
 
 // A copy meets what read and write would: set-id bits go, and the faults of either are told.
 func TestSmallCopyIsAWrite(t *testing.T) {
-	c := synclogtest.NewCluster(t, 1, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	v := c.Open(t, nil)
 	f, g := create(t, v, "f"), create(t, v, "g")
 	write(t, f, pattern(3000, 1), 0)

@@ -12,14 +12,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // A sequential reader is served by read-ahead, byte for byte, within the memory given; its files
 // are read once, not twice.
 func TestReadAhead(t *testing.T) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	w := c.Open(t, nil)
 	data := pattern(24<<20+12345, 7)
 	f := create(t, w, "f")
@@ -52,7 +52,7 @@ func TestReadAhead(t *testing.T) {
 
 // Random reads fetch what they need and nothing more.
 func TestRandomReadsAreNotReadAhead(t *testing.T) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	v := c.Open(t, nil)
 	data := pattern(24<<20, 8)
 	f := create(t, v, "f")
@@ -75,7 +75,7 @@ func TestRandomReadsAreNotReadAhead(t *testing.T) {
 
 // A small file costs one request to open and none to read.
 func TestSmallFilesCostFewRequests(t *testing.T) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	s := c.NewSession(t)
 	v := c.Open(t, func(o *vfs.Options) { o.Meta = s })
 	total := func() (n int64) {
@@ -121,7 +121,7 @@ func TestSmallFilesCostFewRequests(t *testing.T) {
 
 // Full chunks are sent while the file is being written, and the memory is bounded.
 func TestStreaming(t *testing.T) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	v := c.Open(t, nil)
 	f := create(t, v, "f")
 	p := pattern(128<<10, 1)
@@ -140,7 +140,7 @@ func TestStreaming(t *testing.T) {
 // Concurrent writers, readers, flushers and truncations of one inode: what counts is the race
 // detector, and that each byte is one that was written.
 func TestConcurrentUseOfOneInode(t *testing.T) {
-	c := synclogtest.NewCluster(t, 2, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 	v := c.Open(t, func(o *vfs.Options) { o.WriteMemory = 256 << 10 })
 	const files, blocks, block = 4, 40, 5000
 	first := create(t, v, "f")
@@ -189,7 +189,7 @@ func TestConcurrentUseOfOneInode(t *testing.T) {
 }
 
 func TestDirectoryCookies(t *testing.T) {
-	c := synclogtest.NewCluster(t, 1, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	v := c.Open(t, nil)
 	const entries = 3000
 	for i := range entries {
@@ -271,7 +271,7 @@ func TestDirectoryCookies(t *testing.T) {
 // back.
 func TestLocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, b := c.Open(t, nil), c.Open(t, nil)
 		f := create(t, a, "f")
 		g := open(t, b, "f", readWrite)
@@ -362,7 +362,7 @@ func TestLockIsNotUndoneByALateAnswer(t *testing.T) {
 // A lock that was waited for while the session was replaced is given back at close like any other.
 func TestLockAcrossSessionsIsGivenBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		first := c.NewSession(t)
 		v, w := c.Open(t, func(o *vfs.Options) { o.Meta = first }), c.Open(t, nil)
 		f := create(t, v, "f")
@@ -420,7 +420,7 @@ func TestInterruptedLockIsNotLeftBehind(t *testing.T) {
 }
 
 func TestAppendFromThreeVolumes(t *testing.T) {
-	c := synclogtest.NewCluster(t, 3, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 	closeFile(t, create(t, c.Open(t, nil), "log"))
 	var wg sync.WaitGroup
 	const records, size = 40, 3000
@@ -451,7 +451,7 @@ func TestAppendFromThreeVolumes(t *testing.T) {
 }
 
 func TestClosedVolume(t *testing.T) {
-	c := synclogtest.NewCluster(t, 1, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 	v := c.Open(t, nil)
 	f := create(t, v, "f")
 	write(t, f, []byte("kept"), 0)

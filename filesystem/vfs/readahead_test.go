@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
 // A sequential reader keeps the line to the stores busy, however long an answer takes to begin and
@@ -48,7 +48,7 @@ func TestReadAheadKeepsTheLineBusy(t *testing.T) {
 // the line busy, and how many came over it.
 func readOverLine(t *testing.T, size int64, latency, reader time.Duration) (busy float64, fetched int64) {
 	const frameTime = 82 * time.Microsecond
-	c := synclogtest.NewCluster(t, 1, 1<<40)
+	c := vfstest.NewSyncLogCluster(t, 1, 1<<40)
 	v := c.Open(t, nil)
 	f := create(t, v, "f")
 	p := pattern(1<<20, 1)

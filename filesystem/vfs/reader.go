@@ -4,10 +4,8 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/dirty"
 	"github.com/honeyant/honeyant/filesystem/vfs/extents"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
-	"github.com/honeyant/honeyant/filesystem/vfs/readahead"
 	"github.com/honeyant/honeyant/filesystem/vfs/readcache"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/chunk"
@@ -31,7 +29,7 @@ const maxRefetch = 3
 const maxOvertaken = 64
 
 // read fills p from the file at off. If ahead is nil, it does not read ahead.
-func (rd *reader) read(ctx context.Context, in *inode, ahead *readahead.Window, p []byte, off int64) (int, error) {
+func (rd *reader) read(ctx context.Context, in *inode, ahead *readaheadWindow, p []byte, off int64) (int, error) {
 	var pieces []extents.Piece
 	asked := false // the leader was just asked, so the cached state is fresh enough
 	for refetched, fetched := 0, 0; ; {
@@ -128,7 +126,7 @@ func (in *inode) plan(p []byte, off int64, pieces []extents.Piece, asked bool) (
 }
 
 // readAhead starts loading what a sequential reader will want soon.
-func (rd *reader) readAhead(in *inode, ahead *readahead.Window, off int64, n int) {
+func (rd *reader) readAhead(in *inode, ahead *readaheadWindow, off int64, n int) {
 	if ahead == nil {
 		return
 	}
@@ -153,7 +151,7 @@ func (rd *reader) readAhead(in *inode, ahead *readahead.Window, off int64, n int
 
 // around returns the range of the file that shares a frame with [off, off+n). It is empty if
 // ReadAround should not read ahead.
-func (rd *reader) around(in *inode, ahead *readahead.Window, off int64, n int) span {
+func (rd *reader) around(in *inode, ahead *readaheadWindow, off int64, n int) span {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	want := span{off, min(off+int64(n), int64(in.attr.Size))}
@@ -184,7 +182,7 @@ type span struct{ from, to int64 }
 
 // copyOver copies the bytes of rs that lie within spans into p, which starts at file offset base.
 // It returns the parts of spans that rs does not cover.
-func copyOver(rs dirty.Runs, p []byte, base int64, spans []span) []span {
+func copyOver(rs DirtyRuns, p []byte, base int64, spans []span) []span {
 	if len(rs) == 0 || len(spans) == 0 {
 		return spans
 	}

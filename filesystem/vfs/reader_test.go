@@ -7,9 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
-	"github.com/honeyant/honeyant/filesystem/vfs/dirty"
 	"github.com/honeyant/honeyant/filesystem/vfs/extents"
-	"github.com/honeyant/honeyant/filesystem/vfs/readahead"
 	"github.com/honeyant/honeyant/filesystem/vfs/readcache"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -35,8 +33,8 @@ func TestReader(t *testing.T) {
 		if _, err := rd.read(t.Context(), in, nil, make([]byte, 1), 0); err != nil {
 			t.Fatal(err)
 		}
-		first := rd.around(in, new(readahead.Window), 2, 1)
-		second := rd.around(in, new(readahead.Window), 4, 1)
+		first := rd.around(in, new(readaheadWindow), 2, 1)
+		second := rd.around(in, new(readaheadWindow), 4, 1)
 		if first != (span{}) || second != (span{1, 6}) {
 			t.Errorf("first %v, then %v", first, second)
 		}
@@ -44,7 +42,7 @@ func TestReader(t *testing.T) {
 	withParts(t, "lays dirty bytes over chunks and holes", func(t *testing.T, p *parts) {
 		rd, _ := p.stored()
 		in := p.inodes.hold(7)
-		in.dirty = dirty.Runs{{Off: 3, N: 1, Buf: &buffers.Buffer{B: []byte("A")}}, {Off: 8, N: 1, Buf: &buffers.Buffer{B: []byte("B")}}}
+		in.dirty = DirtyRuns{{Off: 3, N: 1, Buf: &buffers.Buffer{B: []byte("A")}}, {Off: 8, N: 1, Buf: &buffers.Buffer{B: []byte("B")}}}
 		for range 2 {
 			got := []byte("????????????")
 			if n, err := rd.read(t.Context(), in, nil, got, 0); err != nil || string(got[:n]) != "\x00chAnk\x00\x00B" {

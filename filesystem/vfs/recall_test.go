@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -22,7 +22,7 @@ import (
 func TestLookWaitsForBytes(t *testing.T) {
 	for _, patience := range []time.Duration{30 * time.Second, 4 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 2, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 			a, _ := c.OpenLeased(t, func(o *vfs.Options) { o.Deadline = 30 * time.Second })
 			b, _ := c.OpenLeased(t, func(o *vfs.Options) { o.Deadline = patience })
 			d := mkdir(t, a, honeyant.RootIno, "d")
@@ -71,7 +71,7 @@ func TestLookWaitsForBytes(t *testing.T) {
 // first. The commit waits for nothing that waits for the file.
 func TestRemovedFileIsCommittedFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, s := c.OpenLeased(t, func(o *vfs.Options) { o.Deadline = 30 * time.Second })
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")

@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -47,7 +46,7 @@ func (w *releasedChunks) Delete(_ context.Context, store honeyant.StoreID, id ho
 // until an inventory found it, and in a small full colony was soon more than that deletes.
 func TestGivenUpChunksAreReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		two := &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: honeyant.RootIno, Policy: honeyant.Policy{Copies: 2, MinCopies: 2}}
 		if _, err := meta.Do(bg, c.NewSession(t), two); err != nil {
 			t.Fatal(err)
@@ -77,7 +76,7 @@ func TestGivenUpChunksAreReleased(t *testing.T) {
 // better than none.
 func TestOneStoreThatTakesIsEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		v := c.Open(t, nil)
 		c.Chunks.Fail(2, true)
 		c.Chunks.Fail(3, true)
@@ -95,7 +94,7 @@ func TestOneStoreThatTakesIsEnough(t *testing.T) {
 // listing was on its way that has it.
 func TestListingsDoNotBringRemovedFilesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, asked := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		d := mkdir(t, a, honeyant.RootIno, "d")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -25,7 +25,7 @@ func (s slowUnlinks) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 
 func TestOpenDuringAnUnlinkIsNotStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		v := c.Open(t, func(o *vfs.Options) { o.Meta = slowUnlinks{c.NewSession(t)} })
 		ino := save(t, v, honeyant.RootIno, "f", []byte("x"))
 		time.Sleep(5 * time.Second)

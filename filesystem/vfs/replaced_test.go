@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -31,7 +31,7 @@ func TestReplacedFileCanStillBeOpened(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cl := synclogtest.NewCluster(t, 1, 1<<30)
+				cl := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 				v, _, _ := openOverRoad(t, cl, [2]uint64{1, 2}, func(o *vfs.Options) { o.NoJournal = !c.journal })
 				dir := mkdir(t, v, honeyant.RootIno, "d")
 				old := pattern(100_000, 7)

@@ -10,11 +10,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
@@ -207,7 +205,7 @@ func (v *Volume) missingRuns(ctx context.Context, ino honeyant.Ino, runs []hando
 }
 
 func (v *Volume) loseRuns(ino honeyant.Ino, runs []handover.Run, cause error) {
-	l := losses.Loss{Ino: ino, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", cause)}
+	l := session.Loss{Ino: ino, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", cause)}
 	for _, run := range runs {
 		if !run.Repeated {
 			l.Bytes += int64(len(run.Data))
@@ -225,13 +223,13 @@ func (v *Volume) loseRuns(ino honeyant.Ino, runs []handover.Run, cause error) {
 func (v *Volume) inheritLosses(files []honeyant.Ino) {
 	v.losses.OnUntold = handover.To(v.o.Ledger).Loss
 	for _, ino := range files {
-		v.losses.record(losses.Loss{Ino: ino, Changes: 1, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
+		v.losses.record(session.Loss{Ino: ino, Changes: 1, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
 	}
 }
 
 // TellLost makes each open descriptor of a file report that it lost data in a restart.
 func (v *Volume) TellLost(ino honeyant.Ino) {
-	v.losses.record(losses.Loss{Ino: ino, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
+	v.losses.record(session.Loss{Ino: ino, Err: honeyant.E("volume.Restore", honeyant.Unavailable, "", errEarlierLoss)})
 }
 
 // Done reports whether an earlier process completed a program's call (see RequestKey). It also
@@ -276,9 +274,9 @@ func (v *Volume) Restore(ctx context.Context, left *buffers.Left) error {
 // Flushing returns the number of the Flush that an earlier process had in flight, if any.
 //
 // Deprecated: it is an internal part of the crash handover.
-func Flushing(l *ledger.Ledger) (slot uint32, seq uint64, ok bool) { return metacache.Flushing(l) }
+func Flushing(l *handover.Ledger) (slot uint32, seq uint64, ok bool) { return metacache.Flushing(l) }
 
 // Unanswered lists the other changes that an earlier process had in flight.
 //
 // Deprecated: it is an internal part of the crash handover.
-func Unanswered(l *ledger.Ledger) []metaclient.Unanswered { return metacache.Unanswered(l) }
+func Unanswered(l *handover.Ledger) []metaclient.Unanswered { return metacache.Unanswered(l) }

@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -27,7 +26,7 @@ func BenchmarkTogether(b *testing.B) {
 	} {
 		for _, machines := range []int{1, 2, 6} {
 			b.Run(fmt.Sprint(work.name, "/", machines), func(b *testing.B) {
-				c := synclogtest.NewCluster(b, 1, 1<<40)
+				c := vfstest.NewSyncLogCluster(b, 1, 1<<40)
 				c.Chunks.Discard(true)
 				var volumes []*vfs.Volume
 				var sessions []*vfstest.Leased

@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
 // brokenLink lets the first write reach one store only, which dies while the other is waited for.
@@ -33,7 +33,7 @@ func (*brokenLink) Verify(context.Context, honeyant.StoreID, honeyant.ChunkID, h
 func TestOnlyCopyOnAStoreThatDiedIsWrittenAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		link := &brokenLink{}
-		v, _ := synclogtest.NewCluster(t, 2, 1<<30).OpenLeased(t, func(o *vfs.Options) { link.Chunks, o.Chunks = o.Chunks, link })
+		v, _ := vfstest.NewSyncLogCluster(t, 2, 1<<30).OpenLeased(t, func(o *vfs.Options) { link.Chunks, o.Chunks = o.Chunks, link })
 		if err := saveSynced(v, honeyant.RootIno, "file", pattern(70_000, 1), false); err != nil || link.writes != 2 {
 			t.Errorf("%d writes, %v; want 2", link.writes, err)
 		}

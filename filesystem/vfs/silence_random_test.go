@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
@@ -33,7 +33,7 @@ func TestHiccupsLoseNothing(t *testing.T) {
 }
 
 func hiccupRun(t *testing.T, seed uint64) {
-	s := &silence{T: t, c: synclogtest.NewCluster(t, 2, 1<<30)}
+	s := &silence{T: t, c: vfstest.NewSyncLogCluster(t, 2, 1<<30)}
 	server := metaclient.NewServer(metaclient.ServerOptions{Leader: func() (*meta.Leader, bool) { return s.c.Leader, true }})
 	road := rpctest.NewRoad(rpctest.Within(1, server), 10*time.Millisecond, 100, seed, 0)
 	s.start(func(o *metaclient.Options) {

@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -43,7 +42,7 @@ func withSilence(t *testing.T, name string, test func(*silence)) {
 func withSilenceAt(t *testing.T, level format.Level, name string, test func(*silence)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &silence{T: t, c: synclogtest.NewClusterAt(t, 2, 1<<30, level)}
+			s := &silence{T: t, c: vfstest.NewSyncLogClusterAt(t, 2, 1<<30, level)}
 			s.start(func(o *metaclient.Options) {
 				o.Local = func() (*meta.Leader, bool) { return s.c.Leader, !s.cut.Load() }
 			})
@@ -507,7 +506,7 @@ func TestOwnSyncLogIsNoConflict(t *testing.T) {
 		write(s, f, want[40<<10:], 40<<10)
 		s.away(5*time.Second, func() {
 			sees(s.T, s.b, s.dir, "old", want[:40<<10])
-			if !expire() || synclogtest.Of(s.c).Replays.Load() == 0 {
+			if !expire() || vfstest.SyncLogsOf(s.c).Replays.Load() == 0 {
 				s.Fatal("the session must expire with a log")
 			}
 		})

@@ -14,7 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/syncx"
 )
 
@@ -42,7 +42,7 @@ type slowRig struct {
 
 func withSlowLine(t *testing.T, line slowLine, test func(*slowRig)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 64<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 64<<30)
 		r := &slowRig{waitingRig: &waitingRig{T: t, Chunks: c.Chunks, c: c}, line: line, sending: syncx.New(1)}
 		r.v, _ = c.OpenLeased(t, func(o *vfs.Options) { o.Chunks, o.Deadline, o.WriteMemory = r, 30*time.Second, 16<<20 })
 		r.top = mkdir(t, r.v, honeyant.RootIno, "top")

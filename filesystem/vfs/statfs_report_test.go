@@ -8,13 +8,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
 // A new colony's map lists its stores before their first heartbeat.
 func TestANewColonyDoesNotLookFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		silent, reported := *c.Map(), time.Now().Add(500*time.Millisecond)
 		silent.Stores = slices.Clone(silent.Stores)
 		for i := range silent.Stores {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 )
 
 func TestSuite(t *testing.T) {
@@ -20,7 +19,7 @@ func TestSuite(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			vfstest.Suite(t, func(t *testing.T) (a, b vfstest.FS) {
-				cluster := synclogtest.NewCluster(t, 3, 1<<30)
+				cluster := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 				return vfstest.OverVolume(cluster.Open(t, c.change)), vfstest.OverVolume(cluster.Open(t, c.change))
 			})
 		})
@@ -29,7 +28,7 @@ func TestSuite(t *testing.T) {
 
 func TestSuiteOneVolume(t *testing.T) {
 	vfstest.Suite(t, func(t *testing.T) (a, b vfstest.FS) {
-		fs := vfstest.OverVolume(synclogtest.NewCluster(t, 1, 1<<30).Open(t, nil))
+		fs := vfstest.OverVolume(vfstest.NewSyncLogCluster(t, 1, 1<<30).Open(t, nil))
 		return fs, fs
 	})
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -55,7 +55,7 @@ func TestFilesClosedSinceAMarkSurviveTheirMachine(t *testing.T) {
 
 func TestSyncSinceSparesOtherFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, nil)
 		dir := mkdir(t, v, honeyant.RootIno, "d")
 		f, err := v.Open(bg, save(t, v, dir, "database", nil), readWrite)
@@ -79,7 +79,7 @@ func TestSyncSinceSparesOtherFiles(t *testing.T) {
 
 func TestSyncSinceFailsAfterALoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, _ := c.OpenLeased(t, nil)
 		next, _ := c.OpenLeased(t, nil)
 		dir := mkdir(t, v, honeyant.RootIno, "d")

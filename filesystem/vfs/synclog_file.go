@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/dirty"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
@@ -110,7 +109,7 @@ const compareBlock = 512
 // noteOverwrite records what p is about to change in the dirty run at off. A database writes a
 // whole page again for a few new bytes. The others need no record: each dirty byte is in an earlier
 // one that a replay applies too, or is noted for the next. l may be nil. in.mu is held.
-func (l *syncLog) noteOverwrite(runs dirty.Runs, p []byte, off int64) {
+func (l *syncLog) noteOverwrite(runs DirtyRuns, p []byte, off int64) {
 	if l == nil {
 		return
 	}

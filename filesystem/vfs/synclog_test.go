@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -71,7 +70,7 @@ func (d *database) transaction(seed int, open bool) error {
 // wantReplayed reads the database on another machine, which must need its log for that.
 func (d *database) wantReplayed(t *testing.T, c *vfstest.Cluster, other *vfs.Volume) {
 	t.Helper()
-	if sees(t, other, d.dir, "db", d.synced); synclogtest.Of(c).Replays.Load() == 0 {
+	if sees(t, other, d.dir, "db", d.synced); vfstest.SyncLogsOf(c).Replays.Load() == 0 {
 		t.Error("no log was replayed")
 	}
 }
@@ -79,7 +78,7 @@ func (d *database) wantReplayed(t *testing.T, c *vfstest.Cluster, other *vfs.Vol
 // Promise 2, for bytes that only a sync log has.
 func TestLoggedSyncsSurvive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, cut := wire(t, c)
 		d := newDatabase(t, a, 8)
 		for n := range 100 {
@@ -87,7 +86,7 @@ func TestLoggedSyncsSurvive(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if n := synclogtest.Of(c).Appends.Load(); n < 90 {
+		if n := vfstest.SyncLogsOf(c).Appends.Load(); n < 90 {
 			t.Errorf("%d of 100 syncs went to the log", n)
 		}
 		cut.Store(true)
@@ -99,7 +98,7 @@ func TestLoggedSyncsSurvive(t *testing.T) {
 func TestPassedLogSurvives(t *testing.T) {
 	for _, transactions := range []int{20, 300} { // 300 fill more than half of the log
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 3, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 			a, cut := wire(t, c)
 			d := newDatabase(t, a, 8)
 			for n := 1; n <= transactions; n++ {
@@ -123,7 +122,7 @@ func TestPassedLogSurvives(t *testing.T) {
 func TestThreadsShareSyncLogs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const threads, rounds = 4, 150
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, cut := wire(t, c)
 		b, _ := c.OpenLeased(t, nil)
 		d := newDatabase(t, a, 2*threads)
@@ -154,7 +153,7 @@ func TestThreadsShareSyncLogs(t *testing.T) {
 			c.Chunks.Fail(store+1, false)
 		}
 		work.Wait()
-		if synclogtest.Of(c).Appends.Load() == 0 {
+		if vfstest.SyncLogsOf(c).Appends.Load() == 0 {
 			t.Error("no sync went to a log")
 		}
 		cut.Store(true)
@@ -165,7 +164,7 @@ func TestThreadsShareSyncLogs(t *testing.T) {
 // An unlock is durable if another machine has just asked for the file, even if locks are rare.
 func TestUnlockOfAWantedFileSurvives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, cut := wire(t, c)
 		b := c.Open(t, nil)
 		d, lock := newDatabase(t, a, 1), meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -18,7 +18,7 @@ import (
 func TestTreeOverASlowLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const roundTrip, files = 100 * time.Millisecond, 166
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		near, _ := c.OpenLeased(t, nil)
 		dirs := []honeyant.Ino{mkdir(t, near, honeyant.RootIno, "top")}
 		for n := range 30 {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -15,7 +15,7 @@ import (
 // neither is the program's business.
 func TestCutsWaitAndAreDivided(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		s := c.NewSession(t)
 		v := c.Open(t, func(o *vfs.Options) { o.Meta = s })
 		f := create(t, v, "f")
@@ -53,7 +53,7 @@ func TestCutsWaitAndAreDivided(t *testing.T) {
 // A truncation drops what is dirty behind the new size; if it fails that must not go unsaid.
 func TestFailedTruncationTellsWhatItDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		s := c.NewSession(t)
 		v := c.Open(t, func(o *vfs.Options) { o.Meta = s })
 		f := create(t, v, "f")

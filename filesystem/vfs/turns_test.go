@@ -14,7 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -22,7 +22,7 @@ import (
 // leader, each machine gets its share, and no count is lost.
 func TestLocksInTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		var counts [3]int64
 		var asked atomic.Int64
 		var group sync.WaitGroup
@@ -71,7 +71,7 @@ func TestTurnInAFileThatIsOpenElsewhere(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := synclogtest.NewCluster(t, 2, 1<<30)
+				c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 				a, cut := wire(t, c)
 				defer cut.Store(false)
 				b, _ := c.OpenLeased(t, nil)
@@ -105,7 +105,7 @@ func TestAppendsInTurns(t *testing.T) {
 	const machines, lines, commit = 3, 1000, time.Millisecond
 	for _, followed := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			c := synclogtest.NewCluster(t, 3, 1<<30)
+			c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 			reader, _ := c.OpenLeased(t, nil)
 			closeFile(t, create(t, reader, "log"))
 			limit := lines * commit * 3 / 4
@@ -153,7 +153,7 @@ func TestAppendsInTurns(t *testing.T) {
 // A directory that was changed once, and then only lies on the path, stays shared.
 func TestPathIsNotTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 2, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		a, _ := c.OpenLeased(t, nil)
 		b, _ := c.OpenLeased(t, nil)
 		mkdir(t, a, honeyant.RootIno, "work")
@@ -175,7 +175,7 @@ func TestPathIsNotTaken(t *testing.T) {
 // changes. One that makes many takes whole turns again.
 func TestSingleChangesEndTheirTurnAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		c.SlowCommits(time.Millisecond)
 		writer, _ := c.OpenLeased(t, nil)
 		reader, _ := c.OpenLeased(t, nil)
@@ -229,7 +229,7 @@ func TestSingleChangesEndTheirTurnAtOnce(t *testing.T) {
 func TestANewFileIsVisibleAfterOneCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const commit = 10 * time.Millisecond
-		c := synclogtest.NewCluster(t, 3, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		writer, _ := c.OpenLeased(t, nil)
 		reader, _ := c.OpenLeased(t, nil)
 		put := func(dir honeyant.Ino, name string, data []byte) {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
-	"github.com/honeyant/honeyant/filesystem/vfs/dirty"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -127,7 +126,7 @@ func (up *uploader) putChunk(ctx context.Context, w *writeback, l *lane, c plann
 
 // putRuns stores the concatenated bytes of runs in a new chunk. It passes them to stored, if that
 // is not nil.
-func (up *uploader) putRuns(ctx context.Context, s *session.Session, l *lane, runs []*dirty.Run, stored func(honeyant.ChunkID, []byte)) (honeyant.ChunkRef, error) {
+func (up *uploader) putRuns(ctx context.Context, s *session.Session, l *lane, runs []*DirtyRun, stored func(honeyant.ChunkID, []byte)) (honeyant.ChunkRef, error) {
 	if err := l.uploads.Take(ctx); err != nil {
 		return honeyant.ChunkRef{}, err
 	}

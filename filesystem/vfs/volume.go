@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/internal/syncx/spin"
 )
 
@@ -32,7 +31,7 @@ type Volume struct {
 	fences fence.Table
 	owners *Owners
 	losses lossLog
-	synced losses.Mark // the losses that Sync has reported
+	synced session.LossMark // the losses that Sync has reported
 
 	unstored  unstoredBytes
 	admission *admission

@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -81,7 +81,7 @@ func pattern(n, seed int) []byte {
 }
 
 func TestWhatIsClosedIsSeenByTheNextOpen(t *testing.T) {
-	c := synclogtest.NewCluster(t, 3, 1<<30)
+	c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 	a, b := c.Open(t, nil), c.Open(t, nil)
 	for _, size := range []int{0, 1, 100, 4096, 4097, 100_000, 4 << 20, 4<<20 + 1, 13_000_000} {
 		data := pattern(size, size)

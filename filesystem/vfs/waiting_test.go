@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
 	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
@@ -52,7 +51,7 @@ type waitingRig struct {
 // withWaiting runs a test. Afterwards it mends the store, and checks every accepted byte.
 func withWaiting(t *testing.T, fault storeFault, level format.Level, test func(*waitingRig)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 3, 4<<30)
+		c := vfstest.NewSyncLogCluster(t, 3, 4<<30)
 		c.Level = level
 		r := &waitingRig{T: t, Chunks: c.Chunks, fault: fault, c: c}
 		r.v, _ = c.OpenLeased(t, func(o *vfs.Options) { o.Chunks, o.Deadline, o.SpaceWait = r, 30*time.Second, 5*time.Second })

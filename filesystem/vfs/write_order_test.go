@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -24,7 +24,7 @@ func TestCommitsKeepTheOrderOfWrites(t *testing.T) {
 			seed += round
 			t.Logf("seed %d", seed)
 			r := rand.New(rand.NewPCG(seed, 3))
-			c := synclogtest.NewCluster(t, 2, 1<<40)
+			c := vfstest.NewSyncLogCluster(t, 2, 1<<40)
 			s := c.NewSession(t)
 			v := c.Open(t, func(o *vfs.Options) { o.Meta, o.WriteMemory, o.FlushInterval = s, 2<<20, 50*time.Millisecond })
 			delays := make(chan time.Duration, 10_000)
@@ -113,7 +113,7 @@ func fillGaps(order []int) []int {
 // A commit that replaces more extents than one operation may is divided, down to parts of one
 // extent.
 func TestOverwriteOfManySmallExtents(t *testing.T) {
-	c := synclogtest.NewCluster(t, 2, 1<<40)
+	c := vfstest.NewSyncLogCluster(t, 2, 1<<40)
 	v := c.Open(t, nil)
 	f := create(t, v, "f")
 	const step, pieces = 512, 8000

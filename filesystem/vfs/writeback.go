@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/readcache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -149,7 +148,7 @@ func (wr *writer) committed(in *inode, batch []*writeback, c *commit) {
 		for _, w := range batch {
 			w.state, w.doubt = uploaded, c.doubt
 		}
-		wr.loseUncommitted(in, losses.Loss{Err: c.failure()})
+		wr.loseUncommitted(in, session.Loss{Err: c.failure()})
 		in.mu.Unlock()
 		return
 	}
@@ -216,11 +215,11 @@ func (wr *writer) release(w *writeback) {
 }
 
 // lose is writebackSteps.lose.
-func (wr *writer) lose(w *writeback) { wr.loseUncommitted(w.in, losses.Loss{Err: w.err}) }
+func (wr *writer) lose(w *writeback) { wr.loseUncommitted(w.in, session.Loss{Err: w.err}) }
 
 // loseUncommitted drops all uncommitted bytes of the inode, and adds them to the loss l. It records
 // the loss before any waiter wakes. in.mu is held.
-func (wr *writer) loseUncommitted(in *inode, l losses.Loss) {
+func (wr *writer) loseUncommitted(in *inode, l session.Loss) {
 	doomed := slices.DeleteFunc(slices.Clone(in.queue.list), func(w *writeback) bool { return w.state == committing })
 	l.Bytes += in.dirtyBytes
 	for _, w := range doomed {
@@ -253,7 +252,7 @@ func (wr *writer) dropDirty(in *inode) {
 
 // loseSession drops a file's bytes that a dead session had not committed, and adds them to the loss
 // l.
-func (wr *writer) loseSession(in *inode, l losses.Loss) {
+func (wr *writer) loseSession(in *inode, l session.Loss) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	doomed := len(in.dirty) > 0 || l.Bytes > 0 || l.Changes > 0
@@ -272,7 +271,7 @@ func (wr *writer) tellLostLock(ino honeyant.Ino, cause error) {
 	in, done := wr.inodes.peekLocked(ino)
 	defer done()
 	if in != nil {
-		in.recordLoss(losses.Loss{Err: cause})
+		in.recordLoss(session.Loss{Err: cause})
 	}
 }
 
@@ -291,7 +290,7 @@ func (wr *writer) commitOf(in *inode, batch []*writeback) *commit {
 		}
 		return commitOp(wr.o.Volume, batch), nil
 	}
-	c.conflict = func() { wr.conflict(losses.Loss{Ino: in.ino}, new(metacache.Copy)) }
+	c.conflict = func() { wr.conflict(session.Loss{Ino: in.ino}, new(metacache.Copy)) }
 	for _, w := range batch {
 		if !w.log.ID.IsZero() { // at most one: the log takes no record until it is committed
 			c.log = w.log
@@ -326,7 +325,7 @@ func (wr *writer) trim(in *inode, size int64) (gone int64) {
 }
 
 // loseInode records a loss and drops all uncommitted bytes of the file.
-func (wr *writer) loseInode(l losses.Loss) {
+func (wr *writer) loseInode(l session.Loss) {
 	in := wr.inodes.peek(l.Ino)
 	if in == nil {
 		wr.losses.record(l)

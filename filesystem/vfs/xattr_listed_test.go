@@ -6,13 +6,13 @@ import (
 	"testing/synctest"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
 
 func TestListedXattrsDoNotOutliveAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewCluster(t, 1, 1<<30)
+		c := vfstest.NewSyncLogCluster(t, 1, 1<<30)
 		w := c.Open(t, nil)
 		dir := mkdir(t, w, honeyant.RootIno, "d")
 		var files []honeyant.Ino

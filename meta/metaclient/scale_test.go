@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/synclogtest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
@@ -71,7 +71,7 @@ func TestTheLastLockOfASilentSession(t *testing.T) {
 
 func lastLockOfASilentSession(t *testing.T, level wire.Level) {
 	synctest.Test(t, func(t *testing.T) {
-		c := synclogtest.NewClusterAt(t, 1, 1<<30, level)
+		c := vfstest.NewSyncLogClusterAt(t, 1, 1<<30, level)
 		silent := c.NewLeased(t, nil)
 		lock := &meta.Lock{Volume: 1, Lock: meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: 1, End: filelock.MaxEnd}}
 		for n := range 8100 {

@@ -13,7 +13,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/vfstest/historytest"
+	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -63,7 +63,7 @@ func (h *history) check(t testing.TB, model porcupine.Model) {
 	t.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	historytest.Check(t, model, h.ops)
+	vfstest.CheckHistory(t, model, h.ops)
 }
 
 // trouble kills leaders and cuts links at random for a while, then lets all be well.

@@ -6,23 +6,23 @@ package inbox
 import (
 	"os"
 
-	"github.com/honeyant/honeyant/filesystem/handover/inbox"
+	"github.com/honeyant/honeyant/filesystem/handover"
 )
 
 // SmallSize is the size of the buffers for requests without file data.
-const SmallSize = inbox.SmallSize
+const SmallSize = handover.SmallInboxSize
 
 type (
 	// Inbox holds the request buffers of one connection.
-	Inbox = inbox.Inbox
+	Inbox = handover.Inbox
 	// Pool hands out buffers of one size.
-	Pool = inbox.Pool
+	Pool = handover.InboxPool
 	// Request is a request that an earlier process read and did not answer.
-	Request = inbox.Request
+	Request = handover.InboxRequest
 )
 
 // New creates an inbox for requests of up to large bytes.
-func New(large int) (*Inbox, error) { return inbox.New(large) }
+func New(large int) (*Inbox, error) { return handover.NewInbox(large) }
 
 // Open maps the inbox of an earlier process.
-func Open(f *os.File, large int) (*Inbox, error) { return inbox.Open(f, large) }
+func Open(f *os.File, large int) (*Inbox, error) { return handover.OpenInbox(f, large) }

@@ -11,8 +11,6 @@ import (
 
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
-
-	"github.com/honeyant/honeyant/filesystem/fuse/uring/lockgate"
 )
 
 // ErrNotOffered says that the kernel did not offer io_uring for this connection.
@@ -70,7 +68,7 @@ type Server struct {
 	leaving      atomic.Bool // new requests are parked
 	cancelled    atomic.Bool // so are waits for locks
 	parked       atomic.Int32
-	locks        lockgate.Gate // parks new lock requests earlier
+	locks        LockGate // parks new lock requests earlier
 
 	threads sync.WaitGroup // goroutines of this server
 	leads   atomic.Int32

@@ -6,7 +6,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -59,8 +58,8 @@ func (fl *flusher) setFencedAside(s *session.Session, cause error) {
 		fl.o.SetAside(l, fl.CopyOf(ino))
 	}
 	fl.lost.Add(uint64(len(kept)))
-	fl.tellWith(left, cause, func(l losses.Loss) {
-		fl.o.SetAside(losses.Loss{Ino: l.Ino, Err: l.Err}, fl.CopyOf(l.Ino))
+	fl.tellWith(left, cause, func(l session.Loss) {
+		fl.o.SetAside(session.Loss{Ino: l.Ino, Err: l.Err}, fl.CopyOf(l.Ino))
 		fl.o.LeftOut(l)
 	})
 	fl.mu.Lock()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/internal/syncx/spin"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -30,7 +29,7 @@ type fakeFiles struct {
 	mu     sync.Mutex
 	inUse  honeyant.Ino
 	calls  []string
-	losses []losses.Loss
+	losses []session.Loss
 }
 
 func (f *fakeFiles) log(call string) error {
@@ -40,7 +39,7 @@ func (f *fakeFiles) log(call string) error {
 	return nil
 }
 
-func (f *fakeFiles) Lose(l losses.Loss) {
+func (f *fakeFiles) Lose(l session.Loss) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.losses = append(f.losses, l)

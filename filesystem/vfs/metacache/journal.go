@@ -9,7 +9,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/backlog"
 	"github.com/honeyant/honeyant/internal/syncx/spin"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -61,14 +60,14 @@ type journal struct {
 	progress   chan struct{} // closed when done grows; nil if nobody waits
 
 	oldest  time.Time        // the earliest at of any record; zero if there is none
-	backlog *backlog.Backlog // holds item, which has the age of oldest
-	item    backlog.Item
+	backlog *session.Backlog // holds item, which has the age of oldest
+	item    session.BacklogItem
 }
 
 func newJournal(o *Options, mu *spin.Mutex) *journal {
 	j := &journal{
 		ctx: o.Context, interval: o.FlushInterval, deadline: o.Deadline, flushFrom: min(max(minFlushBytes, o.Memory/8), maxRecordBytes/2),
-		wake: make(chan struct{}, 1), mu: mu, backlog: backlog.New(MostLate * o.FlushInterval),
+		wake: make(chan struct{}, 1), mu: mu, backlog: session.NewBacklog(MostLate * o.FlushInterval),
 		start: o.Start, storeClosed: o.StoreClosed,
 	}
 	j.clear()
@@ -448,4 +447,4 @@ func (j *journal) markAllLost() (lost []*record) {
 }
 
 // Backlog returns the backlog that tracks the age of the unflushed changes.
-func (j *journal) Backlog() *backlog.Backlog { return j.backlog }
+func (j *journal) Backlog() *session.Backlog { return j.backlog }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -103,7 +102,7 @@ func conflictsOf(batch []*record, reply *meta.FlushReply, refused map[*record]ho
 
 // notice is what a file learns of a conflict: see Options.Conflict.
 type notice struct {
-	loss losses.Loss
+	loss session.Loss
 	kept *Copy
 }
 
@@ -197,7 +196,7 @@ func placedIn(top honeyant.Ino, records []*record) (notices []notice) {
 		if to := names[len(names)-1]; inside[to.ino] {
 			ino := cmp.Or(r.rec.Ino, r.premise.Subject.Ino)
 			inside[ino] = true
-			notices = append(notices, notice{loss: losses.Loss{Ino: ino, Dir: to.ino, Name: to.name, Changes: 1}})
+			notices = append(notices, notice{loss: session.Loss{Ino: ino, Dir: to.ino, Name: to.name, Changes: 1}})
 		}
 	}
 	return notices

@@ -5,7 +5,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -15,7 +14,7 @@ import (
 // notes is the journal's copy in the ledger. Without a ledger, the journal is lost with the
 // process. It is guarded by State.mu.
 type notes struct {
-	ledger *ledger.Ledger
+	ledger *handover.Ledger
 	rests  map[honeyant.Ino]int // number of records that depend on each inode
 }
 
@@ -115,7 +114,7 @@ func recordsOf(changes []handover.Change) (all []*record) {
 // ok is false if there was none.
 //
 // Deprecated: it is an internal part of the crash handover.
-func Flushing(l *ledger.Ledger) (slot uint32, seq uint64, ok bool) {
+func Flushing(l *handover.Ledger) (slot uint32, seq uint64, ok bool) {
 	f := handover.LoadJournal(l).Flush
 	return f.Slot, f.Seq, f.Changes > 0
 }

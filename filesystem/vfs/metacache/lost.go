@@ -6,9 +6,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/metacache/refusals"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -42,7 +40,7 @@ func decidedBy(batch []*record, reply *meta.FlushReply) (these []*record, refuse
 func (fl *flusher) tellLost(lost []*record, err error) { fl.tellWith(lost, err, fl.o.Files.Lose) }
 
 // tellWith is tellLost with another way to report.
-func (fl *flusher) tellWith(lost []*record, err error, tell func(losses.Loss)) {
+func (fl *flusher) tellWith(lost []*record, err error, tell func(session.Loss)) {
 	fl.mu.Lock()
 	fl.revive(lost...)
 	fl.mu.Unlock()
@@ -76,8 +74,8 @@ func (fl *flusher) inodesOf(records []*record) (files []meta.OpenFile) {
 }
 
 // lossesOf adds up what records have changed, by inode. It leaves out what callers make again.
-func lossesOf(lost []*record) map[honeyant.Ino]losses.Loss {
-	all := map[honeyant.Ino]losses.Loss{}
+func lossesOf(lost []*record) map[honeyant.Ino]session.Loss {
+	all := map[honeyant.Ino]session.Loss{}
 	for _, r := range lost {
 		if r.repeated {
 			continue
@@ -174,7 +172,7 @@ func (fl *flusher) freezeLeases() (held []meta.OpenFile) {
 
 // LoseAll marks the journal of the dead session s as lost, and returns the losses by inode. A dead
 // session adds no more records.
-func (fl *flusher) LoseAll(s *session.Session) map[honeyant.Ino]losses.Loss {
+func (fl *flusher) LoseAll(s *session.Session) map[honeyant.Ino]session.Loss {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
 	if fl.held.owner != s {
@@ -206,7 +204,7 @@ func (fl *flusher) discard() {
 func (fl *flusher) dropHeld() {
 	fl.held.clear()
 	fl.copies = copies{}
-	fl.taker.refused = refusals.Table{}
+	fl.taker.refused = RefusedLeases{}
 	fl.usage.forgetGuesses()
 	fl.returner.writebacks = map[honeyant.Ino]func() bool{}
 	fl.returner.unused = unusedLeases{inos: map[honeyant.Ino]struct{}{}}

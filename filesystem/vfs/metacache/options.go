@@ -8,9 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/losses"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -38,7 +36,7 @@ type Files interface {
 	ReturnLocks(ctx context.Context, inos []honeyant.Ino)
 	// Lose records lost changes, and drops the file's uncommitted bytes. It is called without the
 	// lock, before the waiters for those changes wake.
-	Lose(l losses.Loss)
+	Lose(l session.Loss)
 	// Fence ends a session that the leader counts as dead. It is called without the lock.
 	Fence(s *session.Session)
 	// PageCached is called for each prefetched page of a directory, so that the data of its small
@@ -61,7 +59,7 @@ type Options struct {
 	FlushInterval time.Duration     // changes are sent before they reach this age
 	Deadline      time.Duration     // how long to wait for the leader
 	SpaceWait     time.Duration     // how long to retry after NoSpace
-	Ledger        *ledger.Ledger    // lets the next process resume the journal; may be nil
+	Ledger        *handover.Ledger  // lets the next process resume the journal; may be nil
 	Left          *handover.State   // what an earlier process left in Ledger; if nil, New loads it
 	Log           *slog.Logger
 	// Late reports whether the leader takes changes whose leases are lost. Nil means no.
@@ -74,11 +72,11 @@ type Options struct {
 	AuthorAmidNames func(thread uint32) fence.Authors
 	// Conflict reports that a change did not take effect. If kept is not nil, the file's
 	// uncommitted bytes belong there. It is called like Files.Lose, and is needed with Late.
-	Conflict func(l losses.Loss, kept *Copy)
+	Conflict func(l session.Loss, kept *Copy)
 	// SetAside is Conflict for a change that fencing has refused. LeftOut records the loss of such
 	// a change without data, and drops no bytes. Both are needed with Late.
-	SetAside func(l losses.Loss, kept *Copy)
-	LeftOut  func(l losses.Loss)
+	SetAside func(l session.Loss, kept *Copy)
+	LeftOut  func(l session.Loss)
 	// LoseNames bars the authors of changes whose names are lost, and reports whether there are
 	// any. NameLost is fence.Table.LoserWrote. SetLosersAside sends the buffered bytes for which
 	// that is true to copies. Only NameLost is called with the lock. All three may be nil.

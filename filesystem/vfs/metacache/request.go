@@ -5,7 +5,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
@@ -28,12 +27,12 @@ func ThreadOf(ctx context.Context) uint32 {
 // requests records the progress of programs' calls, so that the next process repeats no change. It
 // is safe for concurrent use.
 type requests struct {
-	ledger  *ledger.Ledger
+	ledger  *handover.Ledger
 	ring    *handover.Ring
 	earlier map[uint64]handover.Request // of earlier processes; read-only once their journal is flushed
 }
 
-func (q *requests) resume(l *ledger.Ledger, left handover.Requests) {
+func (q *requests) resume(l *handover.Ledger, left handover.Requests) {
 	q.ledger = l
 	q.ring = handover.To(l).Ring(left)
 	q.earlier = left.ByNumber
@@ -74,7 +73,7 @@ func (q *requests) trackChange(ctx context.Context, op meta.Op, w *meta.Want) fu
 // metaclient.Resume. Their outcomes go into the ledger.
 //
 // Deprecated: it is an internal part of the crash handover.
-func Unanswered(l *ledger.Ledger) []metaclient.Unanswered {
+func Unanswered(l *handover.Ledger) []metaclient.Unanswered {
 	return handover.LoadRequests(l).Unanswered(handover.To(l))
 }
 

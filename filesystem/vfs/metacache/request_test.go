@@ -5,12 +5,11 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/handover/ledger"
 	"github.com/honeyant/honeyant/meta"
 )
 
 func TestRequestsOutliveTheProcess(t *testing.T) {
-	l, err := ledger.New()
+	l, err := handover.NewLedger()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/metacache/refusals"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/syncx/spin"
@@ -29,9 +28,9 @@ type taker struct {
 	returner *returner
 
 	mu      *spin.Mutex // the State's lock; guards refused, fragmented and removals
-	refused refusals.Table
+	refused RefusedLeases
 	// Files whose lease comes without extents, and so is useless for commits.
-	fragmented refusals.Table
+	fragmented RefusedLeases
 	removals   removalOrder // predicts which directory is removed next
 
 	reserving syncx.Turn    // see reserveOnce

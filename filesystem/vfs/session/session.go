@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/session/unsettled"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
@@ -69,7 +68,7 @@ type Session struct {
 	// Unsettled counts the flushes with an unknown outcome. They may still change inodes, so no
 	// lease is requested meanwhile.
 	Unsettled atomic.Int64
-	Chunks    unsettled.Counters
+	Chunks    Unsettled
 
 	over atomic.Bool
 }
