@@ -25,7 +25,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
-	"github.com/honeyant/honeyant/hosting/isolation/portwall"
+	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -55,7 +55,7 @@ type PortWall struct {
 	read    time.Time // when the callers were
 	settled bool      // only another definition can change them
 	seen    containerPorts
-	plan    portwall.Wall
+	plan    isolation.PortWall
 	wall    io.Closer
 }
 
@@ -169,7 +169,7 @@ func daemonUser(nodeDir string) uint32 {
 }
 
 // planWall takes nil callers for everybody.
-func planWall(s *spec.Service, callers *spec.Callers, seen containerPorts, daemon uint32) (plan portwall.Wall) {
+func planWall(s *spec.Service, callers *spec.Callers, seen containerPorts, daemon uint32) (plan isolation.PortWall) {
 	open := s.Opening()
 	guarded := slices.Concat(seen.addresses, seen.tcp)
 	if s.Port != 0 && !open.Has(s.Port) {
@@ -179,7 +179,7 @@ func planWall(s *spec.Service, callers *spec.Callers, seen containerPorts, daemo
 	if s.HasOwnUser() {
 		plan.Owner = s.UID
 		for _, r := range s.OpenPorts.Ranges() {
-			plan.Open = append(plan.Open, portwall.Ports(r))
+			plan.Open = append(plan.Open, isolation.PortRange(r))
 		}
 	}
 	var published []netip.AddrPort
@@ -235,12 +235,12 @@ func isUnused(port int) bool {
 
 // servers returns who may listen at the port. A container on the machine's network has any user, so
 // a Compose project only excludes the other applications.
-func servers(s *spec.Service) []portwall.Users {
+func servers(s *spec.Service) []isolation.UserRange {
 	if s.HasOwnUser() {
-		return []portwall.Users{{First: s.UID, Last: s.UID}}
+		return []isolation.UserRange{{First: s.UID, Last: s.UID}}
 	}
-	all := []portwall.Users{{Last: spec.FirstOwnUser - 1}, {First: spec.LastOwnUser + 1, Last: math.MaxUint32}}
-	return append(all, portwall.Users{First: s.UID, Last: s.UID}) // --user may name any ID
+	all := []isolation.UserRange{{Last: spec.FirstOwnUser - 1}, {First: spec.LastOwnUser + 1, Last: math.MaxUint32}}
+	return append(all, isolation.UserRange{First: s.UID, Last: s.UID}) // --user may name any ID
 }
 
 // Describe completes a report. It may be called at any time.

@@ -1,4 +1,4 @@
-package portwall
+package isolation
 
 import (
 	"errors"
@@ -17,7 +17,7 @@ import (
 
 const port, owner, neighbour = 8080, 70001, 70002
 
-func must(t *testing.T, err error) {
+func mustDup(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -39,16 +39,16 @@ func newNetwork(t *testing.T) (path string, enter func()) {
 		t.Skip("needs a network of its own: ", err)
 	}
 	fd, err := unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY, 0) // ip inherits it
-	must(t, err)
+	mustDup(t, err)
 	f := os.NewFile(uintptr(fd), "network")
 	t.Cleanup(func() { f.Close() })
-	return fmt.Sprint("/proc/self/fd/", fd), func() { must(t, unix.Setns(fd, unix.CLONE_NEWNET)) }
+	return fmt.Sprint("/proc/self/fd/", fd), func() { mustDup(t, unix.Setns(fd, unix.CLONE_NEWNET)) }
 }
 
 func listenAs(t *testing.T, user int) net.Listener {
-	must(t, unix.Setfsuid(user))
+	mustDup(t, unix.Setfsuid(user))
 	l, err := net.Listen("tcp", ":8080")
-	must(t, errors.Join(err, unix.Setfsuid(0)))
+	mustDup(t, errors.Join(err, unix.Setfsuid(0)))
 	t.Cleanup(func() { l.Close() })
 	return l
 }
@@ -91,8 +91,8 @@ func TestOnlyThisMachineReachesTheRightfulServer(t *testing.T) {
 	wantReach(t, true, "10.0.0.1", "fd00::1")
 
 	asMachine()
-	wall, err := Wall{Port: port, Servers: []Users{{5, 6}, {owner, owner}}}.Raise()
-	must(t, err)
+	wall, err := PortWall{Port: port, Servers: []UserRange{{5, 6}, {owner, owner}}}.Raise()
+	mustDup(t, err)
 	wantReach(t, true, "127.0.0.1", "::1", "10.0.0.2", "fd00::2")
 	_ = exec.Command("nft", "flush", "ruleset").Run() // in the test's own network, if nft is installed
 	asStranger()
@@ -102,7 +102,7 @@ func TestOnlyThisMachineReachesTheRightfulServer(t *testing.T) {
 	server.Close()
 	listenAs(t, neighbour)
 	wantReach(t, false, "127.0.0.1", "::1")
-	must(t, wall.Close())
+	mustDup(t, wall.Close())
 	wantReach(t, true, "127.0.0.1")
 	asStranger()
 	wantReach(t, true, "10.0.0.1", "fd00::1")
@@ -115,14 +115,14 @@ func TestOnlyTheCallersReachAGuardedAddress(t *testing.T) {
 	for n := range uint16(1000) { // as for a published range
 		guarded = append(guarded, netip.AddrPortFrom(netip.MustParseAddr("10.0.0.2"), 9000+n))
 	}
-	wall, err := Wall{Guarded: guarded, Callers: []uint32{0, owner}}.Raise()
-	must(t, err)
+	wall, err := PortWall{Guarded: guarded, Callers: []uint32{0, owner}}.Raise()
+	mustDup(t, err)
 	defer wall.Close()
 	for _, user := range []int{0, owner} {
-		must(t, unix.Setfsuid(user))
+		mustDup(t, unix.Setfsuid(user))
 		wantReach(t, true, "127.0.0.1", "::1", "10.0.0.1", "fd00::2")
 	}
-	must(t, unix.Setfsuid(neighbour))
+	mustDup(t, unix.Setfsuid(neighbour))
 	wantReach(t, false, "127.0.0.1", "127.0.0.9", "::1", "10.0.0.1", "fd00::2")
 	wantReach(t, true, "10.0.0.2")
 	_, err = net.DialTimeout("tcp", "127.0.0.1:8080", 20*time.Second)
@@ -135,41 +135,41 @@ func TestFurtherPortsAreClosedUntilTheyAreNamed(t *testing.T) {
 	asMachine, asStranger := twoNetworks(t)
 	listenAs(t, owner)
 	for _, c := range []struct {
-		wall    Wall
+		wall    PortWall
 		reached bool
 	}{
-		{Wall{Owner: owner, Open: []Ports{{25, 25}}}, false},
-		{Wall{Owner: owner, Open: []Ports{{8000, 8100}}}, true},
-		{Wall{Owner: neighbour}, true},
-		{Wall{TCP: []uint16{port}}, false},
-		{Wall{Translated: []uint16{port}}, false},
-		{Wall{Translated: []uint16{25}}, true},
+		{PortWall{Owner: owner, Open: []PortRange{{25, 25}}}, false},
+		{PortWall{Owner: owner, Open: []PortRange{{8000, 8100}}}, true},
+		{PortWall{Owner: neighbour}, true},
+		{PortWall{TCP: []uint16{port}}, false},
+		{PortWall{Translated: []uint16{port}}, false},
+		{PortWall{Translated: []uint16{25}}, true},
 	} {
 		asMachine()
 		wall, err := c.wall.Raise()
-		must(t, err)
+		mustDup(t, err)
 		wantReach(t, true, "127.0.0.1", "10.0.0.2")
 		asStranger()
 		wantReach(t, c.reached, "10.0.0.1", "fd00::1")
-		must(t, wall.Close())
+		mustDup(t, wall.Close())
 	}
 }
 
 func TestAClosedPortOfUDPStillGetsItsAnswers(t *testing.T) {
 	_, asStranger := twoNetworks(t)
 	near, err := net.ListenPacket("udp4", "10.0.0.1:8080")
-	must(t, err)
+	mustDup(t, err)
 	defer near.Close()
-	wall, err := Wall{UDP: []uint16{port}}.Raise()
-	must(t, err)
+	wall, err := PortWall{UDP: []uint16{port}}.Raise()
+	mustDup(t, err)
 	defer wall.Close()
 	asStranger()
 	far, err := net.ListenPacket("udp4", "10.0.0.2:8080")
-	must(t, err)
+	mustDup(t, err)
 	defer far.Close()
 	arrives := func(from, to net.PacketConn, patience time.Duration) bool {
 		_, err := from.WriteTo([]byte("x"), to.LocalAddr())
-		must(t, errors.Join(err, to.SetReadDeadline(time.Now().Add(patience))))
+		mustDup(t, errors.Join(err, to.SetReadDeadline(time.Now().Add(patience))))
 		_, _, err = to.ReadFrom(make([]byte, 1))
 		return err == nil
 	}

@@ -3,7 +3,7 @@
 // Invariant: the kernel takes a batch as a whole or not at all, and success needs its word on each
 // message.
 
-package portwall
+package isolation
 
 import (
 	"encoding/binary"
@@ -126,7 +126,7 @@ func isForThisMachine() []byte {
 	return slices.Concat(load, compare(unix.NFT_CMP_EQ, binary.NativeEndian.AppendUint32(nil, unix.RTN_LOCAL)...))
 }
 
-func hasPortIn(offset uint32, ports Ports) []byte {
+func hasPortIn(offset uint32, ports PortRange) []byte {
 	return slices.Concat(loadHeader(offset, 2),
 		compare(unix.NFT_CMP_GTE, binary.BigEndian.AppendUint16(nil, ports.First)...),
 		compare(unix.NFT_CMP_LTE, binary.BigEndian.AppendUint16(nil, ports.Last)...))
@@ -149,7 +149,7 @@ func isLoopback(device uint32) []byte {
 }
 
 // isOf turns the socket's user to the network's order, since the kernel compares byte by byte.
-func isOf(users Users) []byte {
+func isOf(users UserRange) []byte {
 	turn := expression("byteorder",
 		number(unix.NFTA_BYTEORDER_SREG, unix.NFT_REG_1), number(unix.NFTA_BYTEORDER_DREG, unix.NFT_REG_1),
 		number(unix.NFTA_BYTEORDER_OP, unix.NFT_BYTEORDER_HTON), number(unix.NFTA_BYTEORDER_LEN, 4), number(unix.NFTA_BYTEORDER_SIZE, 4))

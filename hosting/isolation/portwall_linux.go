@@ -1,4 +1,4 @@
-// Package portwall keeps a server's ports to this machine, and to the users who may call it. Most
+// This file keeps a server's ports to this machine, and to the users who may call it. Most
 // programs listen on all addresses, and any user may listen at a port that is free for a moment.
 //
 // A wall is a table of nftables that belongs to a netlink socket. The kernel removes the table with
@@ -6,7 +6,8 @@
 //
 // Invariant: a wall only stops the first packets of connections to the server. So it opens nothing
 // that a firewall has closed, and the server's own connections to others pass.
-package portwall
+
+package isolation
 
 import (
 	"crypto/rand"
@@ -24,18 +25,18 @@ import (
 // beforeNAT lets a chain see the address that a caller has named. Docker changes it at -100.
 const beforeNAT = -150
 
-// Users is a range of IDs, with both ends.
-type Users struct{ First, Last uint32 }
+// UserRange is a range of IDs, with both ends.
+type UserRange struct{ First, Last uint32 }
 
-// Ports is a range, with both ends.
-type Ports struct{ First, Last uint16 }
+// PortRange is a range, with both ends.
+type PortRange struct{ First, Last uint16 }
 
-// Wall says what is closed, on IPv4 and IPv6. Its zero value closes nothing.
-type Wall struct {
+// PortWall says what is closed, on IPv4 and IPv6. Its zero value closes nothing.
+type PortWall struct {
 	// Port is closed to other machines and to containers. Local programs reach it only if one of
 	// the Servers has opened the listening socket.
 	Port    uint16
-	Servers []Users
+	Servers []UserRange
 
 	// TCP and UDP are further ports that other machines and containers cannot reach.
 	TCP, UDP []uint16
@@ -44,7 +45,7 @@ type Wall struct {
 
 	// All TCP ports of Owner but the Open ones are closed in that way too, unless it is root.
 	Owner uint32
-	Open  []Ports
+	Open  []PortRange
 
 	// Of the local users, only the Callers can connect to the Guarded addresses. An unspecified
 	// address stands for all of this machine, and the port 0 for all ports.
@@ -53,12 +54,12 @@ type Wall struct {
 }
 
 // IsEmpty reports whether the wall closes nothing.
-func (w Wall) IsEmpty() bool {
+func (w PortWall) IsEmpty() bool {
 	return w.Port == 0 && w.Owner == 0 && len(w.TCP)+len(w.UDP)+len(w.Translated)+len(w.Guarded) == 0
 }
 
 // Raise puts the wall up. It stands until it is closed, or this process ends.
-func (w Wall) Raise() (io.Closer, error) {
+func (w PortWall) Raise() (io.Closer, error) {
 	// The kernel's answer with a cookie names no socket, so the wall would drop each one.
 	if proc.Sysctl("net/ipv4/tcp_syncookies") == "2" {
 		return nil, errors.New("net.ipv4.tcp_syncookies is 2 instead of 1")
@@ -76,7 +77,7 @@ func (w Wall) Raise() (io.Closer, error) {
 }
 
 // arriving spares the packets that the machine only routes, such as those of its containers.
-func (w Wall) arriving(table string) []message {
+func (w PortWall) arriving(table string) []message {
 	if len(w.Translated) == 0 {
 		return nil
 	}
@@ -94,7 +95,7 @@ func (w Wall) arriving(table string) []message {
 }
 
 // incoming drops what other machines and containers send to the closed ports.
-func (w Wall) incoming(table string) []message {
+func (w PortWall) incoming(table string) []message {
 	const chain = "in"
 	all := []message{
 		newChain(table, chain, unix.NF_INET_LOCAL_IN, 0),
@@ -112,7 +113,7 @@ func (w Wall) incoming(table string) []message {
 }
 
 // answers goes by a server's first packet, since only an outgoing one names a socket and its user.
-func (w Wall) answers(table string) []message {
+func (w PortWall) answers(table string) []message {
 	const chain = "out"
 	answer, isLocal := slices.Concat(isTCP(), hasFlags(syn|ack)), isLoopback(unix.NFT_META_OIF)
 	all := []message{newChain(table, chain, unix.NF_INET_LOCAL_OUT, 0)}
@@ -129,11 +130,11 @@ func (w Wall) answers(table string) []message {
 	for _, ports := range w.Open {
 		all = append(all, newRule(table, chain, answer, hasPortIn(sourcePort, ports), verdict(accept)))
 	}
-	return append(all, newRule(table, chain, answer, isOf(Users{w.Owner, w.Owner}), verdict(drop)))
+	return append(all, newRule(table, chain, answer, isOf(UserRange{w.Owner, w.Owner}), verdict(drop)))
 }
 
 // calls refuses the local users who are no Callers.
-func (w Wall) calls(table string, refusal []byte) []message {
+func (w PortWall) calls(table string, refusal []byte) []message {
 	if len(w.Guarded) == 0 {
 		return nil
 	}
@@ -141,7 +142,7 @@ func (w Wall) calls(table string, refusal []byte) []message {
 	knock := slices.Concat(isTCP(), hasFlags(syn))
 	all := []message{newChain(table, chain, unix.NF_INET_LOCAL_OUT, beforeNAT)}
 	for _, id := range w.Callers {
-		all = append(all, newRule(table, chain, isOf(Users{id, id}), verdict(accept)))
+		all = append(all, newRule(table, chain, isOf(UserRange{id, id}), verdict(accept)))
 	}
 	for _, to := range w.Guarded {
 		match := isLoopback(unix.NFT_META_OIF)
