@@ -20,7 +20,7 @@ import (
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/users"
 )
 
@@ -63,8 +63,8 @@ func newAdminSite(t *testing.T) *adminSite {
 	if err := os.WriteFile(s.usersFile, users.Format(all, mount), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	member.Register(s.usersFile, registry.Client{Call: s.call}, mount)
-	t.Cleanup(func() { member.Unregister(s.usersFile) })
+	access.RegisterColony(s.usersFile, registry.Client{Call: s.call}, mount)
+	t.Cleanup(func() { access.UnregisterColony(s.usersFile) })
 	dav := fmt.Sprintf("dav %s {\nusers %s\nadmins otto\ndashboard %s\n}", mount, s.usersFile, socket)
 	s.addr = load(t, fmt.Sprintf("ADDR {\nhandle_path /files/* {\n%s\n}\nhandle_path /other/* {\nbasic_auth {\nanna %s\n}\n%[1]s\n}\n}", dav, hash))
 	return s
@@ -195,6 +195,6 @@ func TestOnlyTheColonysAdministratorsAct(t *testing.T) {
 	s.want("anna", "POST", snapshotAct, all, ownPage, 503, "")
 	s.want("anna", "GET", "/files/.dashboard/status", "", nil, 200, "/v1/status")
 
-	member.Unregister(s.usersFile) // a machine's own file makes no administrator
+	access.UnregisterColony(s.usersFile) // a machine's own file makes no administrator
 	s.want("anna", "GET", "/files/.dashboard/status", "", nil, 403, "")
 }

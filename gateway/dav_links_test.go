@@ -26,7 +26,7 @@ import (
 	"github.com/honeyant/honeyant/api/links"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/users"
 )
 
@@ -43,13 +43,13 @@ func newSharer(t *testing.T, h *house) *sharer {
 	for _, name := range []string{anna, boss} {
 		check(t, accounts.Store(s.store).Add(t.Context(), name, "", "/"))
 	}
-	member.Register(h.users, registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
+	access.RegisterColony(h.users, registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
 		if s.cutOff.Load() {
 			return honeyant.E("", honeyant.Unavailable, "", nil)
 		}
 		return s.store.Registry.Call(ctx, method, params, result)
 	}}, path.Dir(h.top))
-	t.Cleanup(func() { member.Unregister(h.users) })
+	t.Cleanup(func() { access.UnregisterColony(h.users) })
 	return s
 }
 
@@ -249,9 +249,9 @@ func TestOnlyItsOwnDriveServesALinkAndOnlyWithTheColony(t *testing.T) {
 	check(t, os.Rename(s.users, s.users+".new"))
 	s.want("503", "GET", l.URL(), "")
 	check(t, os.Rename(s.users+".new", s.users))
-	member.Register(s.users, s.store.Registry, s.top) // the same files, as another directory
+	access.RegisterColony(s.users, s.store.Registry, s.top) // the same files, as another directory
 	s.want("404", "GET", l.URL(), "")
-	member.Unregister(s.users)
+	access.UnregisterColony(s.users)
 	s.want("404", "GET", l.URL(), "")
 }
 

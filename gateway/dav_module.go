@@ -21,7 +21,6 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp/fileserver"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/access/member"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/drive/web"
 	"github.com/honeyant/honeyant/drive/webdav"
@@ -112,7 +111,7 @@ func (m *davModule) carryTrash(ctx context.Context) {
 }
 
 // colony returns nil for a drive of this machine.
-func (m *davModule) colony() *member.Colony { return member.Of(m.Users, m.Root) }
+func (m *davModule) colony() *access.Colony { return access.RegisteredColony(m.Users, m.Root) }
 
 // Validate finds what cannot be meant.
 func (m *davModule) Validate() error {

@@ -13,7 +13,7 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/drive/access/assets"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 // pagesModule stands before a file server.
@@ -50,7 +50,7 @@ func (m *pagesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 
 // takesPage is false where a page asks for a script or a picture. A route may have such a name too.
 func takesPage(w http.ResponseWriter, r *http.Request) bool {
-	if !assets.Is(r.URL.Path) {
+	if !access.IsAsset(r.URL.Path) {
 		return true
 	}
 	w.Header().Add("Vary", "Accept")

@@ -19,7 +19,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/test/browser"
 )
@@ -100,8 +100,8 @@ func newHousehold(t *testing.T) *household {
 		return errors.Join(err, follow(ctx))
 	}}
 	h.must(os.Mkdir(h.mount+"/drive", 0o755), h.Add(t.Context(), "anna", "secret", "/drive"))
-	member.Register(who, h.Registry, h.mount)
-	t.Cleanup(func() { member.Unregister(who) })
+	access.RegisterColony(who, h.Registry, h.mount)
+	t.Cleanup(func() { access.UnregisterColony(who) })
 	h.drive = "http://" + load(t, fmt.Sprintf("ADDR {\n\thandle_path /files/* {\n\t\tdav %s/drive {\n\t\t\tusers %s\n\t\t\tdashboard %s\n\t\t}\n\t}\n}\n", h.mount, who, h.socket)) + "/files"
 	return h
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/caddyserver/caddy/v2"
 
 	"github.com/honeyant/honeyant/api/registry"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/thumbnails"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/internal/host/socket/freeport"
@@ -58,8 +58,8 @@ func newGallery(t testing.TB, photos int) gallery {
 	for i, m := range g.Machines[:2] {
 		address, file := freeport.For(t, "127.0.0.1"), t.TempDir()+"/users"
 		g.check(users.Set(file, anna, "secret"))
-		member.Register(file, registry.Client{}, m.Mount)
-		t.Cleanup(func() { member.Unregister(file) })
+		access.RegisterColony(file, registry.Client{}, m.Mount)
+		t.Cleanup(func() { access.UnregisterColony(file) })
 		text += fmt.Sprintf("http://%s {\nencode gzip\ndav %s/files {\nusers %s\n}\n}\n", address, m.Mount, file)
 		g.drives[i] = "http://anna:secret@" + address
 	}

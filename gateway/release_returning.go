@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/drive/access/assets"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 // note returns that of the gate which the request has passed, and the application's store.
@@ -31,12 +31,12 @@ func (w *heldWriter) findEarlier(appDir, name string) string {
 	if !known || note.Earlier == "" {
 		return ""
 	}
-	return assets.Step{Store: store, Before: note.Earlier, Live: note.Files}.Find(name)
+	return access.ReleaseStep{Store: store, Before: note.Earlier, Live: note.Files}.Find(name)
 }
 
 func (w *heldWriter) isNew(appDir, name string) bool {
 	note, store, known := w.note(appDir)
-	return known && assets.IsNew(store, note.Release, name)
+	return known && access.IsNewInRelease(store, note.Release, name)
 }
 
 // revalidate makes a browser ask before it reuses a page, or a script whose address has no version.
@@ -47,8 +47,8 @@ func revalidate(w http.ResponseWriter, r *http.Request) {
 	}
 	name := r.URL.Path
 	isPage := slices.Contains([]string{"", ".html", ".htm"}, strings.ToLower(path.Ext(name)))
-	hasVersion := r.URL.RawQuery != "" || assets.IsHashed(name)
-	if isPage || assets.IsCode(name) && !hasVersion {
+	hasVersion := r.URL.RawQuery != "" || access.IsHashedAsset(name)
+	if isPage || access.IsCodeAsset(name) && !hasVersion {
 		w.Header().Set("Cache-Control", "no-cache")
 	}
 }

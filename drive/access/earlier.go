@@ -9,8 +9,6 @@ import (
 	"errors"
 	"io/fs"
 	"path"
-
-	"github.com/honeyant/honeyant/drive/access/assets"
 )
 
 // FindEarlier returns the stored file for a path in an application's directory, or "".
@@ -26,7 +24,7 @@ func WithEarlier(ctx context.Context, find FindEarlier) context.Context {
 // Earlier returns the stored file that stands in for a name of a view, or "".
 func Earlier(ctx context.Context, v *View, name string) string {
 	find, _ := ctx.Value(earlierKey{}).(FindEarlier)
-	if find == nil || v.app == "" || !assets.IsHashed(name) {
+	if find == nil || v.app == "" || !IsHashedAsset(name) {
 		return ""
 	}
 	if _, err := v.Lstat(name); !errors.Is(err, fs.ErrNotExist) {

@@ -21,9 +21,9 @@ const ColonyType = "fuse.honeyant"
 
 // protected is what no door of this process serves, whichever site it belongs to. Nothing leaves
 // it: a key stays a key after a reload.
-var protected registry
+var protected secretSet
 
-type registry struct {
+type secretSet struct {
 	usersFiles sync.Map // their paths
 
 	mu       sync.Mutex
@@ -69,7 +69,7 @@ func RealPath(p string) string {
 	return join(RealPath(path.Dir(p)), path.Base(p))
 }
 
-func (g *registry) add(list *[]string, paths ...string) {
+func (g *secretSet) add(list *[]string, paths ...string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, p := range paths {
@@ -81,7 +81,7 @@ func (g *registry) add(list *[]string, paths ...string) {
 
 // current returns the secrets as they are mounted now. It touches no file system, so one that
 // hangs holds up nobody.
-func (g *registry) current() (*secrets, error) {
+func (g *secretSet) current() (*secrets, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.watching {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 	"github.com/honeyant/honeyant/drive/webdav"
 	"github.com/honeyant/honeyant/internal/webui"
 )
@@ -80,7 +79,7 @@ func explain(err error) error {
 	if _, ours := errors.AsType[*webdav.Failure](err); ours || err == nil {
 		return err
 	}
-	if errors.Is(err, staged.ErrBusy) {
+	if errors.Is(err, served.ErrBusy) {
 		return errBusy
 	}
 	if access.NoRoom(err) {

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/drive/served/staged"
+	"github.com/honeyant/honeyant/drive/served"
 )
 
 // idleAfter outlasts the pause between two pieces.
@@ -33,7 +33,7 @@ func (u *upload) displaceIdle(t *tally) error {
 	for _, i := range slices.SortedFunc(maps.Keys(written), oldestFirst) {
 		other := &upload{folder: u.folder, slot: t.slots[i]}
 		err := other.discard(t, i)
-		if !errors.Is(err, staged.ErrBusy) {
+		if !errors.Is(err, served.ErrBusy) {
 			return err
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/served/staged"
+	"github.com/honeyant/honeyant/drive/served"
 )
 
 // numbered is how many names are tried before a random one, so that a visitor who repeats a name
@@ -45,11 +45,11 @@ func cleanName(name string) (string, error) {
 }
 
 // renameToFree gives a file the name, or one like it if that is taken.
-func renameToFree(folder *access.View, file staged.Whole, name string) error {
+func renameToFree(folder *access.View, file served.StoreWhole, name string) error {
 	for n := 1; n <= numbered; n++ {
 		to := name
 		if n > 1 {
-			to = staged.WithSuffix(name, fmt.Sprint(n))
+			to = served.WithSuffix(name, fmt.Sprint(n))
 		}
 		if folder.MayRemove(to) != nil { // a name that no door serves, such as a users file
 			continue
@@ -61,5 +61,5 @@ func renameToFree(folder *access.View, file staged.Whole, name string) error {
 			return err
 		}
 	}
-	return file.Add(staged.WithSuffix(name, strings.ToLower(rand.Text()[:12])))
+	return file.Add(served.WithSuffix(name, strings.ToLower(rand.Text()[:12])))
 }

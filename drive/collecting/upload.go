@@ -20,7 +20,6 @@ import (
 
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 )
 
 const (
@@ -52,7 +51,7 @@ type upload struct {
 	name   string
 	slot   slot // while it is under way
 
-	file *staged.File // the partial one
+	file *served.StagedFile // the partial one
 }
 
 // open reserves room for a new upload or finds the one under way, and locks its partial file. It
@@ -86,7 +85,7 @@ func (u *upload) open(ctx context.Context) (delivered bool, err error) {
 }
 
 func (u *upload) openPartial(flags int) (err error) {
-	u.file, err = staged.Resume(u.folder, u.slot.partial(), os.O_WRONLY|flags, 0o666)
+	u.file, err = served.ResumeStaged(u.folder, u.slot.partial(), os.O_WRONLY|flags, 0o666)
 	return err
 }
 
@@ -145,7 +144,7 @@ func (u *upload) reclaim(t *tally, all bool) error {
 			continue
 		}
 		other := &upload{folder: u.folder, slot: s}
-		if err := other.discard(t, i); err != nil && !errors.Is(err, staged.ErrBusy) {
+		if err := other.discard(t, i); err != nil && !errors.Is(err, served.ErrBusy) {
 			return err
 		}
 	}
@@ -216,7 +215,7 @@ func (u *upload) deliver(ctx context.Context) error {
 	if err := u.folder.Chtimes(partial, time.Time{}, now); err != nil { // lists keep it for a day
 		return err
 	}
-	return u.file.Publish(func(file staged.Whole) error {
+	return u.file.Publish(func(file served.StoreWhole) error {
 		step("synced")
 		if err := t.set(i, slot{Key: u.slot.Key, Size: u.slot.Size, State: whole, Since: uint32(now.Unix())}); err != nil {
 			return err

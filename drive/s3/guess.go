@@ -8,7 +8,6 @@ import (
 	"github.com/rclone/gofakes3"
 
 	"github.com/honeyant/honeyant/drive/users"
-	"github.com/honeyant/honeyant/drive/users/guesses"
 )
 
 const wrongSignature = "SignatureDoesNotMatch"
@@ -30,7 +29,7 @@ func (q *request) countGuess(key users.Key, signature string, right bool) error 
 		name = "s3 " + key.ID // no user's name, so that the password stays usable too
 	}
 	from, _ := netip.ParseAddrPort(q.r.RemoteAddr) // all that have none count as one
-	guess, counter := guesses.New(from.Addr(), name, signature), guesses.At(q.users.Path())
+	guess, counter := users.NewGuessCounter(from.Addr(), name, signature), users.GuessAt(q.users.Path())
 	counter.Lock()
 	defer counter.Unlock()
 	if counter.Exhausted(guess) {

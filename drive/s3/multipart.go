@@ -16,7 +16,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 )
 
 // An upload is a directory in the bucket's served.Uploads. It has a manifest, and a file with a
@@ -84,7 +83,7 @@ func (c *call) createUpload() error {
 
 // writeWhole makes a file of an upload.
 func (b bucketDir) writeWhole(name string, r *record, fill func(*os.File) error) error {
-	f, err := staged.Create(b.root, served.Beside(name, door.PutPrefix), 0o600)
+	f, err := served.CreateStaged(b.root, served.Beside(name, door.PutPrefix), 0o600)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 )
 
 func (c *call) putObject() error {
@@ -134,8 +133,8 @@ func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (er
 }
 
 // finish makes a written file the object, if the request's conditions hold, or marks a folder.
-func finish(c *call, f *staged.File, r *record) error {
-	return c.seal(f, r, func(whole staged.Whole) error {
+func finish(c *call, f *served.StagedFile, r *record) error {
+	return c.seal(f, r, func(whole served.StoreWhole) error {
 		switch name, folder := strings.CutSuffix(c.key, "/"); {
 		case folder && r.Size > 0:
 			return refuse(gofakes3.ErrInvalidArgument, "A key that ends with a slash is a directory, and cannot have content.")
@@ -148,8 +147,8 @@ func finish(c *call, f *staged.File, r *record) error {
 
 // finishPlain makes a written file with door.PutPrefix the object. On a colony that takes one
 // commit.
-func (b bucketDir) finishPlain(f *staged.File, key string, r *record) error {
-	return b.seal(f, r, func(whole staged.Whole) error {
+func (b bucketDir) finishPlain(f *served.StagedFile, key string, r *record) error {
+	return b.seal(f, r, func(whole served.StoreWhole) error {
 		return b.ifUnchanged(key, nil, func() error { return whole.Replace(key) })
 	})
 }
@@ -158,13 +157,13 @@ func (b bucketDir) finishPlain(f *staged.File, key string, r *record) error {
 const tries = 20
 
 // createTemp makes a file and its directories, again if a deletion prunes them in between.
-func (b bucketDir) createTemp(temp string, old fs.FileInfo) (f *staged.File, err error) {
+func (b bucketDir) createTemp(temp string, old fs.FileInfo) (f *served.StagedFile, err error) {
 	perm := fs.FileMode(0o666)
 	if old != nil {
 		perm = old.Mode().Perm()
 	}
 	for range tries {
-		f, err = staged.Create(b.root, temp, perm)
+		f, err = served.CreateStaged(b.root, temp, perm)
 		if !pruned(err) {
 			return f, err
 		}
@@ -193,7 +192,7 @@ func (b bucketDir) mark(name string, r record) error {
 }
 
 // seal gives a written file its record, and publishes it.
-func (b bucketDir) seal(f *staged.File, r *record, name func(staged.Whole) error) error {
+func (b bucketDir) seal(f *served.StagedFile, r *record, name func(served.StoreWhole) error) error {
 	// A time that was set stays. That of the last write moves when a colony commits the bytes.
 	if err := b.root.Chtimes(f.Temp, time.Time{}, time.Now()); err != nil {
 		return err
@@ -210,7 +209,7 @@ func (b bucketDir) seal(f *staged.File, r *record, name func(staged.Whole) error
 		return err
 	}
 	f.SyncDir = b.syncNearest
-	return f.Publish(func(whole staged.Whole) error {
+	return f.Publish(func(whole served.StoreWhole) error {
 		if err := b.work.Step(); err != nil { // a client that gave up may have written a newer object since
 			return err
 		}
@@ -245,7 +244,7 @@ func (c *call) checkAbsent(absent bool) error {
 	return nil // publish decides
 }
 
-func publish(whole staged.Whole, key string, absent bool) error {
+func publish(whole served.StoreWhole, key string, absent bool) error {
 	if !absent {
 		return whole.Replace(key)
 	}

@@ -22,7 +22,6 @@ import (
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/users"
-	"github.com/honeyant/honeyant/drive/users/guesses"
 )
 
 const (
@@ -154,7 +153,7 @@ func (c idleConn) Read(p []byte) (int, error) {
 }
 
 func (s *Server) login(conn net.Conn) (*ssh.ServerConn, <-chan ssh.NewChannel, error) {
-	for kind, limit := range map[string]int{"in all": maxLogins, "from " + guesses.Network(address(conn.RemoteAddr())): maxPerPeer} {
+	for kind, limit := range map[string]int{"in all": maxLogins, "from " + users.GuessNetwork(address(conn.RemoteAddr())): maxPerPeer} {
 		defer s.count(kind, -1)
 		if s.count(kind, 1) > limit {
 			return nil, nil, fmt.Errorf("%d logins %s are under way", limit, kind)

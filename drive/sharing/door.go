@@ -15,7 +15,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/links"
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/access/member"
 	"github.com/honeyant/honeyant/drive/collecting"
 	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/users"
@@ -27,7 +26,7 @@ import (
 
 // Door serves the links of one drive.
 type Door struct {
-	Colony *member.Colony // nil for a drive of one machine, which has no links
+	Colony *access.Colony // nil for a drive of one machine, which has no links
 	Dir    *webdav.Dir
 	Users  *users.File
 	Prefix string // of the visitor's path; it was cut off before the request came here

@@ -19,7 +19,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/links"
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/users/guesses"
+	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/internal/webui"
 )
 
@@ -112,17 +112,17 @@ func sign(l links.Link, text string) string {
 // checker judges the passwords of all links.
 type checker struct {
 	turn    chan struct{} // one hash is worked out at a time: guessing must not take the machine
-	guesses *guesses.Counter
+	guesses *users.GuessCounter
 
 	mu   sync.Mutex
 	good map[string]string // the signed password by link, since programs say it with each request
 }
 
-var passwords = &checker{turn: make(chan struct{}, 1), guesses: guesses.At(links.Prefix), good: map[string]string{}}
+var passwords = &checker{turn: make(chan struct{}, 1), guesses: users.GuessAt(links.Prefix), good: map[string]string{}}
 
 func (c *checker) check(ctx context.Context, l links.Link, from Client, password string) (right bool, err error) {
 	signed := sign(l, "password "+password)
-	guess := guesses.New(from.Address, l.ID(), signed)
+	guess := users.NewGuessCounter(from.Address, l.ID(), signed)
 	right, known, err := c.recall(l, guess, signed)
 	if known {
 		return right, err
@@ -145,7 +145,7 @@ func (c *checker) check(ctx context.Context, l links.Link, from Client, password
 }
 
 // recall judges a password without its hash, if it can.
-func (c *checker) recall(l links.Link, guess guesses.Guess, signed string) (right, known bool, err error) {
+func (c *checker) recall(l links.Link, guess users.Guess, signed string) (right, known bool, err error) {
 	c.mu.Lock()
 	good := c.good[l.ID()]
 	c.mu.Unlock()
@@ -164,7 +164,7 @@ func (c *checker) recall(l links.Link, guess guesses.Guess, signed string) (righ
 	return false, true, nil
 }
 
-func (c *checker) learn(l links.Link, guess guesses.Guess, signed string, right bool) {
+func (c *checker) learn(l links.Link, guess users.Guess, signed string, right bool) {
 	if !right {
 		c.guesses.Lock()
 		defer c.guesses.Unlock()

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api/links"
-	"github.com/honeyant/honeyant/drive/users/guesses"
+	"github.com/honeyant/honeyant/drive/users"
 )
 
 const (
@@ -23,12 +23,12 @@ const (
 // questionQueue gives out the turns to ask the colony for a token.
 type questionQueue struct {
 	fast, slow chan struct{}
-	misses     *guesses.Counter
+	misses     *users.GuessCounter
 }
 
-var questions = newQuestionQueue(guesses.At(links.Prefix + "tokens"))
+var questions = newQuestionQueue(users.GuessAt(links.Prefix + "tokens"))
 
-func newQuestionQueue(misses *guesses.Counter) *questionQueue {
+func newQuestionQueue(misses *users.GuessCounter) *questionQueue {
 	return &questionQueue{fast: make(chan struct{}, maxQuestions), slow: make(chan struct{}, 1), misses: misses}
 }
 
@@ -40,7 +40,7 @@ type turn struct {
 
 // enter waits for a turn. Call its leave.
 func (q *questionQueue) enter(ctx context.Context, from netip.Addr) (turn, error) {
-	guess := guesses.New(from, "", rand.Text()) // a token that is repeated costs a question too
+	guess := users.NewGuessCounter(from, "", rand.Text()) // a token that is repeated costs a question too
 	if err := takeTurn(ctx, q.fast); err != nil {
 		return turn{}, err
 	}
@@ -55,13 +55,13 @@ func (q *questionQueue) enter(ctx context.Context, from netip.Addr) (turn, error
 	return turn{missed: func() { time.Sleep(missPause) }, leave: func() { <-q.slow }}, nil
 }
 
-func (q *questionQueue) exhausted(guess guesses.Guess) bool {
+func (q *questionQueue) exhausted(guess users.Guess) bool {
 	q.misses.Lock()
 	defer q.misses.Unlock()
 	return q.misses.Exhausted(guess)
 }
 
-func (q *questionQueue) count(guess guesses.Guess) {
+func (q *questionQueue) count(guess users.Guess) {
 	q.misses.Lock()
 	defer q.misses.Unlock()
 	q.misses.Count(guess)

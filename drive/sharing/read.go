@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api/links"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/download"
 	"github.com/honeyant/honeyant/drive/thumbnails"
 	"github.com/honeyant/honeyant/drive/web"
 	"github.com/honeyant/honeyant/drive/webdav"
@@ -66,8 +65,8 @@ func (v *visit) send(f *os.File, name string) error {
 	if v.query.Has("download") {
 		how = "attachment"
 	}
-	v.w.Header().Set("Content-Disposition", download.Disposition(how, name))
-	return download.Send(v.w, v.r, v.Work, f, name)
+	v.w.Header().Set("Content-Disposition", served.Disposition(how, name))
+	return served.SendDownload(v.w, v.r, v.Work, f, name)
 }
 
 func (v *visit) sendFolder(name string) error {

@@ -20,8 +20,8 @@ import (
 	"github.com/honeyant/honeyant/api/links"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
-	"github.com/honeyant/honeyant/drive/access/member"
-	"github.com/honeyant/honeyant/drive/users/guesses"
+	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -105,7 +105,7 @@ func locked(t *testing.T) links.Link {
 func TestGuessesThatComeTogetherAreNotAllTried(t *testing.T) {
 	for _, usedBefore := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			c := &checker{turn: make(chan struct{}, 1), guesses: guesses.At(t.TempDir()), good: map[string]string{}}
+			c := &checker{turn: make(chan struct{}, 1), guesses: users.GuessAt(t.TempDir()), good: map[string]string{}}
 			l, guesser, guest := locked(t), Client{Address: netip.MustParseAddr("192.0.2.1")}, Client{Address: netip.MustParseAddr("192.0.2.2")}
 			opens := func(from Client) bool {
 				right, _ := c.check(t.Context(), l, from, "right")
@@ -176,7 +176,7 @@ func TestStrangersLeavePlacesForUsers(t *testing.T) {
 
 // bcrypt repeats a password with a zero byte after it, so the repeated one has the same hash.
 func TestALookalikeOfThePasswordLocksNobodyOut(t *testing.T) {
-	c := &checker{turn: make(chan struct{}, 1), guesses: guesses.At(t.TempDir()), good: map[string]string{}}
+	c := &checker{turn: make(chan struct{}, 1), guesses: users.GuessAt(t.TempDir()), good: map[string]string{}}
 	l := locked(t)
 	for _, password := range []string{"right\x00right", "right"} {
 		right, err := c.check(t.Context(), l, Client{}, password)
@@ -200,13 +200,13 @@ func TestMadeUpTokensCostTheLeaderLittleAndDelayNobodyElse(t *testing.T) {
 		}
 		const roundTrip = 10 * time.Millisecond
 		var asked atomic.Int64
-		door := Door{Colony: &member.Colony{Dir: "/", Registry: registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
+		door := Door{Colony: &access.Colony{Dir: "/", Registry: registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
 			asked.Add(1)
 			time.Sleep(roundTrip)
 			return colony.Registry.Call(ctx, method, params, result)
 		}}}}
 		defer func(old *questionQueue) { questions = old }(questions)
-		questions = newQuestionQueue(guesses.At(mount))
+		questions = newQuestionQueue(users.GuessAt(mount))
 		guesser, guest := Client{Address: netip.MustParseAddr("192.0.2.1")}, Client{Address: netip.MustParseAddr("192.0.2.2")}
 		flood, stop := context.WithCancel(t.Context())
 		var all sync.WaitGroup

@@ -24,7 +24,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/access/member"
 	"github.com/honeyant/honeyant/drive/served"
 )
 
@@ -57,7 +56,7 @@ type Store string
 
 // StoreOf returns the store of the drive that serves dir. The colony's drives share one at the top
 // of the volume, outside their quotas.
-func StoreOf(colony *member.Colony, dir string) Store {
+func StoreOf(colony *access.Colony, dir string) Store {
 	if colony != nil {
 		dir = colony.Mount
 	}

@@ -23,7 +23,6 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/honeyant/honeyant/api/accounts"
-	"github.com/honeyant/honeyant/drive/users/guesses"
 )
 
 // DefaultFile returns the file where nobody names another: the machine's for root, one's own
@@ -39,7 +38,7 @@ func DefaultFile(uid int, getenv func(string) string) string {
 // File checks passwords against the file at a path. Made by Open; safe for concurrent use.
 type File struct {
 	path    string
-	guesses *guesses.Counter
+	guesses *GuessCounter
 	turn    chan struct{} // one hash is worked out at a time: guessing must not take the machine
 
 	mu      sync.Mutex  // guards the rest
@@ -59,7 +58,7 @@ type sum = [sha256.Size]byte
 
 // Open is for the file at path, which need not be there yet: then nobody may log in.
 func Open(path string) *File {
-	return &File{path: path, turn: make(chan struct{}, 1), good: map[string]sum{}, guesses: guesses.At(path)}
+	return &File{path: path, turn: make(chan struct{}, 1), good: map[string]sum{}, guesses: GuessAt(path)}
 }
 
 // Path returns where the file is.
@@ -83,7 +82,7 @@ func (f *File) Check(ctx context.Context, from netip.Addr, name, password string
 	}
 	// With the hash, a password that was wrong is judged anew after a change.
 	salted := hash + "\x00" + password
-	a := attempt{name: name, known: known, said: sha256.Sum256([]byte(salted)), guess: guesses.New(from, name, salted)}
+	a := attempt{name: name, known: known, said: sha256.Sum256([]byte(salted)), guess: NewGuessCounter(from, name, salted)}
 	r := f.recall(a)
 	if !r.over {
 		r = f.compare(ctx, a, r, hash, password)
@@ -103,7 +102,7 @@ type attempt struct {
 	name  string
 	known bool // the name is in the file
 	said  sum
-	guess guesses.Guess
+	guess Guess
 }
 
 // verdict is what is known of an attempt.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/links"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/sharing"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/drive/webdav"
@@ -52,7 +52,7 @@ type visitor struct {
 func newVisitor(t *testing.T) *visitor {
 	mount, logins := t.TempDir(), t.TempDir()+"/users"
 	write(logins, "")
-	colony := &member.Colony{Registry: registrytest.New(), Mount: mount, Dir: "/drive"}
+	colony := &access.Colony{Registry: registrytest.New(), Mount: mount, Dir: "/drive"}
 	v := &visitor{t: t, drive: mount + "/drive", door: sharing.Door{Colony: colony, Dir: webdav.New(mount + "/drive"), Users: users.Open(logins)}}
 	web := httptest.NewServer(v)
 	t.Cleanup(web.Close)

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant/drive/web"
-	"github.com/honeyant/honeyant/drive/web/gallery"
 	"github.com/honeyant/honeyant/internal/webui"
 )
 
@@ -28,8 +27,8 @@ var (
 
 var page = sync.OnceValue(func() http.Handler {
 	words, upload, style := web.Assets()
-	script := words + wordsJS + gallery.Script() + upload + sendJS + pageJS
-	parts := strings.NewReplacer("/*style*/", style+gallery.Style+pageCSS, "/*script*/", script, "<!--viewer-->", gallery.Viewer)
+	script := words + wordsJS + web.GalleryScript() + upload + sendJS + pageJS
+	parts := strings.NewReplacer("/*style*/", style+web.GalleryStyle+pageCSS, "/*script*/", script, "<!--viewer-->", web.GalleryViewer)
 	return webui.Handler(parts.Replace(pageHTML))
 })
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/accounts"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/webdav"
 	"github.com/honeyant/honeyant/internal/webui"
 	"github.com/honeyant/honeyant/internal/webui/dashboard"
@@ -38,14 +38,14 @@ type Administrator struct {
 	From     string // the browser's address
 	Address  string // the drive's, without a final slash
 	Terminal bool
-	Colony   *member.Colony
+	Colony   *access.Colony
 	Log      *slog.Logger
 }
 
 // adminCall is one request of an administrator.
 type adminCall struct {
 	ctx     context.Context
-	colony  *member.Colony
+	colony  *access.Colony
 	caller  accounts.Account
 	address string
 

@@ -22,7 +22,7 @@ import (
 	"github.com/honeyant/honeyant/api/links"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/webui/dashboard"
 	"github.com/honeyant/honeyant/test/browser"
@@ -100,7 +100,7 @@ func newActingColony(t *testing.T) *actingColony {
 	}
 	c.put(t, registry.Users+"anna", accounts.Account{Name: "anna", Hash: hash, Admin: true, ID: "1"})
 	d := NewDashboard(socket)
-	anna := Administrator{Name: "anna", Hash: hash, Colony: &member.Colony{Registry: registry.Client{Call: call}, Dir: "/"}, Log: slog.New(slog.DiscardHandler)}
+	anna := Administrator{Name: "anna", Hash: hash, Colony: &access.Colony{Registry: registry.Client{Call: call}, Dir: "/"}, Log: slog.New(slog.DiscardHandler)}
 	c.web = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { d.ServeAdministrator(w, r, anna) }))
 	t.Cleanup(c.web.Close)
 	return c

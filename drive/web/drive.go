@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/access/member"
 	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/webdav"
 	"github.com/honeyant/honeyant/internal/webui"
@@ -35,7 +34,7 @@ type Visit struct {
 	Dashboard bool   `json:"dashboard"`
 	Logout    bool   `json:"logout"` // the login is the drive's own
 
-	Colony *member.Colony `json:"-"` // nil on a drive of one machine
+	Colony *access.Colony `json:"-"` // nil on a drive of one machine
 }
 
 // call is one request of the page.

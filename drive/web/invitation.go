@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant/api/accounts"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/internal/webui"
 )
 
@@ -33,7 +33,7 @@ var invitationTurns = make(chan struct{}, 4)
 
 // ServeInvitation answers a request for an invitation's address. It returns the name of the user
 // whose password it has set, or "".
-func ServeInvitation(w http.ResponseWriter, r *http.Request, colony *member.Colony, token string) (accepted string) {
+func ServeInvitation(w http.ResponseWriter, r *http.Request, colony *access.Colony, token string) (accepted string) {
 	w.Header().Set("X-Robots-Tag", "noindex")
 	switch {
 	case r.Method == http.MethodPost:
@@ -50,7 +50,7 @@ func ServeInvitation(w http.ResponseWriter, r *http.Request, colony *member.Colo
 }
 
 // answerInvitation sends the invited name, which it also returns. A POST sets the password first.
-func answerInvitation(w http.ResponseWriter, r *http.Request, colony *member.Colony, token string) (name string) {
+func answerInvitation(w http.ResponseWriter, r *http.Request, colony *access.Colony, token string) (name string) {
 	form, err := readPasswords(w, r) // before the turn, which a slow sender must not hold
 	if err == nil {
 		name, err = useInvitation(r, accounts.Store{Registry: colony.Registry}, token, form.Get("password"))

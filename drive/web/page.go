@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/honeyant/honeyant/drive/web/gallery"
 	"github.com/honeyant/honeyant/internal/webui"
 )
 
@@ -18,9 +17,9 @@ import (
 var pageFiles embed.FS
 
 var page = sync.OnceValue(func() http.Handler {
-	style := joinFiles("page.css", "features/*.css") + gallery.Style
-	script := joinFiles("words.js", "upload.js") + gallery.Script() + joinFiles("page.js", "features/*.js")
-	parts := strings.NewReplacer("/*style*/", style, "/*script*/", script, "<!--viewer-->", gallery.Viewer)
+	style := joinFiles("page.css", "features/*.css") + GalleryStyle
+	script := joinFiles("words.js", "upload.js") + GalleryScript() + joinFiles("page.js", "features/*.js")
+	parts := strings.NewReplacer("/*style*/", style, "/*script*/", script, "<!--viewer-->", GalleryViewer)
 	return webui.Handler(parts.Replace(joinFiles("page.html")))
 })
 

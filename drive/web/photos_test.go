@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/access/member"
 	"github.com/honeyant/honeyant/drive/thumbnails"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/drive/webdav"
@@ -94,7 +93,7 @@ func TestTheColonysDrivesShareTheirThumbnails(t *testing.T) {
 	write(mount+"/files/team/a.jpg", landscape(1))
 	for dir, name := range map[string]string{"/files": "/team/a.jpg", "/files/team": "/a.jpg"} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", name+"?drive=thumbnail", nil)
-		must(0, Serve(w, r, webdav.New(mount+dir), Visit{Colony: &member.Colony{Mount: mount, Dir: dir}}))
+		must(0, Serve(w, r, webdav.New(mount+dir), Visit{Colony: &access.Colony{Mount: mount, Dir: dir}}))
 		if len(must(os.ReadDir(mount+dir))) != 1 {
 			t.Errorf("%s has got a new name", dir)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/api/links"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/collecting"
 	"github.com/honeyant/honeyant/drive/webdav"
 	"github.com/honeyant/honeyant/test/browser"
@@ -23,13 +23,13 @@ import (
 // shareRig is a colony's drive with the users anna and otto.
 type shareRig struct {
 	*testing.T
-	colony *member.Colony
+	colony *access.Colony
 	path   string
 	dir    *webdav.Dir
 }
 
 func newShareRig(t *testing.T) *shareRig {
-	colony := &member.Colony{Registry: registrytest.New(), Mount: t.TempDir(), Dir: "/drive"}
+	colony := &access.Colony{Registry: registrytest.New(), Mount: t.TempDir(), Dir: "/drive"}
 	g := &shareRig{T: t, colony: colony, path: colony.Mount + "/drive", dir: webdav.New(colony.Mount + "/drive")}
 	write(g.path+"/Trip/a.txt", "a")
 	must(0, cmp.Or(g.users().Add(t.Context(), "anna", "", "/"), g.users().Add(t.Context(), "otto", "", "/")))

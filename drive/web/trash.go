@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 	"github.com/honeyant/honeyant/drive/webdav"
 )
 
@@ -210,7 +209,7 @@ func (c *call) freeName(name string, put func(name string) error) (err error) {
 		if !errors.Is(err, fs.ErrExist) {
 			break
 		}
-		numbered = staged.WithSuffix(name, fmt.Sprint(n))
+		numbered = served.WithSuffix(name, fmt.Sprint(n))
 	}
 	return c.root.QuotaError(name, err)
 }

@@ -13,7 +13,6 @@ import (
 	"regexp"
 
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 )
 
 // resumable matches the partial files of the page and of collecting links.
@@ -46,7 +45,7 @@ func (c *call) discardUnfinished() error {
 			continue
 		}
 		switch err := c.discard(path.Join(c.name, name)); {
-		case errors.Is(err, staged.ErrBusy):
+		case errors.Is(err, served.ErrBusy):
 			running = true
 		case err != nil && !served.Missing(err):
 			return err
@@ -59,7 +58,7 @@ func (c *call) discard(partial string) error {
 	if err := c.Step(); err != nil {
 		return err
 	}
-	f, err := staged.Resume(c.root, partial, os.O_WRONLY, 0)
+	f, err := served.ResumeStaged(c.root, partial, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}

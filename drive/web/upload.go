@@ -16,7 +16,6 @@ import (
 
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 )
 
 // progress answers each piece of an upload. The bytes before Offset need not be sent again.
@@ -70,7 +69,7 @@ func (c *call) takePiece() error {
 	if err != nil {
 		return err
 	}
-	f, err := staged.Resume(c.root, c.partial(), os.O_RDWR|os.O_CREATE, perm)
+	f, err := served.ResumeStaged(c.root, c.partial(), os.O_RDWR|os.O_CREATE, perm)
 	if err != nil {
 		return err
 	}
@@ -88,7 +87,7 @@ func (c *call) takePiece() error {
 }
 
 // appendBody returns the size of f afterwards.
-func (c *call) appendBody(f *staged.File, old fs.FileInfo, offset, size int64) (int64, error) {
+func (c *call) appendBody(f *served.StagedFile, old fs.FileInfo, offset, size int64) (int64, error) {
 	if err := f.CheckName(); err != nil {
 		return 0, err
 	}
@@ -106,11 +105,11 @@ func (c *call) appendBody(f *staged.File, old fs.FileInfo, offset, size int64) (
 }
 
 // finish gives the file its name. One that it replaces goes to the trash.
-func (c *call) finish(f *staged.File, old fs.FileInfo, mtime time.Time) error {
+func (c *call) finish(f *served.StagedFile, old fs.FileInfo, mtime time.Time) error {
 	if err := cmp.Or(c.staging.Inherit(f.File, f.Temp, c.name, old), c.staging.Chtimes(f.Temp, time.Time{}, mtime)); err != nil {
 		return err
 	}
-	return f.Publish(func(whole staged.Whole) error {
+	return f.Publish(func(whole served.StoreWhole) error {
 		if c.query.Has("keep") {
 			return c.freeName(c.name, func(free string) error { return c.takeName(whole, free, nil) })
 		}
@@ -118,7 +117,7 @@ func (c *call) finish(f *staged.File, old fs.FileInfo, mtime time.Time) error {
 	})
 }
 
-func (c *call) takeName(whole staged.Whole, name string, old fs.FileInfo) error {
+func (c *call) takeName(whole served.StoreWhole, name string, old fs.FileInfo) error {
 	release, err := c.dir.Hold(c.r.Context(), name)
 	if err != nil {
 		return err

@@ -22,7 +22,6 @@ import (
 
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/download"
 )
 
 var versionCalls = callTable{
@@ -227,7 +226,7 @@ func (h *history) sendFile(v version) error {
 		return err
 	}
 	defer f.Close()
-	return download.Send(h.w, h.r, h.Work, f, v.name)
+	return served.SendDownload(h.w, h.r, h.Work, f, v.name)
 }
 
 // versionCost is the memory of a version in a list, besides its name.
@@ -270,7 +269,7 @@ func (h *history) sendZIP(folder version) error {
 	}
 	header := h.w.Header()
 	header.Set("Content-Type", "application/zip")
-	header.Set("Content-Disposition", download.Disposition("attachment", h.topName()+".zip"))
+	header.Set("Content-Disposition", served.Disposition("attachment", h.topName()+".zip"))
 	header.Set("Cache-Control", "no-store")
 	header.Set("Cross-Origin-Resource-Policy", "same-site")
 	archive, buf := zip.NewWriter(toClient{h.call}), make([]byte, 64<<10)

@@ -22,7 +22,6 @@ import (
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 	"github.com/honeyant/honeyant/drive/webdav"
 )
 
@@ -126,7 +125,7 @@ func (h *history) restoreFile(v version) (r restored, err error) {
 	if keeper == keptByColony {
 		freed = present
 	}
-	f, err := staged.Create(h.root, served.Beside(h.name, served.TempPrefix), 0o600)
+	f, err := served.CreateStaged(h.root, served.Beside(h.name, served.TempPrefix), 0o600)
 	if err != nil {
 		return r, err
 	}
@@ -140,7 +139,7 @@ func (h *history) restoreFile(v version) (r restored, err error) {
 	if err != nil {
 		return r, err
 	}
-	err = f.Publish(func(whole staged.Whole) (err error) {
+	err = f.Publish(func(whole served.StoreWhole) (err error) {
 		if err := h.Step(); err != nil {
 			return err
 		}
@@ -155,7 +154,7 @@ func (h *history) restoreFile(v version) (r restored, err error) {
 }
 
 // copyFile fills a file with a version. freed is the file whose room in a quota it will get.
-func (h *history) copyFile(v version, to *staged.File, freed fs.FileInfo, permit func(to, from *os.File) error) error {
+func (h *history) copyFile(v version, to *served.StagedFile, freed fs.FileInfo, permit func(to, from *os.File) error) error {
 	from, err := v.source.open(v)
 	if err != nil {
 		return err
@@ -183,7 +182,7 @@ func (h *history) copyFile(v version, to *staged.File, freed fs.FileInfo, permit
 
 // copyIntoTree makes a durable copy of a file in a folder that is still hidden.
 func (h *history) copyIntoTree(v version, name string) error {
-	f, err := staged.Create(h.root, name, 0o600)
+	f, err := served.CreateStaged(h.root, name, 0o600)
 	if err != nil {
 		return err
 	}
@@ -211,7 +210,7 @@ func (h *history) addAs(name string, add func(name string) error) (string, error
 
 // replace renames a copy over the present file, which gets a second name first unless the colony
 // keeps it. So the name is never missing, and links to the file stay.
-func (h *history) replace(whole staged.Whole, present fs.FileInfo, keeper keeper) (r restored, err error) {
+func (h *history) replace(whole served.StoreWhole, present fs.FileInfo, keeper keeper) (r restored, err error) {
 	beforeRestoreStep()
 	if now, err := h.root.Lstat(h.name); err != nil || !os.SameFile(present, now) {
 		return r, refuse(http.StatusServiceUnavailable, "somebody has just saved or deleted the file; try again")

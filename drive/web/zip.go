@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/download"
 )
 
 // zipCost is the memory of an entry besides its name: a ZIP file ends with a list of all.
@@ -114,7 +113,7 @@ func (c *call) zipAs(title string, memory access.Share) error {
 	}
 	h := c.w.Header()
 	h.Set("Content-Type", "application/zip")
-	h.Set("Content-Disposition", download.Disposition("attachment", top+".zip"))
+	h.Set("Content-Disposition", served.Disposition("attachment", top+".zip"))
 	h.Set("Cache-Control", "no-store")
 	h.Set("Cross-Origin-Resource-Policy", "same-site")
 	archive, buf := zip.NewWriter(toClient{c}), make([]byte, 64<<10)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 )
 
 // statuses is what clients are told of the system's errors; of others package webdav has an
@@ -46,7 +45,7 @@ func failure(err error, otherwise int) error {
 		err = errors.New(webdav.StatusText(otherwise))
 	}
 	switch _, limit := errors.AsType[access.Limit](err); {
-	case errors.Is(err, access.ErrBusy), errors.Is(err, staged.ErrBusy):
+	case errors.Is(err, access.ErrBusy), errors.Is(err, served.ErrBusy):
 		otherwise = http.StatusServiceUnavailable
 	case errors.Is(err, access.ErrTooManyNames):
 		otherwise = http.StatusRequestEntityTooLarge

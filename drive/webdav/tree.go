@@ -18,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/contenttype"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/download"
 )
 
 // tree is the directory as one request sees it. Names are as the request has them; path makes those
@@ -61,7 +60,7 @@ type info struct{ fs.FileInfo }
 // ETag tells this content of this file from all others.
 func (i info) ETag(context.Context) (string, error) { return i.etag(), nil }
 
-func (i info) etag() string { return download.ETag(i) }
+func (i info) etag() string { return served.ETag(i) }
 
 // ContentType goes by the name alone, so that no file is opened for a listing.
 func (i info) ContentType(context.Context) (string, error) {
@@ -396,7 +395,7 @@ func (t *tree) get(w http.ResponseWriter, page func(http.ResponseWriter) error) 
 		return failure(err, http.StatusNotFound)
 	}
 	defer f.Close()
-	if err := download.Send(w, t.r, t.Work, f, t.name); err != nil {
+	if err := served.SendDownload(w, t.r, t.Work, f, t.name); err != nil {
 		return failure(err, http.StatusInternalServerError)
 	}
 	return nil

@@ -15,14 +15,13 @@ import (
 
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
-	"github.com/honeyant/honeyant/drive/served/staged"
 )
 
 // upload is a file that is written beside its name, and takes it when it is whole (V1).
 type upload struct {
 	t    *tree
 	name string
-	f    *staged.File
+	f    *served.StagedFile
 	old  fs.FileInfo // what has the name now; nil if nothing has
 
 	stopBeat func()
@@ -53,7 +52,7 @@ func (t *tree) create(name string, perm os.FileMode) (*upload, error) {
 		perm = old.Mode().Perm() // who may not read the file may not read it while it comes either
 	}
 	u := &upload{t: t, name: name, old: old}
-	u.f, err = staged.Create(t.root, served.Beside(name, access.StreamPrefix), perm)
+	u.f, err = served.CreateStaged(t.root, served.Beside(name, access.StreamPrefix), perm)
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +163,7 @@ func (u *upload) finish() error {
 	return u.f.Publish(u.takeName)
 }
 
-func (u *upload) takeName(whole staged.Whole) error {
+func (u *upload) takeName(whole served.StoreWhole) error {
 	// It may have taken an hour: nobody may want it any more, or somebody else has written it
 	// meanwhile.
 	if err := u.t.Step(); err != nil {

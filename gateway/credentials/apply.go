@@ -20,7 +20,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/honeyant/honeyant/api/fileapi"
-	"github.com/honeyant/honeyant/drive/access/member"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/gateway"
 	"github.com/honeyant/honeyant/gateway/caddyfs"
 )
@@ -43,7 +43,7 @@ func (c *Colony) Apply(ctx context.Context, config []byte, mount string, names [
 	c.applying.Lock()
 	defer c.applying.Unlock()
 	c.users.use(ctx, mount)
-	member.Register(c.users.path, c.registry, mount)
+	access.RegisterColony(c.users.path, c.registry, mount)
 	file, _ := json.Marshal(c.users.path) // a string cannot fail
 	if bytes.Contains(config, file) {
 		if err := c.users.require(ctx); err != nil {

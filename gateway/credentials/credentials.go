@@ -14,7 +14,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/access/member"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
 )
@@ -60,7 +59,7 @@ func (c *Colony) UsersFile() string { return c.users.path }
 
 // Close stops following, and gives back the locks, so that other gateways need not wait for them.
 func (c *Colony) Close() {
-	member.Unregister(c.users.path)
+	access.UnregisterColony(c.users.path)
 	c.stop()
 	c.running.Wait()
 	storages.CompareAndDelete(c.dir, c.storage)

@@ -1,9 +1,10 @@
-// Package staged is the one way in which WebDAV, the page, S3, collecting links and restores store
+// This file is the one way in which WebDAV, the page, S3, collecting links and restores store
 // a file: it grows under a hidden name, and then takes its own.
 //
 // Invariants: no crash leaves a visible name with a part of its bytes. Once Publish or Checkpoint
 // has returned nil, no crash takes away what it was called for.
-package staged
+
+package served
 
 import (
 	"errors"
@@ -15,14 +16,13 @@ import (
 
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/served"
 )
 
 // ErrBusy means that another request writes the file, or has just ended it.
 var ErrBusy = errors.New("another request is at work on this upload; try again")
 
-// File is a file under its hidden name.
-type File struct {
+// StagedFile is a file under its hidden name.
+type StagedFile struct {
 	*os.File
 	Temp string // that name, in the view
 
@@ -34,29 +34,30 @@ type File struct {
 	stays  bool   // Close leaves Temp alone
 }
 
-func open(view *access.View, temp string, flags int, perm fs.FileMode) (*File, error) {
+func open(view *access.View, temp string, flags int, perm fs.FileMode) (*StagedFile, error) {
 	view = view.Staging()
 	f, err := view.OpenFile(temp, flags, perm)
 	if err != nil {
 		return nil, err
 	}
 	door.Yield(f)
-	return &File{File: f, Temp: temp, SyncDir: view.SyncDir, view: view}, nil
+	return &StagedFile{File: f, Temp: temp, SyncDir: view.SyncDir, view: view}, nil
 }
 
-// Create begins a file that one request writes. Close removes it, unless it was published or kept.
-func Create(view *access.View, temp string, perm fs.FileMode) (*File, error) {
+// CreateStaged begins a file that one request writes. Close removes it, unless it was published or
+// kept.
+func CreateStaged(view *access.View, temp string, perm fs.FileMode) (*StagedFile, error) {
 	return open(view, temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm) // so it bypasses a mount's page cache
 }
 
-// Resume opens and locks a file that outlives its requests. flags are those of os.OpenFile.
-func Resume(view *access.View, temp string, flags int, perm fs.FileMode) (*File, error) {
+// ResumeStaged opens and locks a file that outlives its requests. flags are those of os.OpenFile.
+func ResumeStaged(view *access.View, temp string, flags int, perm fs.FileMode) (*StagedFile, error) {
 	f, err := open(view, temp, flags, perm)
 	if err != nil {
 		return nil, err
 	}
 	f.stays = true
-	f.unlock, err = served.TryLock(f.File)
+	f.unlock, err = TryLock(f.File)
 	if err == nil {
 		return f, nil
 	}
@@ -68,7 +69,7 @@ func Resume(view *access.View, temp string, flags int, perm fs.FileMode) (*File,
 }
 
 // CheckName fails with ErrBusy if the hidden name no longer leads to this file.
-func (f *File) CheckName() error {
+func (f *StagedFile) CheckName() error {
 	written, err := f.Stat()
 	if err != nil {
 		return err
@@ -81,13 +82,13 @@ func (f *File) CheckName() error {
 }
 
 // Keep makes the bytes durable, and leaves the file where it is. The caller syncs its directory.
-func (f *File) Keep() error {
+func (f *StagedFile) Keep() error {
 	f.stays = true
 	return f.Sync()
 }
 
 // Checkpoint makes the bytes so far and their hidden name durable, for a later Resume.
-func (f *File) Checkpoint() error {
+func (f *StagedFile) Checkpoint() error {
 	if err := f.Keep(); err != nil {
 		return err
 	}
@@ -96,7 +97,7 @@ func (f *File) Checkpoint() error {
 
 // Publish makes the file durable, lets name give it a name in its directory, and makes that
 // durable. The first step can take long, so name is the place for a door's last checks.
-func (f *File) Publish(name func(Whole) error) error {
+func (f *StagedFile) Publish(name func(StoreWhole) error) error {
 	ordered, err := f.storeBytes()
 	if err != nil {
 		return err
@@ -106,7 +107,7 @@ func (f *File) Publish(name func(Whole) error) error {
 			return err
 		}
 	}
-	if err := name(Whole{f}); err != nil {
+	if err := name(StoreWhole{f}); err != nil {
 		return err
 	}
 	if f.renamesLazily() {
@@ -119,10 +120,12 @@ func (f *File) Publish(name func(Whole) error) error {
 	return f.SyncDir(path.Dir(f.Temp))
 }
 
-func (f *File) renamesLazily() bool { return strings.HasPrefix(path.Base(f.Temp), door.PutPrefix) }
+func (f *StagedFile) renamesLazily() bool {
+	return strings.HasPrefix(path.Base(f.Temp), door.PutPrefix)
+}
 
 // storeBytes reports whether a colony will commit the bytes together with the rename.
-func (f *File) storeBytes() (ordered bool, err error) {
+func (f *StagedFile) storeBytes() (ordered bool, err error) {
 	if f.renamesLazily() {
 		ordered, err = door.Upload(f.File)
 	}
@@ -133,7 +136,7 @@ func (f *File) storeBytes() (ordered bool, err error) {
 }
 
 // Close ends the request's use of the file.
-func (f *File) Close() error {
+func (f *StagedFile) Close() error {
 	if f.unlock != nil {
 		f.unlock()
 	}
@@ -143,19 +146,19 @@ func (f *File) Close() error {
 	return f.File.Close()
 }
 
-// Whole is a file whose bytes no name can overtake. Only Publish makes one.
-type Whole struct{ file *File }
+// StoreWhole is a file whose bytes no name can overtake. Only Publish makes one.
+type StoreWhole struct{ file *StagedFile }
 
 // Replace gives it a name, whether or not that is taken.
-func (w Whole) Replace(name string) error { return w.move(w.file.view.Rename, name) }
+func (w StoreWhole) Replace(name string) error { return w.move(w.file.view.Rename, name) }
 
 // Add gives it a name that is free, or fails with fs.ErrExist.
-func (w Whole) Add(name string) error { return w.move(w.file.view.RenameNew, name) }
+func (w StoreWhole) Add(name string) error { return w.move(w.file.view.RenameNew, name) }
 
 // Link is Add by a hard link, which also works on NFS.
-func (w Whole) Link(name string) error { return w.file.view.Link(w.file.Temp, name) }
+func (w StoreWhole) Link(name string) error { return w.file.view.Link(w.file.Temp, name) }
 
-func (w Whole) move(rename func(from, to string) error, name string) error {
+func (w StoreWhole) move(rename func(from, to string) error, name string) error {
 	if err := rename(w.file.Temp, name); err != nil {
 		return err
 	}

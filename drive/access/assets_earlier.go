@@ -3,7 +3,7 @@
 // Invariant: a file is found only if the release before has brought it, and the live one has not.
 // A picture also needs a successor, since a person may have removed it on purpose.
 
-package assets
+package access
 
 import (
 	"encoding/json"
@@ -18,8 +18,8 @@ import (
 	"github.com/honeyant/honeyant/internal/private"
 )
 
-// Step leads from one release of an application to the next.
-type Step struct {
+// ReleaseStep leads from one release of an application to the next.
+type ReleaseStep struct {
 	Store        string // the directory with the files of its releases
 	Before, Live string // the sums of their manifests
 }
@@ -29,12 +29,12 @@ var lastSteps sync.Map
 
 type index struct {
 	mu   sync.Mutex
-	step Step
+	step ReleaseStep
 	sums map[string]string // by path in the application
 }
 
 // Find returns the file in the store that has an earlier asset, or "".
-func (s Step) Find(name string) string {
+func (s ReleaseStep) Find(name string) string {
 	found, _ := lastSteps.LoadOrStore(s.Store, &index{})
 	i := found.(*index)
 	i.mu.Lock()
@@ -52,7 +52,7 @@ func (s Step) Find(name string) string {
 	return filepath.Join(s.Store, i.sums[name])
 }
 
-func (s Step) removed() (sums map[string]string, _ error) {
+func (s ReleaseStep) removed() (sums map[string]string, _ error) {
 	before, err := s.entries(s.Before)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (s Step) removed() (sums map[string]string, _ error) {
 	}
 	sums = map[string]string{}
 	for _, e := range before {
-		if e.Sum != "" && IsHashed(e.Path) && !private.HasDot(path.Base(e.Path)) {
+		if e.Sum != "" && IsHashedAsset(e.Path) && !private.HasDot(path.Base(e.Path)) {
 			sums[e.Path] = e.Sum
 		}
 	}
@@ -84,7 +84,7 @@ func (s Step) removed() (sums map[string]string, _ error) {
 	return sums, nil
 }
 
-func (s Step) entries(sum string) ([]source.Entry, error) {
+func (s ReleaseStep) entries(sum string) ([]source.Entry, error) {
 	f, err := os.OpenInRoot(s.Store, sum)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package assets
+package access
 
 import (
 	"strings"
@@ -13,7 +13,7 @@ func TestHashesAreToldFromWords(t *testing.T) {
 			index-B3xk91Qa.js.map page-B3xk91Qa.html report-3f2a9b1c.pdf keys-3f2a9b1c.json 3f2a9b1c/app.js`,
 	} {
 		for name := range strings.FieldsSeq(names) {
-			if IsHashed(name) != want {
+			if IsHashedAsset(name) != want {
 				t.Errorf("%s: want %v", name, want)
 			}
 		}

@@ -1,4 +1,4 @@
-package staged_test
+package served_test
 
 import (
 	"testing"
@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/served/staged"
+	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/webdav"
 )
 
@@ -14,7 +14,7 @@ import (
 func TestAnUploadIsOpenForWritingAlone(t *testing.T) {
 	view := must(webdav.New(t.TempDir()).Files().View(t.Context(), access.Visitor{}))
 	defer view.Close()
-	f := must(staged.Create(view, access.TempPrefix+"x", 0o600))
+	f := must(served.CreateStaged(view, access.TempPrefix+"x", 0o600))
 	defer f.Close()
 	if flags := must(unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)); flags&unix.O_ACCMODE != unix.O_WRONLY {
 		t.Errorf("the flags are %#o", flags)

@@ -1,6 +1,7 @@
-// Package download sends a file that somebody may have uploaded, from the same origin as the
+// This file sends a file that somebody may have uploaded, from the same origin as the
 // drive's page. Invariant: a browser runs nothing of it with that origin's rights.
-package download
+
+package served
 
 import (
 	"fmt"
@@ -12,7 +13,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/contenttype"
-	"github.com/honeyant/honeyant/drive/served"
 )
 
 // ETag tells this content of this file from all others.
@@ -20,9 +20,9 @@ func ETag(i fs.FileInfo) string {
 	return fmt.Sprintf(`"%x-%x-%x"`, i.Sys().(*syscall.Stat_t).Ino, i.ModTime().UnixNano(), i.Size())
 }
 
-// Send answers with the regular file f, or ranges of it. name decides the type. It pauses work.
-// After an error nothing was sent.
-func Send(w http.ResponseWriter, r *http.Request, work served.Work, f *os.File, name string) error {
+// SendDownload answers with the regular file f, or ranges of it. name decides the type. It pauses
+// work. After an error nothing was sent.
+func SendDownload(w http.ResponseWriter, r *http.Request, work Work, f *os.File, name string) error {
 	opened, err := door.Stat(f)
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func Send(w http.ResponseWriter, r *http.Request, work served.Work, f *os.File, 
 	}
 	h.Set("Cross-Origin-Resource-Policy", "same-site") // a browser that is logged in shows and runs nothing of here in others' pages
 	work.Pause()
-	served.Send(w, r, f, opened)
+	Send(w, r, f, opened)
 	return nil
 }
 

@@ -1,8 +1,9 @@
-// Package assets knows the files from which pages are made. A page that a visitor has open asks for
+// This file knows the files from which pages are made. A page that a visitor has open asks for
 // them later, also after a deploy has replaced them.
 //
 // Invariant: a file is judged by its name alone, and no page, document or source map is an asset.
-package assets
+
+package access
 
 import (
 	"path"
@@ -30,25 +31,26 @@ var (
 
 func extension(name string) string { return strings.ToLower(path.Ext(name)) }
 
-// IsCode reports whether a path names a script or a style sheet.
-func IsCode(name string) bool { return slices.Contains(code, extension(name)) }
+// IsCodeAsset reports whether a path names a script or a style sheet.
+func IsCodeAsset(name string) bool { return slices.Contains(code, extension(name)) }
 
 func isPicture(name string) bool { return slices.Contains(pictures, extension(name)) }
 
-// Is reports whether a path names an asset.
-func Is(name string) bool {
-	return IsCode(name) || isPicture(name) || slices.Contains(fonts, extension(name))
+// IsAsset reports whether a path names an asset.
+func IsAsset(name string) bool {
+	return IsCodeAsset(name) || isPicture(name) || slices.Contains(fonts, extension(name))
 }
 
-// IsHashed reports whether a path names an asset with a hash of its contents, as builds make them.
-func IsHashed(name string) bool {
+// IsHashedAsset reports whether a path names an asset with a hash of its contents, as builds make
+// them.
+func IsHashedAsset(name string) bool {
 	_, hashed := withoutHash(name)
 	return hashed
 }
 
 // withoutHash returns what all versions of a hashed asset have in common.
 func withoutHash(name string) (common string, hashed bool) {
-	if !Is(name) {
+	if !IsAsset(name) {
 		return "", false
 	}
 	dir, file := path.Split(name)

@@ -1,6 +1,7 @@
-// Package guesses limits how often an address may try wrong passwords and secrets. It counts by
+// This file limits how often an address may try wrong passwords and secrets. It counts by
 // address, so that a guesser locks out nobody who comes from elsewhere.
-package guesses
+
+package users
 
 import (
 	"crypto/sha256"
@@ -31,19 +32,19 @@ const (
 	sweepEvery    = time.Second
 )
 
-type sum = [sha256.Size]byte
+type guessSum = [sha256.Size]byte
 
 // Guess is what somebody with a name at an address has said.
-type Guess struct{ address, login, said sum }
+type Guess struct{ address, login, said guessSum }
 
-// New returns a guess. It keeps no secret.
-func New(from netip.Addr, name, said string) Guess {
-	address := Network(from)
+// NewGuessCounter returns a guess. It keeps no secret.
+func NewGuessCounter(from netip.Addr, name, said string) Guess {
+	address := GuessNetwork(from)
 	return Guess{sha256.Sum256([]byte(address)), sha256.Sum256([]byte(address + "\x00" + accounts.NameKey(name))), sha256.Sum256([]byte(said))}
 }
 
-// Network returns what one guesser has: an address of IPv4, 64 bits of IPv6.
-func Network(from netip.Addr) string {
+// GuessNetwork returns what one guesser has: an address of IPv4, 64 bits of IPv6.
+func GuessNetwork(from netip.Addr) string {
 	from = from.Unmap()
 	if from.Is6() {
 		return netip.PrefixFrom(from, 64).Masked().String()
@@ -51,37 +52,39 @@ func Network(from netip.Addr) string {
 	return from.String()
 }
 
-// Counter counts the wrong guesses at one users file. Hold its lock from a question to Count:
+// GuessCounter counts the wrong guesses at one users file. Hold its lock from a question to Count:
 // guesses that come together must not all be tried.
-type Counter struct {
+type GuessCounter struct {
 	sync.Mutex
-	wrong map[sum]time.Time   // until when the guesses of a login or an address count
-	tried map[Guess]time.Time // until when a wrong guess is remembered
+	wrong map[guessSum]time.Time // until when the guesses of a login or an address count
+	tried map[Guess]time.Time    // until when a wrong guess is remembered
 	swept time.Time
 }
 
 var counters sync.Map
 
-// At returns the counter of a users file. All doors and configurations of the process share it, so
-// neither another door nor a reload gives more guesses.
-func At(usersFile string) *Counter {
-	c, _ := counters.LoadOrStore(usersFile, &Counter{wrong: map[sum]time.Time{}, tried: map[Guess]time.Time{}})
-	return c.(*Counter)
+// GuessAt returns the counter of a users file. All doors and configurations of the process share
+// it, so neither another door nor a reload gives more guesses.
+func GuessAt(usersFile string) *GuessCounter {
+	c, _ := counters.LoadOrStore(usersFile, &GuessCounter{wrong: map[guessSum]time.Time{}, tried: map[Guess]time.Time{}})
+	return c.(*GuessCounter)
 }
 
 // Exhausted reports whether the address has had its guesses for this name.
-func (c *Counter) Exhausted(g Guess) bool { return c.full(g.login) }
+func (c *GuessCounter) Exhausted(g Guess) bool { return c.full(g.login) }
 
 // Crowded reports whether the address has had its guesses for all names together.
-func (c *Counter) Crowded(g Guess) bool { return c.full(g.address) }
+func (c *GuessCounter) Crowded(g Guess) bool { return c.full(g.address) }
 
-func (c *Counter) full(who sum) bool { return time.Until(c.wrong[who]) > (maxWrong-1)*forgiven }
+func (c *GuessCounter) full(who guessSum) bool {
+	return time.Until(c.wrong[who]) > (maxWrong-1)*forgiven
+}
 
 // Repeated reports whether the guess was counted before.
-func (c *Counter) Repeated(g Guess) bool { return time.Now().Before(c.tried[g]) }
+func (c *GuessCounter) Repeated(g Guess) bool { return time.Now().Before(c.tried[g]) }
 
 // Count notes a wrong guess. One that is repeated is only remembered for longer.
-func (c *Counter) Count(g Guess) {
+func (c *GuessCounter) Count(g Guess) {
 	now := time.Now()
 	if c.Repeated(g) {
 		c.tried[g] = now.Add(remembered)
@@ -91,16 +94,16 @@ func (c *Counter) Count(g Guess) {
 	if len(c.tried) < maxRemembered {
 		c.tried[g] = now.Add(remembered)
 	}
-	for who, wait := range map[sum]time.Duration{g.login: forgiven, g.address: forgiven / atAll} {
+	for who, wait := range map[guessSum]time.Duration{g.login: forgiven, g.address: forgiven / atAll} {
 		c.wrong[who] = now.Add(max(c.wrong[who].Sub(now), 0) + wait)
 	}
 }
 
-func (c *Counter) sweep(now time.Time) {
+func (c *GuessCounter) sweep(now time.Time) {
 	if now.Sub(c.swept) < sweepEvery {
 		return
 	}
 	c.swept = now
 	maps.DeleteFunc(c.tried, func(_ Guess, end time.Time) bool { return end.Before(now) })
-	maps.DeleteFunc(c.wrong, func(_ sum, end time.Time) bool { return end.Before(now) })
+	maps.DeleteFunc(c.wrong, func(_ guessSum, end time.Time) bool { return end.Before(now) })
 }

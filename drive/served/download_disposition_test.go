@@ -1,4 +1,4 @@
-package download
+package served
 
 import (
 	"mime"

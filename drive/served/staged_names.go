@@ -1,4 +1,4 @@
-package staged
+package served
 
 import (
 	"path"

@@ -1,4 +1,4 @@
-package staged_test
+package served_test
 
 import (
 	"cmp"
@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/collecting"
 	"github.com/honeyant/honeyant/drive/s3"
-	"github.com/honeyant/honeyant/drive/served/staged"
+	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/drive/web"
 	"github.com/honeyant/honeyant/drive/webdav"
@@ -203,13 +203,13 @@ func TestACancelledUploadDoesNotPublishItsSuccessor(t *testing.T) {
 	view := must(webdav.New(t.TempDir()).Files().View(t.Context(), access.Visitor{}))
 	defer view.Close()
 	const temp = access.TempPrefix + "x"
-	first := must(staged.Resume(view, temp, os.O_WRONLY|os.O_CREATE, 0o600))
+	first := must(served.ResumeStaged(view, temp, os.O_WRONLY|os.O_CREATE, 0o600))
 	defer first.Close()
 	must(0, view.Staging().Remove(temp))
-	second := must(staged.Resume(view, temp, os.O_WRONLY|os.O_CREATE, 0o600))
+	second := must(served.ResumeStaged(view, temp, os.O_WRONLY|os.O_CREATE, 0o600))
 	defer second.Close()
-	err := first.Publish(func(w staged.Whole) error { return w.Add("a") })
-	if names := must(view.Names(".")); err != staged.ErrBusy || len(names) > 0 {
+	err := first.Publish(func(w served.StoreWhole) error { return w.Add("a") })
+	if names := must(view.Names(".")); err != served.ErrBusy || len(names) > 0 {
 		t.Errorf("%v; the folder has %q", err, names)
 	}
 }
@@ -217,7 +217,7 @@ func TestACancelledUploadDoesNotPublishItsSuccessor(t *testing.T) {
 func TestASuffixFitsIntoAName(t *testing.T) {
 	long := strings.Repeat("蜜", 82)
 	for name, want := range map[string]string{"d.x/a.txt": "d.x/a (2).txt", "d/.rc": "d/.rc (2)", "\xff": "\xff (2)", "d/" + long + "蜜.jpeg": "d/" + long + " (2).jpeg"} {
-		if got := staged.WithSuffix(name, "2"); got != want {
+		if got := served.WithSuffix(name, "2"); got != want {
 			t.Errorf("%q became %q", name, got)
 		}
 	}

@@ -2,7 +2,7 @@
 //
 // Invariant: that list is read once for each release, and only when a request needs it.
 
-package assets
+package access
 
 import (
 	"sync"
@@ -20,8 +20,8 @@ type broughtList struct {
 	paths   source.Brought
 }
 
-// IsNew reports whether a path of an application has certainly come with no release.
-func IsNew(store string, live spec.Release, name string) bool {
+// IsNewInRelease reports whether a path of an application has certainly come with no release.
+func IsNewInRelease(store string, live spec.Release, name string) bool {
 	found, _ := broughtLists.LoadOrStore(store, &broughtList{})
 	l := found.(*broughtList)
 	l.mu.Lock()

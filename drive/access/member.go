@@ -1,8 +1,9 @@
-// Package member tells a door whether it belongs to the colony. Caddy makes doors from JSON, which
+// This file tells a door whether it belongs to the colony. Caddy makes doors from JSON, which
 // cannot carry a connection, so a door finds the colony by the users file that it names.
 //
 // Only the gateway's copy of the colony's users is registered. A machine's own doors find nothing.
-package member
+
+package access
 
 import (
 	"path"
@@ -21,16 +22,17 @@ type Colony struct {
 
 var colonies sync.Map // Colony without Dir, by its users file
 
-// Register makes the doors with this users file the colony's.
-func Register(usersFile string, r registry.Client, mount string) {
+// RegisterColony makes the doors with this users file the colony's.
+func RegisterColony(usersFile string, r registry.Client, mount string) {
 	colonies.Store(usersFile, Colony{Registry: r, Mount: mount})
 }
 
-// Unregister undoes Register.
-func Unregister(usersFile string) { colonies.Delete(usersFile) }
+// UnregisterColony undoes Register.
+func UnregisterColony(usersFile string) { colonies.Delete(usersFile) }
 
-// Of returns the colony of the door that serves dir, or nil for a door of this machine.
-func Of(usersFile, dir string) *Colony {
+// RegisteredColony returns the colony of the door that serves dir, or nil for a door of this
+// machine.
+func RegisteredColony(usersFile, dir string) *Colony {
 	found, ok := colonies.Load(usersFile)
 	if !ok {
 		return nil

@@ -2,7 +2,7 @@
 // file system passes all calls to a directory, and notes what a power cut would leave: a file's
 // bytes as of its last fsync, and a directory's names as of its own.
 
-package staged_test
+package served_test
 
 import (
 	"io/fs"

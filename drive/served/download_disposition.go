@@ -1,7 +1,7 @@
 // Browsers take a download's name from filename*, and curl only from filename, whose bytes it uses
 // without decoding them. Invariant: the header is well-formed, and no name adds to its parameters.
 
-package download
+package served
 
 import (
 	"net/url"
