@@ -18,7 +18,6 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig/httpcaddyfile"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
-	"github.com/honeyant/honeyant/gateway/trial"
 	"github.com/honeyant/honeyant/internal/inflight"
 	"github.com/honeyant/honeyant/internal/logcode"
 )
@@ -30,7 +29,7 @@ type canaryModule struct {
 	Routes json.RawMessage `json:"routes" caddy:"namespace=http.handlers inline_key=handler"` // the new ones
 
 	routes caddyhttp.MiddlewareHandler
-	judge  *trial.Judge
+	judge  *TrialJudge
 	log    *slog.Logger
 }
 
@@ -41,7 +40,7 @@ func (m *canaryModule) CaddyModule() caddy.ModuleInfo {
 
 // Provision sets the new routes up.
 func (m *canaryModule) Provision(ctx caddy.Context) error {
-	m.log, m.judge = ctx.Slogger(), trial.New()
+	m.log, m.judge = ctx.Slogger(), NewTrialJudge()
 	routes, err := ctx.LoadModule(m, "Routes")
 	if err != nil {
 		return err

@@ -14,7 +14,6 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp/reverseproxy"
 
-	"github.com/honeyant/honeyant/gateway/pathmap"
 	"github.com/honeyant/honeyant/internal/inflight"
 	"github.com/honeyant/honeyant/internal/logcode"
 )
@@ -25,7 +24,7 @@ type mountModule struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 
-	paths pathmap.Map
+	paths PathMap
 	log   *slog.Logger
 }
 
@@ -37,7 +36,7 @@ func (m *mountModule) CaddyModule() caddy.ModuleInfo {
 // Provision reads the two sides.
 func (m *mountModule) Provision(ctx caddy.Context) (err error) {
 	m.log = ctx.Slogger()
-	m.paths, err = pathmap.Parse(m.From, m.To)
+	m.paths, err = ParsePathMap(m.From, m.To)
 	return err
 }
 
@@ -78,7 +77,7 @@ func (m *mountModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 type mountWriter struct {
 	*caddyhttp.ResponseWriterWrapper
 	m     *mountModule
-	paths pathmap.Map
+	paths PathMap
 	done  bool
 }
 
@@ -114,7 +113,7 @@ func parseMount(h httpcaddyfile.Helper) ([]httpcaddyfile.ConfigValue, error) {
 	if !h.Args(&m.From, &m.To) || h.NextArg() {
 		return nil, h.Errf("write: mount /x/* https://host/y/*")
 	}
-	paths, err := pathmap.Parse(m.From, m.To)
+	paths, err := ParsePathMap(m.From, m.To)
 	if err != nil {
 		return nil, h.Err(err.Error())
 	}

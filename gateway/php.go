@@ -26,7 +26,6 @@ import (
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/gateway/php"
-	"github.com/honeyant/honeyant/gateway/php/sessions"
 	"github.com/honeyant/honeyant/gateway/upstream"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 	"github.com/honeyant/honeyant/internal/inflight"
@@ -48,7 +47,7 @@ type phpModule struct {
 
 	shared   *shared
 	dir      *served.Dir
-	sessions *sessions.Site
+	sessions *php.Sessions
 	unasked  sync.Once // for the log, when FPM does not tell its settings
 	log      *slog.Logger
 }
@@ -62,7 +61,7 @@ func (m *phpModule) CaddyModule() caddy.ModuleInfo {
 func (m *phpModule) Provision(ctx caddy.Context) error {
 	protectKeys(ctx)
 	m.dir = served.New(filepath.Clean(m.Root))
-	m.sessions = sessions.New(filepath.Clean(m.Root))
+	m.sessions = php.NewSessions(filepath.Clean(m.Root))
 	m.log = ctx.Slogger()
 	context.AfterFunc(ctx, door.KeepRoom())
 	return nil

@@ -13,7 +13,6 @@ import (
 	"os"
 
 	"github.com/honeyant/honeyant/gateway/php"
-	"github.com/honeyant/honeyant/gateway/php/sessions"
 	"github.com/honeyant/honeyant/gateway/upstream"
 )
 
@@ -30,7 +29,7 @@ func (m *phpModule) sessionSettings(ctx context.Context, top *os.File, fpm strin
 	if err != nil {
 		return nil, err
 	}
-	if !sessions.IsAnswer(told) {
+	if !php.IsSessionAnswer(told) {
 		m.unasked.Do(func() {
 			m.log.Warn("PHP does not tell where it keeps sessions, so the gateway chooses; see: honeyant help php#sessions", "site", m.Root, "asked", place.Question)
 		})

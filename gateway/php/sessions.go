@@ -1,9 +1,10 @@
-// Package sessions keeps a directory in the colony for each PHP site's sessions. It lies outside
+// This file keeps a directory in the colony for each PHP site's sessions. It lies outside
 // the site, since applications walk and replace their own trees. It goes by the site's path as that
 // is configured, so a release by a turned symlink logs nobody out.
 //
 // Invariant: sessions that an earlier release has put into a site stay in use there.
-package sessions
+
+package php
 
 import (
 	"cmp"
@@ -36,8 +37,8 @@ const (
 `
 )
 
-// Site finds the sessions of one site. It is safe for concurrent use.
-type Site struct {
+// Sessions finds the sessions of one site. It is safe for concurrent use.
+type Sessions struct {
 	root    string
 	mountOf func(real string) (string, error)
 	last    atomic.Pointer[location]
@@ -46,11 +47,11 @@ type Site struct {
 // location is where a site lies.
 type location struct{ mount, name string }
 
-// New returns those of the site in a directory, which need not exist yet.
-func New(root string) *Site { return &Site{root: root, mountOf: access.ColonyOf} }
+// NewSessions returns those of the site in a directory, which need not exist yet.
+func NewSessions(root string) *Sessions { return &Sessions{root: root, mountOf: access.ColonyOf} }
 
-// Place is a directory for sessions that exists.
-type Place struct {
+// SessionDir is a directory for sessions that exists.
+type SessionDir struct {
 	Dir      string
 	Question string // a script that tells PHP's settings, or ""
 	mount    string
@@ -58,12 +59,12 @@ type Place struct {
 
 // Open makes what is missing. top is the site's real directory, and fpm the address of its FPM.
 // If the gateway cannot have a directory at the colony's top, the sessions lie in the site.
-func (s *Site) Open(top *os.File, fpm string) (Place, error) {
+func (s *Sessions) Open(top *os.File, fpm string) (SessionDir, error) {
 	mount, err := s.mountOf(top.Name())
 	if err != nil {
-		return Place{}, err
+		return SessionDir{}, err
 	}
-	p := Place{mount: mount}
+	p := SessionDir{mount: mount}
 	inSite, err := hasOwn(top)
 	if err != nil {
 		return p, err
@@ -91,7 +92,7 @@ func (s *Site) Open(top *os.File, fpm string) (Place, error) {
 }
 
 // nameIn names the site by its path in the colony. Only symlinks on the way there are followed.
-func (s *Site) nameIn(mount, real string) string {
+func (s *Sessions) nameIn(mount, real string) string {
 	if last := s.last.Load(); last != nil && last.mount == mount {
 		return last.name
 	}
@@ -125,11 +126,11 @@ var (
 	iniText = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`)
 )
 
-// IsAnswer reports whether PHP has run the Question.
-func IsAnswer(told http.Header) bool { return told.Values("X-save_handler") != nil }
+// IsSessionAnswer reports whether PHP has run the Question.
+func IsSessionAnswer(told http.Header) bool { return told.Values("X-save_handler") != nil }
 
 // Settings returns the lines of php.ini that a request needs. told is the answer to the Question.
-func (p Place) Settings(told http.Header) (lines []string) {
+func (p SessionDir) Settings(told http.Header) (lines []string) {
 	setting := func(name string) string {
 		value, _ := url.PathUnescape(told.Get("X-" + name)) // what cannot be read is not known
 		return value

@@ -1,11 +1,11 @@
-package trial_test
+package gateway_test
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/honeyant/honeyant/gateway/trial"
+	"github.com/honeyant/honeyant/gateway"
 )
 
 func TestWhatFailsMoreOftenIsOver(t *testing.T) {
@@ -19,7 +19,7 @@ func TestWhatFailsMoreOftenIsOver(t *testing.T) {
 		{"hardly worse", 4, 0, time.Millisecond, false}, {"an error now and then", 10, 0, 10 * time.Second, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			j, told := trial.New(), 0
+			j, told := gateway.NewTrialJudge(), 0
 			for i := range 1000 {
 				j.Old(i%100 < c.oldErrors)
 				if j.New(i*7%100 < c.newErrors) {

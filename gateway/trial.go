@@ -1,6 +1,7 @@
-// Package trial judges something new by how often it fails, beside what was there before. Standard
+// This file judges something new by how often it fails, beside what was there before. Standard
 // library only.
-package trial
+
+package gateway
 
 import (
 	"fmt"
@@ -16,8 +17,8 @@ const (
 	worse         = 0.05
 )
 
-// Judge counts how both did. Made by New; safe for concurrent use.
-type Judge struct {
+// TrialJudge counts how both did. Made by New; safe for concurrent use.
+type TrialJudge struct {
 	mu       sync.Mutex // guards the rest
 	over     bool
 	old, new counts // this span and the one before
@@ -36,18 +37,18 @@ func (c counts) sum() count {
 
 func (c count) rate() float64 { return float64(c.failed) / float64(max(c.all, 1)) }
 
-// New begins a trial.
-func New() *Judge { return &Judge{began: time.Now()} }
+// NewTrialJudge begins a trial.
+func NewTrialJudge() *TrialJudge { return &TrialJudge{began: time.Now()} }
 
 // Over reports whether the new one was taken back. It stays so.
-func (j *Judge) Over() bool {
+func (j *TrialJudge) Over() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.over
 }
 
 // Old counts a request that went as before.
-func (j *Judge) Old(failed bool) {
+func (j *TrialJudge) Old(failed bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.turn()
@@ -55,7 +56,7 @@ func (j *Judge) Old(failed bool) {
 }
 
 // New counts one that went to the new one, and reports whether this was the one too many.
-func (j *Judge) New(failed bool) bool {
+func (j *TrialJudge) New(failed bool) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.turn()
@@ -76,7 +77,7 @@ func (c *count) add(failed bool) {
 }
 
 // turn forgets what is older than two spans; the caller holds mu.
-func (j *Judge) turn() {
+func (j *TrialJudge) turn() {
 	now := time.Now()
 	for range 2 {
 		if now.Sub(j.began) < span {
@@ -91,7 +92,7 @@ func (j *Judge) turn() {
 }
 
 // String says how both did.
-func (j *Judge) String() string {
+func (j *TrialJudge) String() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	now, before := j.new.sum(), j.old.sum()

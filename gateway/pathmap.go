@@ -1,4 +1,4 @@
-// Package pathmap maps a tree of paths that clients see onto a tree of an origin, and what the
+// This file maps a tree of paths that clients see onto a tree of an origin, and what the
 // origin says of its paths back: the MOUNT of DeleGate.
 //
 // Invariants:
@@ -8,7 +8,8 @@
 //	M2  A place within the origin's tree becomes the one that clients see. An application may know
 //	    that one and name it itself: then it stays. Any other is passed as it is.
 //	M3  Nothing that is mapped holds a line end.
-package pathmap
+
+package gateway
 
 import (
 	"errors"
@@ -20,8 +21,8 @@ import (
 	"strings"
 )
 
-// Map maps the paths below From onto those below To. Both end in a slash.
-type Map struct {
+// PathMap maps the paths below From onto those below To. Both end in a slash.
+type PathMap struct {
 	From string // path that clients see: /x/
 	To   url.URL
 
@@ -30,7 +31,7 @@ type Map struct {
 
 // At returns the map for a request to that host, which many applications put into what they say of
 // places.
-func (m Map) At(host string) Map {
+func (m PathMap) At(host string) PathMap {
 	m.public = host
 	return m
 }
@@ -38,31 +39,31 @@ func (m Map) At(host string) Map {
 // seen returns what of p is below the clients' tree: an application that knows its public path says
 // that one. Only where the origin's tree is the whole origin could it be meant otherwise, and there
 // it hardly is.
-func (m Map) seen(p string) (rest string, ok bool) {
+func (m PathMap) seen(p string) (rest string, ok bool) {
 	if _, own := below(p, m.To.Path); m.From == "/" || own && m.To.Path != "/" {
 		return "", false
 	}
 	return below(p, m.From)
 }
 
-// Parse reads the two sides, as in `/x/*` and `https://host/y/*`. The stars may be left out.
-func Parse(from, to string) (Map, error) {
+// ParsePathMap reads the two sides, as in `/x/*` and `https://host/y/*`. The stars may be left out.
+func ParsePathMap(from, to string) (PathMap, error) {
 	from = strings.TrimSuffix(from, "*")
 	if !strings.HasPrefix(from, "/") || from != withSlash(path.Clean(from)) && withSlash(from) != withSlash(path.Clean(from)) {
-		return Map{}, fmt.Errorf("%q: write the path that clients see as /x/*", from)
+		return PathMap{}, fmt.Errorf("%q: write the path that clients see as /x/*", from)
 	}
 	u, err := url.Parse(strings.TrimSuffix(to, "*"))
 	if err != nil {
-		return Map{}, err
+		return PathMap{}, err
 	}
 	switch {
 	case u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
-		return Map{}, fmt.Errorf("%q: write the origin as https://host/y/*", to)
+		return PathMap{}, fmt.Errorf("%q: write the origin as https://host/y/*", to)
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return Map{}, errors.New("the origin URL may contain only a scheme, host and path")
+		return PathMap{}, errors.New("the origin URL may contain only a scheme, host and path")
 	}
 	u.Path, u.RawPath = withSlash(path.Clean("/"+u.Path)), ""
-	return Map{From: withSlash(path.Clean(from)), To: *u}, nil
+	return PathMap{From: withSlash(path.Clean(from)), To: *u}, nil
 }
 
 func withSlash(p string) string {
@@ -74,7 +75,7 @@ func withSlash(p string) string {
 
 // Request returns the origin's path for a client's, as in url.URL's Path and RawPath; ok is
 // false if it is not below From (M1).
-func (m Map) Request(p, raw string) (outPath, outRaw string, ok bool) {
+func (m PathMap) Request(p, raw string) (outPath, outRaw string, ok bool) {
 	rest, ok := below(p, m.From)
 	if !ok {
 		return "", "", false
@@ -118,7 +119,7 @@ func hasDots(p string) bool {
 
 // Location maps a Location of the origin's back; ok is false if it is none of its tree, and
 // then it is answered unchanged.
-func (m Map) Location(location string) (mapped string, ok bool) {
+func (m PathMap) Location(location string) (mapped string, ok bool) {
 	u, err := url.Parse(location)
 	if err != nil || strings.ContainsAny(location, "\r\n") || u.Opaque != "" || u.User != nil {
 		return location, false
@@ -154,12 +155,12 @@ func (m Map) Location(location string) (mapped string, ok bool) {
 
 // isPublic reports whether a URL is on the host that the client asked. A proxy before this one may
 // map the port.
-func (m Map) isPublic(u *url.URL) bool {
+func (m PathMap) isPublic(u *url.URL) bool {
 	return m.public != "" && strings.EqualFold(u.Hostname(), (&url.URL{Host: m.public}).Hostname())
 }
 
 // otherPort reports whether a URL names the port of another service, such as a login server.
-func (m Map) otherPort(u *url.URL) bool {
+func (m PathMap) otherPort(u *url.URL) bool {
 	return !standard(u) && u.Port() != m.To.Port() && u.Port() != (&url.URL{Host: m.public}).Port()
 }
 
@@ -186,7 +187,7 @@ func standard(u *url.URL) bool {
 
 // Cookie maps the Path and Domain of a Set-Cookie back. A Domain of the origin's is left out,
 // so that the cookie belongs to the host that the client asked.
-func (m Map) Cookie(line string) string {
+func (m PathMap) Cookie(line string) string {
 	parts := strings.Split(line, ";")
 	out := parts[:1]
 	rooted := strings.HasPrefix(strings.TrimSpace(line), "__Host-") // browsers take it with Path=/ alone
@@ -218,7 +219,7 @@ func (m Map) Cookie(line string) string {
 
 // Header maps back what a response's header says of paths. It reports whether there was a
 // Location that is not of the origin's tree.
-func (m Map) Header(h http.Header) (foreign bool) {
+func (m PathMap) Header(h http.Header) (foreign bool) {
 	for _, name := range []string{"Location", "Content-Location"} {
 		if v := h.Get(name); v != "" {
 			mapped, ok := m.Location(v)
@@ -232,7 +233,7 @@ func (m Map) Header(h http.Header) (foreign bool) {
 		h["Set-Cookie"][i] = m.Cookie(c)
 	}
 	for i, v := range h["Link"] { // RFC 8288: <URL>; parameters, ...
-		h["Link"][i] = links.ReplaceAllStringFunc(v, func(link string) string {
+		h["Link"][i] = linkHeaderTargets.ReplaceAllStringFunc(v, func(link string) string {
 			mapped, _ := m.Location(link[1 : len(link)-1])
 			return "<" + mapped + ">"
 		})
@@ -248,13 +249,13 @@ func (m Map) Header(h http.Header) (foreign bool) {
 }
 
 var (
-	links   = regexp.MustCompile(`<[^<>]*>`)
-	refresh = regexp.MustCompile(`(?i)^(\s*[0-9.]+\s*[;,]\s*url\s*=\s*["']?)([^"']+)(["']?\s*)$`)
+	linkHeaderTargets = regexp.MustCompile(`<[^<>]*>`)
+	refresh           = regexp.MustCompile(`(?i)^(\s*[0-9.]+\s*[;,]\s*url\s*=\s*["']?)([^"']+)(["']?\s*)$`)
 )
 
 // Destination maps that of a COPY or MOVE to the origin's tree; ok is false if it is not in the
 // clients' tree.
-func (m Map) Destination(place string) (mapped string, ok bool) {
+func (m PathMap) Destination(place string) (mapped string, ok bool) {
 	u, err := url.Parse(place)
 	if err != nil || u.Host != "" && !m.isPublic(u) {
 		return "", false
@@ -264,8 +265,8 @@ func (m Map) Destination(place string) (mapped string, ok bool) {
 }
 
 // If maps the resources in WebDAV's If header to the origin's tree. Lock tokens stay.
-func (m Map) If(conditions string) string {
-	return links.ReplaceAllStringFunc(conditions, func(tag string) string {
+func (m PathMap) If(conditions string) string {
+	return linkHeaderTargets.ReplaceAllStringFunc(conditions, func(tag string) string {
 		if mapped, ok := m.Destination(tag[1 : len(tag)-1]); ok {
 			return "<" + mapped + ">"
 		}

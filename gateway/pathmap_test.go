@@ -1,4 +1,4 @@
-package pathmap_test
+package gateway_test
 
 import (
 	"net/http"
@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/gateway/pathmap"
+	"github.com/honeyant/honeyant/gateway"
 )
 
-func parse(t testing.TB, from, to string) pathmap.Map {
+func parse(t testing.TB, from, to string) gateway.PathMap {
 	t.Helper()
-	m, err := pathmap.Parse(from, to)
+	m, err := gateway.ParsePathMap(from, to)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestCookie(t *testing.T) {
 
 func TestParseRefusesWhatCanNotBeMeant(t *testing.T) {
 	for _, bad := range [][2]string{{"x", "http://h/"}, {"/a/../b", "http://h/"}, {"/x/", "ftp://h/"}, {"/x/", "/y/"}, {"/x/", "http://u@h/"}, {"/x/", "http://h/?q"}} {
-		if m, err := pathmap.Parse(bad[0], bad[1]); err == nil {
+		if m, err := gateway.ParsePathMap(bad[0], bad[1]); err == nil {
 			t.Errorf("%v was taken as %+v", bad, m)
 		}
 	}

@@ -1,4 +1,4 @@
-package sessions
+package php
 
 import (
 	"errors"
@@ -39,7 +39,7 @@ func (c colony) open(root, fpm string) string {
 	top, err := os.Open(root)
 	c.check(err)
 	defer top.Close()
-	s := &Site{root: root, mountOf: func(string) (string, error) { return c.mount, nil }}
+	s := &Sessions{root: root, mountOf: func(string) (string, error) { return c.mount, nil }}
 	p, err := s.Open(top, fpm)
 	c.check(err)
 	return strings.TrimPrefix(p.Dir, c.mount)
@@ -122,7 +122,7 @@ func TestSessionsFollowTheSitesUser(t *testing.T) {
 }
 
 func TestAChosenStoreStays(t *testing.T) {
-	p := Place{Dir: "/srv/colony/.honeyant/sessions/www", mount: "/srv/colony"}
+	p := SessionDir{Dir: "/srv/colony/.honeyant/sessions/www", mount: "/srv/colony"}
 	const path, expiry = `session.save_path="0;0600;/srv/colony/.honeyant/sessions/www"`, " session.gc_probability=1"
 	for settings, want := range map[[3]string]string{
 		{"files", "/var/lib/php/sessions", "0"}:                       path + expiry,

@@ -2,7 +2,7 @@
 // Invariant: it follows no symlink there, and PHP runs the question only from directories that
 // nobody else can write.
 
-package sessions
+package php
 
 import (
 	"crypto/rand"
