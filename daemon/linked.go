@@ -13,7 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/buckets/bucketlinks"
+	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/filesystem/bucketmount"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/host/proc"
@@ -23,7 +23,7 @@ import (
 
 // openLinked prepares the linked buckets. Nothing is read until a program looks into one.
 func (n builder) openLinked(context.Context) error {
-	n.bucketLinks = &bucketlinks.Table{Meta: n.doer, Vault: n.agent.Vault, Transport: n.parts.Buckets}
+	n.bucketLinks = &buckets.LinkTable{Meta: n.doer, Vault: n.agent.Vault, Transport: n.parts.Buckets}
 	n.linked = &bucketmount.Tree{
 		Catalog: &bucketmount.Catalog{FS: n.parts.FS, Dir: catalogDir(n.parts.FS, string(n.dir.Layout), n.log), Log: n.log},
 		Resolve: n.bucketLinks.Resolve,
@@ -55,7 +55,7 @@ func catalogDir(fs vfs.FS, home string, log *slog.Logger) string {
 type linkCommands struct {
 	locate     func(path string) (rel string, err error)
 	reachLevel func(context.Context, wire.Level) bool
-	table      *bucketlinks.Table
+	table      *buckets.LinkTable
 }
 
 // linkPath returns the request's path from the volume's root.

@@ -23,7 +23,6 @@ import (
 	"github.com/honeyant/honeyant/cluster/nat"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/daemon/buckets/bucketlinks"
 	"github.com/honeyant/honeyant/daemon/docker"
 	"github.com/honeyant/honeyant/daemon/exports"
 	"github.com/honeyant/honeyant/daemon/handlers"
@@ -149,7 +148,7 @@ type fileData struct {
 	cache       *diskCache
 	cached      cacheMeter
 	linked      *bucketmount.Tree
-	bucketLinks *bucketlinks.Table
+	bucketLinks *buckets.LinkTable
 }
 
 // measurements are taken by the node, and kept.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/daemon/handlers/events"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/webui/dashboard"
 )
 
@@ -16,8 +16,8 @@ func TestFoldersAndEventsInATerminal(t *testing.T) {
 	showFolders(&out, dashboard.Folders{TrashBytes: 2 << 20, SnapshotBytes: 3 << 30,
 		Largest: []dashboard.Folder{{Path: "/srv/colony", Bytes: 5 << 30, Files: 12}, {Path: "/srv/colony/\x1b[2J", Bytes: 1 << 30, Files: 1}}})
 	noon := time.Date(2027, 1, 2, 12, 0, 0, 0, time.Local)
-	showEvents(&out, events.Record{Dropped: noon.Add(-time.Hour),
-		Events: []events.Event{{At: noon.Add(time.Hour), Kind: events.Over, Text: "n2 is back."}, {At: noon, Kind: "warning", Text: "n2 is down."}}})
+	showEvents(&out, handlers.EventRecord{Dropped: noon.Add(-time.Hour),
+		Events: []handlers.Event{{At: noon.Add(time.Hour), Kind: handlers.EventOver, Text: "n2 is back."}, {At: noon, Kind: "warning", Text: "n2 is down."}}})
 	text := strings.Join(strings.Fields(out.String()), " ")
 	for _, want := range []string{`GiB 12 /srv/colony 1`, `GiB 1 /srv/colony/\x1b[2J`, "MiB, and 3", "Events until 2027-01-02 11:00 are only in",
 		"12:00 warning n2 is down. 2027-01-02 13:00 over n2 is back."} {

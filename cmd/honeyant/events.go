@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/daemon/handlers/events"
+	"github.com/honeyant/honeyant/daemon/handlers"
 )
 
 func newEvents(o *options) *cobra.Command {
@@ -22,14 +22,14 @@ func newEvents(o *options) *cobra.Command {
 		Long:    "Lists alerts, joins and reboots of machines, and what administrators did in the dashboard, the newest last.",
 		Example: "  honeyant events",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "colony.events", nil, func(r events.Record) {
+			return printAnswer(cmd.Context(), o, "colony.events", nil, func(r handlers.EventRecord) {
 				showEvents(os.Stdout, r)
 			})
 		},
 	}
 }
 
-func showEvents(w io.Writer, r events.Record) {
+func showEvents(w io.Writer, r handlers.EventRecord) {
 	const minute = "2006-01-02 15:04"
 	if !r.Dropped.IsZero() {
 		fmt.Fprintf(w, "Events until %s are only in the machines' logs.\n", r.Dropped.Local().Format(minute))

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/honeyant/honeyant/daemon/alerts/safeguard"
 	"github.com/honeyant/honeyant/internal/host/howto"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -42,11 +41,11 @@ func (st *State) safeguardsDue(now time.Time) bool {
 }
 
 // dueRemovals returns the removals to be told now. A fault here must not stop the other alerts.
-func (w *Watcher) dueRemovals(ctx context.Context, now time.Time) []safeguard.Removal {
+func (w *Watcher) dueRemovals(ctx context.Context, now time.Time) []SafeguardRemoval {
 	if !w.state.safeguardsDue(now) {
 		return nil
 	}
-	removals, err := safeguard.List(ctx, w.o.Meta)
+	removals, err := ListRemovals(ctx, w.o.Meta)
 	if err != nil && ctx.Err() == nil {
 		w.o.Log.Warn("cannot read which safeguards were removed", "error", err)
 	}
@@ -54,7 +53,7 @@ func (w *Watcher) dueRemovals(ctx context.Context, now time.Time) []safeguard.Re
 }
 
 // safeguardMessage tells of at least one removal.
-func safeguardMessage(now time.Time, removals []safeguard.Removal) Message {
+func safeguardMessage(now time.Time, removals []SafeguardRemoval) Message {
 	var sentences []string
 	for _, r := range removals {
 		if r.Count > 1 {
@@ -77,7 +76,7 @@ type Farewell struct {
 	Channels []string // the names of those that the change replaces or removes
 
 	ways   Ways
-	queued []safeguard.Removal
+	queued []SafeguardRemoval
 	state  State
 }
 
@@ -95,7 +94,7 @@ func NewFarewell(ctx context.Context, leader meta.Doer, change func(*Ways)) (*Fa
 		}
 	}
 	// In the order in which a removal passes through them. Without them, the change is still told.
-	f.queued, _ = safeguard.List(ctx, leader)
+	f.queued, _ = ListRemovals(ctx, leader)
 	f.state, _ = setting.LoadJSON[State](ctx, leader, settingState)
 	return f, nil
 }
@@ -107,7 +106,7 @@ const farewellDeadline = 30 * time.Second
 func (f *Farewell) Send(ctx context.Context, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, farewellDeadline)
 	defer cancel()
-	last := safeguardMessage(time.Now(), append([]safeguard.Removal{{Text: text}}, f.queued...))
+	last := safeguardMessage(time.Now(), append([]SafeguardRemoval{{Text: text}}, f.queued...))
 	faults := make([]error, len(f.Channels))
 	var sent sync.WaitGroup
 	for i, name := range f.Channels {

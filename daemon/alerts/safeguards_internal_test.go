@@ -3,8 +3,6 @@ package alerts
 import (
 	"testing"
 	"time"
-
-	"github.com/honeyant/honeyant/daemon/alerts/safeguard"
 )
 
 func TestEndlessRemovalsMakeFewMessages(t *testing.T) {
@@ -12,7 +10,7 @@ func TestEndlessRemovalsMakeFewMessages(t *testing.T) {
 	var sent []time.Time
 	for now := began; now.Sub(began) < day; now = now.Add(lookEvery) {
 		if st.safeguardsDue(now) {
-			st.post([]Message{safeguardMessage(now, []safeguard.Removal{{Text: "n4 did it"}})}, nil)
+			st.post([]Message{safeguardMessage(now, []SafeguardRemoval{{Text: "n4 did it"}})}, nil)
 			sent = append(sent, now)
 		}
 	}

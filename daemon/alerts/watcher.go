@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon/alerts/safeguard"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -130,7 +129,7 @@ func (w *Watcher) step(ctx context.Context) error {
 	if len(told) > 0 && w.o.Told != nil {
 		defer w.o.Told(ctx, told)
 	}
-	if err := safeguard.Done(ctx, w.o.Meta, removals); err != nil {
+	if err := ForgetRemovals(ctx, w.o.Meta, removals); err != nil {
 		return err
 	}
 	w.publish(snap, set, ways)

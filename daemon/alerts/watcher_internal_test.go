@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon/alerts/safeguard"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
@@ -37,7 +36,7 @@ func TestOneMachinesFactsStopNoAlert(t *testing.T) {
 			look := func(context.Context) (*Snapshot, error) {
 				return &Snapshot{Now: time.Now(), Machines: []Machine{{ID: 1, State: honeyant.NodeUp, Facts: facts}}}, nil
 			}
-			if err := safeguard.Add(ctx, leader, "n2 snapshot.rm", "n2 removed a snapshot"); err != nil {
+			if err := AddRemoval(ctx, leader, "n2 snapshot.rm", "n2 removed a snapshot"); err != nil {
 				t.Fatal(err)
 			}
 			var log strings.Builder

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon/buckets/churn"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -32,7 +31,7 @@ type accountant struct {
 type book struct {
 	tried    time.Time // when the last listing began
 	searched time.Time // when the last search did
-	search   *churn.Search
+	search   *churnSearch
 }
 
 // BillJob returns the job that counts what the buckets hold. state is the leader's applied one.
@@ -99,7 +98,7 @@ func (a *accountant) findChurn(ctx context.Context, p *worker.Pace, id honeyant.
 	if b.search == nil {
 		if time.Since(b.searched) >= day {
 			b.searched = time.Now()
-			b.search, err = churn.Begin(ctx, a.state, id, p.Wait)
+			b.search, err = beginChurnSearch(ctx, a.state, id, p.Wait)
 		}
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/daemon/alerts/safeguard"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse"
@@ -126,7 +125,7 @@ func (a *auditor) alert(ctx context.Context, caller honeyant.NodeID, did *act, t
 		return
 	}
 	if a.level() >= feature.Safeguards {
-		if err := safeguard.Add(short, a.direct, caller.String()+" "+did.command, text); err != nil {
+		if err := alerts.AddRemoval(short, a.direct, caller.String()+" "+did.command, text); err != nil {
 			a.log.Warn("cannot queue an alert", "alert", text, "error", err)
 		}
 	}

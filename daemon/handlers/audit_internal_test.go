@@ -17,7 +17,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/alerts/safeguard"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/retention"
 )
@@ -58,9 +58,9 @@ func auditorOf(r *rig) (*auditor, *bytes.Buffer) {
 }
 
 // takeRemovals empties the queue of alerts.
-func (r *rig) takeRemovals() []safeguard.Removal {
-	list, err := safeguard.List(r.ctx, r.direct)
-	r.ok(nil, errors.Join(err, safeguard.Done(r.ctx, r.direct, list)))
+func (r *rig) takeRemovals() []alerts.SafeguardRemoval {
+	list, err := alerts.ListRemovals(r.ctx, r.direct)
+	r.ok(nil, errors.Join(err, alerts.ForgetRemovals(r.ctx, r.direct, list)))
 	return list
 }
 
@@ -148,14 +148,14 @@ func TestTheQueueOfRemovalsIsBoundedAndLosesNoCount(t *testing.T) {
 	withRig(t, func(r *rig) {
 		long := auditText(strings.Repeat("<", 5000)) // six bytes each in JSON
 		for i := range 30 {
-			r.ok(nil, safeguard.Add(r.ctx, r.direct, fmt.Sprint(i), long))
+			r.ok(nil, alerts.AddRemoval(r.ctx, r.direct, fmt.Sprint(i), long))
 		}
-		told, err := safeguard.List(r.ctx, r.direct)
+		told, err := alerts.ListRemovals(r.ctx, r.direct)
 		if err != nil || len(told) != 21 || told[20].Count != 10 {
 			r.t.Fatalf("%d groups, %v", len(told), err)
 		}
-		r.ok(nil, safeguard.Add(r.ctx, r.direct, "3", "meanwhile"))
-		r.ok(nil, safeguard.Done(r.ctx, r.direct, told))
+		r.ok(nil, alerts.AddRemoval(r.ctx, r.direct, "3", "meanwhile"))
+		r.ok(nil, alerts.ForgetRemovals(r.ctx, r.direct, told))
 		if left := r.takeRemovals(); len(left) != 1 || left[0].Text != "meanwhile" || left[0].Count != 1 {
 			r.t.Errorf("left: %v", left)
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/daemon/handlers/events"
 	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/daemon/setup"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
@@ -173,6 +172,6 @@ func (a *auditor) join(ctx context.Context, op *meta.AddNode) (meta.Reply, error
 	}
 	a.record(ctx, added.Node.ID, &act{command: "join", text: text}, nil)
 	joined := human.Machine(added.Node.ID.String(), parse.Clean(op.Name)) + " joined the colony."
-	a.events.add(ctx, events.Event{At: time.Now(), Kind: events.Joined, Text: joined})
+	a.events.add(ctx, Event{At: time.Now(), Kind: EventJoined, Text: joined})
 	return added, nil
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/daemon/buckets/bucketlinks"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
@@ -124,7 +123,7 @@ func (br *bucketReport) addTo(ctx context.Context, p *picture) (err error) {
 	if p.buckets, err = br.status(ctx, p.m); err != nil {
 		return err
 	}
-	if p.links, err = bucketlinks.Usage(ctx, applied{br.state}); err != nil {
+	if p.links, err = buckets.LinkUsage(ctx, applied{br.state}); err != nil {
 		return err
 	}
 	for _, l := range p.links {

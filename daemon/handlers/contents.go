@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/buckets/bucketlinks"
+	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
@@ -50,7 +50,7 @@ func (cr *contentsReport) contents(ctx context.Context, _ api.None) (c Contents,
 		c.Trash = &TrashSummary{Files: bin.Used.Files, Bytes: bin.Used.Bytes + bin.Used.Inline}
 		c.Trash.Evicted, _ = trash.LastEarly(&bin)
 	}
-	if c.Links, err = bucketlinks.Known(ctx, applied{cr.state}); err != nil {
+	if c.Links, err = buckets.KnownLink(ctx, applied{cr.state}); err != nil {
 		return c, err
 	}
 	c.Quotas, c.MoreQuotas, err = fullestQuotas(ctx, applied{cr.state})

@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/daemon/handlers/events"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/rights"
@@ -35,13 +34,13 @@ type eventRecorder struct {
 	level  func() wire.Level
 }
 
-func (er *eventRecorder) add(ctx context.Context, list ...events.Event) {
+func (er *eventRecorder) add(ctx context.Context, list ...Event) {
 	if er == nil || len(list) == 0 || er.level() < feature.Registry { // it came with the same level
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, eventDeadline)
 	defer cancel()
-	if err := events.Add(ctx, er.direct, time.Now(), list...); err != nil {
+	if err := AddEvent(ctx, er.direct, time.Now(), list...); err != nil {
 		er.log.Info("cannot record an event", "event", list[0].Text, "error", err)
 	}
 }
@@ -51,15 +50,15 @@ func (er *eventRecorder) addAlerts(ctx context.Context, told []alerts.Message) {
 }
 
 // alertEvents leaves out the messages that only repeat an alert.
-func alertEvents(told []alerts.Message) (list []events.Event) {
+func alertEvents(told []alerts.Message) (list []Event) {
 	for _, m := range told {
 		switch m.Event {
 		case alerts.Lasts:
 		case alerts.Over:
 			text := fmt.Sprintf("Over, after %s: %s", human.About(m.Until.Sub(m.Since)), m.Title)
-			list = append(list, events.Event{At: m.At, Kind: events.Over, Text: text})
+			list = append(list, Event{At: m.At, Kind: EventOver, Text: text})
 		default:
-			list = append(list, events.Event{At: m.At, Kind: string(m.Level), Text: m.Title})
+			list = append(list, Event{At: m.At, Kind: string(m.Level), Text: m.Title})
 		}
 	}
 	return list
@@ -73,18 +72,18 @@ type eventCommands struct {
 }
 
 // list adds the last alerts, which are all that a colony below the record's level has.
-func (ec *eventCommands) list(ctx context.Context, q dashboard.Question) (events.Record, error) {
+func (ec *eventCommands) list(ctx context.Context, q dashboard.Question) (EventRecord, error) {
 	w, err := watcherOf(ec.leading)
 	if err != nil {
-		return events.Record{}, err
+		return EventRecord{}, err
 	}
 	report, err := w.Report(ctx)
 	if err != nil {
-		return events.Record{}, err
+		return EventRecord{}, err
 	}
-	r, err := events.List(ctx, ec.direct, time.Now(), alertEvents(report.Told)...)
+	r, err := ListEvents(ctx, ec.direct, time.Now(), alertEvents(report.Told)...)
 	if q.Limited || rights.IsClient(ec.known(), callerOf(ctx)) { // acts name users and their folders
-		r.Events = slices.DeleteFunc(r.Events, func(e events.Event) bool { return e.Kind == events.Act })
+		r.Events = slices.DeleteFunc(r.Events, func(e Event) bool { return e.Kind == EventAct })
 	}
 	return r, err
 }
@@ -101,6 +100,6 @@ func (a *auditor) dashboardAct(ctx context.Context, req dashboard.Act) (api.None
 	default:
 		return api.None{}, nil
 	}
-	a.events.add(ctx, events.Event{At: time.Now(), Kind: events.Act, Text: auditText(event)})
+	a.events.add(ctx, Event{At: time.Now(), Kind: EventAct, Text: auditText(event)})
 	return api.None{}, nil
 }

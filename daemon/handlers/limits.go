@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon/buckets/bucketlinks"
+	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
@@ -21,7 +21,7 @@ func limitsInUse(ctx context.Context, state meta.Doer, m *honeyant.Map) ([]limit
 	if err != nil {
 		return nil, err
 	}
-	links, err := meta.Do(ctx, state, &meta.GetSetting{Name: bucketlinks.Setting})
+	links, err := meta.Do(ctx, state, &meta.GetSetting{Name: buckets.LinksSetting})
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/daemon/buckets/bucketlinks"
 	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/daemon/setup"
 	"github.com/honeyant/honeyant/internal/human"
@@ -72,7 +71,7 @@ func (rm *removal) adviseOnBuckets(ctx context.Context, r *RemoveReply) {
 		r.advise("Give each bucket a new access key with `honeyant store add`, and delete the old one at the provider. "+
 			"The key that encrypts its objects cannot be changed.", "honeyant store ls")
 	}
-	if links, err := setting.LoadJSON[map[string]struct{}](ctx, rm.direct, bucketlinks.Setting); err != nil || len(links) > 0 {
+	if links, err := setting.LoadJSON[map[string]struct{}](ctx, rm.direct, buckets.LinksSetting); err != nil || len(links) > 0 {
 		r.advise("Give each linked bucket a new access key with `honeyant volume link`, and delete the old one at the provider.", "")
 	}
 }

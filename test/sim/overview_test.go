@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/daemon/handlers/events"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/webui/dashboard"
 	"github.com/honeyant/honeyant/test/sim"
@@ -69,9 +68,9 @@ func TestWhatFillsTheDisks(t *testing.T) {
 }
 
 func hasEvent(h *sim.Host, q dashboard.Question, kind, text string) bool {
-	var r events.Record
+	var r handlers.EventRecord
 	return h.Command("colony.events", q, &r) == nil &&
-		slices.ContainsFunc(r.Events, func(e events.Event) bool { return e.Kind == kind && strings.Contains(e.Text, text) })
+		slices.ContainsFunc(r.Events, func(e handlers.Event) bool { return e.Kind == kind && strings.Contains(e.Text, text) })
 }
 
 func TestEventsAndActsOutliveTheirLeader(t *testing.T) {
@@ -91,11 +90,11 @@ func TestEventsAndActsOutliveTheirLeader(t *testing.T) {
 		all := dashboard.Question{}
 		c.Eventually("the death is an event", 10*time.Minute, func() bool { return hasEvent(gateway, all, "warning", leader.String()) })
 		c.Start(leader)
-		c.Eventually("so is its end", time.Hour, func() bool { return hasEvent(gateway, all, events.Over, leader.String()) })
-		if !hasEvent(gateway, all, events.Joined, "n3 joined") || !hasEvent(gateway, all, events.Act, "anna asked to take a snapshot") {
+		c.Eventually("so is its end", time.Hour, func() bool { return hasEvent(gateway, all, handlers.EventOver, leader.String()) })
+		if !hasEvent(gateway, all, handlers.EventJoined, "n3 joined") || !hasEvent(gateway, all, handlers.EventAct, "anna asked to take a snapshot") {
 			t.Error("the new leader lacks the older events")
 		}
-		if limited := (dashboard.Question{Limited: true}); hasEvent(gateway, limited, events.Act, "") || !hasEvent(gateway, limited, events.Joined, "") {
+		if limited := (dashboard.Question{Limited: true}); hasEvent(gateway, limited, handlers.EventAct, "") || !hasEvent(gateway, limited, handlers.EventJoined, "") {
 			t.Error("whoever may only look sees the wrong events")
 		}
 	})
@@ -108,7 +107,7 @@ func TestAnOlderLevelListsItsLastAlertsAsEvents(t *testing.T) {
 		other := leader.ID%3 + 1
 		c.Kill(other)
 		c.Eventually("the death is an event", 10*time.Minute, func() bool { return hasEvent(leader, dashboard.Question{}, "warning", other.String()) })
-		if hasEvent(leader, dashboard.Question{}, events.Joined, "") {
+		if hasEvent(leader, dashboard.Question{}, handlers.EventJoined, "") {
 			t.Error("a record was written at level 5")
 		}
 	})

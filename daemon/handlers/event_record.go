@@ -1,9 +1,10 @@
-// Package events keeps what has happened to the colony in the last month. The alerts remember only
+// This file keeps what has happened to the colony in the last month. The alerts remember only
 // their last 20 messages, and each log stays on its machine.
 //
 // Invariant: the record fits into one setting, and says so if it had to drop an event early. Only
 // the leader can use it, so no other machine can rewrite it.
-package events
+
+package handlers
 
 import (
 	"context"
@@ -18,16 +19,16 @@ import (
 
 const name = meta.SettingSecret + "events"
 
-// Kept is how long an event stays.
-const Kept = 31 * 24 * time.Hour
+// EventsKept is how long an event stays.
+const EventsKept = 31 * 24 * time.Hour
 
 const maxText = 400 // bytes
 
 // The kinds of events, besides the levels of alerts.
 const (
-	Over   = "over"   // an alert has ended
-	Joined = "joined" // a machine
-	Act    = "act"    // of an administrator in the dashboard
+	EventOver   = "over"   // an alert has ended
+	EventJoined = "joined" // a machine
+	EventAct    = "act"    // of an administrator in the dashboard
 )
 
 // Event is one line of the record.
@@ -37,14 +38,14 @@ type Event struct {
 	Text string    `json:"text"`
 }
 
-// Record is the month.
-type Record struct {
+// EventRecord is the month.
+type EventRecord struct {
 	Events  []Event   `json:"events"`           // the newest first
 	Dropped time.Time `json:"dropped,omitzero"` // the newest event for which there was no room
 }
 
-// Add stores events. A record that cannot be read begins anew.
-func Add(ctx context.Context, leader meta.Doer, now time.Time, more ...Event) error {
+// AddEvent stores events. A record that cannot be read begins anew.
+func AddEvent(ctx context.Context, leader meta.Doer, now time.Time, more ...Event) error {
 	return setting.Update(ctx, leader, name, func(old []byte) ([]byte, error) {
 		r := decode(old, now)
 		r.merge(now, more)
@@ -62,27 +63,27 @@ func Add(ctx context.Context, leader meta.Doer, now time.Time, more ...Event) er
 	})
 }
 
-// List returns the record, with those of more that it lacks.
-func List(ctx context.Context, leader meta.Doer, now time.Time, more ...Event) (Record, error) {
+// ListEvents returns the record, with those of more that it lacks.
+func ListEvents(ctx context.Context, leader meta.Doer, now time.Time, more ...Event) (EventRecord, error) {
 	stored, err := meta.Do(ctx, leader, &meta.GetSetting{Name: name})
 	if err != nil {
-		return Record{}, err
+		return EventRecord{}, err
 	}
 	r := decode(stored.Value, now)
 	r.merge(now, more)
 	return r, nil
 }
 
-func decode(raw []byte, now time.Time) Record {
-	r, err := setting.Decode[Record](name, raw)
+func decode(raw []byte, now time.Time) EventRecord {
+	r, err := setting.Decode[EventRecord](name, raw)
 	if err != nil {
-		return Record{Dropped: now}
+		return EventRecord{Dropped: now}
 	}
 	return r
 }
 
 // merge adds the events that are new, and forgets what is older than Kept.
-func (r *Record) merge(now time.Time, more []Event) {
+func (r *EventRecord) merge(now time.Time, more []Event) {
 	all := append([]Event{}, r.Events...)
 	for _, e := range more {
 		e.Text = string([]rune(e.Text)) // as JSON stores bytes that are not UTF-8
@@ -94,8 +95,8 @@ func (r *Record) merge(now time.Time, more []Event) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Event) int { return b.At.Compare(a.At) })
-	r.Events = slices.DeleteFunc(all, func(e Event) bool { return now.Sub(e.At) > Kept })
-	if now.Sub(r.Dropped) > Kept {
+	r.Events = slices.DeleteFunc(all, func(e Event) bool { return now.Sub(e.At) > EventsKept })
+	if now.Sub(r.Dropped) > EventsKept {
 		r.Dropped = time.Time{}
 	}
 }

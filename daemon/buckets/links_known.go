@@ -1,4 +1,4 @@
-package bucketlinks
+package buckets
 
 import (
 	"cmp"
@@ -12,9 +12,9 @@ import (
 	"github.com/honeyant/honeyant/meta/setting"
 )
 
-// Known lists the links without testing them, since each request to a bucket may cost money.
-func Known(ctx context.Context, d meta.Doer) ([]api.LinkStatus, error) {
-	all, err := setting.LoadJSON[records](ctx, d, Setting)
+// KnownLink lists the links without testing them, since each request to a bucket may cost money.
+func KnownLink(ctx context.Context, d meta.Doer) ([]api.LinkStatus, error) {
+	all, err := setting.LoadJSON[records](ctx, d, LinksSetting)
 	if err != nil {
 		return nil, err
 	}

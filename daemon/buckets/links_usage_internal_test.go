@@ -1,4 +1,4 @@
-package bucketlinks
+package buckets
 
 import (
 	"context"
@@ -35,16 +35,16 @@ func TestLedgerLosesNothingUntilTheMonthEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const buckets = 1000
 		s := &oneSetting{down: true}
-		table := &Table{Meta: s}
+		table := &LinkTable{Meta: s}
 		for i := range buckets {
-			r := record{Location: bucket.Location{Bucket: fmt.Sprintf("%0255d", i)}, billing: billing{Prices: &advice.Offer{MillionReads: 1e6}}}
+			r := linkRecord{Location: bucket.Location{Bucket: fmt.Sprintf("%0255d", i)}, billing: billing{Prices: &advice.Offer{MillionReads: 1e6}}}
 			table.meter(r).Add(bucket.Usage{Reads: 1})
 		}
 		table.Report(t.Context())
 		s.down = false
 		table.Report(t.Context())
 		for _, want := range []float64{buckets, 0} {
-			list, err := Usage(t.Context(), s)
+			list, err := LinkUsage(t.Context(), s)
 			total := 0.0
 			for _, u := range list {
 				total += u.Cost.Total.Amount

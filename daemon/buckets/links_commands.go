@@ -1,4 +1,4 @@
-package bucketlinks
+package buckets
 
 import (
 	"cmp"
@@ -22,9 +22,9 @@ const (
 	defaultRefreshSeconds = 60
 	// tryDeadline bounds the listing that tests a bucket.
 	tryDeadline = 10 * time.Second
-	// marker is the only real entry of a link's directory, a symlink to the URL. It keeps rmdir and
-	// rename from taking the directory for empty, and is what a snapshot shows.
-	marker = "linked-bucket"
+	// linkMarker is the only real entry of a link's directory, a symlink to the URL. It keeps rmdir
+	// and rename from taking the directory for empty, and is what a snapshot shows.
+	linkMarker = "linked-bucket"
 
 	volume = honeyant.MainVolume
 )
@@ -36,14 +36,14 @@ type place struct {
 }
 
 // find resolves a clean path that begins at the volume's root.
-func (t *Table) find(ctx context.Context, at string) (place, error) {
+func (t *LinkTable) find(ctx context.Context, at string) (place, error) {
 	p := place{ino: honeyant.RootIno}
 	for name := range strings.FieldsFuncSeq(at, func(r rune) bool { return r == '/' }) {
 		switch {
 		case p.ino == 0:
-			return p, honeyant.E(op, honeyant.NotExist, path.Dir(at), errors.New("create this directory first"))
+			return p, honeyant.E(linkOp, honeyant.NotExist, path.Dir(at), errors.New("create this directory first"))
 		case meta.ShowsBucket(p.ino) || p.ino.InSnapshot() || p.ino == honeyant.RootIno && (name == honeyant.SnapshotDir || name == honeyant.TrashDir):
-			return p, honeyant.E(op, honeyant.ReadOnly, at, errors.New("it is inside a linked bucket, a snapshot or the trash"))
+			return p, honeyant.E(linkOp, honeyant.ReadOnly, at, errors.New("it is inside a linked bucket, a snapshot or the trash"))
 		}
 		p = place{parent: p.ino, name: name}
 		r, err := meta.Do(ctx, t.Meta, &meta.Lookup{Volume: volume, Parent: p.parent, Name: name})
@@ -58,7 +58,7 @@ func (t *Table) find(ctx context.Context, at string) (place, error) {
 
 // Link tests a bucket and links it at a path in the volume. Repeating it finishes an interrupted
 // run, or changes the credentials and the refresh time.
-func (t *Table) Link(ctx context.Context, req api.LinkRequest) (none api.LinkStatus, _ error) {
+func (t *LinkTable) Link(ctx context.Context, req api.LinkRequest) (none api.LinkStatus, _ error) {
 	p, err := t.find(ctx, req.Path)
 	if err != nil {
 		return none, err
@@ -70,17 +70,17 @@ func (t *Table) Link(ctx context.Context, req api.LinkRequest) (none api.LinkSta
 	old, was := all[p.ino]
 	switch {
 	case p.ino != 0 && !meta.ShowsBucket(p.ino):
-		return none, honeyant.E(op, honeyant.Exist, req.Path, errors.New("choose a name that does not exist yet; the link creates the directory"))
+		return none, honeyant.E(linkOp, honeyant.Exist, req.Path, errors.New("choose a name that does not exist yet; the link creates the directory"))
 	case was && (old.Location.String() != req.Location.String() || old.Location.Endpoint != req.Location.Endpoint):
-		return none, honeyant.E(op, honeyant.Exist, req.Path, fmt.Errorf("it shows %s at %s; run `honeyant volume unlink` first", old.Location, cmp.Or(old.Location.Endpoint, "Amazon S3")))
+		return none, honeyant.E(linkOp, honeyant.Exist, req.Path, fmt.Errorf("it shows %s at %s; run `honeyant volume unlink` first", old.Location, cmp.Or(old.Location.Endpoint, "Amazon S3")))
 	}
 	vault, err := t.Vault(ctx)
 	if err != nil {
 		return none, err
 	}
-	r := record{Location: req.Location, RefreshSeconds: cmp.Or(max(0, req.RefreshSeconds), old.RefreshSeconds, defaultRefreshSeconds)}
+	r := linkRecord{Location: req.Location, RefreshSeconds: cmp.Or(max(0, req.RefreshSeconds), old.RefreshSeconds, defaultRefreshSeconds)}
 	r.billing = billingFor(req, old.billing)
-	if r.Credentials, err = vault.Seal(purpose, req.Credentials); err != nil {
+	if r.Credentials, err = vault.Seal(linkPurpose, req.Credentials); err != nil {
 		return none, err
 	}
 	if err := t.try(ctx, r); err != nil {
@@ -96,7 +96,7 @@ func (t *Table) Link(ctx context.Context, req api.LinkRequest) (none api.LinkSta
 }
 
 // try lists one key.
-func (t *Table) try(ctx context.Context, r record) error {
+func (t *LinkTable) try(ctx context.Context, r linkRecord) error {
 	ctx, cancel := context.WithTimeout(ctx, tryDeadline)
 	defer cancel()
 	c, err := t.connect(ctx, r, nil)
@@ -110,7 +110,7 @@ func (t *Table) try(ctx context.Context, r record) error {
 	return err
 }
 
-func (t *Table) makeRoot(ctx context.Context, p *place, l bucket.Location) error {
+func (t *LinkTable) makeRoot(ctx context.Context, p *place, l bucket.Location) error {
 	if p.ino == 0 {
 		made, err := meta.Do(ctx, t.Meta, &meta.Make{Volume: volume, Parent: p.parent, Name: p.name,
 			Mode: honeyant.ModeDir | 0o755, UID: uint32(os.Geteuid()), GID: uint32(os.Getegid()), LinkRoot: true})
@@ -119,15 +119,15 @@ func (t *Table) makeRoot(ctx context.Context, p *place, l bucket.Location) error
 		}
 		p.ino = made.Attr.Ino
 	}
-	_, err := meta.Do(ctx, t.Meta, &meta.Make{Volume: volume, Parent: p.ino, Name: marker, Mode: honeyant.ModeSymlink | 0o777, Target: l.String()})
+	_, err := meta.Do(ctx, t.Meta, &meta.Make{Volume: volume, Parent: p.ino, Name: linkMarker, Mode: honeyant.ModeSymlink | 0o777, Target: l.String()})
 	if errors.Is(err, honeyant.Exist) {
 		return nil
 	}
 	return err
 }
 
-func (t *Table) removeRoot(ctx context.Context, p place) error {
-	_, err := meta.Do(ctx, t.Meta, &meta.Unlink{Volume: volume, Parent: p.ino, Name: marker, Discard: true})
+func (t *LinkTable) removeRoot(ctx context.Context, p place) error {
+	_, err := meta.Do(ctx, t.Meta, &meta.Unlink{Volume: volume, Parent: p.ino, Name: linkMarker, Discard: true})
 	if err == nil || errors.Is(err, honeyant.NotExist) {
 		_, err = meta.Do(ctx, t.Meta, &meta.Rmdir{Volume: volume, Parent: p.parent, Name: p.name})
 	}
@@ -135,13 +135,13 @@ func (t *Table) removeRoot(ctx context.Context, p place) error {
 }
 
 // Unlink removes the link at a path in the volume. It can be repeated after an interruption.
-func (t *Table) Unlink(ctx context.Context, at string) error {
+func (t *LinkTable) Unlink(ctx context.Context, at string) error {
 	p, err := t.find(ctx, at)
 	if err != nil {
 		return err
 	}
 	if !meta.ShowsBucket(p.ino) {
-		return honeyant.E(op, honeyant.Invalid, at, errors.New("it is not a linked bucket; `honeyant volume links` lists them"))
+		return honeyant.E(linkOp, honeyant.Invalid, at, errors.New("it is not a linked bucket; `honeyant volume links` lists them"))
 	}
 	if err := t.store(ctx, p.ino, nil); err != nil {
 		return err
@@ -150,7 +150,7 @@ func (t *Table) Unlink(ctx context.Context, at string) error {
 }
 
 // List tests all links. It forgets those whose directory is gone, as after a restore over it.
-func (t *Table) List(ctx context.Context, _ api.None) ([]api.LinkStatus, error) {
+func (t *LinkTable) List(ctx context.Context, _ api.None) ([]api.LinkStatus, error) {
 	all, err := t.load(ctx)
 	if err != nil {
 		return nil, err
@@ -181,7 +181,7 @@ func (t *Table) List(ctx context.Context, _ api.None) ([]api.LinkStatus, error) 
 	return list, nil
 }
 
-func (r record) status(at string) api.LinkStatus {
+func (r linkRecord) status(at string) api.LinkStatus {
 	s := api.LinkStatus{Path: at, URL: r.Location.String(), Endpoint: r.Location.Endpoint, RefreshSeconds: r.RefreshSeconds}
 	if r.Prices != nil {
 		s.Plan = r.Prices.Name()

@@ -1,7 +1,8 @@
-// Package churn finds the directory whose replaced data fills a bucket. No record leads from a
+// This file finds the directory whose replaced data fills a bucket. No record leads from a
 // chunk to its files, and a dead chunk has none. So a search first notes the chunks of files that
 // have changed lately, and then watches which of them die. One that only grows is never blamed.
-package churn
+
+package buckets
 
 import (
 	"context"
@@ -29,8 +30,8 @@ const (
 	giveUp    = 8 * 24 * time.Hour // what is replaced may wait in the trash
 )
 
-// Search is one search. It belongs to one goroutine.
-type Search struct {
+// churnSearch is one search. It belongs to one goroutine.
+type churnSearch struct {
 	samples []sample
 	weight  int64 // each stands for so many
 	began   time.Time
@@ -47,9 +48,9 @@ type sample struct {
 	bytes int64
 }
 
-// Begin walks the tree, and calls rest in between.
-func Begin(ctx context.Context, state kv.Reader, bucket honeyant.StoreID, rest func(context.Context) error) (*Search, error) {
-	s := &Search{weight: 1, wait: firstLook, died: map[source]int64{}}
+// beginChurnSearch walks the tree, and calls rest in between.
+func beginChurnSearch(ctx context.Context, state kv.Reader, bucket honeyant.StoreID, rest func(context.Context) error) (*churnSearch, error) {
+	s := &churnSearch{weight: 1, wait: firstLook, died: map[source]int64{}}
 	since := time.Now().Add(-lately)
 	w := meta.Walk{Volume: honeyant.MainVolume, Top: honeyant.RootIno}
 	w.Skip = func(i *meta.Inode) bool {
@@ -96,7 +97,7 @@ func keyFor(p honeyant.Policy, bucket honeyant.StoreID) string {
 }
 
 // add keeps a uniform sample of a bounded size.
-func (s *Search) add(one sample) {
+func (s *churnSearch) add(one sample) {
 	if rand.Int64N(s.weight) == 0 {
 		s.samples = append(s.samples, one)
 	}
@@ -108,7 +109,7 @@ func (s *Search) add(one sample) {
 
 // Look counts what has died, if that is due. The search is done once that explains a good part of
 // the bytes that are replaced each day, or has lasted too long; then the result may be zero.
-func (s *Search) Look(ctx context.Context, d meta.Doer, perDay int64) (found bucketinfo.Churn, done bool, _ error) {
+func (s *churnSearch) Look(ctx context.Context, d meta.Doer, perDay int64) (found bucketinfo.Churn, done bool, _ error) {
 	passed := time.Since(s.began)
 	if passed < s.wait {
 		return found, false, nil
@@ -128,7 +129,7 @@ func (s *Search) Look(ctx context.Context, d meta.Doer, perDay int64) (found buc
 	return bucketinfo.Churn{Path: most.dir, Policy: most.key, Often: passed < often}, true, nil
 }
 
-func (s *Search) countDead(ctx context.Context, d meta.Doer) (failure error) {
+func (s *churnSearch) countDead(ctx context.Context, d meta.Doer) (failure error) {
 	s.samples = slices.DeleteFunc(s.samples, func(one sample) bool {
 		if failure != nil {
 			return false
@@ -149,7 +150,7 @@ func (s *Search) countDead(ctx context.Context, d meta.Doer) (failure error) {
 
 // culprit returns the deepest directory below which more than half has died, or else the one with
 // the most.
-func (s *Search) culprit(total int64) (most source) {
+func (s *churnSearch) culprit(total int64) (most source) {
 	below := map[source]int64{}
 	for at, bytes := range s.died {
 		for ; at.dir != "/"; at.dir = path.Dir(at.dir) {

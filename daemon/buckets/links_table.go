@@ -1,6 +1,7 @@
-// Package bucketlinks keeps the colony's list of linked buckets, with their encrypted credentials,
+// This file keeps the colony's list of linked buckets, with their encrypted credentials,
 // in a setting. A node reads it only while programs use a link.
-package bucketlinks
+
+package buckets
 
 import (
 	"bytes"
@@ -19,19 +20,19 @@ import (
 	"github.com/honeyant/honeyant/storage/bucket"
 )
 
-// Setting names the list of links among the colony's settings.
-const Setting = "bucket_links"
+// LinksSetting names the list of links among the colony's settings.
+const LinksSetting = "bucket_links"
 
 const (
-	op      = "node.Link"
-	purpose = "credentials of a linked bucket"
+	linkOp      = "node.Link"
+	linkPurpose = "credentials of a linked bucket"
 
 	// reloadAfter is how long a node uses a link's settings before it reads them again.
 	reloadAfter = 10 * time.Second
 )
 
-// record is a link as it is stored.
-type record struct {
+// linkRecord is a link as it is stored.
+type linkRecord struct {
 	Location       bucket.Location `json:"location"`
 	Credentials    []byte          `json:"credentials"` // sealed by the vault
 	RefreshSeconds int64           `json:"refresh_seconds"`
@@ -39,10 +40,10 @@ type record struct {
 }
 
 // records are keyed by the links' root directories.
-type records map[honeyant.Ino]record
+type records map[honeyant.Ino]linkRecord
 
-// Table is a node's access to the links. It is safe for concurrent use.
-type Table struct {
+// LinkTable is a node's access to the links. It is safe for concurrent use.
+type LinkTable struct {
 	Meta      meta.Doer
 	Vault     func(context.Context) (*cluster.Vault, error)
 	Transport http.RoundTripper // nil: the network
@@ -60,14 +61,14 @@ type openLink struct {
 	loaded time.Time
 }
 
-func (t *Table) load(ctx context.Context) (records, error) {
-	return setting.LoadJSON[records](ctx, t.Meta, Setting)
+func (t *LinkTable) load(ctx context.Context) (records, error) {
+	return setting.LoadJSON[records](ctx, t.Meta, LinksSetting)
 }
 
 // store sets a link's record, or removes it if r is nil.
-func (t *Table) store(ctx context.Context, root honeyant.Ino, r *record) error {
+func (t *LinkTable) store(ctx context.Context, root honeyant.Ino, r *linkRecord) error {
 	defer t.open.Delete(root)
-	err := setting.UpdateJSON(ctx, t.Meta, Setting, func(all *records) {
+	err := setting.UpdateJSON(ctx, t.Meta, LinksSetting, func(all *records) {
 		if *all == nil {
 			*all = records{}
 		}
@@ -76,13 +77,13 @@ func (t *Table) store(ctx context.Context, root honeyant.Ino, r *record) error {
 		}
 	})
 	if errors.Is(err, setting.ErrFull) {
-		return limit.Links.Refusal(op)
+		return limit.Links.Refusal(linkOp)
 	}
 	return err
 }
 
 // Resolve is bucketmount.Tree.Resolve.
-func (t *Table) Resolve(ctx context.Context, root honeyant.Ino) (bucketmount.Link, error) {
+func (t *LinkTable) Resolve(ctx context.Context, root honeyant.Ino) (bucketmount.Link, error) {
 	var l openLink
 	if known, ok := t.open.Load(root); ok {
 		if l = *known.(*openLink); time.Since(l.loaded) < reloadAfter {
@@ -96,7 +97,7 @@ func (t *Table) Resolve(ctx context.Context, root honeyant.Ino) (bucketmount.Lin
 	r, ok := all[root]
 	if !ok {
 		t.open.Delete(root)
-		return bucketmount.Link{}, honeyant.E(op, honeyant.Stale, "", errors.New("the bucket is not linked any more"))
+		return bucketmount.Link{}, honeyant.E(linkOp, honeyant.Stale, "", errors.New("the bucket is not linked any more"))
 	}
 	if !bytes.Equal(r.Credentials, l.sealed) {
 		if l.Client, err = t.connect(ctx, r, t.meter(r)); err != nil {
@@ -108,20 +109,20 @@ func (t *Table) Resolve(ctx context.Context, root honeyant.Ino) (bucketmount.Lin
 	return l.Link, nil
 }
 
-func (t *Table) connect(ctx context.Context, r record, m *bucket.Meter) (*bucket.Client, error) {
+func (t *LinkTable) connect(ctx context.Context, r linkRecord, m *bucket.Meter) (*bucket.Client, error) {
 	vault, err := t.Vault(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var keys bucket.Credentials
-	if err := vault.Open(purpose, r.Credentials, &keys); err != nil {
+	if err := vault.Open(linkPurpose, r.Credentials, &keys); err != nil {
 		return nil, err
 	}
 	return bucket.New(r.Location, keys, bucket.Options{Transport: t.Transport, Meter: m}), nil
 }
 
 // Close closes idle connections.
-func (t *Table) Close() {
+func (t *LinkTable) Close() {
 	for _, l := range t.open.Range {
 		l.(*openLink).Client.Close()
 	}

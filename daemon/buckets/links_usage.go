@@ -1,4 +1,4 @@
-package bucketlinks
+package buckets
 
 import (
 	"cmp"
@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	ledgerSetting = "bucket_links.usage"
-	monthFormat   = "2006-01"
+	linkUsageSetting = "bucket_links.usage"
+	linkMonthFormat  = "2006-01"
 	// maxAccounts keeps the ledger within a setting's size. Further buckets are summed by plan.
 	maxAccounts = 50
 
-	reportAfter   = 10 * time.Second
-	reportTimeout = 3 * time.Second
+	linkReportAfter   = 10 * time.Second
+	linkReportTimeout = 3 * time.Second
 )
 
 // billing says what a link's requests cost.
@@ -63,7 +63,7 @@ type ledger struct {
 
 // turn begins a new ledger if the month has ended.
 func (l *ledger) turn() {
-	if month := time.Now().UTC().Format(monthFormat); month > l.Month {
+	if month := time.Now().UTC().Format(linkMonthFormat); month > l.Month {
 		*l = ledger{month, map[string]account{}}
 	}
 }
@@ -81,9 +81,9 @@ func (l ledger) add(name string, a account) {
 	l.Accounts[name] = a
 }
 
-// Usage returns this month's usage and cost of each linked bucket.
-func Usage(ctx context.Context, d meta.Doer) (list []api.LinkUsage, err error) {
-	l, err := setting.LoadJSON[ledger](ctx, d, ledgerSetting)
+// LinkUsage returns this month's usage and cost of each linked bucket.
+func LinkUsage(ctx context.Context, d meta.Doer) (list []api.LinkUsage, err error) {
+	l, err := setting.LoadJSON[ledger](ctx, d, linkUsageSetting)
 	l.turn()
 	for _, name := range slices.Sorted(maps.Keys(l.Accounts)) {
 		a := l.Accounts[name]
@@ -97,7 +97,7 @@ func Usage(ctx context.Context, d meta.Doer) (list []api.LinkUsage, err error) {
 }
 
 // signal returns the channel on which the meters announce usage.
-func (t *Table) signal() chan struct{} {
+func (t *LinkTable) signal() chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.used == nil {
@@ -107,7 +107,7 @@ func (t *Table) signal() chan struct{} {
 }
 
 // meter returns the meter of a link's bucket.
-func (t *Table) meter(r record) *bucket.Meter {
+func (t *LinkTable) meter(r linkRecord) *bucket.Meter {
 	name, used := fmt.Sprintf("s3://%s at %s", r.Location.Bucket, r.Location.Host()), t.signal()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -123,13 +123,13 @@ func (t *Table) meter(r record) *bucket.Meter {
 }
 
 // Run reports usage until ctx ends. It sleeps while no link is used.
-func (t *Table) Run(ctx context.Context) {
+func (t *LinkTable) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 		case <-t.signal():
 		}
-		if wait.For(ctx, reportAfter) != nil {
+		if wait.For(ctx, linkReportAfter) != nil {
 			return
 		}
 		t.Report(ctx)
@@ -137,7 +137,7 @@ func (t *Table) Run(ctx context.Context) {
 }
 
 // Report adds this node's usage to the ledger. If that fails, it keeps it for the next report.
-func (t *Table) Report(ctx context.Context) {
+func (t *LinkTable) Report(ctx context.Context) {
 	taken := map[string]account{}
 	t.mu.Lock()
 	meters := maps.Clone(t.meters)
@@ -154,10 +154,10 @@ func (t *Table) Report(ctx context.Context) {
 	}
 }
 
-func (t *Table) book(ctx context.Context, accounts map[string]account) error {
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+func (t *LinkTable) book(ctx context.Context, accounts map[string]account) error {
+	ctx, cancel := context.WithTimeout(ctx, linkReportTimeout)
 	defer cancel()
-	return setting.UpdateJSON(ctx, t.Meta, ledgerSetting, func(l *ledger) {
+	return setting.UpdateJSON(ctx, t.Meta, linkUsageSetting, func(l *ledger) {
 		l.turn()
 		for name, a := range accounts {
 			l.add(name, a)
