@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/provision/csi"
-	"github.com/honeyant/honeyant/provision/csi/kube"
 	"github.com/honeyant/honeyant/provision/drain"
 	"github.com/honeyant/honeyant/provision/kubeapi"
 )
@@ -65,7 +64,7 @@ func newRoot() *cobra.Command {
 				return command.Usage(err)
 			}
 			daemon := api.NewClient(dir)
-			claims := &kube.Controller{API: kubernetes, Name: csi.Name, Driver: driver(), Volumes: volumes.New(mount, daemon), Log: log}
+			claims := &csi.KubeController{API: kubernetes, Name: csi.Name, Driver: driver(), Volumes: volumes.New(mount, daemon), Log: log}
 			drains := &drain.Controller{API: kubernetes, Call: daemon.Call, Log: log}
 			var both sync.WaitGroup
 			both.Go(func() { claims.Run(cmd.Context()) })

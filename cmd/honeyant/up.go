@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/status"
 	"github.com/honeyant/honeyant/provision/fleet"
-	"github.com/honeyant/honeyant/provision/fleet/crossbuild"
 )
 
 // fleetFlags are what all commands ask that work on machines over ssh.
@@ -41,7 +40,7 @@ func (f *fleetFlags) options(hosts []string) (fleet.Options, error) {
 	if onDesk {
 		opts.Build = func(ctx context.Context, name, arch string) (string, error) {
 			fmt.Fprintf(os.Stderr, "Building %s for Linux on %s; the first time takes some minutes.\n", name, arch)
-			return crossbuild.Build(ctx, name, arch)
+			return fleet.CrossBuild(ctx, name, arch)
 		}
 	}
 	return opts, nil

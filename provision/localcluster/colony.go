@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/provision/localcluster/ready"
 )
 
 // ProgramEnv names the program of colonies whose options name none.
@@ -186,7 +185,7 @@ func (c *Colony) Found() {
 			m.OK(append([]string{"mount", m.Mount}, c.options.MountFlags...)...)
 		}
 	}
-	c.Await(first, ready.Whole, stores)
+	c.Await(first, IsWhole, stores)
 	c.Until(startLimit, "all stores to have room", func() bool {
 		s, _ := first.Status()
 		roomy := 0

@@ -13,7 +13,6 @@ import (
 
 	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/provision/localcluster"
-	"github.com/honeyant/honeyant/provision/localcluster/ready"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
@@ -25,7 +24,7 @@ func (r *rig) uploadOutlivesItsGateway(p person, folder string) {
 	r.t.Helper()
 	film := make([]byte, 2*piece+12345)
 	rand.NewChaCha8([32]byte{}).Read(film)
-	r.Await(r.keeper, ready.Whole, 3)
+	r.Await(r.keeper, localcluster.IsWhole, 3)
 	r.home.Throttle(40) // so that a piece takes seconds
 	p.Eval(`performance.clearResourceTimings()`)
 	p.pick("film.bin", string(film))

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/provision/localcluster/ready"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func kernelCaches(p *pair) {
@@ -132,7 +132,7 @@ func nestedMounts(p *pair) {
 
 // The helper makes its mkdir when another daemon serves the mount.
 func helperOutlives(p *pair) {
-	p.c.Await(p.c.Machines[0], ready.Whole, 3)
+	p.c.Await(p.c.Machines[0], localcluster.IsWhole, 3)
 	o := p.inotifywait()
 	old := p.helper()
 	resume := p.holdHelper(o, "mkdir ghost")

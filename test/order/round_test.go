@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/provision/localcluster"
-	"github.com/honeyant/honeyant/provision/localcluster/ready"
 	"github.com/honeyant/honeyant/test/internal/fairclock"
 )
 
@@ -133,7 +132,7 @@ func (r *round) cast() {
 
 func (r *round) awaitWhole() {
 	for _, m := range r.colony.Machines {
-		r.colony.Await(m, ready.Whole, len(r.colony.Machines))
+		r.colony.Await(m, localcluster.IsWhole, len(r.colony.Machines))
 		m.AwaitMount()
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/provision/localcluster/ready"
+	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/lifetime"
 )
 
@@ -338,6 +338,6 @@ func (s *site) pullPlug(i int) {
 	s.restorePower(i)
 	s.until("a machine to spare", func() bool {
 		status := s.machines[2].status()
-		return ready.Spare(&status, 3) == nil
+		return localcluster.HasSpare(&status, 3) == nil
 	})
 }

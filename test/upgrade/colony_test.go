@@ -19,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/provision/localcluster"
-	"github.com/honeyant/honeyant/provision/localcluster/ready"
 )
 
 type machine = localcluster.Machine
@@ -97,7 +96,7 @@ func agree(c *localcluster.Colony) {
 // whole waits until all machines are up, and nothing has to be copied.
 func whole(m *machine) api.Status {
 	m.Colony.T.Helper()
-	return m.Colony.Await(m, ready.Spare, 3)
+	return m.Colony.Await(m, localcluster.HasSpare, 3)
 }
 
 // hangUp ends the daemon so that its mounts wait for the next one.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/provision/localcluster/ready"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 const (
@@ -97,7 +97,7 @@ func (l *life) awaitSpare() api.Status {
 		if len(all) != len(l.machines) {
 			return fmt.Errorf("there are %d members, not %d", len(all), len(l.machines))
 		}
-		return ready.Spare(s, len(all))
+		return localcluster.HasSpare(s, len(all))
 	})
 }
 

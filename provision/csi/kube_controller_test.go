@@ -1,4 +1,4 @@
-package kube
+package csi
 
 import (
 	"context"
@@ -179,7 +179,7 @@ func TestOnePass(t *testing.T) {
 			server := httptest.NewServer(r)
 			defer server.Close()
 			api := &kubeapi.API{URL: server.URL, Namespace: "honeyant", HTTP: server.Client(), TokenFile: os.DevNull}
-			versions, _ := (&Controller{API: api, Name: "honeyant", Driver: r, Volumes: r, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}).pass(t.Context())
+			versions, _ := (&KubeController{API: api, Name: "honeyant", Driver: r, Volumes: r, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}).pass(t.Context())
 			if versions == nil {
 				t.Fatal("the objects were not read")
 			}

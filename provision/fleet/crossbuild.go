@@ -1,5 +1,6 @@
-// Package crossbuild builds the Linux programs from the source that this program was built from.
-package crossbuild
+// This file builds the Linux programs from the source that this program was built from.
+
+package fleet
 
 import (
 	"context"
@@ -19,11 +20,11 @@ import (
 
 const module = "github.com/honeyant/honeyant"
 
-// Build returns the file of a program of cmd/ for Linux, in the user's cache. Go's own cache makes
-// a second call quick.
-func Build(ctx context.Context, name, arch string) (string, error) {
+// CrossBuild returns the file of a program of cmd/ for Linux, in the user's cache. Go's own cache
+// makes a second call quick.
+func CrossBuild(ctx context.Context, name, arch string) (string, error) {
 	file := name + "-linux-" + arch
-	path, err := source(ctx)
+	path, err := moduleSource(ctx)
 	if err == nil {
 		path, err = build(ctx, path, name, arch, file)
 	}
@@ -46,8 +47,8 @@ func build(ctx context.Context, dir, name, arch, file string) (string, error) {
 	return path, err
 }
 
-// source returns the directory of the module: a download, or the checkout if it is unchanged.
-func source(ctx context.Context) (string, error) {
+// moduleSource returns the directory of the module: a download, or the checkout if it is unchanged.
+func moduleSource(ctx context.Context) (string, error) {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Sum != "" {
 		cmd := exec.CommandContext(ctx, "go", "mod", "download", "-json", module+"@"+info.Main.Version)
 		cmd.Dir = "/" // in no module
@@ -62,7 +63,7 @@ func source(ctx context.Context) (string, error) {
 	if !filepath.IsAbs(file) { // -trimpath
 		return "", errors.New("this program does not know where its source is")
 	}
-	dir := filepath.Join(file, "../../../..")
+	dir := filepath.Join(file, "../../..")
 	return dir, unchanged(ctx, dir, version.Commit(), slices.Contains(version.Build(), "vcs.modified=true"))
 }
 

@@ -1,4 +1,4 @@
-package crossbuild
+package fleet
 
 import (
 	"debug/elf"

@@ -1,4 +1,4 @@
-package kube
+package csi
 
 import (
 	"context"
@@ -35,12 +35,12 @@ func (cl *claim) reference() reference { return cl.Metadata.as("v1", "Persistent
 func (cl *claim) volumeName() string   { return "pvc-" + cl.Metadata.UID }
 
 // awaits reports whether Kubernetes has left a claim to this driver.
-func (c *Controller) awaits(cl *claim) bool {
+func (c *KubeController) awaits(cl *claim) bool {
 	return cl.Metadata.Annotations[wantedFrom] == c.Name && cl.Spec.VolumeName == "" && !cl.Metadata.deleted()
 }
 
 // provision makes the volume of a claim. Kubernetes then binds the two.
-func (c *Controller) provision(ctx context.Context, stock *stock, cl *claim) error {
+func (c *KubeController) provision(ctx context.Context, stock *stock, cl *claim) error {
 	var sc class
 	if err := c.API.Get(ctx, classesPath+"/"+cl.Spec.StorageClassName, &sc); err != nil || sc.Provisioner != c.Name {
 		return err
@@ -93,7 +93,7 @@ func (c *Controller) provision(ctx context.Context, stock *stock, cl *claim) err
 }
 
 // obtain makes the requested volume, or fits an earlier one to the request. It returns the handle.
-func (c *Controller) obtain(ctx context.Context, req *spec.CreateVolumeRequest, earlier string) (string, error) {
+func (c *KubeController) obtain(ctx context.Context, req *spec.CreateVolumeRequest, earlier string) (string, error) {
 	if earlier == "" {
 		made, err := c.Driver.CreateVolume(ctx, req)
 		return made.GetVolume().GetVolumeId(), err
@@ -110,7 +110,7 @@ func (c *Controller) obtain(ctx context.Context, req *spec.CreateVolumeRequest, 
 }
 
 // expand gives a claim the size that it asks for now. Pods see it at once.
-func (c *Controller) expand(ctx context.Context, cl *claim, v *volume) error {
+func (c *KubeController) expand(ctx context.Context, cl *claim, v *volume) error {
 	if cl.Status.Phase != "Bound" || v.Spec.ClaimRef.UID != cl.Metadata.UID {
 		return nil
 	}
@@ -139,7 +139,7 @@ func (c *Controller) expand(ctx context.Context, cl *claim, v *volume) error {
 }
 
 // reclaim deletes a volume that it has made once its claim is gone, if its policy says so.
-func (c *Controller) reclaim(ctx context.Context, v *volume) error {
+func (c *KubeController) reclaim(ctx context.Context, v *volume) error {
 	m, path := &v.Metadata, volumesPath+"/"+v.Metadata.Name
 	unwanted := v.Status.Phase == "Released" && v.Spec.PersistentVolumeReclaimPolicy == "Delete" && m.Annotations[provisionedBy] == c.Name
 	if unwanted {

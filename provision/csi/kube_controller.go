@@ -1,9 +1,10 @@
-// Package kube does for the CSI driver what Kubernetes leaves to sidecars: it creates, expands and
+// This file does for the CSI driver what Kubernetes leaves to sidecars: it creates, expands and
 // deletes the volumes of claims, and makes their snapshots.
 //
 // It keeps no state. Each pass compares what is asked for with what exists, and each step can be
 // repeated. So it may be killed at any moment, and two of it may run at once.
-package kube
+
+package csi
 
 import (
 	"context"
@@ -31,8 +32,8 @@ const (
 	parallelSteps = 8
 )
 
-// Controller serves the claims and snapshots of one driver.
-type Controller struct {
+// KubeController serves the claims and snapshots of one driver.
+type KubeController struct {
 	API     *kubeapi.API
 	Name    string // of the driver
 	Driver  spec.ControllerServer
@@ -44,7 +45,7 @@ type Controller struct {
 }
 
 // Run works until ctx ends.
-func (c *Controller) Run(ctx context.Context) {
+func (c *KubeController) Run(ctx context.Context) {
 	for {
 		versions, done := c.pass(ctx)
 		if wait.For(ctx, leastPause) != nil {
@@ -59,7 +60,7 @@ func (c *Controller) Run(ctx context.Context) {
 }
 
 // pass takes every step that is due. It returns the versions of the collections that it saw.
-func (c *Controller) pass(ctx context.Context) (versions map[string]string, done bool) {
+func (c *KubeController) pass(ctx context.Context) (versions map[string]string, done bool) {
 	var (
 		claims   list[claim]
 		pvs      list[volume]
@@ -127,7 +128,7 @@ func (c *Controller) pass(ctx context.Context) (versions map[string]string, done
 }
 
 // report shows an error in kubectl describe.
-func (c *Controller) report(ctx context.Context, about reference, reason string, cause error) {
+func (c *KubeController) report(ctx context.Context, about reference, reason string, cause error) {
 	if kubeapi.Unless(http.StatusConflict, cause) == nil || ctx.Err() != nil {
 		return // the object has changed, and the next pass sees how
 	}

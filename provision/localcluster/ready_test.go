@@ -1,10 +1,10 @@
-package ready_test
+package localcluster_test
 
 import (
 	"testing"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/provision/localcluster/ready"
+	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
 func TestEachLackDelaysATest(t *testing.T) {
@@ -26,10 +26,10 @@ func TestEachLackDelaysATest(t *testing.T) {
 		voter := api.NodeStatus{State: "up", LastHeartbeatOK: true, Voter: true}
 		s := &api.Status{Leader: "n1", CanLose: 1, Nodes: []api.NodeStatus{voter, voter, voter}}
 		c.change(s)
-		if err := ready.Whole(s, 3); (err == nil) != c.whole {
+		if err := localcluster.IsWhole(s, 3); (err == nil) != c.whole {
 			t.Errorf("%s: Whole says %v", name, err)
 		}
-		if err := ready.Spare(s, 3); (err == nil) != c.spare {
+		if err := localcluster.HasSpare(s, 3); (err == nil) != c.spare {
 			t.Errorf("%s: Spare says %v", name, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package kube
+package csi
 
 import (
 	"cmp"
@@ -21,7 +21,7 @@ const (
 )
 
 // snapshot makes, finds or deletes the snapshot that a content stands for.
-func (c *Controller) snapshot(ctx context.Context, s *content) error {
+func (c *KubeController) snapshot(ctx context.Context, s *content) error {
 	m, source, path := &s.Metadata, s.Spec.Source, contentsPath+"/"+s.Metadata.Name
 	id := cmp.Or(s.Status.SnapshotHandle, source.SnapshotHandle, "snapshot-"+s.Spec.VolumeSnapshotRef.UID)
 	_, released := m.Annotations[beingDeleted]
@@ -60,7 +60,7 @@ func (c *Controller) snapshot(ctx context.Context, s *content) error {
 }
 
 // sourceOf returns the snapshot that a claim names as its source.
-func (c *Controller) sourceOf(ctx context.Context, cl *claim) (*spec.VolumeContentSource, error) {
+func (c *KubeController) sourceOf(ctx context.Context, cl *claim) (*spec.VolumeContentSource, error) {
 	source, namespace := cl.Spec.DataSourceRef, cl.Metadata.Namespace
 	if source.Kind != "VolumeSnapshot" || cmp.Or(source.Namespace, namespace) != namespace {
 		return nil, fmt.Errorf("the source must be a VolumeSnapshot in the namespace %s", namespace)

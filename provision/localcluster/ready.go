@@ -1,9 +1,10 @@
-// Package ready says when a colony is ready for a test, whether real or simulated.
+// This file says when a colony is ready for a test, whether real or simulated.
 //
 // A colony answers before it is whole: it still adds voters, checks its machines and counts its
 // copies. A test that begins then passes on a quick host and fails on a busy one. So tests wait
 // for the states that this package defines, and never for a time.
-package ready
+
+package localcluster
 
 import (
 	"errors"
@@ -15,8 +16,8 @@ import (
 // quorum is the number of voters in a colony of that many machines or more.
 const quorum = 3
 
-// Whole says what a colony of so many machines still lacks by its status, or returns nil.
-func Whole(s *api.Status, machines int) error {
+// IsWhole says what a colony of so many machines still lacks by its status, or returns nil.
+func IsWhole(s *api.Status, machines int) error {
 	up, voters := 0, 0
 	for _, n := range s.Nodes {
 		if n.State != "up" || !n.LastHeartbeatOK {
@@ -42,9 +43,9 @@ func Whole(s *api.Status, machines int) error {
 	return nil
 }
 
-// Spare is Whole for a test that goes on to stop a machine: status must say that one can fail.
-func Spare(s *api.Status, machines int) error {
-	if err := Whole(s, machines); err != nil {
+// HasSpare is Whole for a test that goes on to stop a machine: status must say that one can fail.
+func HasSpare(s *api.Status, machines int) error {
+	if err := IsWhole(s, machines); err != nil {
 		return err
 	}
 	if s.CanLose < 1 {

@@ -1,4 +1,4 @@
-package kube
+package csi
 
 import (
 	"context"
@@ -17,7 +17,7 @@ type stock struct {
 }
 
 // takeStock returns an empty stock with its error.
-func (c *Controller) takeStock(ctx context.Context, pvs []*volume) (s *stock, err error) {
+func (c *KubeController) takeStock(ctx context.Context, pvs []*volume) (s *stock, err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepDeadline)
 	defer cancel()
 	s = &stock{used: map[string]int{}}
@@ -35,7 +35,7 @@ func (c *Controller) takeStock(ctx context.Context, pvs []*volume) (s *stock, er
 
 // recordClaim writes a claim's name into its volume. A volume that several claims name keeps the
 // first.
-func (c *Controller) recordClaim(ctx context.Context, s *stock, cl *claim, v *volume) error {
+func (c *KubeController) recordClaim(ctx context.Context, s *stock, cl *claim, v *volume) error {
 	i := slices.IndexFunc(s.volumes, func(one volumes.Volume) bool { return one.Name == v.Spec.CSI.VolumeHandle })
 	if i < 0 || v.Spec.ClaimRef.UID != cl.Metadata.UID {
 		return nil
