@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/server"
 )
@@ -25,7 +24,7 @@ func newAdd(o *options) *cobra.Command {
 		Use: "add", Short: "Add a site, a drive, S3 or SFTP, and keep it across reboots", Args: cobra.NoArgs,
 		Long: "Adds to what the gateway of this machine serves, and starts and enables its service if need be. " +
 			"If the gateway refuses the addition, nothing is changed.\n\n" +
-			"To change a site, add --replace. " + siteflags.KeepHelp + " A new name gets the flags of the site that is named beside it.\n\n" +
+			"To change a site, add --replace. " + command.KeepSiteHelp + " A new name gets the flags of the site that is named beside it.\n\n" +
 			"PHP runs in the machine's FPM, in which sites can read each other. So a second PHP application needs --user www-data.\n\n" +
 			"Additions are stored beside the Caddyfile, in Caddyfile.added. The gateway serves both, and never changes the Caddyfile.",
 		Example: "  honeyant gateway add --site example.org --root /srv/colony/www\n  honeyant gateway add --site blog.example.org --php /srv/colony/blog\n  honeyant gateway add --site app.example.org --to http://127.0.0.1:8080\n" +
@@ -40,7 +39,7 @@ func newAdd(o *options) *cobra.Command {
 			if len(source.Site) == 0 && source.SFTP == "" {
 				return command.Usagef("choose what to add: --sftp DIRECTORY, or --site NAME with --root DIRECTORY, --php DIRECTORY, --dav DIRECTORY, --s3 DIRECTORY, --to ORIGIN or --follow DIRECTORY:PORT")
 			}
-			named := siteflags.Named(cmd.Flags())
+			named := command.NamedSiteFlags(cmd.Flags())
 			stored, _ := server.Added(cmp.Or(ch.config, dist.GatewayConfig)) // the change reports a failure
 			var err error
 			ch.adds, err = source.Merge(stored, named)

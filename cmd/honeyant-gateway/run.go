@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway"
 	"github.com/honeyant/honeyant/gateway/control"
@@ -53,9 +52,9 @@ func (s *sourceFlags) add(c *cobra.Command) {
 	f.StringVar(&s.Terminal, "terminal", "", "add a terminal to the dashboard, with the shell of this system user")
 	f.StringSliceVar(&s.Admins, "admin", nil, "like --user, and may open the dashboard and its terminal")
 	f.StringSliceVar(&s.Expose, "expose", nil, "also serve snapshots, or what symlinks reach outside the directory: snapshots, symlinks; php lets --root serve PHP source; others serves the directories of drives, PHP sites and services, and lets a drive have PHP files")
-	siteflags.DefinePrivate(f, &s.Private)
+	command.DefinePrivate(f, &s.Private)
 	f.BoolVar(&s.Internal, "internal", false, "certificates of an authority made here instead of ACME, for tests and private networks")
-	siteflags.Define(f, &s.SiteOptions)
+	command.DefineSiteFlags(f, &s.SiteOptions)
 }
 
 func newRun(o *options) *cobra.Command {

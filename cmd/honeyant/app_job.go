@@ -26,7 +26,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
 	"github.com/honeyant/honeyant/hosting/agent"
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/human"
@@ -260,7 +260,7 @@ func newRunJob(o *options) *cobra.Command {
 				return command.Usagef("only the daemon starts this")
 			}
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a log that has gone is no reason to stop
-			stderr := logqueue.New(os.Stderr)
+			stderr := lifecycle.NewLogQueue(os.Stderr)
 			defer stderr.Flush()
 			m := agent.JobMachine{Colony: registry.Client{Call: o.client().Call}, NodeDir: o.dir, Self: self, Name: args[1], Mount: args[2]}
 			return m.Run(cmd.Context(), id, func(text string) { fmt.Fprintln(stderr, command.Clean("honeyant: "+id.Words()+": "+text)) })

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/recovery/copying"
+	"github.com/honeyant/honeyant/cmd/internal/recovery"
 	"github.com/honeyant/honeyant/filesystem/transfer"
 )
 
@@ -88,7 +88,7 @@ func (f *cpFlags) run(ctx context.Context, o *options, args []string) error {
 	}
 	stop := func() {}
 	if !f.quiet && !o.json {
-		stop = copying.Watch(c, os.Stderr)
+		stop = recovery.WatchCopy(c, os.Stderr)
 	}
 	r, err := c.Run(ctx)
 	stop()
@@ -97,9 +97,9 @@ func (f *cpFlags) run(ctx context.Context, o *options, args []string) error {
 			return err
 		}
 	} else {
-		copying.Faults(r)
+		recovery.CopyFaults(r)
 		if !f.quiet {
-			copying.Summary(r, f.o.Compress)
+			recovery.CopySummary(r, f.o.Compress)
 		}
 	}
 	switch {

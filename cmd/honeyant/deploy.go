@@ -17,7 +17,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
 	"github.com/honeyant/honeyant/hosting/source"
 )
 
@@ -42,7 +41,7 @@ func newDeploy(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "deploy DIR [flags] [-- COMMAND [ARGUMENT...]]", Short: "Put an application live, or its next version",
 		Long: "Deploys the application in DIR: a Compose project, a program that COMMAND starts, a PHP application or static files. Only changed files are sent, and of what git ignores only dependencies, builds and what you name. " +
-			"The colony remembers the flags, so later deploys need only DIR. " + siteflags.KeepHelp + "\n\n" +
+			"The colony remembers the flags, so later deploys need only DIR. " + command.KeepSiteHelp + "\n\n" +
 			"Requests wait until the new release passes its health check. If the release exits or answers with errors, the colony rolls it back, even after this command has ended. " +
 			"A deploy keeps the files that the application has written, its databases, and the paths named with --data. See: honeyant help deploy",
 		Example: "  honeyant deploy ./shop --site shop.example.org\n" +
@@ -92,11 +91,11 @@ func newDeploy(o *options) *cobra.Command {
 	f.StringArrayVar(&d.Include, "include", nil, "send a path or pattern that git ignores, or a file of local settings; may be repeated")
 	f.BoolVar(&d.DryRun, "dry-run", false, "only say what the deploy would add, change, remove and keep")
 	f.StringVar(&d.Changed, "changed", "", "what to do with files that both the application and the release have changed: keep or replace (default: refuse)")
-	siteflags.DefinePrivate(f, &d.Private)
+	command.DefinePrivate(f, &d.Private)
 	f.BoolVar(&d.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
 	f.StringArrayVar(&d.Checks, "check", nil, "a path for the health check besides the front page, such as /login; may be repeated, and '' removes all such paths")
 	command.DurationVar(f, &d.trial, "trial", usualTrial, "time for which the release may fail before it is taken back; 0 keeps it in any case")
-	siteflags.Define(f, &d.Options)
+	command.DefineSiteFlags(f, &d.Options)
 	f.Lookup("redirect").Hidden = true
 	return c
 }
@@ -125,7 +124,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	case given("redirect"):
 		return errors.New("a redirect is a site of its own: honeyant site add www.example.org --redirect example.org")
 	}
-	d.Named = siteflags.NamedOptions(cmd.Flags())
+	d.Named = command.NamedSiteOptions(cmd.Flags())
 	d.Command = args[1:]
 	if err := d.readWorkers(); err != nil {
 		return err

@@ -21,7 +21,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/supervisor"
@@ -135,7 +135,7 @@ func (f *runFlags) run(ctx context.Context, o *options, spec failover.GuardSpec)
 	// With more processors, each report would also wake a thread to look for work.
 	before := runtime.GOMAXPROCS(1)
 	defer runtime.GOMAXPROCS(before)
-	stderr := logqueue.New(os.Stderr)
+	stderr := lifecycle.NewLogQueue(os.Stderr)
 	defer stderr.Flush()
 	say := func(text string) { fmt.Fprintln(stderr, command.Clean("honeyant: "+dir+": "+text)) }
 	if place.Warning != "" {

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
-	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
 	"github.com/honeyant/honeyant/daemon"
 )
 
@@ -37,7 +36,7 @@ func newServe(o *options) *cobra.Command {
 			if err := l.UnmarshalText([]byte(level)); err != nil {
 				return command.Usagef("--log: %v (debug, info, warn or error)", err)
 			}
-			stderr := logqueue.New(os.Stderr)
+			stderr := lifecycle.NewLogQueue(os.Stderr)
 			err := lifecycle.Serve(cmd.Context(), o.dir, slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: l})), false, nil)
 			stderr.Flush()
 			if daemon.Lasting(err) && daemon.Notify("STATUS="+honeyant.Plain(err)) {

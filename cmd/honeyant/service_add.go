@@ -21,7 +21,6 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/deploy"
@@ -134,7 +133,7 @@ func (a *serviceAddition) read(cmd *cobra.Command, args []string) (err error) {
 	if err := a.readAccess(cmd.Context(), args[0]); err != nil {
 		return err
 	}
-	named := siteflags.Named(cmd.Flags())
+	named := command.NamedSiteFlags(cmd.Flags())
 	if err := a.merge(cmd.Context(), args[0], named); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
 	"github.com/honeyant/honeyant/hosting/agent"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/database"
@@ -63,7 +63,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 	if err != nil {
 		return err
 	}
-	stderr := logqueue.New(os.Stderr)
+	stderr := lifecycle.NewLogQueue(os.Stderr)
 	defer stderr.Flush()
 	say := func(text string) { fmt.Fprintln(stderr, command.Clean("honeyant: "+at.local()+": "+text)) }
 	nodeDir, err := filepath.Abs(o.dir)

@@ -21,7 +21,6 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/command/siteflags"
 	"github.com/honeyant/honeyant/hosting/controller"
 )
 
@@ -41,7 +40,7 @@ func siteAdd(o *options) *cobra.Command {
 		Use: "add NAME...", Short: "Serve a site, a drive, S3 or SFTP from every gateway", Args: cobra.ArbitraryArgs,
 		Long: "Every machine that allows sites serves the site within seconds, and so does a machine that joins later. " +
 			"If a gateway cannot load the site, or a site that was served then fails, the colony takes the change back. To add the same again changes nothing.\n\n" +
-			"To change a site, add --replace. " + siteflags.KeepHelp + " A new name gets the flags of the site that is named beside it.\n\n" +
+			"To change a site, add --replace. " + command.KeepSiteHelp + " A new name gets the flags of the site that is named beside it.\n\n" +
 			"NAME is a host name, with a port if it is not 443; or :8080 for plain HTTP on a port; or sftp. Directories must lie in the colony. To adjust a site, see: honeyant help site-options",
 		Example: "  honeyant site add example.org www.example.org --php /srv/colony/www\n  honeyant site add docs.example.org --root /srv/colony/docs\n" +
 			"  honeyant site add files.example.org --dav /srv/colony/files --admin anna\n  honeyant site add sftp --sftp /srv/colony/files\n" +
@@ -50,7 +49,7 @@ func siteAdd(o *options) *cobra.Command {
 			if err := o.completeFollow(cmd.Context(), &s.Follow); err != nil {
 				return err
 			}
-			s.named = siteflags.Named(cmd.Flags())
+			s.named = command.NamedSiteFlags(cmd.Flags())
 			sites, err := s.sites(names)
 			if err != nil {
 				return command.Usage(err)
@@ -76,9 +75,9 @@ func siteAdd(o *options) *cobra.Command {
 	f.StringVar(&s.Dashboard, "dashboard", "", "off: the drive has no /.dashboard/")
 	f.StringVar(&s.Terminal, "terminal", "", "add a terminal to the dashboard, with the shell of this system user")
 	f.StringSliceVar(&s.Expose, "expose", nil, "also serve snapshots, or what symlinks reach elsewhere in the colony: snapshots, symlinks; php lets --root serve PHP source; others serves the drives, PHP sites and services below it")
-	siteflags.DefinePrivate(f, &s.Private)
+	command.DefinePrivate(f, &s.Private)
 	f.BoolVar(&s.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
-	siteflags.Define(f, &s.SiteOptions)
+	command.DefineSiteFlags(f, &s.SiteOptions)
 	f.BoolVar(&s.replace, "replace", false, "change the site of the same name; flags that are left out keep their values")
 	trialFlag(f, &s.trial, controller.SiteTrial)
 	f.StringSliceVar(&s.names, "site", nil, "NAME, as gateway add takes it")

@@ -11,7 +11,6 @@ import (
 	"os"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/provision/bootstrap"
 	"github.com/honeyant/honeyant/provision/container"
@@ -20,7 +19,7 @@ import (
 
 // RunContainer serves as the environment says. enter is called if dir is in no colony yet.
 func RunContainer(ctx context.Context, dir string, enter func(context.Context, *container.Settings, *slog.Logger) error) error {
-	stderr := logqueue.New(os.Stderr)
+	stderr := NewLogQueue(os.Stderr)
 	defer stderr.Flush()
 	log := slog.New(slog.NewTextHandler(stderr, nil))
 	err := container.AwaitKey(ctx, dir, log)

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
-	"github.com/honeyant/honeyant/cmd/internal/recovery/copying"
 	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/daemon/extract"
 	"github.com/honeyant/honeyant/filesystem/transfer"
@@ -63,9 +62,9 @@ func (e *Extraction) Fetch(ctx context.Context, dir string) (made time.Time, _ e
 	var copied error
 	err = extract.Outlast(ctx, e.waiting, func() error {
 		return e.withTree(ctx, dir, func(tree *extract.Tree, point time.Time) {
-			defer copying.Watch(c, os.Stderr)()
+			defer WatchCopy(c, os.Stderr)()
 			made = point
-			_, copied = c.Unpack(ctx, tree, copying.LeftOut)
+			_, copied = c.Unpack(ctx, tree, CopyLeftOut)
 		})
 	})
 	if errors.Is(copied, transfer.ErrLeftOut) {
@@ -139,9 +138,9 @@ func (e *Extraction) copy(ctx context.Context, tree *extract.Tree, made time.Tim
 	}
 	stop := func() {}
 	if !e.Console.JSON {
-		stop = copying.Watch(c, os.Stderr)
+		stop = WatchCopy(c, os.Stderr)
 	}
-	r, err := c.Unpack(ctx, tree, copying.LeftOut)
+	r, err := c.Unpack(ctx, tree, CopyLeftOut)
 	stop()
 	r.Notes = append(r.Notes, tree.Notes()...)
 	if err != nil && ctx.Err() != nil {
@@ -160,7 +159,7 @@ func (e *Extraction) copy(ctx context.Context, tree *extract.Tree, made time.Tim
 			*transfer.Report
 		}{made, r}))
 	}
-	copying.Notes(r.Notes)
+	CopyNotes(r.Notes)
 	command.Printf(os.Stdout, "Copied to %s: %d files (%s), %d directories, %d links and special files.\n",
 		command.Clean(e.To), r.Files, human.Size(r.Bytes), r.Directories, r.Links+r.Specials)
 	if r.Unchanged > 0 {

@@ -1,8 +1,9 @@
-// Package copying shows a copy while it runs and when it has ended, for `honeyant cp` and for the
+// This file shows a copy while it runs and when it has ended, for `honeyant cp` and for the
 // commands that copy out of a recovery point.
 //
 // Invariant: only the summary goes to standard output.
-package copying
+
+package recovery
 
 import (
 	"fmt"
@@ -17,8 +18,8 @@ import (
 	"github.com/honeyant/honeyant/internal/human"
 )
 
-// Faults prints each path that was not copied.
-func Faults(r *transfer.Report) {
+// CopyFaults prints each path that was not copied.
+func CopyFaults(r *transfer.Report) {
 	for _, e := range r.Errors {
 		fmt.Fprintln(os.Stderr, "honeyant:", faultText(e))
 	}
@@ -27,9 +28,9 @@ func Faults(r *transfer.Report) {
 	}
 }
 
-// Summary prints what was done. asked is the compression that the person has chosen.
-func Summary(r *transfer.Report, asked transfer.Compression) {
-	Notes(r.Notes)
+// CopySummary prints what was done. asked is the compression that the person has chosen.
+func CopySummary(r *transfer.Report, asked transfer.Compression) {
+	CopyNotes(r.Notes)
 	if r.Files+r.Directories+r.Specials+r.Links+r.Unchanged == 0 {
 		return
 	}
@@ -59,8 +60,8 @@ func Summary(r *transfer.Report, asked transfer.Compression) {
 	fmt.Println(r.Compression)
 }
 
-// Notes prints what could not be preserved.
-func Notes(notes []transfer.Note) {
+// CopyNotes prints what could not be preserved.
+func CopyNotes(notes []transfer.Note) {
 	for _, n := range notes {
 		fmt.Fprintf(os.Stderr, "note: %s: %s", command.Clean(n.First), command.Clean(n.Text))
 		if n.Count > 1 {
@@ -85,8 +86,8 @@ const (
 	recent = 10 * time.Second
 )
 
-// Watch shows progress until stop is called, which waits.
-func Watch(c *transfer.Copier, w *os.File) (stop func()) {
+// WatchCopy shows progress until stop is called, which waits.
+func WatchCopy(c *transfer.Copier, w *os.File) (stop func()) {
 	terminal, every := command.IsTerminal(w), plainLine
 	if terminal {
 		every = movingLine
@@ -172,8 +173,8 @@ func printProgress(w io.Writer, terminal bool, s transfer.Progress, e estimate) 
 	fmt.Fprintln(w, line)
 }
 
-// LeftOut names a file at once, between the lines of the progress.
-func LeftOut(f transfer.Fault) {
+// CopyLeftOut names a file at once, between the lines of the progress.
+func CopyLeftOut(f transfer.Fault) {
 	if command.IsTerminal(os.Stderr) {
 		fmt.Fprint(os.Stderr, "\r\x1b[K") // the progress
 	}

@@ -1,6 +1,7 @@
-// Package siteflags has the flags that adjust a site, for `site add` and `gateway add` alike.
+// This file has the flags that adjust a site, for `site add` and `gateway add` alike.
 // It only reads what was typed. spec.Site judges the result.
-package siteflags
+
+package command
 
 import (
 	"errors"
@@ -14,24 +15,23 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/internal/config"
 )
 
-// KeepHelp tells in a command's help how its flags change a site.
-const KeepHelp = "A flag that is left out keeps its value. To remove one, write it as in --login '', --internal=false or --caddy " + spec.NoLines + "."
+// KeepSiteHelp tells in a command's help how its flags change a site.
+const KeepSiteHelp = "A flag that is left out keeps its value. To remove one, write it as in --login '', --internal=false or --caddy " + spec.NoLines + "."
 
-// Named returns the flags that a command was given.
-func Named(f *pflag.FlagSet) (named spec.Named) {
+// NamedSiteFlags returns the flags that a command was given.
+func NamedSiteFlags(f *pflag.FlagSet) (named spec.Named) {
 	f.Visit(func(flag *pflag.Flag) { named = append(named, flag.Name) })
 	return named
 }
 
-// NamedOptions is Named for only --internal and the flags of Define.
-func NamedOptions(f *pflag.FlagSet) spec.Named {
+// NamedSiteOptions is Named for only --internal and the flags of Define.
+func NamedSiteOptions(f *pflag.FlagSet) spec.Named {
 	var options pflag.FlagSet
-	Define(&options, new(spec.SiteOptions))
-	return slices.DeleteFunc(Named(f), func(flag string) bool { return flag != "internal" && options.Lookup(flag) == nil })
+	DefineSiteFlags(&options, new(spec.SiteOptions))
+	return slices.DeleteFunc(NamedSiteFlags(f), func(flag string) bool { return flag != "internal" && options.Lookup(flag) == nil })
 }
 
 // orNone lets an empty text remove a flag's value.
@@ -46,8 +46,8 @@ func orNone[T any](value *T, parse func(text string) (T, error)) func(string) er
 	}
 }
 
-// Define adds the flags to a command.
-func Define(f *pflag.FlagSet, o *spec.SiteOptions) {
+// DefineSiteFlags adds the flags to a command.
+func DefineSiteFlags(f *pflag.FlagSet, o *spec.SiteOptions) {
 	f.Func("redirect", "send visitors to this `address`, with their path, such as from www to example.org", orNone(&o.Redirect, func(text string) (string, error) {
 		return target(text), nil
 	}))
@@ -81,7 +81,7 @@ func Define(f *pflag.FlagSet, o *spec.SiteOptions) {
 		if size, err := config.ParseSize(text); err == nil && size < 1000 {
 			return 0, errors.New("give a size with its unit, such as 100MB")
 		}
-		return command.ParseSize(text)
+		return ParseSize(text)
 	}))
 	f.Func("caddy", "Caddyfile `lines` for the site, such as \"$(cat site.caddy)\"; may be repeated, and none drops the earlier ones", func(text string) error {
 		more := lines(text)

@@ -1,6 +1,7 @@
-// Package logqueue keeps a log that blocks from stopping the program. Standard error ends on a
+// This file keeps a log that blocks from stopping the program. Standard error ends on a
 // disk, directly or through journald or a container engine, and callers log while they hold locks.
-package logqueue
+
+package lifecycle
 
 import (
 	"fmt"
@@ -18,8 +19,8 @@ const (
 	maxBytes = 256 << 10
 )
 
-// Writer passes lines on in their order. Safe for concurrent use.
-type Writer struct {
+// LogQueue passes lines on in their order. Safe for concurrent use.
+type LogQueue struct {
 	to io.Writer
 
 	mu      sync.Mutex // guards the rest
@@ -28,11 +29,11 @@ type Writer struct {
 	drained chan struct{} // closed when all is written; nil from then on
 }
 
-// New returns a writer that needs no closing.
-func New(to io.Writer) *Writer { return &Writer{to: to} }
+// NewLogQueue returns a writer that needs no closing.
+func NewLogQueue(to io.Writer) *LogQueue { return &LogQueue{to: to} }
 
 // Write takes one line, and never fails. It does not wait at all behind earlier lines.
-func (w *Writer) Write(line []byte) (int, error) {
+func (w *LogQueue) Write(line []byte) (int, error) {
 	if w.add(line) {
 		go w.drain()
 		w.await(writeDeadline)
@@ -41,10 +42,10 @@ func (w *Writer) Write(line []byte) (int, error) {
 }
 
 // Flush waits for the queued lines. Call it before the program ends.
-func (w *Writer) Flush() { w.await(flushDeadline) }
+func (w *LogQueue) Flush() { w.await(flushDeadline) }
 
 // add reports whether the writer was idle.
-func (w *Writer) add(line []byte) (idle bool) {
+func (w *LogQueue) add(line []byte) (idle bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.queue) >= maxBytes {
@@ -59,7 +60,7 @@ func (w *Writer) add(line []byte) (idle bool) {
 	return true
 }
 
-func (w *Writer) await(limit time.Duration) {
+func (w *LogQueue) await(limit time.Duration) {
 	w.mu.Lock()
 	drained := w.drained
 	w.mu.Unlock()
@@ -72,14 +73,14 @@ func (w *Writer) await(limit time.Duration) {
 	}
 }
 
-func (w *Writer) drain() {
+func (w *LogQueue) drain() {
 	for lines := w.take(); len(lines) > 0; lines = w.take() {
 		_, _ = w.to.Write(lines) // there is no other place to report it
 	}
 }
 
 // take empties the queue. If that was empty already, the writer becomes idle.
-func (w *Writer) take() []byte {
+func (w *LogQueue) take() []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	lines := w.queue

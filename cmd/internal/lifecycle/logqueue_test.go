@@ -1,4 +1,4 @@
-package logqueue_test
+package lifecycle_test
 
 import (
 	"fmt"
@@ -7,13 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/honeyant/honeyant/cmd/internal/lifecycle/logqueue"
+	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
 )
 
 func TestLineIsWrittenBeforeWriteReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		fmt.Fprintln(logqueue.New(&log), "last words")
+		fmt.Fprintln(lifecycle.NewLogQueue(&log), "last words")
 		if log.String() != "last words\n" {
 			t.Errorf("the log has %q", log.String())
 		}
@@ -34,7 +34,7 @@ func TestBlockedLogStopsNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const lines = 100_000
 		log := &blocked{until: make(chan struct{})}
-		w := logqueue.New(log)
+		w := lifecycle.NewLogQueue(log)
 		began := time.Now()
 		for i := range lines {
 			fmt.Fprintln(w, i)

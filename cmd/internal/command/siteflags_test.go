@@ -1,4 +1,4 @@
-package siteflags
+package command
 
 import (
 	"os/exec"
@@ -13,7 +13,7 @@ import (
 
 func read(words ...string) (o spec.SiteOptions, err error) {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	Define(f, &o)
+	DefineSiteFlags(f, &o)
 	return o, f.Parse(words)
 }
 
