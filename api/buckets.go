@@ -3,18 +3,18 @@ package api
 import (
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/price"
-	"github.com/honeyant/honeyant/internal/bucketinfo"
 )
 
 // BucketRequest adds a bucket as a store, or changes one. Empty fields keep their values.
 type BucketRequest struct {
-	Location    bucketinfo.Location    `json:"location"`
-	Credentials bucketinfo.Credentials `json:"credentials"`
-	Name        string                 `json:"name,omitempty"`
-	Plain       bool                   `json:"plain,omitempty"` // do not encrypt file data
-	ReadBack    *bool                  `json:"read_back,omitempty"`
-	Prices      *price.Offer           `json:"prices,omitempty"`
+	Location    honeyant.BucketLocation    `json:"location"`
+	Credentials honeyant.BucketCredentials `json:"credentials"`
+	Name        string                     `json:"name,omitempty"`
+	Plain       bool                       `json:"plain,omitempty"` // do not encrypt file data
+	ReadBack    *bool                      `json:"read_back,omitempty"`
+	Prices      *price.Offer               `json:"prices,omitempty"`
 	// UsualPrices apply if Prices were never given.
 	UsualPrices *price.Offer `json:"usual_prices,omitempty"`
 }
@@ -34,13 +34,13 @@ type BucketStatus struct {
 	StoredBytes  int64  `json:"stored_bytes"`
 	PendingBytes int64  `json:"pending_bytes"` // still to be uploaded
 	// BackupAge is that of the newest metadata backup there; nil if it has none.
-	BackupAge *float64          `json:"backup_age_seconds,omitempty"`
-	Usage     bucketinfo.Usage  `json:"usage"` // of all machines, in this month (UTC)
-	Plan      string            `json:"plan,omitempty"`
-	Prices    *price.Offer      `json:"prices,omitempty"`
-	Cost      *price.BucketCost `json:"cost,omitempty"` // nil without prices
-	Problem   string            `json:"problem,omitempty"`
-	Trial     bool              `json:"trial,omitempty"` // the colony is a trial restore, and only reads
+	BackupAge *float64             `json:"backup_age_seconds,omitempty"`
+	Usage     honeyant.BucketUsage `json:"usage"` // of all machines, in this month (UTC)
+	Plan      string               `json:"plan,omitempty"`
+	Prices    *price.Offer         `json:"prices,omitempty"`
+	Cost      *price.BucketCost    `json:"cost,omitempty"` // nil without prices
+	Problem   string               `json:"problem,omitempty"`
+	Trial     bool                 `json:"trial,omitempty"` // the colony is a trial restore, and only reads
 	// Overtaken says that the bucket has a backup from a later state or a second copy of the
 	// colony, which only reads there.
 	Overtaken bool `json:"overtaken,omitempty"`
@@ -51,7 +51,7 @@ type BucketStatus struct {
 	// Lasting is Projected without a first copy and bursts of reads. The budget goes by it.
 	Lasting *price.BucketCost `json:"lasting_cost,omitempty"`
 	// Holdings is all that the colony has there. StoredBytes is only the data of present files.
-	Holdings bucketinfo.Holdings `json:"holdings,omitzero"`
+	Holdings honeyant.BucketHoldings `json:"holdings,omitzero"`
 	// KeepsVersions says that deletions free nothing, because the bucket keeps old versions.
 	KeepsVersions bool `json:"keeps_versions,omitempty"`
 	// MovingFrom is the former location, while that may have objects that this one lacks.

@@ -1,18 +1,18 @@
 package api
 
 import (
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/price"
-	"github.com/honeyant/honeyant/internal/bucketinfo"
 )
 
 // LinkRequest links a bucket at a path. For an unlink, only the path counts.
 type LinkRequest struct {
-	Path           string                 `json:"path"`
-	InVolume       bool                   `json:"in_volume,omitempty"` // Path is from the volume's root, not on a mount
-	Location       bucketinfo.Location    `json:"location"`
-	Credentials    bucketinfo.Credentials `json:"credentials"`
-	RefreshSeconds int64                  `json:"refresh_seconds,omitempty"` // 0: as before, or the default
-	Prices         *price.Offer           `json:"prices,omitempty"`
+	Path           string                     `json:"path"`
+	InVolume       bool                       `json:"in_volume,omitempty"` // Path is from the volume's root, not on a mount
+	Location       honeyant.BucketLocation    `json:"location"`
+	Credentials    honeyant.BucketCredentials `json:"credentials"`
+	RefreshSeconds int64                      `json:"refresh_seconds,omitempty"` // 0: as before, or the default
+	Prices         *price.Offer               `json:"prices,omitempty"`
 	// UsualPrices apply if Prices were never given.
 	UsualPrices *price.Offer `json:"usual_prices,omitempty"`
 }
@@ -29,9 +29,9 @@ type LinkStatus struct {
 
 // LinkUsage is what all machines have asked of a linked bucket in this month (UTC).
 type LinkUsage struct {
-	Name   string            `json:"name"`
-	Usage  bucketinfo.Usage  `json:"usage"`
-	Public bool              `json:"public,omitempty"` // its owner pays
-	Prices *price.Offer      `json:"prices,omitempty"`
-	Cost   *price.BucketCost `json:"cost,omitempty"` // without storage; nil without prices
+	Name   string               `json:"name"`
+	Usage  honeyant.BucketUsage `json:"usage"`
+	Public bool                 `json:"public,omitempty"` // its owner pays
+	Prices *price.Offer         `json:"prices,omitempty"`
+	Cost   *price.BucketCost    `json:"cost,omitempty"` // without storage; nil without prices
 }

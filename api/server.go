@@ -16,7 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/socket"
-	"github.com/honeyant/honeyant/internal/human/errtext"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // maxBody bounds requests and answers, in bytes.
@@ -119,7 +119,7 @@ func Handler(methods Methods, routes ...Route) http.Handler {
 }
 
 func fail(w http.ResponseWriter, err error) {
-	f := failure{Kind: honeyant.KindOf(err), Error: errtext.Of(err)}
+	f := failure{Kind: honeyant.KindOf(err), Error: human.ErrorText(err)}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusUnprocessableEntity)
 	json.NewEncoder(w).Encode(f)

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
@@ -129,7 +128,7 @@ const opJoin = "cluster.Join"
 
 // forwardJoin takes a request to the leader, which may be here, until ctx ends.
 func (a *Agent) forwardJoin(ctx context.Context, raw []byte) ([]byte, error) {
-	if rights.IsClient(a.Map(), a.o.Identity.Self()) {
+	if honeyant.IsClient(a.Map(), a.o.Identity.Self()) {
 		return nil, honeyant.E(opJoin, honeyant.NotPermitted, "", errors.New("that machine is a client, and admits nobody; use the address that honeyant token create prints"))
 	}
 	return a.askLeader(ctx, MethodJoin, raw)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
@@ -184,7 +183,7 @@ func (a *Agent) candidates() []honeyant.NodeID {
 	return slices.DeleteFunc(list, func(id honeyant.NodeID) bool {
 		twice := seen[id]
 		seen[id] = true
-		return twice || rights.IsClient(m, id)
+		return twice || honeyant.IsClient(m, id)
 	})
 }
 
@@ -286,7 +285,7 @@ func (a *Agent) onBeat(_ context.Context, peer honeyant.NodeID, _ rpc.Method, re
 		}
 		return nil, err
 	}
-	if m := a.Map(); rights.IsClient(m, peer) {
+	if m := a.Map(); honeyant.IsClient(m, peer) {
 		b.confine(m)
 	}
 	if a.o.Announced != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // freePort is host with a port that nobody listens on. It skips the test if the machine lacks host.
@@ -17,7 +17,7 @@ func freePort(t *testing.T, host string) string {
 		t.Skip(err)
 	}
 	ln.Close()
-	return freeport.For(t, host)
+	return socket.FreeAddressFor(t, host)
 }
 
 // The line that init prints names an address that can be joined, also before the first map is

@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/capacity/bench"
 	"github.com/honeyant/honeyant/capacity/history"
 	"github.com/honeyant/honeyant/capacity/netbench"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 )
 
@@ -112,7 +111,7 @@ func (a *archive) spread(ctx context.Context, kept *Kept) {
 // history.
 func (a *archive) otherNodes() []honeyant.Node {
 	m := a.known()
-	if m == nil || rights.IsClient(m, a.self) {
+	if m == nil || honeyant.IsClient(m, a.self) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(m.Nodes), func(one honeyant.Node) bool {

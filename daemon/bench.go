@@ -24,7 +24,6 @@ import (
 	"github.com/honeyant/honeyant/capacity/bench"
 	"github.com/honeyant/honeyant/capacity/netbench"
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/version"
 )
@@ -221,8 +220,8 @@ func (ms *measurer) benchColony(ctx context.Context, req BenchRequest, tell func
 	if m == nil {
 		return honeyant.E("node.Bench", honeyant.Unavailable, "", errors.New("this node does not know the colony yet; try again"))
 	}
-	if rights.IsClient(m, ms.self) {
-		return rights.Refusal("measuring other machines")
+	if honeyant.IsClient(m, ms.self) {
+		return honeyant.ClientRefusal("measuring other machines")
 	}
 	var members []honeyant.Node
 	for _, one := range m.Nodes {

@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/bucketmount"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/host/diskspace/kubelet"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/disk"
@@ -124,7 +124,7 @@ func cacheDisk(path string, cfg *config.Config, parts *Parts, log *slog.Logger) 
 	if hasStoreOn(cfg, path) {
 		o.KeepFree += max(space.Total/10, minStoreRoom)
 	}
-	return reserved{fs, func(total int64) int64 { return kubelet.Here.Needs(path, total) }}, o, nil
+	return reserved{fs, func(total int64) int64 { return diskspace.LocalKubelet.Needs(path, total) }}, o, nil
 }
 
 // serve answers neighbours, unless this node may have missed the removal of one (rule 33).

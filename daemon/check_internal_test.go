@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/diskkey"
-	"github.com/honeyant/honeyant/internal/kv/pebblekv/cryptfs"
+	"github.com/honeyant/honeyant/internal/kv/pebblekv"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
@@ -22,7 +22,7 @@ import (
 func TestTheCheckSortsOnTheDiskUnlessThatIsNearlyFull(t *testing.T) {
 	dir := t.TempDir()
 	key, _ := diskkey.Generate()
-	d, err := openDatabase(cryptfs.Wrap(vfs.Default, key), dir, config.PoolsFor(0), slog.New(slog.DiscardHandler))
+	d, err := openDatabase(pebblekv.EncryptFS(vfs.Default, key), dir, config.PoolsFor(0), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 )
 
@@ -30,18 +29,18 @@ var clientControls = []rpc.Method{
 
 // speaks reports whether a protocol is spoken with a node.
 func speaks(m *honeyant.Map, node honeyant.NodeID, p rpc.Proto) bool {
-	return slices.Contains(clientProtocols, p) || !rights.Limited(m, node)
+	return slices.Contains(clientProtocols, p) || !honeyant.HasClientRights(m, node)
 }
 
 // confineControls refuses the other control calls of clients.
 func confineControls(known func() *honeyant.Map, h rpc.Handler) rpc.Handler {
 	return func(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
-		if !slices.Contains(clientControls, m) && rights.Limited(known(), peer) {
-			return nil, rights.Refusal(fmt.Sprintf("control method %d", m))
+		if !slices.Contains(clientControls, m) && honeyant.HasClientRights(known(), peer) {
+			return nil, honeyant.ClientRefusal(fmt.Sprintf("control method %d", m))
 		}
 		return h(ctx, peer, m, req)
 	}
 }
 
 // isClient lets this node leave out what the others would refuse. It enforces nothing.
-func (n *Node) isClient() bool { return rights.IsClient(n.colony.Map(), n.identity.Self()) }
+func (n *Node) isClient() bool { return honeyant.IsClient(n.colony.Map(), n.identity.Self()) }

@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/drill"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 )
 
 // newCommands gives commands the parts of the node that they work on.
@@ -17,7 +17,7 @@ func (n builder) newCommands() *handlers.Node {
 	calls := n.parts.jobCalls(n.leader, n.chunks)
 	return &handlers.Node{
 		Dir: n.path, Log: n.log, Began: n.began, Config: n.cfg, Identity: n.identity,
-		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets, Reserve: &n.reserved, Defects: defect.ListOf(n.leadership.ctx),
+		Agent: n.agent, Control: n.calls.control, Buckets: n.buckets, Reserve: &n.reserved, Defects: worker.DefectsOf(n.leadership.ctx),
 		Referee: n.leadership.currentReferee,
 		Tracker: n.tracker, Quorum: n.quorum, Roll: n.roll, Verify: n.verifier.verifyCopies, Leader: n.leader, State: n.database, Meta: n.doer,
 		Losses: n.losses, Leading: n.leadership, Long: n.leadership.longCommands, Fitness: n.leadership.Fitness, HandOver: n.leadership.HandOver,

@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/diskkey"
 	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/kv/pebblekv/cryptfs"
+	"github.com/honeyant/honeyant/internal/kv/pebblekv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
@@ -46,7 +46,7 @@ func (p *Parts) unlock(dir *config.Dir) (*cluster.Identity, error) {
 	if err == nil && p.key != nil && !id.Encrypted() {
 		err = beginEncryption(dir, id)
 	}
-	p.FS = cryptfs.Wrap(p.FS, p.key)
+	p.FS = pebblekv.EncryptFS(p.FS, p.key)
 	return id, err
 }
 

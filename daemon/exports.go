@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/nfs"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 )
 
@@ -25,7 +24,7 @@ func (n builder) openExports(context.Context) error {
 // newNFSServer serves the volume of the mounts, so that both share buffers, leases and locks.
 func (n *Node) newNFSServer(ctx context.Context, v *vfs.Volume) (*nfs.Server, error) {
 	if n.isClient() { // all exports share the key that signs their file handles
-		return nil, rights.Refusal("an NFS export")
+		return nil, honeyant.ClientRefusal("an NFS export")
 	}
 	inherited, err := n.mounts.Locks()
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 )
 
@@ -27,8 +26,8 @@ func (f *finder) Dial(ctx context.Context, addr string, node honeyant.NodeID, p 
 	if node == 0 {
 		return f.Network.Dial(ctx, addr, node, p)
 	}
-	if !slices.Contains(clientProtocols, p) && rights.IsClient(f.known(), node) {
-		return nil, rights.Refusal(node.String())
+	if !slices.Contains(clientProtocols, p) && honeyant.IsClient(f.known(), node) {
+		return nil, honeyant.ClientRefusal(node.String())
 	}
 	if p == rpc.ProtoChunk { // its store may hold what only its metadata knows of
 		if err := f.compare(ctx, node); err != nil {

@@ -16,13 +16,13 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // founded is a colony of one node, with its command socket.
 func founded(t *testing.T) (n *Node, dir string) {
 	t.Helper()
-	address := freeport.For(t, "127.0.0.1")
+	address := socket.FreeAddressFor(t, "127.0.0.1")
 	dir = t.TempDir()
 	if _, err := Init(t.Context(), Place{Dir: dir, Listen: address, Capacity: 64 << 20}); err != nil {
 		t.Fatal(err)

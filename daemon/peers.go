@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/worker"
 )
@@ -144,7 +143,7 @@ func (p *peers) knownPeers() map[string]string {
 
 func (p *peers) hearPeers(from honeyant.NodeID, list map[string]string) {
 	m := p.known()
-	if rights.IsClient(m, from) {
+	if honeyant.IsClient(m, from) {
 		return // it speaks only for itself
 	}
 	for name, address := range list {

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/host/diskspace/kubelet"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/storage/disk"
 )
 
@@ -29,7 +29,7 @@ func (r reserved) Space() (disk.Space, error) {
 
 // storeReserve returns what the store at path leaves free: the metadata reserve on their disk (rule
 // 9), and beside a kubelet that much above its limit. A kubelet may be installed at any time.
-func storeReserve(cfg *config.Config, path string, k kubelet.Machine) func(total int64) int64 {
+func storeReserve(cfg *config.Config, path string, k diskspace.Kubelet) func(total int64) int64 {
 	metadata := sameDisk(cfg.Dir, path)
 	return func(total int64) int64 {
 		if needs := k.Needs(path, total); needs > 0 || metadata {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/host/diskspace/kubelet"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/storage/disk"
 )
 
@@ -24,7 +24,7 @@ func TestReserveIsTakenOutOfTheStore(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
-			fs := reserved{disk.NewMemory(c.size), storeReserve(&config.Config{Dir: dir, MetadataReserve: config.Size(c.reserve)}, dir, kubelet.Machine(dir))}
+			fs := reserved{disk.NewMemory(c.size), storeReserve(&config.Config{Dir: dir, MetadataReserve: config.Size(c.reserve)}, dir, diskspace.Kubelet(dir))}
 			space, err := fs.Space()
 			if err != nil || space.Free != c.visible || space.Total != c.visible {
 				t.Errorf("%+v %v, want %d bytes", space, err, c.visible)
@@ -44,7 +44,7 @@ func TestAStoreStaysClearOfAKubeletsLimit(t *testing.T) {
 		before, beside int64 // GiB
 	}{{dir, 95, 80}, {"/proc", 100, 80}} {
 		root := t.TempDir()
-		fs := reserved{disk.NewMemory(size), storeReserve(&config.Config{Dir: c.metadata}, dir, kubelet.Machine(root))}
+		fs := reserved{disk.NewMemory(size), storeReserve(&config.Config{Dir: c.metadata}, dir, diskspace.Kubelet(root))}
 		before, _ := fs.Space()
 		err := os.MkdirAll(root+"/var/lib/kubelet", 0o700)
 		if beside, _ := fs.Space(); err != nil || before.Free != c.before<<30 || beside.Free != c.beside<<30 {

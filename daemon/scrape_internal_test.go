@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // An ordinary Prometheus gets the metrics over HTTP, in its format, until the daemon ends.
 func TestPrometheusCanScrape(t *testing.T) {
 	n, _ := founded(t)
-	n.cfg.Metrics = freeport.For(t, "127.0.0.1")
+	n.cfg.Metrics = socket.FreeAddressFor(t, "127.0.0.1")
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { n.metrics.serveScrapes(ctx, n.cfg.Metrics); close(done) }()

@@ -14,8 +14,8 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cluster/health"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/host/diskspace/kubelet"
-	"github.com/honeyant/honeyant/internal/syncx/stall"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/storage/chunk"
 	"github.com/honeyant/honeyant/storage/disk"
@@ -34,7 +34,7 @@ type stores struct {
 
 	upgrading sync.Once
 
-	measuring *stall.Guard
+	measuring *syncx.StallGuard
 	measured  atomic.Value // the last result of usage for a heartbeat
 
 	mu   sync.Mutex // guards ids and byID
@@ -48,7 +48,7 @@ type storeCopy struct{ path, of string }
 // openStores opens all configured stores; none stays open if one fails.
 func openStores(cfg *config.Config, open func(path string) (disk.FS, error), all chunk.Options) (*stores, error) {
 	log := all.Log
-	s := &stores{log: log, measuring: stall.New(1), path: map[*chunk.Store]string{}, test: map[*chunk.Store]*probe{},
+	s := &stores{log: log, measuring: syncx.NewStallGuard(1), path: map[*chunk.Store]string{}, test: map[*chunk.Store]*probe{},
 		byID: map[honeyant.StoreID]replica.ChunkStore{}, ids: map[*chunk.Store]honeyant.StoreID{}}
 	for _, c := range cfg.Stores {
 		fs, err := open(c.Path)
@@ -66,7 +66,7 @@ func openStores(cfg *config.Config, open func(path string) (disk.FS, error), all
 			c.Capacity = honeyant.NoShare
 			log.Info("a store has capacity 0; moving its data to other stores", "path", c.Path)
 		}
-		fs = reserved{fs, storeReserve(cfg, c.Path, kubelet.Here)}
+		fs = reserved{fs, storeReserve(cfg, c.Path, diskspace.LocalKubelet)}
 		o, test := all, &probe{last: health.Disk{Path: c.Path}}
 		o.Capacity, o.Streams = int64(c.Capacity), max(2, all.Streams/len(cfg.Stores))
 		o.OnFailing = func(err error) {
@@ -173,7 +173,7 @@ const usageDeadline = 250 * time.Millisecond
 
 // recentUsage is usage for the heartbeat. It repeats the last figures while a disk hangs.
 func (s *stores) recentUsage() []cluster.StoreUsage {
-	_ = s.measuring.Do(usageDeadline, func(*stall.Caller) error { // exams report such a disk
+	_ = s.measuring.Do(usageDeadline, func(*syncx.StallCaller) error { // exams report such a disk
 		s.measured.Store(s.usage())
 		return nil
 	})

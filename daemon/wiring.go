@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/maintenance"
 	"github.com/honeyant/honeyant/storage/retention"
@@ -72,7 +71,7 @@ func (n builder) wireColony() {
 		known: n.colony.Map, links: &n.links}
 	n.measurer = &measurer{self: self, name: n.cfg.Name, path: n.path, log: n.log, nodeCtx: n.ctx, net: n.net,
 		known: n.colony.Map, archive: n.archive}
-	n.leadership = &leadership{ctx: defect.With(n.ctx, defect.NewList(n.log)), log: n.log, leader: n.leader, tracker: n.tracker, quorum: n.quorum,
+	n.leadership = &leadership{ctx: worker.WithDefects(n.ctx, worker.NewDefects(n.log)), log: n.log, leader: n.leader, tracker: n.tracker, quorum: n.quorum,
 		prepare: n.trust.skipNumbers, hire: n.hire,
 		vet: func(ctx context.Context) { n.replica.Vet(ctx, n.quorum) },
 		exams: examinerNeeds{self: self, nodeCtx: n.ctx, logger: n.log, downAfter: n.cfg.DownAfter, tracker: n.tracker,

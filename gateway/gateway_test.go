@@ -21,7 +21,7 @@ import (
 	"github.com/caddyserver/caddy/v2/caddyconfig"
 
 	"github.com/honeyant/honeyant/gateway"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/inflight"
 )
 
@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 }
 
 // free is an address that nobody listens on.
-func free(t testing.TB) string { return freeport.For(t, "127.0.0.1") }
+func free(t testing.TB) string { return socket.FreeAddressFor(t, "127.0.0.1") }
 
 // load runs a Caddyfile whose sites are on the address that is its first word ADDR.
 func load(t *testing.T, caddyfile string) (addr string) { return loadFor(t, caddyfile) }

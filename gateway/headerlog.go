@@ -13,7 +13,6 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
 	"github.com/honeyant/honeyant/internal/inflight"
-	"github.com/honeyant/honeyant/internal/inflight/headerlog"
 	"github.com/honeyant/honeyant/internal/logcode"
 )
 
@@ -77,7 +76,7 @@ func (m *headerLogModule) write(r *http.Request, req *inflight.Req, line string,
 		header map[string][]string
 	}{{"request", asked}, {"origin", facts.OriginHeader}, {"response", w.header}} {
 		if part.header != nil && (len(m.Which) == 0 || slices.Contains(m.Which, part.name)) {
-			attrs = append(attrs, slog.Any(part.name, headerlog.Redact(part.header, m.Hide)))
+			attrs = append(attrs, slog.Any(part.name, inflight.RedactHeader(part.header, m.Hide)))
 		}
 	}
 	m.log.LogAttrs(r.Context(), slog.LevelInfo, "headers", attrs...)

@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/thumbnails"
 	"github.com/honeyant/honeyant/drive/users"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/browser"
 )
@@ -56,7 +56,7 @@ func newGallery(t testing.TB, photos int) gallery {
 	}
 	text := fmt.Sprintf("{\nadmin off\nlog {\noutput discard\n}\ndefault_bind 127.0.0.1\nstorage file_system %s\n}\n", t.TempDir())
 	for i, m := range g.Machines[:2] {
-		address, file := freeport.For(t, "127.0.0.1"), t.TempDir()+"/users"
+		address, file := socket.FreeAddressFor(t, "127.0.0.1"), t.TempDir()+"/users"
 		g.check(users.Set(file, anna, "secret"))
 		access.RegisterColony(file, registry.Client{}, m.Mount)
 		t.Cleanup(func() { access.UnregisterColony(file) })

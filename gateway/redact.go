@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap/buffer"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/honeyant/honeyant/internal/inflight/tokens"
+	"github.com/honeyant/honeyant/internal/inflight"
 )
 
 const encoderRedact = "redact"
@@ -21,7 +21,7 @@ func redact(line *buffer.Buffer, err error) (*buffer.Buffer, error) {
 	if err != nil {
 		return line, err
 	}
-	tokens.Overwrite(line.Bytes())
+	inflight.OverwriteTokens(line.Bytes())
 	for rest := line.Bytes(); len(rest) > 0; {
 		_, rest, _ = bytes.Cut(rest, []byte("Signature="))
 		for i := 0; i < len(rest) && rest[i] > ' ' && strings.IndexByte(`&"\,`, rest[i]) < 0; i++ {

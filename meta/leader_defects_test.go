@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 	stored "github.com/honeyant/honeyant/meta/record"
@@ -28,7 +28,7 @@ type mined struct {
 	log     *metatest.Replicas
 	l       *meta.Leader
 	stop    func()
-	defects *defect.List
+	defects *worker.Defects
 	mine    atomic.Pointer[mine]
 	noClock atomic.Bool // the next look at the clock panics
 }
@@ -51,7 +51,7 @@ func (m *mined) Get(key []byte) ([]byte, bool, error) {
 func withMines(t *testing.T, test func(*testing.T, *mined)) {
 	synctest.Test(t, func(t *testing.T) {
 		log := metatest.NewReplicas(t)
-		m := &mined{DB: log.DBs[0], t: t, log: log, stop: func() {}, defects: defect.NewList(slog.New(slog.DiscardHandler))}
+		m := &mined{DB: log.DBs[0], t: t, log: log, stop: func() {}, defects: worker.NewDefects(slog.New(slog.DiscardHandler))}
 		var err error
 		if log.States[0], err = meta.OpenState(m); err != nil {
 			t.Fatal(err)
@@ -75,7 +75,7 @@ func (m *mined) lead(with *mine) {
 		}
 		return time.Now()
 	}})
-	ctx, cancel := context.WithCancel(defect.With(m.t.Context(), m.defects))
+	ctx, cancel := context.WithCancel(worker.WithDefects(m.t.Context(), m.defects))
 	m.stop = func() {
 		cancel()
 		synctest.Wait()
@@ -86,7 +86,7 @@ func (m *mined) lead(with *mine) {
 
 func (m *mined) wantNamed(work string) {
 	m.t.Helper()
-	if all := m.defects.Recent(); !slices.ContainsFunc(all, func(d defect.Defect) bool { return strings.HasSuffix(d.Work, work) }) {
+	if all := m.defects.Recent(); !slices.ContainsFunc(all, func(d worker.Defect) bool { return strings.HasSuffix(d.Work, work) }) {
 		m.t.Errorf("%q is not among %v", work, all)
 	}
 }

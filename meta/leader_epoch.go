@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/failpoint"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -38,7 +38,7 @@ type leadership struct {
 	policyChanges atomic.Uint32 // applied batches for which changesPolicies holds
 	owners        atomic.Uint64 // the applied record.CounterOwners
 	verifier      *Verifier
-	defects       *defect.List
+	defects       *worker.Defects
 	// reaping is write-locked while a Reap is evaluated and added to the overlay. It is read-locked
 	// while an open is registered and checked. So whichever comes second sees the other.
 	reaping sync.RWMutex
@@ -155,7 +155,7 @@ func newLeadership(ctx context.Context, l *Leader, epoch uint64) (*leadership, e
 	t.lockQueue = newLockQueue(t)
 	t.ctx, t.fail = context.WithCancelCause(ctx)
 	t.verifier = NewRounds(t.ctx, l.proposer.Verify)
-	t.defects = defect.ListOf(ctx)
+	t.defects = worker.DefectsOf(ctx)
 	t.cur = t.newProposal(1)
 	t.view = newRecent(t.overlay)
 	for _, id := range dead[:min(len(dead), cap(t.dead))] {

@@ -71,7 +71,7 @@ func exactlyOnce(t *testing.T, rnd *rand.Rand) {
 		all.Go(func() {
 			defer left.Add(-1)
 			for n := range each {
-				once := worker{t: t, leader: &current, session: sessions[w], slot: uint32(mine.IntN(4)), seq: uint64(n + 1)}
+				once := retrier{t: t, leader: &current, session: sessions[w], slot: uint32(mine.IntN(4)), seq: uint64(n + 1)}
 				switch n % 3 {
 				case 0:
 					once.do(create(fmt.Sprintf("w%d-%d", w, n)))
@@ -119,8 +119,8 @@ func mustDoEventually(t *testing.T, l *meta.Leader, op meta.Op) meta.Reply {
 	}
 }
 
-// worker tries one change until its outcome is known.
-type worker struct {
+// retrier tries one change until its outcome is known.
+type retrier struct {
 	t       *testing.T
 	leader  *atomic.Pointer[meta.Leader]
 	session honeyant.SessionID
@@ -128,7 +128,7 @@ type worker struct {
 	seq     uint64
 }
 
-func (w worker) do(op meta.Op) {
+func (w retrier) do(op meta.Op) {
 	for retry := false; ; retry = true {
 		ctx, cancel := context.WithTimeout(w.t.Context(), time.Second)
 		_, err := w.leader.Load().Do(ctx, meta.Call{Session: w.session, Slot: w.slot, Seq: w.seq, Retry: retry, Op: op})

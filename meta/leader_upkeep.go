@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -123,7 +122,7 @@ func (t *leadership) reapAll() error {
 // retagAll runs Retag until all changed policies are applied. It gives up on a tree that it cannot
 // walk. That tree's chunks keep their old policy until the policy is set again.
 func (t *leadership) retagAll() (err error) {
-	defer defect.Catch(t.ctx, &err)
+	defer worker.Catch(t.ctx, &err)
 	for t.ctx.Err() == nil {
 		job, ok, err := nextRetag(newTx(t.l.state.View(), Env{}))
 		if err != nil || !ok || job.Ino == allInodes && t.l.state.Level() < feature.Tags {

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -34,7 +34,7 @@ type ChunkWatch struct {
 	tell   func(before, after *ChunkInfo)
 	closed atomic.Bool
 
-	defects *defect.List
+	defects *worker.Defects
 
 	mu       sync.Mutex       // guards what follows; taken after State.apply
 	upTo     honeyant.ChunkID // Load has told the chunks up to this one,

@@ -6,7 +6,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -48,10 +48,10 @@ type Env struct {
 	// Silent reports whether a machine may lose the trees that it owns. If nil, none may.
 	Silent func(honeyant.NodeID) bool
 
-	survey  *survey      // see lastReplica; may be nil
-	defects *defect.List // nil: a panic is not caught
-	aside   *asideItems  // may be nil
-	spared  *sparedFiles // open besides Opens; may be nil
+	survey  *survey         // see lastReplica; may be nil
+	defects *worker.Defects // nil: a panic is not caught
+	aside   *asideItems     // may be nil
+	spared  *sparedFiles    // open besides Opens; may be nil
 }
 
 // LeaseView describes the exclusive leases as the calling session sees them.

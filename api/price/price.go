@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/bucketinfo"
+	"github.com/honeyant/honeyant"
 )
 
 // Money is an amount in a currency, by its three-letter code.
@@ -129,7 +129,7 @@ func (c BucketCost) String() string {
 }
 
 // BucketCost prices a month of storing gb, and the given usage.
-func (o Offer) BucketCost(gb float64, u bucketinfo.Usage) BucketCost {
+func (o Offer) BucketCost(gb float64, u honeyant.BucketUsage) BucketCost {
 	storage := o.Monthly.Amount
 	if o.ByTheGB() {
 		storage = max(storage*gb, o.Minimum)
@@ -143,7 +143,7 @@ func (o Offer) BucketCost(gb float64, u bucketinfo.Usage) BucketCost {
 }
 
 // UsageCost prices the usage of a bucket whose size is unknown, and whose storage is paid anyway.
-func (o Offer) UsageCost(u bucketinfo.Usage) BucketCost {
+func (o Offer) UsageCost(u honeyant.BucketUsage) BucketCost {
 	o.Monthly.Amount, o.Minimum = 0, 0
 	return o.BucketCost(0, u)
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/bucketinfo"
+	"github.com/honeyant/honeyant"
 )
 
 func TestAFlatPriceEndsWithItsPlan(t *testing.T) {
@@ -14,7 +14,7 @@ func TestAFlatPriceEndsWithItsPlan(t *testing.T) {
 		downloaded int64
 		beyond     bool
 	}{{5, 25e9, false}, {6, 0, true}, {1, 26e9, true}} {
-		cost := flat.BucketCost(c.gb, bucketinfo.Usage{Downloaded: c.downloaded})
+		cost := flat.BucketCost(c.gb, honeyant.BucketUsage{Downloaded: c.downloaded})
 		if strings.Contains(cost.String(), "exceeding") != c.beyond {
 			t.Errorf("%+v: %s", c, cost)
 		}

@@ -11,17 +11,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/fsutil/companion"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/private"
 )
 
 // sideSuffixes are what SQLite and DuckDB append to the name of a database.
-var sideSuffixes = append([]string{".wal"}, companion.Suffixes...)
+var sideSuffixes = append([]string{".wal"}, fsutil.CompanionSuffixes...)
 
 // MainFileOf returns the database to which a side file would belong by its name, or else that name.
 func MainFileOf(name string) string {
 	for _, suffix := range sideSuffixes {
-		if db, found := companion.Database(name, suffix); found {
+		if db, found := fsutil.DatabaseOf(name, suffix); found {
 			return db
 		}
 	}

@@ -3,7 +3,7 @@ package advice
 import (
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/bucketinfo"
+	"github.com/honeyant/honeyant"
 )
 
 // bucketDomains maps the domains of endpoints to rows of the price table.
@@ -14,7 +14,7 @@ var bucketDomains = map[string]string{
 }
 
 // BucketAt returns the offer of the provider that serves a location, or nil.
-func (t *Table) BucketAt(l bucketinfo.Location) *Offer {
+func (t *Table) BucketAt(l honeyant.BucketLocation) *Offer {
 	for domain, name := range bucketDomains {
 		if o, err := t.Find(name); err == nil && strings.HasSuffix(l.Host(), domain) {
 			return &o
@@ -47,9 +47,9 @@ const (
 )
 
 // monthlyUsage counts the requests for so many GB written and read.
-func monthlyUsage(written, read float64) bucketinfo.Usage {
+func monthlyUsage(written, read float64) honeyant.BucketUsage {
 	chunks := int64(written * 1000 / chunkMB)
-	return bucketinfo.Usage{Writes: chunks, Reads: chunks + int64(read*1000/pieceMB), Downloaded: int64(read * 1e9)}
+	return honeyant.BucketUsage{Writes: chunks, Reads: chunks + int64(read*1000/pieceMB), Downloaded: int64(read * 1e9)}
 }
 
 // bucketLayouts are the three ways to use a bucket with the machines of base.
@@ -78,7 +78,7 @@ func (o *Outcome) waitsForBucket() bool { return (&Colony{Way: o.Way}).writesToB
 func (c *Colony) usesBucket() bool { return c.writesToBucket() || c.Way == WayTier }
 
 // bucketUse returns what a layout stores in its bucket, and the usage of a month.
-func (c *Colony) bucketUse() (gb float64, usage bucketinfo.Usage) {
+func (c *Colony) bucketUse() (gb float64, usage honeyant.BucketUsage) {
 	if gb = c.StoredGB; c.Way == WayTier {
 		gb *= c.data.ColdShare()
 	}

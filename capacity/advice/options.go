@@ -3,14 +3,14 @@ package advice
 import (
 	"slices"
 
-	"github.com/honeyant/honeyant/internal/bucketinfo"
+	"github.com/honeyant/honeyant"
 )
 
 // Account is a bucket that a colony pays for, with this month's usage.
 type Account struct {
 	Offer  *Offer // nil: its prices are unknown
 	GB     float64
-	Usage  bucketinfo.Usage
+	Usage  honeyant.BucketUsage
 	Linked bool
 }
 

@@ -21,7 +21,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // sshdPath returns the system's OpenSSH server, "" if there is none. Like all who start it we
@@ -88,7 +88,7 @@ func (d *privateSSHD) prepare() error {
 	if err != nil {
 		return err
 	}
-	if d.port, err = freeport.Port(); err != nil {
+	if d.port, err = socket.FreePort(); err != nil {
 		return err
 	}
 	if me.Uid == "0" {

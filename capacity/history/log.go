@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/capacity/bench"
 	"github.com/honeyant/honeyant/internal/fsutil"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
 )
 
 // suffix of the files of a history.
@@ -52,7 +51,7 @@ func Append(ctx context.Context, dir string, run *bench.Run) error {
 		return honeyant.E(op, kindOf(err), dir, err)
 	}
 	path := FileOf(dir, run.Host)
-	release, err := lockfile.Take(ctx, path)
+	release, err := fsutil.TakeLock(ctx, path)
 	if err != nil && ctx.Err() != nil {
 		return honeyant.E(op, honeyant.Unavailable, path, fmt.Errorf("another program holds the history: %w", err))
 	} else if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/capacity/bench"
 	"github.com/honeyant/honeyant/capacity/history"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 func aRun(host, id string, began time.Time, results ...bench.Result) *bench.Run {
@@ -176,7 +176,7 @@ func TestAppendersDoNotMix(t *testing.T) {
 func TestAppendGivesUpOnALockedFile(t *testing.T) {
 	dir := t.TempDir()
 	mustAppend(t, dir, aRun("m", "1", day(1)))
-	release, err := lockfile.Take(t.Context(), history.FileOf(dir, aRun("m", "", day(1)).Host))
+	release, err := fsutil.TakeLock(t.Context(), history.FileOf(dir, aRun("m", "", day(1)).Host))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/capacity/bench"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/rpc"
 )
 
@@ -79,7 +79,7 @@ func TestMeasureAWay(t *testing.T) {
 }
 
 func TestUnreachableNodeIsLeftOut(t *testing.T) {
-	addr := freeport.For(t, "127.0.0.1")
+	addr := socket.FreeAddressFor(t, "127.0.0.1")
 	results, skipped, err := way(addr).run(t.Context())
 	if err != nil || len(results) != 0 || len(skipped) != 8 {
 		t.Errorf("%d results, skipped %+v, %v", len(results), skipped, err)

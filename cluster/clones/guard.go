@@ -26,7 +26,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 const (
@@ -79,20 +79,20 @@ type Guard struct {
 // member is the instance that counts for a node.
 type member struct {
 	instance uint64       // 0: an older program
-	heard    atomic.Int64 // the instant.Time of its last bytes
+	heard    atomic.Int64 // the syncx.Instant of its last bytes
 	replaced atomic.Bool  // by another instance
 	host     string       // where its line comes from, if it is behind NAT
 	conns    map[*conn]struct{}
 	rivals   map[uint64]*rival
 
-	successor uint64       // the instance that was last told that this one is gone
-	missed    instant.Time // when
+	successor uint64        // the instance that was last told that this one is gone
+	missed    syncx.Instant // when
 }
 
 // rival is another instance of the same node.
 type rival struct {
 	host        string
-	first, last instant.Time
+	first, last syncx.Instant
 	other       string // the member's address, once both are known to live
 }
 
@@ -141,7 +141,7 @@ func (g *Guard) seat(node honeyant.NodeID, instance uint64) *member {
 		}
 	}
 	m := &member{instance: instance, conns: map[*conn]struct{}{}, rivals: map[uint64]*rival{}}
-	m.heard.Store(int64(instant.Now()))
+	m.heard.Store(int64(syncx.NowInstant()))
 	g.nodes[node] = m
 	return m
 }
@@ -196,14 +196,14 @@ func (g *Guard) judge(ctx context.Context, node honeyant.NodeID, instance uint64
 	case m == nil:
 		return answer{Verdict: free}
 	case m.gone(instance):
-		m.successor, m.missed = instance, instant.Now()
+		m.successor, m.missed = instance, syncx.NowInstant()
 		return answer{Verdict: free}
 	}
 	if m.instance == instance {
 		return answer{Verdict: free}
 	}
 	r := m.note(instance, host)
-	if !answers && instant.Time(m.heard.Load()) < r.first.Add(inFlight) {
+	if !answers && syncx.Instant(m.heard.Load()) < r.first.Add(inFlight) {
 		return answer{Verdict: undecided}
 	}
 	known := r.other != ""
@@ -217,7 +217,7 @@ func (g *Guard) judge(ctx context.Context, node honeyant.NodeID, instance uint64
 // gone reports whether the member gives way to an instance. An upgrade or a rollback changes the
 // number of a daemon that only restarts, and must not wait: then its connections count.
 func (m *member) gone(instance uint64) bool {
-	if instant.Time(m.heard.Load()).Age() >= Grace {
+	if syncx.Instant(m.heard.Load()).Age() >= Grace {
 		return true
 	}
 	if m.instance != 0 && instance != 0 {
@@ -246,8 +246,8 @@ func (m *member) behindNAT() string {
 // note books an attempt of a rival. One beyond mostRivals is refused like them, but not remembered.
 func (m *member) note(instance uint64, host string) *rival {
 	maps.DeleteFunc(m.rivals, func(_ uint64, r *rival) bool { return r.last.Age() >= remembered })
-	r := cmp.Or(m.rivals[instance], &rival{first: instant.Now()})
-	r.host, r.last = host, instant.Now()
+	r := cmp.Or(m.rivals[instance], &rival{first: syncx.NowInstant()})
+	r.host, r.last = host, syncx.NowInstant()
 	if len(m.rivals) < mostRivals {
 		m.rivals[instance] = r
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // Port is a node's one port.
@@ -114,7 +114,7 @@ func (c *conn) enter(displace bool) {
 	}
 	c.member = g.seat(node, instance)
 	c.member.conns[c] = struct{}{}
-	c.member.heard.Store(int64(instant.Now()))
+	c.member.heard.Store(int64(syncx.NowInstant()))
 	if c.proto == rpc.ProtoRelay { // other connections may come through a relay
 		c.member.host = hostOf(c)
 	}
@@ -155,7 +155,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 	n, err := c.Conn.Read(p)
 	if n > 0 {
-		c.member.heard.Store(int64(instant.Now()))
+		c.member.heard.Store(int64(syncx.NowInstant()))
 	}
 	return n, err
 }

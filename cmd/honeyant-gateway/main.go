@@ -14,7 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/internal/host/diskspace/ephemeral"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/internal/host/sandbox"
 )
 
@@ -77,7 +77,7 @@ func refuseEphemeral(cmd *cobra.Command, _ []string) error {
 		if !cmd.Flags().Changed(name) {
 			continue
 		}
-		if err := ephemeral.Refuse(cmd.Flag(name).Value.String()); err != nil {
+		if err := diskspace.RefuseEphemeral(cmd.Flag(name).Value.String()); err != nil {
 			return command.Usagef("--%s: %v", name, err)
 		}
 	}

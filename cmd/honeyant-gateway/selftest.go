@@ -23,7 +23,7 @@ import (
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/gateway/graceful"
 	"github.com/honeyant/honeyant/gateway/selftest"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // selftestFlags are what selftest asks.
@@ -208,7 +208,7 @@ func startOwn(ctx context.Context, dir, program string, flags selftestFlags, con
 		kind = flags.print
 	}
 	var err error
-	if config.Listen, err = freeport.Address("127.0.0.1"); err != nil {
+	if config.Listen, err = socket.FreeAddress("127.0.0.1"); err != nil {
 		return nil, err
 	}
 	text, err := selftest.Config(kind, config)

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 )
 
 func newDashboard(o *options) *cobra.Command {
@@ -33,7 +33,7 @@ func newDashboard(o *options) *cobra.Command {
 			if err := o.client().Ping(cmd.Context()); err != nil {
 				return err
 			}
-			d := &dashboard.Server{Ask: o.client().Call, Token: rand.Text(), Place: rand.Text()}
+			d := &webui.Server{Ask: o.client().Call, Token: rand.Text(), Place: rand.Text()}
 			url := fmt.Sprintf("http://%s/?token=%s", ln.Addr(), d.Token)
 			if o.json {
 				err = command.PrintJSON(os.Stdout, map[string]string{"url": url})
@@ -45,7 +45,7 @@ func newDashboard(o *options) *cobra.Command {
 				return err
 			}
 			if open {
-				file, err := dashboard.OpenBrowser(url)
+				file, err := webui.OpenBrowser(url)
 				defer os.Remove(file)
 				if err != nil {
 					return err

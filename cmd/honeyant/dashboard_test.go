@@ -25,13 +25,13 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
 // board is a dashboard over a daemon that answers what it is told to.
-func board(answers map[string]any) *dashboard.Server {
-	return &dashboard.Server{Token: "SECRET", Place: "PLACE", Ask: func(_ context.Context, method string, _, result any) error {
+func board(answers map[string]any) *webui.Server {
+	return &webui.Server{Token: "SECRET", Place: "PLACE", Ask: func(_ context.Context, method string, _, result any) error {
 		answer, ok := answers[method]
 		if !ok {
 			return &honeyant.Error{Kind: honeyant.Unavailable, Err: errors.New("no daemon answers")}
@@ -117,7 +117,7 @@ func TestDashboardEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	asked := make(chan struct{})
-	d := &dashboard.Server{Token: "SECRET", Place: "PLACE", Ask: func(ctx context.Context, _ string, _, _ any) error {
+	d := &webui.Server{Token: "SECRET", Place: "PLACE", Ask: func(ctx context.Context, _ string, _, _ any) error {
 		close(asked)
 		<-ctx.Done()
 		return ctx.Err()

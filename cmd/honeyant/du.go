@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 )
 
 const shownFolders = 20
@@ -37,7 +37,7 @@ func newDu(o *options) *cobra.Command {
 			if err := o.client().Call(cmd.Context(), "du.start", handlers.PathRequest{Path: at}, &begun); err != nil {
 				return err
 			}
-			var f dashboard.Folders
+			var f webui.Folders
 			if err := o.console().AwaitJob(cmd.Context(), begun.Job, &f); err != nil {
 				return err
 			}
@@ -53,7 +53,7 @@ func newDu(o *options) *cobra.Command {
 	}
 }
 
-func showFolders(w io.Writer, f dashboard.Folders) {
+func showFolders(w io.Writer, f webui.Folders) {
 	var rows [][]string
 	for _, one := range f.Largest[:min(len(f.Largest), shownFolders)] {
 		rows = append(rows, []string{human.Size(int64(one.Bytes)), strconv.FormatUint(one.Files, 10), parse.UnescapePath(one.Path)})

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 )
 
 func TestFoldersAndEventsInATerminal(t *testing.T) {
 	var out strings.Builder
-	showFolders(&out, dashboard.Folders{TrashBytes: 2 << 20, SnapshotBytes: 3 << 30,
-		Largest: []dashboard.Folder{{Path: "/srv/colony", Bytes: 5 << 30, Files: 12}, {Path: "/srv/colony/\x1b[2J", Bytes: 1 << 30, Files: 1}}})
+	showFolders(&out, webui.Folders{TrashBytes: 2 << 20, SnapshotBytes: 3 << 30,
+		Largest: []webui.Folder{{Path: "/srv/colony", Bytes: 5 << 30, Files: 12}, {Path: "/srv/colony/\x1b[2J", Bytes: 1 << 30, Files: 1}}})
 	noon := time.Date(2027, 1, 2, 12, 0, 0, 0, time.Local)
 	showEvents(&out, handlers.EventRecord{Dropped: noon.Add(-time.Hour),
 		Events: []handlers.Event{{At: noon.Add(time.Hour), Kind: handlers.EventOver, Text: "n2 is back."}, {At: noon, Kind: "warning", Text: "n2 is down."}}})

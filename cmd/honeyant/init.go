@@ -16,7 +16,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/host/diskspace/ephemeral"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse/saved"
 )
@@ -40,7 +40,7 @@ func (p *placeFlags) add(c *cobra.Command) {
 
 func (p *placeFlags) place(dir string) (daemon.Place, error) {
 	place := daemon.Place{Dir: dir, Name: p.name, Listen: p.listen, Advertise: p.advertise, Zone: p.zone, KeyFile: p.keyFile}
-	if err := ephemeral.Refuse(dir); err != nil {
+	if err := diskspace.RefuseEphemeral(dir); err != nil {
 		return place, command.Usage(err)
 	}
 	for _, s := range []struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/diskkey"
-	"github.com/honeyant/honeyant/internal/host/diskspace/ephemeral"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
 
@@ -37,7 +37,7 @@ func keyCreate(o *options) *cobra.Command {
 }
 
 func writeKey(path, text string) error {
-	if err := ephemeral.Refuse(path); err != nil {
+	if err := diskspace.RefuseEphemeral(path); err != nil {
 		return command.Usage(err)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/diskkey"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 )
 
 func TestALockedMachineSaysSoOnEveryScreen(t *testing.T) {
@@ -51,7 +51,7 @@ func TestALockedMachineSaysSoOnEveryScreen(t *testing.T) {
 		}
 		page, ask := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/p/status", nil)
 		ask.AddCookie(&http.Cookie{Name: "honeyant", Value: "t"})
-		(&dashboard.Server{Ask: api.NewClient(dir).Call, Token: "t", Place: "p"}).Handler().ServeHTTP(page, ask)
+		(&webui.Server{Ask: api.NewClient(dir).Call, Token: "t", Place: "p"}).Handler().ServeHTTP(page, ask)
 		if !strings.Contains(page.Body.String(), try.want) {
 			t.Errorf("an open dashboard gets %s", page.Body)
 		}

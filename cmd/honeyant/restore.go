@@ -25,7 +25,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
-	"github.com/honeyant/honeyant/internal/fsutil/filename"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/loss"
 	"github.com/honeyant/honeyant/internal/parse"
@@ -204,7 +204,7 @@ func printRestored(r *daemon.RestoreReply, wanted string) {
 	switch {
 	case r.Before != "":
 		command.Printf(os.Stdout, "The replaced version is in snapshot %s.\n", r.Before)
-	case at == afterJSON(filename.WithSuffix(wanted, "@"+r.Snapshot)):
+	case at == afterJSON(fsutil.NameWithSuffix(wanted, "@"+r.Snapshot)):
 		command.Printf(os.Stdout, "The current version is unchanged. To replace it:\n  honeyant restore %s@%s --yes\n", wanted, r.Snapshot)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/provision/cloud/cloudtest"
 )
 
@@ -53,10 +53,10 @@ func eachSaving(t *testing.T, test func(t *testing.T, save func(name, text strin
 
 // A token that is understood gets as far as the network, where nobody answers.
 func TestJoinReadsATokenAsItWasSaved(t *testing.T) {
-	token, nobody := cluster.NewToken([32]byte{1}).String(), freeport.For(t, "127.0.0.1")
+	token, nobody := cluster.NewToken([32]byte{1}).String(), socket.FreeAddressFor(t, "127.0.0.1")
 	join := func(t *testing.T, value string, want int) {
 		t.Helper()
-		if _, code := output(t, "join", nobody, "--token", value, "--listen", freeport.For(t, "127.0.0.1"), "--advertise", "127.0.0.1:1"); code != want {
+		if _, code := output(t, "join", nobody, "--token", value, "--listen", socket.FreeAddressFor(t, "127.0.0.1"), "--advertise", "127.0.0.1:1"); code != want {
 			t.Errorf("exit code %d, want %d", code, want)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/provision/cloud"
 	"github.com/honeyant/honeyant/provision/cloud/cloudtest"
 )
@@ -187,7 +187,7 @@ func TestAVMJoinsAndLeaves(t *testing.T) {
 	}
 	dir := alone(t)
 	t.Setenv("HOME", dir)
-	here, there := freeport.For(t, "127.0.0.1"), freeport.For(t, "127.0.0.1")
+	here, there := socket.FreeAddressFor(t, "127.0.0.1"), socket.FreeAddressFor(t, "127.0.0.1")
 	if _, err := daemon.Init(t.Context(), daemon.Place{Dir: dir, Name: "first", Listen: here, Capacity: 64 << 20}); err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 func TestStatusNamesLaptopsKeysAndPlainDisks(t *testing.T) {
@@ -51,7 +51,7 @@ func TestANewScheduleIsShown(t *testing.T) {
 // The settings are written before anybody is asked.
 func TestJoinAsALaptop(t *testing.T) {
 	dir := alone(t)
-	output(t, "join", freeport.For(t, "127.0.0.1"), "--token", cluster.NewToken([32]byte{1}).String(), "--laptop", "--advertise", "127.0.0.1:1")
+	output(t, "join", socket.FreeAddressFor(t, "127.0.0.1"), "--token", cluster.NewToken([32]byte{1}).String(), "--laptop", "--advertise", "127.0.0.1:1")
 	if c, err := config.Load(dir); err != nil || c.Zone != "laptop" || len(c.Stores) != 0 {
 		t.Errorf("%+v, %v", c, err)
 	}

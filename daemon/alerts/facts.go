@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/internal/host/diskspace"
-	"github.com/honeyant/honeyant/internal/host/diskspace/kubelet"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -85,7 +84,7 @@ func ReadFacts(dir string) Facts {
 	if syscall.Statfs(dir, &fs) == nil {
 		f.DiskLow = int64(fs.Bavail) * int64(fs.Bsize)
 		f.DiskAll = int64(fs.Blocks-fs.Bfree)*int64(fs.Bsize) + f.DiskLow // as df reckons: without what only root may use
-		f.DiskNeeds = kubelet.Here.Needs(dir, int64(fs.Blocks)*int64(fs.Bsize))
+		f.DiskNeeds = diskspace.LocalKubelet.Needs(dir, int64(fs.Blocks)*int64(fs.Bsize))
 	}
 	return f
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/capacity/advice"
-	"github.com/honeyant/honeyant/internal/bucketinfo"
 )
 
 // Bucket is a bucket that the colony uses as a store. A linked one has only Name and Cost.
@@ -25,7 +24,7 @@ type Bucket struct {
 	Unconfirmed         bool               // old objects are kept after a restore or promotion
 	Cost                *advice.BucketCost // of this month; nil without prices
 	Lasting             *advice.BucketCost // of a month, once the pace has had its effect; may be nil
-	Holdings            bucketinfo.Holdings
+	Holdings            honeyant.BucketHoldings
 	Clock               time.Time // its server's time now; zero: not known
 }
 

@@ -6,16 +6,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/internal/bucketinfo"
 )
 
 func TestBudgetNamesChurnOnlyIfItMatters(t *testing.T) {
 	dollars := func(n float64) *advice.BucketCost {
 		return &advice.BucketCost{Total: advice.Money{Amount: n, Currency: "USD"}}
 	}
-	held := bucketinfo.Holdings{ReplacedPerDay: 2e9, Churn: bucketinfo.Churn{Path: "/db", Policy: "bucket"}}
+	held := honeyant.BucketHoldings{ReplacedPerDay: 2e9, Churn: honeyant.BucketChurn{Path: "/db", Policy: "bucket"}}
 	for lasting, named := range map[float64]bool{1: false, 30: true} {
 		s := &alerts.Snapshot{Now: time.Now(), Buckets: []alerts.Bucket{
 			{Name: "large", Cost: dollars(50)}, {Name: "busy", Cost: dollars(0), Lasting: dollars(lasting), Holdings: held}}}

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/bucketinfo"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -109,7 +108,7 @@ func (s *churnSearch) add(one sample) {
 
 // Look counts what has died, if that is due. The search is done once that explains a good part of
 // the bytes that are replaced each day, or has lasted too long; then the result may be zero.
-func (s *churnSearch) Look(ctx context.Context, d meta.Doer, perDay int64) (found bucketinfo.Churn, done bool, _ error) {
+func (s *churnSearch) Look(ctx context.Context, d meta.Doer, perDay int64) (found honeyant.BucketChurn, done bool, _ error) {
 	passed := time.Since(s.began)
 	if passed < s.wait {
 		return found, false, nil
@@ -126,7 +125,7 @@ func (s *churnSearch) Look(ctx context.Context, d meta.Doer, perDay int64) (foun
 		return found, passed > giveUp || len(s.samples) == 0, nil
 	}
 	most := s.culprit(total)
-	return bucketinfo.Churn{Path: most.dir, Policy: most.key, Often: passed < often}, true, nil
+	return honeyant.BucketChurn{Path: most.dir, Policy: most.key, Often: passed < often}, true, nil
 }
 
 func (s *churnSearch) countDead(ctx context.Context, d meta.Doer) (failure error) {

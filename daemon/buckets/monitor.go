@@ -9,7 +9,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -68,7 +67,7 @@ func (l Ledger) at(m *honeyant.Map, id honeyant.StoreID, now time.Time) Account 
 func (t *Table) Run(ctx context.Context) {
 	for wait.For(ctx, reportEvery) == nil {
 		err := t.reportReads(ctx)
-		if rights.IsClient(t.o.Map(), t.o.Self) {
+		if honeyant.IsClient(t.o.Map(), t.o.Self) {
 			continue // other nodes reach the buckets for it
 		}
 		for _, id := range t.o.Map().Buckets() {

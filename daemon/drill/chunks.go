@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -155,7 +155,7 @@ func (c *check) findPage(ctx context.Context, all []sought, lists listings) erro
 				}
 			}
 		}
-		group.Go(defect.Guard(ctx, func() (err error) {
+		group.Go(worker.Guard(ctx, func() (err error) {
 			if s.read {
 				if err := reading.Take(ctx); err != nil {
 					return err

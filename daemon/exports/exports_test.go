@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/nfs"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 func must(t *testing.T, err error) {
@@ -56,7 +56,7 @@ func listen(t *testing.T, address string) net.Listener {
 
 func TestExportComesBackUntilRemoved(t *testing.T) {
 	table, fs := newTable(t)
-	e := api.Export{Protocol: NFS, Path: "/m/a", To: []string{"127.0.0.1/24"}, Listen: freeport.For(t, "127.0.20.49")}
+	e := api.Export{Protocol: NFS, Path: "/m/a", To: []string{"127.0.0.1/24"}, Listen: socket.FreeAddressFor(t, "127.0.20.49")}
 	for _, e.ReadOnly = range []bool{false, true} {
 		_, err := table.Add(t.Context(), e)
 		must(t, err)
@@ -157,7 +157,7 @@ func TestExportThatIsNotServedStaysClosed(t *testing.T) {
 	must(t, fs.Mkdir("a/tls"))
 	a, err := fs.Stat("a/tls")
 	must(t, err)
-	e := api.Export{Protocol: NFS, Path: "/m/a", To: []string{"127.0.0.0/8"}, Listen: freeport.For(t, "127.0.20.49"), AnyPort: true}
+	e := api.Export{Protocol: NFS, Path: "/m/a", To: []string{"127.0.0.0/8"}, Listen: socket.FreeAddressFor(t, "127.0.20.49"), AnyPort: true}
 	table.entries = []entry{{Root: a.Ino, Export: api.Export{Protocol: NFS, Name: "/a/tls", Listen: e.Listen, TLSCert: "missing"}}}
 	_, err = table.Add(t.Context(), e)
 	must(t, err)

@@ -21,7 +21,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/transfer"
 	"github.com/honeyant/honeyant/internal/seedtest"
-	"github.com/honeyant/honeyant/internal/seedtest/odd"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/meta/record"
@@ -176,7 +175,7 @@ func TestATreeKeepsWhatItHad(t *testing.T) {
 	var names []string
 	chance := rand.New(rand.NewPCG(1, 2))
 	for range pageEntries + 1 {
-		names = append(names, odd.Bytes.Name(chance, honeyant.MaxName))
+		names = append(names, seedtest.OddBytes.Name(chance, honeyant.MaxName))
 		p.make(many, names[len(names)-1], honeyant.ModeFifo|0o600)
 	}
 	for _, name := range []string{"user.colour", "user.honeyant.s3.lifecycle", "user.honeyant.s3.policy"} {

@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/kv/pebblekv"
-	"github.com/honeyant/honeyant/internal/kv/pebblekv/cryptfs"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -45,7 +44,7 @@ func NewScratch() (*Scratch, error) {
 	key, _ := diskkey.Generate()
 	db, err := pebblekv.Open(dir, pebblekv.Options{
 		CacheBytes: cacheBytes, MemtableBytes: memtableBytes,
-		FS: cryptfs.Wrap(vfs.Default, key), Log: slog.New(slog.DiscardHandler),
+		FS: pebblekv.EncryptFS(vfs.Default, key), Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))

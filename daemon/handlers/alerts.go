@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/internal/rights"
 )
 
 // AlertChange changes the alert settings.
@@ -33,7 +33,7 @@ func (ac *alertCommands) listAlerts(ctx context.Context, _ api.None) (alerts.Rep
 		return alerts.Report{}, err
 	}
 	r, err := w.Report(ctx)
-	if rights.IsClient(ac.roster.known(), callerOf(ctx)) {
+	if honeyant.IsClient(ac.roster.known(), callerOf(ctx)) {
 		hideHostedAlerts(&r)
 		for i := range r.Ways { // even a host's name may be all that it takes to post there
 			way := &r.Ways[i]

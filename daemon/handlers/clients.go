@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/rights"
 )
 
 // clientReads are the leader's commands that change nothing and tell no secret.
@@ -52,7 +51,7 @@ func clientMay(client honeyant.NodeID, name string, params json.RawMessage) bool
 
 // bucketNames returns the buckets with their names at least. A client may not read their settings.
 func (pc *policyCommands) bucketNames(ctx context.Context) (names buckets.Configs, _ error) {
-	if !rights.IsClient(pc.known(), pc.self) {
+	if !honeyant.IsClient(pc.known(), pc.self) {
 		return bucketConfigs(ctx, pc.meta, pc.level())
 	}
 	var stores []api.StoreStatus

@@ -6,7 +6,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 )
 
 // stuckAfter is how many steps in a row a job must fail before status names it.
@@ -19,7 +18,7 @@ var lastingKinds = []honeyant.Kind{honeyant.Internal, honeyant.Corrupt, honeyant
 var selfReporting = []string{"backup", "drill", "bucket"}
 
 // defectsOf returns the recent defects, and the jobs that keep failing in a way that will last.
-func defectsOf(list *defect.List, jobs []worker.Status) (all []alerts.Defect) {
+func defectsOf(list *worker.Defects, jobs []worker.Status) (all []alerts.Defect) {
 	for _, d := range list.Recent() {
 		all = append(all, alerts.Defect{Work: d.Work, Cause: d.Cause})
 	}

@@ -13,13 +13,12 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 )
 
 func TestDefectsAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := relayOf(1, 1, nil)
-		leader.defects = defect.NewList(slog.New(slog.DiscardHandler))
+		leader.defects = worker.NewDefects(slog.New(slog.DiscardHandler))
 		leader.methods["who"] = func(context.Context, json.RawMessage) (any, error) { panic("a bug") }
 		wantError(t, relayOf(2, 1, leader).ask(t.Context(), "who", nil, nil), honeyant.Internal, "a bug")
 
@@ -31,7 +30,7 @@ func TestDefectsAreNamed(t *testing.T) {
 			"waits":  func() error { return honeyant.Unavailable },
 		} {
 			run := func(context.Context, *worker.Pace) (bool, error) { return false, step() }
-			if err := jobs.Start(defect.With(t.Context(), leader.defects), worker.Job{Name: name, Run: run}); err != nil {
+			if err := jobs.Start(worker.WithDefects(t.Context(), leader.defects), worker.Job{Name: name, Run: run}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -18,9 +18,8 @@ import (
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -72,7 +71,7 @@ type eventCommands struct {
 }
 
 // list adds the last alerts, which are all that a colony below the record's level has.
-func (ec *eventCommands) list(ctx context.Context, q dashboard.Question) (EventRecord, error) {
+func (ec *eventCommands) list(ctx context.Context, q webui.Question) (EventRecord, error) {
 	w, err := watcherOf(ec.leading)
 	if err != nil {
 		return EventRecord{}, err
@@ -82,20 +81,20 @@ func (ec *eventCommands) list(ctx context.Context, q dashboard.Question) (EventR
 		return EventRecord{}, err
 	}
 	r, err := ListEvents(ctx, ec.direct, time.Now(), alertEvents(report.Told)...)
-	if q.Limited || rights.IsClient(ec.known(), callerOf(ctx)) { // acts name users and their folders
+	if q.Limited || honeyant.IsClient(ec.known(), callerOf(ctx)) { // acts name users and their folders
 		r.Events = slices.DeleteFunc(r.Events, func(e Event) bool { return e.Kind == EventAct })
 	}
 	return r, err
 }
 
 // dashboardAct logs what a gateway says of an administrator, beside the gateway's own machine.
-func (a *auditor) dashboardAct(ctx context.Context, req dashboard.Act) (api.None, error) {
+func (a *auditor) dashboardAct(ctx context.Context, req webui.Act) (api.None, error) {
 	text := fmt.Sprintf("for %s (%s, at %s): %s: %s", req.User, req.From, req.Site, req.State, req.Text)
 	a.record(ctx, callerOf(ctx), &act{command: "dashboard", text: text}, nil)
 	event := req.User + " asked to " + req.Text + "."
 	switch req.State {
-	case dashboard.Done:
-	case dashboard.Failed:
+	case webui.Done:
+	case webui.Failed:
 		event += " That ended with an error."
 	default:
 		return api.None{}, nil

@@ -22,7 +22,7 @@ import (
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -41,17 +41,17 @@ const (
 // folderWalk is one count of a tree.
 type folderWalk struct {
 	state   meta.Doer
-	core    syncx.Turn         // of all walks; it is held for a slice of work and the rest after it
-	largest []dashboard.Folder // the largest first
+	core    syncx.Turn     // of all walks; it is held for a slice of work and the rest after it
+	largest []webui.Folder // the largest first
 	names   uint64
 	rested  time.Time
 	hasTurn bool
 }
 
 // run counts the tree at dir, whose path is at.
-func (w *folderWalk) run(ctx context.Context, dir honeyant.Ino, at string) (dashboard.Folder, error) {
+func (w *folderWalk) run(ctx context.Context, dir honeyant.Ino, at string) (webui.Folder, error) {
 	if err := w.takeTurn(ctx); err != nil {
-		return dashboard.Folder{}, err
+		return webui.Folder{}, err
 	}
 	defer w.giveTurn()
 	return w.count(ctx, dir, at, 0)
@@ -71,7 +71,7 @@ func (w *folderWalk) giveTurn() {
 }
 
 // count sums up a directory, and names it if it is among the largest. at is "" for a deep one.
-func (w *folderWalk) count(ctx context.Context, dir honeyant.Ino, at string, depth int) (sum dashboard.Folder, _ error) {
+func (w *folderWalk) count(ctx context.Context, dir honeyant.Ino, at string, depth int) (sum webui.Folder, _ error) {
 	op := &meta.ReadDir{Volume: honeyant.MainVolume, Dir: dir, Plus: true, Limit: walkBatch}
 	for more := depth < walkedDepth; more; {
 		below, goesOn, err := w.page(ctx, op, &sum)
@@ -106,7 +106,7 @@ type subfolder struct {
 }
 
 // page adds the next entries of a directory to sum, and moves op on.
-func (w *folderWalk) page(ctx context.Context, op *meta.ReadDir, sum *dashboard.Folder) (below []subfolder, more bool, _ error) {
+func (w *folderWalk) page(ctx context.Context, op *meta.ReadDir, sum *webui.Folder) (below []subfolder, more bool, _ error) {
 	if err := w.pace(ctx); err != nil {
 		return nil, false, err
 	}
@@ -145,8 +145,8 @@ func (w *folderWalk) pace(ctx context.Context) error {
 
 // rank puts a folder before the equally large ones inside it, so that each named one has a named
 // parent.
-func (w *folderWalk) rank(f dashboard.Folder) {
-	i, _ := slices.BinarySearchFunc(w.largest, f, func(a, b dashboard.Folder) int {
+func (w *folderWalk) rank(f webui.Folder) {
+	i, _ := slices.BinarySearchFunc(w.largest, f, func(a, b webui.Folder) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), strings.Compare(a.Path, b.Path))
 	})
 	w.largest = slices.Insert(w.largest, i, f)
@@ -161,12 +161,12 @@ type folderReport struct {
 	core  syncx.Turn // see folderWalk
 
 	mu   sync.Mutex // guards the rest
-	last dashboard.Folders
+	last webui.Folders
 	due  time.Time
 }
 
 // measure counts the tree at a path from the volume's root.
-func (fr *folderReport) measure(ctx context.Context, at string) (f dashboard.Folders, err error) {
+func (fr *folderReport) measure(ctx context.Context, at string) (f webui.Folders, err error) {
 	w := &folderWalk{state: applied{fr.state}, core: fr.core}
 	top, dir := path.Clean("/"+at), honeyant.RootIno
 	for name := range strings.FieldsFuncSeq(parse.UnescapePath(top), func(r rune) bool { return r == '/' }) {
@@ -186,7 +186,7 @@ func (fr *folderReport) measure(ctx context.Context, at string) (f dashboard.Fol
 	if _, err := w.run(ctx, dir, top); err != nil {
 		return f, err
 	}
-	f = dashboard.Folders{Largest: w.largest, Counted: time.Now()}
+	f = webui.Folders{Largest: w.largest, Counted: time.Now()}
 	err = fr.addKept(ctx, &f)
 	return f, err
 }
@@ -197,13 +197,13 @@ type foldersRequest struct {
 	Root string `json:"root"` // the caller's mount, for errors
 }
 
-func (fr *folderReport) du(ctx context.Context, req foldersRequest) (dashboard.Folders, error) {
+func (fr *folderReport) du(ctx context.Context, req foldersRequest) (webui.Folders, error) {
 	f, err := fr.measure(ctx, req.Path)
 	return f, mountedAt(req.Root, err)
 }
 
 // addKept tells what the trash and the snapshots hold. It reads counters only.
-func (fr *folderReport) addKept(ctx context.Context, f *dashboard.Folders) error {
+func (fr *folderReport) addKept(ctx context.Context, f *webui.Folders) error {
 	bin, err := fr.trash.bin().Status()
 	if err != nil {
 		return err
@@ -217,7 +217,7 @@ func (fr *folderReport) addKept(ctx context.Context, f *dashboard.Folders) error
 }
 
 // latest answers at once with the last count of the volume, and starts the next one if it is due.
-func (fr *folderReport) latest(ctx context.Context, q dashboard.Question) (dashboard.Folders, error) {
+func (fr *folderReport) latest(ctx context.Context, q webui.Question) (webui.Folders, error) {
 	fr.mu.Lock()
 	f := fr.last
 	f.Counting = !time.Now().Before(fr.due)
@@ -230,7 +230,7 @@ func (fr *folderReport) latest(ctx context.Context, q dashboard.Question) (dashb
 		return f, err
 	}
 	f.Limited = q.Limited
-	f.Largest = slices.DeleteFunc(append([]dashboard.Folder{}, f.Largest...), func(one dashboard.Folder) bool {
+	f.Largest = slices.DeleteFunc(append([]webui.Folder{}, f.Largest...), func(one webui.Folder) bool {
 		return q.Limited && one.Path != "/"
 	})
 	err = fr.addKept(ctx, &f)
@@ -244,7 +244,7 @@ func (fr *folderReport) recount(ctx context.Context) (any, error) {
 		return nil, err
 	}
 	if err != nil {
-		f = dashboard.Folders{Problem: honeyant.Plain(err)}
+		f = webui.Folders{Problem: honeyant.Plain(err)}
 	}
 	fr.mu.Lock()
 	defer fr.mu.Unlock()

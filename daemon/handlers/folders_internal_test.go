@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -45,7 +45,7 @@ func TestAMillionFilesAreCountedAtABoundedCost(t *testing.T) {
 		tree, began := &wideTree{}, time.Now()
 		w := &folderWalk{state: tree, core: syncx.New(1)}
 		sum, err := w.run(t.Context(), honeyant.RootIno, "/")
-		if want := (dashboard.Folder{Path: "/", Bytes: 500_000_000, Files: 999_000}); err != nil || sum != want || w.largest[0] != want {
+		if want := (webui.Folder{Path: "/", Bytes: 500_000_000, Files: 999_000}); err != nil || sum != want || w.largest[0] != want {
 			t.Fatalf("%+v, %v", sum, err)
 		}
 		if len(w.largest) != namedFolders || w.largest[1].Path != "/1000" || w.largest[namedFolders-1].Path != "/802" || tree.pages != 4000 {
@@ -111,11 +111,11 @@ func TestFoldersCountWhatFilesHold(t *testing.T) {
 		fr := foldersOf(r)
 		f, err := fr.measure(r.ctx, "/")
 		r.ok(f, err)
-		want := []dashboard.Folder{{Path: "/", Bytes: 13001, Files: 5}}
+		want := []webui.Folder{{Path: "/", Bytes: 13001, Files: 5}}
 		for at := "/a"; len(want) <= namedDepth; at = path.Join(at, "b") {
-			want = append(want, dashboard.Folder{Path: at, Bytes: 9000, Files: 1})
+			want = append(want, webui.Folder{Path: at, Bytes: 9000, Files: 1})
 		}
-		want = append(want, dashboard.Folder{Path: "/links", Bytes: 4000, Files: 3}, dashboard.Folder{Path: "/odd\x00ff", Bytes: 1, Files: 1})
+		want = append(want, webui.Folder{Path: "/links", Bytes: 4000, Files: 3}, webui.Folder{Path: "/odd\x00ff", Bytes: 1, Files: 1})
 		if !slices.Equal(f.Largest, want) {
 			t.Errorf("%+v, want %+v", f.Largest, want)
 		}
@@ -136,9 +136,9 @@ func TestWhoeverMayOnlyLookLearnsNoFoldersName(t *testing.T) {
 		r.put("anna/f", make([]byte, 9000))
 		fr := foldersOf(r)
 		r.ok(fr.recount(r.ctx))
-		f, err := fr.latest(r.ctx, dashboard.Question{Limited: true})
+		f, err := fr.latest(r.ctx, webui.Question{Limited: true})
 		r.ok(f, err)
-		if want := []dashboard.Folder{{Path: "/", Bytes: 9000, Files: 1}}; !slices.Equal(f.Largest, want) {
+		if want := []webui.Folder{{Path: "/", Bytes: 9000, Files: 1}}; !slices.Equal(f.Largest, want) {
 			t.Errorf("%+v", f.Largest)
 		}
 	})
@@ -148,7 +148,7 @@ func TestAPageThatPollsStartsFewCounts(t *testing.T) {
 	withRig(t, func(r *rig) {
 		fr, counts := foldersOf(r), map[time.Time]bool{}
 		for range 300 {
-			f, err := fr.latest(r.ctx, dashboard.Question{})
+			f, err := fr.latest(r.ctx, webui.Question{})
 			r.ok(f, err)
 			counts[f.Counted] = true
 			time.Sleep(time.Second)

@@ -10,10 +10,9 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/job"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 )
 
 // MethodAdmin forwards a command to the leader.
@@ -41,7 +40,7 @@ type relay struct {
 	known     func() *honeyant.Map
 	leads     func() bool
 	leaderNow func() honeyant.NodeID
-	defects   *defect.List
+	defects   *worker.Defects
 }
 
 type callingNodeKey struct{}
@@ -60,7 +59,7 @@ func callerOf(ctx context.Context) honeyant.NodeID {
 // run runs a command on this node, which leads.
 func (r *relay) run(ctx context.Context, caller honeyant.NodeID, name string, params json.RawMessage) (any, error) {
 	ctx = withCaller(ctx, caller)
-	return job.Run(defect.With(ctx, r.defects), name, func(ctx context.Context) (any, error) { return r.methods[name](ctx, params) })
+	return job.Run(worker.WithDefects(ctx, r.defects), name, func(ctx context.Context) (any, error) { return r.methods[name](ctx, params) })
 }
 
 // toLeader wraps a leader's method so that any node can serve it.
@@ -97,8 +96,8 @@ func (r *relay) serve(ctx context.Context, peer honeyant.NodeID, _ rpc.Method, r
 	if r.methods[f.name] == nil {
 		return nil, honeyant.E("node.Command", honeyant.Unsupported, f.name, errors.New("the leader does not know the command; is it older?"))
 	}
-	if rights.Limited(r.known(), peer) && !clientMay(peer, f.name, f.params) {
-		return nil, rights.Refusal("")
+	if honeyant.HasClientRights(r.known(), peer) && !clientMay(peer, f.name, f.params) {
+		return nil, honeyant.ClientRefusal("")
 	}
 	if !r.leads() {
 		return nil, errNewLeader(f.name)

@@ -18,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/maintenance"
 	"github.com/honeyant/honeyant/storage/placement"
@@ -56,7 +55,7 @@ type picture struct {
 type healthReporter struct {
 	dir          string
 	log          *slog.Logger
-	defects      *defect.List
+	defects      *worker.Defects
 	outAfter     time.Duration
 	reserve      *placement.ReserveSwitch
 	direct       meta.Doer // this node's own leader

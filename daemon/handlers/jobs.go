@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/human/errtext"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/job"
 )
 
@@ -69,7 +69,7 @@ func jobStatus(s job.Status) (j api.Job, err error) {
 		LeftSeconds: s.Left.Seconds(), Ended: !s.Ended.IsZero()}
 	switch {
 	case s.Err != nil:
-		j.Kind, j.Error = honeyant.KindOf(s.Err), cmp.Or(errtext.Of(s.Err), "it failed")
+		j.Kind, j.Error = honeyant.KindOf(s.Err), cmp.Or(human.ErrorText(s.Err), "it failed")
 	case j.Ended:
 		j.Result, err = json.Marshal(s.Result)
 	}

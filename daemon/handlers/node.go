@@ -34,7 +34,6 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/metaclient"
@@ -60,7 +59,7 @@ type Node struct {
 	Meta    *metaclient.Admin // operations, wherever the leader is
 
 	Leading Leading
-	Defects *defect.List
+	Defects *worker.Defects
 	Reserve *placement.ReserveSwitch // may be nil
 	Losses  *lossbook.Book
 	Mounts  Mounts

@@ -21,7 +21,6 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/parse"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
@@ -202,8 +201,8 @@ type serviceCommands struct {
 
 // find returns what a runner says of its directory in each report.
 func (sc *serviceCommands) find(ctx context.Context, req api.OwnerRequest) (failover.Place, error) {
-	if rights.IsClient(sc.known(), sc.self) { // fail-over ousts other machines
-		return failover.Place{}, rights.Refusal("a service with fail-over")
+	if honeyant.IsClient(sc.known(), sc.self) { // fail-over ousts other machines
+		return failover.Place{}, honeyant.ClientRefusal("a service with fail-over")
 	}
 	f, err := sc.owners.findTop(ctx, req)
 	if err != nil {

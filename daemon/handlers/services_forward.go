@@ -18,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/internal/parse"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -57,7 +56,7 @@ func (rl routeList) list(ctx context.Context, prefix string) (all []registry.Ent
 func (ls *leaderServices) owner(ctx context.Context, dir string) (honeyant.NodeID, error) {
 	ls.sought.Store(true)
 	found, err := meta.Do(ctx, ls.direct, &meta.GetOwner{Volume: honeyant.MainVolume, Path: dir})
-	if err != nil || found.Owner.Holder != failover.Holder || rights.Limited(ls.roster.known(), found.Owner.Node) {
+	if err != nil || found.Owner.Holder != failover.Holder || honeyant.HasClientRights(ls.roster.known(), found.Owner.Node) {
 		return 0, err
 	}
 	return found.Owner.Node, nil

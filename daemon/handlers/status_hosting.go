@@ -25,7 +25,6 @@ import (
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -246,7 +245,7 @@ func showHosted(ctx context.Context, s *api.Status, p *picture) {
 		}
 	}
 	slices.SortStableFunc(s.Services, func(a, b api.ServiceStatus) int { return cmp.Compare(a.Path, b.Path) })
-	if rights.IsClient(p.m, callerOf(ctx)) {
+	if honeyant.IsClient(p.m, callerOf(ctx)) {
 		hideHosted(s)
 	}
 }

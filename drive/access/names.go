@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/fsutil/filename"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -25,7 +25,7 @@ const (
 // Own reports whether a path leads through one of Honeyant's own names.
 func Own(name string) bool {
 	for part := range strings.SplitSeq(name, "/") {
-		if isStaged(part) || part == stateDir || strings.HasPrefix(part, filename.Restoring) || strings.Contains(part, Deleted) {
+		if isStaged(part) || part == stateDir || strings.HasPrefix(part, fsutil.Restoring) || strings.Contains(part, Deleted) {
 			return true
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/drive/users"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -46,7 +46,7 @@ func Protect(paths ...string) {
 // ProtectUsers keeps a users file from all doors, and the files of a command that changes it.
 func ProtectUsers(f *users.File) {
 	if _, known := protected.usersFiles.Load(f.Path()); !known {
-		Protect(f.Path(), RealPath(f.Path())+".new", RealPath(f.Path())+lockfile.Suffix)
+		Protect(f.Path(), RealPath(f.Path())+".new", RealPath(f.Path())+fsutil.LockSuffix)
 		protected.usersFiles.Store(f.Path(), true)
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
 
@@ -248,7 +248,7 @@ func change(path string, f func([]line) []line) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lockDeadline)
 	defer cancel()
-	release, err := lockfile.Take(ctx, target)
+	release, err := fsutil.TakeLock(ctx, target)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("another command has been changing %s for a minute; end it and try again", path)
 	} else if err != nil {

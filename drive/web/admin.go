@@ -21,7 +21,6 @@ import (
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/webdav"
 	"github.com/honeyant/honeyant/internal/webui"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
 )
 
 const (
@@ -74,15 +73,15 @@ func change[P any](describe func(P) string, do func(*adminCall, P) (any, error))
 			return nil, refuse(http.StatusBadRequest, "the gateway cannot read this request; reload the page")
 		}
 		text := describe(params)
-		if err := c.log(text, dashboard.Asked); err != nil {
+		if err := c.log(text, webui.Asked); err != nil {
 			return nil, refuse(http.StatusServiceUnavailable, "nothing was done, because the colony cannot log it: "+honeyant.Plain(err))
 		}
 		result, err := do(c, params)
-		state := dashboard.Done
+		state := webui.Done
 		if err != nil && adminStatus(err) < http.StatusInternalServerError {
-			state = dashboard.Refused
+			state = webui.Refused
 		} else if err != nil {
-			state = dashboard.Failed
+			state = webui.Failed
 		}
 		if err := c.log(text, state); err != nil {
 			c.by.Log.Warn("the leader has not logged the outcome of an act", "act", text, "error", err.Error())
@@ -96,7 +95,7 @@ func (c *adminCall) log(text, state string) error {
 	c.by.Log.Info("audit", "user", c.by.Name, "from", c.by.From, "site", c.address, "act", text, "state", state)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), logDeadline)
 	defer cancel()
-	act := dashboard.Act{User: c.by.Name, From: c.by.From, Site: c.address, Text: text, State: state}
+	act := webui.Act{User: c.by.Name, From: c.by.From, Site: c.address, Text: text, State: state}
 	return c.colony.Registry.Call(ctx, "audit.act", act, nil)
 }
 

@@ -24,7 +24,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/internal/parse"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 	"github.com/honeyant/honeyant/test/browser"
 )
 
@@ -88,7 +88,7 @@ func newActingColony(t *testing.T) *actingColony {
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if act, ok := params.(dashboard.Act); ok {
+		if act, ok := params.(webui.Act); ok {
 			params = act.State + " " + act.Text
 		}
 		c.calls = append(c.calls, fmt.Sprint(method, " ", params))

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/webui"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
 )
 
 // DashboardPath is the dashboard's address below the drive's. The dot keeps it clear of people's
@@ -51,7 +50,7 @@ func dashboardPage(acts, terminal bool) func() http.Handler {
 			style, script = joinAdminFiles("admin/*.css"), joinAdminFiles("admin/*.js")
 		}
 		return webui.Handler(strings.NewReplacer("<main>", `<main><nav id="gateway">`+links+"</nav>",
-			"</style>", style+"</style>", "</script>", script+"</script>").Replace(dashboard.Page))
+			"</style>", style+"</style>", "</script>", script+"</script>").Replace(webui.Page))
 	})
 }
 
@@ -79,10 +78,10 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, acts, terminal
 		w.WriteHeader(http.StatusFound)
 	case method == "":
 		dashboardPages[[2]bool{acts, terminal}]().ServeHTTP(w, r)
-	case dashboard.Shows(method) && acts:
+	case webui.Shows(method) && acts:
 		d.ask(r.Context(), w, method, nil)
-	case dashboard.Shows(method):
-		d.ask(r.Context(), w, method, dashboard.LimitedParams(method))
+	case webui.Shows(method):
+		d.ask(r.Context(), w, method, webui.LimitedParams(method))
 	default:
 		webui.Error(w, http.StatusNotFound, "the dashboard has no such page")
 	}
@@ -90,7 +89,7 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, acts, terminal
 
 // ask passes the daemon's answer on. Its errors have the key that the page expects.
 func (d *Dashboard) ask(ctx context.Context, w http.ResponseWriter, method string, params []byte) {
-	ctx, cancel := context.WithTimeout(ctx, dashboard.Deadline)
+	ctx, cancel := context.WithTimeout(ctx, webui.Deadline)
 	defer cancel()
 	resp, err := d.daemon.Do(ctx, http.MethodPost, "/v1/"+method, params)
 	if err != nil {

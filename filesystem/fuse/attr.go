@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fuse/kernelcache"
 	"github.com/honeyant/honeyant/filesystem/fuse/nudge"
-	"github.com/honeyant/honeyant/internal/syncx/lazy"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -146,7 +146,7 @@ const nudgeRefused = gofuse.Status(syscall.ECANCELED)
 
 // answerNudge answers the SETATTR of a nudge, which changes nothing.
 func (c *call) answerNudge(ino honeyant.Ino, out *gofuse.AttrOut) gofuse.Status {
-	ctx := lazy.WithTimeoutCause(c.ctx, nudgeDeadline, context.DeadlineExceeded)
+	ctx := syncx.LazyTimeoutCause(c.ctx, nudgeDeadline, context.DeadlineExceeded)
 	defer ctx.End()
 	a, err := c.fs.volume.GetAttr(ctx, ino)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fuse/kernelcache"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	periodic "github.com/honeyant/honeyant/internal/worker"
 )
@@ -91,7 +91,7 @@ func (b *boundFiles) start(tables *mountTables) (leave func()) {
 func (b *boundFiles) stir() { wait.Wake(b.stirred) }
 
 func (b *boundFiles) run(ctx context.Context, tables *mountTables) {
-	for stirred := instant.Now(); ; {
+	for stirred := syncx.NowInstant(); ; {
 		var idle <-chan time.Time
 		if b.review(ctx, tables) {
 			idle = periodic.After(reviewIdle)
@@ -99,7 +99,7 @@ func (b *boundFiles) run(ctx context.Context, tables *mountTables) {
 		if stirred.Age() > reviewFor {
 			select {
 			case <-b.stirred:
-				stirred = instant.Now()
+				stirred = syncx.NowInstant()
 			case <-idle:
 			case <-ctx.Done():
 			}
@@ -109,7 +109,7 @@ func (b *boundFiles) run(ctx context.Context, tables *mountTables) {
 		}
 		select {
 		case <-b.stirred:
-			stirred = instant.Now()
+			stirred = syncx.NowInstant()
 		default:
 		}
 	}
@@ -118,7 +118,7 @@ func (b *boundFiles) run(ctx context.Context, tables *mountTables) {
 // check pins the files of new mounts, without a request. It returns nil if it has no ration.
 func (b *boundFiles) check() *mountUse {
 	tables := b.tables.Load()
-	if tables == nil || instant.Time(b.rations.Load()).Age() < 0 {
+	if tables == nil || syncx.Instant(b.rations.Load()).Age() < 0 {
 		return nil
 	}
 	use, read := tables.quickly()
@@ -126,7 +126,7 @@ func (b *boundFiles) check() *mountUse {
 	if read {
 		charge *= readCharge
 	}
-	used := max(instant.Time(b.rations.Load()), instant.Now().Add(-checkBurst))
+	used := max(syncx.Instant(b.rations.Load()), syncx.NowInstant().Add(-checkBurst))
 	b.rations.Store(int64(used.Add(max(charge, checkCharge))))
 	b.pinFiles(use)
 	return use

@@ -9,12 +9,12 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/syncx/lazy"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // call is one request in progress. It is also the context for the request's work.
 type call struct {
-	lazy.Context
+	syncx.LazyContext
 	fs     *FS
 	ctx    context.Context // the call itself, or a child with a deadline
 	end    context.CancelFunc
@@ -40,8 +40,8 @@ func (fs *FS) begin(cancel <-chan struct{}, h *gofuse.InHeader) *call {
 	if h.NodeId&standIn != 0 {
 		c.byStandIn = fs.admitStandIn(h)
 	}
-	c.Context.Begin(fs.root)
-	c.ctx, c.end = c, c.Context.End
+	c.LazyContext.Begin(fs.root)
+	c.ctx, c.end = c, c.LazyContext.End
 	return c
 }
 
@@ -58,7 +58,7 @@ func (c *call) Done() <-chan struct{} {
 			c.fs.blocked(c.unique)
 		}
 	}
-	return c.Context.Done()
+	return c.LazyContext.Done()
 }
 
 // Value implements context.Context.
@@ -71,7 +71,7 @@ func (c *call) Value(key any) any {
 	case vfs.RequestKey:
 		return c.number()
 	}
-	return c.Context.Value(key)
+	return c.LazyContext.Value(key)
 }
 
 // threadOf returns the calling thread of ctx, or 0 if it is unknown.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fuse/inotify"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -54,7 +54,7 @@ func (e *echoer) move(ctx context.Context, ev inotify.Event, from inotify.Step) 
 	s := from
 	s.Op, s.Ino, s.ToDir, s.ToPath, s.To = inotify.Rename, ev.Ino, to.Dir, to.Path, to.Name
 	for began := time.Now(); crosses(&s) && time.Since(began) < mostYield; {
-		left := yieldFor - instant.Time(e.yielded.Load()).Age()
+		left := yieldFor - syncx.Instant(e.yielded.Load()).Age()
 		if left <= 0 || wait.For(ctx, left) != nil {
 			break
 		}
@@ -66,12 +66,12 @@ func crosses(s *inotify.Step) bool { return s.Op == inotify.Rename && s.Dir != s
 
 // yield precedes the reply to a program's lookup of a directory that has moved.
 func (e *echoer) yield() {
-	e.yielded.Store(int64(instant.Now()))
+	e.yielded.Store(int64(syncx.NowInstant()))
 	if s := e.script.Load(); s != nil && crosses(&s.Step) {
 		select {
 		case <-s.over:
 		case <-time.After(yieldFor): // it may wait for the lock that this lookup has
 		}
-		e.yielded.Store(int64(instant.Now()))
+		e.yielded.Store(int64(syncx.NowInstant()))
 	}
 }

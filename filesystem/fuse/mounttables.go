@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // mountTables follows what all mount namespaces make of the file system with one minor device
@@ -20,7 +20,7 @@ type mountTables struct {
 	mu      sync.Mutex // guards what follows; held while the tables are read
 	watcher *proc.Watcher
 	last    *mountUse
-	read    instant.Time // 0 if last is in doubt
+	read    syncx.Instant // 0 if last is in doubt
 }
 
 // tablesLast is how long a reading counts if the watcher sees no change. It misses some moves.
@@ -41,7 +41,7 @@ func (t *mountTables) current() *mountUse {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if changed, all := t.watcher.Changed(); changed || !all || t.read == 0 || t.read.Age() > tablesLast {
-		t.last, t.read = readMountUse(t.minor), instant.Now()
+		t.last, t.read = readMountUse(t.minor), syncx.NowInstant()
 	}
 	return t.last
 }
@@ -52,7 +52,7 @@ func (t *mountTables) quickly() (use *mountUse, read bool) {
 	defer t.mu.Unlock()
 	changed, _ := t.watcher.Changed()
 	if read = changed || t.last == nil; read {
-		t.last, t.read = readMountUse(t.minor), instant.Now()
+		t.last, t.read = readMountUse(t.minor), syncx.NowInstant()
 	}
 	return t.last, read
 }

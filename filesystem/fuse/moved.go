@@ -12,8 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fuse/kernelcache"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // rename(2) succeeds and changes nothing if both names refer to one file. The kernel checks that
@@ -51,7 +50,7 @@ type names struct {
 	renaming  func(thread uint32) (names []string, known bool)
 	volumes   volumesDir
 
-	mu      spin.Mutex // guards what follows
+	mu      syncx.SpinMutex // guards what follows
 	known   [namesKnown]knownName
 	retries [256]retry
 	// displaced keeps entries for displacedFor. A rename of a cached name does not look it up.
@@ -60,30 +59,30 @@ type names struct {
 
 type knownName struct {
 	ino   honeyant.Ino
-	told  instant.Time
+	told  syncx.Instant
 	name  uint32 // hash of directory and name
 	base  uint32 // hash of the name alone
 	at    kernelcache.Name
 	isDir bool // valid once it has got a stand-in
 
-	moved  instant.Time // when a lookup found it under a new name
-	before uint32       // base until then
-	left   instant.Time // told until then
+	moved  syncx.Instant // when a lookup found it under a new name
+	before uint32        // base until then
+	left   syncx.Instant // told until then
 
-	lent    uint32       // the last name that got a stand-in since then
-	refused instant.Time // when a thread outside the PID namespace last got ESTALE for it
-	lends   uint8        // counts such names
+	lent    uint32        // the last name that got a stand-in since then
+	refused syncx.Instant // when a thread outside the PID namespace last got ESTALE for it
+	lends   uint8         // counts such names
 }
 
 // retry records when a thread last got ESTALE from a stand-in.
 type retry struct {
 	thread uint32
-	began  instant.Time
+	began  syncx.Instant
 	dir    uint64 // the stand-in, if it is a directory's
 }
 
 // covers reports whether a thread's lookup may be the retry after an ESTALE that followed seen.
-func (r retry) covers(thread uint32, seen instant.Time) bool {
+func (r retry) covers(thread uint32, seen syncx.Instant) bool {
 	return r.thread == thread && r.began > seen && r.began.Age() < nameFor
 }
 
@@ -138,7 +137,7 @@ func (n *names) entry(ino, dir honeyant.Ino, name string) knownName {
 	n.volumes.note(ino, dir, name)
 	base := n.hash(name)
 	return knownName{ino: ino, name: base ^ uint32(uint64(dir)*0x9e3779b97f4a7c15>>32), base: base,
-		at: kernelcache.Name{Dir: dir, Name: name}, told: instant.Now()}
+		at: kernelcache.Name{Dir: dir, Name: name}, told: syncx.NowInstant()}
 }
 
 // tell records that the kernel has given an inode a name.
@@ -282,7 +281,7 @@ func (fs *FS) admitStandIn(h *gofuse.InHeader) bool {
 	if shared && k.lent != k.name {
 		fs.awaitRenames(k.at)
 	}
-	r = retry{thread: h.Pid, began: instant.Now()}
+	r = retry{thread: h.Pid, began: syncx.NowInstant()}
 	if k.isDir {
 		r.dir = h.NodeId
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/filesystem/fuse/holder"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 const (
@@ -29,7 +29,7 @@ func newNotifierPool(open func() (*holder.Notifier, error), backOff time.Duratio
 
 // backsOff reports whether the holder has just refused a notifier.
 func (p *notifierPool) backsOff() bool {
-	return instant.Time(p.refused.Load()).Age() < p.backOff
+	return syncx.Instant(p.refused.Load()).Age() < p.backOff
 }
 
 // write is holder.Notifier.Write.
@@ -48,7 +48,7 @@ func (p *notifierPool) write(notice []byte) (answered bool, err error) {
 	}
 	n, err := p.open()
 	if err != nil {
-		p.refused.Store(int64(instant.Now()))
+		p.refused.Store(int64(syncx.NowInstant()))
 		return false, err
 	}
 	p.pid.Store(int64(n.Pid))

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // poller keeps the reader of /dev/fuse awake between the requests of a database's commit, and those
@@ -30,14 +30,14 @@ const (
 // await returns when fd has a request, or when it is better to sleep. walking means that the last
 // reply was to a LOOKUP, and that the kernel caches no names.
 func (p *poller) await(fd int, walking bool) {
-	if p.on && p.due(instant.Now(), walking) {
+	if p.on && p.due(syncx.NowInstant(), walking) {
 		p.note(pollFor(fd, pollTime))
 	}
 }
 
 // due counts a reply, and reports whether to poll after it.
-func (p *poller) due(now instant.Time, walking bool) bool {
-	if !walking && now > instant.Time(p.synced.Load()).Add(pollAfterSync) {
+func (p *poller) due(now syncx.Instant, walking bool) bool {
+	if !walking && now > syncx.Instant(p.synced.Load()).Add(pollAfterSync) {
 		return false
 	}
 	if p.skip > 0 {
@@ -59,7 +59,7 @@ func (p *poller) note(ready bool) {
 // pollFor reports whether fd becomes ready within limit. It does not sleep.
 func pollFor(fd int, limit time.Duration) bool {
 	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
-	for began := instant.Now(); ; {
+	for began := syncx.NowInstant(); ; {
 		n, _ := unix.Poll(fds, 0) // the read reports errors
 		if n > 0 || began.Age() >= limit {
 			return n > 0

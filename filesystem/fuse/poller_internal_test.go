@@ -12,13 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // polls counts the polls after so many replies, a moment after an fsync.
 func polls(p *poller, replies int, after time.Duration, ready func(poll int) bool) (n int) {
 	for range replies {
-		if p.due(instant.Time(p.synced.Load()).Add(after), false) {
+		if p.due(syncx.Instant(p.synced.Load()).Add(after), false) {
 			p.note(ready(n))
 			n++
 		}
@@ -28,10 +28,10 @@ func polls(p *poller, replies int, after time.Duration, ready func(poll int) boo
 
 func TestPollsFollowAnFsyncAndBackOff(t *testing.T) {
 	var p poller
-	if p.due(instant.Now(), false) {
+	if p.due(syncx.NowInstant(), false) {
 		t.Error("a poll before any fsync")
 	}
-	p.synced.Store(int64(instant.Now()))
+	p.synced.Store(int64(syncx.NowInstant()))
 	always, never := func(int) bool { return true }, func(int) bool { return false }
 	if n := polls(&p, 1000, 2*pollAfterSync, always); n != 0 {
 		t.Errorf("%d polls long after an fsync", n)

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // readerRole is the right to read /dev/fuse. One goroutine has it, and keeps it while it answers
@@ -40,7 +40,7 @@ func newReaderRole(replace func()) *readerRole {
 
 // begin is called by the reader before it answers a request.
 func (r *readerRole) begin(request uint64) {
-	r.began.Store(int64(instant.Now()))
+	r.began.Store(int64(syncx.NowInstant()))
 	r.serving.Store(request)
 	r.watch()
 }
@@ -56,7 +56,7 @@ func (r *readerRole) end(request uint64) bool {
 	return true
 }
 
-func (r *readerRole) stalled() bool { return instant.Time(r.began.Load()).Age() >= stallTime }
+func (r *readerRole) stalled() bool { return syncx.Instant(r.began.Load()).Age() >= stallTime }
 
 // pass hands the role on, if the reader is answering this request.
 func (r *readerRole) pass(request uint64) {

@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fuse/uring"
 	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
 )
 
 // server answers the requests of a mount's /dev/fuse connection. It reads them into an inbox, where
@@ -230,7 +229,7 @@ func (s *server) loop() {
 			s.putLarge(large)
 		}
 		if h.Opcode == opFsync {
-			s.poller.synced.Store(int64(instant.Now()))
+			s.poller.synced.Store(int64(syncx.NowInstant()))
 		}
 		if s.role.end(h.Unique) {
 			s.poller.await(s.fd, h.Opcode == opLookup && !s.cachesNames())

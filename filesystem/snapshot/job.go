@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -114,7 +113,7 @@ func (k *Keeper) settle(f *found, trouble string) {
 
 // make builds a snapshot under its hidden name, and then renames it.
 func (k *Keeper) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f *found) (err error) {
-	defer defect.Catch(ctx, &err) // so that it is given up, and the next one is made
+	defer worker.Catch(ctx, &err) // so that it is given up, and the next one is made
 	top, s := f.ino, f.Snapshot
 	begun := false
 	if err := k.entries(ctx, top, func(meta.DirEntry) error { begun = true; return nil }); err != nil {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -24,7 +24,7 @@ func (k *Keeper) purge(ctx context.Context, parent honeyant.Ino, name string) er
 	p := &purger{k: k}
 	p.group, ctx = errgroup.WithContext(ctx)
 	p.group.SetLimit(deletions)
-	p.group.Go(defect.Guard(ctx, func() error { return p.entry(ctx, parent, name, a.Ino, a.Mode&honeyant.ModeType) }))
+	p.group.Go(worker.Guard(ctx, func() error { return p.entry(ctx, parent, name, a.Ino, a.Mode&honeyant.ModeType) }))
 	return p.group.Wait()
 }
 
@@ -53,7 +53,7 @@ func (p *purger) entry(ctx context.Context, parent honeyant.Ino, name string, in
 			return p.entry(ctx, ino, e.Name, e.Ino, e.Type)
 		}
 		below.Add(1)
-		if p.group.TryGo(defect.Guard(ctx, work)) {
+		if p.group.TryGo(worker.Guard(ctx, work)) {
 			return nil
 		}
 		return work()

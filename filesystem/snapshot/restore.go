@@ -12,9 +12,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fsutil/filename"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -202,7 +201,7 @@ func (k *Keeper) target(ctx context.Context, w *Wanted, f *found) (string, error
 	case w.To != "":
 		return "", honeyant.E("", honeyant.Exist, to, errors.New("it is there already; say another place, or --yes to replace it"))
 	}
-	beside := filename.WithSuffix(to, "@"+f.Name)
+	beside := fsutil.NameWithSuffix(to, "@"+f.Name)
 	if to == "/" {
 		beside = "/restored-" + f.Name
 	}
@@ -230,7 +229,7 @@ type bringing struct {
 // bring clones the entry under a temporary name next to the destination, and moves it into place
 // once it is complete.
 func (k *Keeper) bring(ctx context.Context, p *worker.Pace, b *bringing) (before string, mixed []string, err error) {
-	defer defect.Catch(ctx, &err) // so that the command learns of it
+	defer worker.Catch(ctx, &err) // so that the command learns of it
 	b.told = func(files, bytes uint64) {
 		k.mu.Lock()
 		defer k.mu.Unlock()
@@ -244,7 +243,7 @@ func (k *Keeper) bring(ctx context.Context, p *worker.Pace, b *bringing) (before
 	if err != nil {
 		return "", nil, err
 	}
-	part := filename.Restoring + path.Base(b.to)
+	part := fsutil.Restoring + path.Base(b.to)
 	if len(part) >= honeyant.MaxName {
 		part = strings.ToValidUTF8(part[:honeyant.MaxName-4], "")
 	}
@@ -330,7 +329,7 @@ func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, pa
 	if err != nil {
 		return "", err
 	}
-	old := filename.WithSuffix(name, filename.Replaced+stamp)
+	old := fsutil.NameWithSuffix(name, fsutil.Replaced+stamp)
 	move.NewName = old
 	if _, err := meta.Do(ctx, k.o.Meta, move); err != nil {
 		return "", err

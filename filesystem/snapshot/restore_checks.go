@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fsutil/companion"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/history"
@@ -111,10 +111,10 @@ func (k *Keeper) checkJournals(ctx context.Context, b *bringing) error {
 		a, err := k.walk(ctx, at, top)
 		return err == nil && a.IsFile() && a.Size > 0
 	}
-	for _, suffix := range companion.Suffixes {
+	for _, suffix := range fsutil.CompanionSuffixes {
 		db, isJournal := strings.CutSuffix(b.to, suffix)
 		switch {
-		case !b.what.IsFile(), suffix == companion.Index:
+		case !b.what.IsFile(), suffix == fsutil.IndexSuffix:
 		case isJournal && used(db, honeyant.RootIno), used(b.to+suffix, honeyant.RootIno):
 			return honeyant.E("", honeyant.Conflict, db, fmt.Errorf("a database and its %s file belong together; restore their directory, or choose a new name with --to", suffix))
 		case used(b.from+suffix, b.found.ino):

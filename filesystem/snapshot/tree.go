@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -63,7 +63,7 @@ func (k *Keeper) clone(ctx context.Context, src, dst honeyant.Ino, told func(mad
 	if err != nil {
 		return nil, err
 	}
-	c.group.Go(defect.Guard(ctx, func() error { return c.directory(ctx, "", src, dst) }))
+	c.group.Go(worker.Guard(ctx, func() error { return c.directory(ctx, "", src, dst) }))
 	err = c.group.Wait()
 	return c.mixed, err
 }
@@ -76,7 +76,7 @@ func (k *Keeper) cloneOne(ctx context.Context, from meta.CloneEntries, told func
 	}
 	var top honeyant.Ino
 	c.beyondQuota = from.BeyondQuota
-	c.group.Go(defect.Guard(ctx, func() error {
+	c.group.Go(worker.Guard(ctx, func() error {
 		from.Volume = k.o.Volume
 		r, err := meta.Do(ctx, c.slow, &from)
 		if err != nil {
@@ -149,7 +149,7 @@ func (c *cloner) rest(ctx context.Context, at string, src, dst honeyant.Ino, r *
 			}
 			return nil
 		}
-		if !c.group.TryGo(defect.Guard(ctx, work)) {
+		if !c.group.TryGo(worker.Guard(ctx, work)) {
 			if err := work(); err != nil {
 				return err
 			}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/fsutil"
-	"github.com/honeyant/honeyant/internal/host/diskspace/ephemeral"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 )
 
 // Archive is a tree that is in no file system and never changes. Paths lie below its top, which is
@@ -80,7 +80,7 @@ func (c *Copier) unpack(ctx context.Context, a Archive) error {
 // CanUnpack refuses a target that Unpack would refuse for an archive with that label. It changes
 // nothing. Errors: Invalid.
 func CanUnpack(target, label string) error {
-	if err := ephemeral.Refuse(target); err != nil {
+	if err := diskspace.RefuseEphemeral(target); err != nil {
 		return &refused{err}
 	}
 	dir, err := os.Open(target + "/")

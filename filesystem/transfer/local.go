@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/host/diskspace/ephemeral"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 )
 
 // localEnd is this machine.
@@ -86,7 +86,7 @@ func (e *localEnd) target(_ context.Context, path string, verify bool) (target, 
 		}
 	}
 	// A symlink that is replaced leads nowhere: the copy lies in its directory.
-	if err := ephemeral.Refuse(dir); err != nil {
+	if err := diskspace.RefuseEphemeral(dir); err != nil {
 		return nil, "", &refused{err}
 	}
 	t, err := openTree(dir, root, path)

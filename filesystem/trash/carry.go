@@ -13,7 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
@@ -281,7 +281,7 @@ func (c *carrying) move(ctx context.Context, top honeyant.Ino, slot meta.DirEntr
 	files.SetLimit(restoreAtOnce)
 	for _, m := range c.moves {
 		if _, isDir := c.dirs[m]; !isDir && !c.late() {
-			files.Go(defect.Guard(ctx, func() error { return c.do(ctx, m) }))
+			files.Go(worker.Guard(ctx, func() error { return c.do(ctx, m) }))
 		}
 	}
 	if err := files.Wait(); err != nil {

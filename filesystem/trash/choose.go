@@ -11,8 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fsutil/companion"
-	"github.com/honeyant/honeyant/internal/fsutil/filename"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // Why a restore leaves an entry in the trash.
@@ -50,7 +49,7 @@ const batchSize = 1024
 func near(top string) func(string) bool {
 	return func(at string) bool {
 		suffix, ok := strings.CutPrefix(at, top)
-		return within(at, top) || within(top, at) || ok && slices.Contains(companion.Suffixes, suffix)
+		return within(at, top) || within(top, at) || ok && slices.Contains(fsutil.CompanionSuffixes, suffix)
 	}
 }
 
@@ -196,7 +195,7 @@ func (c *chooser) roleOf(ctx context.Context, it *item) int {
 
 // sidecarsOf returns the sidecars that are paired with a file.
 func (c *chooser) sidecarsOf(ctx context.Context, db *item) (list []item) {
-	for _, suffix := range companion.Suffixes {
+	for _, suffix := range fsutil.CompanionSuffixes {
 		if side := c.chosen(ctx, db.path+suffix); side != nil && db.file() && c.roleOf(ctx, side) == paired {
 			list = append(list, *side)
 		}
@@ -241,7 +240,7 @@ func (r *restoring) chooseTarget(ctx context.Context, first *item) error {
 		to = path.Join(to, path.Base(r.w.Path)) // as cp does
 		a, taken, err = r.walk(ctx, to)
 	case !r.moved && !(tree && a.IsDir()):
-		to = filename.WithSuffix(to, "@trash")
+		to = fsutil.NameWithSuffix(to, "@trash")
 		a, taken, err = r.walk(ctx, to)
 	}
 	if r.w.To = to; taken && !(tree && a.IsDir()) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
@@ -44,7 +44,7 @@ func (r *restoring) dir(ctx context.Context, at string) *target {
 // fillTarget fills in a new target. Others wait for it, so it gets ready after a panic too.
 func (r *restoring) fillTarget(ctx context.Context, d *target, at string) {
 	defer close(d.ready)
-	defer defect.Catch(ctx, &d.err)
+	defer worker.Catch(ctx, &d.err)
 	parent := &target{ino: honeyant.RootIno}
 	d.ino = parent.ino
 	if at != "/" {

@@ -18,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -107,7 +106,7 @@ func (b Bin) Job(o JobOptions) worker.Job {
 }
 
 func (j *tender) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
-	j.defects = defect.ListOf(ctx)
+	j.defects = worker.DefectsOf(ctx)
 	s, err := j.Status()
 	if err != nil || j.o.Level() < feature.Trash {
 		return false, err

@@ -16,7 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/job"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
@@ -362,7 +362,7 @@ func (r *restoring) bringBatch(ctx context.Context, links, more bool) error {
 	group, running := errgroup.WithContext(ctx)
 	group.SetLimit(restoreAtOnce)
 	for n, t := range list {
-		group.Go(defect.Guard(ctx, func() error { return r.bring(running, t) }))
+		group.Go(worker.Guard(ctx, func() error { return r.bring(running, t) }))
 		r.planned += (len(r.w.To) + len(t.path)) * (1 + len(r.links[t.ino]))
 		if running.Err() != nil || n < len(list)-1 && list[n+1].path != t.path && stops(t.path) {
 			return cmp.Or(group.Wait(), ctx.Err())

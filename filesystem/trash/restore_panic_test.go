@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -33,7 +33,7 @@ func TestAPanicAtADirectoryEndsTheRestore(t *testing.T) {
 		r.pass(0)
 		buggy := r.Bin
 		buggy.Meta = buggyUndelete{r}
-		ctx := defect.With(t.Context(), defect.NewList(slog.New(slog.DiscardHandler)))
+		ctx := worker.WithDefects(t.Context(), worker.NewDefects(slog.New(slog.DiscardHandler)))
 		if _, err := buggy.RestoreAll(ctx, trash.Wanted{Path: "/top"}); !errors.Is(err, honeyant.Internal) {
 			t.Errorf("the restore ended with %v", err)
 		}

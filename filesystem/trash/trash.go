@@ -19,7 +19,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
@@ -36,7 +36,7 @@ type Bin struct {
 	// Chunks tells a restore which are lost. It may be nil. A func would make Bin incomparable.
 	Chunks interface{ Gone(*meta.ChunkInfo) bool }
 
-	defects *defect.List // the job notes damaged entries here, and passes over them
+	defects *worker.Defects // the job notes damaged entries here, and passes over them
 	// confined is the directory whose users ask, or "". An entry does not follow a rename into it:
 	// they may never have been able to read what was deleted outside.
 	confined string

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/fsutil/companion"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -58,8 +58,8 @@ func (it *item) leftOver() bool {
 
 // database returns the path of the file that an entry would be a sidecar of, or "".
 func (it *item) database() string {
-	for _, suffix := range companion.Suffixes {
-		if db, ok := companion.Database(it.path, suffix); ok && it.file() {
+	for _, suffix := range fsutil.CompanionSuffixes {
+		if db, ok := fsutil.DatabaseOf(it.path, suffix); ok && it.file() {
 			return db
 		}
 	}
@@ -69,7 +69,7 @@ func (it *item) database() string {
 // belongsTo reports whether a sidecar holds a part of that version of its database.
 func (it *item) belongsTo(db *item) bool {
 	switch {
-	case it.spent, it.written == 0 && strings.HasSuffix(it.path, companion.Rollback): // nearly all of them are spent
+	case it.spent, it.written == 0 && strings.HasSuffix(it.path, fsutil.RollbackSuffix): // nearly all of them are spent
 		return false
 	case it.at < db.written && db.written <= db.at, it.at < db.before: // it went on without the sidecar
 		return false

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // background runs the goroutines that a volume waits for when it closes. It is safe for concurrent
@@ -15,11 +15,11 @@ type background struct {
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup
 
-	mu     *spin.Mutex // the volume's lock; guards closed
+	mu     *syncx.SpinMutex // the volume's lock; guards closed
 	closed bool
 }
 
-func newBackground(mu *spin.Mutex) *background {
+func newBackground(mu *syncx.SpinMutex) *background {
 	bg := &background{mu: mu}
 	bg.ctx, bg.cancel = context.WithCancelCause(context.Background())
 	return bg

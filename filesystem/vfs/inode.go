@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -104,7 +103,7 @@ type inodeTable struct {
 	mappings    mappings
 	lockArrived atomic.Pointer[time.Time] // when the leader last granted a lock
 
-	mu    *spin.Mutex // the volume's lock; guards the maps, and each inode's refs and opens
+	mu    *syncx.SpinMutex // the volume's lock; guards the maps, and each inode's refs and opens
 	byIno map[honeyant.Ino]*inode
 	wrote map[honeyant.Ino]*inode // includes all with uncommitted bytes; see written
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
-	"github.com/honeyant/honeyant/internal/fsutil/companion"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -189,7 +189,7 @@ const trashCommitWait = 2 * time.Second
 // and no silent machine may have it open, it counts as a temporary file and is discarded.
 func (nc *nameCalls) unlinkOp(ctx context.Context, parent honeyant.Ino, name string) *meta.Unlink {
 	op := &meta.Unlink{Volume: nc.o.Volume, Parent: parent, Name: name}
-	if db, ok := companion.Database(name, companion.Rollback); ok {
+	if db, ok := fsutil.DatabaseOf(name, fsutil.RollbackSuffix); ok {
 		// SQLite commits by deleting its rollback journal. A restore must tell that from rm.
 		a, err := nc.Lookup(ctx, parent, db)
 		op.Spent = err == nil && a.IsFile() && nc.inodes.isOpen(a.Ino)

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -40,7 +40,7 @@ type parts struct {
 func withParts(t *testing.T, name string, test func(*testing.T, *parts)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			p, mu := &parts{free: 1 << 40, takers: 2, chunks: map[honeyant.ChunkID][]byte{}}, new(spin.Mutex)
+			p, mu := &parts{free: 1 << 40, takers: 2, chunks: map[honeyant.ChunkID][]byte{}}, new(syncx.SpinMutex)
 			p.o, p.bg = &Options{Chunks: p, Map: p.clusterMap, Log: slog.New(slog.DiscardHandler)}, newBackground(mu)
 			p.o.setDefaults()
 			defer p.bg.stop()

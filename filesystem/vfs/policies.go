@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -19,7 +19,7 @@ type policies struct {
 	policyDir func(honeyant.Ino) (honeyant.Ino, bool)
 	link      *session.Link // may be nil
 
-	mu     *spin.Mutex // the volume's lock; guards what follows
+	mu     *syncx.SpinMutex // the volume's lock; guards what follows
 	byDir  map[honeyant.Ino]policyAt
 	asking bool // see lazyNames
 }

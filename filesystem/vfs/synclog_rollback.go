@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fsutil/companion"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/chunk"
 )
@@ -20,7 +20,7 @@ const maxLogUsers = 8
 // rollbackSeries reports whether this volume created the file as a rollback journal. in.mu
 // is held.
 func (in *inode) rollbackSeries() (rollbackSeries, bool) {
-	database, ok := companion.Database(in.name, companion.Rollback)
+	database, ok := fsutil.DatabaseOf(in.name, fsutil.RollbackSuffix)
 	return rollbackSeries{in.parent, database}, ok
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // Volume is a mounted volume. It is safe for concurrent use. Every call except a blocking SetLock
@@ -48,7 +48,7 @@ type Volume struct {
 	fencing sync.Mutex             // held while a dead session is cleaned up
 	ended   atomic.Pointer[expiry] // of the last dead session
 
-	mu   spin.Mutex // guards dirs; bg, inodes and the policies share it
+	mu   syncx.SpinMutex // guards dirs; bg, inodes and the policies share it
 	dirs int
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/fsutil/companion"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -23,7 +23,7 @@ func (lc *lockCalls) IsWALIndexLock(ino honeyant.Ino, lock meta.FileLock) bool {
 		return false
 	}
 	_, name := lc.client.names.of(ino)
-	_, index := companion.Database(name, companion.Index)
+	_, index := fsutil.DatabaseOf(name, fsutil.IndexSuffix)
 	return index || name == ""
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // Colony is one gateway's view of the colony's credentials. Made by Start.
@@ -76,7 +76,7 @@ func keep(ctx context.Context, path string, value []byte) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callDeadline)
 	defer cancel()
-	release, err := lockfile.Take(ctx, path)
+	release, err := fsutil.TakeLock(ctx, path)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 const madeUpKey = "bWFkZSB1cCBmb3IgdGhpcyB0ZXN0LCBhbmQgbm90aGluZyBlbHNl"
@@ -79,7 +79,7 @@ func startBIND(t *testing.T) spec.DNSProvider {
 	if err != nil {
 		t.Skip("needs bind9")
 	}
-	dir, server := t.TempDir(), freeport.For(t, "127.0.0.1")
+	dir, server := t.TempDir(), socket.FreeAddressFor(t, "127.0.0.1")
 	_, port, _ := net.SplitHostPort(server)
 	zone := "$TTL 60\n@ SOA ns.invalid. root.invalid. 1 60 60 60 60\n@ NS ns.invalid.\n"
 	for _, r := range byHand {
@@ -236,7 +236,7 @@ func TestOnlyAnAnswerCounts(t *testing.T) {
 		want          bool
 	}{
 		{site, start((*httptest.Server).StartTLS), true}, {site, start(uncertified), true}, {"http://" + site, start((*httptest.Server).Start), true},
-		{site, hangs, false}, {"http://" + site, hangs, false}, {site, freeport.For(t, "127.0.0.1"), false},
+		{site, hangs, false}, {"http://" + site, hangs, false}, {site, socket.FreeAddressFor(t, "127.0.0.1"), false},
 	} {
 		limit := probeDeadline
 		if !c.want {
@@ -296,7 +296,7 @@ func TestRFC2136WithKnot(t *testing.T) {
 	if err != nil {
 		t.Skip("needs knot")
 	}
-	dir, server := t.TempDir(), freeport.For(t, "127.0.0.1")
+	dir, server := t.TempDir(), socket.FreeAddressFor(t, "127.0.0.1")
 	zone := "$TTL 60\n@ SOA ns.invalid. root.invalid. 1 60 60 60 60\n@ NS ns.invalid.\n"
 	for _, r := range byHand {
 		zone += strings.Join(r[:], " ") + "\n"

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 func TestASocketRefusesOthersAndListensAgain(t *testing.T) {
@@ -17,7 +17,7 @@ func TestASocketRefusesOthersAndListensAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	port, err := freeport.Port()
+	port, err := socket.FreePort()
 	ok(err)
 	s, err := NewSockets()
 	ok(err)

@@ -19,7 +19,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 func newSockets(t *testing.T) *Sockets {
@@ -32,7 +32,7 @@ func newSockets(t *testing.T) *Sockets {
 }
 
 // free is an address that nobody listens on.
-func free(t *testing.T) string { return freeport.For(t, "127.0.0.1") }
+func free(t *testing.T) string { return socket.FreeAddressFor(t, "127.0.0.1") }
 
 func listen(t *testing.T, s *Sockets, address string) net.Listener {
 	t.Helper()

@@ -25,7 +25,6 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/framing"
 	"github.com/honeyant/honeyant/internal/inflight"
-	"github.com/honeyant/honeyant/internal/inflight/tokens"
 	"github.com/honeyant/honeyant/internal/logcode"
 )
 
@@ -99,7 +98,7 @@ func (e *Entrance) Serve(w http.ResponseWriter, r *http.Request, next Handler, d
 		conn = e.Find(r)
 	}
 	req, ctx := e.Ledger.Begin(r.Context(), inflight.About{
-		Message: inflight.Message{Proto: r.Proto, Method: r.Method, Host: r.Host, Path: tokens.Hide(r.URL.Path)},
+		Message: inflight.Message{Proto: r.Proto, Method: r.Method, Host: r.Host, Path: inflight.HideTokens(r.URL.Path)},
 		Route:   hostOnly(r.Host), Client: r.RemoteAddr, Conn: conn, Limits: e.Limits,
 	})
 	multi := r.ProtoMajor > 1

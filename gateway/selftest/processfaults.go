@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/gateway/graceful"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // processFaults are the operating system's doing. They are tried with what the gateway has for
@@ -129,7 +129,7 @@ func (t *trial) own(ctx context.Context, shell string, play func(address string)
 		t.wrong("%v", err)
 		return
 	}
-	address, err := freeport.Address("127.0.0.1")
+	address, err := socket.FreeAddress("127.0.0.1")
 	if err != nil {
 		t.wrong("%v", err)
 		return

@@ -16,7 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // The additions to a Caddyfile lie beside it. A proposal takes their place only while its command
@@ -44,7 +44,7 @@ func Added(file string) ([]Addition, error) {
 
 // additionsInUse is Added, unless a change is being tried.
 func additionsInUse(file string) ([]Addition, error) {
-	access.Protect(file+addedSuffix, file+addedSuffix+lockfile.Suffix, file+proposedSuffix, file+proposedSuffix+".new")
+	access.Protect(file+addedSuffix, file+addedSuffix+fsutil.LockSuffix, file+proposedSuffix, file+proposedSuffix+".new")
 	f, err := os.Open(file + proposedSuffix)
 	if err != nil {
 		return Added(file)
@@ -95,7 +95,7 @@ func BeginChange(ctx context.Context, file string) (*Change, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lockDeadline)
 	defer cancel()
-	release, err := lockfile.Take(ctx, file+addedSuffix)
+	release, err := fsutil.TakeLock(ctx, file+addedSuffix)
 	if err != nil && ctx.Err() != nil {
 		return nil, fmt.Errorf("another command is changing %s; try again when it has ended", file+addedSuffix)
 	} else if err != nil {

@@ -82,19 +82,19 @@ func targetsOf(running *prepared, wanted []colonySite, refused map[string]refusa
 	return all
 }
 
-// socket is a port of the running configuration, for one host or for "".
-type socket struct {
+// probedSocket is a port of the running configuration, for one host or for "".
+type probedSocket struct {
 	at  caddy.NetworkAddress
 	tls bool
 }
 
-func socketsOf(config []byte) map[string][]socket {
+func socketsOf(config []byte) map[string][]probedSocket {
 	app, _ := caddy.ActiveContext().AppIfConfigured("http")
 	running, ok := app.(*caddyhttp.App)
 	if !ok {
 		return nil
 	}
-	all := map[string][]socket{}
+	all := map[string][]probedSocket{}
 	for name, server := range sites(config) {
 		for _, text := range server.Listen {
 			at, err := caddy.ParseNetworkAddress(text)
@@ -102,14 +102,14 @@ func socketsOf(config []byte) map[string][]socket {
 				continue
 			}
 			for _, host := range append(server.hosts(), "") {
-				all[host] = append(all[host], socket{at, len(running.Servers[name].TLSConnPolicies) > 0})
+				all[host] = append(all[host], probedSocket{at, len(running.Servers[name].TLSConnPolicies) > 0})
 			}
 		}
 	}
 	return all
 }
 
-func newTarget(name string, a Addition, sockets map[string][]socket) target {
+func newTarget(name string, a Addition, sockets map[string][]probedSocket) target {
 	site := spec.Site{Name: name}
 	t := target{id: fmt.Sprint(name, a), add: a, probed: true, report: spec.SiteReport{Name: name, Served: true}}
 	if name == sftpName {
@@ -117,9 +117,9 @@ func newTarget(name string, a Addition, sockets map[string][]socket) target {
 	}
 	t.host = site.ASCIIHost()
 	mine := sockets[site.Host()]
-	i := slices.IndexFunc(mine, func(s socket) bool { return int(s.at.StartPort) == site.Port() })
+	i := slices.IndexFunc(mine, func(s probedSocket) bool { return int(s.at.StartPort) == site.Port() })
 	if i < 0 { // http_port or https_port has moved it
-		i = slices.IndexFunc(mine, func(s socket) bool { return s.tls == site.TLS() })
+		i = slices.IndexFunc(mine, func(s probedSocket) bool { return s.tls == site.TLS() })
 	}
 	if i < 0 {
 		return t

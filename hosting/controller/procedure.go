@@ -17,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -203,7 +203,7 @@ func awaitLock(ctx context.Context, file string, pace time.Duration) (unlock fun
 	once, cancel := context.WithCancel(ctx)
 	cancel()
 	for {
-		unlock, err := lockfile.Take(once, file)
+		unlock, err := fsutil.TakeLock(once, file)
 		if !errors.Is(err, context.Canceled) {
 			return unlock, err
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -106,7 +106,7 @@ func awaitLock(ctx context.Context, file string) (unlock func(), _ error) {
 	once, cancel := context.WithCancel(ctx)
 	cancel()
 	for {
-		unlock, err := lockfile.Take(once, file)
+		unlock, err := fsutil.TakeLock(once, file)
 		if !errors.Is(err, context.Canceled) {
 			return unlock, err
 		}

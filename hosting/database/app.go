@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // stepDeadline bounds a request, which may dump and load a large database.
@@ -213,5 +213,5 @@ func (j *job) lost(create string) error {
 
 // lock makes the requests to one server take turns at something.
 func (j *job) lock(ctx context.Context, subject string) (release func(), _ error) {
-	return lockfile.Take(ctx, filepath.Join(j.RunDir, subject))
+	return fsutil.TakeLock(ctx, filepath.Join(j.RunDir, subject))
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/fsutil/filename"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // discardDeadline bounds the clearing up in the server. The next restore does it too.
@@ -221,7 +221,7 @@ func (r *Restore) send(ctx context.Context, step Step) error {
 // removeAllCopies also removes the incomplete ones of a leader that has died. Prepare leaves those,
 // since the present leader may still be filling one for an earlier try.
 func (r *Restore) removeAllCopies() error {
-	return errors.Join(r.removeCopies(filename.Restoring), r.removeCopies(""))
+	return errors.Join(r.removeCopies(fsutil.Restoring), r.removeCopies(""))
 }
 
 // removeCopies removes those whose names begin with a mark. It renames each first: a scratch server

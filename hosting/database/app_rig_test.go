@@ -17,8 +17,8 @@ import (
 
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/fsutil/filename"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/fsutil"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 const recipePassword = "of-the-recipe"
@@ -70,7 +70,7 @@ func newRig(t *testing.T, kind, client string) *rig {
 		return nil
 	}
 	r := &rig{t: t, snapshots: t.TempDir()}
-	_, r.port, _ = net.SplitHostPort(freeport.For(t, "127.0.0.1"))
+	_, r.port, _ = net.SplitHostPort(socket.FreeAddressFor(t, "127.0.0.1"))
 	r.Client = Client{Registry: registrytest.New(), Mount: t.TempDir(), Say: func(text string) { t.Log(text) }}
 	r.AddServer = func(_ context.Context, kind *Recipe, path string) error {
 		r.server = &Server{Recipe: kind, Dir: r.Mount + path, RunDir: t.TempDir(), Verifier: kind.Verifier(recipePassword, path)}
@@ -184,7 +184,7 @@ func (r *rig) isClean() {
 	r.t.Helper()
 	beside, _ := filepath.Glob(r.server.Dir + "?*")
 	within, _ := filepath.Glob(r.server.Dir + "/app_*")
-	incomplete, _ := filepath.Glob(r.Mount + "/" + filename.Restoring + "*")
+	incomplete, _ := filepath.Glob(r.Mount + "/" + fsutil.Restoring + "*")
 	if len(beside)+len(within)+len(incomplete) > 0 {
 		r.t.Fatalf("left: %q, %q, %q", beside, within, incomplete)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/fsutil/filename"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 func TestTheRecordComesFirstAndFollowsItsServer(t *testing.T) {
@@ -106,7 +106,7 @@ func (r *rig) story(rich, proof, want string) (shop *spec.AppDatabase) {
 	refused(t, abandoned.Switch(ctx), "another restore")
 	bystander, forgotten := r.session(blog), r.session(shop)
 	check(t, restore.Switch(ctx))
-	incomplete := filename.Restoring + filepath.Base(scratchPrefix(r.server.Dir, shop.Name)) + "of-a-dead-leader"
+	incomplete := fsutil.Restoring + filepath.Base(scratchPrefix(r.server.Dir, shop.Name)) + "of-a-dead-leader"
 	check(t, os.MkdirAll(filepath.Join(r.Mount, incomplete, "base"), 0o700))
 	check(t, r.Discard(ctx, shop))
 	r.isClean()

@@ -18,7 +18,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 const profileDeadline = 2 * time.Minute
@@ -90,7 +90,7 @@ func addRules(ctx context.Context, profile, local string, rules []string) error 
 	if err := os.MkdirAll(filepath.Dir(local), 0o755); err != nil {
 		return err
 	}
-	release, err := lockfile.Take(ctx, local)
+	release, err := fsutil.TakeLock(ctx, local)
 	if err != nil {
 		return err
 	}

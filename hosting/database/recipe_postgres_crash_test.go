@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 func TestPostgreSQLLeavesTheSyncAfterACrashToTheRecipe(t *testing.T) {
@@ -16,7 +16,7 @@ func TestPostgreSQLLeavesTheSyncAfterACrashToTheRecipe(t *testing.T) {
 	if asNobody(t) {
 		return
 	}
-	_, port, _ := net.SplitHostPort(freeport.For(t, "127.0.0.1"))
+	_, port, _ := net.SplitHostPort(socket.FreeAddressFor(t, "127.0.0.1"))
 	dir := t.TempDir()
 	want := func(when, settings string) {
 		s, crash := realServer{Recipe: postgreSQL}.start(t, dir, port, "a-password")

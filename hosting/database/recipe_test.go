@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 func check(t *testing.T, err error) {
@@ -238,7 +238,7 @@ func (r realServer) try(t *testing.T) {
 	if asNobody(t) {
 		return
 	}
-	_, port, _ := net.SplitHostPort(freeport.For(t, "127.0.0.1"))
+	_, port, _ := net.SplitHostPort(socket.FreeAddressFor(t, "127.0.0.1"))
 	dir, old := t.TempDir(), ""
 	keepsTemporaryTable(t, os.Geteuid())
 	for _, password := range []string{"first-password", `it's "\ $econd;`} {

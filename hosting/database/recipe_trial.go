@@ -22,8 +22,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/fsutil"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -41,7 +41,7 @@ const (
 	firstRetry, slowestRetry = time.Minute, 15 * time.Minute
 )
 
-var trialPort = sync.OnceValues(freeport.Port)
+var trialPort = sync.OnceValues(socket.FreePort)
 
 // Trial says how this machine starts a server.
 type Trial struct {
@@ -107,7 +107,7 @@ func (s *Server) tryAlone(ctx context.Context, t Trial) error {
 	if err := os.MkdirAll(trials, 0o700); err != nil {
 		return err
 	}
-	release, err := lockfile.Take(ctx, trials)
+	release, err := fsutil.TakeLock(ctx, trials)
 	if err != nil {
 		return err
 	}

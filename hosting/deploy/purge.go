@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/parse"
 )
 
@@ -202,7 +202,7 @@ func (r *removal) removeWhenMade(ctx context.Context, name string) error {
 func (r *removal) fillBin(_ context.Context, b *Belongings) error {
 	paths := b.trees()
 	if r.hasRecord {
-		paths = append(paths, spec.StoreDir(r.App)+lockfile.Suffix)
+		paths = append(paths, spec.StoreDir(r.App)+fsutil.LockSuffix)
 	}
 	return r.bin.fill(paths)
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // sendRemoval is a command that dies once the colony has its removal.
@@ -140,7 +140,7 @@ func TestAPurgeLeavesNothingOfOtherCommands(t *testing.T) {
 	for life, ended := 1, false; !ended; life++ {
 		play(t, func(r *rig) {
 			r.sendRemoval(true)
-			unlock, err := lockfile.Take(r.Context(), r.Mount+spec.StoreDir("shop")) // as by a command that is frozen
+			unlock, err := fsutil.TakeLock(r.Context(), r.Mount+spec.StoreDir("shop")) // as by a command that is frozen
 			r.ok(err)
 			defer unlock()
 			ended = r.goOnRemoving(life, nil) == nil
@@ -222,7 +222,7 @@ func (r *rig) loseRemovalsLock() {
 	p, err := controller.OpenProcedure(r.Context(), r.answer, "/apps/shop")
 	r.ok(err)
 	if p != nil {
-		r.ok(os.RemoveAll(p.File(r.Mount) + lockfile.Suffix))
+		r.ok(os.RemoveAll(p.File(r.Mount) + fsutil.LockSuffix))
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
-	"github.com/honeyant/honeyant/internal/fsutil/filename"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // leftovers returns those copies. All paths are from the volume's root.
@@ -26,8 +26,8 @@ func leftovers(mount, restored string) (paths []string, _ error) {
 		return nil, nil
 	}
 	for _, e := range entries {
-		stamp, isReplaced := strings.CutPrefix(e.Name(), name+filename.Replaced)
-		if e.Name() == filename.Restoring+name || isReplaced && restoreStamp.MatchString(stamp) {
+		stamp, isReplaced := strings.CutPrefix(e.Name(), name+fsutil.Replaced)
+		if e.Name() == fsutil.Restoring+name || isReplaced && restoreStamp.MatchString(stamp) {
 			paths = append(paths, dir+e.Name())
 		}
 	}

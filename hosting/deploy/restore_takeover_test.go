@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // server switches only to its latest copy, as the real ones do. Each hook is called once.
@@ -63,7 +63,7 @@ func (s *server) retry() error {
 func (s *server) abandon() error { return s.Abandon(s.Context(), "shop", s) }
 
 func (s *server) loseLock() {
-	locks, _ := filepath.Glob(s.Mount + "/.honeyant-change-*" + lockfile.Suffix)
+	locks, _ := filepath.Glob(s.Mount + "/.honeyant-change-*" + fsutil.LockSuffix)
 	if len(locks) != 1 {
 		s.Fatalf("the locks are %q", locks)
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/supervisor"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // lockPatience lets another command for the application end, or its machine be found dead.
@@ -115,7 +115,7 @@ func (a *Application) lock(ctx context.Context) (err error) {
 	}
 	patience, cancel := context.WithTimeout(ctx, lockPatience)
 	defer cancel()
-	a.unlock, err = lockfile.Take(patience, store)
+	a.unlock, err = fsutil.TakeLock(patience, store)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return refusal("another command is changing %s; wait for its end, and try again", a.App.Name)
 	}

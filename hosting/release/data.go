@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/fsutil/companion"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/private"
 )
 
@@ -173,7 +173,7 @@ func (p *plan) writtenParts(t *thing) (parts []string, _ error) {
 // isBlank reports whether a side file is one that a mere reader leaves.
 func (p *plan) isBlank(name string) bool {
 	first, err := head(p.dir, name, 1)
-	return strings.HasSuffix(name, companion.Index) || err == nil && len(first) == 0
+	return strings.HasSuffix(name, fsutil.IndexSuffix) || err == nil && len(first) == 0
 }
 
 // bringing returns the databases that take several renames, with those of an earlier Install.

@@ -23,7 +23,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/human/errtext"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/rpc"
 )
@@ -108,7 +108,7 @@ func (s *Server) serve(l *link, caller honeyant.NodeID) {
 	code, err := s.answer(l, caller)
 	result := outcome{Code: code}
 	if err != nil {
-		result.Error = errtext.Of(err)
+		result.Error = human.ErrorText(err)
 		result.Kind = honeyant.KindOf(err)
 	}
 	if l.sendJSON(frameOutcome, result) == nil {
@@ -195,7 +195,7 @@ func (s *Server) carry(w http.ResponseWriter, r *http.Request) {
 		far, err = s.Dial(r.Context(), honeyant.NodeID(node))
 	}
 	if err != nil {
-		http.Error(w, errtext.Of(err), http.StatusBadGateway)
+		http.Error(w, human.ErrorText(err), http.StatusBadGateway)
 		return
 	}
 	defer far.Close()

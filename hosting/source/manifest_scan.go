@@ -18,7 +18,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/fsutil/companion"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 const (
@@ -95,8 +95,8 @@ func isLeftOut(name string, d fs.DirEntry) bool {
 func (m *Manifest) dropIndexes() {
 	indexes := spec.Paths{}
 	for _, e := range m.Entries {
-		if db, isLog := companion.Database(e.Path, companion.WAL); isLog {
-			indexes[db+companion.Index] = true
+		if db, isLog := fsutil.DatabaseOf(e.Path, fsutil.WALSuffix); isLog {
+			indexes[db+fsutil.IndexSuffix] = true
 		}
 	}
 	m.Entries = slices.DeleteFunc(m.Entries, func(e Entry) bool { return indexes[e.Path] && e.Sum != "" })

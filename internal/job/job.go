@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 )
 
 const (
@@ -126,8 +126,8 @@ func (t *Table) Start(name, key string, run func(context.Context) (any, error)) 
 
 // Run runs a command of the leader, long or short. A panic fails only that command.
 func Run(ctx context.Context, name string, run func(context.Context) (any, error)) (_ any, err error) {
-	ctx = defect.In(ctx, "the command "+name)
-	defer defect.Catch(ctx, &err)
+	ctx = worker.WithWork(ctx, "the command "+name)
+	defer worker.Catch(ctx, &err)
 	return run(ctx)
 }
 

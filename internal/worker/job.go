@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 )
 
 // State is what a job does at present.
@@ -88,7 +87,7 @@ func (j *job) loop(ctx context.Context) {
 	if j.Delay > 0 && !j.rest(ctx, Idle, j.Delay, true) {
 		return
 	}
-	ctx = defect.In(ctx, WorkOf(j.Name))
+	ctx = WithWork(ctx, WorkOf(j.Name))
 	p := &Pace{job: j}
 	for j.unpaused(ctx) {
 		j.set(func() { j.status.State, j.status.Next = Busy, time.Time{} })
@@ -125,7 +124,7 @@ func (j *job) loop(ctx context.Context) {
 func WorkOf(name string) string { return "the job " + name }
 
 func (j *job) step(ctx context.Context, p *Pace) (more bool, err error) {
-	defer defect.Catch(ctx, &err)
+	defer Catch(ctx, &err)
 	return j.Run(ctx, p)
 }
 

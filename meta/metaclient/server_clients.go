@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
@@ -40,13 +39,13 @@ var clientOtherOps = []meta.Code{
 }
 
 func (s *server) limited(peer honeyant.NodeID) bool {
-	return s.o.Map != nil && rights.Limited(s.o.Map(), peer)
+	return s.o.Map != nil && honeyant.HasClientRights(s.o.Map(), peer)
 }
 
 // confineRequest returns a client's request with the session that it may use.
 func confineRequest(l *meta.Leader, client honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
 	if !slices.Contains(clientMethods, m) {
-		return nil, rights.Refusal(fmt.Sprintf("method %d", m))
+		return nil, honeyant.ClientRefusal(fmt.Sprintf("method %d", m))
 	}
 	var named honeyant.SessionID
 	c := wire.NewDecoder(req)
@@ -75,7 +74,7 @@ func ownSession(l *meta.Leader, client honeyant.NodeID, id honeyant.SessionID) (
 // confineOp refuses an operation that a client may not run.
 func confineOp(l *meta.Leader, client honeyant.NodeID, session honeyant.SessionID, op meta.Op) (err error) {
 	if !clientMay(client, session, op) {
-		return rights.Refusal("")
+		return honeyant.ClientRefusal("")
 	}
 	if closing, ok := op.(*meta.CloseSession); ok {
 		closing.Session, err = ownSession(l, client, closing.Session)

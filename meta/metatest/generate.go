@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -74,7 +74,7 @@ var usualNames = func() []string {
 	names := []string{"a", "b", "c", "\xfc"}
 	chance := rand.New(rand.NewPCG(1, 1))
 	for below := range 4 {
-		names = append(names, odd.Bytes.Name(chance, honeyant.MaxName-below))
+		names = append(names, seedtest.OddBytes.Name(chance, honeyant.MaxName-below))
 	}
 	return names
 }()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/meta/record"
@@ -51,7 +51,7 @@ func TestHistoriesWithTrash(t *testing.T) {
 func TestTrashStaysSound(t *testing.T) {
 	seeds(t, func(w *tree, seed uint64) {
 		if seed%2 == 0 { // four such names are about as long as a key can be
-			w.suffix = odd.Bytes.Name(w.rng, 248+w.rng.IntN(6))
+			w.suffix = seedtest.OddBytes.Name(w.rng, 248+w.rng.IntN(6))
 		}
 		own(w, &meta.EnableTrash{Volume: vol, MaxFiles: 1000})
 		own(w, &meta.SetQuota{Volume: vol, Ino: honeyant.RootIno, Limit: meta.Amount{Files: 1000}})

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/internal/diskkey"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -24,7 +24,7 @@ func newKeyFile(t *testing.T) string {
 
 func TestKeyFileEncryptsTheMachine(t *testing.T) {
 	dir, key := t.TempDir(), newKeyFile(t)
-	s, err := Read(dir, environ("KEY_FILE="+key+";LISTEN="+freeport.For(t, "127.0.0.1")))
+	s, err := Read(dir, environ("KEY_FILE="+key+";LISTEN="+socket.FreeAddressFor(t, "127.0.0.1")))
 	must(t, err)
 	must(t, Enter(t.Context(), s, quiet))
 	id, err := identity(dir, "")

@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // environ puts the prefix before each setting. They are separated by semicolons.
@@ -101,7 +101,7 @@ func TestEachStartAppliesTheSettings(t *testing.T) {
 		return c
 	}
 	const site = "SITE=:8080;MOUNT=/srv/colony/;USER=admin;"
-	c := start(site + "PASSWORD=first-password;MEMORY=96MiB;CAPACITY=1GiB;ZONE=home;LISTEN=" + freeport.For(t, "127.0.0.1"))
+	c := start(site + "PASSWORD=first-password;MEMORY=96MiB;CAPACITY=1GiB;ZONE=home;LISTEN=" + socket.FreeAddressFor(t, "127.0.0.1"))
 	if c.Memory != 96<<20 || c.Stores[0].Capacity != 1<<30 || len(c.Mounts) != 1 || c.Mounts[0].Path != "/srv/colony" {
 		t.Errorf("at first: %+v", c)
 	}

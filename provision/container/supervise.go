@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/host/howto"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -69,7 +69,7 @@ func supervise(ctx context.Context, dir string, log *slog.Logger, run func(conte
 	if ctx.Err() != nil {
 		return false, nil
 	}
-	release, err := lockfile.Take(ctx, entryLock(dir))
+	release, err := fsutil.TakeLock(ctx, entryLock(dir))
 	if err == nil { // without it, Stop still waits for the daemon
 		defer release()
 	}
@@ -112,7 +112,7 @@ func Stop(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	release, err := lockfile.Take(ctx, entryLock(dir))
+	release, err := fsutil.TakeLock(ctx, entryLock(dir))
 	if err == nil {
 		release()
 	}

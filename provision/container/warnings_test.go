@@ -6,13 +6,13 @@ import (
 
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 func TestAMemberWarnsOfWrongSettingsAndGoesOn(t *testing.T) {
 	const good = "SITE=:8080;MOUNT=/srv/colony;USER=admin;PASSWORD=first-password;"
 	dir := t.TempDir()
-	s, err := Read(dir, environ(good+"ZONE=home;LISTEN="+freeport.For(t, "127.0.0.1")))
+	s, err := Read(dir, environ(good+"ZONE=home;LISTEN="+socket.FreeAddressFor(t, "127.0.0.1")))
 	must(t, err)
 	must(t, Enter(t.Context(), s, quiet))
 	must(t, s.Apply())

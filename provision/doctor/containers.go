@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/daemon/docker"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/host/diskspace/kubelet"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -104,7 +104,7 @@ func (h *host) checkEngines() (all []Finding) {
 		all = append(all, Finding{Subject: "podman", Level: Note, Text: "Podman gives the volume driver 5 s, but a volume may take longer to move here",
 			Mend: "set volume_plugin_timeout = 120 under [engine] in /etc/containers/containers.conf"})
 	}
-	engine := snap || podman || h.has("var/lib/docker") || kubelet.Machine(h.root).Home() != ""
+	engine := snap || podman || h.has("var/lib/docker") || diskspace.Kubelet(h.root).Home() != ""
 	if engine && h.selinuxEnforces() {
 		all = append(all, Finding{Subject: "selinux", Level: Note, Text: "SELinux is enforcing, and may keep containers from the colony; Honeyant was not tried with it",
 			Mend: "ausearch -m avc   shows what it has refused"})
@@ -126,13 +126,13 @@ func (h *host) checkKubeletDisks() (all []Finding) {
 		}
 		seen[st.Fsid] = true
 		total, free := int64(st.Blocks)*st.Bsize, int64(st.Bavail)*st.Bsize
-		needs := kubelet.Machine(h.root).Needs(path, total)
+		needs := diskspace.Kubelet(h.root).Needs(path, total)
 		if needs == 0 {
 			continue
 		}
 		kept := needs + h.cfg.MetadataReserveOf(total)
 		f := Finding{Subject: "kubelet", Level: Good, Text: fmt.Sprintf("it evicts pods when the disk of %s has less than %d %% free, so stores leave %d %%; %d %% is free",
-			path, kubelet.Percent, (kept*100+total/2)/total, free*100/total)}
+			path, diskspace.KubeletPercent, (kept*100+total/2)/total, free*100/total)}
 		if free < kept {
 			f.Level, f.Mend = Note, "stores there take nothing more: delete other files on that disk, or enlarge it"
 		}
@@ -149,7 +149,7 @@ func (h *host) checkPropagation() []Finding {
 	}
 	table, _ := proc.Process(filepath.Join(h.root, string(proc.Self))).Mounts() // then nothing is known
 	top := mountAt(table, above)
-	if kubelet.Machine(h.root).Home() == "" || top.Point == "" || top.Shared {
+	if diskspace.Kubelet(h.root).Home() == "" || top.Point == "" || top.Shared {
 		return nil
 	}
 	return []Finding{{Subject: "kubelet", Level: Note, Text: above + " is not on a shared mount, which the CSI driver's pod needs",

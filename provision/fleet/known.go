@@ -20,7 +20,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/fsutil/lockfile"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // fileTime bounds the wait for another command that changes the file.
@@ -78,7 +78,7 @@ func update(path string, edit func(*remembered)) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), fileTime)
 	defer cancel()
-	release, err := lockfile.Take(ctx, path)
+	release, err := fsutil.TakeLock(ctx, path)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // routerFile puts a fake machine behind NAT, together with closed.
@@ -74,7 +74,7 @@ func TestUpNeedsOneReachableMachine(t *testing.T) {
 }
 
 func TestKnockChecksWhoAnswers(t *testing.T) {
-	address, err := freeport.Address("127.0.0.1")
+	address, err := socket.FreeAddress("127.0.0.1")
 	if err != nil {
 		t.Fatal(err)
 	}

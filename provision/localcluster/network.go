@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // port is where machines in namespaces listen.
@@ -45,7 +45,7 @@ func (c *Colony) connect() error {
 	subnet := fmt.Sprintf("127.%d.%d.", 1+rand.N(254), rand.N(256))
 	for i, m := range c.Machines {
 		var err error
-		if m.Address, err = freeport.Address(fmt.Sprint(subnet, i+1)); err != nil {
+		if m.Address, err = socket.FreeAddress(fmt.Sprint(subnet, i+1)); err != nil {
 			return err
 		}
 	}

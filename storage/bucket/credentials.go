@@ -9,12 +9,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/bucketinfo"
 	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 // Credentials sign requests. Printing or logging them shows no key; JSON does.
-type Credentials = bucketinfo.Credentials
+type Credentials = honeyant.BucketCredentials
 
 // Profile is what the user's environment says about S3. Any field may be empty.
 type Profile struct {

@@ -12,11 +12,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/bucketinfo"
 )
 
 // Location names a bucket, or the part of it under a prefix.
-type Location = bucketinfo.Location
+type Location = honeyant.BucketLocation
 
 // maxPrefix leaves room for names within the 1,024 bytes that S3 allows for a key.
 const maxPrefix = 800

@@ -16,7 +16,6 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/bucketinfo"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -149,7 +148,7 @@ func (c *Client) quote(status int, code, message string) string {
 	}
 	for _, secret := range []string{c.keys.SessionToken, c.keys.SecretKey, c.keys.AccessKey} {
 		if len(secret) >= shortestSecret {
-			code = strings.ReplaceAll(code, secret, bucketinfo.Hidden)
+			code = strings.ReplaceAll(code, secret, honeyant.HiddenCredential)
 		}
 	}
 	words := strings.FieldsFunc(code, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })

@@ -3,12 +3,12 @@ package bucket
 import (
 	"sync"
 
-	"github.com/honeyant/honeyant/internal/bucketinfo"
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // Usage counts what providers charge for. Retries count too.
-type Usage = bucketinfo.Usage
+type Usage = honeyant.BucketUsage
 
 // Meter adds up the usage of one or more clients. It is safe for concurrent use.
 type Meter struct {

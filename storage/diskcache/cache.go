@@ -19,7 +19,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/diskkey"
-	"github.com/honeyant/honeyant/internal/syncx/stall"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/storage/disk"
 )
@@ -58,7 +58,7 @@ func NameOf(colony string, ref honeyant.ChunkRef) Name {
 type Cache struct {
 	fs      disk.FS
 	o       Options
-	disk    *stall.Guard
+	disk    *syncx.StallGuard
 	filled  chan struct{} // wakes Run
 	damaged atomic.Int64
 
@@ -81,7 +81,7 @@ type entry struct {
 // New returns a cache in fs. It takes frames once Run has counted what is there.
 func New(fs disk.FS, o Options) *Cache {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Cache{fs: fs, o: o, disk: stall.New(diskThreads), filled: make(chan struct{}, 1), entries: map[Name]entry{}, busy: map[Name]int{}}
+	return &Cache{fs: fs, o: o, disk: syncx.NewStallGuard(diskThreads), filled: make(chan struct{}, 1), entries: map[Name]entry{}, busy: map[Name]int{}}
 }
 
 // Run adopts the files of an earlier run, then gives room back whenever the disk gets full.

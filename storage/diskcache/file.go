@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/diskkey"
-	"github.com/honeyant/honeyant/internal/syncx/stall"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/storage/chunk"
 	"github.com/honeyant/honeyant/storage/disk"
 )
@@ -102,7 +102,7 @@ func (c *Cache) crypt(s slot, frame []byte) {
 }
 
 // store is the work of put. p belongs to the caller.
-func (c *Cache) store(caller *stall.Caller, name Name, first int, p []byte) {
+func (c *Cache) store(caller *syncx.StallCaller, name Name, first int, p []byte) {
 	have := c.frames(name)
 	for len(p) > 0 {
 		run, had := 1, have>>first&1
@@ -121,7 +121,7 @@ func (c *Cache) store(caller *stall.Caller, name Name, first int, p []byte) {
 	}
 }
 
-func (c *Cache) write(caller *stall.Caller, name Name, first int, p []byte, at int64) error {
+func (c *Cache) write(caller *syncx.StallCaller, name Name, first int, p []byte, at int64) error {
 	f, err := c.fs.Create(fileName(name))
 	if errors.Is(err, honeyant.Exist) {
 		f, err = c.fs.Open(fileName(name))

@@ -3,7 +3,7 @@ package diskcache
 import (
 	"time"
 
-	"github.com/honeyant/honeyant/internal/syncx/stall"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 const (
@@ -15,11 +15,11 @@ const (
 
 // try runs work, but does not wait for a disk that hangs. Until that answers again, the cache has
 // nothing and takes nothing.
-func (c *Cache) try(work func(*stall.Caller)) {
+func (c *Cache) try(work func(*syncx.StallCaller)) {
 	if c.disk.Hangs() {
 		return
 	}
-	_ = c.disk.Do(diskDeadline, func(caller *stall.Caller) error { // a miss is no error
+	_ = c.disk.Do(diskDeadline, func(caller *syncx.StallCaller) error { // a miss is no error
 		work(caller)
 		return nil
 	})
@@ -31,7 +31,7 @@ func (c *Cache) get(name Name, first int, p []byte) (done int) {
 	if !c.touch(name) {
 		return 0
 	}
-	c.try(func(caller *stall.Caller) {
+	c.try(func(caller *syncx.StallCaller) {
 		c.read(name, first, len(p), func(frame []byte) error {
 			return caller.With(func() { done += copy(p[done:], frame) })
 		})
@@ -41,5 +41,5 @@ func (c *Cache) get(name Name, first int, p []byte) (done int) {
 
 // put stores those of the whole frames in p that are missing, as far as there is room and time.
 func (c *Cache) put(name Name, first int, p []byte) {
-	c.try(func(caller *stall.Caller) { c.store(caller, name, first, p) })
+	c.try(func(caller *syncx.StallCaller) { c.store(caller, name, first, p) })
 }

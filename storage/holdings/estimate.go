@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/bucketinfo"
+	"github.com/honeyant/honeyant"
 )
 
 // Terms say for how long a bucket bills what the colony has deleted.
@@ -20,12 +20,12 @@ type Terms struct {
 
 // Estimate returns what the bucket holds now, and will hold at this pace. It is zero before the
 // first listing.
-func (r *Record) Estimate(now Mark, t Terms) bucketinfo.Holdings {
+func (r *Record) Estimate(now Mark, t Terms) honeyant.BucketHoldings {
 	l := &r.Listing
 	if l.At.IsZero() {
-		return bucketinfo.Holdings{}
+		return honeyant.BucketHoldings{}
 	}
-	h := bucketinfo.Holdings{Listed: l.At, VersionsUnknown: l.Blind}
+	h := honeyant.BucketHoldings{Listed: l.At, VersionsUnknown: l.Blind}
 	shown := max(l.Shown+max(0, now.Stored-l.Stored), now.Stored)
 	h.Bytes = shown + l.Hidden
 	if t.Locked > 0 || l.Hidden > 0 { // no upload has gone since
@@ -93,11 +93,11 @@ func perDay(marks []Mark, bytes func(from, to Mark) int64) int64 {
 
 // Lasting returns the part of a month's usage that will go on: not that of a first copy, and of the
 // downloads only those that read uploads back.
-func (r *Record) Lasting(month bucketinfo.Usage) bucketinfo.Usage {
+func (r *Record) Lasting(month honeyant.BucketUsage) honeyant.BucketUsage {
 	all, again := perDay(r.Hours, uploaded), perDay(r.Hours, replaced)
 	if all == 0 {
-		return bucketinfo.Usage{}
+		return honeyant.BucketUsage{}
 	}
 	share := func(n int64) int64 { return int64(float64(n) * float64(again) / float64(all)) }
-	return bucketinfo.Usage{Writes: share(month.Writes), Reads: share(month.Reads), Downloaded: min(share(month.Downloaded), again*31)}
+	return honeyant.BucketUsage{Writes: share(month.Writes), Reads: share(month.Reads), Downloaded: min(share(month.Downloaded), again*31)}
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/bucketinfo"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
 )
@@ -27,10 +26,10 @@ const (
 
 // Record is what the leader has seen of one bucket. Its times are the server's.
 type Record struct {
-	Listing Listing          `json:"listing,omitzero"`
-	Hours   []Mark           `json:"hours,omitempty"` // oldest first
-	Days    []Mark           `json:"days,omitempty"`
-	Churn   bucketinfo.Churn `json:"churn,omitzero"`
+	Listing Listing              `json:"listing,omitzero"`
+	Hours   []Mark               `json:"hours,omitempty"` // oldest first
+	Days    []Mark               `json:"days,omitempty"`
+	Churn   honeyant.BucketChurn `json:"churn,omitzero"`
 }
 
 // Mark is two counters at one time.

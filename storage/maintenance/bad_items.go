@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 )
 
 // maxBadItems bounds the items that one pass leaves out. With more, the fault is hardly theirs.
@@ -22,11 +22,11 @@ type badItems struct{ count atomic.Int32 }
 // reports bad instead of an error. Other errors, such as an outage, would meet the next chunk too.
 func (b *badItems) try(ctx context.Context, what string, id honeyant.ChunkID, work func() error) (bad bool, err error) {
 	name := what + " of chunk " + id.String()
-	err = defect.Guard(defect.In(ctx, name), work)()
+	err = worker.Guard(worker.WithWork(ctx, name), work)()
 	if err == nil || honeyant.KindOf(err) != honeyant.Internal || b.count.Add(1) > maxBadItems {
 		return false, err
 	}
-	defect.ListOf(ctx).Note(name, err)
+	worker.DefectsOf(ctx).Note(name, err)
 	return true, nil
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv/kvtest"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/storage/chunk"
@@ -43,7 +42,7 @@ func (b *buggyMeta) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
 }
 
 func catching(t *testing.T) context.Context {
-	return defect.With(t.Context(), defect.NewList(slog.New(slog.DiscardHandler)))
+	return worker.WithDefects(t.Context(), worker.NewDefects(slog.New(slog.DiscardHandler)))
 }
 
 func TestOnlySomeBugsArePassedOver(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/objects"
 )
@@ -46,7 +46,7 @@ func sideBySide(ctx context.Context, count, atOnce int, each func(ctx context.Co
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(atOnce)
 	for i := range count {
-		all.Go(defect.Guard(ctx, func() error {
+		all.Go(worker.Guard(ctx, func() error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}

@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/maintenance"
 )
 
 // startCatching starts the jobs as a daemon does.
-func (r *rig) startCatching() *defect.List {
-	defects := defect.NewList(slog.New(slog.DiscardHandler))
+func (r *rig) startCatching() *worker.Defects {
+	defects := worker.NewDefects(slog.New(slog.DiscardHandler))
 	var err error
-	if r.jobs, err = maintenance.Start(defect.With(r.t.Context(), defects), r.o); err != nil {
+	if r.jobs, err = maintenance.Start(worker.WithDefects(r.t.Context(), defects), r.o); err != nil {
 		r.t.Fatal(err)
 	}
 	return defects
@@ -59,7 +59,7 @@ func TestTheInventoryGetsPastABadChunk(t *testing.T) {
 		if state := r.jobs.State().Inventory; len(state.Skipped) != 2 {
 			t.Errorf("two stores must not count as compared: %+v", state)
 		}
-		if !slices.ContainsFunc(defects.Recent(), func(d defect.Defect) bool { return d.Work == "the inventory of chunk "+bad.String() }) {
+		if !slices.ContainsFunc(defects.Recent(), func(d worker.Defect) bool { return d.Work == "the inventory of chunk "+bad.String() }) {
 			t.Errorf("the bad chunk is not named: %v", defects.Recent())
 		}
 	})
@@ -78,7 +78,7 @@ func TestAPanicAtOneChunkLeavesTheOthersToHeal(t *testing.T) {
 		r.set(2, honeyant.NodeOut)
 		r.eventually("the good chunk is healed", time.Minute, func() bool { return slices.Contains(r.on(good), 3) })
 		r.eventually("the bad chunk is named", time.Minute, func() bool {
-			return slices.ContainsFunc(defects.Recent(), func(d defect.Defect) bool { return d.Work == "the repair of chunk "+bad.String() })
+			return slices.ContainsFunc(defects.Recent(), func(d worker.Defect) bool { return d.Work == "the repair of chunk "+bad.String() })
 		})
 		r.stores.setHook(nil)
 		r.eventually("it is tried again", time.Hour, func() bool { return slices.Contains(r.on(bad), 3) })

@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -194,7 +193,7 @@ func (d *defragmenter) rewrite(ctx context.Context, m *honeyant.Map, r *meta.Fra
 		for _, r := range ref.Replicas {
 			pack.follow(r.Store)
 		}
-		reads.Go(defect.Guard(ctx, func() error {
+		reads.Go(worker.Guard(ctx, func() error {
 			return d.s.o.Data.Read(reading, ref, pack.data[move.To:][:move.Length], move.ChunkOffset)
 		}))
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/placement"
 )
@@ -82,7 +82,7 @@ func (fc *farCopies) launch(size int64, run func(context.Context) error) error {
 		return err
 	}
 	fc.round.unsaved = true
-	fc.group.Go(defect.Guard(fc.ctx, func() error {
+	fc.group.Go(worker.Guard(fc.ctx, func() error {
 		defer fc.window.Release(size)
 		return run(fc.ctx)
 	}))

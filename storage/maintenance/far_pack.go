@@ -6,7 +6,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/objects"
 )
@@ -66,7 +66,7 @@ func (fc *farCopies) flush() error {
 		if m == nil {
 			return honeyant.E("maintenance.far", honeyant.NotLeader, "", nil)
 		}
-		err := defect.Guard(ctx, func() error { return fc.s.storePack(ctx, m, fc.place.Bucket, b.packPlan, fc.absent) })()
+		err := worker.Guard(ctx, func() error { return fc.s.storePack(ctx, m, fc.place.Bucket, b.packPlan, fc.absent) })()
 		if err != nil { // one bad chunk must not hold up the rest; a failing bucket is not asked again
 			fc.s.o.Log.Debug("chunks are copied one by one, since their pack has failed", "place", fc.place, "error", err)
 		}

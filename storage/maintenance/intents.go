@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -100,7 +100,7 @@ func (in *intents) giveUp(ctx context.Context) error {
 			if in.used(intentKey{i.Chunk, i.Store}) {
 				continue
 			}
-			ends.Go(defect.Guard(ctx, func() error {
+			ends.Go(worker.Guard(ctx, func() error {
 				return in.s.commit(ctx, &meta.HealEnd{Volume: in.s.o.Volume, Chunk: i.Chunk, Store: i.Store, Intent: i.Intent})
 			}))
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/storage/replica"
 )
 
@@ -321,7 +321,7 @@ func (l *lanes) leave(s *seat) {
 func (l *lanes) run(c *call) (results []replica.Result) {
 	defer func() { // the other seats wait for their results
 		if value := recover(); value != nil {
-			err := defect.ListOf(l.s.ctx).Panicked("a call to store "+c.to.store.String(), value)
+			err := worker.DefectsOf(l.s.ctx).Panicked("a call to store "+c.to.store.String(), value)
 			results = slices.Repeat([]replica.Result{{Err: err}}, len(c.refs))
 		}
 	}()

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/objects"
 	"github.com/honeyant/honeyant/storage/placement"
@@ -234,7 +234,7 @@ func (h *healer) addReplica(ctx context.Context, c *meta.ChunkInfo, target honey
 	end := &meta.HealEnd{Volume: h.s.o.Volume, Chunk: c.ID, Store: target, Intent: intent.Intent}
 	var gen honeyant.Generation
 	var sum honeyant.ChunkSum
-	copyErr := defect.Guard(ctx, func() (err error) { // the intent must end after a panic too
+	copyErr := worker.Guard(ctx, func() (err error) { // the intent must end after a panic too
 		gen, sum, err = store(ctx)
 		return err
 	})()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
 )
@@ -128,7 +127,7 @@ func (r *reclaimer) page(ctx context.Context, p *worker.Pace, m *honeyant.Map, d
 		for i := range batch {
 			body := &r.seen.of[batch[i].ID].notes
 			all.Go(func() {
-				defer defect.Catch(ctx, &errs[i])
+				defer worker.Catch(ctx, &errs[i])
 				deleted[i], errs[i] = r.delete(ctx, m, &batch[i], body)
 			})
 		}
@@ -136,7 +135,7 @@ func (r *reclaimer) page(ctx context.Context, p *worker.Pace, m *honeyant.Map, d
 		for i := range batch {
 			if errs[i] == nil {
 				all.Go(func() {
-					defer defect.Catch(ctx, &errs[i])
+					defer worker.Catch(ctx, &errs[i])
 					errs[i] = r.forget(ctx, &batch[i], deleted[i])
 				})
 			}

@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
 )
@@ -182,7 +181,7 @@ func (w *scrubber) verifySome(ctx context.Context, m *honeyant.Map, due []dueRep
 			rest += throttledRest * time.Duration(r.chunk.Sum.Length) / honeyant.ChunkSize
 		}
 		group.Go(func() error {
-			defer defect.Catch(ctx, new(error)) // status tells it; the round must get past this replica
+			defer worker.Catch(ctx, new(error)) // status tells it; the round must get past this replica
 			read, damaged, err := w.verify(ctx, r.chunk, r.Replica)
 			wasRead[i] = read
 			if read {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 )
 
 const (
@@ -152,8 +151,8 @@ func (s *shift) start(ctx context.Context, t *task) {
 	s.started[e.rank] = time.Now()
 	go func() { // run waits for it
 		defer func() { s.done <- e }()
-		ctx := defect.In(ctx, "the repair of chunk "+t.id.String())
-		defer defect.Catch(ctx, &e.err)
+		ctx := worker.WithWork(ctx, "the repair of chunk "+t.id.String())
+		defer worker.Catch(ctx, &e.err)
 		if _, e.claimed = s.h.claimed.Load(t.id); !e.claimed {
 			e.mended = s.h.mend(onTrip(ctx, e.rank, recall), t.id)
 		}

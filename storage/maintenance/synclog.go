@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/chunk"
 )
@@ -109,11 +109,11 @@ func (r *replayer) start(ctx context.Context, id honeyant.ChunkID, file meta.Ope
 	}
 	run := &replaying{turn: syncx.New(1), WaitingFile: WaitingFile{Log: id, Ino: file.Ino, Since: time.Now()}}
 	r.running[id] = run
-	ctx = defect.In(ctx, "the replay of sync log "+id.String())
+	ctx = worker.WithWork(ctx, "the replay of sync log "+id.String())
 	r.wg.Go(func() {
 		for pause, first := 5*time.Millisecond, true; ; pause, first = wait.Next(pause, pause, time.Second), false {
 			l := &attempt{first: first}
-			err := defect.Guard(ctx, func() error { return r.replay(ctx, run, l) })()
+			err := worker.Guard(ctx, func() error { return r.replay(ctx, run, l) })()
 			if err == nil {
 				break
 			}

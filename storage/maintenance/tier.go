@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/internal/worker/defect"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/placement"
 )
@@ -117,7 +116,7 @@ func (r *tierRound) work(ctx context.Context) error {
 	for ids := range slices.Chunk(moving, tierAtOnce) {
 		var moves errgroup.Group
 		for _, id := range ids {
-			moves.Go(defect.Guard(ctx, func() error { return r.t.move(ctx, id) }))
+			moves.Go(worker.Guard(ctx, func() error { return r.t.move(ctx, id) }))
 		}
 		if err := moves.Wait(); err != nil && !changed(err) {
 			r.failure = err

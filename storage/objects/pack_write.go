@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/storage/bucket"
 )
 
@@ -59,7 +59,7 @@ func (s *Store) putPack(ctx context.Context, pack Name, members []honeyant.Chunk
 		fills, failed := errgroup.WithContext(ctx)
 		fills.SetLimit(fillsAtOnce)
 		for i, m := range members {
-			fills.Go(defect.Guard(ctx, func() error {
+			fills.Go(worker.Guard(ctx, func() error {
 				if err := failed.Err(); err != nil {
 					return err
 				}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/storage/chunk"
 )
 
@@ -27,7 +26,7 @@ const (
 
 var errNoProxy = honeyant.E("replica.Proxy", honeyant.Unavailable, "", errors.New("no machine is up that could reach the bucket for this client"))
 
-func (c *Client) needsProxy() bool { return rights.IsClient(c.o.Map(), c.o.Self) }
+func (c *Client) needsProxy() bool { return honeyant.IsClient(c.o.Map(), c.o.Self) }
 
 // proxies returns the nodes through which to try a bucket. Equally good ones share the load.
 func (c *Client) proxies(bucket honeyant.StoreID) (all []hop) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/stall"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // ownReads bounds the threads that read from one local store.
@@ -17,7 +17,7 @@ const ownReads = 32
 
 // ownStore is the client's state for a local store, whose disk may hang like another node's [P4].
 type ownStore struct {
-	reads *stall.Guard
+	reads *syncx.StallGuard
 	// Reads give up much sooner than writes, so a slow read must not cost a chunk its replica.
 	slowRead, slowWrite moment
 	stuckWrites         atomic.Int32 // that have timed out, and not ended
@@ -39,7 +39,7 @@ func (c *Client) own(id honeyant.StoreID) *ownStore {
 	defer c.mu.Unlock()
 	s := c.stores[id]
 	if s == nil {
-		s = &ownStore{reads: stall.New(ownReads)}
+		s = &ownStore{reads: syncx.NewStallGuard(ownReads)}
 		c.stores[id] = s
 	}
 	return s
@@ -62,11 +62,11 @@ func (rd *reading) local(ctx context.Context, s ChunkStore, rep honeyant.Replica
 	}
 	own := rd.c.own(rep.Store)
 	began := time.Now()
-	err := own.reads.Do(limit, func(caller *stall.Caller) error { return rd.localBatches(s, rep, caller) })
+	err := own.reads.Do(limit, func(caller *syncx.StallCaller) error { return rd.localBatches(s, rep, caller) })
 	if time.Since(began) >= rd.c.o.First {
 		own.slowRead.note()
 	}
-	if errors.Is(err, stall.ErrHangs) {
+	if errors.Is(err, syncx.ErrHangs) {
 		return unavailable("replica.Read", rd.c.o.Self, err)
 	}
 	return err
@@ -74,7 +74,7 @@ func (rd *reading) local(ctx context.Context, s ChunkStore, rep honeyant.Replica
 
 // localBatches reads through a buffer of its own, which the disk may still fill when the caller has
 // gone. That is small enough to stay in the processor's cache.
-func (rd *reading) localBatches(s ChunkStore, rep honeyant.Replica, caller *stall.Caller) error {
+func (rd *reading) localBatches(s ChunkStore, rep honeyant.Replica, caller *syncx.StallCaller) error {
 	if err := admit(s, rd.r.incarnation); err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/rights"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/chunk"
@@ -91,7 +90,7 @@ func (s *Server) serveStream(ctx context.Context, st *stream) error {
 			return err
 		}
 		answer := s.answer
-		if s.o.Session != nil && rights.Limited(s.o.Map(), st.conn.Peer()) {
+		if s.o.Session != nil && honeyant.HasClientRights(s.o.Map(), st.conn.Peer()) {
 			answer = s.answerClient
 		}
 		if err := answer(ctx, st, r); err != nil {

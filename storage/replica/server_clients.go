@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/rights"
 )
 
 // access is what a machine in the role of a client may do with an operation.
@@ -51,7 +50,7 @@ func (s *Server) answerClient(ctx context.Context, st *stream, r *request) error
 func (s *Server) checkClient(ctx context.Context, st *stream, r *request) error {
 	const op = "replica.Serve"
 	if clientAccess[r.op] == refused || r.chunk.IsBackup() {
-		return rights.Refusal(r.chunk.String())
+		return honeyant.ClientRefusal(r.chunk.String())
 	}
 	if err := s.o.Fresh(); err != nil {
 		return err

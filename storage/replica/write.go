@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/failpoint"
-	"github.com/honeyant/honeyant/internal/syncx/stall"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/storage/chunk"
 )
 
@@ -151,7 +151,7 @@ func (w *writing) send(ctx context.Context, to []honeyant.StoreID) []outcome {
 		if s, ok := w.c.o.Local.Store(id); ok {
 			if !forced && w.c.own(id).writesHang(w.c.o.Avoid) {
 				w.skipped = append(w.skipped, id)
-				add(outcome{store: id, err: unavailable("replica.Write", w.c.o.Self, stall.ErrHangs)})
+				add(outcome{store: id, err: unavailable("replica.Write", w.c.o.Self, syncx.ErrHangs)})
 				continue
 			}
 			wg.Go(func() { add(w.local(ctx, id, s)) })
@@ -189,13 +189,13 @@ func (w *writing) send(ctx context.Context, to []honeyant.StoreID) []outcome {
 func (w *writing) local(ctx context.Context, id honeyant.StoreID, s ChunkStore) outcome {
 	ctx, stop := w.untilDown(ctx, id)
 	defer stop()
-	ctx, cancel := context.WithTimeoutCause(ctx, w.c.o.Patience, stall.ErrHangs)
+	ctx, cancel := context.WithTimeoutCause(ctx, w.c.o.Patience, syncx.ErrHangs)
 	defer cancel()
 	done := make(chan outcome, 1)
 	var stage atomic.Int32 // 0: writing frames, 1: committing, 2: abandoned
 	own := w.c.own(id)
 	defer func() {
-		if context.Cause(ctx) == stall.ErrHangs {
+		if context.Cause(ctx) == syncx.ErrHangs {
 			own.slowWrite.note()
 		}
 	}()

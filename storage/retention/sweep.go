@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/worker/defect"
+	"github.com/honeyant/honeyant/internal/worker"
 )
 
 // releasesAtOnce hides the round trips to a far place.
@@ -28,7 +28,7 @@ func (c *Catalog) Sweep(ctx context.Context, cursor string, release func(honeyan
 	all.SetLimit(releasesAtOnce)
 	for i, e := range p.entries {
 		if !e.neededBy(points) {
-			all.Go(defect.Guard(ctx, func() error {
+			all.Go(worker.Guard(ctx, func() error {
 				gone[i] = release(p.chunkOf(e), e.replica)
 				return nil
 			}))

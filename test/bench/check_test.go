@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/capacity/bench"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // within is how far apart two tools may be.
@@ -386,7 +386,7 @@ func fioLatency(ctx context.Context, file string) (float64, error) {
 }
 
 func iperf3(ctx context.Context, _ string) (float64, error) {
-	reserved, err := freeport.Port()
+	reserved, err := socket.FreePort()
 	if err != nil {
 		return 0, err
 	}

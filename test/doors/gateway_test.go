@@ -21,7 +21,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/honeyant/honeyant/drive/users"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 const (
@@ -63,7 +63,7 @@ func startCapped(b *testing.B, top string) *capped {
 	if program == "" {
 		b.Skip("needs the built gateway: make doors-limits")
 	}
-	dir, g := b.TempDir(), &capped{web: freeport.For(b, "127.0.0.1"), static: freeport.For(b, "127.0.0.1"), sftp: freeport.For(b, "127.0.0.1")}
+	dir, g := b.TempDir(), &capped{web: socket.FreeAddressFor(b, "127.0.0.1"), static: socket.FreeAddressFor(b, "127.0.0.1"), sftp: socket.FreeAddressFor(b, "127.0.0.1")}
 	var err error
 	g.key, err = users.AddS3Key(dir+"/users", "anna", users.Scope{})
 	check(b, cmp.Or(err, users.Set(dir+"/users", "anna", "secret")))

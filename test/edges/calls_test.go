@@ -8,8 +8,8 @@ import (
 
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
-	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/internal/host/socket"
+	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 )
 
@@ -39,7 +39,7 @@ func (c *colony) quotaSize(n int) error {
 
 func (c *colony) snapshotName(n int) error {
 	dir := c.newDir()
-	name := "s" + strings.ReplaceAll(odd.Text.Name(c.chance, n-1), "@", "a")
+	name := "s" + strings.ReplaceAll(seedtest.OddText.Name(c.chance, n-1), "@", "a")
 	if err := c.do("snapshot", "create", c.at(dir), "--name", name); err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (c *colony) snapshotDepth(n int) error {
 
 func (c *colony) snapshotPath(n int) error {
 	top := c.newDir() + "/"
-	return c.snapshotOf(top + odd.Wide.Path(c.chance, n-len(top+`""`)))
+	return c.snapshotOf(top + seedtest.OddWide.Path(c.chance, n-len(top+`""`)))
 }
 
 func (c *colony) snapshotOf(dir string) error {
@@ -65,7 +65,7 @@ func (c *colony) snapshotOf(dir string) error {
 
 func (c *colony) holder(n int) error {
 	dir := c.at(c.newDir())
-	if err := c.do("owner", "take", dir, "--holder", odd.Text.Name(c.chance, n)); err != nil {
+	if err := c.do("owner", "take", dir, "--holder", seedtest.OddText.Name(c.chance, n)); err != nil {
 		return err
 	}
 	return errors.Join(c.do("owner", "release", dir), c.do("owner", "rm", dir))
@@ -89,7 +89,7 @@ func (c *colony) schedules(n int) error {
 	for i := range count {
 		top := c.newDir()
 		size := share(n-len("["), count, i) - overhead - len(top+"/")
-		dir := c.mkdirAll(c.at(top + "/" + odd.Wide.Path(c.chance, size)))
+		dir := c.mkdirAll(c.at(top + "/" + seedtest.OddWide.Path(c.chance, size)))
 		if err := c.do("snapshot", "schedule", dir, "monthly"); err != nil {
 			return err
 		}
@@ -109,12 +109,12 @@ func (c *colony) schedules(n int) error {
 // owners runs the command only for the last tree: thousands of processes would take long.
 func (c *colony) owners(n int) error {
 	ctx, daemon := c.t.Context(), api.NewClient(c.writer.Dir)
-	top := c.mkdirAll(c.at(c.newDir() + "/" + odd.Text.Path(c.chance, 680)))
+	top := c.mkdirAll(c.at(c.newDir() + "/" + seedtest.OddText.Path(c.chance, 680)))
 	for i := range n {
 		dir := c.mkdirAll(fmt.Sprint(top, "/", i))
 		var err error
 		if i < n-1 {
-			_, err = daemon.TakeOwnership(ctx, dir, odd.Text.Name(c.chance, 128), false)
+			_, err = daemon.TakeOwnership(ctx, dir, seedtest.OddText.Name(c.chance, 128), false)
 		} else {
 			err = c.do("owner", "take", dir)
 		}
@@ -130,9 +130,9 @@ func (c *colony) owners(n int) error {
 }
 
 func (c *colony) exports(n int) error {
-	top, address := c.at(c.newDir()), freeport.For(c.t, "127.0.0.1")
+	top, address := c.at(c.newDir()), socket.FreeAddressFor(c.t, "127.0.0.1")
 	for range n {
-		dir := c.mkdirAll(top + "/" + odd.Text.Name(c.chance, 255))
+		dir := c.mkdirAll(top + "/" + seedtest.OddText.Name(c.chance, 255))
 		if err := c.do("export", dir, "--to", "127.0.0.1", "--listen", address); err != nil {
 			return err
 		}

@@ -21,8 +21,8 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/honeyant/honeyant/drive/users"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
-	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/internal/host/socket"
+	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
@@ -57,8 +57,8 @@ type doors struct {
 }
 
 func openDoors(c *colony, program string) *doors {
-	d := &doors{web: freeport.For(c.t, "127.0.0.1")}
-	dir, sshAddress := c.t.TempDir(), freeport.For(c.t, "127.0.0.1")
+	d := &doors{web: socket.FreeAddressFor(c.t, "127.0.0.1")}
+	dir, sshAddress := c.t.TempDir(), socket.FreeAddressFor(c.t, "127.0.0.1")
 	var err error
 	d.key, err = users.AddS3Key(dir+"/users", user, users.Scope{})
 	c.Must(err)
@@ -182,7 +182,7 @@ func (c *colony) pass(through door, below func(top string) string) error {
 }
 
 // ofBytes completes a path to n bytes. The doors do not count the first slash.
-func (c *colony) ofBytes(alphabet odd.Alphabet, n int) func(string) string {
+func (c *colony) ofBytes(alphabet seedtest.OddAlphabet, n int) func(string) string {
 	return func(top string) string { return alphabet.Path(c.chance, n-len(top)) }
 }
 
@@ -190,21 +190,21 @@ func ofLevels(n int) func(string) string {
 	return func(string) string { return path.Clean(strings.Repeat("d/", n-1)) }
 }
 
-func (c *colony) davPath(n int) error   { return c.pass(c.doors.dav, c.ofBytes(odd.Text, n)) }
+func (c *colony) davPath(n int) error   { return c.pass(c.doors.dav, c.ofBytes(seedtest.OddText, n)) }
 func (c *colony) davDepth(n int) error  { return c.pass(c.doors.dav, ofLevels(n)) }
-func (c *colony) sftpPath(n int) error  { return c.pass(c.doors.sftp, c.ofBytes(odd.Bytes, n)) }
+func (c *colony) sftpPath(n int) error  { return c.pass(c.doors.sftp, c.ofBytes(seedtest.OddBytes, n)) }
 func (c *colony) sftpDepth(n int) error { return c.pass(c.doors.sftp, ofLevels(n)) }
 
 func (c *colony) davName(n int) error {
-	return c.pass(c.doors.dav, func(string) string { return odd.Text.Name(c.chance, n) })
+	return c.pass(c.doors.dav, func(string) string { return seedtest.OddText.Name(c.chance, n) })
 }
 
 func (c *colony) s3Key(n int) error {
-	return c.pass(c.doors.s3, func(string) string { return odd.Text.Path(c.chance, n) })
+	return c.pass(c.doors.s3, func(string) string { return seedtest.OddText.Path(c.chance, n) })
 }
 
 func (c *colony) s3Name(n int) error {
-	return c.pass(c.doors.s3, func(string) string { return odd.Text.Name(c.chance, n) })
+	return c.pass(c.doors.s3, func(string) string { return seedtest.OddText.Name(c.chance, n) })
 }
 
 func (c *colony) passWithHeader(name, value string) error {

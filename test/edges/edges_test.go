@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/seedtest"
-	"github.com/honeyant/honeyant/internal/seedtest/odd"
 	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
@@ -132,9 +131,9 @@ func (c *colony) makeSamples(values func(edge) []int) (samples []*sample) {
 			continue
 		}
 		for _, n := range values(e) {
-			s := &sample{label: fmt.Sprintf("%s = %d", e.what, n), mount: c.writer.Mount, top: c.newDir(), level: c.level, chance: c.chance, alphabet: odd.Bytes}
+			s := &sample{label: fmt.Sprintf("%s = %d", e.what, n), mount: c.writer.Mount, top: c.newDir(), level: c.level, chance: c.chance, alphabet: seedtest.OddBytes}
 			if c.chance.IntN(4) == 0 {
-				s.alphabet = odd.Wide
+				s.alphabet = seedtest.OddWide
 			}
 			s.file = s.top + "/" + s.draw(20)
 			var want error

@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -26,7 +26,7 @@ type sample struct {
 	named    bool   // the path of file is the value
 	closed   bool   // the trash may be unable to note who could reach the file
 	chance   *rand.Rand
-	alphabet odd.Alphabet
+	alphabet seedtest.OddAlphabet
 	level    wire.Level // of the colony when it was made
 	want     tree
 }

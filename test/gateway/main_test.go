@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/gateway/control"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 )
 
 // program is the gateway, built by TestMain.
@@ -142,7 +142,7 @@ func (g *gateway) write(site string) {
 }
 
 // free is an address that nobody listens on.
-func free(t *testing.T) string { return freeport.For(t, "127.0.0.1") }
+func free(t *testing.T) string { return socket.FreeAddressFor(t, "127.0.0.1") }
 
 // eventually waits until ok, which is asked again and again.
 func eventually(t *testing.T, what string, limit time.Duration, ok func() bool) {

@@ -24,7 +24,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/provision/drain"
 	"github.com/honeyant/honeyant/provision/kubeapi"
@@ -124,7 +124,7 @@ func (k *managed) shell(script string) (string, error) {
 }
 
 func (k *managed) port() string {
-	port, err := freeport.Port()
+	port, err := socket.FreePort()
 	k.Must(err)
 	return fmt.Sprint(port)
 }

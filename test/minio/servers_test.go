@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/drive/users"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
@@ -40,7 +40,7 @@ func start(t *testing.T) pair {
 	colony := localcluster.Start(t, localcluster.Options{Machines: 1})
 	machine := colony.Machines[0]
 	p := pair{dir: t.TempDir(), mount: machine.Mount}
-	p.minio, p.honeyant = &server{address: freeport.For(t, "127.0.0.1")}, &server{address: freeport.For(t, "127.0.0.1")}
+	p.minio, p.honeyant = &server{address: socket.FreeAddressFor(t, "127.0.0.1")}, &server{address: socket.FreeAddressFor(t, "127.0.0.1")}
 	p.users = filepath.Join(p.dir, "users")
 	colony.Must(users.SetS3Key(p.users, "anna", accessKey, secretKey))
 	for name, value := range map[string]string{

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
@@ -86,7 +86,7 @@ func makeRepository(t *testing.T, dir string) string {
 func publish(t *testing.T, c *colony, group memoryGroup, root string) (site string) {
 	gateway := filepath.Join(c.Dir, "honeyant-gateway")
 	check(t, localcluster.Run("go", "build", "-o", gateway, "github.com/honeyant/honeyant/cmd/honeyant-gateway"))
-	at := freeport.For(t, "127.0.0.1")
+	at := socket.FreeAddressFor(t, "127.0.0.1")
 	_, port, _ := net.SplitHostPort(at)
 	line := append(group.enter(), gateway, "run", "--site", ":"+port, "--root", root, "--publish", "page", "--control", filepath.Join(c.Dir, "control"))
 	cmd := exec.Command(line[0], line[1:]...)

@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -79,7 +79,7 @@ func TestDashboardRecallsNoLease(t *testing.T) {
 		sim.Sleep(5 * time.Second)
 		before := holder.Volume().Stats().Journal.Recalls
 		for i, h := range c.Hosts() {
-			for k, method := range dashboard.Methods() {
+			for k, method := range webui.Methods() {
 				mustAll(c, files.Create(c.TB.Context(), fmt.Sprint("d/f", i, k), []byte("x")), h.Command(method, nil, nil))
 			}
 		}
@@ -98,14 +98,14 @@ func TestDashboardDoesNotHangWithoutAQuorum(t *testing.T) {
 		c.World.Isolate(alone.ID)
 		defer c.Heal()
 		for round := range 2 {
-			for _, method := range dashboard.Methods() {
+			for _, method := range webui.Methods() {
 				local := method == "status" || method == "days" || method == "colony.exports" || method == "colony.trips"
 				if round == 0 && !local { // the page asks these only while the status names a leader
 					continue
 				}
 				began := time.Now()
 				err := alone.Command(method, nil, nil)
-				if took := time.Since(began); took >= dashboard.Deadline || local != (err == nil) {
+				if took := time.Since(began); took >= webui.Deadline || local != (err == nil) {
 					t.Errorf("%s: after %v: %v", method, took, err)
 				}
 			}

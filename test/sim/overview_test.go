@@ -11,13 +11,13 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
-	"github.com/honeyant/honeyant/internal/webui/dashboard"
+	"github.com/honeyant/honeyant/internal/webui"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
-func countedFolders(c *sim.Cluster, h *sim.Host, q dashboard.Question) (f dashboard.Folders) {
+func countedFolders(c *sim.Cluster, h *sim.Host, q webui.Question) (f webui.Folders) {
 	c.Eventually("the folders are counted", time.Minute, func() bool {
-		f = dashboard.Folders{}
+		f = webui.Folders{}
 		return h.Command("colony.folders", q, &f) == nil && !f.Counting
 	})
 	return f
@@ -39,12 +39,12 @@ func TestWhatFillsTheDisks(t *testing.T) {
 		mustAll(c, files.Overwrite(ctx, "db/table", make([]byte, 200_000)), files.Remove(ctx, "old"))
 		sim.Sleep(time.Minute)
 
-		f := countedFolders(c, c.Host(3), dashboard.Question{})
+		f := countedFolders(c, c.Host(3), webui.Question{})
 		const all = "[{/ 500005 3} {/home 300005 2} {/home/anna 300000 1} {/db 200000 1}]"
 		if fmt.Sprint(f.Largest) != all || f.TrashBytes < 100_000 || f.SnapshotBytes != 200_000 {
 			t.Errorf("%+v", f)
 		}
-		if f := countedFolders(c, h, dashboard.Question{Limited: true}); fmt.Sprint(f.Largest) != "[{/ 500005 3}]" {
+		if f := countedFolders(c, h, webui.Question{Limited: true}); fmt.Sprint(f.Largest) != "[{/ 500005 3}]" {
 			t.Errorf("whoever may only look sees %v", f.Largest)
 		}
 
@@ -52,7 +52,7 @@ func TestWhatFillsTheDisks(t *testing.T) {
 		sim.Sleep(2 * time.Minute)
 		mustAll(c, sim.Files{Host: h, Unsynced: true}.Create(ctx, "home/anna/draft", nil))
 		before := h.Volume().Stats().Journal.Recalls
-		if again := countedFolders(c, c.Host(3), dashboard.Question{}); !again.Counted.After(f.Counted) {
+		if again := countedFolders(c, c.Host(3), webui.Question{}); !again.Counted.After(f.Counted) {
 			t.Error("an old count was not repeated")
 		}
 		var j api.Job
@@ -67,7 +67,7 @@ func TestWhatFillsTheDisks(t *testing.T) {
 	})
 }
 
-func hasEvent(h *sim.Host, q dashboard.Question, kind, text string) bool {
+func hasEvent(h *sim.Host, q webui.Question, kind, text string) bool {
 	var r handlers.EventRecord
 	return h.Command("colony.events", q, &r) == nil &&
 		slices.ContainsFunc(r.Events, func(e handlers.Event) bool { return e.Kind == kind && strings.Contains(e.Text, text) })
@@ -78,8 +78,8 @@ func TestEventsAndActsOutliveTheirLeader(t *testing.T) {
 	sim.Run(t, sim.Options{Log: slog.NewTextHandler(log, nil)}, func(c *sim.Cluster) {
 		leader := c.Leader().ID
 		gateway := c.Host(leader%3 + 1)
-		for _, state := range []string{dashboard.Asked, dashboard.Done} {
-			act := dashboard.Act{User: "anna", From: "192.0.2.7", Site: "https://example.org", Text: "take a snapshot of /a\nb", State: state}
+		for _, state := range []string{webui.Asked, webui.Done} {
+			act := webui.Act{User: "anna", From: "192.0.2.7", Site: "https://example.org", Text: "take a snapshot of /a\nb", State: state}
 			mustAll(c, gateway.Command("audit.act", act, nil))
 			line := fmt.Sprintf(`audit: %s for anna \(192.0.2.7, at https://example.org\): %s: take a snapshot of /a\\\\nb.* at=%s`, gateway.ID, state, leader)
 			if !log.matches(line) {
@@ -87,14 +87,14 @@ func TestEventsAndActsOutliveTheirLeader(t *testing.T) {
 			}
 		}
 		c.Kill(leader)
-		all := dashboard.Question{}
+		all := webui.Question{}
 		c.Eventually("the death is an event", 10*time.Minute, func() bool { return hasEvent(gateway, all, "warning", leader.String()) })
 		c.Start(leader)
 		c.Eventually("so is its end", time.Hour, func() bool { return hasEvent(gateway, all, handlers.EventOver, leader.String()) })
 		if !hasEvent(gateway, all, handlers.EventJoined, "n3 joined") || !hasEvent(gateway, all, handlers.EventAct, "anna asked to take a snapshot") {
 			t.Error("the new leader lacks the older events")
 		}
-		if limited := (dashboard.Question{Limited: true}); hasEvent(gateway, limited, handlers.EventAct, "") || !hasEvent(gateway, limited, handlers.EventJoined, "") {
+		if limited := (webui.Question{Limited: true}); hasEvent(gateway, limited, handlers.EventAct, "") || !hasEvent(gateway, limited, handlers.EventJoined, "") {
 			t.Error("whoever may only look sees the wrong events")
 		}
 	})
@@ -106,8 +106,8 @@ func TestAnOlderLevelListsItsLastAlertsAsEvents(t *testing.T) {
 		mustAll(c, leader.Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
 		other := leader.ID%3 + 1
 		c.Kill(other)
-		c.Eventually("the death is an event", 10*time.Minute, func() bool { return hasEvent(leader, dashboard.Question{}, "warning", other.String()) })
-		if hasEvent(leader, dashboard.Question{}, handlers.EventJoined, "") {
+		c.Eventually("the death is an event", 10*time.Minute, func() bool { return hasEvent(leader, webui.Question{}, "warning", other.String()) })
+		if hasEvent(leader, webui.Question{}, handlers.EventJoined, "") {
 			t.Error("a record was written at level 5")
 		}
 	})

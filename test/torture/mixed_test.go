@@ -20,7 +20,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta/acl"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -115,7 +115,7 @@ func (x *mixer) nearLimit(name string) string {
 	if x.chance.IntN(4) > 0 {
 		return name
 	}
-	rest := odd.Text.Name(x.chance, honeyant.MaxName-len(name)-x.chance.IntN(2))
+	rest := seedtest.OddText.Name(x.chance, honeyant.MaxName-len(name)-x.chance.IntN(2))
 	return name + strings.ReplaceAll(rest, "@", "a")
 }
 

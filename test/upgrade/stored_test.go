@@ -25,7 +25,7 @@ import (
 	"github.com/honeyant/honeyant/api/fileapi"
 	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
-	"github.com/honeyant/honeyant/internal/host/socket/freeport"
+	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
@@ -136,7 +136,7 @@ func checkStored(t *testing.T, dir string) {
 // move gives the node an address that is free here.
 func move(t *testing.T, dir string) {
 	t.Helper()
-	address := freeport.For(t, "127.0.0.1")
+	address := socket.FreeAddressFor(t, "127.0.0.1")
 	file := filepath.Join(dir, "honeyant.toml")
 	raw, err := os.ReadFile(file)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/human/errtext"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // schema names the shape of what the running command prints as JSON: "honeyant-status/1". Keys are
@@ -96,7 +96,7 @@ func (p Program) printError(args []string, err error) {
 	}
 	if !slices.Contains(args, "--json") && !slices.Contains(args, "--json=true") {
 		here, _ := os.Getwd() // without it, no message names it
-		text := errtext.Of(err, append([]string{here}, args...)...)
+		text := human.ErrorText(err, append([]string{here}, args...)...)
 		fmt.Fprintln(os.Stderr, p.Name+":", cleanLines(text))
 		return
 	}

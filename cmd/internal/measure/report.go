@@ -23,7 +23,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/cmd/internal/costs"
-	"github.com/honeyant/honeyant/internal/host/diskspace/ephemeral"
+	"github.com/honeyant/honeyant/internal/host/diskspace"
 )
 
 // Report is one run of `honeyant bench report`.
@@ -57,7 +57,7 @@ func (r *Report) Run(ctx context.Context, w io.Writer) error {
 		if path == "" || path == "-" {
 			continue
 		}
-		if err := ephemeral.Refuse(path); err != nil {
+		if err := diskspace.RefuseEphemeral(path); err != nil {
 			return command.Usage(err)
 		}
 	}

@@ -15,8 +15,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // Config is what a Cache knows of its mount and its machine.
@@ -47,7 +46,7 @@ type Cache struct {
 	// of the volume, mu.
 	files  sync.Mutex
 	closed [len(mostClosed)]map[honeyant.Ino]*pages
-	warned instant.Time // when a failed nudge was last logged as a warning
+	warned syncx.Instant // when a failed nudge was last logged as a warning
 }
 
 // catalog is the part of a Cache that needs no open file: the records, timeouts, listings, recalls
@@ -62,14 +61,14 @@ type catalog struct {
 
 	expiries, invalidations, given atomic.Uint64
 
-	mu          spin.Mutex // guards the records, and what follows
+	mu          syncx.SpinMutex // guards the records, and what follows
 	of          map[honeyant.Ino]*inode
 	count       [kinds]int
 	gen         uint64 // rises with each invalidation
 	invalidated [ofAttrs + 1]invalidated
-	names       int                 // in all directories
-	quietFrom   [Slots]instant.Time // see quietCalms
-	notifying   chan struct{}       // closed when the latest recall has notified the kernel
+	names       int                  // in all directories
+	quietFrom   [Slots]syncx.Instant // see quietCalms
+	notifying   chan struct{}        // closed when the latest recall has notified the kernel
 	pushes      pushes
 }
 
@@ -300,7 +299,7 @@ func (c *Cache) Tick() Plan {
 	inherited := Plan(c.follower.schedule)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now := instant.Now()
+	now := syncx.NowInstant()
 	past := now.Add(-timeoutSlack)
 	for ino, in := range c.of {
 		if c.count[ofNames]+c.count[ofAttrs] == 0 {

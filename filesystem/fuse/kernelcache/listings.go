@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // The kernel can cache a directory's listing. Each time it lists from the start, it checks that the
@@ -13,9 +13,9 @@ import (
 
 // listing is the state of a directory whose listing the kernel may cache.
 type listing struct {
-	opened   bool         // until then the kernel may have a listing from an earlier daemon
-	searched bool         // names were looked up in it since
-	names    instant.Time // when the names that came with the listing expire
+	opened   bool          // until then the kernel may have a listing from an earlier daemon
+	searched bool          // names were looked up in it since
+	names    syncx.Instant // when the names that came with the listing expire
 }
 
 // OpenDir reports whether the kernel may cache a directory's listing, and keep the one that it has.
@@ -84,5 +84,5 @@ func (c *catalog) expireListing(dir honeyant.Ino, after time.Duration) Plan {
 
 // ListedNames reports that a READDIRPLUS reply has given names in dir this timeout.
 func (c *catalog) ListedNames(dir honeyant.Ino, left time.Duration) {
-	c.withListing(dir, func(l *listing) { l.names = instant.Now().Add(left) })
+	c.withListing(dir, func(l *listing) { l.names = syncx.NowInstant().Add(left) })
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // This file models the steps of Linux that doc/internals/fuse.md relies on. Comments name the
@@ -26,7 +26,7 @@ type kernel struct {
 
 type dentry struct {
 	in      *kernelInode
-	until   instant.Time
+	until   syncx.Instant
 	mounted bool
 }
 
@@ -34,7 +34,7 @@ type kernelInode struct {
 	ino               honeyant.Ino
 	size, mtime, mode int
 	attrVersion       int
-	until             instant.Time
+	until             syncx.Instant
 	locked, unstable  bool // i_rwsem and FUSE_I_SIZE_UNSTABLE
 	users, opens      int
 	resized           [mostCells]int // counts the times that a call has moved the end over a cell
@@ -59,7 +59,7 @@ func (k *kernel) touch(in *kernelInode) {
 func (k *kernel) take(in *kernelInode, r attrReply) {
 	k.touch(in)
 	in.size, in.mtime, in.mode = cellsOf(r.Size), int(r.Mtime.Sec), int(r.Mode&0o777)
-	in.until = instant.Now().Add(r.timeout)
+	in.until = syncx.NowInstant().Add(r.timeout)
 }
 
 // grow is fuse_write_update_attr.
@@ -326,7 +326,7 @@ func (m *model) walk() *dentry {
 		case d == nil:
 			m.lookingUp = true
 			r := m.serveLookup()
-			d = &dentry{in: m.instantiate(r, version), until: instant.Now().Add(r.name)}
+			d = &dentry{in: m.instantiate(r, version), until: syncx.NowInstant().Add(r.name)}
 			m.name, m.lookingUp = d, false
 			return d
 		case d.until.Age() < 0:
@@ -336,7 +336,7 @@ func (m *model) walk() *dentry {
 		d.in.users++
 		if r := m.serveLookup(); r.Ino == d.in.ino {
 			m.changeAttributes(d.in, r, version)
-			d.until = instant.Now().Add(r.name)
+			d.until = syncx.NowInstant().Add(r.name)
 			return d
 		}
 		d.in.users--
@@ -371,7 +371,7 @@ func (m *model) findOther(locked bool) (exists bool) {
 }
 
 func (m *model) setOther(exists bool, timeout time.Duration) {
-	m.other = &dentry{until: instant.Now().Add(timeout)}
+	m.other = &dentry{until: syncx.NowInstant().Add(timeout)}
 	if exists {
 		m.other.in = new(kernelInode)
 	}
@@ -419,7 +419,7 @@ func (m *model) list(cache bool) (other bool) {
 		m.listing = &other
 	}
 	if r.name > 0 && !m.lookingUp {
-		d := &dentry{until: instant.Now().Add(r.name)}
+		d := &dentry{until: syncx.NowInstant().Add(r.name)}
 		m.lookingUp = true
 		d.in = m.instantiate(r, version)
 		d.in.users--

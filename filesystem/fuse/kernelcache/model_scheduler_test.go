@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // scheduler runs one thread at a time, in an order that its seed decides. Use it in a synctest
@@ -30,10 +30,10 @@ type thread struct {
 	resume  func() (struct{}, bool)
 	suspend func(struct{}) bool
 
-	until     func() bool  // it sleeps until then, or
-	wake      instant.Time // until then
-	asking    bool         // it sleeps until the daemon's reply
-	preempted int          // the step before which it runs only if no other thread can
+	until     func() bool   // it sleeps until then, or
+	wake      syncx.Instant // until then
+	asking    bool          // it sleeps until the daemon's reply
+	preempted int           // the step before which it runs only if no other thread can
 	ran       int
 	nudges    bool
 }
@@ -56,7 +56,7 @@ func (s *scheduler) run() {
 	var ready []*thread
 	for ; len(s.threads) > 0; s.steps++ {
 		time.Sleep(tick)
-		now, first := instant.Now(), instant.Time(1<<62)
+		now, first := syncx.NowInstant(), syncx.Instant(1<<62)
 		ready = ready[:0]
 		for _, t := range s.threads {
 			if t.until == nil || t.until() || t.wake != 0 && t.wake <= now {
@@ -111,7 +111,7 @@ func (s *scheduler) sleep(until func() bool, patience time.Duration) bool {
 	if !until() {
 		t.until, t.wake = until, 0
 		if patience > 0 {
-			t.wake = instant.Now().Add(patience)
+			t.wake = syncx.NowInstant().Add(patience)
 		}
 		t.suspend(struct{}{})
 		t.until = nil

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // The kernel drops all pages of a file when a reply shows a new mtime, even that of its own write.
@@ -23,7 +23,7 @@ import (
 
 // written is the state of a file that is written through its pages.
 type written struct {
-	wrote  instant.Time  // the last such write; 0 if none counts
+	wrote  syncx.Instant // the last such write; 0 if none counts
 	mtime  honeyant.Time // that the kernel has
 	cached uint64        // bytes read and written since the kernel dropped the pages
 	checks uint64        // requests for attributes since the last write or nudge
@@ -158,14 +158,14 @@ func (c *Cache) Shown(a *honeyant.Attr) (plan Plan) {
 // mtimeNudge is the state of a file's nudges by SETATTR. One runs at a time.
 type mtimeNudge struct {
 	running busy
-	failed  instant.Time
+	failed  syncx.Instant
 
 	answer *refresh // from the SETATTR until the kernel has taken its reply
 	attr   honeyant.Attr
 
 	forced      chan struct{} // closed at its end; nil unless it is for the permissions
 	refused     bool          // that one must be tried again
-	forceFailed instant.Time
+	forceFailed syncx.Instant
 }
 
 func (n *mtimeNudge) paused() bool { return n.failed.Age() < nudgePause }
@@ -188,7 +188,7 @@ func (c *Cache) considerNudge(f *openFile) Plan {
 		c.files.Lock()
 		defer c.files.Unlock()
 		if err != nil || n.answer == nil {
-			n.failed = instant.Now()
+			n.failed = syncx.NowInstant()
 		} else {
 			w.mtime = n.attr.Mtime
 			w.access = accessOf(&n.attr)

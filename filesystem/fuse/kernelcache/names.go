@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -39,7 +39,7 @@ type Name struct {
 // directory has the names that the kernel may have cached in one. catalog.mu guards it.
 type directory struct {
 	names map[string]*cachedName
-	ends  instant.Time // all of them have run out by then
+	ends  syncx.Instant // all of them have run out by then
 
 	recalled  bool   // a name may be wrong
 	recalls   uint64 // counts the times that recalled was set
@@ -53,7 +53,7 @@ type directory struct {
 
 type cachedName struct {
 	ino   honeyant.Ino // 0 if the name is missing
-	ends  instant.Time
+	ends  syncx.Instant
 	found entryReplies
 }
 
@@ -113,7 +113,7 @@ func (c *catalog) unverified(dir honeyant.Ino) *directory {
 }
 
 // sweepNames forgets the names that have run out, and reports whether the record is unused.
-func (c *catalog) sweepNames(d *directory, now instant.Time) bool {
+func (c *catalog) sweepNames(d *directory, now syncx.Instant) bool {
 	c.names -= len(d.names)
 	maps.DeleteFunc(d.names, func(_ string, n *cachedName) bool { return n.ends <= now })
 	c.names += len(d.names)
@@ -129,7 +129,7 @@ func (c *catalog) NameTimeout(name Name, ino honeyant.Ino, from Request, lease L
 	if !c.namesOn.Load() || from.Thread == 0 {
 		return 0
 	}
-	now := instant.Now()
+	now := syncx.NowInstant()
 	left := min(lease(), timeoutOf(ino))
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -256,20 +256,20 @@ func (c *catalog) endNames(do Do, dir honeyant.Ino, d *directory, wrong map[stri
 	c.mu.Lock()
 	maps.DeleteFunc(wrong, func(name string, n *cachedName) bool { return d.names[name] != n })
 	if len(wrong) > 0 {
-		c.pauseNames(Slot(dir), instant.Now())
+		c.pauseNames(Slot(dir), syncx.NowInstant())
 	}
 	c.mu.Unlock()
 	if len(wrong) == 0 {
 		return
 	}
 	names := slices.Sorted(maps.Keys(wrong))
-	var ends instant.Time
+	var ends syncx.Instant
 	for _, name := range names {
 		n := wrong[name]
 		if c.does(awaitNameReplies) {
 			c.awaitReplies(do, n.found)
 		}
-		ends = max(ends, min(n.ends, instant.Now().Add(timeoutOf(n.ino)+kernelTicks)))
+		ends = max(ends, min(n.ends, syncx.NowInstant().Add(timeoutOf(n.ino)+kernelTicks)))
 	}
 	expired := make(chan struct{})
 	if certain {
@@ -291,12 +291,12 @@ func (c *catalog) endNames(do Do, dir honeyant.Ino, d *directory, wrong map[stri
 }
 
 // pauseNames begins a directory's time without name timeouts, or begins it anew. c.mu is held.
-func (c *catalog) pauseNames(slot uint64, now instant.Time) {
+func (c *catalog) pauseNames(slot uint64, now syncx.Instant) {
 	c.quietFrom[slot] = now.Add(quietCalms * c.Calm)
 }
 
 // expireNames reports whether the kernel has expired all names before they end anyway.
-func (c *catalog) expireNames(do Do, dir honeyant.Ino, names []string, wrong map[string]*cachedName, ends instant.Time) bool {
+func (c *catalog) expireNames(do Do, dir honeyant.Ino, names []string, wrong map[string]*cachedName, ends syncx.Instant) bool {
 	for _, name := range names {
 		if ends.Age() >= 0 {
 			return false
@@ -410,7 +410,7 @@ func (d *directory) expect(n *cachedName, from *directory) {
 // endChange also denies timeouts to the lookups that began before it. c.mu is held.
 func (c *catalog) endChange(dir honeyant.Ino, d *directory, thread uint32) {
 	if d.replaces {
-		d.replaced = entryReply{instant.Now(), thread}
+		d.replaced = entryReply{syncx.NowInstant(), thread}
 	}
 	d.changing = false
 	d.replaces = false

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // The kernel keeps a file's pages after its close, and uses them again unless the next open says
@@ -52,12 +52,12 @@ type pages struct {
 	spoiled, cleaned uint64
 	written          written
 
-	permissions permissions  // that the kernel has
-	shown       instant.Time // the last reply with attributes; 0 if none is remembered
+	permissions permissions   // that the kernel has
+	shown       syncx.Instant // the last reply with attributes; 0 if none is remembered
 
-	opened  instant.Time
-	changed instant.Time // when an open last found it changed since a recent open
-	open    *openFile    // nil if it is closed
+	opened  syncx.Instant
+	changed syncx.Instant // when an open last found it changed since a recent open
+	open    *openFile     // nil if it is closed
 }
 
 // unknownSize is pages.largest if the kernel may have any size.
@@ -163,7 +163,7 @@ type openFile struct {
 	extending  bool   // cached.Size includes a write that the volume has not taken yet
 
 	running    *refresh
-	restless   instant.Time // until then it is expected to change again
+	restless   syncx.Instant // until then it is expected to change again
 	readers    tailReaders
 	reads      pageReads
 	nudge      mtimeNudge
@@ -175,7 +175,7 @@ type openFile struct {
 const restlessFor = 5 * time.Second
 
 // stir notes that the file is expected to change again.
-func (f *openFile) stir() { f.restless = instant.Now().Add(restlessFor) }
+func (f *openFile) stir() { f.restless = syncx.NowInstant().Add(restlessFor) }
 
 // with calls fn under the lock if the inode is open.
 func (c *Cache) with(ino honeyant.Ino, fn func(*openFile)) {
@@ -357,9 +357,9 @@ func (c *Cache) Open(h *Handle, thread uint32) Plan {
 // noteOpen finds out whether a file keeps changing between opens.
 func (f *openFile) noteOpen(unchanged bool) {
 	if !unchanged && f.opened.Age() < restlessFor {
-		f.changed = instant.Now()
+		f.changed = syncx.NowInstant()
 	}
-	f.opened = instant.Now()
+	f.opened = syncx.NowInstant()
 	if f.changed.Age() < restlessFor && !f.file.Private() {
 		f.stir()
 	}

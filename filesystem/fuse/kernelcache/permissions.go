@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // The kernel checks permissions by the mode and the owner in its inode. It asks for them once, and
@@ -31,7 +31,7 @@ func (c *Cache) BeforeCheck(a *honeyant.Attr, thread uint32) Plan {
 		return nil
 	}
 	return func(do Do) error {
-		for began := instant.Now(); began.Age() < permissionsWait; {
+		for began := syncx.NowInstant(); began.Age() < permissionsWait; {
 			var done <-chan struct{}
 			var work func(Do)
 			c.with(ino, func(f *openFile) {
@@ -73,7 +73,7 @@ func (c *Cache) force(f *openFile, caller uint32) func(Do) {
 	nudge := Action{Op: NudgeMtime, Ino: f.ino, Threads: [2]uint32{f.opener, caller}}
 	return func(do Do) {
 		err := do(nudge)
-		for began := instant.Now(); c.again(f) && began.Age() < permissionsWait; {
+		for began := syncx.NowInstant(); c.again(f) && began.Age() < permissionsWait; {
 			do.pause(replyRetry)
 			err = do(nudge)
 		}
@@ -83,7 +83,7 @@ func (c *Cache) force(f *openFile, caller uint32) func(Do) {
 		c.files.Lock()
 		defer c.files.Unlock()
 		if err != nil {
-			n.forceFailed = instant.Now()
+			n.forceFailed = syncx.NowInstant()
 		}
 		close(n.forced)
 		n.forced = nil
@@ -152,7 +152,7 @@ func (p *pages) showPermissions(a *honeyant.Attr) {
 	} else if p.permissions != shown {
 		p.permissions = permissions{}
 	}
-	p.shown = instant.Now()
+	p.shown = syncx.NowInstant()
 }
 
 // Owner returns the owner that the kernel has of a file, if that is known.

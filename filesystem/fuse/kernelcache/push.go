@@ -2,7 +2,7 @@ package kernelcache
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // A program that reads 4 KiB at random offsets causes requests for 4 KiB. But the network transfers
@@ -77,7 +77,7 @@ func (c *catalog) awaitPushes(do Do, inos []honeyant.Ino) {
 		}
 	}
 	c.mu.Unlock()
-	began := instant.Now()
+	began := syncx.NowInstant()
 	for _, done := range waits {
 		if c.does(awaitPushes) && do.wait(done, max(1, NotifyDeadline-began.Age())) != nil {
 			c.mu.Lock()

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // Another machine may change an inode as soon as this one gives up its lease. So a recall ends only
@@ -49,7 +49,7 @@ func (c *catalog) mark(inos []honeyant.Ino, calm bool) (any bool) {
 		}
 		return any
 	}
-	now := instant.Now()
+	now := syncx.NowInstant()
 	for _, ino := range inos {
 		slot := Slot(ino)
 		c.invalidated[ofNames].gen[slot] = c.gen
@@ -205,7 +205,7 @@ func (c *catalog) ChangedHere(inos []honeyant.Ino, thread uint32) (plan Plan) {
 func (c *catalog) outdate(ino honeyant.Ino, in *inode) Plan {
 	return func(do Do) error {
 		c.invalidations.Add(1)
-		before := instant.Now()
+		before := syncx.NowInstant()
 		switch do(Action{Op: ExpireAttrs, Ino: ino}) { // takes no lock that the request holds
 		case ErrUnknown:
 		case nil:

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -141,7 +141,7 @@ func (c *Cache) refresh(ino honeyant.Ino, thread uint32, needed func(*openFile) 
 				return err
 			}
 		}
-		began := instant.Now()
+		began := syncx.NowInstant()
 		// A refresh that is already running may be for an earlier state.
 		for earlier := c.does(awaitEarlierRefresh); ; earlier = false {
 			var r *refresh
@@ -312,7 +312,7 @@ func (c *Cache) withSiblings(threads map[uint32]struct{}) map[uint32]struct{} {
 
 // awaitThreads returns when each thread has slept, run or ended, or after NotifyDeadline.
 func (c *Cache) awaitThreads(do Do, threads map[uint32]struct{}) {
-	began, ran := instant.Now(), map[uint32]string{}
+	began, ran := syncx.NowInstant(), map[uint32]string{}
 	for thread := range threads {
 		if runtime, runnable := c.Runtime(thread); runnable {
 			ran[thread] = runtime
@@ -362,7 +362,7 @@ func (c *Cache) lower(f *openFile, caller uint32) func(Do) {
 	r := f.begin(refresh{partial: true, lowers: true})
 	nudge := Action{Op: NudgeSize, Ino: f.ino, Threads: [2]uint32{caller, f.opener}}
 	return func(do Do) {
-		began := instant.Now()
+		began := syncx.NowInstant()
 		err := ErrLarger
 		level := slog.LevelDebug
 		for pause := time.Duration(0); err == ErrLarger && began.Age() < NotifyDeadline; pause = wait.Next(pause, threadPoll, replyRetry) {
@@ -385,7 +385,7 @@ func (c *Cache) lower(f *openFile, caller uint32) func(Do) {
 		}
 		c.locked(func() {
 			if f.paged > 0 && c.warned.Age() >= warnEvery { // a closed file takes no harm
-				c.warned = instant.Now()
+				c.warned = syncx.NowInstant()
 				level = slog.LevelWarn
 			}
 		})

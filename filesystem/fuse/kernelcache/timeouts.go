@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -45,7 +45,7 @@ type Request struct {
 
 // timeout records when the kernel was last allowed to cache attributes, and until when.
 type timeout struct {
-	made, ends instant.Time
+	made, ends syncx.Instant
 	by         uint32 // the thread that got all replies within replyDelay; 0 if several or unknown
 	found      entryReplies
 }
@@ -53,14 +53,14 @@ type timeout struct {
 // invalidated has the recent invalidations of names, or of attributes, by Slot.
 type invalidated struct {
 	gen     [Slots]uint64        // of the last one
-	backoff [Slots]instant.Time  // no timeouts until then, because the inode keeps changing
+	backoff [Slots]syncx.Instant // no timeouts until then, because the inode keeps changing
 	pause   [Slots]time.Duration // the length of that back-off
-	last    instant.Time         // the latest end of all timeouts
+	last    syncx.Instant        // the latest end of all timeouts
 }
 
 // backOff stops timeouts for an inode that changed elsewhere. The pause doubles while it keeps
 // changing.
-func (p *invalidated) backOff(slot uint64, now instant.Time, least, most time.Duration) {
+func (p *invalidated) backOff(slot uint64, now syncx.Instant, least, most time.Duration) {
 	pause := least
 	if now < p.backoff[slot].Add(most) {
 		pause = wait.Next(p.pause[slot], 0, most)
@@ -84,7 +84,7 @@ func (c *Cache) AttrTimeout(ino honeyant.Ino, from Request, lease Lease) time.Du
 	if !c.mayCache(ino) || !c.attrsOn.Load() {
 		return 0
 	}
-	now := instant.Now()
+	now := syncx.NowInstant()
 	left := min(lease(), MaxTimeout)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -110,7 +110,7 @@ func (c *Cache) AttrTimeout(ino honeyant.Ino, from Request, lease Lease) time.Du
 
 // mayGrant reports whether an inode's attributes, or a name in it, may get the timeout left. c.mu
 // is held until granted is called.
-func (c *catalog) mayGrant(k kind, ino honeyant.Ino, since uint64, now instant.Time, left time.Duration) bool {
+func (c *catalog) mayGrant(k kind, ino honeyant.Ino, since uint64, now syncx.Instant, left time.Duration) bool {
 	p := &c.invalidated[k]
 	slot := Slot(ino)
 	switch {
@@ -122,7 +122,7 @@ func (c *catalog) mayGrant(k kind, ino honeyant.Ino, since uint64, now instant.T
 	return true
 }
 
-func (c *catalog) granted(k kind, ends instant.Time) {
+func (c *catalog) granted(k kind, ends syncx.Instant) {
 	c.invalidated[k].last = max(c.invalidated[k].last, ends)
 	c.given.Add(1)
 }
@@ -141,7 +141,7 @@ func (c *catalog) ACL(ino honeyant.Ino) {
 type threadProgress [256]struct {
 	mu     sync.Mutex
 	thread uint32
-	began  instant.Time
+	began  syncx.Instant
 }
 
 // Asked is due when a request begins that its thread waits for. A thread makes one such request at
@@ -151,11 +151,11 @@ func (c *catalog) Asked(thread uint32) {
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
 	slot.thread = thread
-	slot.began = instant.Now()
+	slot.began = syncx.NowInstant()
 }
 
 // askedSince reports whether a thread is known to have begun a request after a moment.
-func (p *threadProgress) askedSince(thread uint32, moment instant.Time) bool {
+func (p *threadProgress) askedSince(thread uint32, moment syncx.Instant) bool {
 	slot := &p[thread%uint32(len(p))]
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
@@ -164,7 +164,7 @@ func (p *threadProgress) askedSince(thread uint32, moment instant.Time) bool {
 
 // entryReply is a reply from which the kernel may create an inode.
 type entryReply struct {
-	sent   instant.Time
+	sent   syncx.Instant
 	thread uint32 // 0: unknown, or several
 }
 

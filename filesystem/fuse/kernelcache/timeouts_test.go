@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -272,7 +272,7 @@ func TestInvalidationWaitsForEachThread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newFake(&fakeKernel{})
 		p := &k.threads
-		found := p.add(p.add(entryReplies{}, entryReply{instant.Now(), 1}), entryReply{instant.Now(), 2})
+		found := p.add(p.add(entryReplies{}, entryReply{syncx.NowInstant(), 1}), entryReply{syncx.NowInstant(), 2})
 		time.Sleep(time.Millisecond)
 		k.Asked(2)
 		if !p.processed(found[0]) || p.processed(found[1]) {
@@ -304,7 +304,7 @@ func TestRoomIsNotCalm(t *testing.T) {
 }
 
 func TestBackoffGrowsWhileChangesGoOn(t *testing.T) {
-	p, now := new(invalidated), instant.Now()
+	p, now := new(invalidated), syncx.NowInstant()
 	for _, step := range []struct{ after, want time.Duration }{{0, 10}, {15, 20}, {5, 40}, {80, 50}, {100, 10}} {
 		now = now.Add(step.after)
 		p.backOff(1, now, 10, 50)

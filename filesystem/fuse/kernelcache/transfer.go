@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/instant"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // Reads, writes and truncations on this machine change the kernel's pages and size too, and they
@@ -36,7 +36,7 @@ type pageReads struct {
 type pageRead struct {
 	from, to uint64
 	thread   uint32 // 0 if several or unknown
-	began    instant.Time
+	began    syncx.Instant
 }
 
 // mostPageReads bounds pageReads.recent. Further READs widen its last entry.
@@ -47,7 +47,7 @@ func (c *Cache) BeforeRead(h *Handle, t Transfer) {
 	if t.Uncached {
 		return
 	}
-	r := pageRead{t.Off, t.Off + t.Size, t.Thread, instant.Now()}
+	r := pageRead{t.Off, t.Off + t.Size, t.Thread, syncx.NowInstant()}
 	c.files.Lock()
 	defer c.files.Unlock()
 	all := h.of.reads.recent
@@ -112,7 +112,7 @@ func (c *Cache) BeforeWrite(h *Handle, t Transfer) (plan Plan) {
 		f.written.wrote = 0
 		return plan
 	}
-	f.written.wrote = instant.Now()
+	f.written.wrote = syncx.NowInstant()
 	f.written.checks = 0
 	f.written.cached += t.Size
 	return c.considerNudge(f).then(c.follower.noteLoaded(f)).then(plan)

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/filesystem/posix"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 	keys "github.com/honeyant/honeyant/meta/record"
 )
@@ -26,7 +26,7 @@ import (
 // applier runs operations on the held state, and records the changes in the journal.
 type applier struct {
 	o        *Options
-	mu       *spin.Mutex // the State's lock
+	mu       *syncx.SpinMutex // the State's lock
 	journal  *journal
 	requests *requests
 	held     *holdings

@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -28,7 +28,7 @@ type cache struct {
 	requests *requests
 	usage    *usage
 
-	mu         *spin.Mutex      // the State's lock; guards the fields below
+	mu         *syncx.SpinMutex // the State's lock; guards the fields below
 	owner      *session.Session // the session that holds the leases
 	era        uint64
 	inodes     map[honeyant.Ino]*cachedInode

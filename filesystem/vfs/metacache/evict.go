@@ -7,7 +7,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -34,7 +33,7 @@ const (
 // evictor keeps the held state within Options.Memory.
 type evictor struct {
 	o        *Options
-	mu       *spin.Mutex // the State's lock
+	mu       *syncx.SpinMutex // the State's lock
 	journal  *journal
 	held     *holdings
 	cache    *cache

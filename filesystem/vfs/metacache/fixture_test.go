@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -66,7 +66,7 @@ func testOptions(t *testing.T) *Options {
 	}
 }
 
-func testJournal(t *testing.T) *journal { return newJournal(testOptions(t), new(spin.Mutex)) }
+func testJournal(t *testing.T) *journal { return newJournal(testOptions(t), new(syncx.SpinMutex)) }
 
 // machine is a State with a session at a real leader. Nothing flushes unless the test does.
 type machine struct {

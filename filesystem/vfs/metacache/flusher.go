@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
 )
 
 // flusher sends the journal to the leader, and reports what is lost.
@@ -22,7 +21,7 @@ type flusher struct {
 
 	sending syncx.Turn // held from the choice of a batch until its outcome is handled
 
-	mu        *spin.Mutex // the State's lock; guards what follows
+	mu        *syncx.SpinMutex // the State's lock; guards what follows
 	unagreed  unagreed
 	copies    copies // for the fencing in progress
 	spared    uint64 // seq of the last record that SparePasses has spared

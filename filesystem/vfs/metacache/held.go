@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -24,7 +24,7 @@ type holdings struct {
 	credit  meta.Spender
 	journal *journal
 
-	mu     *spin.Mutex             // the State's lock; guards what follows
+	mu     *syncx.SpinMutex        // the State's lock; guards what follows
 	owner  *session.Session        // of the exclusive leases; nil if there are none
 	shadow *meta.Shadow            // the records held under them
 	inodes reservedInodes          // numbers for locally created inodes

@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -33,7 +33,7 @@ type journal struct {
 
 	naming atomic.Bool // false only if all records, except inherited ones, are commits
 
-	mu      *spin.Mutex          // the State's lock; guards what follows
+	mu      *syncx.SpinMutex     // the State's lock; guards what follows
 	records []*record            // in order
 	pending map[honeyant.Ino]int // number of records that change each inode
 	reads   map[honeyant.Ino]int // number of records that only read each inode
@@ -64,7 +64,7 @@ type journal struct {
 	item    session.BacklogItem
 }
 
-func newJournal(o *Options, mu *spin.Mutex) *journal {
+func newJournal(o *Options, mu *syncx.SpinMutex) *journal {
 	j := &journal{
 		ctx: o.Context, interval: o.FlushInterval, deadline: o.Deadline, flushFrom: min(max(minFlushBytes, o.Memory/8), maxRecordBytes/2),
 		wake: make(chan struct{}, 1), mu: mu, backlog: session.NewBacklog(MostLate * o.FlushInterval),

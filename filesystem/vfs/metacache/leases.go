@@ -5,7 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -16,7 +16,7 @@ type Shown func(a honeyant.Attr, held bool) (_ honeyant.Attr, ok bool)
 
 // leaseView tells front ends what the leases of both kinds guarantee, and for how long.
 type leaseView struct {
-	mu    *spin.Mutex // the State's lock
+	mu    *syncx.SpinMutex // the State's lock
 	held  *holdings
 	cache *cache
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -17,7 +17,7 @@ import (
 
 // prefetcher fills the cache with pages of a directory in which calls miss (see dirPrefetch).
 type prefetcher struct {
-	mu         *spin.Mutex // the State's lock
+	mu         *syncx.SpinMutex // the State's lock
 	held       *holdings
 	cache      *cache
 	tree       *treePrefetcher

@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -27,7 +27,7 @@ type returner struct {
 	watchers *watchers
 	usage    *usage
 
-	mu *spin.Mutex // the State's lock; guards writebacks, unused and deleted
+	mu *syncx.SpinMutex // the State's lock; guards writebacks, unused and deleted
 	// writebacks has the inodes that were dropped for a change at the leader while they had bytes
 	// in flight. The leader still counts them as held. Each function reports whether that writeback
 	// has ended.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
+	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -14,7 +14,7 @@ import (
 type siblingPrefetcher struct {
 	cache *cache
 
-	mu        *spin.Mutex // the State's lock; guards what follows
+	mu        *syncx.SpinMutex // the State's lock; guards what follows
 	dir, last honeyant.Ino
 	orders    [2][]honeyant.Ino // the regular files of dir; nil until a second one is read
 }

@@ -33,7 +33,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
@@ -42,7 +41,7 @@ import (
 // operation to the part that can answer it. It is safe for concurrent use.
 type State struct {
 	o  *Options
-	mu *spin.Mutex // the one lock of all parts; held for microseconds
+	mu *syncx.SpinMutex // the one lock of all parts; held for microseconds
 
 	// Each part uses only those above it. Embedding exports their exported methods.
 	usage *usage
@@ -68,7 +67,7 @@ type State struct {
 
 // New returns a State without leases. Call Adopt with a session, and then Run.
 func New(options Options) *State {
-	o, mu := &options, new(spin.Mutex)
+	o, mu := &options, new(syncx.SpinMutex)
 	ws := new(watchers)
 	q := new(requests)
 	us := new(usage)

@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -27,7 +26,7 @@ type taker struct {
 	usage    *usage
 	returner *returner
 
-	mu      *spin.Mutex // the State's lock; guards refused, fragmented and removals
+	mu      *syncx.SpinMutex // the State's lock; guards refused, fragmented and removals
 	refused RefusedLeases
 	// Files whose lease comes without extents, and so is useless for commits.
 	fragmented RefusedLeases

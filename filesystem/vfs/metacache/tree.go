@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/internal/syncx/spin"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -30,7 +29,7 @@ type treePrefetcher struct {
 	cache     *cache
 	treePages syncx.Turn // limits the requests in flight
 
-	mu   *spin.Mutex // the State's lock; guards walk
+	mu   *syncx.SpinMutex // the State's lock; guards walk
 	walk treeWalk
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/syncx/lazy"
+	"github.com/honeyant/honeyant/internal/syncx"
 )
 
 // ErrDeadline is the cause of a call that timed out waiting for other nodes.
@@ -18,7 +18,7 @@ func Within(ctx context.Context, deadline time.Duration) (context.Context, conte
 		return ctx, func() {}
 	}
 	// Most calls never block, so start no timer yet.
-	bounded := lazy.WithTimeoutCause(ctx, deadline, ErrDeadline)
+	bounded := syncx.LazyTimeoutCause(ctx, deadline, ErrDeadline)
 	return bounded, bounded.End
 }
 

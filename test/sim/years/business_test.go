@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/seedtest/odd"
+	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -130,7 +130,7 @@ func newBusiness(c *sim.Cluster) *business {
 		b.must(b.on(1).Mkdir(b.ctx, dir))
 	}
 	for range 3 {
-		b.downloaded += odd.Bytes.Name(c.Rand, honeyant.MaxName)
+		b.downloaded += seedtest.OddBytes.Name(c.Rand, honeyant.MaxName)
 		b.must(b.on(3).Mkdir(b.ctx, b.downloaded))
 		b.downloaded += "/"
 	}
@@ -174,7 +174,7 @@ func (b *business) work(logLines int) {
 // download replaces yesterday's file of odd bytes, whose path is about as long as a key can be.
 func (b *business) download() {
 	b.remove(3, b.downloaded)
-	name := odd.Bytes.Name(b.c.Rand, honeyant.MaxName-b.c.Rand.IntN(32))
+	name := seedtest.OddBytes.Name(b.c.Rand, honeyant.MaxName-b.c.Rand.IntN(32))
 	b.downloaded = path.Join(path.Dir(b.downloaded), name)
 	b.create(3, b.downloaded, file{b.piece(inline - 1 + b.c.Rand.IntN(3))})
 }
