@@ -17,13 +17,6 @@ import (
 
 const port, owner, neighbour = 8080, 70001, 70002
 
-func mustDup(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func ip(t *testing.T, lines ...string) {
 	t.Helper()
 	cmd := exec.Command("ip", "-batch", "-")
@@ -39,16 +32,16 @@ func newNetwork(t *testing.T) (path string, enter func()) {
 		t.Skip("needs a network of its own: ", err)
 	}
 	fd, err := unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY, 0) // ip inherits it
-	mustDup(t, err)
+	must(t, err)
 	f := os.NewFile(uintptr(fd), "network")
 	t.Cleanup(func() { f.Close() })
-	return fmt.Sprint("/proc/self/fd/", fd), func() { mustDup(t, unix.Setns(fd, unix.CLONE_NEWNET)) }
+	return fmt.Sprint("/proc/self/fd/", fd), func() { must(t, unix.Setns(fd, unix.CLONE_NEWNET)) }
 }
 
 func listenAs(t *testing.T, user int) net.Listener {
-	mustDup(t, unix.Setfsuid(user))
+	must(t, unix.Setfsuid(user))
 	l, err := net.Listen("tcp", ":8080")
-	mustDup(t, errors.Join(err, unix.Setfsuid(0)))
+	must(t, errors.Join(err, unix.Setfsuid(0)))
 	t.Cleanup(func() { l.Close() })
 	return l
 }
@@ -92,7 +85,7 @@ func TestOnlyThisMachineReachesTheRightfulServer(t *testing.T) {
 
 	asMachine()
 	wall, err := PortWall{Port: port, Servers: []UserRange{{5, 6}, {owner, owner}}}.Raise()
-	mustDup(t, err)
+	must(t, err)
 	wantReach(t, true, "127.0.0.1", "::1", "10.0.0.2", "fd00::2")
 	_ = exec.Command("nft", "flush", "ruleset").Run() // in the test's own network, if nft is installed
 	asStranger()
@@ -102,7 +95,7 @@ func TestOnlyThisMachineReachesTheRightfulServer(t *testing.T) {
 	server.Close()
 	listenAs(t, neighbour)
 	wantReach(t, false, "127.0.0.1", "::1")
-	mustDup(t, wall.Close())
+	must(t, wall.Close())
 	wantReach(t, true, "127.0.0.1")
 	asStranger()
 	wantReach(t, true, "10.0.0.1", "fd00::1")
@@ -116,13 +109,13 @@ func TestOnlyTheCallersReachAGuardedAddress(t *testing.T) {
 		guarded = append(guarded, netip.AddrPortFrom(netip.MustParseAddr("10.0.0.2"), 9000+n))
 	}
 	wall, err := PortWall{Guarded: guarded, Callers: []uint32{0, owner}}.Raise()
-	mustDup(t, err)
+	must(t, err)
 	defer wall.Close()
 	for _, user := range []int{0, owner} {
-		mustDup(t, unix.Setfsuid(user))
+		must(t, unix.Setfsuid(user))
 		wantReach(t, true, "127.0.0.1", "::1", "10.0.0.1", "fd00::2")
 	}
-	mustDup(t, unix.Setfsuid(neighbour))
+	must(t, unix.Setfsuid(neighbour))
 	wantReach(t, false, "127.0.0.1", "127.0.0.9", "::1", "10.0.0.1", "fd00::2")
 	wantReach(t, true, "10.0.0.2")
 	_, err = net.DialTimeout("tcp", "127.0.0.1:8080", 20*time.Second)
@@ -147,29 +140,29 @@ func TestFurtherPortsAreClosedUntilTheyAreNamed(t *testing.T) {
 	} {
 		asMachine()
 		wall, err := c.wall.Raise()
-		mustDup(t, err)
+		must(t, err)
 		wantReach(t, true, "127.0.0.1", "10.0.0.2")
 		asStranger()
 		wantReach(t, c.reached, "10.0.0.1", "fd00::1")
-		mustDup(t, wall.Close())
+		must(t, wall.Close())
 	}
 }
 
 func TestAClosedPortOfUDPStillGetsItsAnswers(t *testing.T) {
 	_, asStranger := twoNetworks(t)
 	near, err := net.ListenPacket("udp4", "10.0.0.1:8080")
-	mustDup(t, err)
+	must(t, err)
 	defer near.Close()
 	wall, err := PortWall{UDP: []uint16{port}}.Raise()
-	mustDup(t, err)
+	must(t, err)
 	defer wall.Close()
 	asStranger()
 	far, err := net.ListenPacket("udp4", "10.0.0.2:8080")
-	mustDup(t, err)
+	must(t, err)
 	defer far.Close()
 	arrives := func(from, to net.PacketConn, patience time.Duration) bool {
 		_, err := from.WriteTo([]byte("x"), to.LocalAddr())
-		mustDup(t, errors.Join(err, to.SetReadDeadline(time.Now().Add(patience))))
+		must(t, errors.Join(err, to.SetReadDeadline(time.Now().Add(patience))))
 		_, _, err = to.ReadFrom(make([]byte, 1))
 		return err == nil
 	}

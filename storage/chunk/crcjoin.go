@@ -31,15 +31,13 @@ type CRCPart struct {
 	Before, After uint32 // their CRCs
 }
 
-var joinTable = crc32.MakeTable(crc32.Castagnoli)
-
 // Narrow returns the part that has the string's bytes [from, to), which must be in p.
 func (p CRCPart) Narrow(from, to int) CRCPart {
 	head, tail := p.Data[:from-p.Head], p.Data[to-p.Head:]
 	return CRCPart{
 		Data: p.Data[from-p.Head : to-p.Head], Head: from, Tail: len(tail) + p.Tail,
-		Before: crc32.Update(p.Before, joinTable, head),
-		After:  JoinCRC(crc32.Checksum(tail, joinTable), p.After, p.Tail),
+		Before: crc32.Update(p.Before, castagnoli, head),
+		After:  JoinCRC(crc32.Checksum(tail, castagnoli), p.After, p.Tail),
 	}
 }
 

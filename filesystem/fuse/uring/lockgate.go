@@ -14,11 +14,10 @@ import (
 
 // The opcodes that take or free locks.
 const (
-	opRelease   = 18
-	opFlush     = 25
-	opGetLk     = 31
-	opSetLk     = 32
-	opSetLkWDup = 33 // not waited for: it may last for ever, and the next daemon repeats it
+	opRelease = 18
+	opFlush   = 25
+	opGetLk   = 31
+	opSetLk   = 32 // opSetLkW is not waited for: it may last for ever, and the next daemon repeats it
 )
 
 func awaited(op uint32) bool {
@@ -35,7 +34,7 @@ type LockGate struct {
 
 // Enter reports whether a request may start. If so, call Exit at its end.
 func (g *LockGate) Enter(op uint32) bool {
-	if !awaited(op) && op != opSetLkWDup {
+	if !awaited(op) && op != opSetLkW {
 		return true
 	}
 	g.mu.RLock()

@@ -11,7 +11,7 @@ func TestAClosedGateAdmitsTheWritesOfAnUnlock(t *testing.T) {
 	const opWrite = 16
 	synctest.Test(t, func(t *testing.T) {
 		var g LockGate
-		if !g.Enter(opSetLk) || !g.Enter(opSetLkWDup) {
+		if !g.Enter(opSetLk) || !g.Enter(opSetLkW) {
 			t.Fatal("an open gate refuses")
 		}
 		soon, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -19,7 +19,7 @@ func TestAClosedGateAdmitsTheWritesOfAnUnlock(t *testing.T) {
 		if g.Close(soon) == nil {
 			t.Error("Close does not wait for the unlock")
 		}
-		for _, op := range []uint32{opRelease, opFlush, opGetLk, opSetLk, opSetLkWDup} {
+		for _, op := range []uint32{opRelease, opFlush, opGetLk, opSetLk, opSetLkW} {
 			if g.Enter(op) {
 				t.Errorf("opcode %d passes a closed gate", op)
 			}
