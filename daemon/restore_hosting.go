@@ -9,21 +9,20 @@ import (
 
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // forgetDNSProvider keeps a trial's gateways from replacing the real ones in the address records.
 func forgetDNSProvider(ctx context.Context, d meta.Doer) error {
-	_, err := meta.Do(ctx, d, &meta.PutSetting{Name: registrar.SettingPrefix + spec.DNSProviderKey})
+	_, err := meta.Do(ctx, d, &meta.PutSetting{Name: registry.SettingPrefix + spec.DNSProviderKey})
 	return err
 }
 
 // listHostingSteps is the part of listSteps that concerns the registry.
 func (c *restoreCheck) listHostingSteps(step func(what string, command ...string)) {
 	has := func(prefix string) (found bool) {
-		from := meta.SettingKey(registrar.SettingPrefix + prefix)
+		from := meta.SettingKey(registry.SettingPrefix + prefix)
 		err := c.db.Scan(from, kv.PrefixEnd(from), func(_, _ []byte) bool {
 			found = true
 			return false

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/gateway/server"
-	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 )
 
@@ -111,9 +111,9 @@ func TestAnApplicationServesItsUploadsButNotWhatWasDeployed(t *testing.T) {
 	url := loadFlags(t, s)
 	answers(t, s, url, "docs/new.zip", "404") // without the list, it may have been deployed
 
-	var earlier source.Brought
+	var earlier manifest.Brought
 	earlier.Add("www/docs/left.zip")
-	check(t, os.WriteFile(filepath.Join(store, source.BroughtFile), earlier.Encode(), 0o600))
+	check(t, os.WriteFile(filepath.Join(store, manifest.BroughtFile), earlier.Encode(), 0o600))
 	answers(t, s, url, "docs/new.zip uploads/moved.zip", "public")
 	answers(t, s, url, "docs/live.zip docs/left.zip site.zip docs/new.gz", "404")
 

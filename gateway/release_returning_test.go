@@ -8,26 +8,26 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/gateway/server"
-	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 )
 
 // storeRelease returns the sum of a release whose files have their own names for contents.
 func storeRelease(t *testing.T, store, names string) string {
-	entries := map[string]source.Entry{}
+	entries := map[string]manifest.Entry{}
 	for name := range strings.FieldsSeq(names) {
-		sum, size, err := source.Digest(strings.NewReader(name))
+		sum, size, err := manifest.Digest(strings.NewReader(name))
 		check(t, err)
 		phpFiles(t, store, map[string]string{sum: name})
-		entries[name] = source.Entry{Path: name, Sum: sum, Size: size}
+		entries[name] = manifest.Entry{Path: name, Sum: sum, Size: size}
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-			entries[dir] = source.Entry{Path: dir}
+			entries[dir] = manifest.Entry{Path: dir}
 		}
 	}
-	m := source.Manifest{Entries: slices.Collect(maps.Values(entries))}
-	source.SortEntries(m.Entries)
+	m := manifest.Manifest{Entries: slices.Collect(maps.Values(entries))}
+	manifest.SortEntries(m.Entries)
 	text, sum := m.Encode()
 	phpFiles(t, store, map[string]string{sum: string(text)})
 	return sum

@@ -177,3 +177,6 @@ func ListJSON[T any](ctx context.Context, c Client, prefix string) (all []T, _ e
 	}
 	return all, err
 }
+
+// SettingPrefix precedes a key in the name of its setting.
+const SettingPrefix = "registry."

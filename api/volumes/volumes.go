@@ -28,11 +28,11 @@ import (
 
 const (
 	// Dir holds the volumes. It lies at the root of the colony.
-	Dir = "volumes"
+	Dir = record.VolumesDir
 	// Marker makes a directory a volume. No program can list or change it through a mount.
 	Marker = record.XattrVolume
 
-	maxName   = 255
+	maxName   = record.MaxVolumeName
 	maxCopies = 8
 	maxSize   = 1<<50 - 1 // of a quota
 	minSize   = 4096      // without a unit; a smaller volume is of no use, and Docker shows no warning
@@ -75,10 +75,7 @@ type Claim struct {
 
 // CheckName returns Invalid unless Docker would accept the name for a volume of its own.
 func CheckName(name string) error {
-	bad := strings.ContainsFunc(name, func(r rune) bool {
-		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("_.-", r))
-	})
-	if bad || len(name) < 2 || len(name) > maxName || strings.ContainsAny(name[:1], "_.-") {
+	if !record.IsVolumeName(name) {
 		return invalid(fmt.Errorf("%.300q is no name for a volume: use 2 to %d of a-z A-Z 0-9 _ . - and begin with a letter or digit", name, maxName))
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/source"
 )
@@ -32,7 +33,7 @@ func (d *deployFlags) tellOfUnmatched() {
 	for _, line := range d.Include {
 		p, _ := source.ParsePatterns(".", line) // Pack has checked it
 		isDotEnv := d.Checkout.HasDotEnv && p.Match(source.EnvFile, false)
-		if !isDotEnv && !slices.ContainsFunc(d.Manifest.Entries, func(e source.Entry) bool { return p.Match(e.Path, e.IsDir()) }) {
+		if !isDotEnv && !slices.ContainsFunc(d.Manifest.Entries, func(e manifest.Entry) bool { return p.Match(e.Path, e.IsDir()) }) {
 			printWarning("Nothing in the directory matches --include " + line + ".")
 		}
 	}

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/daemon/setup"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/config"
@@ -58,7 +58,7 @@ func (a *auditor) describeOp(ctx context.Context, caller honeyant.NodeID, op met
 }
 
 // guardedSettings begin the names of the safeguards that only the leader has reason to write.
-var guardedSettings = []string{"alerts", "backups", "drill", registrar.SettingPrefix, "retention", "sealed.", "worker.", snapshot.SettingSchedules, meta.SettingNightlyRoom}
+var guardedSettings = []string{"alerts", "backups", "drill", registry.SettingPrefix, "retention", "sealed.", "worker.", snapshot.SettingSchedules, meta.SettingNightlyRoom}
 
 func putSetting(caller honeyant.NodeID, op *meta.PutSetting) *act {
 	did := &act{text: "changed the setting " + op.Name}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -27,7 +27,7 @@ func TestARunnerWithoutItsMountIsNotHeard(t *testing.T) {
 
 func TestOnlyAStoredServiceHasAKnownUnit(t *testing.T) {
 	withRig(t, func(r *rig) {
-		r.ok(meta.Do(r.ctx, r.direct, &meta.PutSetting{Name: registrar.SettingPrefix + spec.ServiceKey("/db"), Value: []byte("sealed")}))
+		r.ok(meta.Do(r.ctx, r.direct, &meta.PutSetting{Name: registry.SettingPrefix + spec.ServiceKey("/db"), Value: []byte("sealed")}))
 		ls := &leaderServices{state: r}
 		if stored, other := ls.unit("/db"), ls.unit("/app"); stored != "honeyant-service-db" || other != "UNIT" {
 			t.Errorf("%s and %s", stored, other)

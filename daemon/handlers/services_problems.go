@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/internal/parse"
@@ -61,7 +61,7 @@ func (ls *leaderServices) unit(path string) string {
 }
 
 func (ls *leaderServices) isStored(key string) bool {
-	reply, err := ls.state.Query(&meta.GetSetting{Name: registrar.SettingPrefix + key})
+	reply, err := ls.state.Query(&meta.GetSetting{Name: registry.SettingPrefix + key})
 	stored, ok := reply.(*meta.SettingReply)
 	return err == nil && ok && len(stored.Value) > 0
 }

@@ -9,8 +9,8 @@ import (
 )
 
 var (
-	entryKeys = meta.SettingKey(SettingPrefix)
-	lockKeys  = meta.SettingKey(SettingPrefix + registry.Locks)
+	entryKeys = meta.SettingKey(registry.SettingPrefix)
+	lockKeys  = meta.SettingKey(registry.SettingPrefix + registry.Locks)
 )
 
 // ChangesEntry reports whether a recovery point must follow a change, as it does one of a file.

@@ -23,9 +23,6 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// SettingPrefix precedes a key in the name of its setting.
-const SettingPrefix = "registry."
-
 const (
 	// maxEntries bounds what a stamp reads.
 	maxEntries = 20_000
@@ -66,7 +63,7 @@ func (s *Store) vault(ctx context.Context) (*cluster.Vault, error) {
 
 func open(vault *cluster.Vault, key string, sealed []byte) (registry.Entry, error) {
 	var stored sealedEntry
-	if err := vault.Open(SettingPrefix+key, sealed, &stored); err != nil {
+	if err := vault.Open(registry.SettingPrefix+key, sealed, &stored); err != nil {
 		return registry.Entry{}, err
 	}
 	return registry.Entry{Key: key, Value: stored.Value, Version: version(sealed), Modified: stored.Modified}, nil
@@ -87,7 +84,7 @@ func digest(h hash.Hash) uint64 { return binary.BigEndian.Uint64(h.Sum(nil)) | 1
 
 // Get answers registry.Client.Get.
 func (s *Store) Get(ctx context.Context, q registry.Query) (registry.Entry, error) {
-	r, err := meta.Do(ctx, s.Leader, &meta.GetSetting{Name: SettingPrefix + q.Key})
+	r, err := meta.Do(ctx, s.Leader, &meta.GetSetting{Name: registry.SettingPrefix + q.Key})
 	if err != nil || len(r.Value) == 0 {
 		return registry.Entry{Key: q.Key}, err
 	}
@@ -101,14 +98,14 @@ func (s *Store) Get(ctx context.Context, q registry.Query) (registry.Entry, erro
 // scan calls each for the sealed entries of a query, until it returns false.
 func (s *Store) scan(ctx context.Context, q registry.Query, each func(key string, sealed []byte) bool) error {
 	// This read proves that the node still leads, and so has applied every acknowledged change.
-	if _, err := meta.Do(ctx, s.Leader, &meta.GetSetting{Name: SettingPrefix}); err != nil {
+	if _, err := meta.Do(ctx, s.Leader, &meta.GetSetting{Name: registry.SettingPrefix}); err != nil {
 		return err
 	}
-	head := len(meta.SettingKey(SettingPrefix))
-	from := meta.SettingKey(SettingPrefix + q.Prefix)
+	head := len(meta.SettingKey(registry.SettingPrefix))
+	from := meta.SettingKey(registry.SettingPrefix + q.Prefix)
 	end := kv.PrefixEnd(from)
 	if q.After >= q.Prefix && q.After != "" {
-		from = meta.SettingKey(SettingPrefix + q.After + "\x00")
+		from = meta.SettingKey(registry.SettingPrefix + q.After + "\x00")
 	}
 	return s.View().Scan(from, end, func(key, sealed []byte) bool { return each(string(key[head:]), sealed) })
 }
@@ -157,7 +154,7 @@ func (s *Store) Put(ctx context.Context, c registry.Change) (none struct{}, _ er
 	if err := meta.NeedLevel(s.Level(), feature.Registry); err != nil {
 		return none, err
 	}
-	name := SettingPrefix + c.Key
+	name := registry.SettingPrefix + c.Key
 	old, err := meta.Do(ctx, s.Leader, &meta.GetSetting{Name: name})
 	if err != nil {
 		return none, err

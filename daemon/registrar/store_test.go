@@ -26,7 +26,7 @@ func (r reader) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
 func TestAColonyWithoutItsKeys(t *testing.T) {
 	db := kvtest.NewMem()
 	key := registry.Users + "anna"
-	if err := db.Apply(kv.BatchOf([]kv.Change{{Key: meta.SettingKey(SettingPrefix + key), Value: []byte("sealed")}})); err != nil {
+	if err := db.Apply(kv.BatchOf([]kv.Change{{Key: meta.SettingKey(registry.SettingPrefix + key), Value: []byte("sealed")}})); err != nil {
 		t.Fatal(err)
 	}
 	s := &Store{Leader: reader{db}, View: func() kv.Reader { return db }}

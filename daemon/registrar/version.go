@@ -7,12 +7,13 @@ package registrar
 import (
 	"context"
 
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // VersionOf returns the version of a key, or 0 if it is absent.
 func VersionOf(ctx context.Context, state meta.Doer, key string) (uint64, error) {
-	r, err := meta.Do(ctx, state, &meta.GetSetting{Name: SettingPrefix + key})
+	r, err := meta.Do(ctx, state, &meta.GetSetting{Name: registry.SettingPrefix + key})
 	if err != nil {
 		return 0, err
 	}

@@ -7,8 +7,8 @@ package access
 import (
 	"sync"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // broughtLists has a *broughtList for each store.
@@ -17,7 +17,7 @@ var broughtLists sync.Map
 type broughtList struct {
 	mu      sync.Mutex
 	release spec.Release
-	paths   source.Brought
+	paths   manifest.Brought
 }
 
 // IsNewInRelease reports whether a path of an application has certainly come with no release.
@@ -27,7 +27,7 @@ func IsNewInRelease(store string, live spec.Release, name string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.release != live {
-		paths, err := source.LoadBrought(store, live.Files)
+		paths, err := manifest.LoadBrought(store, live.Files)
 		if err != nil { // the next request tries again
 			return false
 		}

@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/internal/private"
 )
 
@@ -84,14 +84,14 @@ func (s ReleaseStep) removed() (sums map[string]string, _ error) {
 	return sums, nil
 }
 
-func (s ReleaseStep) entries(sum string) ([]source.Entry, error) {
+func (s ReleaseStep) entries(sum string) ([]manifest.Entry, error) {
 	f, err := os.OpenInRoot(s.Store, sum)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	var m source.Manifest
-	err = json.NewDecoder(io.LimitReader(f, source.MaxManifestBytes)).Decode(&m)
+	var m manifest.Manifest
+	err = json.NewDecoder(io.LimitReader(f, manifest.MaxManifestBytes)).Decode(&m)
 	if err != nil {
 		return nil, err
 	}

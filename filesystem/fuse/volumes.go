@@ -16,9 +16,9 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // volumesDir is the directory of the volumes as the kernel knows it. It spares the renames and
@@ -30,7 +30,7 @@ type volumesDir struct {
 
 // note is due whenever the kernel learns a name.
 func (d *volumesDir) note(ino, dir honeyant.Ino, name string) {
-	if dir == honeyant.RootIno && name == volumes.Dir {
+	if dir == honeyant.RootIno && name == record.VolumesDir {
 		d.ino.Store(uint64(ino))
 	}
 }
@@ -44,7 +44,7 @@ func (g volumeGuard) holdsVolumes(ctx context.Context, dir honeyant.Ino) (bool, 
 	if known.ino.Load() != uint64(dir) && (!g.fs.resumed || known.asked.Load()) {
 		return false, nil
 	}
-	a, err := g.fs.volume.Lookup(ctx, honeyant.RootIno, volumes.Dir)
+	a, err := g.fs.volume.Lookup(ctx, honeyant.RootIno, record.VolumesDir)
 	if err != nil && !errors.Is(err, honeyant.NotExist) {
 		return false, err
 	}
@@ -56,12 +56,12 @@ func (g volumeGuard) holdsVolumes(ctx context.Context, dir honeyant.Ino) (bool, 
 // refusal returns EBUSY if a name is the volume of a container.
 func (g volumeGuard) refusal(ctx context.Context, parent honeyant.Ino, name string) gofuse.Status {
 	among, err := g.holdsVolumes(ctx, parent)
-	if !among || volumes.CheckName(name) != nil {
+	if !among || !record.IsVolumeName(name) {
 		return status(err)
 	}
 	dir, err := g.fs.volume.Lookup(ctx, parent, name)
 	if err == nil {
-		_, err = g.fs.volume.GetXattr(ctx, dir.Ino, volumes.Marker)
+		_, err = g.fs.volume.GetXattr(ctx, dir.Ino, record.XattrVolume)
 	}
 	switch {
 	case err == nil:
@@ -82,7 +82,7 @@ func (g volumeGuard) rmdirRefusal(ctx context.Context, thread uint32, parent hon
 	if code != gofuse.EBUSY || slices.Contains(movers, proc.Of(thread).Name()) {
 		return code
 	}
-	found, err := vfs.OwnersOf(g.fs.volume).Find(ctx, path.Join("/", volumes.Dir, name))
+	found, err := vfs.OwnersOf(g.fs.volume).Find(ctx, path.Join("/", record.VolumesDir, name))
 	if err != nil {
 		return status(err)
 	}

@@ -12,11 +12,11 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/release"
-	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/htaccess"
 	"github.com/honeyant/honeyant/internal/private"
 )
@@ -76,7 +76,7 @@ func findUnlistedApps(ctx context.Context, c Colony) (items []Item, _ error) {
 		if s.Release.App == "" {
 			continue
 		}
-		if _, missing := os.Stat(filepath.Join(c.Mount, spec.StoreDir(s.Release.App), source.BroughtFile)); missing != nil {
+		if _, missing := os.Stat(filepath.Join(c.Mount, spec.StoreDir(s.Release.App), manifest.BroughtFile)); missing != nil {
 			items = append(items, Item{Subject: s.Release.App})
 		}
 	}

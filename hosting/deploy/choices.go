@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/feature"
@@ -26,10 +27,10 @@ type choices struct {
 	roles      spec.PathRoles
 	newData    []string // those of this request
 	exclusions []string
-	excluded   source.Patterns // also by the directory's own file
-	fresh      source.Patterns // the exclusions that this request adds
-	offered    []source.Entry  // without what is excluded or stays behind
-	dotEnv     []byte          // nil unless the release gets this one
+	excluded   source.Patterns  // also by the directory's own file
+	fresh      source.Patterns  // the exclusions that this request adds
+	offered    []manifest.Entry // without what is excluded or stays behind
+	dotEnv     []byte           // nil unless the release gets this one
 
 	dotEnvLink string            // the target of the link that stands for it; "" for a plain file
 	dotEnvs    map[string][]byte // the texts in the registry
@@ -69,8 +70,8 @@ func (a *Application) choosePaths(r *source.Request) (err error) {
 	return a.checkReadable(checkout(r).Unreadable, excluded, a.exists)
 }
 
-func without(entries []source.Entry, paths spec.Paths) []source.Entry {
-	return slices.DeleteFunc(slices.Clone(entries), func(e source.Entry) bool { return paths.Covers(e.Path) })
+func without(entries []manifest.Entry, paths spec.Paths) []manifest.Entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e manifest.Entry) bool { return paths.Covers(e.Path) })
 }
 
 // chooseExclusions returns the patterns that the colony is to remember. The file of --env-file
@@ -88,7 +89,7 @@ func (a picker) chooseExclusions(r *source.Request) (source.Patterns, error) {
 		patterns, _ = source.ParsePatterns(".", lines...) // a literal is valid
 	}
 	if len(a.roles.Data)+len(a.roles.Code)+len(lines) > maxChoices {
-		return nil, refusal("an application remembers %d paths and patterns at most; name whole directories, or use %s", maxChoices, source.IgnoreFile)
+		return nil, refusal("an application remembers %d paths and patterns at most; name whole directories, or use %s", maxChoices, manifest.IgnoreFile)
 	}
 	if a.Level >= feature.AppData {
 		a.exclusions = lines

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/database"
@@ -76,7 +77,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 		return nil, err
 	}
 	offered := *r
-	offered.Manifest = &source.Manifest{Entries: a.offered}
+	offered.Manifest = &manifest.Manifest{Entries: a.offered}
 	before := a.present()
 	if err := chooseWay(a, &before, &offered); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/feature"
@@ -37,7 +38,7 @@ func (a *Application) chooseDotEnv(s *spec.AppSpec, r *source.Request) error {
 	case s.Kind == spec.PHPApp && s.Private == source.Publish && (s.Public == "" || s.Public == "."):
 		return refusal("with --private publish, the site's directory is no place for secrets; add --private hide, or --dotenv=false")
 	case r.KeepDotEnv != nil && a.excluded.Match(source.EnvFile, false):
-		return refusal("--dotenv asks for the .env, but --exclude or %s leaves it out; remove one of the two", source.IgnoreFile)
+		return refusal("--dotenv asks for the .env, but --exclude or %s leaves it out; remove one of the two", manifest.IgnoreFile)
 	case a.excluded.Match(source.EnvFile, false):
 	case c.DotEnvError != "":
 		return refusal("%s", c.DotEnvError)

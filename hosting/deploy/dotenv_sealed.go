@@ -15,6 +15,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
@@ -58,9 +59,9 @@ func idOfText(texts map[string][]byte, text []byte) string {
 }
 
 // dotEnvEntry returns that of the offered .env.
-func (c *choices) dotEnvEntry() source.Entry {
+func (c *choices) dotEnvEntry() manifest.Entry {
 	if c.dotEnvLink != "" {
-		return source.Entry{Path: source.EnvFile, Target: c.dotEnvLink}
+		return manifest.Entry{Path: source.EnvFile, Target: c.dotEnvLink}
 	}
 	e := textEntry(c.dotEnv)
 	e.Path, e.Mode = source.EnvFile, 0o600
@@ -68,7 +69,7 @@ func (c *choices) dotEnvEntry() source.Entry {
 }
 
 // storeDotEnv stores the offered .env, unless the manifest does without it.
-func (a sealer) storeDotEnv(ctx context.Context, store release.Store, m *source.Manifest, stored map[string]bool) error {
+func (a sealer) storeDotEnv(ctx context.Context, store release.Store, m *manifest.Manifest, stored map[string]bool) error {
 	switch {
 	case a.dotEnv == nil || !slices.Contains(m.Entries, a.dotEnvEntry()):
 		return nil
@@ -81,7 +82,7 @@ func (a sealer) storeDotEnv(ctx context.Context, store release.Store, m *source.
 }
 
 // dotEnvText returns that of a manifest's entry, or nil if it is lost.
-func dotEnvText(store release.Store, texts map[string][]byte, e source.Entry) []byte {
+func dotEnvText(store release.Store, texts map[string][]byte, e manifest.Entry) []byte {
 	if e.Target != "" {
 		return texts[path.Base(e.Target)]
 	}
@@ -98,7 +99,7 @@ func readStored(store release.Store, sum string) []byte {
 	return text
 }
 
-func isClearDotEnv(e source.Entry) bool { return e.Path == source.EnvFile && e.Size > 0 }
+func isClearDotEnv(e manifest.Entry) bool { return e.Path == source.EnvFile && e.Size > 0 }
 
 // reviseFiles rewrites a release that has an earlier one's files, so that it brings no .env in
 // clear. Nor does a rollback bring a laptop's .env.local back.
@@ -140,16 +141,16 @@ func (a sealer) rewriteFiles(ctx context.Context, next *spec.ReleaseRecord) erro
 }
 
 // dropLocalSettings leaves a Compose override, from which the release may have its port.
-func (a sealer) dropLocalSettings(m *source.Manifest) {
+func (a sealer) dropLocalSettings(m *manifest.Manifest) {
 	ignored, live := spec.PathsOf(m.Ignored), sync.OnceValue(func() spec.Paths { return livePaths(a.Application) })
-	m.Entries = slices.DeleteFunc(m.Entries, func(e source.Entry) bool {
+	m.Entries = slices.DeleteFunc(m.Entries, func(e manifest.Entry) bool {
 		isLocal := !e.IsDir() && ignored.Covers(e.Path) && source.IsLocalSetting(e.Path)
 		return isLocal && !source.IsOverride(path.Base(e.Path)) && !isForProduction(e.Path) && !live()[e.Path]
 	})
 }
 
 // seal returns the link for a clear entry.
-func (a sealer) seal(ctx context.Context, store release.Store, e source.Entry) (source.Entry, error) {
+func (a sealer) seal(ctx context.Context, store release.Store, e manifest.Entry) (manifest.Entry, error) {
 	if !a.sealsDotEnv() && readStored(store, e.Sum) != nil {
 		return e, nil
 	}
@@ -165,7 +166,7 @@ func (a sealer) seal(ctx context.Context, store release.Store, e source.Entry) (
 	if texts[id] == nil {
 		err = spec.StoreDotEnv(ctx, a.registry(), a.App.Name, id, text)
 	}
-	return source.Entry{Path: e.Path, Target: spec.DotEnvTarget(a.App.Name, id)}, err
+	return manifest.Entry{Path: e.Path, Target: spec.DotEnvTarget(a.App.Name, id)}, err
 }
 
 // pruneDotEnvs deletes the texts that no kept release has. It moves the clear ones into the
@@ -178,7 +179,7 @@ func (a sealer) pruneDotEnvs(ctx context.Context, store release.Store, kept []sp
 	if err != nil || len(texts) == 0 && !slices.ContainsFunc(kept, func(r spec.ReleaseRecord) bool { return r.Spec.DotEnv }) {
 		return err
 	}
-	ids, inClear, inUse := map[string]bool{}, map[source.Entry]bool{}, map[string]bool{}
+	ids, inClear, inUse := map[string]bool{}, map[manifest.Entry]bool{}, map[string]bool{}
 	for _, r := range kept {
 		m, err := store.Manifest(r.Files)
 		if err != nil { // any text may be this one's

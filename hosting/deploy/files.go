@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
@@ -59,8 +60,8 @@ func (a *Application) Receive(ctx context.Context, next *spec.ReleaseRecord, r *
 			return err
 		}
 		text, sum := m.Encode()
-		if len(text) > source.MaxManifestBytes {
-			return refusal("the names of the release's files take more than %d MiB; leave some out", source.MaxManifestBytes>>20)
+		if len(text) > manifest.MaxManifestBytes {
+			return refusal("the names of the release's files take more than %d MiB; leave some out", manifest.MaxManifestBytes>>20)
 		}
 		next.Files = sum
 		return putText(tree.Store, text, stored)
@@ -95,9 +96,9 @@ func (a *Application) lacksRelease(tree *release.Tree) bool {
 	return err == nil && hasWorked && installed != a.Live.Release.Files
 }
 
-func textEntry(text []byte) source.Entry {
-	sum, size, _ := source.Digest(bytes.NewReader(text)) // memory cannot fail
-	return source.Entry{Sum: sum, Size: size}
+func textEntry(text []byte) manifest.Entry {
+	sum, size, _ := manifest.Digest(bytes.NewReader(text)) // memory cannot fail
+	return manifest.Entry{Sum: sum, Size: size}
 }
 
 func putText(store release.Store, text []byte, stored map[string]bool) error {
@@ -110,7 +111,7 @@ func putText(store release.Store, text []byte, stored map[string]bool) error {
 }
 
 // currentManifest returns nil before the first release.
-func (a *Application) currentManifest(tree *release.Tree) *source.Manifest {
+func (a *Application) currentManifest(tree *release.Tree) *manifest.Manifest {
 	if a.Current == nil {
 		return nil
 	}
@@ -165,7 +166,7 @@ func storedFiles(store release.Store, releases []spec.ReleaseRecord, asked func(
 func anyFile(string) bool { return true }
 
 // usedBy returns a test for the names in the store that a release may write.
-func (a *Application) usedBy(m *source.Manifest, replaced []string) func(sum string) bool {
+func (a *Application) usedBy(m *manifest.Manifest, replaced []string) func(sum string) bool {
 	if len(replaced) > 0 { // their sums are not known yet
 		return anyFile
 	}
@@ -178,7 +179,7 @@ func (a *Application) usedBy(m *source.Manifest, replaced []string) func(sum str
 }
 
 // saveReplaced stores the application's versions of some files, so that a rollback returns them.
-func (a *Application) saveReplaced(tree *release.Tree, m *source.Manifest, paths []string, stored map[string]bool) error {
+func (a *Application) saveReplaced(tree *release.Tree, m *manifest.Manifest, paths []string, stored map[string]bool) error {
 	if len(paths) == 0 {
 		return nil
 	}
@@ -209,8 +210,8 @@ func listPaths(paths []string) string {
 }
 
 // fetch gets the contents that m needs from the offered ones.
-func (a *Application) fetch(store release.Store, m, offered *source.Manifest, stored map[string]bool, ask Asker) error {
-	needed := map[source.Entry]bool{}
+func (a *Application) fetch(store release.Store, m, offered *manifest.Manifest, stored map[string]bool, ask Asker) error {
+	needed := map[manifest.Entry]bool{}
 	for _, e := range m.Entries {
 		needed[e] = true
 	}
@@ -239,8 +240,8 @@ func (a *Application) fetch(store release.Store, m, offered *source.Manifest, st
 }
 
 // difference counts the files and links that are new, changed or gone.
-func difference(before, after *source.Manifest) string {
-	old := map[source.Entry]bool{}
+func difference(before, after *manifest.Manifest) string {
+	old := map[manifest.Entry]bool{}
 	touched := map[string]bool{}
 	if before != nil {
 		for _, e := range before.Entries {

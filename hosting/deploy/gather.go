@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 )
@@ -19,8 +20,8 @@ var builtDirs = append([]string{".next", ".nuxt", ".output", ".venv", "venv", "t
 
 // gathering makes a release's manifest of a directory and the release before.
 type gathering struct {
-	offered  []source.Entry // the directory's
-	before   *source.Manifest
+	offered  []manifest.Entry // the directory's
+	before   *manifest.Manifest
 	git      source.Git
 	excluded source.Patterns
 	fresh    source.Patterns // the exclusions that this deploy adds
@@ -33,8 +34,8 @@ type gathering struct {
 }
 
 // gather returns the manifest. Its Inherited has the files that stay without being offered.
-func (g *gathering) gather() *source.Manifest {
-	m := &source.Manifest{Entries: slices.Clone(g.offered)}
+func (g *gathering) gather() *manifest.Manifest {
+	m := &manifest.Manifest{Entries: slices.Clone(g.offered)}
 	ignored := g.git.Ignored(g.offered)
 	if g.before != nil {
 		wasIgnored := g.ignoredBefore()
@@ -110,7 +111,7 @@ func (g *gathering) renewed(inherited spec.Paths) spec.Paths {
 	for _, e := range g.offered {
 		offered[e.Path] = true
 	}
-	files := slices.DeleteFunc(slices.Clone(g.before.Entries), func(e source.Entry) bool { return e.IsDir() || inherited.Covers(e.Path) })
+	files := slices.DeleteFunc(slices.Clone(g.before.Entries), func(e manifest.Entry) bool { return e.IsDir() || inherited.Covers(e.Path) })
 	balance := map[string]int{}
 	for _, e := range files {
 		if offered[e.Path] {
@@ -132,7 +133,7 @@ func isBuilt(root string) bool {
 
 // inherit gives m the entries of another manifest that it lacks and that stay, with their parents.
 // It returns the topmost of those entries.
-func inherit(m, from *source.Manifest, stays func(name string) bool) []string {
+func inherit(m, from *manifest.Manifest, stays func(name string) bool) []string {
 	inherited := spec.Paths{}
 	isDir := map[string]bool{".": true}
 	for _, e := range m.Entries {
@@ -154,21 +155,21 @@ func inherit(m, from *source.Manifest, stays func(name string) bool) []string {
 			inherited[e.Path] = true
 		}
 	}
-	source.SortEntries(m.Entries)
+	manifest.SortEntries(m.Entries)
 	return inherited.Sorted()
 }
 
 // leaveData makes m say about the live data what the release before has said. So nothing of them is
 // sent, and a local test is no reason for a release.
-func leaveData(m, before *source.Manifest, data spec.Paths) {
+func leaveData(m, before *manifest.Manifest, data spec.Paths) {
 	drop(m, data)
 	if before != nil {
 		inherit(m, before, data.Holds)
 	}
 }
 
-func drop(m *source.Manifest, paths spec.Paths) {
-	m.Entries = slices.DeleteFunc(m.Entries, func(e source.Entry) bool { return paths.Holds(e.Path) })
+func drop(m *manifest.Manifest, paths spec.Paths) {
+	m.Entries = slices.DeleteFunc(m.Entries, func(e manifest.Entry) bool { return paths.Holds(e.Path) })
 	m.Ignored = slices.DeleteFunc(m.Ignored, paths.Holds)
 	m.Inherited = slices.DeleteFunc(m.Inherited, paths.Holds)
 }

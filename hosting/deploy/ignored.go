@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 )
@@ -35,7 +36,7 @@ const (
 
 // sorter decides the fates of a directory's entries.
 type sorter struct {
-	entries  []source.Entry
+	entries  []manifest.Entry
 	patterns source.Patterns // those that begin with "!" name a path
 	roles    spec.Paths      // of --data and --code
 	isLive   func(name string) bool
@@ -72,7 +73,7 @@ func markParents(dirs spec.Paths, name string) {
 }
 
 // classify sees each directory before its entries.
-func (s *sorter) classify(e source.Entry, public string, words []string) {
+func (s *sorter) classify(e manifest.Entry, public string, words []string) {
 	root := s.ignored.Above(e.Path)
 	isWhole := root == "" || root == e.Path // a vendor directory in a backup is no dependency
 	switch {
@@ -90,7 +91,7 @@ func (s *sorter) classify(e source.Entry, public string, words []string) {
 	}
 }
 
-func (s *sorter) isGenerated(e source.Entry) bool {
+func (s *sorter) isGenerated(e manifest.Entry) bool {
 	base := path.Base(e.Path)
 	switch {
 	case spec.IsPackagePath(base):
@@ -103,13 +104,13 @@ func (s *sorter) isGenerated(e source.Entry) bool {
 	return slices.Contains(builtDirs, base) && e.Sum == "" || generatedPaths.Match(e.Path, e.Sum == "")
 }
 
-func isProgram(e source.Entry, words []string) bool {
+func isProgram(e manifest.Entry, words []string) bool {
 	isRunnable := e.Target != "" || e.Mode&0o100 != 0 || slices.Contains(programEndings, path.Ext(e.Path))
 	isProject := e.Path == source.Procfile || source.IsComposeFile(e.Path)
 	return !e.IsDir() && (isProject || isRunnable && slices.Contains(words, e.Path))
 }
 
-func (s *sorter) fateOf(e source.Entry) fate {
+func (s *sorter) fateOf(e manifest.Entry) fate {
 	main := spec.MainFileOf(e.Path)
 	switch {
 	case s.local[e.Path]:

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/feature"
@@ -19,7 +20,7 @@ import (
 const manyFiles = 8
 
 // questions groups the open files. entries are those that do not stay behind.
-func questions(entries []source.Entry, open, ignored spec.Paths, isLive func(string) bool) (all source.Unnamed) {
+func questions(entries []manifest.Entry, open, ignored spec.Paths, isLive func(string) bool) (all source.Unnamed) {
 	g := newGrouping(entries, open)
 	var subjects []string
 	subjectOf := map[string]string{}
@@ -56,7 +57,7 @@ type grouping struct {
 	inDir, withEnding  map[string]int  // the numbers of questions
 }
 
-func newGrouping(entries []source.Entry, open spec.Paths) *grouping {
+func newGrouping(entries []manifest.Entry, open spec.Paths) *grouping {
 	g := &grouping{
 		hasSent: spec.Paths{}, hasKeeper: spec.Paths{}, hasDirs: spec.Paths{},
 		sentEndings: map[string]bool{}, inDir: map[string]int{}, withEnding: map[string]int{},
@@ -122,7 +123,7 @@ func (a picker) checkNamed(s *spec.AppSpec, r *source.Request) error {
 			patterns = append(patterns, p.Pattern)
 		}
 		return refusal("git ignores these paths:%s\nNothing was changed. Name them in %s, as in a .gitignore: PATTERN leaves a path out, and !PATTERN sends it",
-			listPaths(patterns), source.IgnoreFile)
+			listPaths(patterns), manifest.IgnoreFile)
 	}
 	return refusal("%w", unnamed)
 }
@@ -133,8 +134,8 @@ func (a picker) takesLocalDotEnv(s *spec.AppSpec, r *source.Request) bool {
 	if a.dotEnv == nil || s.Kind != spec.ComposeApp || r.KeepDotEnv != nil || a.excluded.Spells(source.EnvFile) {
 		return false
 	}
-	file := source.Entry{Path: source.EnvFile, Sum: "any"}
-	return checkout(r).Git.Ignored([]source.Entry{file})[file.Path] && !livePaths(a.Application)[file.Path]
+	file := manifest.Entry{Path: source.EnvFile, Sum: "any"}
+	return checkout(r).Git.Ignored([]manifest.Entry{file})[file.Path] && !livePaths(a.Application)[file.Path]
 }
 
 // livePaths returns those of the current release, as far as its list can be read.

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/release"
@@ -138,7 +139,7 @@ func NeedsItsDirectory(ctx context.Context, a *Application) (string, error) {
 }
 
 // composeInputs returns the files in a directory that Compose may read, except for the .env.
-func composeInputs(dir string, env map[string]string, m *source.Manifest) ([]string, error) {
+func composeInputs(dir string, env map[string]string, m *manifest.Manifest) ([]string, error) {
 	names, err := source.ComposeFiles(dir, env)
 	if err != nil {
 		return nil, err
@@ -149,7 +150,7 @@ func composeInputs(dir string, env map[string]string, m *source.Manifest) ([]str
 	}
 	names = append(names, project.EnvFiles()...)
 	for _, e := range m.Entries {
-		if e.ComposeMayRead() && (project.Partial || source.IsOverride(e.Path)) {
+		if source.ComposeMayRead(e) && (project.Partial || source.IsOverride(e.Path)) {
 			names = append(names, e.Path)
 		}
 	}
@@ -160,7 +161,7 @@ func composeInputs(dir string, env map[string]string, m *source.Manifest) ([]str
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == source.EnvFile }), nil
 }
 
-func isAsDeployed(tree *release.Tree, m *source.Manifest, name string) bool {
+func isAsDeployed(tree *release.Tree, m *manifest.Manifest, name string) bool {
 	e, isDeployed := m.Find(name)
 	info, err := tree.Dir.Lstat(name)
 	if err != nil || !isDeployed {

@@ -19,8 +19,8 @@ import (
 	"syscall"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // namedFiles is how many files a report names. It counts the others.
@@ -176,7 +176,7 @@ func isBookkeeping(name string) bool {
 	if path.Dir(name) == ".service" {
 		return name != ".service/volumes" && name != ".service/paths"
 	}
-	return name != ".service" && slices.Contains(source.Reserved, name)
+	return name != ".service" && slices.Contains(manifest.Reserved, name)
 }
 
 func isDir(info fs.FileInfo) bool { return info != nil && info.IsDir() }

@@ -11,10 +11,10 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/release"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 func (a wayBack) rollBackTo(ctx context.Context, w Way, releases []spec.ReleaseRecord) (Outcome, error) {
@@ -141,7 +141,7 @@ func (a wayBack) describe(m moment, releases []spec.ReleaseRecord) []string {
 }
 
 // revive stores a release's files again, so that a later deploy can be taken back to it.
-func (a wayBack) revive(ctx context.Context, past *release.Past, files *source.Manifest, next *spec.ReleaseRecord, releases []spec.ReleaseRecord) error {
+func (a wayBack) revive(ctx context.Context, past *release.Past, files *manifest.Manifest, next *spec.ReleaseRecord, releases []spec.ReleaseRecord) error {
 	tree, err := a.tree()
 	if err != nil {
 		return err

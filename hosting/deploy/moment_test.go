@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
@@ -128,7 +129,7 @@ func TestAProjectDoesNotGoBackToAReleaseThatAContainerHasForged(t *testing.T) {
 			const greedy = `{"services":{"web":{"image":"web","volumes":["/:/host"]}}}`
 			e := textEntry([]byte(greedy))
 			e.Path, e.Mode = "compose.yaml", 0o644
-			forged, sum := (&source.Manifest{Entries: []source.Entry{e}}).Encode()
+			forged, sum := (&manifest.Manifest{Entries: []manifest.Entry{e}}).Encode()
 			r.ok(os.WriteFile(r.Mount+"/apps/shop/compose.yaml", []byte(greedy), 0o644))
 			r.ok(os.WriteFile(r.Mount+"/apps/shop/.release", fmt.Appendf(nil, "%s\n%s\n", sum, forged), 0o644))
 			r.keep("night", dir)

@@ -11,6 +11,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
@@ -41,7 +42,7 @@ func (a *Application) Preview(next *spec.ReleaseRecord, r *source.Request) error
 
 // plan returns the next release's manifest, and the application's files that a person wants
 // replaced. tree is nil for an application that has none yet.
-func (a *Application) plan(tree *release.Tree, before *source.Manifest, next *spec.ReleaseRecord, r *source.Request) (_ *source.Manifest, replaced []string, _ error) {
+func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *spec.ReleaseRecord, r *source.Request) (_ *manifest.Manifest, replaced []string, _ error) {
 	g := a.gathering(before, &next.Spec, r)
 	g.knowsInherited = a.Level >= feature.AppData
 	m := g.gather()
@@ -83,31 +84,31 @@ func (a *Application) plan(tree *release.Tree, before *source.Manifest, next *sp
 	return a.settleData(m, before, v.Data, a.Level, next.Spec.Kind), replaced, nil
 }
 
-func (c *choices) gathering(before *source.Manifest, s *spec.AppSpec, r *source.Request) *gathering {
+func (c *choices) gathering(before *manifest.Manifest, s *spec.AppSpec, r *source.Request) *gathering {
 	g := &gathering{offered: c.offered, before: before, git: checkout(r).Git, excluded: c.excluded, code: spec.PathsOf(c.roles.Code)}
 	g.fresh, g.left = c.fresh, c.left
 	g.lacksDotEnv = s.DotEnv && c.dotEnv == nil
 	if c.dotEnv != nil {
 		g.offered = append(slices.Clone(g.offered), c.dotEnvEntry())
-		source.SortEntries(g.offered)
+		manifest.SortEntries(g.offered)
 	}
 	return g
 }
 
-func losesFrontPage(m *source.Manifest, v *release.Preview, page string) bool {
+func losesFrontPage(m *manifest.Manifest, v *release.Preview, page string) bool {
 	return slices.Contains(v.Removed, page) && !has(m, path.Join(path.Dir(page), "index.html"))
 }
 
-func preview(tree *release.Tree, m *source.Manifest) (*release.Preview, error) {
+func preview(tree *release.Tree, m *manifest.Manifest) (*release.Preview, error) {
 	if tree == nil {
 		return release.FirstPreview(m), nil
 	}
 	return tree.Preview(m)
 }
 
-func (c *choices) summary(g *gathering, m *source.Manifest, v *release.Preview, replacing bool) *Summary {
+func (c *choices) summary(g *gathering, m *manifest.Manifest, v *release.Preview, replacing bool) *Summary {
 	s := summarize(v, m, replacing)
-	had := map[source.Entry]bool{}
+	had := map[manifest.Entry]bool{}
 	if g.before != nil {
 		for _, e := range g.before.Entries {
 			had[e] = true
@@ -135,7 +136,7 @@ func (c *choices) summary(g *gathering, m *source.Manifest, v *release.Preview, 
 }
 
 // settleData returns the manifest to store. It is the earlier one, if only data differ.
-func (c *choices) settleData(m, before *source.Manifest, data spec.Paths, level uint32, kind spec.AppKind) *source.Manifest {
+func (c *choices) settleData(m, before *manifest.Manifest, data spec.Paths, level uint32, kind spec.AppKind) *manifest.Manifest {
 	leaveData(m, before, data)
 	if before != nil && slices.Equal(before.Entries, m.Entries) {
 		same := *before

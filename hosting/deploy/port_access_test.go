@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
@@ -112,7 +113,7 @@ func TestAProjectTakesNoOtherServicesPort(t *testing.T) {
 	for ports, refused := range map[string]bool{`"5432:5432"`: true, `"127.0.0.1:5432:1"`: true, `"5433:5432", "5432", "5432:5432/udp", "81:80"`: false} {
 		project := map[string][]byte{"compose.yaml": []byte("services: {db: {ports: [" + ports + "]}}")}
 		next := &spec.ReleaseRecord{Spec: spec.AppSpec{Kind: spec.ComposeApp}}
-		err := a.findPort(t.Context(), next, &source.Request{Manifest: &source.Manifest{}, Compose: project})
+		err := a.findPort(t.Context(), next, &source.Request{Manifest: &manifest.Manifest{}, Compose: project})
 		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "the service /db") {
 			t.Errorf("%s: %v", ports, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/feature"
@@ -38,8 +39,8 @@ func (a *Application) choosePrivate(s *spec.AppSpec, r *source.Request) error {
 func isGuess(s *spec.AppSpec) bool { return s.Kind == spec.StaticApp && s.Public == "" }
 
 // needsBuild reports whether a folder is a project whose pages do not work as they are.
-func needsBuild(m *source.Manifest) bool {
-	return has(m, "package.json") && slices.ContainsFunc(m.Entries, func(e source.Entry) bool {
+func needsBuild(m *manifest.Manifest) bool {
+	return has(m, "package.json") && slices.ContainsFunc(m.Entries, func(e manifest.Entry) bool {
 		compiled := slices.Contains([]string{".ts", ".tsx", ".jsx", ".vue", ".svelte"}, path.Ext(e.Path))
 		return strings.HasPrefix(e.Path, "vite.config.") || strings.HasPrefix(e.Path, "src/") && compiled
 	})
@@ -61,22 +62,22 @@ func (a *Application) ProjectMark(r *spec.ReleaseRecord) string {
 
 // ChangesAccessRules reports whether a release has other .htaccess files than the one before.
 func (a *Application) ChangesAccessRules(r *spec.ReleaseRecord) bool {
-	rulesOf := func(r *spec.ReleaseRecord) []source.Entry {
-		return slices.DeleteFunc(a.entriesOf(r).Entries, func(e source.Entry) bool { return path.Base(e.Path) != htaccess.Name })
+	rulesOf := func(r *spec.ReleaseRecord) []manifest.Entry {
+		return slices.DeleteFunc(a.entriesOf(r).Entries, func(e manifest.Entry) bool { return path.Base(e.Path) != htaccess.Name })
 	}
 	return a.Current == nil || !slices.Equal(rulesOf(a.Current), rulesOf(r))
 }
 
 // entriesOf is for warnings, so it takes a manifest that cannot be read for an empty one.
-func (a *Application) entriesOf(r *spec.ReleaseRecord) *source.Manifest {
+func (a *Application) entriesOf(r *spec.ReleaseRecord) *manifest.Manifest {
 	tree, err := a.tree()
 	if err != nil {
-		return &source.Manifest{}
+		return &manifest.Manifest{}
 	}
 	defer tree.Close()
 	m, err := tree.Store.Manifest(r.Files)
 	if err != nil {
-		return &source.Manifest{}
+		return &manifest.Manifest{}
 	}
 	return m
 }

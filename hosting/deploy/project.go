@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/source"
@@ -76,7 +77,7 @@ func printProject(ctx context.Context, a *Application, app compose.App, dir, var
 }
 
 // unpack leaves the files empty whose contents have not arrived yet.
-func unpack(dir string, r *source.Request, offered []source.Entry, dotEnv []byte) error {
+func unpack(dir string, r *source.Request, offered []manifest.Entry, dotEnv []byte) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
@@ -93,7 +94,7 @@ func unpack(dir string, r *source.Request, offered []source.Entry, dotEnv []byte
 	if err := root.WriteFile(source.EnvFile, dotEnv, 0o600); err != nil {
 		return err
 	}
-	return source.Outline(root, offered, func(e source.Entry) error {
+	return source.Outline(root, offered, func(e manifest.Entry) error {
 		f, err := root.OpenFile(e.Path, os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
@@ -113,10 +114,10 @@ func NoteBrought(ctx context.Context, a *Application) error {
 	if err != nil {
 		return err
 	}
-	return noteBrought(tree, &source.Manifest{}, releases)
+	return noteBrought(tree, &manifest.Manifest{}, releases)
 }
 
-func noteBrought(tree *release.Tree, next *source.Manifest, releases []spec.ReleaseRecord) error {
+func noteBrought(tree *release.Tree, next *manifest.Manifest, releases []spec.ReleaseRecord) error {
 	var sums []string
 	for _, r := range releases {
 		sums = append(sums, r.Files)

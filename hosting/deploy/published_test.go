@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
@@ -64,7 +65,7 @@ func TestAFileThatOutlivesItsReleaseIsNoUpload(t *testing.T) {
 		r.deploy("index.php=2", source.Request{Code: []string{"lists"}})
 		r.hides("data/customers.csv lists/changed.csv")
 
-		r.ok(os.Remove(filepath.Join(r.Mount, spec.StoreDir("shop"), source.BroughtFile))) // as 0.8.0 leaves a store
+		r.ok(os.Remove(filepath.Join(r.Mount, spec.StoreDir("shop"), manifest.BroughtFile))) // as 0.8.0 leaves a store
 		r.hides("data/customers.csv data/new.zip docs/new.zip lists/changed.csv")
 		a, err := r.Open(r.Context(), "shop")
 		r.ok(err)

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
@@ -71,10 +72,10 @@ func (a wayBack) keepDotEnv(ctx context.Context, next *spec.ReleaseRecord) error
 	if earlier.SameContent(present) || earlier.Path != "" && earlier.IsDir() || isDeployed && present.IsDir() {
 		return nil // a directory of that name is Python's environment
 	}
-	files.Entries = slices.DeleteFunc(files.Entries, func(e source.Entry) bool { return e.Path == source.EnvFile })
+	files.Entries = slices.DeleteFunc(files.Entries, func(e manifest.Entry) bool { return e.Path == source.EnvFile })
 	if isDeployed {
 		files.Entries = append(files.Entries, present)
-		source.SortEntries(files.Entries)
+		manifest.SortEntries(files.Entries)
 	}
 	releases, err := a.Releases(ctx)
 	if err != nil {

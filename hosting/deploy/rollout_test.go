@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
@@ -450,7 +451,7 @@ func TestAProjectWithoutASiteNamesItsClosedPorts(t *testing.T) {
 	const project = `services: {db: {ports: ["5432:5432", "127.0.0.1:81:81"]}}`
 	for _, asked := range []int{0, 5432} {
 		a, next := &Application{Colony: &Colony{Call: registrytest.New().Call}}, &spec.ReleaseRecord{Spec: spec.AppSpec{Kind: spec.ComposeApp, AskedPort: asked}}
-		err := a.findPort(t.Context(), next, &source.Request{Manifest: &source.Manifest{}, Compose: map[string][]byte{"compose.yaml": []byte(project)}})
+		err := a.findPort(t.Context(), next, &source.Request{Manifest: &manifest.Manifest{}, Compose: map[string][]byte{"compose.yaml": []byte(project)}})
 		if err != nil || next.Spec.Port != asked || !slices.Equal(a.Ports.Closed, []string{"5432"}) {
 			t.Errorf("--port %d: the port %d, and closed %v: %v", asked, next.Spec.Port, a.Ports.Closed, err)
 		}
@@ -474,7 +475,7 @@ func TestAProjectWithoutASiteMustPublishItsPort(t *testing.T) {
 	const project = `services: {a: {ports: ["3000:3000", "8081:8080", "80:80", "5432"], expose: [9000]}}`
 	for asked, want := range map[int]int{3000: 3000, 8080: 8081, 80: 80, 3001: 0, 5432: 0, 9000: 0} {
 		a, next := &Application{Colony: &Colony{Call: registrytest.New().Call}}, &spec.ReleaseRecord{Spec: spec.AppSpec{Kind: spec.ComposeApp, AskedPort: asked}}
-		err := a.findPort(t.Context(), next, &source.Request{Manifest: &source.Manifest{}, Compose: map[string][]byte{"compose.yaml": []byte(project)}})
+		err := a.findPort(t.Context(), next, &source.Request{Manifest: &manifest.Manifest{}, Compose: map[string][]byte{"compose.yaml": []byte(project)}})
 		refused := err != nil && strings.Contains(err.Error(), "does not publish it")
 		if next.Spec.Port != want || refused != (want == 0) {
 			t.Errorf("--port %d: the port %d, want %d: %v", asked, next.Spec.Port, want, err)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 )
@@ -68,7 +69,7 @@ func kindOf(before spec.AppKind, r *source.Request) spec.AppKind {
 	return spec.StaticApp
 }
 
-func has(m *source.Manifest, name string) bool {
+func has(m *manifest.Manifest, name string) bool {
 	_, found := m.Find(name)
 	return found
 }
@@ -95,7 +96,7 @@ func checkSpec(s *spec.AppSpec, r *source.Request) error {
 	return nil
 }
 
-func checkServed(s *spec.AppSpec, m *source.Manifest) error {
+func checkServed(s *spec.AppSpec, m *manifest.Manifest) error {
 	public, found := m.Find(s.Public)
 	switch {
 	case len(s.Sites) == 0:
@@ -114,7 +115,7 @@ func isOwnProgram(word string) bool { return strings.Contains(word, "/") && !pat
 func checkProgram(word string, r *source.Request) error {
 	name := path.Clean(word)
 	e, found := r.Manifest.Find(name)
-	isAbove := func(link source.Entry) bool { return link.Target != "" && strings.HasPrefix(name, link.Path+"/") }
+	isAbove := func(link manifest.Entry) bool { return link.Target != "" && strings.HasPrefix(name, link.Path+"/") }
 	switch {
 	case strings.ContainsAny(word, " ="):
 		return refusal("%q is no program. Write the command's words apart, or: -- sh -c 'LINE'. Variables go into --env-file", word)

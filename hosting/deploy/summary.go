@@ -13,9 +13,9 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // shownGroups is how many a line has, except in a dry run.
@@ -45,7 +45,7 @@ type Summary struct {
 	Unknown     []string `json:"unknown,omitempty"`     // paths of --data that exist nowhere
 }
 
-func summarize(v *release.Preview, m *source.Manifest, replacing bool) Summary {
+func summarize(v *release.Preview, m *manifest.Manifest, replacing bool) Summary {
 	changed, written := v.Changed, v.Dropped
 	if replacing {
 		changed = slices.Concat(changed, v.Conflicts)

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/loss"
@@ -41,7 +42,7 @@ func mayBeUpload(name string) bool {
 }
 
 // checkUploads takes the files that a release would remove from the directory.
-func checkUploads(a *Application, dir *os.Root, before, next *source.Manifest, removed []string) error {
+func checkUploads(a *Application, dir *os.Root, before, next *manifest.Manifest, removed []string) error {
 	byFolder := map[string][]string{}
 	code := spec.PathsOf(a.roles.Code)
 	for _, name := range removed {

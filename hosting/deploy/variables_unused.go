@@ -45,7 +45,7 @@ func storedProject(a *Application) *source.Request {
 		return nil
 	}
 	for _, e := range r.Manifest.Entries {
-		if !e.ComposeMayRead() || e.Size > source.MaxComposeBytes {
+		if !source.ComposeMayRead(e) || e.Size > source.MaxComposeBytes {
 			continue
 		}
 		r.Compose[e.Path], err = tree.Store.ReadFile(e.Sum)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -61,7 +60,7 @@ func stampOf(state kv.Reader) (uint64, error) {
 	hash := fnv.New64a()
 	var hasServices bool
 	for _, name := range spec.NeighbourPrefixes {
-		prefix := meta.SettingKey(registrar.SettingPrefix + name)
+		prefix := meta.SettingKey(registry.SettingPrefix + name)
 		err := state.Scan(prefix, kv.PrefixEnd(prefix), func(_, sealed []byte) bool {
 			hash.Write(sealed)
 			hasServices = hasServices || name == registry.Services

@@ -12,16 +12,16 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/private"
 )
 
 // NoteBrought adds the files of a release to the store's list. If there is no list yet, it begins
 // one from the earlier releases, given by their sums.
-func (t *Tree) NoteBrought(next *source.Manifest, earlier []string) error {
-	stored, err := source.ReadBrought(t.Store.Root)
-	isFirst := errors.Is(err, fs.ErrNotExist) || errors.Is(err, source.ErrNoList)
+func (t *Tree) NoteBrought(next *manifest.Manifest, earlier []string) error {
+	stored, err := manifest.ReadBrought(t.Store.Root)
+	isFirst := errors.Is(err, fs.ErrNotExist) || errors.Is(err, manifest.ErrNoList)
 	list := slices.Clone(stored)
 	if isFirst {
 		list, err = t.guessBrought(earlier)
@@ -36,7 +36,7 @@ func (t *Tree) NoteBrought(next *source.Manifest, earlier []string) error {
 	if !isFirst && len(list) == len(stored) {
 		return nil
 	}
-	const part = source.BroughtFile + ".part"
+	const part = manifest.BroughtFile + ".part"
 	f, err := t.Store.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
@@ -45,12 +45,12 @@ func (t *Tree) NoteBrought(next *source.Manifest, earlier []string) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return Durably(t.Store.Root, func() error { return t.Store.Rename(part, source.BroughtFile) })
+	return Durably(t.Store.Root, func() error { return t.Store.Rename(part, manifest.BroughtFile) })
 }
 
 // guessBrought counts all that is in the paths of --data, since manifests forget those. If a
 // manifest is gone, it counts the whole directory.
-func (t *Tree) guessBrought(sums []string) (list source.Brought, _ error) {
+func (t *Tree) guessBrought(sums []string) (list manifest.Brought, _ error) {
 	doubtful := t.Roles.Data
 	for _, sum := range slices.Compact(slices.Sorted(slices.Values(sums))) {
 		m, err := t.Store.Manifest(sum)
@@ -87,7 +87,7 @@ func Hidden(ctx context.Context, s spec.Site, mount string) (names []string, who
 	}
 	rule := s.Rule()
 	if app := s.Release.App; app != "" {
-		brought, unread := source.LoadBrought(filepath.Join(mount, spec.StoreDir(app)), s.Release.Files)
+		brought, unread := manifest.LoadBrought(filepath.Join(mount, spec.StoreDir(app)), s.Release.Files)
 		public, outside := filepath.Rel(spec.AppDir(app), s.Root+s.PHP)
 		if unread == nil && outside == nil {
 			rule.IsNew = func(name string) bool { return brought.IsNew(filepath.Join(public, name)) }

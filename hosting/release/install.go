@@ -14,8 +14,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // Tree is an application's directory. Nothing else may install in it meanwhile.
@@ -59,13 +59,13 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 	if err := Durably(t.Dir, func() error { return t.swap(ctx, p) }); err != nil {
 		return nil, err
 	}
-	known.releases = map[string]*source.Manifest{sum: p.target}
+	known.releases = map[string]*manifest.Manifest{sum: p.target}
 	known.paths = p.outcome()
 	return p.kept, t.writeState(sum, known)
 }
 
 func (t *Tree) plan(sum string) (*plan, state, error) {
-	var target *source.Manifest
+	var target *manifest.Manifest
 	var missing error
 	var reading sync.WaitGroup // visitors wait, and these two lists take most of a small Install
 	reading.Go(func() { target, missing = t.Store.Manifest(sum) })
@@ -80,7 +80,7 @@ func (t *Tree) plan(sum string) (*plan, state, error) {
 
 // Save copies a file or link of the application into the store, for Manifest.Replaces. It leaves a
 // content alone that is stored already.
-func (t *Tree) Save(name string, stored map[string]bool) (source.Entry, error) {
+func (t *Tree) Save(name string, stored map[string]bool) (manifest.Entry, error) {
 	e, err := describe(t.Dir, name, func(int64) bool { return true })
 	switch {
 	case err != nil:

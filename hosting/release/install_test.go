@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/hosting/source"
 )
 
@@ -67,7 +68,7 @@ func (r *rig) lay(dir string, all files) {
 // write is the application at work.
 func (r *rig) write(all files) { r.lay(r.mount+"/apps/shop", all) }
 
-func (r *rig) list(all files) *source.Manifest {
+func (r *rig) list(all files) *manifest.Manifest {
 	r.Helper()
 	dir := r.TempDir()
 	r.lay(dir, all)
@@ -81,14 +82,14 @@ func (r *rig) list(all files) *source.Manifest {
 	return m
 }
 
-func (r *rig) keep(m *source.Manifest) (sum string) {
+func (r *rig) keep(m *manifest.Manifest) (sum string) {
 	text, sum := m.Encode()
 	r.ok(r.Store.Put(entry{Sum: sum, Size: int64(len(text))}, bytes.NewReader(text)))
 	return sum
 }
 
 // replace lets m take the place of the application's versions, which it saves.
-func (r *rig) replace(m *source.Manifest, base string, names ...string) {
+func (r *rig) replace(m *manifest.Manifest, base string, names ...string) {
 	m.Base = base
 	for _, name := range names {
 		e, err := r.Save(name, nil)

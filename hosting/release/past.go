@@ -10,8 +10,8 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // Past is an application's directory in a snapshot.
@@ -52,7 +52,7 @@ func (p *Past) HasStored(sum string) bool {
 
 // Manifest returns that of the release which was installed whole, or nil. The application may have
 // written it.
-func (p *Past) Manifest() (*source.Manifest, error) {
+func (p *Past) Manifest() (*manifest.Manifest, error) {
 	sum, err := Installed(p.Dir)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (p *Past) Manifest() (*source.Manifest, error) {
 
 // Revive copies the files of a manifest into a store, unless they are stored. It returns the paths
 // of those that the application had changed or deleted, and that the snapshot has nowhere else.
-func (p *Past) Revive(ctx context.Context, m *source.Manifest, into Store, stored map[string]bool) (missing []string, _ error) {
+func (p *Past) Revive(ctx context.Context, m *manifest.Manifest, into Store, stored map[string]bool) (missing []string, _ error) {
 	for _, e := range m.Entries {
 		if e.Sum == "" || stored[e.Sum] {
 			continue

@@ -16,11 +16,12 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 )
 
-type entry = source.Entry
+type entry = manifest.Entry
 
 // foreign is the sum of what no release can have brought.
 const foreign = "?"
@@ -28,7 +29,7 @@ const foreign = "?"
 // plan leads from whatever mix of releases a directory has to one.
 type plan struct {
 	dir     *os.Root
-	target  *source.Manifest
+	target  *manifest.Manifest
 	want    map[string]entry
 	brought map[string][]entry // by the releases that it may have
 	own     map[string]bool    // see state
@@ -56,7 +57,7 @@ const (
 	blocked      // the application has something else there
 )
 
-func (t *Tree) newPlan(known state, sum string, target *source.Manifest) (*plan, error) {
+func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*plan, error) {
 	p := &plan{dir: t.Dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]fate{}}
 	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), spec.Paths{}
 	for _, name := range known.Own {
@@ -93,7 +94,7 @@ func (t *Tree) newPlan(known state, sum string, target *source.Manifest) (*plan,
 
 // learn may believe the directory's copy of a manifest: a false one only lets the Install replace
 // or remove what the application could itself.
-func (p *plan) learn(m *source.Manifest) {
+func (p *plan) learn(m *manifest.Manifest) {
 	for _, e := range m.Entries {
 		p.brought[e.Path] = append(p.brought[e.Path], e)
 	}
@@ -339,5 +340,5 @@ func digest(dir *os.Root, name string) (sum string, size int64, _ error) {
 		return "", 0, err
 	}
 	defer f.Close()
-	return source.Digest(f)
+	return manifest.Digest(f)
 }

@@ -7,8 +7,8 @@ package release
 import (
 	"slices"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // namedData is how many inherited paths a preview opens, to name the databases among them.
@@ -26,7 +26,7 @@ type Preview struct {
 }
 
 // FirstPreview is that for an application without a directory.
-func FirstPreview(target *source.Manifest) *Preview {
+func FirstPreview(target *manifest.Manifest) *Preview {
 	v := &Preview{}
 	for _, e := range target.Entries {
 		if !e.IsDir() {
@@ -37,7 +37,7 @@ func FirstPreview(target *source.Manifest) *Preview {
 }
 
 // Preview looks at the directory while the application runs. An Install looks again.
-func (t *Tree) Preview(target *source.Manifest) (*Preview, error) {
+func (t *Tree) Preview(target *manifest.Manifest) (*Preview, error) {
 	known, err := t.readState()
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (t *Tree) Preview(target *source.Manifest) (*Preview, error) {
 }
 
 // Conflicts returns the paths that Install would keep now.
-func (t *Tree) Conflicts(target *source.Manifest) ([]string, error) {
+func (t *Tree) Conflicts(target *manifest.Manifest) ([]string, error) {
 	v, err := t.Preview(target)
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (t *Tree) Conflicts(target *source.Manifest) ([]string, error) {
 
 // Manifest returns the directory's own copy of the manifest with a sum, or nil. The sum must come
 // from a release's record, since the application can write any manifest there.
-func (t *Tree) Manifest(sum string) *source.Manifest {
+func (t *Tree) Manifest(sum string) *manifest.Manifest {
 	known, _ := t.readState() // then it has none
 	return known.releases[sum]
 }

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 	// stagingDir has what is about to be renamed into place.
 	stagingDir = ".release.new"
 	// maxState bounds what is read of a file that the application could replace.
-	maxState = 4 * source.MaxManifestBytes
+	maxState = 4 * manifest.MaxManifestBytes
 )
 
 // Installed returns the sum of the release that a directory has whole, or "".
@@ -65,8 +65,8 @@ func openRegular(dir *os.Root, name string) (*os.File, error) {
 
 // state tells the files of releases from the application's.
 type state struct {
-	releases map[string]*source.Manifest // by their sums
-	isCutOff bool                        // an Install has begun to change the directory, and has not ended
+	releases map[string]*manifest.Manifest // by their sums
+	isCutOff bool                          // an Install has begun to change the directory, and has not ended
 	paths
 }
 
@@ -83,7 +83,7 @@ type paths struct {
 // readState skips what is damaged. Files that no manifest explains count as the application's, so
 // that loses nothing.
 func (t *Tree) readState() (state, error) {
-	known := state{releases: map[string]*source.Manifest{}}
+	known := state{releases: map[string]*manifest.Manifest{}}
 	f, err := openRegular(t.Dir, StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		known.First = true
@@ -97,7 +97,7 @@ func (t *Tree) readState() (state, error) {
 	lines.Buffer(nil, maxState+1)
 	for lines.Scan() {
 		known.isCutOff = known.isCutOff || len(lines.Bytes()) == 0
-		m := &source.Manifest{}
+		m := &manifest.Manifest{}
 		if json.Unmarshal(lines.Bytes(), m) == nil && len(m.Entries) > 0 && m.Check() == nil {
 			_, sum := m.Encode()
 			known.releases[sum] = m

@@ -16,7 +16,7 @@ import (
 	"os"
 
 	"github.com/honeyant/honeyant/api/door"
-	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 // largeFile is the size above which a file passes through no memory, and is worth a rename.
@@ -27,14 +27,14 @@ const largeFile = 1 << 20
 type Store struct{ *os.Root }
 
 // Manifest returns the manifest with a sum.
-func (s Store) Manifest(sum string) (*source.Manifest, error) {
+func (s Store) Manifest(sum string) (*manifest.Manifest, error) {
 	f, err := s.Open(sum)
 	if err != nil {
 		return nil, fmt.Errorf("the list of a release's files is missing; deploy again: %w", err)
 	}
 	defer f.Close()
-	m := &source.Manifest{}
-	err = json.NewDecoder(io.LimitReader(f, source.MaxManifestBytes)).Decode(m)
+	m := &manifest.Manifest{}
+	err = json.NewDecoder(io.LimitReader(f, manifest.MaxManifestBytes)).Decode(m)
 	if err == nil {
 		err = m.Check()
 	}
@@ -45,7 +45,7 @@ func (s Store) Manifest(sum string) (*source.Manifest, error) {
 }
 
 // HasLarge reports whether an earlier deploy has left a large file, even one that was cut off.
-func (s Store) HasLarge(e source.Entry) bool {
+func (s Store) HasLarge(e manifest.Entry) bool {
 	if e.Size <= largeFile {
 		return false
 	}
@@ -54,7 +54,7 @@ func (s Store) HasLarge(e source.Entry) bool {
 }
 
 // Put stores the next bytes of a stream, if they are the entry's.
-func (s Store) Put(e source.Entry, from io.Reader) error {
+func (s Store) Put(e manifest.Entry, from io.Reader) error {
 	from = io.LimitReader(from, e.Size)
 	if e.Size <= largeFile {
 		var content bytes.Buffer
@@ -75,8 +75,8 @@ func (s Store) Put(e source.Entry, from io.Reader) error {
 	return s.Rename(part, e.Sum)
 }
 
-func verify(e source.Entry, content io.Reader) error {
-	sum, _, err := source.Digest(content)
+func verify(e manifest.Entry, content io.Reader) error {
+	sum, _, err := manifest.Digest(content)
 	if err == nil && sum != e.Sum {
 		return fmt.Errorf("%s has changed during the deploy, or has not arrived whole; deploy again", e.Path)
 	}

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 func TestRootMakesNothingThatOnlyTheStateFileNames(t *testing.T) {
@@ -14,7 +14,7 @@ func TestRootMakesNothingThatOnlyTheStateFileNames(t *testing.T) {
 	all := files{"index": "1"}
 	sum := r.keep(r.list(all))
 	r.install(sum)
-	forged := source.Manifest{Entries: []entry{{Path: "none", Mode: 0o755}}, Base: sum, Replaces: []entry{{Path: "link", Target: "../intranet"}}}
+	forged := manifest.Manifest{Entries: []entry{{Path: "none", Mode: 0o755}}, Base: sum, Replaces: []entry{{Path: "link", Target: "../intranet"}}}
 	line, forgedSum := forged.Encode()
 	r.write(files{StateFile: "\n" + string(line) + "\n"})
 	r.install(sum)

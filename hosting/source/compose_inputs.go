@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
@@ -35,7 +36,7 @@ var (
 
 // Outline makes a tree's directories and links, and has file make those files that Compose may
 // read. What exists already stays.
-func Outline(root *os.Root, entries []Entry, file func(Entry) error) error {
+func Outline(root *os.Root, entries []manifest.Entry, file func(manifest.Entry) error) error {
 	for _, e := range entries {
 		var err error
 		switch {
@@ -102,12 +103,12 @@ func readComposeFile(dir, name string) ([]byte, error) {
 }
 
 // ComposeMayRead reports whether a project may name the file, as an include or an env_file.
-func (e Entry) ComposeMayRead() bool { return e.Sum != "" && mayBeNamed.MatchString(e.Path) }
+func ComposeMayRead(e manifest.Entry) bool { return e.Sum != "" && mayBeNamed.MatchString(e.Path) }
 
 // packExtras begins at the top of the tree.
 func (r *Request) packExtras() {
-	entries := slices.DeleteFunc(slices.Clone(r.Manifest.Entries), func(e Entry) bool { return !e.ComposeMayRead() })
-	slices.SortStableFunc(entries, func(a, b Entry) int { return strings.Count(a.Path, "/") - strings.Count(b.Path, "/") })
+	entries := slices.DeleteFunc(slices.Clone(r.Manifest.Entries), func(e manifest.Entry) bool { return !ComposeMayRead(e) })
+	slices.SortStableFunc(entries, func(a, b manifest.Entry) int { return strings.Count(a.Path, "/") - strings.Count(b.Path, "/") })
 	room := int64(maxExtraBytes)
 	for _, e := range entries {
 		if e.Size > room {

@@ -19,6 +19,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 )
 
@@ -44,7 +45,7 @@ type Git struct {
 }
 
 // ReadGit needs neither git nor a repository for the .gitignore files of a directory.
-func ReadGit(ctx context.Context, dir string, m *Manifest) Git {
+func ReadGit(ctx context.Context, dir string, m *manifest.Manifest) Git {
 	var g Git
 	top, below := findRepository(dir)
 	if top != "" {
@@ -121,7 +122,7 @@ func globalIgnoreFile(ctx context.Context, dir string) string {
 }
 
 // addTracked also asks each submodule or other nested repository that is not ignored itself.
-func (g *Git) addTracked(ctx context.Context, dir string, m *Manifest, nested []string) {
+func (g *Git) addTracked(ctx context.Context, dir string, m *manifest.Manifest, nested []string) {
 	matched := Git{Dir: g.Dir, Rules: g.Rules, Commit: "any"}.Ignored(m.Entries) // as if it tracked nothing
 	for _, repository := range append([]string{"."}, nested...) {
 		if matched.Covers(repository) && !slices.Contains(g.Tracked, repository) {
@@ -164,7 +165,7 @@ func (g *Git) addRulesAbove(dir string) bool {
 }
 
 // Ignored returns the topmost entries of which git has nothing.
-func (g Git) Ignored(entries []Entry) spec.Paths {
+func (g Git) Ignored(entries []manifest.Entry) spec.Paths {
 	inGit := spec.Paths{} // with their parents
 	keep := func(name string) {
 		for ; name != "." && name != "/"; name = path.Dir(name) {

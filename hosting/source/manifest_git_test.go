@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 )
 
@@ -104,7 +105,7 @@ func TestAllClonesHaveOneOrigin(t *testing.T) {
 	dir, git := repository(t)
 	origin := func(url string) string {
 		git("config", "remote.origin.url", url)
-		return ReadGit(t.Context(), dir, &Manifest{}).Origin
+		return ReadGit(t.Context(), dir, &manifest.Manifest{}).Origin
 	}
 	want := origin("git@example.org:anna/shop.git")
 	for _, url := range []string{"https://ci:token@example.org/anna/shop", "ssh://git@example.org:2222/anna/shop.git"} {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 )
 
@@ -46,7 +47,7 @@ func IsLocalSetting(name string) bool {
 func IsComposeFile(name string) bool { return slices.Contains(strings.Fields(mains), name) }
 
 // LocalSettings returns those of the entries that git does not track.
-func (g Git) LocalSettings(entries []Entry) spec.Paths {
+func (g Git) LocalSettings(entries []manifest.Entry) spec.Paths {
 	tracked, found := spec.PathsOf(g.Tracked), spec.Paths{}
 	for _, e := range entries {
 		if !e.IsDir() && IsLocalSetting(e.Path) && !tracked[e.Path] {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 )
 
@@ -146,7 +147,7 @@ func matches(glob, name string) bool {
 }
 
 // Roots returns the topmost entries that match.
-func (all Patterns) Roots(entries []Entry) spec.Paths {
+func (all Patterns) Roots(entries []manifest.Entry) spec.Paths {
 	roots := spec.Paths{}
 	for _, e := range entries {
 		if !roots.Covers(e.Path) && all.Match(e.Path, e.IsDir()) {

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 func TestACarriageReturnInAnIgnoreFile(t *testing.T) {
@@ -14,7 +16,7 @@ func TestACarriageReturnInAnIgnoreFile(t *testing.T) {
 		"*.log\nIcon\r\r\nsecret\n",
 	} {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, IgnoreFile), []byte(text), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, manifest.IgnoreFile), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		var c Checkout

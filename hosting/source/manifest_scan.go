@@ -17,6 +17,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/fsutil"
 )
@@ -26,15 +27,11 @@ const (
 	EnvFile = ".env"
 	// EnvFileHead tells a .env that Honeyant has made from one that an application has written.
 	EnvFileHead = "# Honeyant keeps this file. The values are those of: honeyant app env\n"
-	// IgnoreFile has patterns for what a deploy leaves out.
-	IgnoreFile = ".honeyantignore"
 )
-
-var errTooMany = fmt.Errorf("a release has at most %d files and directories; list what the application does not need in %s", MaxEntries, IgnoreFile)
 
 // Leftovers are what editors, desktops and tools leave behind. No application needs them.
 var Leftovers, _ = ParsePatterns(".", strings.Fields(`.DS_Store ._* Thumbs.db .*.sw[op] *~ .idea/ .vscode/ .hg/ .svn/
-	__pycache__/ .pytest_cache/ .mypy_cache/ .ruff_cache/ .tox/ **/node_modules/.cache/ **/.next/cache/ /`+IgnoreFile)...)
+	__pycache__/ .pytest_cache/ .mypy_cache/ .ruff_cache/ .tox/ **/node_modules/.cache/ **/.next/cache/ /`+manifest.IgnoreFile)...)
 
 // Unreadable lists the paths that Scan was not allowed to read. Its manifest has all others.
 type Unreadable []string
@@ -45,8 +42,8 @@ func (u Unreadable) Error() string {
 
 // Scan lists a directory, without the leftovers and what the patterns match. It also returns the
 // paths that it has left out.
-func Scan(ctx context.Context, dir string, excluded ...string) (m *Manifest, left []string, _ error) {
-	m = &Manifest{}
+func Scan(ctx context.Context, dir string, excluded ...string) (m *manifest.Manifest, left []string, _ error) {
+	m = &manifest.Manifest{}
 	patterns := slices.Concat(Leftovers, excluded)
 	var unread Unreadable
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
@@ -57,11 +54,11 @@ func Scan(ctx context.Context, dir string, excluded ...string) (m *Manifest, lef
 			left = append(left, name)
 			return skip(d)
 		case !utf8.ValidString(name):
-			return fmt.Errorf("the name %q is not UTF-8; rename it, or list it in %s", name, IgnoreFile)
-		case len(m.Entries) == MaxEntries:
-			return errTooMany
+			return fmt.Errorf("the name %q is not UTF-8; rename it, or list it in %s", name, manifest.IgnoreFile)
+		case len(m.Entries) == manifest.MaxEntries:
+			return manifest.ErrTooMany
 		}
-		var e Entry
+		var e manifest.Entry
 		if err == nil {
 			e, err = describe(dir, name, d)
 		}
@@ -72,7 +69,7 @@ func Scan(ctx context.Context, dir string, excluded ...string) (m *Manifest, lef
 		m.Entries = append(m.Entries, e)
 		return cmp.Or(err, ctx.Err())
 	})
-	m.dropIndexes()
+	dropIndexes(m)
 	if err == nil && unread != nil {
 		err = unread
 	}
@@ -88,21 +85,21 @@ func skip(d fs.DirEntry) error {
 
 func isLeftOut(name string, d fs.DirEntry) bool {
 	special := d.Type()&^(fs.ModeDir|fs.ModeSymlink) != 0
-	return special || name == EnvFile || path.Base(name) == ".git" || slices.Contains(Reserved, name)
+	return special || name == EnvFile || path.Base(name) == ".git" || slices.Contains(manifest.Reserved, name)
 }
 
 // dropIndexes drops the shared memory of SQLite's logs, which each reader changes and none needs.
-func (m *Manifest) dropIndexes() {
+func dropIndexes(m *manifest.Manifest) {
 	indexes := spec.Paths{}
 	for _, e := range m.Entries {
 		if db, isLog := fsutil.DatabaseOf(e.Path, fsutil.WALSuffix); isLog {
 			indexes[db+fsutil.IndexSuffix] = true
 		}
 	}
-	m.Entries = slices.DeleteFunc(m.Entries, func(e Entry) bool { return indexes[e.Path] && e.Sum != "" })
+	m.Entries = slices.DeleteFunc(m.Entries, func(e manifest.Entry) bool { return indexes[e.Path] && e.Sum != "" })
 }
 
-func describe(dir, name string, d fs.DirEntry) (e Entry, _ error) {
+func describe(dir, name string, d fs.DirEntry) (e manifest.Entry, _ error) {
 	info, err := d.Info()
 	if err != nil {
 		return e, err
@@ -126,6 +123,6 @@ func describe(dir, name string, d fs.DirEntry) (e Entry, _ error) {
 	}
 	defer f.Close()
 	e.Mode = info.Mode().Perm() | 0o400
-	e.Sum, e.Size, err = Digest(f)
+	e.Sum, e.Size, err = manifest.Digest(f)
 	return e, err
 }

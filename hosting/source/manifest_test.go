@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 func TestScanLeavesOutHistoryAndSecrets(t *testing.T) {
@@ -37,7 +39,7 @@ func TestScanLeavesOutHistoryAndSecrets(t *testing.T) {
 
 func TestCheckRefusesWhatIsNoTree(t *testing.T) {
 	sum := strings.Repeat("a", 64)
-	for name, entries := range map[string][]Entry{
+	for name, entries := range map[string][]manifest.Entry{
 		"outside":       {{Path: "../a"}},
 		"absolute":      {{Path: "/a"}},
 		"the top":       {{Path: "."}},
@@ -48,7 +50,7 @@ func TestCheckRefusesWhatIsNoTree(t *testing.T) {
 		"a path as sum": {{Path: "a", Sum: "../../other/" + sum}},
 		"setuid":        {{Path: "a", Sum: sum, Mode: os.ModeSetuid | 0o755}},
 	} {
-		if err := (&Manifest{Entries: entries}).Check(); err == nil {
+		if err := (&manifest.Manifest{Entries: entries}).Check(); err == nil {
 			t.Errorf("%s passes", name)
 		}
 	}

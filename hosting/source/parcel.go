@@ -11,6 +11,7 @@ package source
 import (
 	"time"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 )
 
@@ -103,8 +104,8 @@ type Request struct {
 	// WantsEntrances is set by the sender, if the receiver knows it. See Entrance.
 	WantsEntrances bool `json:"wants_entrances,omitempty"`
 
-	Manifest *Manifest `json:"manifest"`
-	Checkout *Checkout `json:"checkout,omitempty"` // nil from 0.7.0
+	Manifest *manifest.Manifest `json:"manifest"`
+	Checkout *Checkout          `json:"checkout,omitempty"` // nil from 0.7.0
 
 	// Warn gets what the sender itself has to say. It may be nil.
 	Warn func(string) `json:"-"`

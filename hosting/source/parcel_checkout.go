@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
@@ -39,7 +40,7 @@ type Checkout struct {
 }
 
 func (c *Checkout) readIgnoreFile(dir string) error {
-	text, err := os.ReadFile(filepath.Join(dir, IgnoreFile))
+	text, err := os.ReadFile(filepath.Join(dir, manifest.IgnoreFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -50,7 +51,7 @@ func (c *Checkout) readIgnoreFile(dir string) error {
 		c.Excluded, err = ParsePatterns(".", ignoreLines(string(text))...)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", IgnoreFile, err)
+		return fmt.Errorf("%s: %w", manifest.IgnoreFile, err)
 	}
 	return nil
 }

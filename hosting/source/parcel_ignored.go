@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 )
 
@@ -86,7 +87,7 @@ func (r *Request) checkIncluded() error {
 	skipped := slices.Concat(Leftovers, r.Checkout.Excluded)
 	for _, e := range r.Manifest.Entries {
 		if included.Match(e.Path, e.IsDir()) && skipped.Match(e.Path, e.IsDir()) {
-			return fmt.Errorf("--include cannot send %s. End %s with the line: !%s", e.Path, IgnoreFile, Literal(e.Path))
+			return fmt.Errorf("--include cannot send %s. End %s with the line: !%s", e.Path, manifest.IgnoreFile, Literal(e.Path))
 		}
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 func TestNestedRepositoriesAndGlobalRulesCount(t *testing.T) {
@@ -71,7 +73,7 @@ func TestAnOlderReceiverGetsNoLocalSettings(t *testing.T) {
 }
 
 func TestWhatIsAlwaysSkippedCannotBeIncludedByAFlag(t *testing.T) {
-	r := packed(t, map[string]string{"a": "", "b": "", IgnoreFile: "b"})
+	r := packed(t, map[string]string{"a": "", "b": "", manifest.IgnoreFile: "b"})
 	r.Include = []string{"b"}
 	if _, err := r.Pack(t.Context(), r.Source); err == nil || !strings.Contains(err.Error(), "!/b") {
 		t.Error(err)

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
@@ -48,7 +49,7 @@ func (r *Request) scan(ctx context.Context) (left []string, _ error) {
 	if err := c.readIgnoreFile(r.Source); err != nil {
 		return nil, err
 	}
-	above := filepath.Join(filepath.Dir(r.Source), IgnoreFile)
+	above := filepath.Join(filepath.Dir(r.Source), manifest.IgnoreFile)
 	if _, err := os.Stat(above); err == nil && c.Excluded == nil && r.Warn != nil {
 		r.Warn(above + " does not count, because it is not in the deployed directory. Give its patterns with --exclude.")
 	}

@@ -11,10 +11,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 // maxRequest leaves room for the flags, the environment and the checkout.
-const maxRequest = MaxManifestBytes + 16<<20
+const maxRequest = manifest.MaxManifestBytes + 16<<20
 
 // Receiver is the colony's side.
 type Receiver struct {

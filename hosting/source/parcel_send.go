@@ -14,6 +14,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 // piece is how much is sent between calls of Progress.
@@ -126,7 +128,7 @@ func (s *Sender) await(lines *bufio.Reader, prefix string) (rest string, found b
 	}
 }
 
-func (s *Sender) sendFile(to io.Writer, e Entry) (sent bool, _ error) {
+func (s *Sender) sendFile(to io.Writer, e manifest.Entry) (sent bool, _ error) {
 	f, err := os.Open(filepath.Join(s.Request.Source, e.Path))
 	if err != nil {
 		return false, err

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 func packed(t *testing.T, files map[string]string) *Request {
@@ -138,7 +140,7 @@ func TestAReceiverThatReplacesSitesGetsNone(t *testing.T) {
 
 func TestAnIgnoreFileAsEditorsSaveIt(t *testing.T) {
 	for _, text := range []string{"b\n!.DS_Store", "\ufeffb\r\n!.DS_Store\r\n", "# why\rb  \r!.DS_Store"} {
-		r := packed(t, map[string]string{"a": "", "b": "", ".DS_Store": "", "a~": "", IgnoreFile: text})
+		r := packed(t, map[string]string{"a": "", "b": "", ".DS_Store": "", "a~": "", manifest.IgnoreFile: text})
 		if all := r.Manifest.Entries; len(all) != 2 || all[0].Path != ".DS_Store" || all[1].Path != "a" {
 			t.Errorf("%q: %v", text, all)
 		}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
@@ -68,7 +69,7 @@ type storedProject struct {
 	line   *compose.AppLine
 	config *compose.Config
 	text   []byte
-	files  *source.Manifest // nil if it is read in place
+	files  *manifest.Manifest // nil if it is read in place
 }
 
 // readApp reads the project of the service's release. reader is starting or checking.
@@ -112,7 +113,7 @@ func readRelease(ctx context.Context, s *Service, app compose.App, reader string
 	return p, err
 }
 
-func manifestOf(ctx context.Context, s *Service) (*source.Manifest, error) {
+func manifestOf(ctx context.Context, s *Service) (*manifest.Manifest, error) {
 	tree, err := openTree(ctx, s, 0)
 	if err != nil {
 		return nil, err
@@ -122,7 +123,7 @@ func manifestOf(ctx context.Context, s *Service) (*source.Manifest, error) {
 }
 
 // outline has the directory's whole path below root, so that ../other keeps its meaning.
-func outline(s *Service, root string, files *source.Manifest) error {
+func outline(s *Service, root string, files *manifest.Manifest) error {
 	if err := errors.Join(os.RemoveAll(root), os.MkdirAll(root+s.Dir, 0o700)); err != nil {
 		return err
 	}
@@ -132,7 +133,7 @@ func outline(s *Service, root string, files *source.Manifest) error {
 	}
 	defer dir.Close()
 	store := strings.TrimSuffix(s.Dir, s.Path) + spec.StoreDir(s.Release.App)
-	return source.Outline(dir, files.Entries, func(e source.Entry) error { return dir.Symlink(store+"/"+e.Sum, e.Path) })
+	return source.Outline(dir, files.Entries, func(e manifest.Entry) error { return dir.Symlink(store+"/"+e.Sum, e.Path) })
 }
 
 // readProject also gives an application the machine's Compose, and the variables of containers.

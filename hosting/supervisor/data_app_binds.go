@@ -17,9 +17,9 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // mostLinks is how many the kernel follows in one path.
@@ -90,7 +90,7 @@ func (l *launch) giveBinds(ctx context.Context, root *os.Root, service *compose.
 	for _, m := range service.Volumes {
 		name, _ := filepath.Rel(l.Dir, m.Source) // then it is not local
 		isClosed := name == "."                  // others could not even read it
-		if m.Type == "bind" && filepath.IsLocal(name) && (!m.ReadOnly || isClosed) && !spec.KeyWithin(name, source.Reserved...) {
+		if m.Type == "bind" && filepath.IsLocal(name) && (!m.ReadOnly || isClosed) && !spec.KeyWithin(name, manifest.Reserved...) {
 			binds = append(binds, name)
 		}
 	}

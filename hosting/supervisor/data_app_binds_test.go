@@ -5,13 +5,13 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/hosting/compose"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 func TestNoContainersLinkLeadsABindAway(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
-	l := &launch{Service: Service{Dir: dir}, files: &source.Manifest{Entries: []source.Entry{{Path: "ours", Target: other}, {Path: "via", Target: "planted"}}}}
+	l := &launch{Service: Service{Dir: dir}, files: &manifest.Manifest{Entries: []manifest.Entry{{Path: "ours", Target: other}, {Path: "via", Target: "planted"}}}}
 	for link, target := range map[string]string{"ours": other, "via": "planted", "planted": other, "inside": "."} {
 		check(t, os.Symlink(target, dir+"/"+link))
 	}
@@ -33,15 +33,15 @@ func TestAContainersUserGetsItsBinds(t *testing.T) {
 	root, err := os.OpenRoot(t.TempDir())
 	check(t, err)
 	defer root.Close()
-	l := &launch{Service: Service{Dir: root.Name()}, files: &source.Manifest{}}
+	l := &launch{Service: Service{Dir: root.Name()}, files: &manifest.Manifest{}}
 	check(t, root.Mkdir("data", 0o755))
 	for _, name := range []string{"data/seed", "data/theirs", "settings"} {
 		check(t, root.WriteFile(name, nil, 0o644))
-		l.files.Entries = append(l.files.Entries, source.Entry{Path: name})
+		l.files.Entries = append(l.files.Entries, manifest.Entry{Path: name})
 	}
 	check(t, root.Lchown("data/theirs", 7, 7))
 	check(t, root.Symlink("..", "data/sub"))
-	l.files.Entries = append(l.files.Entries, source.Entry{Path: "data/sub/settings"})
+	l.files.Entries = append(l.files.Entries, manifest.Entry{Path: "data/sub/settings"})
 	service := &compose.Service{User: "1000:1000", Chosen: &compose.Image{}, Volumes: []compose.Mount{
 		{Type: "bind", Source: l.Dir + "/data"}, {Type: "bind", Source: l.Dir + "/new"}, {Type: "bind", Source: l.Dir + "/settings", ReadOnly: true}}}
 	check(t, l.giveBinds(t.Context(), root, service))

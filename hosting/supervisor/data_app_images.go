@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/release"
@@ -103,7 +104,7 @@ func (w *workshop) copyRelease(ctx context.Context) error {
 	return nil
 }
 
-func copyEntry(store release.Store, e source.Entry, to *os.Root) error {
+func copyEntry(store release.Store, e manifest.Entry, to *os.Root) error {
 	switch {
 	case e.Target != "":
 		return to.Symlink(e.Target, e.Path)

@@ -23,11 +23,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/failover"
-	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -45,7 +45,7 @@ type launch struct {
 	Args    []string
 	LowPort bool
 
-	files *source.Manifest // of a Compose application, unless it is read in place
+	files *manifest.Manifest // of a Compose application, unless it is read in place
 }
 
 // launched is the answer. The descriptors of markMounts come with it.

@@ -17,9 +17,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // packageFile matches the paths of packages, of their lists, of compiled code, and of scripts that
@@ -71,14 +71,14 @@ func (k *DataWatch) noteOn(subject any) string {
 // needs is the part of a release that may work on one machine, and fail on another.
 type needs struct {
 	Definition spec.Service
-	Files      []source.Entry    // programs, packages, and links out of the release
+	Files      []manifest.Entry  // programs, packages, and links out of the release
 	Paths      map[string]string // the variables that name files of the machine
 }
 
-func needsOf(def spec.Service, files []source.Entry, env map[string]string) needs {
+func needsOf(def spec.Service, files []manifest.Entry, env map[string]string) needs {
 	def.Release = spec.Release{App: def.Release.App}
 	def.OpenPorts, def.AllowFrom = nil, nil
-	files = slices.DeleteFunc(slices.Clone(files), func(e source.Entry) bool {
+	files = slices.DeleteFunc(slices.Clone(files), func(e manifest.Entry) bool {
 		isProgram := e.Sum != "" && e.Mode&0o111 != 0
 		return !isProgram && !filepath.IsAbs(e.Target) && !packageFile.MatchString(e.Path)
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/forward"
@@ -74,7 +75,7 @@ func (d *deployedApp) releaseOf(project, build string, r spec.ReleaseRecord) spe
 	}
 	if r.Spec.DotEnv {
 		d.colony.Must(spec.StoreDotEnv(d.Context(), d.store, "shop", "ID", []byte("SEALED=yes\n")))
-		files.Entries = append(files.Entries, source.Entry{Path: source.EnvFile, Target: spec.DotEnvTarget("shop", "ID")})
+		files.Entries = append(files.Entries, manifest.Entry{Path: source.EnvFile, Target: spec.DotEnvTarget("shop", "ID")})
 	}
 	list, sum := files.Encode()
 	d.colony.Must(os.WriteFile(filepath.Join(stored, sum), list, 0o600))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
@@ -170,7 +171,7 @@ func TestReleasesOfAColony(t *testing.T) {
 		check(t, os.WriteFile(a.Mount+"/apps/www/.release.next/page", []byte("page 9"), 0o644))
 		b.gets("http://127.0.0.1:8081/.release.next/page", " 404")
 		torn := deploy(3, ".")
-		sum, _, _ := source.Digest(strings.NewReader("page 3"))
+		sum, _, _ := manifest.Digest(strings.NewReader("page 3"))
 		check(t, os.Remove(a.Mount+spec.StoreDir("www")+"/"+sum))
 		a.try(torn, false, "the release lacks index.html")
 		onlyAnswers(t, seen("page 2 200"), "page 1 200", "page 2 200")

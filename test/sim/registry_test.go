@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/daemon"
-	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -99,7 +98,7 @@ func TestAClientGetsNothingOfTheRegistry(t *testing.T) {
 		}
 		b := newBareClient(c)
 		defer b.session.Close(ctx)
-		name := registrar.SettingPrefix + key
+		name := registry.SettingPrefix + key
 		b.fails(b.admin, honeyant.NotPermitted, &meta.GetSetting{Name: name}, &meta.PutSetting{Name: name})
 	})
 }

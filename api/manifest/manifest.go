@@ -1,9 +1,6 @@
-// A Manifest lists the files of a release. It is made on a person's machine, and read as root
-// in the colony.
-//
-// Invariant: a Manifest that passes Check is one tree, and names nothing outside it.
-
-package source
+// Package manifest has the list of a release's files. It is made on a person's machine, and read as
+// root in the colony, so one that passes Check is one tree and names nothing outside it.
+package manifest
 
 import (
 	"crypto/sha256"
@@ -24,6 +21,12 @@ const (
 	// MaxManifestBytes bounds its encoding.
 	MaxManifestBytes = 64 << 20
 )
+
+// IgnoreFile lists what a deploy leaves out, as a .gitignore would.
+const IgnoreFile = ".honeyantignore"
+
+// ErrTooMany refuses a release beyond MaxEntries.
+var ErrTooMany = fmt.Errorf("a release has at most %d files and directories; list what the application does not need in %s", MaxEntries, IgnoreFile)
 
 // Reserved are the names at an application's top that the colony uses.
 var Reserved = []string{".release", ".release.new", ".release.next", ".service", ".snapshots", ".honeyant"}
@@ -61,7 +64,7 @@ type Manifest struct {
 // Check refuses a manifest that Scan cannot have made.
 func (m *Manifest) Check() error {
 	if len(m.Entries) > MaxEntries {
-		return errTooMany
+		return ErrTooMany
 	}
 	isDir := map[string]bool{".": true}
 	for _, e := range m.Entries {

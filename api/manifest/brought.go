@@ -3,7 +3,7 @@
 //
 // Invariant: a path is new only if the store's list and the live manifest could both be read whole.
 
-package source
+package manifest
 
 import (
 	"encoding/binary"
