@@ -2,6 +2,6 @@
 // borders, the closed list of error kinds, and nothing else. It imports only the
 // standard library, so that every package may import it and no cycle can start.
 //
-// The words are explained in doc/guides/concepts.md; the layers of packages in
-// doc/internals/architecture.md and kept by arch_test.go.
+// The words are explained in doc/guides/concepts.md; the folders in
+// doc/internals/architecture.md.
 package honeyant

@@ -27,7 +27,7 @@ import (
 	"github.com/honeyant/honeyant/storage/replica"
 )
 
-// Parts are a node's replaceable dependencies. Nil means the real one; package clustertest supplies
+// Parts are a node's replaceable dependencies. Nil means the real one; package sim supplies
 // in-memory networks and disks.
 type Parts struct {
 	// FirstLevel is the format level of a new colony; default: the newest.

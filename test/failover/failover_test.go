@@ -1,5 +1,5 @@
 // Package failover tests honeyant run with real daemons and processes. Times are checked in
-// clustertest, and databases in test/torture.
+// test/sim, and databases in test/torture.
 package failover
 
 import (

@@ -23,7 +23,7 @@ type distances struct{ roundTrips sync.Map }
 func (d *distances) handshake(ctx context.Context, from, to honeyant.NodeID) error {
 	if trip, far := d.roundTrips.Load([2]honeyant.NodeID{from, to}); far {
 		if err := wait.For(ctx, 2*trip.(time.Duration)); err != nil {
-			return honeyant.E("clustertest.Dial", honeyant.Unavailable, to.String(), err)
+			return honeyant.E("sim.Dial", honeyant.Unavailable, to.String(), err)
 		}
 	}
 	return nil

@@ -93,7 +93,7 @@ func (h *Host) Volume() *vfs.Volume {
 func (h *Host) Command(name string, params, result any) error {
 	n := h.Node()
 	if n == nil {
-		return honeyant.E("clustertest.Command", honeyant.Unavailable, h.ID.String(), errors.New("it does not run"))
+		return honeyant.E("sim.Command", honeyant.Unavailable, h.ID.String(), errors.New("it does not run"))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -148,7 +148,7 @@ func (h *Host) dialJoin(ctx context.Context, from *memnet.Node, addr string, pin
 	block, _ := pem.Decode(text)
 	ca, err := x509.ParseCertificate(block.Bytes)
 	if err != nil || sha256.Sum256(ca.Raw) != pin {
-		return nil, nil, honeyant.E("clustertest.dialJoin", honeyant.Permission, addr, err)
+		return nil, nil, honeyant.E("sim.dialJoin", honeyant.Permission, addr, err)
 	}
 	conn, err := from.Dial(ctx, addr, 0, rpc.ProtoJoin)
 	return conn, ca, err

@@ -51,7 +51,7 @@ func (h *Host) ReadBackup(each func(key, value []byte) error) error {
 	}
 	found := backup.Find([]backup.Store{s})
 	if len(found) == 0 {
-		return errors.Join(honeyant.E("clustertest.ReadBackup", honeyant.NotExist, h.dir, nil), s.Close())
+		return errors.Join(honeyant.E("sim.ReadBackup", honeyant.NotExist, h.dir, nil), s.Close())
 	}
 	return errors.Join(found[0].Read(each), s.Close())
 }

@@ -92,7 +92,7 @@ func (p *ports) has(id honeyant.NodeID, f PortFault) bool {
 func (p *ports) dial(ctx context.Context, from, to honeyant.NodeID, dial func() (rpc.Conn, error)) (rpc.Conn, error) {
 	if p.has(to, PortClosed) || p.has(to, PortClosedToNew) || p.has(to, PortSmallPackets) || p.has(from, PortSmallPackets) {
 		<-ctx.Done()
-		return nil, honeyant.E("clustertest.Dial", honeyant.Unavailable, to.String(), ctx.Err())
+		return nil, honeyant.E("sim.Dial", honeyant.Unavailable, to.String(), ctx.Err())
 	}
 	conn, err := dial()
 	if err != nil {

@@ -22,7 +22,7 @@ func TestFailOverUnit(t *testing.T) {
 	c.do("honeyant", "mount", "/srv/colony")
 	c.do("install", "-d", "-o", "postgres", "-m", "700", "/srv/colony/db")
 	c.do("runuser", "-u", "postgres", "--", servers[0]+"/initdb", "-D", "/srv/colony/db")
-	// The host may be busy, so clustertest checks the default timeout.
+	// The host may be busy, so test/sim checks the default timeout.
 	edits := strings.NewReplacer("--one /srv/colony/app", "--one /srv/colony/db --timeout 1m --user postgres --up 'rm -f /srv/colony/db/postmaster.pid'",
 		"/usr/local/bin/app --data /srv/colony/app", servers[0]+"/postgres -D /srv/colony/db\nKillSignal=SIGINT")
 	c.write("/etc/systemd/system/db.service", edits.Replace(string(unit)))

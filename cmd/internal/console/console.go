@@ -1,4 +1,4 @@
-// Package console has what the packages of internal/cli share: the way to the daemon, the
+// Package console has what the packages of cmd/internal share: the way to the daemon, the
 // progress of long work, and the forms of lines and lists.
 //
 // Invariant: progress goes to standard error, so that scripts can read standard output.
