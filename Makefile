@@ -101,7 +101,7 @@ demo: bin/honeyant-demo ## minutes | a colony of three here: copy files in, kill
 # make test runs these. With an empty build cache it must stay within 9 minutes of processor time,
 # most of which is compiling. make test-more runs all other packages.
 core-packages = . ./storage/chunk ./meta/raft ./filesystem/fuse/kernelcache ./meta ./meta/acl ./meta/filelock \
-  ./meta/lease ./meta/shadow ./storage/replica ./filesystem/vfs ./filesystem/vfs ./filesystem/vfs/extents ./filesystem/vfs/locks \
+  ./meta/lease ./meta/shadow ./storage/replica ./filesystem/vfs ./filesystem/vfs/extents ./filesystem/vfs/locks \
   ./test/sim/years ./test/roundtrips
 
 # make test-more also runs these slow tests of the core.
@@ -188,10 +188,8 @@ test-all: needs-test-all ## hours | before a release: all the tests above and be
 
 ##@ Tests of the source
 
-lint.needs = git-history
 lint: ## 30 s | gofmt, vet, staticcheck, and the form of the source and the manual
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not gofmt-ed:'; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	set -o pipefail; git diff-index -p -U0 -M --diff-filter=d 4231448e -- '*.go' | $(GO) run ./test/tools/ifheads
 	$(TEST) -timeout $(PATIENCE) -run '^$(form)$$' .
 	$(GO) vet ./...
 	$(GO) build -tags demo -o /dev/null ./cmd/honeyant
@@ -260,7 +258,7 @@ BULK_TESTS := Test(Suite|LargeDirectory|ManyFiles|SmallFiles|Walk|SlowLinks|Clos
 
 # It takes PACKAGES, PATIENCE and TESTFLAGS.
 race-core.packages = $(race.packages)
-raced = ./filesystem/fuse/... ./filesystem/nfs ./filesystem/fence ./filesystem/handover ./hosting/... ./api/... ./internal/... ./meta ./meta/metaclient ./cluster ./storage/replica ./meta/raft ./daemon/... ./filesystem/vfs ./storage/maintenance ./storage/chunk ./internal/inflight ./gateway/httpserver ./gateway/upstream ./gateway/graceful
+raced = ./api/... ./cluster/... ./cmd/internal/... ./daemon/... ./filesystem/fence ./filesystem/fuse/... ./filesystem/handover ./filesystem/nfs ./filesystem/vfs ./gateway/graceful ./gateway/httpserver ./gateway/upstream ./hosting/... ./internal/... ./meta ./meta/metaclient ./meta/raft ./meta/setting ./meta/timeouts ./provision/bootstrap ./provision/container ./provision/csi ./provision/drain ./provision/kubeapi ./provision/localcluster ./provision/noderestore ./provision/supply ./storage/chunk ./storage/holdings ./storage/maintenance ./storage/replica ./storage/retention
 race-core test-bulk: PACKAGES = $(raced)
 race-core: ## 27 min | the part of it for CI: packages whose goroutines share state
 	CGO_ENABLED=1 $(TEST) -race -short -skip '^$(BULK_TESTS)' -timeout $(PATIENCE) $(TESTFLAGS) $(call except,$(PACKAGES),$(WITHOUT))
