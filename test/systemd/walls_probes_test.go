@@ -12,6 +12,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // A probe prints each answer, and then wayBegins with the way in which it got that answer.
@@ -153,17 +154,28 @@ func (p *planted) note(found findings, who, output string) {
 
 // probe lets everybody try everything, and returns all marks that they get, with their own.
 func (p *planted) probe() findings {
-	found := findings{}
 	sites, listeners := slices.Sorted(maps.Keys(p.paths)), p.listeners()
-	p.note(found, stranger, p.outside(p.requests("", sites)+connections(atTheMachine(listeners))))
-	for _, name := range people {
-		p.note(found, name, p.outside(p.requests(loginOf(name), behindLogins)))
-	}
 	p.desk().write("/opt/job", p.readings()+connections(listeners))
 	p.desk().mustType("chmod a+r /opt/job /opt/files")
-	for name, page := range neighbours {
-		p.note(found, name, p.visit(name+".test/"+page, loginOf("otto")))
+	scripts := map[string]string{stranger: p.requests("", sites) + connections(atTheMachine(listeners))}
+	for _, name := range people {
+		scripts[name] = p.requests(loginOf(name), behindLogins)
 	}
+	for name, page := range neighbours {
+		scripts[name] = fmt.Sprintf("%s %s https://%s.test/%s", curlFrom, loginOf("otto"), name, page)
+	}
+	found := findings{}
+	var all sync.WaitGroup
+	var noting sync.Mutex
+	for who, script := range scripts {
+		all.Go(func() {
+			output := p.outside(script)
+			noting.Lock()
+			defer noting.Unlock()
+			p.note(found, who, output)
+		})
+	}
+	all.Wait()
 	p.note(found, theColony, p.desk().mustType(holdings))
 	return found
 }
