@@ -71,6 +71,8 @@ type ReleaseRecord struct {
 	Previous int       `json:"previous,omitempty"` // the one that was live before it
 	Time     time.Time `json:"time"`
 	Note     string    `json:"note"` // what it changes, for people
+	// Unchanged marks a proposed release that is the current one again. Such a one is never stored.
+	Unchanged bool `json:"-"`
 	// Restored says that it came with earlier data. The snapshots from before it never expire.
 	Restored bool `json:"restored,omitempty"`
 

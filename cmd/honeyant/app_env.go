@@ -72,7 +72,7 @@ func appEnv(o *options) *cobra.Command {
 
 // keepForNextDeploy is for an application whose first deploy has failed.
 func keepForNextDeploy(ctx context.Context, o *options, a *deploy.Application, next *spec.ReleaseRecord) error {
-	if next.Note == "" {
+	if next.Unchanged {
 		next = a.Current
 	} else if err := deploy.Store(ctx, a, next); err != nil {
 		return err

@@ -51,10 +51,10 @@ func checkEnv(r *spec.ReleaseRecord) error {
 	return nil
 }
 
-// Try makes a release live, and returns once it works or has been taken back. One without a Note
-// is the current one again. how has the flags of the trial.
+// Try makes a release live, and returns once it works or has been taken back. An Unchanged one
+// repeats the current release. how has the flags of the trial.
 func (a *Application) Try(ctx context.Context, next *spec.ReleaseRecord, how controller.Request) (Outcome, error) {
-	if next.Note == "" {
+	if next.Unchanged {
 		named := a.Current.Named()
 		named.Restarts = a.Live.Release.Restarts
 		out, err := a.run(ctx, a.Current, named, how)
@@ -222,8 +222,9 @@ func (a *Application) WithEnv(set map[string]string, unset []string) (*spec.Rele
 		return nil, err
 	}
 	dotenv.Complete(next.Env, a.App.Database.Variables())
-	if !maps.Equal(next.Env, a.Current.Env) {
-		next.Note = "environment"
+	next.Unchanged = maps.Equal(next.Env, a.Current.Env)
+	if !next.Unchanged {
+		next.Note = spec.EnvironmentNote
 	}
 	return next, checkEnv(next)
 }
@@ -231,8 +232,8 @@ func (a *Application) WithEnv(set map[string]string, unset []string) (*spec.Rele
 // UseDatabase completes the variables that name the database's. It makes a new release of one that
 // would change nothing else, if the database is new.
 func (a *Application) UseDatabase(next *spec.ReleaseRecord, db *spec.AppDatabase) {
-	if next.Note == "" && (a.App.Database == nil || a.App.Database.Address != db.Address) {
-		next.Note = "database"
+	if a.App.Database == nil || a.App.Database.Address != db.Address {
+		forceRelease(next, "database")
 	}
 	a.App.Database = db
 	dotenv.Complete(next.Env, db.Variables())

@@ -216,7 +216,20 @@ func (a *Application) settle(ctx context.Context, kind spec.AppKind, r *source.R
 	return makeClosed(a.Dir(), uid)
 }
 
-// note says what a release changes, and is "" if nothing does.
+// compareRelease records whether next differs from the release before it, and in what.
+func compareRelease(before, next *spec.ReleaseRecord, files string) {
+	next.Unchanged = before != nil && before.Files == next.Files && sameSpec(before.Spec, next.Spec) && maps.Equal(before.Env, next.Env)
+	next.Note = note(before, next, files)
+}
+
+// forceRelease makes a new release of one that would change nothing, and notes the reason.
+func forceRelease(next *spec.ReleaseRecord, reason string) {
+	if next.Unchanged {
+		next.Unchanged, next.Note = false, reason
+	}
+}
+
+// note tells people what a release changes.
 func note(before, next *spec.ReleaseRecord, files string) string {
 	var parts []string
 	if before == nil || before.Files != next.Files {

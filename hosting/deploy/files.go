@@ -69,17 +69,17 @@ func (a *Application) Receive(ctx context.Context, next *spec.ReleaseRecord, r *
 	if err != nil {
 		return err
 	}
-	next.Note = note(a.Current, next, difference(before, m))
-	if next.Note == "" && !sameSpec(a.present(), next.Spec) {
-		next.Note = "sites" // a name returns after `site rm`
+	compareRelease(a.Current, next, difference(before, m))
+	if next.Unchanged && !sameSpec(a.present(), next.Spec) {
+		forceRelease(next, "sites") // a name returns after `site rm`
 	}
-	if next.Note == "" && r.SharedTmp != nil {
-		next.Note = "flags" // the programs must start again
+	if r.SharedTmp != nil {
+		forceRelease(next, "flags") // the programs must start again
 	}
-	if next.Note == "" && a.IsLive() && a.lacksRelease(tree) {
-		next.Note = "all files again" // the machines install only for a new definition
+	if next.Unchanged && a.IsLive() && a.lacksRelease(tree) {
+		forceRelease(next, "all files again") // the machines install only for a new definition
 	}
-	if commit := checkout(r).Git.Commit; next.Note != "" && commit != "" {
+	if commit := checkout(r).Git.Commit; !next.Unchanged && commit != "" {
 		next.Note += fmt.Sprintf(", on commit %.60s", commit)
 	}
 	return a.rememberPaths(ctx)

@@ -54,12 +54,10 @@ type migrateOrder struct {
 
 // Deploy is Try with the release's migration, if it has one.
 func Deploy(ctx context.Context, a *Application, next *spec.ReleaseRecord, how controller.Request, m Migrator) (Outcome, error) {
-	if next.Spec.Migration.Line == "" || next.Note == "" && a.IsLive() {
+	if next.Spec.Migration.Line == "" || next.Unchanged && a.IsLive() {
 		return a.Try(ctx, next, how)
 	}
-	if next.Note == "" { // the last migration may have failed
-		next.Note = "migration"
-	}
+	forceRelease(next, "migration") // the last one may have failed
 	if err := stage(ctx, a, next, how); err != nil {
 		return Outcome{}, err
 	}

@@ -277,6 +277,27 @@ func TestAFailedFirstMigrationRunsAgainWithNewVariables(t *testing.T) {
 	})
 }
 
+func TestTheWordsOfANoteDecideNothing(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deploy("index.php=1", php)
+		a, err := r.Open(r.Context(), "shop")
+		r.ok(err)
+		defer a.Close()
+		for _, c := range []struct {
+			set     map[string]string
+			note    string
+			repeats bool
+		}{{nil, "nothing new", true}, {map[string]string{"KEY": "1"}, "", false}} {
+			next, err := a.WithEnv(c.set, nil)
+			r.ok(err)
+			next.Note = c.note
+			if out, err := a.Try(r.Context(), next, controller.Request{}); err != nil || out.Repeated != c.repeats {
+				t.Errorf("with the note %q: repeated is %v: %v", c.note, out.Repeated, err)
+			}
+		}
+	})
+}
+
 func TestAMigrationIsRefusedWhereItCannotRun(t *testing.T) {
 	play(t, func(r *rig) {
 		r.Level = feature.Apps

@@ -76,7 +76,7 @@ func WithPublished(ctx context.Context, a *Application, paths []string) (*spec.R
 	if err := choosePublished(a, &next.Spec, r); err != nil {
 		return nil, err
 	}
-	next.Note = note(a.Current, next, "")
+	compareRelease(a.Current, next, "")
 	return next, a.checkDefinitions(ctx, &next.Spec)
 }
 
