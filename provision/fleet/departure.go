@@ -24,7 +24,8 @@ const (
 type departure struct {
 	fleet *fleet
 	*host
-	force bool
+	force     bool
+	hasStores bool
 }
 
 // leave drains the machine, and has the colony remove it.
@@ -42,13 +43,14 @@ func (d *departure) leave(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	d.hasStores = len(show.Stores) > 0
 	defer func() {
-		if err != nil && len(show.Stores) > 0 { // if this fails too, it stays empty, which costs nothing but room
+		if err != nil && d.hasStores { // if this fails too, it stays empty, which costs nothing but room
 			_, _ = d.do(context.WithoutCancel(ctx), call{words: []string{"present", "node", "drain", d.node, "--undo"}})
 		}
 	}()
 	var unmoved error
-	if len(show.Stores) > 0 {
+	if d.hasStores {
 		d.say("copying its data to the other machines")
 		unmoved = d.watchDrain(ctx)
 	}
@@ -64,7 +66,7 @@ func (d *departure) leave(ctx context.Context) (err error) {
 		return err
 	}
 	d.say("leaves the colony")
-	if err := d.lockOut(ctx, d.force && unmoved == nil); err != nil {
+	if err := d.lockOut(ctx, unmoved == nil); err != nil {
 		return fmt.Errorf("%w\nIt stays in the colony; honeyant up mounts that there again, and its --allow brings sites and services back", err)
 	}
 	for _, store := range show.Stores {
@@ -167,8 +169,8 @@ func needs(s *api.Status) (why string, lasting bool) {
 	return why, false
 }
 
-// lockOut has the colony remove a machine. With override, a drained one may go without that.
-func (d *departure) lockOut(ctx context.Context, override bool) error {
+// lockOut has the colony remove a machine. With force, a drained one may go without that.
+func (d *departure) lockOut(ctx context.Context, drained bool) error {
 	var first time.Time // of the refusals, which pass while voters change
 	err := d.until(ctx, joinTime, func() error {
 		_, err := d.do(ctx, call{words: []string{"present", "node", "remove", d.node, "--yes"}}) // a leader hands over first
@@ -188,16 +190,29 @@ func (d *departure) lockOut(ctx context.Context, override bool) error {
 		return d.write(ctx, drainedFile)
 	case !isRefusal(err):
 		return err
-	case strings.Contains(err.Error(), "files would be lost"):
-		return fmt.Errorf("it has the last copy of some files. Add a machine, make room, or change their policy. To give them up, first run: honeyant node remove %s --force", d.node)
+	case !drained:
+		return fmt.Errorf("%w\nIf it has the last copy of some files, add a machine, make room, or change their policy. To give them up, first run: honeyant node remove %s --force", err, d.node)
+	case !d.force:
+		return err
 	}
+	return d.overrideRefusal(ctx, err)
+}
+
+// overrideRefusal lets a drained machine go although the colony does not remove it. The refusal may
+// be about a last copy, so the colony must prove once more that the machine holds no data.
+func (d *departure) overrideRefusal(ctx context.Context, refusal error) error {
 	s, unknown := d.status(ctx)
 	voters := slices.DeleteFunc(members(&s), func(n api.NodeStatus) bool { return !n.Voter })
-	if !override || unknown != nil || s.Leader == "" || len(voters) < enoughToFailOver && slices.ContainsFunc(voters, func(n api.NodeStatus) bool { return n.ID == s.Self }) {
-		return err // an only voter may have changes that its mirror lacks
+	if unknown != nil || s.Leader == "" || len(voters) < enoughToFailOver && slices.ContainsFunc(voters, func(n api.NodeStatus) bool { return n.ID == s.Self }) {
+		return refusal // an only voter may have changes that its mirror lacks
+	}
+	if d.hasStores {
+		if err := d.watchDrain(ctx); err != nil {
+			return errors.Join(refusal, err)
+		}
 	}
 	return d.fleet.agree(fmt.Sprintf("The colony does not remove %s: %s.\nIts data is on the other machines, but the colony STOPS without it until that is mended. Then run: honeyant node remove %s",
-		d.name, honeyant.Plain(err), d.node))
+		d.name, honeyant.Plain(refusal), d.node))
 }
 
 func isRefusal(err error) bool {

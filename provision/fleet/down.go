@@ -48,7 +48,7 @@ func Down(ctx context.Context, o Options, force bool) error {
 		return err
 	}
 	for _, h := range p.leave {
-		if err = (&departure{f, h, force}).leave(ctx); err == nil {
+		if err = (&departure{fleet: f, host: h, force: force}).leave(ctx); err == nil {
 			err = f.uninstall(ctx, h)
 		}
 		if err != nil {

@@ -109,11 +109,16 @@ func TestUpAndDownInAnUnhealthyColony(t *testing.T) {
 	mend(three, "local data")
 
 	three.write("fails/node drain", "no room")
-	three.write("refuses/node remove", "it has the last good replica, so files would be lost")
+	three.write("refuses/node remove", "the words of a refusal do not matter")
 	if err := Down(t.Context(), only(three), true); err == nil || !strings.Contains(err.Error(), "node remove three --force") || !three.has(cert) {
 		t.Fatalf("with the last copy of a file: %v", err)
 	}
 	mend(three, "fails/node drain")
+	three.write("filled again", "a chunk is left")
+	if err := Down(t.Context(), only(three), true); err == nil || !strings.Contains(err.Error(), "a chunk is left") || !three.has(cert) {
+		t.Fatalf("with a last copy that has come after the drain: %v", err)
+	}
+	mend(three, "filled again")
 	mend(three, "refuses/node remove")
 
 	three.write(trouble, "copies/photos")

@@ -355,6 +355,9 @@ func actHoneyant(args []string) int {
 		if slices.Contains(args, "--undo") {
 			return fail(os.Remove(m.at(draining)))
 		}
+		if m.has(draining) && m.has("filled again") {
+			return refuse(1, m.read("filled again"))
+		}
 		m.write(draining, "")
 		fmt.Println("3 replicas left")
 		return 0
