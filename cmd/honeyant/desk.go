@@ -5,7 +5,6 @@ package main
 import (
 	_ "embed"
 	"encoding/json"
-	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -90,7 +89,7 @@ func elsewhere(cmd *cobra.Command, _ []string) error {
 	line, err := fleet.CommandLine(opts, []string{"-t"}, os.Args[1:])
 	switch {
 	case err == nil && pathOf(cmd) == "dashboard": // pointToColony adds the tunnel
-		return errors.New(socket.NoDaemon)
+		return socket.ErrNoDaemon
 	case err == nil:
 		return command.Usagef("%s needs Linux. Run it on a machine of the colony, such as:\n  %s", pathOf(cmd), line)
 	case honeyant.KindOf(err) != honeyant.NotExist:

@@ -163,7 +163,7 @@ func insteadOfNoDaemon(cmd *cobra.Command, advice error) {
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := run(cmd, args)
-		if err != nil && strings.Contains(err.Error(), socket.NoDaemon) {
+		if errors.Is(err, socket.ErrNoDaemon) {
 			return advice
 		}
 		return err

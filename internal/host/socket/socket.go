@@ -80,8 +80,8 @@ func (c *Client) Do(ctx context.Context, method, target string, body []byte) (*h
 	return c.http.Do(req)
 }
 
-// NoDaemon begins the text of Unanswered if nobody listens.
-const NoDaemon = "no daemon answers"
+// ErrNoDaemon is in the error of Unanswered if nobody listens.
+var ErrNoDaemon = errors.New("no daemon answers")
 
 // Unanswered tells a person why the daemon gave no answer. err is from Do or from reading a body.
 // Kinds: Permission, Unavailable; none if the caller gave up.
@@ -95,7 +95,7 @@ func (c *Client) Unanswered(ctx context.Context, err error) error {
 	case errors.Is(err, os.ErrPermission):
 		return &honeyant.Error{Kind: honeyant.Permission, Err: fmt.Errorf("cannot use %s: permission denied; run it with sudo", c.path)}
 	case errors.As(err, &failed) && failed.Op == "dial":
-		err = fmt.Errorf("%s at %s; start it with: %s", NoDaemon, c.path, howto.StartFor(c.path))
+		err = fmt.Errorf("%w at %s; start it with: %s", ErrNoDaemon, c.path, howto.StartFor(c.path))
 	default:
 		err = fmt.Errorf("the daemon at %s ended before it answered", c.path)
 	}
