@@ -38,7 +38,7 @@ func TestGatewayAdditions(t *testing.T) {
 
 	refused("address already in use", "--site", "http://127.0.0.1:7268", "--root", "/srv/colony")
 	rests()
-	c.do(add("--site", ":80", "--root", "/srv/colony")...)
+	c.do(add("--site", ":80", "--root", "/srv/colony", "--expose", "others")...)
 	first, stop := c.property(gatewayUnit, "MainPID"), c.keepAsking("honey")
 	c.do(add("--site", ":81", "--dav", "/srv/colony", "--anonymous", "write")...)
 	const odd = `/opt/Anna's "files" 100%`

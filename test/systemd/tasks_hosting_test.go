@@ -93,7 +93,7 @@ func (u *tasks) colonySite() {
 // service kills the command on one machine, and finds it on the other. TestTutorial pulls plugs.
 func (u *tasks) service() {
 	for _, c := range u.machines[:2] {
-		c.write("/usr/local/bin/worker", "#!/bin/sh\necho $$ >/run/worker.pid; uname -n >>starts; sync starts; exec sleep infinity")
+		c.write("/usr/local/bin/worker", "#!/bin/sh\necho $$ >pid; uname -n >>starts; sync starts; exec sleep infinity")
 		c.do("chmod", "+x", "/usr/local/bin/worker")
 	}
 	starts := func(count int) (machines []string) {
@@ -110,7 +110,7 @@ func (u *tasks) service() {
 		first, other = u.machines[1], "box1"
 	}
 	u.awaitStandby("/worker", other)
-	first.sh("kill -KILL $(cat /run/worker.pid)")
+	first.sh("kill -KILL $(cat /srv/colony/worker/pid)")
 	if got := starts(2); got[1] != other {
 		u.t.Errorf("it has started on %q", got)
 	}
