@@ -23,16 +23,25 @@ var (
 		.woff .woff2 .ttf .ttc .otf .eot
 		.mp3 .m4a .aac .ogg .oga .opus .flac .wav .mid .mp4 .m4v .m4s .mov .webm .ogv .mkv .avi .mpg .mpeg
 		.m3u8 .mpd .vtt .srt .glb .gltf .usdz .ktx2 .hdr .lottie .riv .geojson .topojson .pmtiles .pdf .epub
-		.rsc .unityweb .bcmap .pagefind .pf_meta .pf_index .pf_fragment .pf_filter`)
+		.rsc .unityweb .bcmap .pagefind .pf_meta .pf_index .pf_fragment .pf_filter
+		.pfb .xslt .weba .ttml .obj .mtl .stl .fbx .ply .drc .splat .basis .ktx .dds .exr .glsl .frag .vert .wgsl .mvt`)
 	documents = set(".txt .doc .docx .odt .rtf .ppt .pptx .odp")
 	// fetched are loaded by scripts in the browser, but PHP keeps its own data in them.
 	fetched = set(".json .md")
+	// translations are those of PDF.js, which Nextcloud and many plugins have.
+	translations = set(".ftl .properties")
 	// encodings are the endings of precompressed copies.
 	encodings = set(".gz .br .zst")
 
 	// knownNames are asked for by browsers, crawlers and front ends.
 	knownNames = regexp.MustCompile(`^(((.*[-_.])?sitemap.*|feed|rss|atom|browserconfig|opensearch|bingsiteauth)\.xml|` +
-		`(manifest|feed)\.json|apple-app-site-association|assetmanifest\.bin|objects\.inv)$`)
+		`(manifest|feed|page-data|_payload|__data)\.json|apple-app-site-association|assetmanifest\.bin|objects\.inv)$`)
+	// builtData is what the programs of a static site load. These extensions also stand for
+	// firmware, databases and git's bundles, so each counts only where its tools put it.
+	builtData = regexp.MustCompile(`(^|/)(` +
+		`(assets|static|build|models?|scenes?|gltf)/(.*/)?[^/]+\.(bin|data|mem|pck|pbf)|` + // glTF, Unity, maps
+		`(scene|group\d+-shard\d+of\d+)\.bin|index\.(pck|data)|` + // glTF, TensorFlow.js, Godot, Emscripten
+		`streamingassets/.+\.(bundle|hash|bank)|_framework/.+\.(dll|dat|blat|webcil)|assets/notices)$`) // Unity, Blazor, Flutter
 	// toolNames are read by package managers, compilers and hosts.
 	toolNames = regexp.MustCompile(`^((package|package-lock|npm-shrinkwrap|composer|bower|deno|[jt]sconfig|angular|nx|turbo|lerna|` +
 		`firebase|vercel|wrangler|appsettings|local\.settings|sftp|sftp-config|cypress|renovate|terraform)(\..*)?\.json|` +
@@ -79,16 +88,22 @@ func isContent(p string, f io.ReaderAt, runsPHP bool) (bool, error) {
 	switch {
 	case knownNames.MatchString(name), strings.Contains("/"+p, "/.well-known/"):
 		return true, nil
-	case toolNames.MatchString(name), secretNames.MatchString(p) && ext != ".md" && ext != "":
+	case toolNames.MatchString(name), secretNames.MatchString(p) && ext != ".md" && ext != ".xml" && ext != "":
 		return false, nil
+	case !runsPHP && builtData.MatchString(p), translations[ext] && hasFolder(p, translationFolders):
+		return true, nil
 	case fetched[ext] && runsPHP && !hasFolder(p, assetFolders):
 		return false, nil
 	case (ext == ".json" || ext == ".txt") && settingsNames.MatchString(p):
 		return headIs(f, settingsSize, func(head []byte) bool { return !password.Match(head) })
 	case fetched[ext], documents[ext]:
 		return true, nil
-	case ext == "", ext == ".xml":
+	case ext == ".xml":
 		return headIs(f, headSize, pageStart.Match)
+	case ext == "":
+		return headIs(f, headSize, isPageOrPicture)
+	case ext == ".env":
+		return headIs(f, headSize, func(head []byte) bool { return hasPrefix(head, babylonTexture) })
 	case ext == ".ts":
 		return headIs(f, headSize, isTransportStream)
 	}
@@ -101,6 +116,11 @@ func headIs(f io.ReaderAt, size int, fits func(head []byte) bool) (bool, error) 
 	}
 	head, err := readHead(f, size)
 	return err == nil && fits(head), err
+}
+
+// isPageOrPicture judges a file without an extension. Next.js exports icons and previews so.
+func isPageOrPicture(head []byte) bool {
+	return pageStart.Match(head) || hasPrefix(head, "\x89PNG\r\n", "\xff\xd8\xff")
 }
 
 // isTransportStream tells a segment of a video from TypeScript.

@@ -52,7 +52,7 @@ var (
 	packings = set(".gz .bz2 .xz .zst .br .lz4 .zip .7z .rar .tar .tgz")
 	copies   = set(".bak .backup .old .orig .save .tmp")
 	// secrets are the extensions of dumps, databases and stores of keys.
-	secrets = set(".sql .dump .pgdump .sqlite .sqlite3 .db .db3 .mdb .accdb .p12 .pfx .jks .keystore .kdbx .ppk")
+	secrets = set(".sql .dump .pgdump .sqlite .sqlite3 .db .db3 .mdb .accdb .p12 .pfx .jks .keystore .kdbx .ppk .wpress")
 	// toolFiles have Composer's passwords, and what PHP says of its errors.
 	toolFiles = set("auth.json error_log error.log debug.log php_errors.log")
 

@@ -89,3 +89,25 @@ func TestASurveyNamesWhatPublishingWouldOpen(t *testing.T) {
 		t.Error(note)
 	}
 }
+
+func TestBuiltFrontEndsWorkWithoutAFlag(t *testing.T) {
+	const png = "\x89PNG\r\n\x1a\n"
+	hides(t, Rule{}, false, `models/duck/Duck0.bin scene.bin assets/level-B3xk91Qa.bin ai/group1-shard1of2.bin teapot.obj teapot.mtl
+		Build/game.data Build/game.data.br StreamingAssets/aa/WebGL/level.bundle index.pck _framework/icudt.dat
+		assets/NOTICES assets/shaders/ink_sparkle.frag page-data/docs/secrets/page-data.json docs/api-keys/_payload.json`, texts{
+		"opengraph-image":        png,
+		"textures/studio.env":    babylonTexture,
+		"tags/secrets/index.xml": `<?xml version="1.0"?><rss version="2.0">`,
+	})
+	hides(t, Rule{}, true, `firmware.bin shop.data repo.bundle lib/a.dll assets/secrets.bin assets/site.zip prod.env secrets.xml
+		application.properties`, texts{"assets/a.data": pgDump, "build/a.bin.gz": gzipped(pgDump)})
+	hides(t, Rule{RunsPHP: true}, false, "pdfjs/web/locale/de/viewer.ftl pdfjs/web/locale/locale.properties pdfjs/FoxitSerif.pfb", texts{})
+	hides(t, Rule{RunsPHP: true}, true, "assets/users.data models/users.bin", texts{})
+}
+
+func TestTheBackupsOfPluginsAreNoUploads(t *testing.T) {
+	app := Rule{RunsPHP: true, IsNew: func(string) bool { return true }}
+	hides(t, app, true, `wp-content/backups-dup-lite/a_archive.zip wp-content/wpvividbackups/a.zip wp-content/updraft/a-others.zip
+		wp-snapshots/a_archive.zip wp-content/uploads/backup-guard/a.sgbp wp-content/uploads/a.wpress`, texts{})
+	hides(t, app, false, "blog/uploads/a.zip wp-content/uploads/backup-manual.zip", texts{})
+}
