@@ -55,7 +55,35 @@ func findSitesOnOwnDirectories(ctx context.Context, c Colony) (items []Item, _ e
 			Keep:    s.ExposeCommand(),
 		})
 	}
-	return items, nil
+	added, err := machinesSites(ctx, c)
+	return append(items, addedOnDrives(added)...), err
+}
+
+// addedOnDrives does the same for the sites of `gateway add`. Their paths may be those of another
+// machine, so it follows no symlink.
+func addedOnDrives(sites []spec.Site) (items []Item) {
+	uses := map[string][]spec.Use{}
+	for _, s := range sites {
+		for _, claim := range s.Claims() {
+			uses[claim.Dir] = append(uses[claim.Dir], claim.Use)
+		}
+	}
+	for _, s := range sites {
+		there := uses[s.Root+s.PHP]
+		if !slices.Contains(there, spec.ForDrive) || slices.Contains(there, spec.ForOpenDrive) || slices.Contains(s.Expose, spec.ExposeOthers) {
+			continue
+		}
+		words := strings.Join(append(slices.Clip(s.Expose), spec.ExposeOthers), ",")
+		item := Item{
+			Subject: s.Name,
+			Text:    fmt.Sprintf("%s, a site of one machine, stops answering, because its directory %s is that of %s.", s.Name, s.Root+s.PHP, spec.ForDrive),
+			Keep:    fmt.Sprintf("honeyant gateway add --site %s --replace --expose %s", spec.ShellWord(s.Name), words),
+		}
+		if !slices.Contains(items, item) {
+			items = append(items, item)
+		}
+	}
+	return items
 }
 
 func findOpenLinks(ctx context.Context, c Colony) (items []Item, _ error) {

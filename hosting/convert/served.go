@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/internal/htaccess"
@@ -59,15 +60,33 @@ func findHiddenFiles(ctx context.Context, c Colony) (items []Item, _ error) {
 func findStaticDenials(ctx context.Context, c Colony) (items []Item, _ error) {
 	sites, err := fileSites(ctx, c)
 	for _, s := range sites {
-		if s.Root == "" {
-			continue
+		if s.Root != "" {
+			items = appendDenials(ctx, items, s.Name, filepath.Join(c.Mount, s.Root))
 		}
-		if files := htaccess.Denying(ctx, filepath.Join(c.Mount, s.Root)); len(files) > 0 {
-			text := fmt.Sprintf("%s will obey the denials in %s. To keep those paths open, remove the rules.", s.Name, private.Some(files, true))
-			items = append(items, Item{Subject: s.Name, Text: text})
+	}
+	if err != nil {
+		return nil, err
+	}
+	added, err := machinesSites(ctx, c)
+	for _, s := range added {
+		if s.Root != "" && controller.Within(s.Root, c.Mount) { // only those files can be seen here
+			items = appendDenials(ctx, items, s.Name, s.Root)
 		}
 	}
 	return items, err
+}
+
+func appendDenials(ctx context.Context, items []Item, site, dir string) []Item {
+	item := Item{Subject: site}
+	if denial := htaccess.FrontDenial(dir); denial != nil {
+		item.Text = fmt.Sprintf("%s will refuse its front page, because %v. To keep it open, remove the rule.", site, denial)
+	} else if files := htaccess.Denying(ctx, dir); len(files) > 0 {
+		item.Text = fmt.Sprintf("%s will obey the denials in %s. To keep those paths open, remove the rules.", site, private.Some(files, true))
+	}
+	if item.Text == "" || slices.Contains(items, item) { // several machines may have the same site
+		return items
+	}
+	return append(items, item)
 }
 
 func findUnlistedApps(ctx context.Context, c Colony) (items []Item, _ error) {

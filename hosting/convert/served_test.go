@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -35,5 +36,18 @@ func TestTheListNamesWhatASiteWillHide(t *testing.T) {
 	}
 	if err := errors.Join(err, failure); err != nil || !slices.Equal(got, want) {
 		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+func TestTheListNamesAMachinesSiteThatGoesDown(t *testing.T) {
+	c := newWalledColony(t)
+	added := `[{"site":["a.test"],"root":"DIR"}, {"site":["b.test"],"php":"/var/www"}, {"sftp":"/var/www"}, {"site":["c.test"],"php":"/var/shop"}]`
+	c.withAdditions(&added)
+	c.write("/www/.htaccess", "Deny from all", 0)
+	listed, err := List(t.Context(), c.Colony, []Step{staticDenials, ownDirectories})
+	c.ok(err)
+	if len(listed) != 2 || !strings.Contains(listed[0].Text, "a.test will refuse its front page") ||
+		listed[1].Keep != "honeyant gateway add --site b.test --replace --expose others" {
+		t.Errorf("%+v", listed)
 	}
 }

@@ -200,3 +200,25 @@ func TestARuleThatLeadsIntoAPublicDirectoryHidesTheRest(t *testing.T) {
 		t.Errorf("the warnings are %q", said)
 	}
 }
+
+func TestNoRuleClosesAStaticSiteInSilence(t *testing.T) {
+	const toScript = "RewriteEngine on; RewriteRule ^(.*)$ index.php [L]"
+	for rules, closes := range map[string]bool{
+		"Deny from all": true, "Order allow,deny": true, "Require ip 192.0.2.0/24": true, toScript: true,
+		"RewriteEngine on; RewriteRule (.*) public/$1":                                        true,
+		"Order allow,deny; Allow from all":                                                    false,
+		"RewriteEngine on; RewriteCond %{REQUEST_FILENAME} !-f; RewriteRule . /index.php [L]": false,
+	} {
+		top := site(t, map[string]string{Name: rules, "index.html": ""})
+		warned := strings.Contains(fmt.Sprint(Warnings(t.Context(), top)), "front page: line ")
+		if listed := len(Denying(t.Context(), top)) > 0; warned != closes || listed != closes {
+			t.Errorf("%s: warned %v, listed %v", rules, warned, listed)
+		}
+	}
+	if top := site(t, map[string]string{Name: "\x00"}); len(Denying(t.Context(), top)) == 0 {
+		t.Error("a file that fails all requests is not listed")
+	}
+	if top := site(t, map[string]string{Name: toScript, "index.html": "", "index.php": ""}); FrontDenial(top) != nil {
+		t.Error("an application's own router counts as a denial")
+	}
+}

@@ -6,7 +6,9 @@ package htaccess
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path"
 	"slices"
@@ -21,6 +23,7 @@ const surveyDeadline = 5 * time.Second
 type found struct {
 	path    string   // from the site's directory
 	denies  bool     // something
+	hides   bool     // files that exist, by leading them elsewhere
 	ignored []string // each kind of rule that is not followed, with its first line
 	closed  []string // the conditions that no visitor can meet here
 	public  string   // the directory into which it leads all paths, or ""
@@ -110,6 +113,7 @@ func (f *found) noteRequire(d *directive) {
 func (f *found) noteRule(r rule) {
 	target, _, _ := strings.Cut(r.arg(1), "?")
 	onlyMissing := slices.ContainsFunc(r.conditions, func(c *directive) bool { return c.arg(1) == "!-f" })
+	f.hides = f.hides || r.isKnown() && r.hides()
 	switch {
 	case r.refusal() != 0 && r.isKnown():
 		f.denies = true
@@ -141,6 +145,9 @@ func Warnings(ctx context.Context, top string) (lines []string) {
 	ctx, cancel := context.WithTimeout(ctx, surveyDeadline)
 	defer cancel()
 	all, whole := survey(ctx, top)
+	if denial := FrontDenial(top); denial != nil {
+		lines = append(lines, fmt.Sprintf("Visitors do not get the front page: %v. If that rule is stale, remove it.", denial))
+	}
 	for _, f := range all {
 		file := path.Join(top, f.path)
 		switch {
@@ -169,13 +176,39 @@ func Warnings(ctx context.Context, top string) (lines []string) {
 	return lines
 }
 
+// FrontDenial returns the rule that keeps strangers from a site's front page, or nil.
+func FrontDenial(top string) *Denial { return indexDenial(top, "/") }
+
+// indexDenial judges a directory of a site, whose path ends with a slash. A rule that leads all
+// files to an index.php counts only if that script is gone.
+func indexDenial(top, dir string) *Denial {
+	paths := []string{dir}
+	if exists(top+dir+"index.html") && !exists(top+dir+"index.php") {
+		paths = append(paths, dir+"index.html")
+	}
+	for _, p := range paths {
+		denial, denied := errors.AsType[*Denial](Check(top, Request{Path: p, Method: http.MethodGet}))
+		if denied {
+			return denial
+		}
+	}
+	return nil
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}
+
 // Denying returns the paths of a site's files that deny something, as far as it finds them in time.
 func Denying(ctx context.Context, top string) (files []string) {
 	ctx, cancel := context.WithTimeout(ctx, surveyDeadline)
 	defer cancel()
 	all, _ := survey(ctx, top)
 	for _, f := range all {
-		if f.denies {
+		dir := path.Dir("/" + f.path)
+		denial := indexDenial(top, strings.TrimSuffix(dir, "/")+"/")
+		if f.denies || f.hides || f.err != nil || denial != nil && path.Clean(denial.File) == path.Join(top, f.path) {
 			files = append(files, f.path)
 		}
 	}
