@@ -45,7 +45,7 @@ func checkOverlaps(stored, next []server.Addition) error {
 			case site.Use == spec.ForPHP && !drive.Others && (within(site.Dir, drive.Dir) || within(drive.Dir, site.Dir)):
 				return command.Usagef("the users of %s could put their own code into the PHP site %s, and this machine would run it. "+
 					"Keep them in directories side by side, or add %[1]s with --expose others", drive.name, site.name)
-			case site.Use == spec.ForPages && site.Dir == drive.Dir && site.GivesAway(drive.Use) && !isOpen:
+			case !site.Use.HasLogins() && site.Dir == drive.Dir && site.GivesAway(drive.Use) && !isOpen:
 				return command.Usagef("%s would publish all files of %s in %s. Serve a subdirectory, or add %[1]s with --expose others", site.name, drive.name, site.Dir)
 			}
 		}
@@ -62,7 +62,12 @@ func checkOverlaps(stored, next []server.Addition) error {
 // and cannot be stored.
 func markPrivate(additions, all []server.Addition) {
 	sites := claimsOf(all)
-	for _, c := range claimsOf(additions) {
+	claims := claimsOf(additions)
+	for _, c := range claims {
+		isDriveThere := func(other siteClaim) bool { return other.Dir == c.Dir && other.Use.HasLogins() }
+		if c.Use == spec.ForPHP && slices.ContainsFunc(claims, isDriveThere) { // as the gateway chooses
+			continue
+		}
 		err := c.Mark()
 		if err == nil || os.IsNotExist(err) {
 			continue

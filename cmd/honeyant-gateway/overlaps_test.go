@@ -19,6 +19,8 @@ func TestAddRefusesSitesThatGiveEachOtherAway(t *testing.T) {
 		{php, server.Addition{S3: "/c/web/www/uploads"}, "own code"},
 		{php, server.Addition{SFTP: "/c/web/www"}, "own code"},
 		{php, server.Addition{Dav: "/c/web", Expose: others}, ""},
+		{php, server.Addition{SFTP: "/c/web/www", Expose: others}, "publish all files"},
+		{server.Addition{Site: php.Site, PHP: php.PHP, Expose: others}, server.Addition{SFTP: php.PHP, Expose: others}, ""},
 		{php, server.Addition{Dav: "/c/web/www2"}, ""},
 		{pages, server.Addition{Dav: "/c/web"}, "publish all files"},
 		{pages, server.Addition{Dav: "/c/web", Anonymous: "read"}, ""},

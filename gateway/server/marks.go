@@ -46,10 +46,8 @@ func privateDirs(p *prepared) (all []spec.Claim) {
 func keepMarked(ctx context.Context, dirs []spec.Claim) {
 	for failures := 0; len(dirs) > 0; failures++ {
 		pause := markPace
-		for _, c := range dirs {
-			if ctx.Err() == nil && mark(c) != nil {
-				pause = wait.Nth(failures, time.Second, markPace)
-			}
+		if markAll(ctx, dirs) != nil {
+			pause = wait.Nth(failures, time.Second, markPace)
 		}
 		if wait.For(ctx, pause) != nil {
 			return
@@ -57,21 +55,41 @@ func keepMarked(ctx context.Context, dirs []spec.Claim) {
 	}
 }
 
+// markAll gives each directory one mark, so that a later round changes nothing. A drive's comes
+// before that of a PHP site in the same directory.
+func markAll(ctx context.Context, dirs []spec.Claim) (failures error) {
+	marked := map[string]bool{}
+	for _, drives := range []bool{true, false} {
+		for _, c := range dirs {
+			if c.Use.HasLogins() != drives || ctx.Err() != nil {
+				continue
+			}
+			dir, err := checkedDir(c.Dir)
+			if err == nil && !marked[dir] {
+				marked[dir] = true
+				err = spec.Claim{Dir: dir, Use: c.Use}.Mark()
+			}
+			failures = errors.Join(failures, err)
+		}
+	}
+	return failures
+}
+
 var errTurned = errors.New("the directory is just being replaced")
 
-func mark(c spec.Claim) error {
-	before, err := filepath.EvalSymlinks(c.Dir)
+// checkedDir returns the real path of a directory that the gateway would serve.
+func checkedDir(dir string) (string, error) {
+	before, err := filepath.EvalSymlinks(dir)
 	if err != nil {
-		return err
+		return "", err
 	}
-	if err := access.CheckDirectory(c.Dir); err != nil {
-		return err
+	if err := access.CheckDirectory(dir); err != nil {
+		return "", err
 	}
-	if after, _ := filepath.EvalSymlinks(c.Dir); after != before {
-		return errTurned
+	if after, _ := filepath.EvalSymlinks(dir); after != before {
+		return "", errTurned
 	}
-	c.Dir = before
-	return c.Mark()
+	return before, nil
 }
 
 // checkOwnDir explains why a site at the directory of a drive or a service is not served.
