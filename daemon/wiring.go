@@ -146,7 +146,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	}
 	walls := func(ctx context.Context) []string { return spec.WalledDirectories(ctx, n.commands.Registry()) }
 	keeper := snapshot.New(snapshot.Options{Meta: calls.Meta, State: n.commands.State.View(), Volume: honeyant.MainVolume, Gone: n.commands.Trash().Chunks.Gone, InUse: inUse,
-		Walls: walls, Room: n.nightlyRoom, Level: n.commands.Level})
+		Walls: walls, Mark: spec.MarkAttribute, Room: n.nightlyRoom, Level: n.commands.Level})
 	if err := errors.Join(service.Workers().Start(ctx, maker.Job()), service.Workers().Start(ctx, watcher.Job()), keeper.Start(ctx, service.Workers())); err != nil {
 		return staff{}, errors.Join(err, service.Close())
 	}

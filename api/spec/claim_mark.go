@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
@@ -83,4 +84,22 @@ func (s Site) CheckMark() error {
 			". Serve a subdirectory, or publish them all with --expose others")
 	}
 	return nil
+}
+
+// RenewMark is for a claim that is about to end, whose directory may have been replaced since a
+// gateway marked it. It follows no symlink below mount, and leaves a mark that is there.
+func (c Claim) RenewMark(mount string) error {
+	top, err := filepath.EvalSymlinks(mount)
+	if err != nil {
+		return err
+	}
+	c.Dir = filepath.Join(top, c.Dir)
+	actual, err := filepath.EvalSymlinks(c.Dir)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && actual != c.Dir {
+		return nil
+	}
+	if was, err := ReadMark(c.Dir); err != nil || was != ForPages {
+		return err
+	}
+	return c.Mark()
 }

@@ -1,6 +1,6 @@
 // A restore must know which directories keep their users apart, and runs where no mount is.
 //
-// Invariant: this reads only the definitions.
+// Invariant: this reads only the registry.
 
 package spec
 
@@ -11,16 +11,21 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 )
 
-// WalledDirectories returns those of the drives, PHP sites and services. It leaves out what cannot
+// WalledDirectories returns those of the drives, sites and services. It leaves out what cannot
 // be read, since a restore must work in a damaged colony too.
 func WalledDirectories(ctx context.Context, colony registry.Client) (dirs []string) {
 	sites, _ := registry.ListJSON[Site](ctx, colony, registry.Sites)
-	services, _ := registry.ListJSON[Service](ctx, colony, registry.Services)
+	services, _ := ServiceClaims(ctx, colony, nil)
+	// A restore takes the definition of its service away, and names the directory in its record.
+	changing, _ := registry.ListJSON[struct{ Dir string }](ctx, colony, ProcedurePrefix)
 	for _, s := range sites {
-		dirs = append(append(dirs, s.Writable()...), s.PHP, s.Home)
+		dirs = append(append(dirs, s.Writable()...), s.Root, s.PHP, s.Home)
 	}
 	for _, s := range services {
-		dirs = append(dirs, s.Path)
+		dirs = append(dirs, s.Dir)
+	}
+	for _, p := range changing {
+		dirs = append(dirs, p.Dir)
 	}
 	slices.Sort(dirs)
 	return slices.DeleteFunc(slices.Compact(dirs), func(dir string) bool { return dir == "" })

@@ -206,6 +206,9 @@ func newRemove(o *options) *cobra.Command {
 					}
 					rest = server.Without(rest, name)
 				}
+				for _, c := range slices.Backward(claimsOf(all)) {
+					_ = c.RenewMark("/") // add has warned if a directory takes no mark
+				}
 				_ = recordAdded(ch.config, all, time.Time{}) // a removal must work with a broken users file
 				return rest, nil
 			})

@@ -144,7 +144,7 @@ func (o *options) followRestore(ctx context.Context, r *daemon.RestoreReply) err
 }
 
 func (o *options) showRestored(ctx context.Context, r *daemon.RestoreReply, w snapshot.Wanted) error {
-	o.mendRestored(ctx, r.Root, r.Path, r.Before == "")
+	o.mendRestored(ctx, r.Root, r.Path, r.Before)
 	if o.json {
 		return errors.Join(command.PrintJSON(os.Stdout, r), recovery.Incomplete(r.Missing, 0))
 	}

@@ -65,7 +65,7 @@ func siteRemove(o *options) *cobra.Command {
 		Long:    "Files, users and certificates stay. A gateway that is down drops the site when it reaches the colony again.",
 		Example: "  honeyant site rm files.example.org\n  honeyant site rm sftp",
 		RunE: func(cmd *cobra.Command, names []string) error {
-			b := siteBook{call: o.client().Call}
+			b, _ := o.siteBook(cmd.Context()) // a removal needs no mount
 			names, late, err := b.remove(cmd.Context(), names)
 			if err != nil {
 				return err
@@ -98,6 +98,7 @@ func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late 
 		if !slices.Contains(names, all[i].Name) {
 			names = append(names, all[i].Name)
 			keys = append(keys, all[i].entry.Key)
+			b.renewMarks(all[i].Site)
 		}
 	}
 	for _, key := range keys { // a removal needs no trial, and must work when the registry is full

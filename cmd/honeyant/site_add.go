@@ -203,6 +203,7 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []spec.S
 	}
 	warnOfFiles(ctx, added[0].site.At(b.mount()))
 	tellOfHidden(ctx, added[0].site, b.mount())
+	warnOfUnknownPaths(added[0].site, b.mount())
 	b.closeNewDrives(ctx, earlier, added)
 	b.warnIfOpen(ctx, sites[0].Name)
 	gateways, err := b.await(ctx, readyPatience, added, isSettled)

@@ -130,15 +130,19 @@ func warnOfGaps(ctx context.Context, call daemonCall, mount string, counts func(
 	}
 }
 
-// mendRestored follows a restore, which brings the owners of its snapshot back.
-func (o *options) mendRestored(ctx context.Context, mount, restored string, wasGone bool) {
+// mendRestored follows a restore, which brings the owners of its snapshot back. before is the
+// snapshot of what it has replaced, or "".
+func (o *options) mendRestored(ctx context.Context, mount, restored, before string) {
 	b := siteBook{call: o.client().Call, mounts: []string{mount}}
-	if all, _ := glance(ctx, b.call, mount); len(all) == 0 { // as on a client
+	if _, err := glance(ctx, b.call, mount); err != nil { // as on a client
 		return
+	}
+	if before != "" {
+		warnOfEndedLinks(ctx, b, path.Join("/", restored))
 	}
 	c, err := wallColony(ctx, b)
 	if err == nil && c.Level >= feature.Conversion {
-		err = convert.MendRestored(ctx, c, path.Join("/", restored), wasGone)
+		err = convert.MendRestored(ctx, c, path.Join("/", restored), before)
 	}
 	if err != nil {
 		printWarning("The restored files may have the wrong owner: " + err.Error())

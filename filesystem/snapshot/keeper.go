@@ -41,6 +41,8 @@ type Options struct {
 	InUse func(ctx context.Context, name string) bool
 	// Walls returns the directories that a restore must not open. It may be nil.
 	Walls func(context.Context) []string
+	// Mark names the extended attribute of further ones, which a restore keeps. Walls needs it.
+	Mark string
 	// Room tells nightly snapshots when to give way. If it is nil, none are scheduled by default.
 	Room func() (Room, error)
 	// Level is the format level in force. Default: the newest.

@@ -295,7 +295,7 @@ func (k *Keeper) finishClone(ctx context.Context, b *bringing, dir honeyant.Ino,
 		err = k.apply(ctx, b.settings, b.from, next.Ino)
 	}
 	if err == nil && next.IsDir() {
-		err = keepWalls(ctx, k, b.from, next.Ino)
+		err = keepWalls(ctx, k, b, next.Ino)
 	}
 	var replaced honeyant.Ino
 	if err == nil && b.replace {

@@ -1,41 +1,70 @@
-// A snapshot has the modes of its time, and a directory may have been closed since.
+// A snapshot has the modes and marks of its time, and a directory may have become private since.
 //
-// Invariant: a restored directory of a drive, site or service is closed before it gets its name, if
-// the live one is closed. That also holds for a copy beside it.
+// Invariant: before a restored directory gets its name, it has the mark of the live one. That of a
+// drive, site or service is also closed if the live one is. Both hold for a copy beside it too.
 
 package snapshot
 
 import (
 	"context"
 	"errors"
-	"strings"
+	"path"
+	"slices"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 )
 
-// keepWalls gives such directories in a clone the owner and mode of the live ones.
-func keepWalls(ctx context.Context, k *Keeper, from string, clone honeyant.Ino) error {
+// keepWalls makes a clone as private as the live tree of its source, and as the one it replaces.
+func keepWalls(ctx context.Context, k *Keeper, b *bringing, clone honeyant.Ino) error {
 	if k.o.Walls == nil {
 		return nil
 	}
-	for _, dir := range k.o.Walls(ctx) {
-		inside, isInside := strings.CutPrefix(dir+"/", strings.TrimSuffix(from, "/")+"/")
-		if !isInside || dir == "/" {
-			continue
+	walls := k.o.Walls(ctx)
+	for _, at := range slices.Compact([]string{b.from, b.to}) {
+		live, err := k.walk(ctx, at)
+		if err == nil {
+			err = copyWalls(ctx, k, walls, at, live, clone)
 		}
-		live, missing := k.walk(ctx, dir)
-		restored, err := k.walk(ctx, "/"+inside, clone)
-		if err := errors.Join(ignoreGone(missing), ignoreGone(err)); err != nil {
-			return err
-		}
-		if missing != nil || err != nil || !live.IsDir() || !restored.IsDir() || live.Mode&0o077 != 0 {
-			continue
-		}
-		op := &meta.SetAttr{Volume: k.o.Volume, Ino: restored.Ino, Valid: meta.SetMode | meta.SetUID | meta.SetGID, Mode: live.Mode & 0o7777, UID: live.UID, GID: live.GID}
-		if _, err := meta.Do(ctx, k.o.Meta, op); err != nil {
+		if ignoreGone(err) != nil && !errors.Is(err, honeyant.NotDir) {
 			return err
 		}
 	}
 	return nil
+}
+
+// copyWalls visits the directories that both trees have. at is the path of the live one.
+func copyWalls(ctx context.Context, k *Keeper, walls []string, at string, live honeyant.Attr, clone honeyant.Ino) error {
+	if !live.IsDir() || meta.ShowsBucket(live.Ino) {
+		return nil
+	}
+	isMarked, err := copyMark(ctx, &k.o, live.Ino, clone)
+	if err == nil && at != "/" && live.Mode&0o077 == 0 && (isMarked || slices.Contains(walls, at)) {
+		const valid = meta.SetMode | meta.SetUID | meta.SetGID
+		_, err = meta.Do(ctx, k.o.Meta, &meta.SetAttr{Volume: k.o.Volume, Ino: clone, Valid: valid, Mode: live.Mode & 0o7777, UID: live.UID, GID: live.GID})
+	}
+	if err != nil {
+		return err
+	}
+	return k.entries(ctx, clone, func(e meta.DirEntry) error {
+		if e.Type != honeyant.ModeDir {
+			return nil
+		}
+		inner, err := k.lookup(ctx, live.Ino, e.Name)
+		if err == nil {
+			err = copyWalls(ctx, k, walls, path.Join(at, e.Name), inner, e.Ino)
+		}
+		return ignoreGone(err)
+	})
+}
+
+func copyMark(ctx context.Context, o *Options, live, clone honeyant.Ino) (isMarked bool, _ error) {
+	mark, err := meta.Do(ctx, o.Meta, &meta.GetXattr{Volume: o.Volume, Ino: live, Name: o.Mark})
+	if errors.Is(err, honeyant.NoAttr) {
+		return false, nil
+	}
+	if err == nil {
+		_, err = meta.Do(ctx, o.Meta, &meta.SetXattr{Volume: o.Volume, Ino: clone, Name: o.Mark, Value: mark.Value})
+	}
+	return true, err
 }

@@ -80,7 +80,7 @@ func (r *rig) lead(m meta.Doer) {
 		r.group.Close()
 	}
 	r.keeper = snapshot.New(snapshot.Options{Meta: m, Volume: honeyant.MainVolume, Now: r.now, MaxInodes: r.most, State: r.state, Gone: r.gone, InUse: r.inUse, Room: r.room,
-		Walls: func(context.Context) []string { return r.walls }})
+		Walls: func(context.Context) []string { return r.walls }, Mark: privateMark})
 	r.group = new(worker.Group)
 	if err := r.keeper.Start(context.Background(), r.group); err != nil {
 		r.t.Fatal(err)

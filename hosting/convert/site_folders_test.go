@@ -97,3 +97,22 @@ func TestTheListNamesWhatAMachinesSiteWillHide(t *testing.T) {
 		t.Errorf("%+v", listed)
 	}
 }
+
+func TestARestoreClosesASitesFolderUnlessItWasOpen(t *testing.T) {
+	for before, want := range map[string]os.FileMode{"": 0o700, "closed": 0o700, "without": 0o700, "open": 0o755, "unknown": 0o755} {
+		c := newWalledColony(t)
+		c.Say = func(string) {}
+		added := `[{"site":["a.test"],"root":"DIR"}]`
+		c.withAdditions(&added)
+		for _, name := range []string{"/www/.env", "/.snapshots/closed/www/a", "/.snapshots/open/www/a", "/.snapshots/without/a"} {
+			c.write(name, "", 0)
+		}
+		c.ok(os.Chmod(c.Mount+"/.snapshots/closed/www", 0o700))
+		c.ok(closeRestoredFolders(t.Context(), c.Colony, "/www", before))
+		info, err := os.Stat(c.Mount + "/www")
+		c.ok(err)
+		if info.Mode().Perm() != want {
+			t.Errorf("after the snapshot %q the mode is %v", before, info.Mode())
+		}
+	}
+}

@@ -33,7 +33,9 @@ func describeOwnUser(ctx context.Context, c Colony, w *controller.Wall, all []co
 	}
 	text = fmt.Sprintf("%s and all files in it go to a new user of %s. Other users and their cron jobs lose them.", c.Mount+w.Path, spec.Listed(siteNames(w)))
 	if slices.ContainsFunc(all, func(other controller.Wall) bool { return other.Path != w.Path && other.SharesUser() }) {
-		text += fmt.Sprintf(" Only one site can go back to %s.", user)
+		// A pasted chown would take a second site down, so site add names it only where it may follow.
+		text += fmt.Sprintf(" Only one site can go back to %s; `honeyant site add %s --replace --user %[1]s` says how.", user, spec.ShellWord(w.Sites[0].Name))
+		return text + Leftovers(ctx, c.Mount, all), ""
 	}
 	keep = fmt.Sprintf("chown -R %s: %s", user, dir)
 	for _, s := range w.Sites {
@@ -139,31 +141,4 @@ func giveUser(ctx context.Context, c Colony, w *controller.Wall, all []controlle
 		return 0, unfit{err}
 	}
 	return id, err
-}
-
-// MendRestored follows the restore of a path from a snapshot, which has the owners of its time. A
-// PHP site gets its files. A directory that was gone, and so had no mode to keep, closes.
-func MendRestored(ctx context.Context, c Colony, restored string, wasGone bool) error {
-	all, err := controller.ListWalls(ctx, c.Call, controller.WallQuery{Mount: c.Mount, Snapshots: 1})
-	for _, w := range all {
-		isInside := controller.Within(w.Path, restored)
-		if err != nil || !isInside && !controller.Within(restored, w.Path) {
-			continue
-		}
-		var why, foreign string
-		switch {
-		case len(w.Sites) > 0 && !w.SharesUser() && len(w.Drives) == 0 && w.Sites[0].Release.App == "":
-			top := c.Mount + max(w.Path, restored) // the longer one
-			foreign, _, err = spec.ForeignFile(ctx, top, func(owner uint32) bool { return owner == w.OwnID() })
-			if foreign != "" || isInside && wasGone && w.Needs(controller.GiveUser) {
-				_, err = giveUser(ctx, c, &w, all)
-			}
-		case isInside && wasGone && w.Needs(controller.CloseTop):
-			why, err = whyOpen(ctx, c, &w)
-			if why == "" && err == nil {
-				_, err = closeTop(ctx, c, &w)
-			}
-		}
-	}
-	return err
 }
