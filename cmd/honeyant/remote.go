@@ -81,6 +81,9 @@ func runOnColony(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	if pathOf(cmd) == "upgrade" && len(typed) == 1 { // its "nothing to do" knows nothing of this program
+		fmt.Fprintln(os.Stderr, "This only asks the colony. To install this program there, name the machines: honeyant upgrade USER@HOST...")
+	}
 	code, err := relay(cmd, opts, terminal, typed)
 	switch {
 	case honeyant.KindOf(err) == honeyant.NotExist:

@@ -142,11 +142,11 @@ func (b siteBook) tryShared(ctx context.Context, r controller.Request, user stri
 	if info, err := os.Stat(b.mount() + w.Path); err == nil && w.Path != "" { // the leader may not know of a chown yet
 		w.Owner, w.Mode = spec.OwnerOf(info), uint32(info.Mode().Perm())
 	}
+	if err := b.checkAloneInFPM(ctx, r.Sites[0], w, stored); err != nil { // before anybody is told to chown
+		return nil, err
+	}
 	if spec.IsOwnUser(w.Owner) && w.Mode&0o001 == 0 {
 		return nil, command.Usagef("%s is closed to %s. To give it to that user, first run: chown -R %[2]s: %s", b.mount()+w.Path, user, spec.ShellWord(b.mount()+w.Path))
-	}
-	if err := b.checkAloneInFPM(ctx, r.Sites[0], w, stored); err != nil {
-		return nil, err
 	}
 	added, err := b.try(ctx, r)
 	if err == nil && spec.IsWebUser(w.Owner) && w.Path != "/" && len(w.Drives)+len(w.Services) == 0 {

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -24,6 +25,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/convert"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/provision/fleet"
 )
 
@@ -145,10 +147,13 @@ func showCloses(w io.Writer, items []convert.Item) {
 	fmt.Fprintln(w, "The upgrade closes what older releases have left open. To keep one open, run its command after the finish:")
 	for _, item := range items {
 		fmt.Fprintln(w, "*", command.Clean(item.Text))
-		if item.Keep != "" {
-			fmt.Fprintln(w, "   ", command.Clean(item.Keep))
+		for line := range strings.Lines(item.Keep) {
+			fmt.Fprintln(w, "   ", command.Clean(strings.TrimSpace(line)))
 		}
 	}
+	fmt.Fprintln(w, "There is a gap: files, ports and callers close as the machines are upgraded, and the commands need the finish.")
+	fmt.Fprintln(w, "Such downloads and calls fail until you have run them. To shorten that, upgrade with --finish, which rules out --back.")
+	fmt.Fprintln(w, "A site keeps its downloads throughout if it gets --private publish first, which serves all its files.")
 }
 
 func (r *upgradeReport) show(w io.Writer) {
@@ -162,6 +167,9 @@ func (r *upgradeReport) show(w io.Writer) {
 	}
 	if p == nil || p.Done {
 		fmt.Fprintln(w, r.Text())
+		if len(r.Waits) == 0 && r.Next < uint32(wire.Newest) {
+			fmt.Fprintln(w, "This program is newer than theirs. To install it: honeyant upgrade USER@HOST...")
+		}
 		return
 	}
 	fmt.Fprintln(w, "The colony uses the new formats.")

@@ -203,8 +203,26 @@ func userRemove(o *options) *cobra.Command {
 			}
 			err := o.done("Removed " + command.Clean(args[0]) + ". Their sessions end within seconds, and their files stay.")
 			o.warnOfGateways(cmd.Context())
+			o.warnOfLostLogins(cmd.Context(), args[0])
 			return err
 		},
+	}
+}
+
+// warnOfLostLogins names the sites at which nobody can log in without a removed user.
+func (o *options) warnOfLostLogins(ctx context.Context, removed string) {
+	all, err := o.accounts().List(ctx)
+	if err != nil { // the change is made already
+		return
+	}
+	exists := func(name string) bool {
+		return accounts.IsGroup(name) || all.Named(name).Name != "" && !all.Named(name).Removed
+	}
+	sites, _ := registry.ListJSON[spec.Site](ctx, registry.Client{Call: o.client().Call}, registry.Sites) // the same
+	for _, s := range sites {
+		if slices.Contains(s.Login, removed) && !slices.ContainsFunc(s.Login, exists) {
+			command.Printf(os.Stderr, "Nobody can log in at %s, which stays closed. Name another user with --login.\n", s.Name)
+		}
 	}
 }
 

@@ -51,7 +51,7 @@ type Step struct {
 type Item struct {
 	Subject string `json:"subject"`        // an application, a site, a user, or a path from the volume's root
 	Text    string `json:"text"`           // a sentence; "" if nobody would notice the change
-	Keep    string `json:"keep,omitempty"` // the command that keeps it open after the upgrade
+	Keep    string `json:"keep,omitempty"` // the commands that keep it open after the upgrade, one a line
 }
 
 // List returns what the steps will change. An error leaves out only its own step.

@@ -74,13 +74,13 @@ func describePorts(ctx context.Context, c Colony, n *spec.Neighbours, s *spec.Se
 		flags = append(flags, "--open-port=PORT")
 	}
 	if isCalled(s) && !s.AdmitsAll() && !n.KeepsCallers(*s) {
-		losses = append(losses, "refuses other applications, which could skip the login or denial of its site")
-		flags = append(flags, "--allow-from all")
+		losses = append(losses, "refuses each application that calls it, which could skip the login or denial of its site")
+		flags = append(flags, "--allow-from APP")
 	}
 	if len(losses) == 0 {
 		return item, err
 	}
-	item.Text, item.Keep = who+" "+strings.Join(losses, ", and ")+".", command+" "+strings.Join(flags, " ")
+	item.Text, item.Keep = who+" "+strings.Join(losses, ", and ")+".", command+" "+strings.Join(flags, "\n"+command+" ")
 	for _, site := range n.Sites {
 		if site.DialsPort(ports.Closed) {
 			item.Text += fmt.Sprintf(" If %s leads to it, give that site --follow %s instead of --to.", site.Name, spec.ShellWord(c.Mount+s.Path))

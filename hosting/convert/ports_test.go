@@ -50,8 +50,9 @@ func TestTheListNamesEachPortThatCloses(t *testing.T) {
 	for _, item := range items {
 		got = append(got, strings.ReplaceAll(item.Text+"\n"+item.Keep, c.Mount, "~"))
 	}
-	const want = `The application mail closes to other machines at 25 and 465, and refuses other applications, which could skip the login or denial of its site.
-honeyant deploy DIR --name mail --open-port=25,465 --allow-from all
+	const want = `The application mail closes to other machines at 25 and 465, and refuses each application that calls it, which could skip the login or denial of its site.
+honeyant deploy DIR --name mail --open-port=25,465
+honeyant deploy DIR --name mail --allow-from APP
 The service ~/post closes to other machines at 25, 465 and 8080.
 honeyant service add ~/post --open-port=25,465,8080
 The service ~/wiki closes to other machines at 3000. If wiki.test leads to it, give that site --follow ~/wiki instead of --to.

@@ -189,7 +189,6 @@ func findSiteFolders(ctx context.Context, c Colony) (items []Item, _ error) {
 		item.Keep = fmt.Sprintf("chmod %04o %s", info.Mode().Perm(), spec.ShellWord(c.Mount+dir))
 		if isOpenInASnapshot(c, dir) {
 			item.Text += " Snapshots have them too, so .snapshots closes to all but root."
-			item.Keep += "; honeyant walls open-snapshots"
 		}
 		items = append(items, item)
 	}

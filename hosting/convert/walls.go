@@ -149,7 +149,7 @@ func findSnapshots(ctx context.Context, c Colony) ([]Item, error) {
 	dir, err := openInSnapshots(ctx, c, all)
 	item := Item{Subject: "/.snapshots"}
 	if dir != "" {
-		item.Text = fmt.Sprintf("%s/.snapshots closes to all but root, also for SMB, because %s is open in a snapshot.", c.Mount, dir)
+		item.Text = fmt.Sprintf("%s/.snapshots closes to all but root, also for SMB, because %s is open in a snapshot. To open it shows all local users the old files of every directory that closes.", c.Mount, dir)
 		item.Keep = "honeyant walls open-snapshots"
 	}
 	// A snapshot may also be taken before the directories have closed.

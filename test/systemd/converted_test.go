@@ -89,10 +89,10 @@ func checkProjectLeftItsDirectory(s *survival) {
 // keepOpen types the commands of the list, and lets the daemon start again.
 func keepOpen(s *survival, list string) {
 	s.enter("chmod a+r /etc/needy.php; honeyant site add needy.test --replace --user ''") // only one site may share a user
+	s.enter("(honeyant site add blog.test --replace --user www-data 2>&1 || true) | grep 'chown -R www-data: /srv/colony/blog'")
+	s.enter("chown -R www-data: /srv/colony/blog; honeyant site add blog.test --replace --user www-data")
 	for _, m := range regexp.MustCompile(`(?m)^    (\S.*)$`).FindAllStringSubmatch(list, -1) {
-		if !strings.Contains(m[1], "needy.test") {
-			s.enter(strings.NewReplacer(" DIR ", " /root/stack ", " PATH", " file").Replace(m[1]))
-		}
+		s.enter(strings.NewReplacer(" DIR ", " /root/stack ", " PATH", " file").Replace(m[1]))
 	}
 	s.enter("systemctl restart honeyant; honeyant upgrade --finish")
 	s.enter("for dir in files notes .snapshots/before/files; do runuser -u nobody cat /srv/colony/$dir/file; done")
