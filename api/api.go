@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/endpoint"
 )
 
 // SocketName is the file name of the socket in the node's directory.
@@ -46,4 +47,4 @@ func Typed[P, R any](f func(ctx context.Context, p P) (R, error)) Method {
 }
 
 // None is for methods without parameters or without an answer.
-type None struct{}
+type None = endpoint.None

@@ -11,6 +11,8 @@ type Target struct {
 type ShowReply struct {
 	Node   NodeStatus    `json:"node"`
 	Stores []StoreStatus `json:"stores"`
+	// LocalData says what services keep only on this machine's own disk.
+	LocalData string `json:"local_data,omitempty"`
 }
 
 // DrainRequest empties a node, or with Undo lets it take data again.

@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/drill"
 	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/worker"
 )
@@ -34,27 +36,29 @@ func (n builder) newCommands() *handlers.Node {
 func (n *Node) methods() api.Methods {
 	all := n.commands.Local()
 	mounts := mountCommands{n.mounts}
-	all["mount"] = tellingDocker(n.docker, api.Typed(mounts.add))
-	all["umount"] = tellingDocker(n.docker, api.Typed(mounts.remove))
-	all["mounts"] = api.Typed(mounts.list)
-	all["export"] = api.Typed(n.exports.Add)
-	all["export.ls"] = api.Typed(n.exports.List)
-	all["export.rm"] = api.Typed(n.exports.Remove)
-	all["node.meet"] = api.Typed(n.peers.meetCommand)
-	all["service.address"] = api.Typed(forwardCommands{n.mounts.Locate, n.forwarder}.address)
-	all["cache"] = api.Typed(n.cache.status)
-	all["cache.clear"] = api.Typed(n.cache.clear)
 	links := &linkCommands{locate: n.mounts.Locate, reachLevel: n.commands.ReachLevel, table: n.bucketLinks}
-	all["volume.link"] = api.Typed(links.link)
-	all["volume.unlink"] = api.Typed(links.unlink)
-	all["volume.links"] = api.Typed(n.bucketLinks.List)
-	all["colony.exports"] = api.Typed(n.exported.all)
-	all["colony.trips"] = api.Typed(tripReport{n.identity.Self(), n.colony.Map, n.distances.from}.trips)
-	all["hosting.consent"] = api.Typed(n.readConsent)
-	all["hosting.gateway"] = api.Typed(n.noteGateway)
-	all["hosting.service"] = api.Typed(n.units.Note)
-	all["days"] = api.Typed(n.day.days)
-	all["program"] = api.Typed((&program{log: n.log, net: n.net, address: n.address.get, start: n.start}).offer)
+	all.Add(
+		api.Bind(MountMethod, tellingDocker(n.docker, mounts.add)),
+		api.Bind(UmountMethod, tellingDocker(n.docker, mounts.remove)),
+		api.Bind(api.MountsMethod, mounts.list),
+		api.Bind(api.ExportMethod, n.exports.Add),
+		api.Bind(api.ExportLsMethod, n.exports.List),
+		api.Bind(api.ExportRmMethod, n.exports.Remove),
+		api.Bind(NodeMeetMethod, n.peers.meetCommand),
+		api.Bind(forward.ServiceAddressMethod, forwardCommands{n.mounts.Locate, n.forwarder}.address),
+		api.Bind(api.CacheMethod, n.cache.status),
+		api.Bind(api.CacheClearMethod, n.cache.clear),
+		api.Bind(api.VolumeLinkMethod, links.link),
+		api.Bind(api.VolumeUnlinkMethod, links.unlink),
+		api.Bind(api.VolumeLinksMethod, n.bucketLinks.List),
+		api.Bind(api.ColonyExportsMethod, n.exported.all),
+		api.Bind(api.ColonyTripsMethod, tripReport{n.identity.Self(), n.colony.Map, n.distances.from}.trips),
+		api.Bind(spec.HostingConsentMethod, n.readConsent),
+		api.Bind(spec.HostingGatewayMethod, n.noteGateway),
+		api.Bind(spec.HostingServiceMethod, n.units.Note),
+		api.Bind(alerts.DaysMethod, n.day.days),
+		api.Bind(api.ProgramMethod, (&program{log: n.log, net: n.net, address: n.address.get, start: n.start}).offer),
+	)
 	return all
 }
 

@@ -3,7 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"os"
 	"syscall"
 	"time"
@@ -59,12 +58,14 @@ func (f forDocker) Keep(name string, c syscall.Conn) error {
 // Away implements docker.Holder.
 func (f forDocker) Away() { mounts.Away(f.Table) }
 
+type mountHandler = func(context.Context, MountRequest) (api.None, error)
+
 // tellingDocker makes the driver follow a command that changes the mounts.
-func tellingDocker(driver *docker.Plugin, m api.Method) api.Method {
-	return func(ctx context.Context, params json.RawMessage) (any, error) {
+func tellingDocker(driver *docker.Plugin, f mountHandler) mountHandler {
+	return func(ctx context.Context, req MountRequest) (api.None, error) {
 		if driver != nil {
 			defer driver.Refresh()
 		}
-		return m(ctx, params)
+		return f(ctx, req)
 	}
 }

@@ -52,10 +52,7 @@ func nodeShow(o *options) *cobra.Command {
 		Use: "show NODE", Short: "Show a machine and its stores", Args: cobra.ExactArgs(1),
 		Example: "  honeyant node show n2",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var show struct {
-				daemon.ShowReply
-				LocalData string `json:"local_data,omitempty"`
-			}
+			var show api.ShowReply
 			if err := o.client().Call(cmd.Context(), "node.show", daemon.Target{Node: args[0]}, &show); err != nil {
 				return err
 			}

@@ -31,14 +31,14 @@ type leaderChanges struct {
 }
 
 func newLeaderChanges(n *Node, f *families) *leaderChanges {
-	own := api.Methods{
-		"registry.get":     api.Typed(f.registry.Get),
-		"registry.list":    api.Typed(f.registry.List),
-		"registry.put":     api.Typed(f.registry.Put),
-		"hosting.machines": api.Typed(f.hosting.machines),
-		"service.list":     api.Typed(f.leaderServices.list),
-		"service.owner":    api.Typed(f.leaderServices.owner),
-	}
+	own := api.NewMethods(
+		api.Bind(registry.GetMethod, f.registry.Get),
+		api.Bind(registry.ListMethod, f.registry.List),
+		api.Bind(registry.PutMethod, f.registry.Put),
+		api.Bind(spec.HostingMachinesMethod, f.hosting.machines),
+		api.Bind(api.ServiceListMethod, f.leaderServices.list),
+		api.Bind(spec.ServiceOwnerMethod, f.leaderServices.owner),
+	)
 	call := func(ctx context.Context, method string, params, result any) error {
 		return Call(ctx, own[method], params, result)
 	}
@@ -50,8 +50,9 @@ func newLeaderChanges(n *Node, f *families) *leaderChanges {
 	return &leaderChanges{keeper: controller.NewCoordinator(o), level: n.Level}
 }
 
-func (lc *leaderChanges) method(name string) api.Method {
-	return func(ctx context.Context, params json.RawMessage) (any, error) {
+// bind passes a method on to the coordinator, once the format level allows it.
+func (lc *leaderChanges) bind(name string) api.Binding {
+	run := func(ctx context.Context, params json.RawMessage) (any, error) {
 		needed := wire.Level(feature.Trials)
 		var r controller.Request
 		if json.Unmarshal(params, &r) == nil && len(r.Drop) > 0 {
@@ -62,6 +63,7 @@ func (lc *leaderChanges) method(name string) api.Method {
 		}
 		return lc.keeper.Methods()[name](ctx, params)
 	}
+	return api.Binding{Name: name, Run: run}
 }
 
 // ChangeJob stores and watches the changes of sites and services, on the leader.
@@ -111,7 +113,7 @@ func (hs *hostingSource) addStuckPurges(ctx context.Context, p *picture) error {
 
 // addMigrations needs the live applications in the picture.
 func (hs *hostingSource) addMigrations(ctx context.Context, p *picture) (err error) {
-	own := api.Methods{"registry.get": api.Typed(hs.store.Get), "registry.list": api.Typed(hs.store.List)}
+	own := api.NewMethods(api.Bind(registry.GetMethod, hs.store.Get), api.Bind(registry.ListMethod, hs.store.List))
 	colony := registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
 		return Call(ctx, own[method], params, result)
 	}}

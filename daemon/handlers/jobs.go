@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/job"
 )
@@ -49,6 +50,11 @@ func (jc *jobCommands) starter(name string, m api.Method) api.Method {
 		own := string(params) // the caller's buffer may be used again
 		return jc.start(name, own, func(ctx context.Context) (any, error) { return m(withCaller(ctx, caller), json.RawMessage(own)) })
 	}
+}
+
+// bindJob makes m start f as a job with a name.
+func bindJob[P, R any](jc *jobCommands, m endpoint.Method[P, api.Job], name string, f func(context.Context, P) (R, error)) api.Binding {
+	return api.Binding{Name: string(m), Run: jc.starter(name, api.Typed(f))}
 }
 
 func (jc *jobCommands) get(_ context.Context, req api.JobRequest) (api.Job, error) {

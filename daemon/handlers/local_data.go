@@ -17,12 +17,6 @@ import (
 	"github.com/honeyant/honeyant/internal/parse"
 )
 
-// shownNode is the answer to node.show.
-type shownNode struct {
-	ShowReply
-	LocalData string `json:"local_data,omitempty"`
-}
-
 // localData warns of the services that have data on a machine's own disk, or returns "".
 func (nc *nodeCommands) localData(ctx context.Context, id honeyant.NodeID) string {
 	if nc.registry == nil {

@@ -33,13 +33,13 @@ type nodeCommands struct {
 	registry *registrar.Store // may be nil
 }
 
-func (nc *nodeCommands) showNode(ctx context.Context, req Target) (shownNode, error) {
+func (nc *nodeCommands) showNode(ctx context.Context, req Target) (ShowReply, error) {
 	one, m, err := nc.roster.find(req.Node)
 	if err != nil {
-		return shownNode{}, err
+		return ShowReply{}, err
 	}
 	st := markLocked(nc.roster.nodeStatus(m, one, nc.fitness(ctx, true)), one.State != honeyant.NodeUp && nc.locked(one.ID))
-	return shownNode{ShowReply{Node: st, Stores: nc.roster.storesOf(m, one.ID)}, nc.localData(ctx, one.ID)}, nil
+	return ShowReply{Node: st, Stores: nc.roster.storesOf(m, one.ID), LocalData: nc.localData(ctx, one.ID)}, nil
 }
 
 func (nc *nodeCommands) drainNode(ctx context.Context, req DrainRequest) (api.None, error) {

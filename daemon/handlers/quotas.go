@@ -17,26 +17,9 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// QuotaRequest changes the limits of a directory. A nil limit stays as it is, and 0 is none.
-type QuotaRequest struct {
-	PathRequest
-	Bytes *int64 `json:"bytes,omitempty"`
-	Files *int64 `json:"files,omitempty"`
-}
-
-// limits reports whether the request sets a limit, and does not only lift them.
-func (req QuotaRequest) limits() bool {
+// setsLimit reports whether the request sets a limit, and does not only lift them.
+func setsLimit(req QuotaRequest) bool {
 	return req.Bytes != nil && *req.Bytes != 0 || req.Files != nil && *req.Files != 0
-}
-
-// QuotaStatus is a directory quota. A limit of 0 is none.
-type QuotaStatus struct {
-	Path       string `json:"path"`
-	UsedBytes  int64  `json:"used_bytes"`
-	LimitBytes int64  `json:"limit_bytes"`
-	UsedFiles  int64  `json:"used_files"`
-	LimitFiles int64  `json:"limit_files"`
-	Counting   bool   `json:"counting,omitempty"` // existing files are still being counted
 }
 
 // quotaCommands set and list the quotas of directories.
@@ -48,7 +31,7 @@ type quotaCommands struct {
 
 func (qc *quotaCommands) setQuota(ctx context.Context, req QuotaRequest) (none api.None, _ error) {
 	_, a, err := qc.paths.find(ctx, req.PathRequest)
-	if errors.Is(err, honeyant.NotExist) && req.limits() && !req.InVolume {
+	if errors.Is(err, honeyant.NotExist) && setsLimit(req) && !req.InVolume {
 		err = honeyant.E("", honeyant.NotExist, "", fmt.Errorf("there is no directory %s. Check the name, or create it first: mkdir -p %s (add -m 700 for a user's private folder, which otherwise appears at their first login)",
 			req.Path, spec.ShellWord(req.Path)))
 	}

@@ -3,17 +3,30 @@ package handlers
 import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 )
 
 // The parameters and answers of the command socket that are not in package admin.
 
 // Requests about a node, and their answers.
 type (
-	Target        = api.Target
-	ShowReply     = api.ShowReply
-	DrainRequest  = api.DrainRequest
-	DrainProgress = api.DrainProgress
-	RemoveRequest = api.RemoveRequest
+	Target          = api.Target
+	ShowReply       = api.ShowReply
+	DrainRequest    = api.DrainRequest
+	DrainProgress   = api.DrainProgress
+	RemoveRequest   = api.RemoveRequest
+	PathRequest     = api.PathRequest
+	QuotaRequest    = api.QuotaRequest
+	QuotaStatus     = api.QuotaStatus
+	HandOverRequest = api.HandOverRequest
+	UpgradeRequest  = api.UpgradeRequest
+	UpgradeReply    = api.UpgradeReply
+	UpgradeWaiting  = api.UpgradeWaiting
+	SnapshotRequest = snapshot.Request
+	SnapshotReply   = snapshot.CreateReply
+	RestoreReply    = snapshot.RestoreReply
+	RestoredRequest = snapshot.RestoredRequest
+	ScheduleRequest = snapshot.ScheduleRequest
 )
 
 // LabelRequest changes a node's name or zone.
@@ -21,12 +34,6 @@ type LabelRequest struct {
 	Node string `json:"node"`
 	Name string `json:"name,omitempty"`
 	Zone string `json:"zone,omitempty"`
-}
-
-// PathRequest asks about a path, absolute in this machine's name space, below a mount.
-type PathRequest struct {
-	Path     string `json:"path"`
-	InVolume bool   `json:"in_volume,omitempty"` // policies only: below the root of the volume instead; needs no mount
 }
 
 // PolicyRequest sets or removes the policy of a directory.

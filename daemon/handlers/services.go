@@ -36,13 +36,6 @@ const (
 	resumeDeadline = 30 * time.Second
 )
 
-// HandOverRequest moves a service away from the owner of an epoch.
-type HandOverRequest struct {
-	Dir   honeyant.Ino `json:"inode"`
-	Epoch uint64       `json:"epoch"`
-	To    string       `json:"to,omitempty"` // a node's ID or name; default: any that stands by
-}
-
 // leaderServices keeps the board of `honeyant run`.
 type leaderServices struct {
 	direct meta.Doer

@@ -13,38 +13,6 @@ import (
 	"github.com/honeyant/honeyant/internal/worker"
 )
 
-// SnapshotRequest asks for a snapshot of a tree or a file.
-type SnapshotRequest struct {
-	Path string `json:"path"`
-	Name string `json:"name,omitempty"` // empty: after the tree and the time
-}
-
-// SnapshotReply is a snapshot that is being made. Root is the mount in which its tree lies.
-type SnapshotReply struct {
-	snapshot.Snapshot
-	Root string `json:"root"`
-}
-
-// RestoreReply is a restore that has begun. Root is the mount into which it goes.
-type RestoreReply struct {
-	snapshot.Restored
-	Root string `json:"root"`
-}
-
-// ScheduleRequest adds a schedule. With Remove it removes the tree's schedules, or only the one
-// with the given interval.
-type ScheduleRequest struct {
-	snapshot.Schedule
-	Remove bool `json:"remove,omitempty"`
-	// KeepOmitted leaves an existing schedule's Keep alone. Older leaders take the default.
-	KeepOmitted bool `json:"keep_omitted,omitempty"`
-}
-
-// RestoredRequest asks for the progress of a restore.
-type RestoredRequest struct {
-	ID string `json:"id"`
-}
-
 // leaderSnapshots is the leader's side of snapshotCommands. Paths start at the volume's root.
 type leaderSnapshots struct {
 	leading Leading

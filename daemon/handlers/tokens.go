@@ -46,9 +46,7 @@ func (tc *tokenCommands) listTokens(ctx context.Context, _ api.None) ([]api.Toke
 	return list, nil
 }
 
-func (tc *tokenCommands) revokeToken(ctx context.Context, req struct {
-	Token string `json:"token"`
-}) (api.None, error) {
+func (tc *tokenCommands) revokeToken(ctx context.Context, req api.RevokeRequest) (api.None, error) {
 	op := &meta.RevokeToken{Name: strings.TrimSpace(req.Token)}
 	if t, err := cluster.ParseToken(req.Token); err == nil {
 		op = &meta.RevokeToken{Hash: t.Hash()}

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
@@ -115,16 +115,16 @@ func (tc *trashCommands) trashLevel(ctx context.Context) error {
 }
 
 // onTrash makes a leader's command take local paths.
-func (tc *trashCommands) onTrash(name string) api.Method {
-	return api.Typed(func(ctx context.Context, req TrashRequest) (r TrashReply, err error) {
+func (tc *trashCommands) onTrash(m endpoint.Method[trashRequest, trash.Listing]) func(context.Context, TrashRequest) (TrashReply, error) {
+	return func(ctx context.Context, req TrashRequest) (r TrashReply, err error) {
 		if r.Root = tc.paths.anyMount(); req.Path != "" {
 			r.Root, req.Path, err = tc.paths.within(req.Path)
 		}
 		if err = cmp.Or(err, tc.trashLevel(ctx), tc.paths.flushLocal(ctx)); err == nil {
-			err = mountedAt(r.Root, tc.ask(ctx, name, trashRequest{req, caller(ctx)}, &r.Listing))
+			err = mountedAt(r.Root, m.Call(ctx, tc.ask, trashRequest{req, caller(ctx)}, &r.Listing))
 		}
 		return r, err
-	})
+	}
 }
 
 // inVolume turns this machine's paths into those of the volume, and returns their mount.

@@ -38,8 +38,8 @@ type trashJobRequest struct {
 }
 
 // startJob returns the method that starts `trash ls`, `trash empty` or `trash restore`.
-func (tc *trashCommands) startJob(command string) api.Method {
-	return api.Typed(func(ctx context.Context, req TrashJobRequest) (r TrashJob, err error) {
+func (tc *trashCommands) startJob(command string) func(context.Context, TrashJobRequest) (TrashJob, error) {
+	return func(ctx context.Context, req TrashJobRequest) (r TrashJob, err error) {
 		if r.Root = tc.paths.anyMount(); req.Path != "" {
 			r.Root, req.Wanted, err = tc.inVolume(req.Wanted)
 		}
@@ -50,7 +50,7 @@ func (tc *trashCommands) startJob(command string) api.Method {
 			err = tc.ask(ctx, "trash.start", trashJobRequest{req, command, r.Root, caller(ctx)}, &r.Job)
 		}
 		return r, mountedAt(r.Root, err)
-	})
+	}
 }
 
 // maxUserJobs bounds the jobs of ordinary users, so that they leave room for the operator's.

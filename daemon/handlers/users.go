@@ -30,14 +30,16 @@ type userCommands struct {
 // forUser returns the commands that any user of the machine may run, within that user's
 // permissions. Nobody can empty the trash through them: it must outlast a user's mistakes.
 func (uc *userCommands) forUser(who acl.Caller, local api.Methods) api.Methods {
-	all := api.Methods{"ping": local["ping"], "job.get": local["job.get"], "status": api.Typed(func(ctx context.Context, _ api.None) (api.Status, error) {
+	all := api.Methods{"ping": local["ping"], "job.get": local["job.get"]}
+	all.Add(api.Bind(api.StatusMethod, func(ctx context.Context, _ api.None) (api.Status, error) {
 		return uc.userStatus(ctx, who)
-	})}
-	for name, method := range (api.Methods{
-		"why": api.Typed(uc.userWhy), "quota.ls": api.Typed(uc.userQuotas), "trash.undelete": api.Typed(uc.trash.continueRestore),
-		"trash.ls": local["trash.ls"], "trash.restore": local["trash.restore"], "trash.door.ls": local["trash.door.ls"], "trash.door.restore": local["trash.door.restore"],
-		"trash.ls.start": local["trash.ls.start"], "trash.restore.start": local["trash.restore.start"],
-	}) {
+	}))
+	own := api.NewMethods(api.Bind(api.WhyMethod, uc.userWhy), api.Bind(api.QuotaLsMethod, uc.userQuotas))
+	own["trash.undelete"] = api.Typed(uc.trash.continueRestore) // a user's request names no caller
+	for _, name := range []string{"trash.ls", "trash.restore", "trash.door.ls", "trash.door.restore", "trash.ls.start", "trash.restore.start"} {
+		own[name] = local[name]
+	}
+	for name, method := range own {
 		all[name] = func(ctx context.Context, params json.RawMessage) (any, error) {
 			if !slices.ContainsFunc(uc.mounts.Status(), func(m api.MountStatus) bool { return reachesMount(who, m.Path) }) {
 				return nil, honeyant.E("", honeyant.Permission, "", errors.New("you can reach no mount of the colony on this machine; run it with sudo"))

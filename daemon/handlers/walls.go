@@ -62,8 +62,8 @@ func (lw *leaderWalls) list(ctx context.Context, q controller.WallQuery) ([]cont
 	return c.Survey(ctx, q)
 }
 
-func (lw *leaderWalls) setSnapshots(closed bool) api.Method {
-	return api.Typed(func(ctx context.Context, _ api.None) (api.None, error) {
+func (lw *leaderWalls) setSnapshots(closed bool) func(context.Context, api.None) (api.None, error) {
+	return func(ctx context.Context, _ api.None) (api.None, error) {
 		return api.None{}, controller.SetSnapshots(ctx, lw.store.Leader, closed)
-	})
+	}
 }

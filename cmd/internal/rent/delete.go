@@ -236,10 +236,7 @@ func (e deletion) leave(ctx context.Context, d Desk) error {
 		}
 		e.node = n.ID // it has joined since it was looked for
 	}
-	var show struct {
-		api.ShowReply
-		LocalData string `json:"local_data"`
-	}
+	var show api.ShowReply
 	if err := d.Client.Call(ctx, "node.show", api.Target{Node: e.node}, &show); err != nil {
 		return err
 	}
