@@ -31,6 +31,25 @@ type UserRange struct{ First, Last uint32 }
 // PortRange is a range, with both ends.
 type PortRange struct{ First, Last uint16 }
 
+// Socket is where a server listens. An unspecified address stands for all of this machine. Another
+// program, such as sshd, may have the same port at another address or with the other protocol.
+type Socket struct {
+	At  netip.AddrPort
+	UDP bool
+}
+
+// isCalled matches a packet that begins an exchange with the socket.
+func (s Socket) isCalled() []byte {
+	match := slices.Concat(isTCP(), hasPort(destinationPort, s.At.Port()), hasFlags(syn))
+	if s.UDP {
+		match = slices.Concat(isProtocol(unix.IPPROTO_UDP), hasPort(destinationPort, s.At.Port()), isUnasked())
+	}
+	if address := s.At.Addr().Unmap(); !address.IsUnspecified() {
+		match = slices.Concat(match, goesTo(address))
+	}
+	return match
+}
+
 // PortWall says what is closed, on IPv4 and IPv6. Its zero value closes nothing.
 type PortWall struct {
 	// Port is closed to other machines and to containers. Local programs reach it only if one of
@@ -38,10 +57,10 @@ type PortWall struct {
 	Port    uint16
 	Servers []UserRange
 
-	// TCP and UDP are further ports that other machines and containers cannot reach.
-	TCP, UDP []uint16
-	// Translated ports are closed to them for both, before Docker leads them to a container.
-	Translated []uint16
+	// Closed are further sockets that other machines and containers cannot reach.
+	Closed []Socket
+	// Translated ones are closed to them before Docker leads them to a container.
+	Translated []Socket
 
 	// All TCP ports of Owner but the Open ones are closed in that way too, unless it is root.
 	Owner uint32
@@ -55,7 +74,7 @@ type PortWall struct {
 
 // IsEmpty reports whether the wall closes nothing.
 func (w PortWall) IsEmpty() bool {
-	return w.Port == 0 && w.Owner == 0 && len(w.TCP)+len(w.UDP)+len(w.Translated)+len(w.Guarded) == 0
+	return w.Port == 0 && w.Owner == 0 && len(w.Closed)+len(w.Translated)+len(w.Guarded) == 0
 }
 
 // Raise puts the wall up. It stands until it is closed, or this process ends.
@@ -86,10 +105,8 @@ func (w PortWall) arriving(table string) []message {
 		newChain(table, chain, unix.NF_INET_PRE_ROUTING, beforeNAT),
 		newRule(table, chain, isLoopback(unix.NFT_META_IIF), verdict(accept)),
 	}
-	for _, port := range w.Translated {
-		for _, protocol := range []byte{unix.IPPROTO_TCP, unix.IPPROTO_UDP} {
-			all = append(all, newRule(table, chain, isProtocol(protocol), hasPort(destinationPort, port), isUnasked(), isForThisMachine(), verdict(drop)))
-		}
+	for _, s := range w.Translated {
+		all = append(all, newRule(table, chain, s.isCalled(), isForThisMachine(), verdict(drop)))
 	}
 	return all
 }
@@ -101,13 +118,11 @@ func (w PortWall) incoming(table string) []message {
 		newChain(table, chain, unix.NF_INET_LOCAL_IN, 0),
 		newRule(table, chain, isLoopback(unix.NFT_META_IIF), verdict(accept)),
 	}
-	for _, port := range slices.Concat([]uint16{w.Port}, w.TCP) {
-		if port != 0 {
-			all = append(all, newRule(table, chain, isTCP(), hasPort(destinationPort, port), hasFlags(syn), verdict(drop)))
-		}
+	if w.Port != 0 {
+		all = append(all, newRule(table, chain, isTCP(), hasPort(destinationPort, w.Port), hasFlags(syn), verdict(drop)))
 	}
-	for _, port := range w.UDP {
-		all = append(all, newRule(table, chain, isProtocol(unix.IPPROTO_UDP), hasPort(destinationPort, port), isUnasked(), verdict(drop)))
+	for _, s := range w.Closed {
+		all = append(all, newRule(table, chain, s.isCalled(), verdict(drop)))
 	}
 	return all
 }

@@ -124,6 +124,13 @@ func TestOnlyTheCallersReachAGuardedAddress(t *testing.T) {
 	}
 }
 
+func sockets(udp bool, addresses ...string) (all []Socket) {
+	for _, text := range addresses {
+		all = append(all, Socket{netip.MustParseAddrPort(text), udp})
+	}
+	return all
+}
+
 func TestFurtherPortsAreClosedUntilTheyAreNamed(t *testing.T) {
 	asMachine, asStranger := twoNetworks(t)
 	listenAs(t, owner)
@@ -134,9 +141,13 @@ func TestFurtherPortsAreClosedUntilTheyAreNamed(t *testing.T) {
 		{PortWall{Owner: owner, Open: []PortRange{{25, 25}}}, false},
 		{PortWall{Owner: owner, Open: []PortRange{{8000, 8100}}}, true},
 		{PortWall{Owner: neighbour}, true},
-		{PortWall{TCP: []uint16{port}}, false},
-		{PortWall{Translated: []uint16{port}}, false},
-		{PortWall{Translated: []uint16{25}}, true},
+		{PortWall{Closed: sockets(false, "[::]:8080")}, false},
+		{PortWall{Closed: sockets(false, "[::ffff:10.0.0.1]:8080", "[fd00::1]:8080")}, false},
+		{PortWall{Closed: sockets(false, "10.0.0.9:8080", "[fd00::9]:8080")}, true},
+		{PortWall{Translated: sockets(false, "0.0.0.0:8080")}, false},
+		{PortWall{Translated: sockets(false, "10.0.0.1:8080", "[fd00::1]:8080")}, false},
+		{PortWall{Translated: sockets(false, "0.0.0.0:25", "10.0.0.9:8080")}, true},
+		{PortWall{Translated: sockets(true, "0.0.0.0:8080")}, true},
 	} {
 		asMachine()
 		wall, err := c.wall.Raise()
@@ -153,7 +164,7 @@ func TestAClosedPortOfUDPStillGetsItsAnswers(t *testing.T) {
 	near, err := net.ListenPacket("udp4", "10.0.0.1:8080")
 	must(t, err)
 	defer near.Close()
-	wall, err := PortWall{UDP: []uint16{port}}.Raise()
+	wall, err := PortWall{Closed: sockets(true, "0.0.0.0:8080")}.Raise()
 	must(t, err)
 	defer wall.Close()
 	asStranger()

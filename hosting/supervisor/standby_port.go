@@ -182,18 +182,18 @@ func planWall(s *spec.Service, callers *spec.Callers, seen containerPorts, daemo
 			plan.Open = append(plan.Open, isolation.PortRange(r))
 		}
 	}
-	var published []netip.AddrPort
+	var tcp, udp []netip.AddrPort
 	for _, p := range seen.published {
 		if p.At.Port() >= firstChosenPort && open.Has(int(p.Target)) { // Docker has chosen its number
 			continue
 		}
-		published = append(published, p.At)
 		if p.TCP {
-			guarded = append(guarded, p.At)
+			tcp, guarded = append(tcp, p.At), append(guarded, p.At)
+		} else {
+			udp = append(udp, p.At)
 		}
 	}
-	plan.Translated = unnamedPorts(published, open)
-	plan.TCP, plan.UDP = unnamedPorts(seen.tcp, open), unnamedPorts(seen.udp, open)
+	plan.Translated, plan.Closed = unnamedSockets(tcp, udp, open), unnamedSockets(seen.tcp, seen.udp, open)
 	if callers != nil {
 		plan.Guarded = sortedAddresses(slices.DeleteFunc(guarded, func(a netip.AddrPort) bool { return open.Has(int(a.Port())) }))
 		inContainers := slices.DeleteFunc(slices.Clone(seen.users), spec.IsOwnUser)
@@ -202,14 +202,18 @@ func planWall(s *spec.Service, callers *spec.Callers, seen containerPorts, daemo
 	return plan
 }
 
-// unnamedPorts returns the ports at which others could reach a listener, although nobody has asked.
-func unnamedPorts(listeners []netip.AddrPort, open spec.Opening) (all []uint16) {
-	for _, a := range listeners {
-		if !a.Addr().IsLoopback() && !open.Has(int(a.Port())) {
-			all = append(all, a.Port())
+// unnamedSockets returns the listeners that others could reach, although nobody has asked.
+func unnamedSockets(tcp, udp []netip.AddrPort, open spec.Opening) (all []isolation.Socket) {
+	add := func(listeners []netip.AddrPort, isUDP bool) {
+		for _, a := range sortedAddresses(listeners) {
+			if !a.Addr().IsLoopback() && !open.Has(int(a.Port())) {
+				all = append(all, isolation.Socket{At: a, UDP: isUDP})
+			}
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(all)))
+	add(tcp, false)
+	add(udp, true)
+	return all
 }
 
 // wallWouldCutOff reports whether a program listens at a port that is to be closed. The wall covers

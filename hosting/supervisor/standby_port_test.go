@@ -40,8 +40,8 @@ func TestAWallLeavesOnlyWhatIsNamed(t *testing.T) {
 		tcp:       []netip.AddrPort{at("[::]:465"), at("0.0.0.0:9000"), at("127.0.0.1:9001")}, udp: []netip.AddrPort{at("0.0.0.0:53")}, users: []uint32{33, 70009}}
 	s := &spec.Service{Port: 8080, OpenPorts: spec.PortList{"25", "465"}}
 	plan := planWall(s, &spec.Callers{Users: []uint32{70002}}, seen, 999)
-	const want = "8080 [69] [9000] [53] [0.0.0.0:8080 0.0.0.0:9000 127.0.0.1:6379 127.0.0.1:9001 172.18.0.2:0] [0 33 999 70002]"
-	if got := fmt.Sprint(plan.Port, plan.Translated, plan.TCP, plan.UDP, plan.Guarded, plan.Callers); got != want {
+	const want = "8080 [{[::]:69 true}] [{0.0.0.0:9000 false} {0.0.0.0:53 true}] [0.0.0.0:8080 0.0.0.0:9000 127.0.0.1:6379 127.0.0.1:9001 172.18.0.2:0] [0 33 999 70002]"
+	if got := fmt.Sprint(plan.Port, plan.Translated, plan.Closed, plan.Guarded, plan.Callers); got != want {
 		t.Errorf("the wall is %s", got)
 	}
 	s.SetOwnUser(70001)
