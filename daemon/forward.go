@@ -9,6 +9,8 @@ import (
 	"path"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/forward"
 )
@@ -23,6 +25,13 @@ func (n builder) newForwarder() *forward.Forwarder {
 		Owner: func(ctx context.Context, dir string) (owner honeyant.NodeID, err error) {
 			err = n.commands.AskLeader(ctx, "service.owner", dir, &owner)
 			return owner, err
+		},
+		Names: func(ctx context.Context) (map[uint32]string, error) {
+			known, err := spec.LoadNeighbours(ctx, registry.Client{Call: n.commands.AskLeader}.List)
+			if err != nil {
+				return nil, err
+			}
+			return known.UserNames(), nil
 		},
 		Routes: func(ctx context.Context) (routes []forward.Listing, err error) {
 			err = n.commands.AskLeader(ctx, "service.routes", nil, &routes)

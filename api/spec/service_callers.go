@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"path"
 	"regexp"
@@ -190,6 +191,22 @@ func (n *Neighbours) find(name string) (c Callers) {
 		}
 	}
 	return c
+}
+
+// UserNames says, for a message, whom each own user belongs to.
+func (n *Neighbours) UserNames() map[uint32]string {
+	all := map[uint32]string{}
+	for _, s := range n.Sites {
+		all[s.UID] = "the site " + s.Name
+	}
+	for _, s := range n.Services {
+		all[s.UID] = "the service in " + s.Path
+	}
+	for _, app := range n.Apps {
+		all[app.UID] = "the application " + app.Name
+	}
+	maps.DeleteFunc(all, func(id uint32, _ string) bool { return !IsOwnUser(id) })
+	return all
 }
 
 // AwaitsConversion reports whether the service may be from before callers could be named.

@@ -28,6 +28,8 @@ const (
 	endpointsFresh = 500 * time.Millisecond
 	// listedDeadline is how long a container that has just started may take to appear in that list.
 	listedDeadline = 5 * time.Second
+	// namesFresh is how long the leader's names of own users are used again.
+	namesFresh = 10 * time.Second
 	// explainDeadline bounds the exchange with a refused caller.
 	explainDeadline = time.Second
 	// mostExplained bounds those exchanges. Further callers only get a reset.
@@ -60,6 +62,28 @@ func (e *endpoints) get(ctx context.Context, ask func(context.Context) ([]compos
 	return e.all, e.err
 }
 
+// userNames spares the leader a question for each refusal. Safe for concurrent use.
+type userNames struct {
+	mu    sync.Mutex
+	asked time.Time
+	all   map[uint32]string
+}
+
+func (n *userNames) of(ctx context.Context, id uint32, ask func(context.Context) (map[uint32]string, error)) string {
+	if !spec.IsOwnUser(id) {
+		return ""
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if time.Since(n.asked) >= namesFresh {
+		ctx, cancel := context.WithTimeout(ctx, explainDeadline)
+		defer cancel()
+		n.all, _ = ask(ctx) // then the refusal has the ID
+		n.asked = time.Now()
+	}
+	return n.all[id]
+}
+
 // check returns why a connection is refused, or nil.
 func (l *listener) check(conn Conn) error {
 	allowed := l.callers.Load()
@@ -79,6 +103,9 @@ func (l *listener) check(conn Conn) error {
 	isCaller := func(e compose.Endpoint) bool { return l.admits(e, allowed) && slices.Contains(e.Users(), who.User) }
 	if !spec.IsOwnUser(who.User) && slices.ContainsFunc(all, isCaller) {
 		return nil
+	}
+	if name := l.f.names.of(l.ctx, who.User, l.f.o.Names); name != "" {
+		return errors.New(name)
 	}
 	return fmt.Errorf("the user %d", who.User)
 }

@@ -33,7 +33,8 @@ func TestAServiceAddressAdmitsOnlyItsCallers(t *testing.T) {
 		}
 		for _, machine := range []int{1, 2} {
 			for name, who := range map[string]forward.Caller{
-				"the user 70002": {User: 70002}, "the container shop2-web-1": container("172.19.0.2"),
+				"refused the application blog,": {User: 70003},
+				"the user 70002":                {User: 70002}, "the container shop2-web-1": container("172.19.0.2"),
 				"the container alone": container("172.17.0.2"), "an unknown container": container("172.18.0.9"),
 			} {
 				conn := connect(machine, who)

@@ -47,6 +47,8 @@ type Options struct {
 	// Endpoints is compose.AllEndpoints. Locate turns a path on a mount into one in the volume.
 	Endpoints func(context.Context) ([]compose.Endpoint, error)
 	Locate    func(local string) (string, error)
+	// Names returns spec.Neighbours.UserNames.
+	Names func(context.Context) (map[uint32]string, error)
 }
 
 // Forwarder is one daemon's end of all forwarded connections. Safe for concurrent use.
@@ -62,6 +64,7 @@ type Forwarder struct {
 
 	explaining slots // refused connections
 	endpoints  endpoints
+	names      userNames
 
 	mu        sync.Mutex // guards all below
 	listeners map[Route]*listener

@@ -78,7 +78,10 @@ func withColonyOf(t *testing.T, places int, test func(c *colony)) {
 				Unreached: m.report.SetUnreached,
 				Endpoints: func(context.Context) ([]compose.Endpoint, error) { return containers, nil },
 				Locate:    func(local string) (string, error) { return filepath.Rel("/mnt", local) },
-				Routes:    func(context.Context) ([]forward.Listing, error) { c.asked.Add(1); return *c.routes.Load(), nil },
+				Names: func(context.Context) (map[uint32]string, error) {
+					return map[uint32]string{70003: "the application blog"}, nil
+				},
+				Routes: func(context.Context) ([]forward.Listing, error) { c.asked.Add(1); return *c.routes.Load(), nil },
 				Owner: func(context.Context, string) (honeyant.NodeID, error) {
 					c.asked.Add(1)
 					return honeyant.NodeID(c.owner.Load()), nil
