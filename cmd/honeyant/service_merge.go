@@ -41,6 +41,9 @@ func (a *serviceAddition) merge(ctx context.Context, dir string, named spec.Name
 			s.Mount = old.Mount
 		}
 	}
+	if err := a.checkLogins(ctx, at.path, old); err != nil {
+		return err
+	}
 	a.dropsUser = named.Has("user") && s.User == ""
 	switch {
 	case s.Recipe == "" && len(s.Command) == 0:

@@ -9,8 +9,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/deploy"
@@ -59,6 +61,39 @@ func (a *serviceAddition) checkAccess(ctx context.Context, named spec.Named) err
 		printWarning(text)
 	}
 	return err
+}
+
+// checkLogins refuses a new bare --open-port behind a site that has a login.
+func (a *serviceAddition) checkLogins(ctx context.Context, dir string, old spec.Service) error {
+	if !a.def.Opening().All || old.Opening().All {
+		return nil
+	}
+	sites, err := registry.ListJSON[spec.Site](ctx, a.registry(), registry.Sites)
+	if slices.ContainsFunc(sites, func(s spec.Site) bool { return len(s.Login) > 0 && strings.HasPrefix(s.Follow, dir+":") }) {
+		return command.Usage(deploy.ErrLoginSkipped)
+	}
+	return err
+}
+
+// checkNewLogins refuses a new login before a service that has a bare --open-port.
+func (b siteBook) checkNewLogins(ctx context.Context, sites []spec.Site, earlier []storedSite) error {
+	for _, typed := range sites {
+		s, _ := b.stored(typed) // the change reports that
+		hadIt := func(old storedSite) bool { return old.Follow == s.Follow && len(old.Login) > 0 }
+		if s.Follow == "" || len(s.Login) == 0 || slices.ContainsFunc(earlier, hadIt) {
+			continue
+		}
+		services, err := registry.ListJSON[spec.Service](ctx, b.registry(), registry.Services)
+		if err != nil {
+			return err
+		}
+		for _, one := range services {
+			if one.Opening().All && strings.HasPrefix(s.Follow, one.Path+":") {
+				return command.Usagef("first change the service in %s: %w", b.mount()+one.Path, deploy.ErrLoginSkipped)
+			}
+		}
+	}
+	return nil
 }
 
 // showAccess follows the service's address.

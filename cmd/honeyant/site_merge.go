@@ -55,7 +55,7 @@ func (b siteBook) merge(ctx context.Context, flags *siteFlags, typed []spec.Site
 			printWarning(s.Name + ": " + text)
 		}
 	}
-	return sites, nil
+	return sites, b.checkNewLogins(ctx, sites, stored)
 }
 
 // usersOfSites returns the doors that the sites have between them, without any names.

@@ -36,6 +36,12 @@ func (a *Application) findPort(ctx context.Context, next *spec.ReleaseRecord, r 
 		return err
 	}
 	a.Ports = surveyProject(project, published, s.Opening())
+	if len(s.Sites) > 0 {
+		a.Ports = a.Ports.withSite(s.Port)
+	}
+	if len(r.OpenPorts) > 0 && len(a.Ports.idle) > 0 && !s.InPlace { // in place, a file of the colony may add ports
+		return refusal("%s", a.Ports.ClosedLine())
+	}
 	v := a.variables(s, r.Database)
 	v.tellOfFixed(project)
 	v.tellOfUnused(project.Unused(r.Compose, a.projectDotEnv(s)))

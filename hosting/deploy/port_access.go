@@ -7,6 +7,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -22,6 +23,10 @@ import (
 // The colony's choices, and their service addresses, lie apart from the usual servers' ports and
 // from those of outgoing connections.
 const firstFreePort, freePorts = 10300, 700
+
+// ErrLoginSkipped refuses a login beside a bare --open-port.
+var ErrLoginSkipped = errors.New("a bare --open-port opens every port, also the one behind the site, so others could skip its login. " +
+	"Name the ports that anybody may reach, as in --open-port=25,465, or give --open-port=false")
 
 // ports decides on the port of an application's next release.
 type ports struct{ app *Application }
@@ -39,6 +44,9 @@ func (p ports) choose(ctx context.Context, s *spec.AppSpec, r *source.Request) (
 		return refusal("--open-port and --allow-from are for a command or a Compose project")
 	}
 	if err := cmp.Or(p.chooseOpening(s, r), p.chooseCallers(ctx, s, r)); err != nil {
+		return err
+	}
+	if err := p.checkLogin(s); err != nil {
 		return err
 	}
 	a.Ports = PortSurvey{}
@@ -68,6 +76,20 @@ func (p ports) chooseOpening(s *spec.AppSpec, r *source.Request) error {
 		return a.needLevel(feature.ClosedPorts, "--open-port")
 	case s.Opening().Flag() != "":
 		s.PortAccess, s.OpenPorts = spec.PortClosed, nil
+	}
+	return nil
+}
+
+// checkLogin refuses a login beside a bare --open-port, unless the application has both already.
+func (p ports) checkLogin(s *spec.AppSpec) error {
+	a := p.app
+	isSkipped := func(s *spec.AppSpec) bool { return s.Opening().All && len(s.Options.Login) > 0 }
+	switch {
+	case !isSkipped(s):
+	case a.Level < feature.NamedPorts || a.Current != nil && isSkipped(&a.Current.Spec): // below that level no port can be named
+		a.notice("With --open-port, others can skip the login. To end that, deploy with --open-port=false.")
+	default:
+		return refusal("%w", ErrLoginSkipped)
 	}
 	return nil
 }

@@ -79,6 +79,43 @@ func TestTheUpgradesCallersStayUntilALoginComes(t *testing.T) {
 	})
 }
 
+func TestOnlyANamedPortLeadsPastALogin(t *testing.T) {
+	play(t, func(r *rig) {
+		login := source.Request{Options: spec.SiteOptions{Login: []string{"anna"}}, Named: spec.Named{"login"}}
+		bare := source.Request{OpenPort: new(true)}
+		r.Level = feature.NamedPorts
+		r.deploy("api=1", served)
+		r.deploy("api=2", bare)
+		r.refuses("api=2", login, "skip its login")
+		r.Level = feature.NamedPorts - 1
+		r.deploy("api=2", login)
+		r.Level = feature.NamedPorts
+		r.deploy("api=3", bare)
+		r.hasFlags("--open-port")
+		r.deploy("api=3", source.Request{OpenPort: new(true), OpenPorts: spec.PortList{"25"}})
+		r.refuses("api=3", bare, "skip its login")
+		_, err := r.rollback(Way{})
+		r.ok(err)
+		r.hasFlags("--open-port=25")
+	})
+}
+
+func TestAMistypedPortIsRefused(t *testing.T) {
+	a := &Application{Colony: &Colony{Call: registrytest.New().Call}, App: spec.App{Name: "shop"}}
+	project := map[string][]byte{"compose.yaml": []byte(`services: {mail: {ports: ["2525:25", "8080:8080", "7000-7002:7000-7002"]}}`)}
+	for port, refused := range map[string]bool{"2552": true, "25": true, "7001": true, "2525": false, "8080": false, "6000-7002": false} {
+		named := spec.PortList{port}
+		next := &spec.ReleaseRecord{Spec: spec.AppSpec{Kind: spec.ComposeApp, Sites: php.Sites, OpenPorts: named}}
+		err := a.findPort(t.Context(), next, &source.Request{Manifest: &manifest.Manifest{}, Compose: project, OpenPorts: named})
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "2525 and 7000-7002. To open one: --open-port=PORT") {
+			t.Errorf("%s: %v", port, err)
+		}
+		if err := a.findPort(t.Context(), next, &source.Request{Manifest: &manifest.Manifest{}, Compose: project}); err != nil {
+			t.Errorf("a remembered %s: %v", port, err)
+		}
+	}
+}
+
 func TestOneLineNamesTheClosedPorts(t *testing.T) {
 	project, err := source.ParseCompose([]byte(`services: {mail: {ports: ["25:25", "465:465", "53:53/udp", "5432", "127.0.0.1:1:1", "7000-7002:7000-7002"]}}`), nil)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
@@ -24,12 +25,16 @@ type PortSurvey struct {
 	Unknown bool
 
 	opening spec.Opening
+	idle    spec.PortList // the named ports that open nothing
 }
 
 func surveyProject(project *source.ComposeProject, ports []source.ComposePort, open spec.Opening) PortSurvey {
 	var opened, closed []spec.PortRange
+	unknown := project.Partial || project.UsesHostNetwork()
+	isSure := !unknown
 	for _, p := range ports {
 		r, known := p.Outside()
+		isSure = isSure && known
 		switch {
 		case !known || p.IsLocal():
 		case p.IsNamedIn(open):
@@ -38,7 +43,19 @@ func surveyProject(project *source.ComposeProject, ports []source.ComposePort, o
 			closed = append(closed, r)
 		}
 	}
-	return PortSurvey{spec.JoinPorts(opened), spec.JoinPorts(closed), project.Partial || project.UsesHostNetwork(), open}
+	v := PortSurvey{Open: spec.JoinPorts(opened), Closed: spec.JoinPorts(closed), Unknown: unknown, opening: open}
+	for _, named := range open.Ports.Ranges() {
+		if isSure && !slices.ContainsFunc(opened, spec.Opening{Ports: spec.PortList{named.String()}}.Covers) {
+			v.idle = append(v.idle, named.String())
+		}
+	}
+	return v
+}
+
+// withSite lets a person name the port of the project's site too.
+func (v PortSurvey) withSite(port int) PortSurvey {
+	v.idle = slices.DeleteFunc(v.idle, func(named string) bool { return spec.Opening{Ports: spec.PortList{named}}.Has(port) })
+	return v
 }
 
 // withPort adds the port of a service that has no site.
@@ -64,7 +81,7 @@ func ServicePorts(dir string, s *spec.Service) PortSurvey {
 	if v.Unknown {
 		return v.withPort(s.Port, s.Opening())
 	}
-	return v
+	return v.withSite(s.Port)
 }
 
 // AppPorts surveys the live release of an application, by the files in its directory.
@@ -88,15 +105,21 @@ func (c *Colony) AppPorts(ctx context.Context, s *spec.Service) (PortSurvey, err
 	return v, nil
 }
 
-// ClosedLine says which ports stay closed, and how to open them. It is "" if none does.
+// ClosedLine says which named ports open nothing, which ports stay closed, and how to open them. It
+// is "" if there are none.
 func (v PortSurvey) ClosedLine() string {
 	open, closed := v.opening, slices.Clone(v.Closed)
 	if v.Unknown && !open.All {
 		closed = append(closed, "any other port of its containers")
 	}
-	if len(closed) == 0 {
-		return ""
+	var sentences []string
+	if len(v.idle) > 0 {
+		sentences = append(sentences, fmt.Sprintf("--open-port names %s, which the Compose file does not publish to other machines.", spec.Listed(v.idle)))
 	}
-	named := append(slices.Clone(open.Ports), "PORT") // a ready list would invite opening the database too
-	return fmt.Sprintf("Closed to other machines: %s. To open one: --open-port=%s", spec.Listed(closed), named)
+	if len(closed) > 0 {
+		named := slices.DeleteFunc(slices.Clone(open.Ports), func(port string) bool { return slices.Contains(v.idle, port) })
+		named = append(named, "PORT") // a ready list would invite opening the database too
+		sentences = append(sentences, fmt.Sprintf("Closed to other machines: %s. To open one: --open-port=%s", spec.Listed(closed), named))
+	}
+	return strings.Join(sentences, " ")
 }
