@@ -16,15 +16,15 @@ import (
 // listed form the top layer.
 var layers = map[string][][]string{
 	".": {
-		{"options flags background counters removed recent_names synclog_lost"},
+		{"options flags background counters removed recent_names synclog_lost", "dirty_runs", "readahead"},
 		{"call"},
 		{"inode inode_attr inode_open changes expect queue lane stalled closed_load mapped synclog_file"},
 		{"policies lazy_names credit claim admission quota quota_usage"},
 		{"loader neighbours reader", "place upload flusher closed_files packer commit conflict closed_order closed_pace writeback flush waiting charged buffer append close sync_since synclog synclog_keeper synclog_rollback"},
 		{"names", "lock lock_order lock_pace lock_pages lock_wait wal_index"},
 	},
-	"localstate": {
-		{"options ops inodes put"},
+	"metacache": {
+		{"options ops inodes put", "refusals"},
 		{"invalidate", "hitrate cached"},
 		{"runs", "batch", "usage pace", "removals", "record journal order pass ledger request"},
 		{"held opening"},
