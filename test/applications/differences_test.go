@@ -21,6 +21,11 @@ var commonDifferences = []difference{
 	{`^GET .*[^/]$`, factStatus, `301`, `308`, "the gateway adds a directory's slash with 308"},
 }
 
+// hidden takes the endings of those of an application's files that Apache serves, but no page needs.
+func hidden(endings string) difference {
+	return difference{`^GET .*(` + endings + `)$`, factStatus, `200`, `404`, "the gateway serves only what sites are made of"}
+}
+
 func (d difference) covers(r request, fact, apache, colony string) bool {
 	whole := func(pattern string) *regexp.Regexp { return regexp.MustCompile("^(?:" + pattern + ")$") }
 	if !whole(d.fact).MatchString(fact) || !regexp.MustCompile(d.request).MatchString(r.String()) {

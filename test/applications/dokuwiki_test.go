@@ -18,6 +18,7 @@ find . -type d -path '*/lang/*' ! -name en -prune -exec rm -r {} +` + allowUploa
 	life:  dokuWikiLife,
 	differences: []difference{
 		{`^GET /missing$`, factStatus, `404`, `302`, "a missing path goes to index.php, without a rule that says so"},
+		hidden(`\.(ini|less|sql|sqlite3|xcf)|/versions`),
 	},
 }
 

@@ -22,6 +22,7 @@ echo '<?php echo "it ran";' >images/planted.php` + allowUploads,
 	life:  mediaWikiLife,
 	differences: []difference{
 		{`planted\.php`, factStatus, `200`, `403`, "the gateway follows php_flag engine off, and Apache only with mod_php"},
+		hidden(`\.(less|md|mustache|peg|regexp|xcf|yaml)|/(COPYING|LICENSE|README)|/(codex-icons|composer|phpCharToUpper)\.json`),
 	},
 }
 

@@ -18,7 +18,8 @@ find . -path '*/localization/*' -name '??_??*' ! -name 'en_US*' -prune -exec rm 
 		w.startDovecot()
 		servePHP(w, apache, colony)
 	},
-	life: roundcubeLife,
+	life:        roundcubeLife,
+	differences: []difference{hidden(`\.(diff|less)`)},
 }
 
 var letter = file{name: "letter.eml", content: []byte("From: anna@example.org\nSubject: Harvest\n\nThe nectar is in the cellar.\n")}
