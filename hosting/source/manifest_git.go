@@ -1,7 +1,7 @@
 // What git ignores is in one person's directory, and missing from the next clone. That may be a
 // build, or a site's uploads.
 //
-// Invariant: this file only tells what git ignores. Without git's help, it errs towards ignored.
+// Invariant: this file only tells what git lacks. Without git's help, it errs towards ignored.
 
 package source
 
@@ -71,6 +71,7 @@ func ReadGit(ctx context.Context, dir string, m *manifest.Manifest) Git {
 	}
 	g.addTracked(ctx, dir, m, nested)
 	g.Commit = askGit(ctx, dir, "log", "-1", "--no-show-signature", "--format=%h by %an")
+	g.addSecrets(ctx, dir, m)
 	if origin := remoteURL.FindStringSubmatch(askGit(ctx, dir, "config", "--get", "remote.origin.url")); origin != nil {
 		g.Origin = fmt.Sprintf("%x", sha256.Sum256([]byte(path.Join(origin[1], origin[2], g.Dir))))
 	}

@@ -1,0 +1,52 @@
+package source
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestUntrackedSecretsCountAsIgnored(t *testing.T) {
+	dir := t.TempDir()
+	run := func(script string) {
+		c := exec.Command("sh", "-ec", script)
+		c.Dir = dir
+		if out, err := c.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	expect := func(want string) {
+		t.Helper()
+		m, _, err := Scan(t.Context(), dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(ReadGit(t.Context(), dir, m).Ignored(m.Entries).Sorted(), " "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	run("mkdir db vendor; touch .env.production .env.example .env.ci 'a[1].env' id_rsa id_rsa.pub dump.sql db/001.sql vendor/ca.pem")
+	expect(".env.ci .env.production id_rsa")
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("the rest needs git")
+	}
+	run("git init -q; git add .env.ci; git -c user.name=a -c user.email=a@test commit -qm first")
+	expect(".env.production a[1].env dump.sql id_rsa")
+}
+
+func TestAnAbsoluteLinkIntoTheProjectBecomesRelative(t *testing.T) {
+	dir := t.TempDir()
+	err := errors.Join(os.Mkdir(dir+"/public", 0o755), os.Symlink(dir+"/storage/app", dir+"/public/storage"), os.Symlink(dir+"-other/a", dir+"/out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, _, err := Scan(t.Context(), dir)
+	for name, want := range map[string]string{"public/storage": filepath.Join("..", "storage", "app"), "out": dir + "-other/a"} {
+		if e, _ := m.Find(name); e.Target != want || err != nil {
+			t.Errorf("%s leads to %q, want %q: %v", name, e.Target, want, err)
+		}
+	}
+}
