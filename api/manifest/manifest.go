@@ -59,6 +59,13 @@ type Manifest struct {
 	Ignored []string `json:"ignored,omitempty"`
 	// Inherited has the topmost paths from an earlier release that the directory lacked.
 	Inherited []string `json:"inherited,omitempty"`
+
+	// IgnoredFrom stands for the directory from which the ignored files came.
+	IgnoredFrom string `json:"ignored_from,omitempty"`
+	// Excluded has the patterns of the directory's IgnoreFile, which a rollback obeys.
+	Excluded []string `json:"excluded,omitempty"`
+	// Revises is the sum of the manifest of which this is a changed copy. It counts as a Base.
+	Revises string `json:"revises,omitempty"`
 }
 
 // Check refuses a manifest that Scan cannot have made.

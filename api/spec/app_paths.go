@@ -88,7 +88,8 @@ func (r PathRoles) With(data, code []string) (PathRoles, error) {
 	r.Data, r.Code = PathsOf(r.Data).Sorted(), PathsOf(r.Code).Sorted()
 	for _, name := range r.Code {
 		if above := PathsOf(r.Data).Above(name); above != "" {
-			return r, fmt.Errorf("--code %s: all of %s is data. Name only the parts that are, after --code %[2]s", name, above)
+			return r, fmt.Errorf("--code %s: all of %s is data, which no deploy deletes. To delete a file there, use rm in the application's directory. "+
+				"To make only some parts data, add --code %[2]s, and --data for each part", name, above)
 		}
 	}
 	return r, nil

@@ -44,7 +44,8 @@ func (d *deployFlags) askOfIgnored(unnamed source.Unnamed) error {
 	for line := range strings.Lines(unnamed.List()) {
 		command.Printf(os.Stderr, "%s\n", strings.TrimSuffix(line, "\n"))
 	}
-	command.PrintText(os.Stderr, "", "The colony remembers your answers. For uploads, stop here and add --data PATH.")
+	command.PrintText(os.Stderr, "", "The application can read what you send, and visitors may get it if it is a page, a picture or a document. "+
+		"The colony remembers your answers. For uploads, stop here and add --data PATH.")
 	for _, p := range unnamed {
 		fmt.Fprintf(os.Stderr, "Send %s? [y/n] ", command.Clean(p.Pattern))
 		line, _ := command.ReadLine(os.Stdin) // the end of the input is no answer

@@ -35,6 +35,8 @@ type choices struct {
 	dotEnvLink string            // the target of the link that stands for it; "" for a plain file
 	dotEnvs    map[string][]byte // the texts in the registry
 
+	ignoredFrom string // see manifest.Manifest
+
 	left     spec.Paths     // stay behind without being excluded
 	settings []string       // the local settings among those, and the file of --env-file
 	unnamed  source.Unnamed // are offered, but refuse the deploy

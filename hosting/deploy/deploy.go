@@ -111,6 +111,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	if err := (sealer{a}).loadDotEnvs(ctx, r); err != nil {
 		return nil, err
 	}
+	if err := (picker{a}).guardIgnored(&appSpec, r); err != nil {
+		return nil, err
+	}
 	if err := chooseMigration(a, &appSpec, &offered); err != nil {
 		return nil, err
 	}

@@ -80,6 +80,8 @@ func SealDotEnv(ctx context.Context, a *Application) (failure string, _ error) {
 	switch {
 	case err != nil || !found.HadDotEnv && !found.HasClearDotEnv:
 		return "", err
+	case !found.HasClearDotEnv && a.IsLive() && a.App.Worked != a.Current.Number:
+		return "", nil // the trial may still return to the clear file; the next release prunes it
 	case !found.HasClearDotEnv || !a.IsLive():
 		return "", a.prune(ctx, a.Current)
 	}

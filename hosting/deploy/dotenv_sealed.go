@@ -8,12 +8,12 @@ package deploy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"maps"
 	"path"
 	"slices"
-	"sync"
 
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
@@ -102,7 +102,7 @@ func readStored(store release.Store, sum string) []byte {
 func isClearDotEnv(e manifest.Entry) bool { return e.Path == source.EnvFile && e.Size > 0 }
 
 // reviseFiles rewrites a release that has an earlier one's files, so that it brings no .env in
-// clear. Nor does a rollback bring a laptop's .env.local back.
+// clear. Nor does a rollback bring back what has been left out since.
 func (a sealer) reviseFiles(ctx context.Context, next *spec.ReleaseRecord) error {
 	if a.Level < feature.SealedDotEnv || !next.Spec.DotEnv && !a.goesBack {
 		return nil
@@ -120,33 +120,41 @@ func (a sealer) rewriteFiles(ctx context.Context, next *spec.ReleaseRecord) erro
 	if err != nil { // the trial tells of that, if it needs the store
 		return nil
 	}
-	before := slices.Clone(m.Entries)
+	before, excluded := slices.Clone(m.Entries), m.Excluded
 	if a.goesBack {
-		a.dropLocalSettings(m)
+		picker(a).dropExcluded(m, cmp.Or(a.currentManifest(tree), &manifest.Manifest{}), next)
+	}
+	if err := a.checkSealed(ctx, m); err != nil {
+		return err
 	}
 	if i := slices.IndexFunc(m.Entries, isClearDotEnv); i >= 0 {
 		m.Entries[i], err = a.seal(ctx, tree.Store, m.Entries[i])
 	}
-	if err != nil || slices.Equal(before, m.Entries) {
+	if err != nil || slices.Equal(before, m.Entries) && slices.Equal(excluded, m.Excluded) {
 		return err
 	}
 	releases, err := a.Releases(ctx)
 	if err != nil {
 		return err
 	}
+	m.Revises = next.Files
 	text, sum := m.Encode()
 	stored := storedFiles(tree.Store, releases, func(name string) bool { return name == sum })
 	next.Files = sum
 	return release.Durably(tree.Store.Root, func() error { return putText(tree.Store, text, stored) })
 }
 
-// dropLocalSettings leaves a Compose override, from which the release may have its port.
-func (a sealer) dropLocalSettings(m *manifest.Manifest) {
-	ignored, live := spec.PathsOf(m.Ignored), sync.OnceValue(func() spec.Paths { return livePaths(a.Application) })
-	m.Entries = slices.DeleteFunc(m.Entries, func(e manifest.Entry) bool {
-		isLocal := !e.IsDir() && ignored.Covers(e.Path) && source.IsLocalSetting(e.Path)
-		return isLocal && !source.IsOverride(path.Base(e.Path)) && !isForProduction(e.Path) && !live()[e.Path]
-	})
+// checkSealed refuses a link whose text has been pruned, as that of an old snapshot may be.
+func (a sealer) checkSealed(ctx context.Context, m *manifest.Manifest) error {
+	e, _ := m.Find(source.EnvFile)
+	if !spec.IsDotEnvTarget(e.Target) || !a.sealsDotEnv() {
+		return nil
+	}
+	texts, err := spec.LoadDotEnvs(ctx, a.registry(), a.App.Name)
+	if err == nil && texts[path.Base(e.Target)] == nil {
+		return refusal("the colony does not have the .env of that release; deploy again with that file")
+	}
+	return err
 }
 
 // seal returns the link for a clear entry.

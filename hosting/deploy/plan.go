@@ -56,6 +56,12 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := (picker{a}).checkRemoved(v.Removed, r); err != nil {
+		return nil, nil, err
+	}
+	if a.Level >= feature.ManifestOrigins {
+		m.IgnoredFrom, m.Excluded = a.ignoredFrom, checkout(r).Excluded
+	}
 	if page := path.Join(next.Spec.Public, "index.php"); next.Spec.Kind == spec.PHPApp && losesFrontPage(m, v, page) {
 		err = loss.Loss{What: r.Source + " has no " + page + ", so the site would lose its front page.", Named: g.code.Covers(page),
 			Advice: "Check the directory. To remove that file, add --code " + page}.Check()
@@ -77,6 +83,9 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 	a.Summary = a.summary(g, m, v, replacing)
 	for _, line := range a.Summary.Lines(r.DryRun) {
 		a.Say(line)
+	}
+	if tree != nil {
+		picker{a}.tellOfExcludedData(tree, r)
 	}
 	if replacing {
 		replaced = v.Conflicts

@@ -37,6 +37,8 @@ func readProcfile(a *Application, before *spec.AppSpec, r *source.Request) error
 	}
 	p, err := source.ParseProcfile(checkout(r).Procfile)
 	switch {
+	case !present && a.excluded.Match(source.Procfile, false):
+		return refusal("--exclude or .honeyantignore leaves the Procfile out; add --include Procfile, or give the command after --")
 	case !present && r.UseProcfile:
 		return refusal("%s has no Procfile; write one, or give the command after --", r.Source)
 	case !present:

@@ -101,7 +101,7 @@ func (s *Summary) Lines(whole bool) (lines []string) {
 	say("Removes  %s", spelled(s.Removed))
 	say("Keeps    %s: the application's data", s.Data)
 	say("Keeps    %s: written by the application", spelled(s.Written))
-	say("Keeps    %s: deployed earlier, and now missing or left out. --code PATH removes such a path.", spelled(s.Inherited))
+	say("Keeps    %s: deployed earlier, and now missing or left out. To delete such a path, add --code PATH.", spelled(s.Inherited))
 	say("Skips    %s: local settings. --include PATH sends such a file.", s.Settings)
 	if whole {
 		say("Skips    %s: caches, logs and other litter that git ignores", s.Litter)

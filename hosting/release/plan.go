@@ -72,7 +72,7 @@ func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*pla
 	}
 	for name, m := range known.releases {
 		p.learn(m)
-		if m.Base != sum {
+		if m.Base == "" || m.Base != sum && m.Base != target.Revises {
 			continue
 		}
 		if err := p.bringBack(t.Store, name); err != nil {

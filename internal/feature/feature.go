@@ -161,6 +161,8 @@ const (
 
 	SealedDotEnv = 9 // the registry has the text of a deployed .env, and the release a link
 
+	ManifestOrigins = 9 // a manifest has the source of its ignored files, and its exclusions
+
 	MigrationReports = 9 // the colony stores what has become of a migration and its data
 
 	ExposedLinks = 9 // a link may collect files in a folder that a site publishes
