@@ -33,7 +33,7 @@ func describeOwnUser(ctx context.Context, c Colony, w *controller.Wall, all []co
 	}
 	text = fmt.Sprintf("%s and all files in it go to a new user of %s. Other users and their cron jobs lose them.", c.Mount+w.Path, spec.Listed(siteNames(w)))
 	if slices.ContainsFunc(all, func(other controller.Wall) bool { return other.Path != w.Path && other.SharesUser() }) {
-		// A pasted chown would take a second site down, so site add names it only where it may follow.
+		// A pasted chown would take a second site down, so only site add names it.
 		text += fmt.Sprintf(" Only one site can go back to %s; `honeyant site add %s --replace --user %[1]s` says how.", user, spec.ShellWord(w.Sites[0].Name))
 		return text + Leftovers(ctx, c.Mount, all), ""
 	}
