@@ -12,7 +12,7 @@ import (
 const (
 	// recordedSize is the sum of the program's loaded segments on amd64. Record it anew when it has
 	// grown for a good reason.
-	recordedSize = 57_133 << 10
+	recordedSize = 59_692 << 10
 	// sizeJump is more than ordinary work adds, and far less than one use of a template.
 	sizeJump = 2 << 20
 )
