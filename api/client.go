@@ -89,7 +89,7 @@ const pingDeadline = 5 * time.Second
 func (c *Client) Ping(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pingDeadline)
 	defer cancel()
-	if err := c.Call(ctx, "ping", nil, nil); Unreachable(err) {
+	if err := PingMethod.Query(ctx, c.Call, nil); Unreachable(err) {
 		return err
 	}
 	return nil // an older one does not know the method

@@ -49,6 +49,7 @@ const (
 	NodeDrainedMethod      endpoint.Method[Target, DrainProgress]       = "node.drained"
 	NodeDrainedStartMethod endpoint.Method[Target, Job]                 = "node.drained.start"
 	NodeOutMethod          endpoint.Method[Target, endpoint.None]       = "node.out"
+	NodeRemoveMethod       endpoint.Method[RemoveRequest, RemoveReply]  = "node.remove"
 	NodeResignMethod       endpoint.Method[Target, endpoint.None]       = "node.resign"
 	NodeShowMethod         endpoint.Method[Target, ShowReply]           = "node.show"
 	NodeTryMethod          endpoint.Method[NodeChange, Warning]         = "node.try"

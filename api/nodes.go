@@ -53,3 +53,9 @@ type RemoveRequest struct {
 	Node  string `json:"node"`
 	Force bool   `json:"force,omitempty"`
 }
+
+// RemoveReply tells which ways into the colony a removal has closed, and which it cannot.
+type RemoveReply struct {
+	Revoked []string `json:"revoked_tokens"`
+	Replace []Step   `json:"replace"` // if the machine is in other hands
+}

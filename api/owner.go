@@ -38,7 +38,7 @@ type Ownership struct {
 // tree has no owner, this machine owns it (the epoch stays), the owner is silent, or with force.
 // Otherwise it fails at once with an error for which Owned is true. holder is a label for people.
 func (c *Client) TakeOwnership(ctx context.Context, path, holder string, force bool) (o Ownership, err error) {
-	err = c.Call(ctx, "owner.take", OwnerRequest{Path: parse.EscapePath(path), Holder: holder, Force: force}, &o)
+	err = OwnerTakeMethod.Call(ctx, c.Call, OwnerRequest{Path: parse.EscapePath(path), Holder: holder, Force: force}, &o)
 	return o, err
 }
 
@@ -50,18 +50,18 @@ func Owned(err error) bool { return errors.Is(err, honeyant.Conflict) }
 // are still open for writing give EIO from then on. epoch may be 0 for the present one. A second
 // release does nothing. If the tree was taken away, the error is Stale.
 func (c *Client) ReleaseOwnership(ctx context.Context, path string, epoch uint64) error {
-	return c.Call(ctx, "owner.release", OwnerRequest{Path: parse.EscapePath(path), Epoch: epoch}, nil)
+	return OwnerReleaseMethod.Call(ctx, c.Call, OwnerRequest{Path: parse.EscapePath(path), Epoch: epoch}, nil)
 }
 
 // Ownership asks the leader who owns the tree that a path lies in. That does not disturb the owner,
 // so it may be polled.
 func (c *Client) Ownership(ctx context.Context, path string) (o Ownership, err error) {
-	err = c.Call(ctx, "owner.get", OwnerRequest{Path: parse.EscapePath(path)}, &o)
+	err = OwnerGetMethod.Call(ctx, c.Call, OwnerRequest{Path: parse.EscapePath(path)}, &o)
 	return o, err
 }
 
 // Owners lists the trees that have or had an owner, by path.
 func (c *Client) Owners(ctx context.Context) (list []Ownership, err error) {
-	err = c.Call(ctx, "owner.ls", nil, &list)
+	err = OwnerLsMethod.Query(ctx, c.Call, &list)
 	return list, err
 }

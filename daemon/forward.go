@@ -23,7 +23,7 @@ func (n builder) newForwarder() *forward.Forwarder {
 		Most: int(n.cfg.MemoryBytes() / 2 / forward.Bytes), Problems: n.hosting.SetForwarding, Unreached: n.hosting.SetUnreached,
 		Endpoints: compose.AllEndpoints, Locate: n.mounts.Locate,
 		Owner: func(ctx context.Context, dir string) (owner honeyant.NodeID, err error) {
-			err = n.commands.AskLeader(ctx, "service.owner", dir, &owner)
+			err = spec.ServiceOwnerMethod.Call(ctx, n.commands.AskLeader, dir, &owner)
 			return owner, err
 		},
 		Names: func(ctx context.Context) (map[uint32]string, error) {
@@ -34,7 +34,7 @@ func (n builder) newForwarder() *forward.Forwarder {
 			return known.UserNames(), nil
 		},
 		Routes: func(ctx context.Context) (routes []forward.Listing, err error) {
-			err = n.commands.AskLeader(ctx, "service.routes", nil, &routes)
+			err = forward.ServiceRoutesMethod.Query(ctx, n.commands.AskLeader, &routes)
 			return routes, err
 		},
 	})

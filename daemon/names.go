@@ -2,12 +2,13 @@ package daemon
 
 import (
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
 )
 
 // Aliases from version 0.1.0 for the types of package commands.
 type (
-	AlertChange     = handlers.AlertChange
+	AlertChange     = alerts.SetRequest
 	BackupRequest   = handlers.BackupRequest
 	DrainProgress   = handlers.DrainProgress
 	DrainRequest    = handlers.DrainRequest

@@ -53,6 +53,6 @@ func (s *stock) stocked(ctx context.Context, since time.Time) bool {
 	ctx, cancel := context.WithTimeout(ctx, stockMost)
 	defer cancel()
 	var reply handlers.StockReply
-	err := s.ask(ctx, "stock", req, &reply)
+	err := handlers.StockMethod.Call(ctx, s.ask, req, &reply)
 	return err == nil && !reply.Pending || errors.Is(err, honeyant.Unsupported) // an older leader looks when it is time
 }

@@ -132,7 +132,7 @@ func TestEachActIsLoggedWithItsCaller(t *testing.T) {
 	s.want("anna", "POST", snapshotAct, `{"path":"photos/"}`, ownPage, 200, "monday",
 		loggedAct(take, "asked"), `snapshot.begin {"path":"/photos"}`, loggedAct(take, "done"))
 	s.want("anna", "POST", handOverAct, `{"path":"/db","epoch":3,"to":"web"}`, ownPage, 200, "{}",
-		loggedAct(move, "asked"), "service.list null", `service.handover {"epoch":3,"inode":7,"to":"web"}`, loggedAct(move, "done"))
+		loggedAct(move, "asked"), "service.list null", `service.handover {"inode":7,"epoch":3,"to":"web"}`, loggedAct(move, "done"))
 	s.want("anna", "POST", handOverAct, `{"path":"/db","epoch":2,"to":"web"}`, ownPage, 409, "has moved",
 		loggedAct(move, "asked"), "service.list null", loggedAct(move, "refused"))
 	for _, body := range []string{"", `{"path":1}`, `{"to":"x"}`, `{"path":"` + strings.Repeat("a", 70_000) + `"}`} {

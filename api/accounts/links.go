@@ -14,10 +14,8 @@ func (s Store) CheckLastingLinks(ctx context.Context) error {
 }
 
 func (s Store) needLevel(ctx context.Context, level uint32) error {
-	var state struct {
-		Level uint32 `json:"level"`
-	}
-	err := s.Registry.Call(ctx, "upgrade.state", struct{}{}, &state)
+	var state upgradeState
+	err := upgradeStateMethod.Call(ctx, s.Registry.Call, upgradeRequest{}, &state)
 	if err == nil && state.Level < level {
 		return refuse(honeyant.Unsupported, "this needs format level %d; upgrade all machines, then run: honeyant upgrade --finish", level)
 	}

@@ -50,7 +50,7 @@ func GiveQuota(folder *os.File, limits record.Amount) error {
 	daemon := api.NewClient(filepath.Dir(socket))
 	has, err := ownLimits(ctx, daemon, dir)
 	if err == nil && has == given {
-		err = daemon.Call(ctx, "quota.set", map[string]any{"path": parse.EscapePath(dir), "bytes": limits.Bytes, "files": limits.Files}, nil)
+		err = api.QuotaSetMethod.Call(ctx, daemon.Call, api.QuotaRequest{PathRequest: api.PathRequest{Path: parse.EscapePath(dir)}, Bytes: &limits.Bytes, Files: &limits.Files}, nil)
 	}
 	if err != nil {
 		return err
@@ -60,18 +60,16 @@ func GiveQuota(folder *os.File, limits record.Amount) error {
 
 // ownLimits does not compare paths, since the daemon may name them by another mount.
 func ownLimits(ctx context.Context, daemon *api.Client, dir string) (none record.Amount, _ error) {
-	var here, above []struct {
-		Bytes int64 `json:"limit_bytes"`
-		Files int64 `json:"limit_files"`
-	}
-	err := daemon.Call(ctx, "quota.ls", map[string]string{"path": parse.EscapePath(dir)}, &here)
+	var here, above []api.QuotaStatus
+	err := api.QuotaLsMethod.Call(ctx, daemon.Call, api.PathRequest{Path: parse.EscapePath(dir)}, &here)
 	if err == nil {
-		err = daemon.Call(ctx, "quota.ls", map[string]string{"path": parse.EscapePath(filepath.Dir(dir))}, &above)
+		err = api.QuotaLsMethod.Call(ctx, daemon.Call, api.PathRequest{Path: parse.EscapePath(filepath.Dir(dir))}, &above)
 	}
 	if err != nil || len(here) <= len(above) {
 		return none, err
 	}
-	return record.Amount(here[len(here)-1]), nil
+	own := here[len(here)-1]
+	return record.Amount{Bytes: own.LimitBytes, Files: own.LimitFiles}, nil
 }
 
 func readLimits(dir *os.File, name string) (limits record.Amount, _ error) {

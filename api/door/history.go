@@ -14,7 +14,7 @@ import (
 // History answers a query about a name below the directory. Its names are not escaped.
 func (t *Trash) History(ctx context.Context, q record.TrashQuery) (page record.TrashPage, err error) {
 	q.Dir, q.Name = parse.EscapePath(t.dir), parse.EscapePath(q.Name)
-	err = t.call(ctx, "trash.door.history", q, &page)
+	err = HistoryMethod.Call(ctx, t.call, q, &page)
 	for i := range page.Entries {
 		e := &page.Entries[i]
 		e.Name, e.Place = parse.UnescapePath(e.Name), parse.UnescapePath(e.Place)
@@ -24,6 +24,6 @@ func (t *Trash) History(ctx context.Context, q record.TrashQuery) (page record.T
 
 // Retention returns how long the trash would keep the file of that name; 0 if not at all.
 func (t *Trash) Retention(ctx context.Context, name string) (keep time.Duration, err error) {
-	err = t.call(ctx, "trash.door.retention", record.TrashQuery{Dir: parse.EscapePath(t.dir), Name: parse.EscapePath(name)}, &keep)
+	err = RetentionMethod.Call(ctx, t.call, record.TrashQuery{Dir: parse.EscapePath(t.dir), Name: parse.EscapePath(name)}, &keep)
 	return keep, err
 }

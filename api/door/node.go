@@ -24,7 +24,7 @@ func NewNode(dir string) Node {
 // MountPoints returns the configured mounts, those that are there first.
 func (n Node) MountPoints(ctx context.Context) ([]string, error) {
 	var mounts api.MountsStatus
-	err := n.Call(ctx, "mounts", nil, &mounts)
+	err := api.MountsMethod.Query(ctx, n.Call, &mounts)
 	for _, m := range mounts.Missing {
 		mounts.Mounted = append(mounts.Mounted, m.Path)
 	}

@@ -30,11 +30,11 @@ func ServiceAddress(dir, port, socket string) func(context.Context) (string, err
 		daemon := api.NewClient(filepath.Dir(socket))
 		number, _ := strconv.Atoi(port) // no service has the port 0
 		var address, host string
-		err := daemon.Call(ctx, "service.address", map[string]any{"path": dir, "port": number}, &address)
+		err := serviceAddressMethod.Call(ctx, daemon.Call, route{dir, number}, &address)
 		if address != "" || errors.Is(err, honeyant.Unavailable) { // an older daemon lacks the command
 			return address, err
 		}
-		err = daemon.Call(ctx, "service.host", map[string]string{"path": dir}, &host)
+		err = api.ServiceHostMethod.Call(ctx, daemon.Call, api.OwnerRequest{Path: dir}, &host)
 		if host == "" {
 			return "", err
 		}

@@ -2,7 +2,6 @@ package door
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -124,12 +123,9 @@ func (t *Trash) Latest(ctx context.Context, name string) (Entry, error) {
 }
 
 func (t *Trash) list(ctx context.Context, req Request) ([]Entry, bool, error) {
-	var r struct {
-		Entries []Entry
-		More    bool
-	}
+	var r listing
 	req.Dir = t.dir
-	err := t.call(ctx, "trash.door.ls", req, &r)
+	err := ListMethod.Call(ctx, t.call, req, &r)
 	return r.Entries, r.More, err
 }
 
@@ -137,37 +133,34 @@ func (t *Trash) list(ctx context.Context, req Request) ([]Entry, bool, error) {
 // *Incomplete.
 func (t *Trash) Restore(ctx context.Context, id, name string) error {
 	var missing Incomplete
-	for method, params := "trash.door.restore", any(Request{Dir: t.dir, ID: parseID(id), Name: name}); ; {
-		var r struct {
-			Next            json.RawMessage
-			Purged, Missing uint64
-			Report          struct{ Missing []struct{ Path string } }
-		}
-		if err := t.call(ctx, method, params, &r); err != nil {
-			return err
-		}
+	var r restored
+	err := RestoreMethod.Call(ctx, t.call, Request{Dir: t.dir, ID: parseID(id), Name: name}, &r)
+	for err == nil {
 		missing.Count += r.Purged + r.Missing
 		for _, one := range r.Report.Missing[:min(len(r.Report.Missing), maxNames-len(missing.Names))] {
 			missing.Names = append(missing.Names, filepath.Base(one.Path))
 		}
-		if method, params = "trash.undelete", r.Next; r.Next == nil {
+		rest := r.Next
+		if rest == nil {
 			break
 		}
+		r = restored{}
+		err = undeleteMethod.Call(ctx, t.call, rest, &r)
 	}
-	if missing.Count > 0 {
+	if err == nil && missing.Count > 0 {
 		return &missing
 	}
-	return nil
+	return err
 }
 
 // Purge deletes an entry for good.
 func (t *Trash) Purge(ctx context.Context, id string) error {
-	return t.call(ctx, "trash.door.purge", Request{Dir: t.dir, ID: parseID(id)}, nil)
+	return PurgeMethod.Call(ctx, t.call, Request{Dir: t.dir, ID: parseID(id)}, nil)
 }
 
 // Carry moves a part of the page's own trash in the directory into the colony's.
 func (t *Trash) Carry(ctx context.Context) (more bool, err error) {
-	err = t.call(ctx, "trash.door.carry", Request{Dir: t.dir}, &more)
+	err = CarryMethod.Call(ctx, t.call, Request{Dir: t.dir}, &more)
 	return more, err
 }
 

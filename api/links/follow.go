@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/accounts"
 )
 
@@ -79,7 +80,7 @@ func (s Store) follow(ctx context.Context, list []Link) error {
 		return nil
 	}
 	var paths [][]byte
-	if err := s.Registry.Call(ctx, "dir.paths", dirs, &paths); err != nil {
+	if err := api.DirPathsMethod.Call(ctx, s.Registry.Call, dirs, &paths); err != nil {
 		return err
 	}
 	if len(paths) != len(dirs) {

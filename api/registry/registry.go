@@ -103,7 +103,7 @@ type Client struct {
 
 // Get returns the entry of a key.
 func (c Client) Get(ctx context.Context, key string) (e Entry, err error) {
-	err = c.Call(ctx, "registry.get", Query{Key: key}, &e)
+	err = GetMethod.Call(ctx, c.Call, Query{Key: key}, &e)
 	return e, err
 }
 
@@ -111,7 +111,7 @@ func (c Client) Get(ctx context.Context, key string) (e Entry, err error) {
 func (c Client) List(ctx context.Context, prefix string) (all []Entry, _ error) {
 	for q := (Query{Prefix: prefix}); ; q.After = all[len(all)-1].Key {
 		var page Page
-		if err := c.Call(ctx, "registry.list", q, &page); err != nil {
+		if err := ListMethod.Call(ctx, c.Call, q, &page); err != nil {
 			return nil, err
 		}
 		all = append(all, page.Entries...)
@@ -135,7 +135,7 @@ func (c Client) change(ctx context.Context, change Change) error {
 	if err := change.Check(); err != nil { // JSON would mend a key that is not UTF-8
 		return err
 	}
-	return c.Call(ctx, "registry.put", change, nil)
+	return PutMethod.Call(ctx, c.Call, change, nil)
 }
 
 // Update stores what edit makes of a value. If somebody changes it meanwhile, edit runs again.
@@ -160,7 +160,7 @@ func (c Client) Update(ctx context.Context, key string, edit func(old []byte) ([
 // Watch returns a stamp of the entries below a prefix: as soon as it is not the one that the caller
 // has seen, or after a minute. No stamp is 0, so begin with that. Read the entries after the stamp.
 func (c Client) Watch(ctx context.Context, prefix string, seen uint64) (stamp uint64, err error) {
-	err = c.Call(ctx, "registry.watch", Query{Prefix: prefix, Seen: seen}, &stamp)
+	err = WatchMethod.Call(ctx, c.Call, Query{Prefix: prefix, Seen: seen}, &stamp)
 	return stamp, err
 }
 

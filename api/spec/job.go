@@ -86,7 +86,7 @@ func (j *Job) CheckCommand() error {
 
 // LeaderTime returns the leader's time.
 func LeaderTime(ctx context.Context, colony registry.Client) (now time.Time, err error) {
-	err = colony.Call(ctx, "registry.clock", nil, &now)
+	err = registry.ClockMethod.Query(ctx, colony.Call, &now)
 	return now, err
 }
 

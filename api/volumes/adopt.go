@@ -17,5 +17,5 @@ func FromSnapshot(name string) string { return "snapshot " + name }
 // Adopt makes a volume of the tree at Staging(name), such as a restored snapshot. It returns
 // NotExist if there is no such tree, and Exist if the name is taken.
 func (c *Client) Adopt(ctx context.Context, name string, o Options, origin string) error {
-	return c.daemon.Call(ctx, "volumes.adopt", Request{Name: name, Options: o, Origin: origin}, nil)
+	return AdoptMethod.Call(ctx, c.daemon.Call, Request{Name: name, Options: o, Origin: origin}, nil)
 }

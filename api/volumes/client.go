@@ -3,6 +3,8 @@ package volumes
 import (
 	"context"
 	"path/filepath"
+
+	"github.com/honeyant/honeyant/internal/endpoint"
 )
 
 // Caller calls the daemon; *api.Client is one.
@@ -34,33 +36,33 @@ func (c *Client) Path(name string) string { return filepath.Join(c.mount, Dir, n
 // Create makes a volume, or returns the one that exists with the same options. It returns Exist if
 // the name is taken otherwise.
 func (c *Client) Create(ctx context.Context, name string, o Options) (Volume, error) {
-	return c.one(ctx, "volumes.create", Request{Name: name, Options: o})
+	return c.one(ctx, CreateMethod, Request{Name: name, Options: o})
 }
 
 // Get returns a volume with its usage.
 func (c *Client) Get(ctx context.Context, name string) (Volume, error) {
-	return c.one(ctx, "volumes.get", Request{Name: name})
+	return c.one(ctx, GetMethod, Request{Name: name})
 }
 
 // Resize sets the size of a volume; 0 lifts the limit.
 func (c *Client) Resize(ctx context.Context, name string, size int64) (Volume, error) {
-	return c.one(ctx, "volumes.resize", Request{Name: name, Options: Options{Size: size}})
+	return c.one(ctx, ResizeMethod, Request{Name: name, Options: Options{Size: size}})
 }
 
 // SetClaim records which claim a volume serves.
 func (c *Client) SetClaim(ctx context.Context, name string, claim Claim) error {
-	return c.daemon.Call(ctx, "volumes.claim", Request{Name: name, Claim: claim}, nil)
+	return ClaimMethod.Call(ctx, c.daemon.Call, Request{Name: name, Claim: claim}, nil)
 }
 
 // Remove moves a volume to the trash. It returns Conflict while the volume has an owner that is
 // not silent. After any other error, call it again to finish the removal.
 func (c *Client) Remove(ctx context.Context, name string) error {
-	return c.daemon.Call(ctx, "volumes.remove", Request{Name: name}, nil)
+	return RemoveMethod.Call(ctx, c.daemon.Call, Request{Name: name}, nil)
 }
 
 // List returns all volumes, sorted by name.
 func (c *Client) List(ctx context.Context) (all []Volume, err error) {
-	if err := c.daemon.Call(ctx, "volumes.ls", nil, &all); err != nil {
+	if err := LsMethod.Query(ctx, c.daemon.Call, &all); err != nil {
 		return nil, err
 	}
 	for i := range all {
@@ -72,12 +74,12 @@ func (c *Client) List(ctx context.Context) (all []Volume, err error) {
 // Stamp returns a text that changes when a command makes or removes a volume. It is cheaper than
 // List.
 func (c *Client) Stamp(ctx context.Context) (stamp string, err error) {
-	err = c.daemon.Call(ctx, "volumes.stamp", nil, &stamp)
+	err = StampMethod.Query(ctx, c.daemon.Call, &stamp)
 	return stamp, err
 }
 
-func (c *Client) one(ctx context.Context, method string, req Request) (v Volume, err error) {
-	if err := c.daemon.Call(ctx, method, req, &v); err != nil {
+func (c *Client) one(ctx context.Context, method endpoint.Method[Request, Volume], req Request) (v Volume, err error) {
+	if err := method.Call(ctx, c.daemon.Call, req, &v); err != nil {
 		return Volume{}, err
 	}
 	v.Path = c.Path(v.Name)

@@ -11,11 +11,11 @@ type FillRequest struct {
 // Fill reserves an empty volume for one use, until Filled or the end of the daemon. It returns
 // Unavailable while another use has reserved the volume, whether that is still empty or not.
 func (c *Client) Fill(ctx context.Context, name, use string) (empty bool, err error) {
-	err = c.daemon.Call(ctx, "volumes.fill", FillRequest{name, use}, &empty)
+	err = FillMethod.Call(ctx, c.daemon.Call, FillRequest{name, use}, &empty)
 	return empty, err
 }
 
 // Filled ends the reservation of Fill.
 func (c *Client) Filled(ctx context.Context, name, use string) error {
-	return c.daemon.Call(ctx, "volumes.filled", FillRequest{name, use}, nil)
+	return FilledMethod.Call(ctx, c.daemon.Call, FillRequest{name, use}, nil)
 }

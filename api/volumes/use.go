@@ -48,13 +48,13 @@ func UseBy(what string, writes bool) Use {
 // already: then either a removal fails, or Enter does, with NotExist. Before format level 4 nothing
 // is recorded, so call it again later.
 func (c *Client) Enter(ctx context.Context, name string) (recorded bool, err error) {
-	err = c.daemon.Call(ctx, "volumes.enter", Request{Name: name}, &recorded)
+	err = EnterMethod.Call(ctx, c.daemon.Call, Request{Name: name}, &recorded)
 	return recorded, unlessOlder(err)
 }
 
 // Leave returns what still uses a volume on this machine. If nothing does, it undoes Enter.
 func (c *Client) Leave(ctx context.Context, name string) (left Use, err error) {
-	err = c.daemon.Call(ctx, "volumes.leave", Request{Name: name}, &left)
+	err = LeaveMethod.Call(ctx, c.daemon.Call, Request{Name: name}, &left)
 	return left, unlessOlder(err)
 }
 

@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/costs"
 	"github.com/honeyant/honeyant/cmd/internal/status"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/parse"
 )
@@ -43,7 +42,7 @@ func newAlerts(o *options) *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var r alerts.Report
-			told := o.client().Call(cmd.Context(), "alerts.ls", nil, &r)
+			told := alerts.LsMethod.Query(cmd.Context(), o.client().Call, &r)
 			if o.json {
 				if told != nil {
 					return told
@@ -51,7 +50,7 @@ func newAlerts(o *options) *cobra.Command {
 				return command.PrintJSON(os.Stdout, r)
 			}
 			var s api.Status
-			if err := o.client().Call(cmd.Context(), "status", nil, &s); err != nil {
+			if err := api.StatusMethod.Query(cmd.Context(), o.client().Call, &s); err != nil {
 				return err
 			}
 			status.Health(os.Stdout, &s)
@@ -68,8 +67,8 @@ func newAlerts(o *options) *cobra.Command {
 }
 
 // changeAlerts changes settings and shows them.
-func changeAlerts(ctx context.Context, o *options, change daemon.AlertChange) error {
-	return printAnswer(ctx, o, "alerts.set", change, func(r alerts.Report) {
+func changeAlerts(ctx context.Context, o *options, change alerts.SetRequest) error {
+	return printAnswer(ctx, o, alerts.SetMethod, change, func(r alerts.Report) {
 		status.AlertSettings(os.Stdout, &r)
 	})
 }
@@ -112,7 +111,7 @@ func alertsSet(o *options) *cobra.Command {
 					args[i] = "ntfy=https://ntfy.sh/" + topic
 				}
 			}
-			if err := changeAlerts(cmd.Context(), o, daemon.AlertChange{Set: args}); err != nil || topic == "" {
+			if err := changeAlerts(cmd.Context(), o, alerts.SetRequest{Set: args}); err != nil || topic == "" {
 				return err
 			}
 			fmt.Fprintf(os.Stderr, "\nSubscribe to the topic %s in the ntfy app, or open https://ntfy.sh/%s\n"+
@@ -130,7 +129,7 @@ func alertsTest(o *options) *cobra.Command {
 		Example: "  honeyant alerts test",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			results := map[string]string{}
-			if err := o.client().Call(cmd.Context(), "alerts.test", nil, &results); err != nil {
+			if err := alerts.TestMethod.Query(cmd.Context(), o.client().Call, &results); err != nil {
 				return err
 			}
 			if len(results) == 0 {
@@ -181,7 +180,7 @@ func priceSet(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			change := daemon.AlertChange{Plans: map[string]alerts.Plan{}}
+			change := alerts.SetRequest{Plans: map[string]alerts.Plan{}}
 			for _, word := range args {
 				name, plan, ok := strings.Cut(word, "=")
 				if !ok || name == "" || plan == "" {
@@ -234,7 +233,7 @@ func alertsRemind(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return changeAlerts(cmd.Context(), o, daemon.AlertChange{At: at, Remind: strings.Join(args[1:], " ")})
+			return changeAlerts(cmd.Context(), o, alerts.SetRequest{At: at, Remind: strings.Join(args[1:], " ")})
 		},
 	}
 }
@@ -270,7 +269,7 @@ func alertsForget(o *options) *cobra.Command {
 			if err != nil || id <= 0 {
 				return command.Usagef("%q is not a reminder number; honeyant alerts lists them", args[0])
 			}
-			return changeAlerts(cmd.Context(), o, daemon.AlertChange{Forget: id})
+			return changeAlerts(cmd.Context(), o, alerts.SetRequest{Forget: id})
 		},
 	}
 }

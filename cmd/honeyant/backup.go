@@ -19,6 +19,8 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/cmd/internal/recovery"
 	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/daemon/setup"
 	"github.com/honeyant/honeyant/internal/human"
 	longjob "github.com/honeyant/honeyant/internal/job"
 )
@@ -39,11 +41,11 @@ func backupNow(o *options) *cobra.Command {
 		Long:    "Makes a full backup, and waits up to a minute until each far copy keeps a recovery point of the present. It goes on if you interrupt the command; run that again to follow it.\n\nExits with 1 if a far copy is stuck, incomplete or still behind after that minute.",
 		Example: "  honeyant backup now",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := o.client().Call(cmd.Context(), "setup.save", nil, nil); err != nil && !errors.Is(err, honeyant.Unsupported) && !api.Unreachable(err) {
+			if err := setup.SaveMethod.Query(cmd.Context(), o.client().Call, nil); err != nil && !errors.Is(err, honeyant.Unsupported) && !api.Unreachable(err) {
 				printWarning("the backup may lack this machine's newest exports and sites: " + honeyant.Plain(err))
 			}
 			var made api.BackupStatus
-			if err := o.console().RunJob(cmd.Context(), "backup.make", req, &made); err != nil {
+			if err := handlers.BackupMakeMethod.Call(cmd.Context(), o.console().RunJob, req, &made); err != nil {
 				return err
 			}
 			at, unkept := recovery.AwaitKept(cmd.Context(), o.console(), made.Number)
@@ -72,7 +74,7 @@ func backupList(o *options) *cobra.Command {
 		Use: "ls", Short: "List backups, newest first", Args: cobra.NoArgs,
 		Example: "  honeyant backup ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "backup.ls", nil, func(all []api.BackupStatus) {
+			return printAnswer(cmd.Context(), o, api.BackupLsMethod, api.None{}, func(all []api.BackupStatus) {
 				rows := make([][]string, 0, len(all))
 				for _, b := range all {
 					rows = append(rows, []string{recovery.BackupName(b.Incarnation, b.Number), b.Made.Format(time.RFC3339), strconv.FormatUint(b.Inodes, 10),

@@ -29,9 +29,9 @@ func backupKeep(o *options) *cobra.Command {
 		Example: "  honeyant backup keep\n  honeyant backup keep 30",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var s retention.Status
-			err := o.client().Call(cmd.Context(), "backup.past", retention.ListRequest{Selectors: len(args) == 0}, &s)
+			err := retention.BackupPastMethod.Call(cmd.Context(), o.client().Call, retention.ListRequest{Selectors: len(args) == 0}, &s)
 			if errors.Is(err, honeyant.Invalid) { // an older leader takes no parameters
-				err = o.client().Call(cmd.Context(), "backup.past", nil, &s)
+				err = retention.BackupPastMethod.Query(cmd.Context(), o.client().Call, &s)
 			}
 			before := s.Days
 			if err == nil && len(args) > 0 {
@@ -44,7 +44,7 @@ func backupKeep(o *options) *cobra.Command {
 				return command.PrintJSON(os.Stdout, s)
 			}
 			var colony api.Status
-			_ = o.client().Call(cmd.Context(), "status", nil, &colony) // the list stands without it
+			_ = api.StatusMethod.Query(cmd.Context(), o.client().Call, &colony) // the list stands without it
 			recovery.ShowPast(s, colony.Far)
 			for _, text := range recovery.LockCover(colony.Buckets, s.Days, s.Days > before) {
 				command.PrintText(os.Stdout, "", text)
@@ -68,5 +68,5 @@ func setRetention(ctx context.Context, o *options, s *retention.Status, text str
 			return err
 		}
 	}
-	return o.client().Call(ctx, "backup.keep", retention.Request{Days: days}, s)
+	return retention.BackupKeepMethod.Call(ctx, o.client().Call, retention.Request{Days: days}, s)
 }

@@ -28,7 +28,7 @@ func backupVerify(o *options) *cobra.Command {
 		Example: "  honeyant backup verify\n  honeyant backup verify --all",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var r api.VerifyReport
-			if err := o.console().RunJob(cmd.Context(), "backup.verify", req, &r); err != nil {
+			if err := api.BackupVerifyMethod.Call(cmd.Context(), o.console().RunJob, req, &r); err != nil {
 				return err
 			}
 			if !o.json {

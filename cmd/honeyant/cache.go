@@ -10,13 +10,14 @@ import (
 
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/human"
 )
 
 func newCache(o *options) *cobra.Command {
-	run := func(method string) func(*cobra.Command, []string) error {
+	run := func(method endpoint.Method[api.None, api.CacheStatus]) func(*cobra.Command, []string) error {
 		return func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, method, nil, func(s api.CacheStatus) {
+			return printAnswer(cmd.Context(), o, method, api.None{}, func(s api.CacheStatus) {
 				showCache(os.Stdout, s)
 			})
 		}
@@ -24,11 +25,11 @@ func newCache(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "cache", Short: "Show this machine's disk cache", Args: cobra.NoArgs,
 		Long:    "The disk cache keeps data that was read from buckets and other machines. The settings cache and cache_dir in honeyant.toml set its size and place.",
-		Example: "  honeyant cache", RunE: run("cache"),
+		Example: "  honeyant cache", RunE: run(api.CacheMethod),
 	}
 	c.AddCommand(&cobra.Command{
 		Use: "clear", Short: "Empty this machine's disk cache", Args: cobra.NoArgs,
-		Example: "  honeyant cache clear", RunE: run("cache.clear"),
+		Example: "  honeyant cache clear", RunE: run(api.CacheClearMethod),
 	})
 	return c
 }

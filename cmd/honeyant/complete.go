@@ -67,7 +67,7 @@ func fixed(words ...string) candidates {
 
 func machineNames(ctx context.Context, o *options) (names []string) {
 	var s api.Status
-	if o.client().Call(ctx, "status", nil, &s) != nil {
+	if api.StatusMethod.Query(ctx, o.client().Call, &s) != nil {
 		return nil
 	}
 	for _, n := range s.Nodes {
@@ -98,7 +98,7 @@ func planNames(context.Context, *options) (names []string) {
 
 func workerNames(ctx context.Context, o *options) (names []string) {
 	var list []api.WorkerStatus
-	_ = o.client().Call(ctx, "worker.ls", nil, &list) // without an answer there is nothing to complete
+	_ = api.WorkerLsMethod.Query(ctx, o.client().Call, &list) // without an answer there is nothing to complete
 	for _, w := range list {
 		names = append(names, w.Name+"\t"+w.State)
 	}
@@ -107,7 +107,7 @@ func workerNames(ctx context.Context, o *options) (names []string) {
 
 func snapshotNames(ctx context.Context, o *options) (names []string) {
 	var list []snapshot.Snapshot
-	_ = o.client().Call(ctx, "snapshot.ls", nil, &list) // as above
+	_ = snapshot.LsMethod.Query(ctx, o.client().Call, &list) // as above
 	for _, s := range list {
 		names = append(names, s.Name+"\t"+s.Path)
 	}

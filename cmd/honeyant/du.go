@@ -34,7 +34,7 @@ func newDu(o *options) *cobra.Command {
 				return err
 			}
 			var begun handlers.TrashJob
-			if err := o.client().Call(cmd.Context(), "du.start", handlers.PathRequest{Path: at}, &begun); err != nil {
+			if err := handlers.DuStartMethod.Call(cmd.Context(), o.client().Call, handlers.PathRequest{Path: at}, &begun); err != nil {
 				return err
 			}
 			var f webui.Folders

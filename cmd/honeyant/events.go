@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/webui"
 )
 
 func newEvents(o *options) *cobra.Command {
@@ -22,7 +23,7 @@ func newEvents(o *options) *cobra.Command {
 		Long:    "Lists alerts, joins and reboots of machines, and what administrators did in the dashboard, the newest last.",
 		Example: "  honeyant events",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "colony.events", nil, func(r handlers.EventRecord) {
+			return printAnswer(cmd.Context(), o, handlers.ColonyEventsMethod, webui.Question{}, func(r handlers.EventRecord) {
 				showEvents(os.Stdout, r)
 			})
 		},

@@ -42,7 +42,7 @@ NFS has no passwords: every machine in --to is trusted to say which user is aski
 					}
 				}
 			}
-			return printAnswer(cmd.Context(), o, "export", e, func(s api.ExportStatus) {
+			return printAnswer(cmd.Context(), o, api.ExportMethod, e, func(s api.ExportStatus) {
 				status.Exports(os.Stdout, []api.ExportStatus{s})
 				status.ExportSteps(os.Stdout, &s)
 			})
@@ -96,7 +96,7 @@ func exportList(o *options) *cobra.Command {
 		Long:    "Shows each export with its options, its NFS clients and the commands that mount it.",
 		Example: "  honeyant export ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "export.ls", nil, func(list []api.ExportStatus) {
+			return printAnswer(cmd.Context(), o, api.ExportLsMethod, api.None{}, func(list []api.ExportStatus) {
 				if len(list) == 0 {
 					fmt.Println("This machine exports nothing. To begin: honeyant export PATH --to NETWORK")
 				}
@@ -123,7 +123,7 @@ func exportRemove(o *options) *cobra.Command {
 				e.Protocol = exports.NFS
 			}
 			var removed []api.Export
-			if err := o.client().Call(cmd.Context(), "export.rm", e, &removed); err != nil {
+			if err := api.ExportRmMethod.Call(cmd.Context(), o.client().Call, e, &removed); err != nil {
 				return err
 			}
 			text := "Removed the export of " + command.Clean(e.Path) + "."

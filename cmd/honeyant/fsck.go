@@ -49,7 +49,7 @@ func newFsck(o *options) *cobra.Command {
 				return confirmIncarnation(cmd.Context(), o, yes)
 			}
 			var r api.FsckReport
-			if err := o.console().RunJob(cmd.Context(), "fsck", nil, &r); err != nil {
+			if err := api.FsckMethod.Query(cmd.Context(), o.console().RunJob, &r); err != nil {
 				return err
 			}
 			if err := recovery.ShowLost(cmd.Context(), o.console(), &r, giveUp); err != nil {
@@ -79,7 +79,7 @@ func confirmIncarnation(ctx context.Context, o *options, yes bool) error {
 		return err
 	}
 	var incarnation uint32
-	if err := o.client().Call(ctx, "fsck.confirm", nil, &incarnation); err != nil {
+	if err := api.FsckConfirmMethod.Query(ctx, o.client().Call, &incarnation); err != nil {
 		return err
 	}
 	if o.json {
@@ -95,7 +95,7 @@ func newScrub(o *options) *cobra.Command {
 		Long:    "Starts a scrub of all stores now. Damaged copies are replaced from good ones. `honeyant worker ls` shows the progress.",
 		Example: "  honeyant scrub && honeyant worker ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := o.client().Call(cmd.Context(), "scrub", nil, nil); err != nil {
+			if err := api.ScrubMethod.Query(cmd.Context(), o.client().Call, nil); err != nil {
 				return err
 			}
 			return o.done("Scrub started; honeyant worker ls shows the progress.")
@@ -111,7 +111,7 @@ func releaseWaiting(ctx context.Context, o *options, path string, yes bool) erro
 		return err
 	}
 	var r api.Released
-	if err := o.client().Call(ctx, "fsck.release", api.ReleaseRequest{Path: parse.EscapePath(path)}, &r); err != nil {
+	if err := api.FsckReleaseMethod.Call(ctx, o.client().Call, api.ReleaseRequest{Path: parse.EscapePath(path)}, &r); err != nil {
 		return err
 	}
 	switch {

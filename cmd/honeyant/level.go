@@ -8,14 +8,13 @@ package main
 import (
 	"context"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 )
 
 func formatLevel(ctx context.Context, call daemonCall) (uint32, error) {
-	var state struct {
-		Level uint32 `json:"level"`
-	}
-	err := call(ctx, "upgrade.state", struct{}{}, &state)
+	var state api.UpgradeReply
+	err := api.UpgradeStateMethod.Call(ctx, call, api.UpgradeRequest{}, &state)
 	return state.Level, err
 }
 

@@ -17,7 +17,7 @@ func nodeMeet(o *options) *cobra.Command {
 			"changed at once, run this on each machine with the address of one member.",
 		Example: "  honeyant node meet 10.0.0.7",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return printAnswer(cmd.Context(), o, "node.meet", daemon.MeetRequest{Address: args[0]}, func(met daemon.MeetReply) {
+			return printAnswer(cmd.Context(), o, daemon.NodeMeetMethod, daemon.MeetRequest{Address: args[0]}, func(met daemon.MeetReply) {
 				fmt.Printf("Reached %s (%s). It now knows this machine's address.\n", met.Node, met.Name)
 			})
 		},

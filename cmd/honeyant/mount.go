@@ -58,7 +58,7 @@ func newMount(o *options) *cobra.Command {
 			if text := fuse.OldKernel(); text != "" {
 				fmt.Fprintln(os.Stderr, "WARNING: "+text)
 			}
-			return o.client().Call(cmd.Context(), "mount", daemon.MountRequest{Volume: volume, Path: path, Once: once, FUSETransport: transport, Allow: allow}, nil)
+			return daemon.MountMethod.Call(cmd.Context(), o.client().Call, daemon.MountRequest{Volume: volume, Path: path, Once: once, FUSETransport: transport, Allow: allow}, nil)
 		},
 	}
 	c.Flags().StringVar(&transport, "fuse-transport", "", "dev (/dev/fuse), uring-direct (io_uring, Linux 6.14; faster, but does not survive a daemon "+
@@ -92,7 +92,7 @@ func awaitMount(ctx context.Context, daemon *api.Client, path string) error {
 	said := ""
 	for {
 		var s api.MountsStatus
-		err := daemon.Call(ctx, "mounts", nil, &s)
+		err := api.MountsMethod.Query(ctx, daemon.Call, &s)
 		if err != nil && !api.Unreachable(err) {
 			return err
 		}
@@ -129,7 +129,7 @@ func newUmount(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = o.client().Call(cmd.Context(), "umount", daemon.MountRequest{Path: path}, nil)
+			err = daemon.UmountMethod.Call(cmd.Context(), o.client().Call, daemon.MountRequest{Path: path}, nil)
 			if err == nil || !api.Unreachable(err) {
 				return err
 			}

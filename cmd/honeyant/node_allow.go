@@ -55,7 +55,7 @@ func nodeAllow(o *options) *cobra.Command {
 }
 
 func listConsent(ctx context.Context, o *options) error {
-	return printAnswer(ctx, o, "hosting.machines", nil, func(machines []spec.Machine) {
+	return printAnswer(ctx, o, spec.HostingMachinesMethod, api.None{}, func(machines []spec.Machine) {
 		var rows [][]string
 		for _, m := range machines {
 			rows = append(rows, []string{m.ID, m.Name, cmp.Or(strings.Join(m.Report.Allowed.Words(), ", "), "nothing")})
@@ -148,7 +148,7 @@ func (o *options) isClient(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, consentPatience)
 	defer cancel()
 	var s api.Status
-	err := o.client().Call(ctx, "status", nil, &s)
+	err := api.StatusMethod.Query(ctx, o.client().Call, &s)
 	return err == nil && slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.ID == s.Self && n.Client })
 }
 
@@ -157,7 +157,7 @@ func saveConsent(ctx context.Context, o *options, allowed spec.Consent) error {
 	if err := allowed.Save(o.dir); err != nil {
 		return err
 	}
-	if err := o.client().Call(ctx, "hosting.consent", nil, nil); err != nil && !api.Unreachable(err) {
+	if err := spec.HostingConsentMethod.Query(ctx, o.client().Call, nil); err != nil && !api.Unreachable(err) {
 		return fmt.Errorf("it is stored, but counts only when the daemon starts again: %w", err)
 	}
 	return nil

@@ -39,7 +39,7 @@ func nodeRestore(o *options) *cobra.Command {
 				return command.Usagef("--forget needs a machine")
 			}
 			var all []setup.Machine
-			if err := o.client().Call(cmd.Context(), "setup.ls", nil, &all); err != nil {
+			if err := setup.LsMethod.Query(cmd.Context(), o.client().Call, &all); err != nil {
 				return err
 			}
 			if len(args) == 0 {
@@ -52,7 +52,7 @@ func nodeRestore(o *options) *cobra.Command {
 			if !forget {
 				return restoreSetup(cmd.Context(), o, m)
 			}
-			if err := o.client().Call(cmd.Context(), "setup.forget", m, nil); err != nil {
+			if err := setup.ForgetMethod.Call(cmd.Context(), o.client().Call, m, nil); err != nil {
 				return err
 			}
 			return o.done("The colony no longer keeps the exports, sites and users of " + command.Clean(m.Name) + ".")
@@ -71,9 +71,9 @@ func listSetups(ctx context.Context, o *options, all []setup.Machine) error {
 	list, rows := []row{}, [][]string{}
 	for _, m := range all {
 		var s setup.Setup
-		err := o.client().Call(ctx, "setup.names", m, &s)
+		err := setup.NamesMethod.Call(ctx, o.client().Call, m, &s)
 		if errors.Is(err, honeyant.Unsupported) { // an older leader
-			err = o.client().Call(ctx, "setup.get", m, &s)
+			err = setup.GetMethod.Call(ctx, o.client().Call, m, &s)
 		}
 		if err != nil {
 			return err
@@ -118,7 +118,7 @@ func restoreSetup(ctx context.Context, o *options, m setup.Machine) error {
 	if howto.InImage() {
 		r.Image, r.Login = true, container.Login(o.dir)
 	}
-	if err := r.Call(ctx, "setup.get", m, &r.Setup); err != nil {
+	if err := setup.GetMethod.Call(ctx, r.Call, m, &r.Setup); err != nil {
 		return err
 	}
 	if err := r.Run(ctx); err != nil {
@@ -128,7 +128,7 @@ func restoreSetup(ctx context.Context, o *options, m setup.Machine) error {
 	if len(r.Missing) > 0 {
 		err = errors.New("the restore is incomplete. Remove the causes and run it again, or use the commands that it lists")
 	} else if m.Removed {
-		err = r.Call(ctx, "setup.forget", m, nil)
+		err = setup.ForgetMethod.Call(ctx, r.Call, m, nil)
 	}
 	if o.json {
 		return errors.Join(command.PrintJSON(os.Stdout, r), err)

@@ -19,12 +19,12 @@ func (o *options) warningOf(ctx context.Context, step api.NodeChange) string {
 	ctx, cancel := context.WithTimeout(ctx, warningDeadline)
 	defer cancel()
 	var w api.Warning
-	_ = o.client().Call(ctx, "node.try", step, &w)
+	_ = api.NodeTryMethod.Call(ctx, o.client().Call, step, &w)
 	if !step.Remove && !step.Drain {
 		return w.Warning
 	}
 	var s api.Status
-	_ = o.client().Call(ctx, "status", nil, &s)
+	_ = api.StatusMethod.Query(ctx, o.client().Call, &s)
 	return strings.TrimSpace(w.Warning + "\n" + s.Stranded(step.Node))
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/loss"
 )
 
@@ -34,9 +35,9 @@ func agrees() bool {
 }
 
 // printAnswer calls the daemon, and prints its answer as JSON or with inWords.
-func printAnswer[T any](ctx context.Context, o *options, method string, params any, inWords func(T)) error {
+func printAnswer[P, T any](ctx context.Context, o *options, method endpoint.Method[P, T], request P, inWords func(T)) error {
 	var answer T
-	if err := o.client().Call(ctx, method, params, &answer); err != nil {
+	if err := method.Call(ctx, o.client().Call, request, &answer); err != nil {
 		return err
 	}
 	if o.json {

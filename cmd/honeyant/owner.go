@@ -156,7 +156,7 @@ func ownerRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.client().Call(cmd.Context(), "owner.rm", api.OwnerRequest{Path: dir}, nil)
+			return api.OwnerRmMethod.Call(cmd.Context(), o.client().Call, api.OwnerRequest{Path: dir}, nil)
 		},
 	}
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"os"
 	"time"
 
@@ -27,19 +28,15 @@ func newPatience(o *options) *cobra.Command {
 		Args:      cobra.MaximumNArgs(1),
 		ValidArgs: []string{"off", "5s", "10s", "15s"},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			method := "patience.get"
-			var params any
-			if len(args) > 0 {
-				wait, err := readPatience(args[0])
-				if err != nil {
-					return err
-				}
-				method = "patience.set"
-				params = api.PatienceRequest{Wait: wait}
+			show := func(s *api.PatienceStatus) { status.Patience(os.Stdout, cmp.Or(s, new(api.PatienceStatus))) }
+			if len(args) == 0 {
+				return printAnswer(cmd.Context(), o, api.PatienceGetMethod, api.None{}, show)
 			}
-			return printAnswer(cmd.Context(), o, method, params, func(s api.PatienceStatus) {
-				status.Patience(os.Stdout, &s)
-			})
+			wait, err := readPatience(args[0])
+			if err != nil {
+				return err
+			}
+			return printAnswer(cmd.Context(), o, api.PatienceSetMethod, api.PatienceRequest{Wait: wait}, show)
 		},
 	}
 }

@@ -35,7 +35,7 @@ func policyGet(o *options) *cobra.Command {
 				return err
 			}
 			var p api.PolicyStatus
-			if err := o.client().Call(cmd.Context(), "policy.get", daemon.PathRequest{Path: path}, &p); err != nil {
+			if err := api.PolicyGetMethod.Call(cmd.Context(), o.client().Call, daemon.PathRequest{Path: path}, &p); err != nil {
 				return err
 			}
 			return o.showPolicy(&p)
@@ -66,7 +66,7 @@ func (f *policyFlags) allow(ctx context.Context, o *options, req daemon.PolicyRe
 		return true, nil
 	}
 	var cost api.PolicyCost
-	err := o.client().Call(ctx, "policy.try", req, &cost)
+	err := handlers.PolicyTryMethod.Call(ctx, o.client().Call, req, &cost)
 	switch {
 	case errors.Is(err, honeyant.Unsupported) && !f.dryRun: // an older daemon; any other cause comes again
 		return true, nil
@@ -122,7 +122,7 @@ func policySet(o *options) *cobra.Command {
 				return err
 			}
 			var now api.PolicyStatus
-			if err := o.client().Call(cmd.Context(), "policy.set", req, &now); err != nil {
+			if err := handlers.PolicySetMethod.Call(cmd.Context(), o.client().Call, req, &now); err != nil {
 				return err
 			}
 			if now.Path == "" { // a daemon that is older than this program says nothing
@@ -147,7 +147,7 @@ func policyRemove(o *options) *cobra.Command {
 			if ok, err := flags.allow(cmd.Context(), o, req); !ok {
 				return err
 			}
-			return o.client().Call(cmd.Context(), "policy.set", req, nil)
+			return handlers.PolicySetMethod.Call(cmd.Context(), o.client().Call, req, nil)
 		},
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/daemon/handlers"
@@ -47,7 +48,7 @@ func quotaSet(o *options) *cobra.Command {
 			if req.Path, err = daemonPath(args[0]); err != nil {
 				return err
 			}
-			if err := o.client().Call(cmd.Context(), "quota.set", req, nil); err != nil {
+			if err := api.QuotaSetMethod.Call(cmd.Context(), o.client().Call, req, nil); err != nil {
 				return err
 			}
 			if req.Bytes != nil {
@@ -56,7 +57,7 @@ func quotaSet(o *options) *cobra.Command {
 			var list []handlers.QuotaStatus
 			err = o.console().Follow(cmd.Context(), func() (string, bool, error) {
 				list = nil
-				if err := o.client().Call(cmd.Context(), "quota.ls", req.PathRequest, &list); err != nil || len(list) == 0 {
+				if err := api.QuotaLsMethod.Call(cmd.Context(), o.client().Call, req.PathRequest, &list); err != nil || len(list) == 0 {
 					return "", err == nil, err
 				}
 				q := list[len(list)-1]
@@ -112,7 +113,7 @@ func quotaList(o *options) *cobra.Command {
 				return err
 			}
 			var list []handlers.QuotaStatus
-			if err := o.client().Call(cmd.Context(), "quota.ls", handlers.PathRequest{Path: at}, &list); err != nil {
+			if err := api.QuotaLsMethod.Call(cmd.Context(), o.client().Call, handlers.PathRequest{Path: at}, &list); err != nil {
 				return err
 			}
 			return o.showQuotas(list)
@@ -174,7 +175,7 @@ func quotaRemove(o *options) *cobra.Command {
 			if req.Path, err = daemonPath(args[0]); err != nil {
 				return err
 			}
-			return o.client().Call(cmd.Context(), "quota.set", req, nil)
+			return api.QuotaSetMethod.Call(cmd.Context(), o.client().Call, req, nil)
 		},
 	}
 }

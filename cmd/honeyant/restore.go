@@ -109,7 +109,7 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 	sent := w
 	sent.Path, sent.To = parse.EscapePath(w.Path), parse.EscapePath(w.To)
 	var r daemon.RestoreReply
-	err := o.client().Call(ctx, "snapshot.restore", sent, &r)
+	err := snapshot.RestoreMethod.Call(ctx, o.client().Call, sent, &r)
 	if errors.Is(err, honeyant.NotExist) {
 		return fallBackToTrash(ctx, o, w, err)
 	}
@@ -133,7 +133,7 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 
 func (o *options) followRestore(ctx context.Context, r *daemon.RestoreReply) error {
 	return o.console().Follow(ctx, func() (string, bool, error) {
-		if err := o.client().Call(ctx, "snapshot.restored", daemon.RestoredRequest{ID: r.ID}, &r.Restored); err != nil {
+		if err := snapshot.RestoredMethod.Call(ctx, o.client().Call, daemon.RestoredRequest{ID: r.ID}, &r.Restored); err != nil {
 			return "", false, err
 		}
 		if r.Error != "" {

@@ -46,7 +46,7 @@ func lossToWriters(ctx context.Context, call daemonCall, target string) ([]strin
 
 func writtenFiles(ctx context.Context, call daemonCall, target string) (lines []string, _ error) {
 	var writers []handlers.Writer
-	err := call(ctx, "writers.ls", nil, &writers)
+	err := handlers.WritersLsMethod.Query(ctx, call, &writers)
 	if errors.Is(err, honeyant.Unsupported) { // the daemon is older than this program
 		return nil, nil
 	}

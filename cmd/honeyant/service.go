@@ -59,7 +59,7 @@ func serviceList(o *options) *cobra.Command {
 }
 
 func (o *options) services(ctx context.Context) (all []api.ServiceStatus, err error) {
-	err = o.client().Call(ctx, "service.ls", nil, &all)
+	err = api.ServiceLsMethod.Query(ctx, o.client().Call, &all)
 	return all, err
 }
 
@@ -248,7 +248,7 @@ func (o *options) servicesToMove(ctx context.Context, args []string) ([]api.Serv
 	}
 	place, err := failover.Find(ctx, o.client(), path)
 	if err != nil { // status names a service from the volume's root
-		inVolume := o.client().Call(ctx, "service.find", api.OwnerRequest{Path: parse.EscapePath(args[0]), InVolume: true}, &place)
+		inVolume := failover.ServiceFindMethod.Call(ctx, o.client().Call, api.OwnerRequest{Path: parse.EscapePath(args[0]), InVolume: true}, &place)
 		if inVolume == nil && strings.HasPrefix(args[0], "/") {
 			err = nil
 		}

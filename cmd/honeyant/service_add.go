@@ -196,7 +196,7 @@ func (a *serviceAddition) run(ctx context.Context, o *options, typed string) (er
 	}
 	a.closeDirectory(ctx)
 	var place failover.Place
-	if err := a.call(ctx, "service.find", api.OwnerRequest{Path: a.at.local()}, &place); err != nil {
+	if err := failover.ServiceFindMethod.Call(ctx, a.call, api.OwnerRequest{Path: a.at.local()}, &place); err != nil {
 		return err
 	}
 	if place.Warning != "" {

@@ -36,7 +36,7 @@ func (p servicePlace) local() string { return p.mount + p.path }
 
 func mountPoints(ctx context.Context, call daemonCall) ([]string, error) {
 	var s api.MountsStatus
-	err := call(ctx, "mounts", nil, &s)
+	err := api.MountsMethod.Query(ctx, call, &s)
 	return s.Mounted, err
 }
 
@@ -93,7 +93,7 @@ func withDirectoryHint(ctx context.Context, call daemonCall, typed string, failu
 		return failure
 	}
 	var all []api.ServiceStatus
-	_ = call(ctx, "service.ls", nil, &all) // then there is no hint
+	_ = api.ServiceLsMethod.Query(ctx, call, &all) // then there is no hint
 	i := slices.IndexFunc(all, func(s api.ServiceStatus) bool { return filepath.Base(s.Path) == typed })
 	if i < 0 {
 		return failure

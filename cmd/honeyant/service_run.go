@@ -90,9 +90,9 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 			wall.Describe(&r)
 			r.Refused = shares.Refused()
 			latest.Store(&r)
-			err := daemon.Call(ctx, "hosting.service", r, nil)
+			err := spec.HostingServiceMethod.Call(ctx, daemon.Call, r, nil)
 			if errors.Is(err, honeyant.Invalid) { // the daemon is still that of 0.6.0
-				return daemon.Call(ctx, "hosting.service", spec.ServiceReport{Path: r.Path, Version: r.Version, Lacks: r.Lacks, Answers: r.Answers}, nil)
+				return spec.HostingServiceMethod.Call(ctx, daemon.Call, spec.ServiceReport{Path: r.Path, Version: r.Version, Lacks: r.Lacks, Answers: r.Answers}, nil)
 			}
 			return err
 		}}

@@ -42,7 +42,7 @@ func (o *options) siteBook(ctx context.Context) (b siteBook, err error) {
 func (b siteBook) registry() registry.Client { return registry.Client{Call: b.call} }
 
 func (b siteBook) machines(ctx context.Context) (all []spec.Machine, err error) {
-	err = b.call(ctx, "hosting.machines", nil, &all)
+	err = spec.HostingMachinesMethod.Query(ctx, b.call, &all)
 	return all, err
 }
 

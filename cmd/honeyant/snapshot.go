@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/daemon"
@@ -51,12 +52,12 @@ func snapshotCreate(o *options) *cobra.Command {
 				return command.Usagef("--name %q is not UTF-8; choose another name", name)
 			}
 			var s daemon.SnapshotReply
-			if err := o.client().Call(cmd.Context(), "snapshot.create", daemon.SnapshotRequest{Path: path, Name: name}, &s); err != nil {
+			if err := snapshot.CreateMethod.Call(cmd.Context(), o.client().Call, daemon.SnapshotRequest{Path: path, Name: name}, &s); err != nil {
 				return err
 			}
 			err = o.console().Follow(cmd.Context(), func() (string, bool, error) {
 				var all []snapshot.Snapshot
-				if err := o.client().Call(cmd.Context(), "snapshot.ls", nil, &all); err != nil {
+				if err := snapshot.LsMethod.Query(cmd.Context(), o.client().Call, &all); err != nil {
 					return "", false, err
 				}
 				n := slices.IndexFunc(all, func(one snapshot.Snapshot) bool { return one.Name == s.Name })
@@ -100,7 +101,7 @@ func snapshotList(o *options) *cobra.Command {
 			if len(args) > 0 {
 				return listVersions(cmd.Context(), o, args[0])
 			}
-			return printAnswer(cmd.Context(), o, "snapshot.ls", nil, func(all []snapshot.Snapshot) {
+			return printAnswer(cmd.Context(), o, snapshot.LsMethod, api.None{}, func(all []snapshot.Snapshot) {
 				if len(all) == 0 {
 					fmt.Println("There are no snapshots yet. To see which are planned: honeyant snapshot schedule")
 					return
@@ -130,7 +131,7 @@ func listVersions(ctx context.Context, o *options, at string) error {
 		return err
 	}
 	var all []snapshot.Version
-	if err := o.client().Call(ctx, "snapshot.versions", daemon.SnapshotRequest{Path: parse.EscapePath(at)}, &all); err != nil {
+	if err := snapshot.VersionsMethod.Call(ctx, o.client().Call, daemon.SnapshotRequest{Path: parse.EscapePath(at)}, &all); err != nil {
 		return err
 	}
 	if o.json {
@@ -172,7 +173,7 @@ func snapshotRemove(o *options) *cobra.Command {
 				return err
 			}
 			for _, name := range args {
-				if err := o.client().Call(cmd.Context(), "snapshot.rm", daemon.SnapshotRequest{Name: name}, nil); err != nil {
+				if err := snapshot.RmMethod.Call(cmd.Context(), o.client().Call, daemon.SnapshotRequest{Name: name}, nil); err != nil {
 					return err
 				}
 			}
@@ -194,7 +195,7 @@ func snapshotSchedule(o *options) *cobra.Command {
 		Example: "  honeyant snapshot schedule /srv/colony nightly keep=30\n  honeyant snapshot schedule /srv/colony/db hourly keep=2d\n  honeyant snapshot schedule /srv/colony/db off\n  honeyant snapshot schedule",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return printAnswer(cmd.Context(), o, "snapshot.schedules", nil, printSchedules)
+				return printAnswer(cmd.Context(), o, snapshot.SchedulesMethod, api.None{}, printSchedules)
 			}
 			if lacksSchedulePath(args) {
 				return command.Usagef("name the directory first, as in: honeyant snapshot schedule /srv/colony %s", strings.Join(args, " "))
@@ -233,11 +234,11 @@ func lacksSchedulePath(args []string) bool {
 
 func changeSchedule(ctx context.Context, o *options, req daemon.ScheduleRequest) error {
 	var before []snapshot.Schedule
-	_ = o.client().Call(ctx, "snapshot.schedules", nil, &before) // the change says what is wrong
-	if err := o.client().Call(ctx, "snapshot.schedule", req, nil); err != nil || o.json {
+	_ = snapshot.SchedulesMethod.Query(ctx, o.client().Call, &before) // the change says what is wrong
+	if err := snapshot.ScheduleMethod.Call(ctx, o.client().Call, req, nil); err != nil || o.json {
 		return err
 	}
-	return printAnswer(ctx, o, "snapshot.schedules", nil, func(all []snapshot.Schedule) {
+	return printAnswer(ctx, o, snapshot.SchedulesMethod, api.None{}, func(all []snapshot.Schedule) {
 		for _, line := range removedSchedules(before, all) {
 			fmt.Println(command.Clean(line))
 		}
@@ -278,7 +279,7 @@ func printSchedules(all []snapshot.Schedule) {
 // tellOfSnapshots names the snapshots that still have a daemonPath, for whoever wants it erased.
 func tellOfSnapshots(ctx context.Context, o *options, at string) {
 	var all []snapshot.Version
-	if err := o.client().Call(ctx, "snapshot.versions", daemon.SnapshotRequest{Path: at}, &all); err != nil {
+	if err := snapshot.VersionsMethod.Call(ctx, o.client().Call, daemon.SnapshotRequest{Path: at}, &all); err != nil {
 		fmt.Printf("Snapshots may still have it. See: honeyant snapshot ls %s\n", command.Clean(parse.UnescapePath(at)))
 		return
 	}

@@ -50,7 +50,7 @@ func printStatus(ctx context.Context, o *options, w io.Writer) error {
 		return err
 	}
 	var s api.Status
-	if err := o.client().Call(ctx, "status", nil, &s); err != nil {
+	if err := api.StatusMethod.Query(ctx, o.client().Call, &s); err != nil {
 		return err
 	}
 	open := findOpen(ctx, o.client().Call, &s)

@@ -17,7 +17,7 @@ func newStore(o *options) *cobra.Command {
 		Use: "ls", Short: "List stores", Args: cobra.NoArgs,
 		Example: "  honeyant store ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "store.ls", nil, func(stores []api.StoreStatus) {
+			return printAnswer(cmd.Context(), o, api.StoreLsMethod, api.None{}, func(stores []api.StoreStatus) {
 				status.Stores(os.Stdout, stores, o.console().Names(cmd.Context()))
 			})
 		},

@@ -112,7 +112,7 @@ func storeAdd(o *options) *cobra.Command {
 			if cmd.Flags().Changed("read-back") {
 				req.ReadBack = &readBack
 			}
-			return printAnswer(cmd.Context(), o, "store.add", req, func(b api.BucketStatus) {
+			return printAnswer(cmd.Context(), o, api.StoreAddMethod, req, func(b api.BucketStatus) {
 				status.AddedBucket(os.Stdout, &b)
 			})
 		},
@@ -147,7 +147,7 @@ func storeKey(o *options) *cobra.Command {
 		Example: "  honeyant store key",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var key string
-			if err := o.client().Call(cmd.Context(), "store.key", nil, &key); err != nil {
+			if err := api.StoreKeyMethod.Query(cmd.Context(), o.client().Call, &key); err != nil {
 				return err
 			}
 			if o.json {
@@ -166,7 +166,7 @@ func storeRemove(o *options) *cobra.Command {
 		Example: "  honeyant store rm archive\n  honeyant store rm s2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var url string
-			if err := o.client().Call(cmd.Context(), "store.rm", api.StoreRequest{Store: args[0]}, &url); err != nil {
+			if err := api.StoreRmMethod.Call(cmd.Context(), o.client().Call, api.StoreRequest{Store: args[0]}, &url); err != nil {
 				return err
 			}
 			if url == "" {

@@ -34,7 +34,7 @@ func tokenCreate(o *options) *cobra.Command {
 				return command.Usagef("--ttl must be more than 0")
 			}
 			var join api.Join
-			err := o.client().Call(cmd.Context(), "token.create", api.TokenRequest{TTLSeconds: ttl.fromNow().Seconds(), Uses: uses, Client: client}, &join)
+			err := api.TokenCreateMethod.Call(cmd.Context(), o.client().Call, api.TokenRequest{TTLSeconds: ttl.fromNow().Seconds(), Uses: uses, Client: client}, &join)
 			if client && errors.Is(err, honeyant.Invalid) {
 				return fmt.Errorf("%w\nThe leader is too old for clients; upgrade all machines, and run honeyant upgrade --finish", err)
 			}
@@ -64,7 +64,7 @@ func tokenList(o *options) *cobra.Command {
 		Use: "ls", Short: "List tokens", Args: cobra.NoArgs,
 		Example: "  honeyant token ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "token.ls", nil, func(tokens []api.TokenStatus) {
+			return printAnswer(cmd.Context(), o, api.TokenLsMethod, api.None{}, func(tokens []api.TokenStatus) {
 				names := o.console().Names(cmd.Context())
 				rows := [][]string{}
 				for _, t := range tokens {
@@ -93,7 +93,7 @@ func tokenRevoke(o *options) *cobra.Command {
 		Long:    "TOKEN is the full token or the prefix shown by `token ls`. Machines that already joined with it remain members.",
 		Example: "  honeyant token revoke hat1-abcd",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.client().Call(cmd.Context(), "token.revoke", map[string]string{"token": args[0]}, nil)
+			return api.TokenRevokeMethod.Call(cmd.Context(), o.client().Call, api.RevokeRequest{Token: args[0]}, nil)
 		},
 	}
 }

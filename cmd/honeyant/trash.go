@@ -42,7 +42,7 @@ func trashList(o *options) *cobra.Command {
 			}
 			req.Path = trash.Escape(req.Path)
 			var r handlers.TrashReply
-			if err := recovery.OnTrash(cmd.Context(), o.console(), "trash.ls", req, &r); err != nil {
+			if err := recovery.OnTrash(cmd.Context(), o.console(), handlers.TrashLsMethod, req, &r); err != nil {
 				return err
 			}
 			if o.json {
@@ -101,7 +101,7 @@ func trashEmpty(o *options) *cobra.Command {
 				return err
 			}
 			var r handlers.TrashReply
-			if err := recovery.OnTrash(cmd.Context(), o.console(), "trash.empty", handlers.TrashRequest{Path: trash.Escape(at)}, &r); err != nil {
+			if err := recovery.OnTrash(cmd.Context(), o.console(), handlers.TrashEmptyMethod, handlers.TrashRequest{Path: trash.Escape(at)}, &r); err != nil {
 				return err
 			}
 			if o.json {

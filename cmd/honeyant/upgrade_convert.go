@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
@@ -62,7 +63,7 @@ func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) 
 		}
 		return nil
 	}
-	if err := call(ctx, "upgrade", handlers.UpgradeRequest{Hold: hold, Finish: finish}, &r.UpgradeReply); err != nil {
+	if err := api.UpgradeMethod.Call(ctx, call, handlers.UpgradeRequest{Hold: hold, Finish: finish}, &r.UpgradeReply); err != nil {
 		return err
 	}
 	switch {
@@ -95,7 +96,7 @@ func awaitConversion(ctx context.Context, call daemonCall, r *handlers.UpgradeRe
 	p, err := convert.Await(ctx, call)
 	if err == nil && r.Level < r.Next {
 		note := r.Note
-		err = call(ctx, "upgrade", handlers.UpgradeRequest{}, r)
+		err = api.UpgradeMethod.Call(ctx, call, handlers.UpgradeRequest{}, r)
 		r.Note = note
 	}
 	return &p, err

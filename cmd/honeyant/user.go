@@ -245,7 +245,7 @@ func (o *options) warnOfFolders(ctx context.Context, names ...string) {
 // warnOfGateways says where a login that was taken away may still work.
 func (o *options) warnOfGateways(ctx context.Context) {
 	var machines []spec.Machine
-	_ = o.client().Call(ctx, "hosting.machines", nil, &machines) // the change is made already
+	_ = spec.HostingMachinesMethod.Query(ctx, o.client().Call, &machines) // the change is made already
 	var away, own []string
 	for _, m := range machines {
 		if m.Report.Allowed.Sites && !m.Heard {

@@ -23,7 +23,7 @@ func newVolume(o *options) *cobra.Command {
 		Long:    "Counts the inodes and bytes of the colony's file system, the volume main. The volumes of containers are directories in it: `ls /srv/colony/volumes` lists them.",
 		Example: "  honeyant volume ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "volume.ls", nil, func(volumes []api.VolumeStatus) {
+			return printAnswer(cmd.Context(), o, api.VolumeLsMethod, api.None{}, func(volumes []api.VolumeStatus) {
 				rows := [][]string{}
 				for _, v := range volumes {
 					rows = append(rows, []string{v.Name, fmt.Sprint(v.Inodes), human.Size(int64(v.Bytes)), human.Size(int64(v.InlineBytes)), fmt.Sprint(v.Chunks), human.Size(int64(v.ChunkBytes))})

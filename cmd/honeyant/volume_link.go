@@ -52,7 +52,7 @@ func volumeLink(o *options) *cobra.Command {
 			if req.Prices, req.UsualPrices, err = bucketPrices(o, plan, req.Location); err != nil {
 				return err
 			}
-			return printAnswer(cmd.Context(), o, "volume.link", req, func(s api.LinkStatus) {
+			return printAnswer(cmd.Context(), o, api.VolumeLinkMethod, req, func(s api.LinkStatus) {
 				command.Printf(os.Stdout, "%s shows %s on every machine, read-only. Changes in the bucket appear within %s.\n"+
 					"Use chmod and chown on that directory to limit who can read it.\n", parse.UnescapePath(req.Path), s.URL, refreshText(s))
 				if s.Plan == "" && !public {
@@ -90,7 +90,7 @@ func volumeUnlink(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := o.client().Call(cmd.Context(), "volume.unlink", api.LinkRequest{Path: parse.EscapePath(path)}, nil); err != nil {
+			if err := api.VolumeUnlinkMethod.Call(cmd.Context(), o.client().Call, api.LinkRequest{Path: parse.EscapePath(path)}, nil); err != nil {
 				return err
 			}
 			if o.json {
@@ -107,7 +107,7 @@ func volumeLinks(o *options) *cobra.Command {
 		Use: "links", Short: "List the linked buckets and test them", Args: cobra.NoArgs,
 		Example: "  honeyant volume links",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "volume.links", nil, func(links []api.LinkStatus) {
+			return printAnswer(cmd.Context(), o, api.VolumeLinksMethod, api.None{}, func(links []api.LinkStatus) {
 				if len(links) == 0 {
 					fmt.Println("No bucket is linked. To begin: honeyant volume link s3://BUCKET PATH")
 					return

@@ -26,7 +26,7 @@ func volumeMark(o *options) *cobra.Command {
 					return err
 				}
 			}
-			return printAnswer(cmd.Context(), o, "volumes.mark", req, func(v volumes.Volume) {
+			return printAnswer(cmd.Context(), o, volumes.MarkMethod, req, func(v volumes.Volume) {
 				command.Printf(os.Stdout, "%s is a volume with %s.\nAn engine may have made a local volume of that name meanwhile, which hides it. "+
 					"Run `honeyant doctor` on each machine to find out.\n", v.Name, v.Options)
 			})

@@ -102,7 +102,7 @@ func wallsOpenSnapshots(o *options) *cobra.Command {
 		Example: "  honeyant walls open-snapshots",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			call := o.client().Call
-			if err := call(cmd.Context(), "snapshot.open", nil, nil); err != nil {
+			if err := api.SnapshotOpenMethod.Query(cmd.Context(), call, nil); err != nil {
 				return err
 			}
 			warnOfGaps(cmd.Context(), call, "", func(_ controller.Wall, g controller.Gap) bool { return g.Step == controller.HideSnapshots })

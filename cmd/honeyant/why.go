@@ -29,7 +29,7 @@ func newWhy(o *options) *cobra.Command {
 			if err := o.client().Ping(cmd.Context()); err != nil {
 				return err
 			}
-			return printAnswer(cmd.Context(), o, "why", daemon.PathRequest{Path: path}, func(r api.WhyReport) {
+			return printAnswer(cmd.Context(), o, api.WhyMethod, daemon.PathRequest{Path: path}, func(r api.WhyReport) {
 				showWhy(&r, o.console().Names(cmd.Context()))
 			})
 		},

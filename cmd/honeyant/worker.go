@@ -14,6 +14,8 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/parse"
 )
 
@@ -23,7 +25,7 @@ func newWorker(o *options) *cobra.Command {
 		Use: "ls", Short: "List jobs", Args: cobra.NoArgs,
 		Example: "  honeyant worker ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printAnswer(cmd.Context(), o, "worker.ls", nil, func(workers []api.WorkerStatus) {
+			return printAnswer(cmd.Context(), o, api.WorkerLsMethod, api.None{}, func(workers []api.WorkerStatus) {
 				rows := [][]string{}
 				for _, w := range workers {
 					pace := "-" // an older leader does not report it
@@ -36,12 +38,18 @@ func newWorker(o *options) *cobra.Command {
 			})
 		},
 	})
-	for _, verb := range []struct{ use, short string }{{"pause", "Pause a job until it is resumed"}, {"resume", "Resume a job, and let it look for work now"}} {
+	for _, verb := range []struct {
+		use, short string
+		method     endpoint.Method[handlers.WorkerRequest, api.None]
+	}{
+		{"pause", "Pause a job until it is resumed", handlers.WorkerPauseMethod},
+		{"resume", "Resume a job, and let it look for work now", handlers.WorkerResumeMethod},
+	} {
 		c.AddCommand(&cobra.Command{
 			Use: verb.use + " NAME", Short: verb.short, Args: cobra.ExactArgs(1),
 			Example: "  honeyant worker " + verb.use + " heal",
 			RunE: func(cmd *cobra.Command, args []string) error {
-				return o.client().Call(cmd.Context(), "worker."+verb.use, daemon.WorkerRequest{Name: args[0]}, nil)
+				return verb.method.Call(cmd.Context(), o.client().Call, daemon.WorkerRequest{Name: args[0]}, nil)
 			},
 		})
 	}
@@ -51,13 +59,13 @@ func newWorker(o *options) *cobra.Command {
 		Example: "  honeyant worker pace balance 100%\n  honeyant worker pace balance auto",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[1] == "auto" {
-				return o.client().Call(cmd.Context(), "worker.pace", daemon.WorkerRequest{Name: args[0], Auto: true}, nil)
+				return handlers.WorkerPaceMethod.Call(cmd.Context(), o.client().Call, daemon.WorkerRequest{Name: args[0], Auto: true}, nil)
 			}
 			share, err := parse.Number(strings.TrimSuffix(args[1], "%"), parse.Point)
 			if err != nil {
 				return honeyant.E("honeyant worker pace", honeyant.Invalid, args[1], errors.New("expected a percentage, such as 50%, or auto"))
 			}
-			return o.client().Call(cmd.Context(), "worker.pace", daemon.WorkerRequest{Name: args[0], Percent: share}, nil)
+			return handlers.WorkerPaceMethod.Call(cmd.Context(), o.client().Call, daemon.WorkerRequest{Name: args[0], Percent: share}, nil)
 		},
 	})
 	return c

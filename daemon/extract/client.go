@@ -78,7 +78,7 @@ func (r *daemonReader) read(ctx context.Context, ref honeyant.ChunkRef, p []byte
 	defer r.reading.Give()
 	var data []byte
 	req := chunkRequest{Place: r.place, Ref: ref, Offset: off, Length: uint32(len(p))}
-	if err := r.client.Call(ctx, chunkMethod, req, &data); err != nil {
+	if err := chunkMethod.Call(ctx, r.client.Call, req, &data); err != nil {
 		return err
 	}
 	if copy(p, data) < len(p) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
@@ -23,8 +24,8 @@ import (
 
 // The calls on the daemon's socket, which only its own user can open.
 const (
-	pointPath   = "/backup/point"
-	chunkMethod = "backup.chunk"
+	pointPath                                         = "/backup/point"
+	chunkMethod endpoint.Method[chunkRequest, []byte] = "backup.chunk"
 )
 
 const (
@@ -67,10 +68,10 @@ type Server struct {
 
 // Routes are the server's part of the socket.
 func (s *Server) Routes() []api.Route {
-	chunks := api.Handler(api.Methods{chunkMethod: api.Typed(s.readChunk)})
+	chunks := api.Handler(api.NewMethods(api.Bind(chunkMethod, s.readChunk)))
 	return []api.Route{
 		{Pattern: "POST " + pointPath, Serve: s.serve},
-		{Pattern: "POST /v1/" + chunkMethod, Serve: chunks.ServeHTTP},
+		{Pattern: "POST /v1/" + string(chunkMethod), Serve: chunks.ServeHTTP},
 	}
 }
 
@@ -186,7 +187,7 @@ func (s *Server) readChunk(ctx context.Context, req chunkRequest) ([]byte, error
 		return nil, err
 	}
 	if req.Length > maxRead {
-		return nil, honeyant.E(chunkMethod, honeyant.TooBig, req.Ref.ID.String(), nil)
+		return nil, honeyant.E(string(chunkMethod), honeyant.TooBig, req.Ref.ID.String(), nil)
 	}
 	data := make([]byte, req.Length)
 	if s.Chunks.Read(ctx, req.Ref, data, req.Offset) == nil {

@@ -11,15 +11,6 @@ import (
 	"github.com/honeyant/honeyant/daemon/alerts"
 )
 
-// AlertChange changes the alert settings.
-type AlertChange struct {
-	Set    []string               `json:"set,omitempty"`   // NAME=VALUE; alerts.Words lists the names
-	Plans  map[string]alerts.Plan `json:"plans,omitempty"` // by node, its ID or name, or alerts.AllNodes
-	At     time.Time              `json:"at,omitzero"`     // with Remind
-	Remind string                 `json:"remind,omitempty"`
-	Forget int                    `json:"forget,omitempty"` // number of a reminder
-}
-
 // alertCommands list, set and test the alerts. They run on the leader.
 type alertCommands struct {
 	dir     string
@@ -46,7 +37,7 @@ func (ac *alertCommands) listAlerts(ctx context.Context, _ api.None) (alerts.Rep
 	return r, err
 }
 
-func (ac *alertCommands) changeAlerts(ctx context.Context, req AlertChange) (alerts.Report, error) {
+func (ac *alertCommands) changeAlerts(ctx context.Context, req alerts.SetRequest) (alerts.Report, error) {
 	w, err := watcherOf(ac.leading)
 	if err != nil {
 		return alerts.Report{}, err

@@ -23,7 +23,7 @@ import (
 
 // The describers of the commands whose harm depends on their arguments.
 
-func (a *auditor) alertsSet(ctx context.Context, req AlertChange) *act {
+func (a *auditor) alertsSet(ctx context.Context, req alerts.SetRequest) *act {
 	did := &act{text: "changed the settings of the alerts"}
 	farewell, err := alerts.NewFarewell(ctx, a.direct, func(ways *alerts.Ways) {
 		for _, word := range req.Set {

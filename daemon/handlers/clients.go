@@ -55,7 +55,7 @@ func (pc *policyCommands) bucketNames(ctx context.Context) (names buckets.Config
 		return bucketConfigs(ctx, pc.meta, pc.level())
 	}
 	var stores []api.StoreStatus
-	err := pc.ask.patiently(ctx, "store.ls", nil, &stores)
+	err := api.StoreLsMethod.Query(ctx, pc.ask.patiently, &stores)
 	for _, s := range stores {
 		if id, err := honeyant.ParseStoreID(s.ID); err == nil && s.Bucket != "" {
 			names = append(names, buckets.Config{Store: id, Name: s.Bucket})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/webui"
@@ -15,8 +14,6 @@ import (
 
 // Other releases call the methods by these names, so they never change.
 const (
-	AlertsSetMethod endpoint.Method[AlertChange, alerts.Report] = "alerts.set"
-
 	BackupMakeMethod      endpoint.Method[BackupRequest, api.BackupStatus] = "backup.make"
 	BackupMakeStartMethod endpoint.Method[BackupRequest, api.Job]          = "backup.make.start"
 
@@ -31,8 +28,7 @@ const (
 
 	foldersStartMethod endpoint.Method[foldersRequest, api.Job] = "folders.start"
 
-	NodeLabelMethod  endpoint.Method[LabelRequest, endpoint.None]    = "node.label"
-	NodeRemoveMethod endpoint.Method[api.RemoveRequest, RemoveReply] = "node.remove"
+	NodeLabelMethod endpoint.Method[LabelRequest, endpoint.None] = "node.label"
 
 	policyCostMethod  endpoint.Method[policyChange, api.PolicyCost]    = "policy.cost"
 	policyReachMethod endpoint.Method[policyChange, policyReach]       = "policy.reach"
@@ -57,7 +53,7 @@ const (
 	TrashRestoreStartMethod endpoint.Method[TrashJobRequest, TrashJob]           = "trash.restore.start"
 	TrashRetentionMethod    endpoint.Method[record.TrashQuery, time.Duration]    = "trash.retention"
 	trashStartMethod        endpoint.Method[trashJobRequest, api.Job]            = "trash.start"
-	TrashUndeleteMethod     endpoint.Method[undeleteRequest, trash.Restored]     = "trash.undelete"
+	TrashUndeleteMethod     endpoint.Method[UndeleteRequest, trash.Restored]     = "trash.undelete"
 	trashUndoMethod         endpoint.Method[doorRequest, trash.Restored]         = "trash.undo"
 
 	WorkerPaceMethod   endpoint.Method[WorkerRequest, endpoint.None] = "worker.pace"

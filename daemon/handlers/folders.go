@@ -267,6 +267,6 @@ func (fc *folderCommands) start(ctx context.Context, req PathRequest) (r TrashJo
 	if err = cmp.Or(err, fc.paths.flushLocal(ctx)); err != nil {
 		return r, err
 	}
-	err = fc.ask(ctx, "folders.start", foldersRequest{req.Path, r.Root}, &r.Job)
+	err = foldersStartMethod.Call(ctx, fc.ask, foldersRequest{req.Path, r.Root}, &r.Job)
 	return r, err
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/api/volumes"
@@ -28,7 +29,7 @@ func (f *families) leaderMethods() api.Methods {
 		api.Bind(api.NodeShowMethod, f.nodes.showNode),
 		api.Bind(api.NodeDrainMethod, f.nodes.drainNode),
 		api.Bind(api.NodeDrainedMethod, f.nodes.drainProgress),
-		api.Bind(NodeRemoveMethod, f.removal.remove),
+		api.Bind(api.NodeRemoveMethod, f.removal.remove),
 		api.Bind(NodeLabelMethod, f.nodes.labelNode),
 		api.Bind(placement.NodeSurveyMethod, f.departures.survey),
 		api.Bind(api.NodeOutMethod, f.departures.markOut),
@@ -64,7 +65,7 @@ func (f *families) leaderMethods() api.Methods {
 		api.Bind(api.UpgradeStateMethod, f.leaderUpgrade.upgradeState),
 		api.Bind(silenceNoteMethod, f.leaderSilences.note),
 		api.Bind(alerts.LsMethod, f.alerts.listAlerts),
-		api.Bind(AlertsSetMethod, f.alerts.changeAlerts),
+		api.Bind(alerts.SetMethod, f.alerts.changeAlerts),
 		api.Bind(alerts.TestMethod, f.alerts.testAlerts),
 
 		api.Bind(api.JobGetMethod, f.jobs.get),
@@ -212,12 +213,12 @@ func (f *families) localMethods() api.Methods {
 // doorMethods pass the replies of the leader on to the gateway as they are.
 func (f *families) doorMethods() api.Methods {
 	return api.Methods{
-		"trash.door.ls":      f.trash.forDoor("trash.deletions"),
-		"trash.door.restore": f.trash.forDoor("trash.undo"),
-		"trash.door.purge":   f.trash.forDoor("trash.forget"),
-		"trash.door.carry":   f.trash.carry,
+		string(door.ListMethod):    f.trash.forDoor(string(trashDeletionsMethod)),
+		string(door.RestoreMethod): f.trash.forDoor(string(trashUndoMethod)),
+		string(door.PurgeMethod):   f.trash.forDoor(string(trashForgetMethod)),
+		string(door.CarryMethod):   f.trash.carry,
 
-		"trash.door.history":   f.trash.forHistory("trash.history"),
-		"trash.door.retention": f.trash.forHistory("trash.retention"),
+		string(door.HistoryMethod):   f.trash.forHistory(string(TrashHistoryMethod)),
+		string(door.RetentionMethod): f.trash.forHistory(string(TrashRetentionMethod)),
 	}
 }

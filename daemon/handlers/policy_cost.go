@@ -41,7 +41,7 @@ func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cos
 	was, p := now.Policy, r.Policy
 	elsewhere := r.ChangesBelow || was.Bucket != p.Bucket || was.Tier != p.Tier || was.Far != p.Far || !slices.Equal(was.Pinned, p.Pinned)
 	if elsewhere || was.Asked() != p.Asked() {
-		if err := pc.ask(ctx, "policy.cost", c, &cost); err != nil {
+		if err := policyCostMethod.Call(ctx, pc.ask, *c, &cost); err != nil {
 			return cost, err
 		}
 	}

@@ -247,7 +247,7 @@ func policyWord(key string, p honeyant.Policy, names buckets.Configs) string {
 // reach asks the leader what a change does. If it cannot say, the answer has what this node knows,
 // and a note that tells the person so.
 func (pc *policyCommands) reach(ctx context.Context, before *honeyant.Map, c *policyChange) (r policyReach, note string, err error) {
-	if err = pc.ask(ctx, "policy.reach", c, &r); err != nil {
+	if err = policyReachMethod.Call(ctx, pc.ask, *c, &r); err != nil {
 		r = policyReach{Policy: c.Policy, Places: append(before.FarPlaces(), c.Policy.Far)}
 		note = "Directories below that have a policy of their own keep it. They cannot be listed now: " + honeyant.Plain(err)
 		if honeyant.KindOf(err) == honeyant.Unsupported {

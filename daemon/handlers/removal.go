@@ -15,12 +15,6 @@ import (
 	"github.com/honeyant/honeyant/meta/setting"
 )
 
-// RemoveReply tells which ways into the colony a removal has closed, and which it cannot.
-type RemoveReply struct {
-	Revoked []string   `json:"revoked_tokens"`
-	Replace []api.Step `json:"replace"` // if the machine is in other hands
-}
-
 // removal is `node remove` with its report. It runs on the leader.
 type removal struct {
 	direct   meta.Doer // this node's own leader
@@ -29,8 +23,8 @@ type removal struct {
 	registry *registrar.Store
 }
 
-func (rm *removal) remove(ctx context.Context, req RemoveRequest) (RemoveReply, error) {
-	r := RemoveReply{Revoked: []string{}}
+func (rm *removal) remove(ctx context.Context, req RemoveRequest) (api.RemoveReply, error) {
+	r := api.RemoveReply{Revoked: []string{}}
 	one, m, err := rm.nodes.roster.find(req.Node)
 	if err != nil {
 		return r, err
@@ -48,10 +42,10 @@ func (rm *removal) remove(ctx context.Context, req RemoveRequest) (RemoveReply, 
 		}
 	}
 	if len(tokens.Tokens) > len(r.Revoked) {
-		r.advise("Revoke the other join tokens that it may know, such as the one that it joined with.", "honeyant token ls")
+		advise(&r, "Revoke the other join tokens that it may know, such as the one that it joined with.", "honeyant token ls")
 	}
-	r.advise("Remove the machines that you do not know.", "honeyant node ls")
-	r.advise("Replace the secrets in the colony's files, such as a gateway's TLS and SFTP keys in .honeyant, and those on its own disk.", "")
+	advise(&r, "Remove the machines that you do not know.", "honeyant node ls")
+	advise(&r, "Replace the secrets in the colony's files, such as a gateway's TLS and SFTP keys in .honeyant, and those on its own disk.", "")
 	if !one.Client {
 		rm.adviseOnBuckets(ctx, &r)
 		rm.adviseOnUsers(ctx, &r, m)
@@ -61,22 +55,22 @@ func (rm *removal) remove(ctx context.Context, req RemoveRequest) (RemoveReply, 
 	return r, nil
 }
 
-func (r *RemoveReply) advise(what, command string) {
+func advise(r *api.RemoveReply, what, command string) {
 	r.Replace = append(r.Replace, api.Step{What: what, Command: command})
 }
 
 // adviseOnBuckets assumes that there are some if it cannot tell: the removal is done already.
-func (rm *removal) adviseOnBuckets(ctx context.Context, r *RemoveReply) {
+func (rm *removal) adviseOnBuckets(ctx context.Context, r *api.RemoveReply) {
 	if stores, err := buckets.Load(ctx, rm.direct); err != nil || len(stores) > 0 {
-		r.advise("Give each bucket a new access key with `honeyant store add`, and delete the old one at the provider. "+
+		advise(r, "Give each bucket a new access key with `honeyant store add`, and delete the old one at the provider. "+
 			"The key that encrypts its objects cannot be changed.", "honeyant store ls")
 	}
 	if links, err := setting.LoadJSON[map[string]struct{}](ctx, rm.direct, buckets.LinksSetting); err != nil || len(links) > 0 {
-		r.advise("Give each linked bucket a new access key with `honeyant volume link`, and delete the old one at the provider.", "")
+		advise(r, "Give each linked bucket a new access key with `honeyant volume link`, and delete the old one at the provider.", "")
 	}
 }
 
-func (rm *removal) adviseOnUsers(ctx context.Context, r *RemoveReply, m *honeyant.Map) {
+func (rm *removal) adviseOnUsers(ctx context.Context, r *api.RemoveReply, m *honeyant.Map) {
 	var gateways []string
 	for _, one := range m.Nodes {
 		// It fails for a machine that serves nothing.
@@ -85,24 +79,24 @@ func (rm *removal) adviseOnUsers(ctx context.Context, r *RemoveReply, m *honeyan
 		}
 	}
 	if len(gateways) > 0 {
-		r.advise(fmt.Sprintf("Replace the passwords and S3 keys of the gateway's users on %s.", strings.Join(gateways, ", ")), "")
+		advise(r, fmt.Sprintf("Replace the passwords and S3 keys of the gateway's users on %s.", strings.Join(gateways, ", ")), "")
 	}
 }
 
-func (rm *removal) adviseOnRegistry(ctx context.Context, r *RemoveReply) {
+func (rm *removal) adviseOnRegistry(ctx context.Context, r *api.RemoveReply) {
 	for _, k := range rm.registry.Kinds(ctx) {
 		if k.Secret != "" {
-			r.advise(fmt.Sprintf("It could read %s. %s", k.Secret, k.Remedy), k.Command)
+			advise(r, fmt.Sprintf("It could read %s. %s", k.Secret, k.Remedy), k.Command)
 		}
 	}
 }
 
 // adviseOnKeys cannot tell a former voter: one that is out for long has lost its role.
-func adviseOnKeys(r *RemoveReply, one honeyant.Node) {
+func adviseOnKeys(r *api.RemoveReply, one honeyant.Node) {
 	has := "If it ever kept the metadata, it has"
 	if one.Role != honeyant.RoleNone || one.Far {
 		has = "It kept the metadata, so it has"
 	}
-	r.advise(has+" the URLs of the alert channels, the recovery key and the authority's key. "+
+	advise(r, has+" the URLs of the alert channels, the recovery key and the authority's key. "+
 		"Replace the URLs. The two keys cannot be changed: found a new colony, and copy the files there.", "")
 }

@@ -262,7 +262,7 @@ func (sc *serviceCommands) relayReport(ctx context.Context, r failover.Report) (
 	if wire.LevelOf(sc.known()) < feature.Placement {
 		r.Standing = failover.Standing{}
 	}
-	err = sc.ask(ctx, "service.attend", r, &o)
+	err = failover.ServiceAttendMethod.Call(ctx, sc.ask, r, &o)
 	switch {
 	case err == nil || ctx.Err() == nil:
 		return o, err
@@ -291,7 +291,7 @@ func (sc *serviceCommands) awaitChange(ctx context.Context, leader honeyant.Node
 }
 
 func (sc *serviceCommands) list(ctx context.Context, _ api.None) (all []api.ServiceStatus, err error) {
-	err = sc.ask.patiently(ctx, "service.list", nil, &all)
+	err = api.ServiceListMethod.Query(ctx, sc.ask.patiently, &all)
 	root := sc.paths.anyMount()
 	for i := range all {
 		all[i].Path, all[i].Here = path.Join(root, all[i].Path), all[i].Node == sc.self.String()

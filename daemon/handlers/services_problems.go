@@ -20,7 +20,7 @@ import (
 // ended passes a runner's failover.End to the leader.
 func (sc *serviceCommands) ended(ctx context.Context, e failover.End) (exits int, err error) {
 	e.Node = sc.self
-	err = sc.ask(ctx, "service.note", e, &exits)
+	err = failover.ServiceNoteMethod.Call(ctx, sc.ask, e, &exits)
 	return exits, err
 }
 

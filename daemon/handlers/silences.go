@@ -77,7 +77,7 @@ func (sr *silenceReporter) send(ctx context.Context, c comeback) {
 	}
 	var err error
 	for range 2 {
-		if err = sr.ask.patiently(ctx, "silence.note", c, nil); err == nil {
+		if err = silenceNoteMethod.Call(ctx, sr.ask.patiently, c, nil); err == nil {
 			return
 		}
 	}

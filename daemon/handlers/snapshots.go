@@ -124,7 +124,7 @@ type snapshotCommands struct {
 
 func (sc *snapshotCommands) createSnapshot(ctx context.Context, req SnapshotRequest) (r SnapshotReply, err error) {
 	if r.Root, req.Path, err = sc.paths.within(req.Path); err == nil {
-		err = mountedAt(r.Root, sc.ask(ctx, "snapshot.begin", req, &r.Snapshot))
+		err = mountedAt(r.Root, snapshot.BeginMethod.Call(ctx, sc.ask, req, &r.Snapshot))
 	}
 	return r, err
 }
@@ -132,7 +132,7 @@ func (sc *snapshotCommands) createSnapshot(ctx context.Context, req SnapshotRequ
 func (sc *snapshotCommands) listVersions(ctx context.Context, req SnapshotRequest) (all []snapshot.Version, err error) {
 	var root string
 	if root, req.Path, err = sc.paths.within(req.Path); err == nil {
-		err = mountedAt(root, sc.ask(ctx, "snapshot.having", req, &all))
+		err = mountedAt(root, snapshot.HavingMethod.Call(ctx, sc.ask, req, &all))
 	}
 	return all, err
 }
@@ -143,7 +143,7 @@ func (sc *snapshotCommands) restoreSnapshot(ctx context.Context, w snapshot.Want
 		w.To = "/" + w.To
 	}
 	if err == nil {
-		err = mountedAt(r.Root, sc.ask(ctx, "snapshot.bring", w, &r.Restored))
+		err = mountedAt(r.Root, snapshot.BringMethod.Call(ctx, sc.ask, w, &r.Restored))
 	}
 	return r, err
 }
@@ -151,7 +151,7 @@ func (sc *snapshotCommands) restoreSnapshot(ctx context.Context, w snapshot.Want
 func (sc *snapshotCommands) scheduleSnapshots(ctx context.Context, req ScheduleRequest) (_ api.None, err error) {
 	var root string
 	if root, req.Path, err = sc.paths.within(req.Path); err == nil {
-		err = mountedAt(root, sc.ask(ctx, "snapshot.plan", req, nil))
+		err = mountedAt(root, snapshot.PlanMethod.Call(ctx, sc.ask, req, nil))
 	}
 	return api.None{}, err
 }

@@ -39,7 +39,7 @@ func (sc *statusCommands) statusHiding(ctx context.Context, hidden func(path str
 	var s api.Status
 	ask, cancel := context.WithTimeout(ctx, leaderDeadline)
 	defer cancel()
-	err := sc.ask(ask, "colony.status", nil, &s)
+	err := api.ColonyStatusMethod.Query(ask, sc.ask, &s)
 	if err != nil {
 		s = sc.outage.aloneStatus(ctx, err)
 	}

@@ -62,7 +62,8 @@ type (
 		TrashRequest
 		As *acl.Caller `json:"as,omitempty"`
 	}
-	undeleteRequest struct {
+	// UndeleteRequest continues a restore from the trash.
+	UndeleteRequest struct {
 		trash.Wanted
 		As *acl.Caller `json:"as,omitempty"`
 	}
@@ -85,7 +86,7 @@ func (lt *leaderTrash) purgeTrash(ctx context.Context, req trashRequest) (trash.
 	return lt.trashFor(req.As).Empty(ctx, req.Path)
 }
 
-func (lt *leaderTrash) undelete(ctx context.Context, req undeleteRequest) (trash.Restored, error) {
+func (lt *leaderTrash) undelete(ctx context.Context, req UndeleteRequest) (trash.Restored, error) {
 	return lt.trashFor(req.As).Restore(ctx, req.Wanted)
 }
 
@@ -102,7 +103,7 @@ func (tc *trashCommands) continueRestore(ctx context.Context, w trash.Wanted) (r
 	if err := cmp.Or(tc.trashLevel(ctx), tc.access.reach(ctx, w.Path), tc.access.reach(ctx, w.To)); err != nil {
 		return r, err
 	}
-	err = tc.ask(ctx, "trash.undelete", undeleteRequest{w, caller(ctx)}, &r)
+	err = TrashUndeleteMethod.Call(ctx, tc.ask, UndeleteRequest{w, caller(ctx)}, &r)
 	return r, err
 }
 

@@ -43,7 +43,7 @@ func (tc *trashCommands) carry(ctx context.Context, params json.RawMessage) (any
 	if err := meta.NeedLevel(tc.level(), feature.TrashOrigins); err != nil {
 		return nil, err
 	}
-	return tc.forDoor("trash.carry")(ctx, params)
+	return tc.forDoor(string(trashCarryMethod))(ctx, params)
 }
 
 func (lt *leaderTrash) carryDeletions(ctx context.Context, req doorRequest) (more bool, err error) {

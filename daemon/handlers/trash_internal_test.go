@@ -16,7 +16,7 @@ func TestLeaderGetsPathsOfTheVolume(t *testing.T) {
 		var deleted trash.Wanted
 		var kept snapshot.Wanted
 		ask := askOf(api.Methods{
-			"trash.undelete": api.Typed(func(_ context.Context, req undeleteRequest) (api.None, error) {
+			"trash.undelete": api.Typed(func(_ context.Context, req UndeleteRequest) (api.None, error) {
 				deleted = req.Wanted
 				return api.None{}, nil
 			}),

@@ -47,7 +47,7 @@ func (tc *trashCommands) startJob(command string) func(context.Context, TrashJob
 			err = cmp.Or(tc.access.reach(ctx, req.Path), tc.access.reach(ctx, req.To))
 		}
 		if err == nil {
-			err = tc.ask(ctx, "trash.start", trashJobRequest{req, command, r.Root, caller(ctx)}, &r.Job)
+			err = trashStartMethod.Call(ctx, tc.ask, trashJobRequest{req, command, r.Root, caller(ctx)}, &r.Job)
 		}
 		return r, mountedAt(r.Root, err)
 	}

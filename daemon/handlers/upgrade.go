@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
@@ -38,7 +39,7 @@ func (uc *upgradeCommands) upgrade(ctx context.Context, req UpgradeRequest) (r U
 		}
 	}
 	leader := uc.leaderNow()
-	if err = uc.ask(ctx, "upgrade.state", req, &r); errors.Is(err, honeyant.Unsupported) {
+	if err = api.UpgradeStateMethod.Call(ctx, uc.ask, req, &r); errors.Is(err, honeyant.Unsupported) {
 		one, _ := uc.known().Node(leader)
 		return UpgradeReply{Level: uint32(uc.level()), Next: uint32(uc.level()), Held: req.Hold, Waits: []UpgradeWaiting{{Node: leader.String(), Name: one.Name, Version: "an older version"}}}, nil
 	}
@@ -110,9 +111,9 @@ func (uc *upgradeCommands) reachLevel(ctx context.Context, l wire.Level) bool {
 		return true
 	}
 	var r UpgradeReply
-	if uc.ask(ctx, "upgrade.state", UpgradeRequest{}, &r) != nil || r.Held || wire.Level(r.Next) < l {
+	if api.UpgradeStateMethod.Call(ctx, uc.ask, UpgradeRequest{}, &r) != nil || r.Held || wire.Level(r.Next) < l {
 		return false
 	}
-	return uc.ask(ctx, "upgrade.state", UpgradeRequest{Finish: true}, &r) == nil &&
+	return api.UpgradeStateMethod.Call(ctx, uc.ask, UpgradeRequest{Finish: true}, &r) == nil &&
 		uc.roster.await(ctx, func(m *honeyant.Map) bool { return wire.LevelOf(m) >= l })
 }

@@ -198,7 +198,7 @@ type atLeader struct {
 // Do implements meta.Doer, within leaderDeadline.
 func (a atLeader) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	var raw []byte
-	if err := a.ask.patiently(ctx, "file.read", ReadRequest{Op: meta.EncodeOpAt(a.level(), op)}, &raw); err != nil {
+	if err := FileReadMethod.Call(ctx, a.ask.patiently, ReadRequest{Op: meta.EncodeOpAt(a.level(), op)}, &raw); err != nil {
 		return nil, err
 	}
 	reply := meta.NewReply(op)
@@ -376,6 +376,6 @@ func typeName(mode uint32) string {
 
 // holders lists who has leases on an inode, and recalls none.
 func (wc *whyCommands) holders(ctx context.Context, ino honeyant.Ino) (list []api.LeaseHolder, err error) {
-	err = wc.ask.patiently(ctx, "lease.holders", api.LeaseQuery{Ino: uint64(ino)}, &list)
+	err = api.LeaseHoldersMethod.Call(ctx, wc.ask.patiently, api.LeaseQuery{Ino: uint64(ino)}, &list)
 	return list, err
 }

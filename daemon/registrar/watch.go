@@ -72,6 +72,6 @@ func (w *Watcher) Watch(ctx context.Context, q registry.Query) (uint64, error) {
 func (w *Watcher) stamp(ctx context.Context, q registry.Query) (stamp uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, stampDeadline)
 	defer cancel()
-	err = w.Ask(ctx, "registry.stamp", q, &stamp)
+	err = registry.StampMethod.Call(ctx, w.Ask, q, &stamp)
 	return stamp, err
 }

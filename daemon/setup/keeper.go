@@ -100,7 +100,7 @@ func (k *Keeper) put(ctx context.Context, s Setup, sealed bool) error {
 		k.o.Log.Warn("backups lack files of this machine that are too large or unreadable; keep a copy elsewhere", "files", omitted)
 	}
 	if sealed {
-		return k.o.Ask(ctx, "setup.seal", packed, nil)
+		return SealMethod.Call(ctx, k.o.Ask, packed, nil)
 	}
 	vault, err := k.o.Vault(ctx)
 	if err != nil {
@@ -169,7 +169,7 @@ func (k *Keeper) List(ctx context.Context, _ struct{}) ([]Machine, error) {
 // Get returns the stored Setup of a machine.
 func (k *Keeper) Get(ctx context.Context, m Machine) (s Setup, _ error) {
 	if k.leaderSeals() {
-		err := k.o.Ask(ctx, "setup.open", m, &s)
+		err := OpenMethod.Call(ctx, k.o.Ask, m, &s)
 		return s, err
 	}
 	vault, err := k.o.Vault(ctx)

@@ -96,7 +96,7 @@ func (c *adminCall) log(text, state string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), logDeadline)
 	defer cancel()
 	act := webui.Act{User: c.by.Name, From: c.by.From, Site: c.address, Text: text, State: state}
-	return c.colony.Registry.Call(ctx, "audit.act", act, nil)
+	return webui.AuditActMethod.Call(ctx, c.colony.Registry.Call, act, nil)
 }
 
 // ServeAdministrator is Serve with acts.

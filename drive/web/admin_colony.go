@@ -9,6 +9,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/internal/parse"
 )
 
@@ -25,11 +27,9 @@ type snapshotAct struct {
 func (a snapshotAct) describe() string { return "take a snapshot of " + path.Clean("/"+a.Path) }
 
 func takeSnapshot(c *adminCall, a snapshotAct) (any, error) {
-	var begun struct {
-		Name string `json:"name"`
-	}
+	var begun begunSnapshot
 	a.Path = parse.EscapePath(path.Clean("/" + a.Path))
-	err := c.colony.Registry.Call(c.ctx, "snapshot.begin", a, &begun)
+	err := snapshotBeginMethod.Call(c.ctx, c.colony.Registry.Call, a, &begun)
 	return begun, err
 }
 
@@ -44,19 +44,13 @@ func (a handOverAct) describe() string {
 }
 
 func handOver(c *adminCall, a handOverAct) (any, error) {
-	type service struct {
-		Path  string `json:"path"`
-		Inode uint64 `json:"inode"`
-		Epoch uint64 `json:"epoch"`
-		Node  string `json:"node"`
-	}
-	var all []service
-	if err := c.colony.Registry.Call(c.ctx, "service.list", nil, &all); err != nil {
+	var all []api.ServiceStatus
+	if err := api.ServiceListMethod.Query(c.ctx, c.colony.Registry.Call, &all); err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(all, func(s service) bool { return s.Path == a.Path && s.Epoch == a.Epoch && s.Node != "" })
+	i := slices.IndexFunc(all, func(s api.ServiceStatus) bool { return s.Path == a.Path && s.Epoch == a.Epoch && s.Node != "" })
 	if i < 0 {
 		return nil, refuse(http.StatusConflict, "the service has moved or ended meanwhile; look at it again")
 	}
-	return nil, c.colony.Registry.Call(c.ctx, "service.handover", map[string]any{"inode": all[i].Inode, "epoch": a.Epoch, "to": a.To}, nil)
+	return nil, api.ServiceHandOverMethod.Call(c.ctx, c.colony.Registry.Call, api.HandOverRequest{Dir: honeyant.Ino(all[i].Inode), Epoch: a.Epoch, To: a.To}, nil)
 }

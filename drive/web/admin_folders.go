@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/drive/access"
@@ -55,14 +56,11 @@ func (u userFolders) details() (text string) {
 
 // listQuotas returns the limits in bytes, by the path from the volume's root.
 func (c *adminCall) listQuotas() (any, error) {
-	var list []struct {
-		Path  string `json:"path"`
-		Bytes int64  `json:"limit_bytes"`
-	}
-	err := c.colony.Registry.Call(c.ctx, "quota.ls", struct{}{}, &list)
+	var list []api.QuotaStatus
+	err := api.QuotaLsMethod.Query(c.ctx, c.colony.Registry.Call, &list)
 	limits := map[string]int64{}
 	for _, q := range list {
-		limits[path.Join("/", strings.TrimPrefix(q.Path, c.colony.Mount))] = q.Bytes
+		limits[path.Join("/", strings.TrimPrefix(q.Path, c.colony.Mount))] = q.LimitBytes
 	}
 	return limits, err
 }
@@ -103,8 +101,8 @@ func (c *adminCall) prepareFolders(all accounts.All, u userFolders) error {
 		if err := c.makeFolder(dir, dir != q.Path); err != nil {
 			return err
 		}
-		request := map[string]any{"path": dir, "in_volume": true, "bytes": q.Bytes}
-		if err := c.colony.Registry.Call(c.ctx, "quota.set", request, nil); err != nil {
+		request := api.QuotaRequest{PathRequest: api.PathRequest{Path: dir, InVolume: true}, Bytes: &q.Bytes}
+		if err := api.QuotaSetMethod.Call(c.ctx, c.colony.Registry.Call, request, nil); err != nil {
 			return err
 		}
 	}

@@ -231,7 +231,7 @@ func TestAnAdministratorActsInABrowser(t *testing.T) {
 	tab.Eval(`document.querySelector("dialog [value=db]").click()`)
 	fits("handover", false)
 	press("dialog .confirm")
-	done("service.handover map[epoch:3 inode:7 to:db]")
+	done("service.handover {7 3 db}")
 
 	press("#shared [data-action]")
 	press("dialog .confirm")

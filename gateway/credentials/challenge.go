@@ -58,7 +58,7 @@ func gatewaysAreReady(ctx context.Context, r registry.Client, host string) bool 
 		return false
 	}
 	var machines []spec.Machine
-	if r.Call(ctx, "hosting.machines", nil, &machines) != nil {
+	if spec.HostingMachinesMethod.Query(ctx, r.Call, &machines) != nil {
 		return false
 	}
 	behind := slices.ContainsFunc(machines, func(m spec.Machine) bool { return isBehind(m, host, sites) })

@@ -178,7 +178,7 @@ func (o *orders) namesGateway(ctx context.Context, addresses []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, callDeadline)
 	defer cancel()
 	var machines []spec.Machine
-	if o.registry.Call(ctx, "hosting.machines", nil, &machines) != nil {
+	if spec.HostingMachinesMethod.Query(ctx, o.registry.Call, &machines) != nil {
 		return true // one order too many does less harm
 	}
 	named := func(address string) bool { return slices.Contains(addresses, address) }

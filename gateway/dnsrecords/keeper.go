@@ -137,7 +137,7 @@ func (k *Keeper) surveyLoop(ctx context.Context, targets chan map[netip.AddrPort
 	for pace := time.Duration(0); wait.For(ctx, pace) == nil; {
 		var machines []spec.Machine
 		limited, cancel := context.WithTimeout(ctx, surveyDeadline)
-		err := k.registry.Call(limited, "hosting.machines", nil, &machines)
+		err := spec.HostingMachinesMethod.Query(limited, k.registry.Call, &machines)
 		cancel()
 		pace = max(surveyPace, time.Duration(len(machines))*machinePace)
 		s := newSurvey(machines)

@@ -60,7 +60,7 @@ func (c *contact) run(ctx context.Context) {
 		}
 		if err == nil && c.failing.Load() {
 			var machines []spec.Machine
-			_ = c.registry.Call(limited, "hosting.machines", nil, &machines) // then none is known to serve
+			_ = spec.HostingMachinesMethod.Query(limited, c.registry.Call, &machines) // then none is known to serve
 			next.elsewhere = servedBy(machines)
 		}
 		cancel()

@@ -110,7 +110,7 @@ func (m *monitor) run(ctx context.Context) {
 		m.steer(report, seen)
 		if due || !reflect.DeepEqual(report, last) {
 			limited, cancel := context.WithTimeout(ctx, reportDeadline)
-			if m.daemon.Call(limited, "hosting.gateway", report, nil) == nil { // else at the next look
+			if spec.HostingGatewayMethod.Call(limited, m.daemon.Call, report, nil) == nil { // else at the next look
 				last, sent = report, time.Now()
 			}
 			cancel()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 // admissionPace is how often a machine asks the leader while its own gateway finds a fault. The
@@ -85,7 +86,7 @@ func (p *passage) awaitAdmission(ctx context.Context) {
 		}
 		asked = time.Now()
 		var admitted bool
-		err := p.Colony.Call(ctx, "change.admit", p.release, &admitted)
+		err := controller.ChangeAdmitMethod.Call(ctx, p.Colony.Call, p.release, &admitted)
 		return err == nil && admitted
 	})
 }

@@ -43,7 +43,7 @@ func awaitMachines(ctx context.Context, colony registry.Client, done func([]spec
 	defer cancel()
 	await(ctx, func(ctx context.Context) bool {
 		var machines []spec.Machine
-		return colony.Call(ctx, "hosting.machines", nil, &machines) == nil && done(machines)
+		return spec.HostingMachinesMethod.Query(ctx, colony.Call, &machines) == nil && done(machines)
 	})
 }
 

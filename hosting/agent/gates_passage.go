@@ -178,13 +178,13 @@ func (p *passage) serviceAnswers(ctx context.Context) bool {
 		return false
 	}
 	var board []api.ServiceStatus
-	err = p.Colony.Call(ctx, "service.list", nil, &board)
+	err = api.ServiceListMethod.Query(ctx, p.Colony.Call, &board)
 	i := slices.IndexFunc(board, func(s api.ServiceStatus) bool { return s.Path == dir && s.State == failover.Running })
 	if err != nil || i < 0 { // the next question would go to all machines
 		return false
 	}
 	var machines []spec.Machine
-	err = p.Colony.Call(ctx, "hosting.machines", nil, &machines)
+	err = spec.HostingMachinesMethod.Query(ctx, p.Colony.Call, &machines)
 	answers := func(r spec.ServiceReport) bool { return r.Path == dir && r.Version == def.Version && r.Answers }
 	return err == nil && slices.ContainsFunc(machines, func(m spec.Machine) bool {
 		return m.ID == board[i].Node && slices.ContainsFunc(m.Report.Services, answers)

@@ -25,7 +25,7 @@ func isPlace(ctx context.Context, colony registry.Client, live spec.LiveApp, sel
 // ownerOf returns 0 if no machine runs the service, or there is none.
 func ownerOf(ctx context.Context, colony registry.Client, live spec.LiveApp) (owner honeyant.NodeID, err error) {
 	if live.Service != nil {
-		err = colony.Call(ctx, "service.owner", live.Service.Path, &owner)
+		err = spec.ServiceOwnerMethod.Call(ctx, colony.Call, live.Service.Path, &owner)
 	}
 	return owner, err
 }

@@ -37,7 +37,7 @@ func mayStart(ctx context.Context, colony registry.Client, live spec.LiveApp, st
 // that the release's command runs.
 func hasPassed(ctx context.Context, colony registry.Client, live spec.LiveApp) (bool, error) {
 	var machines []spec.Machine
-	if err := colony.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+	if err := spec.HostingMachinesMethod.Query(ctx, colony.Call, &machines); err != nil {
 		return false, err
 	}
 	if len(live.Sites) > 0 {

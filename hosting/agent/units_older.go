@@ -46,7 +46,7 @@ func (k *Units) mindOlder(ctx context.Context, all []definition, mount string, r
 
 func (k *Units) mindOne(ctx context.Context, s *definition, dir string, r *spec.ServiceReport) {
 	var owner api.Ownership
-	err := k.Daemon(ctx, "owner.get", api.OwnerRequest{Path: s.Path, InVolume: true}, &owner)
+	err := api.OwnerGetMethod.Call(ctx, k.Daemon, api.OwnerRequest{Path: s.Path, InVolume: true}, &owner)
 	switch {
 	case s.Recipe != "":
 	case owner.Mine || r.Answers:

@@ -16,6 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -37,9 +38,9 @@ type Client struct {
 // Check refuses what Try would refuse at once, and changes nothing.
 func (c *Client) Check(ctx context.Context, r Request) error {
 	r = c.complete(r)
-	_, err := c.send(ctx, c.Call, "change.check", r)
+	_, err := c.send(ctx, c.Call, ChangeCheckMethod, r)
 	if errors.Is(err, honeyant.Unsupported) {
-		_, err = c.send(ctx, standIn(c.Call).call, "change.check", r)
+		_, err = c.send(ctx, standIn(c.Call).call, ChangeCheckMethod, r)
 	}
 	return err
 }
@@ -48,12 +49,12 @@ func (c *Client) Check(ctx context.Context, r Request) error {
 func (c *Client) Try(ctx context.Context, r Request) (spec.Change, error) {
 	r = c.complete(r)
 	leader, rest := c.Call, "The colony goes on with the change"
-	reply, err := c.send(ctx, leader, "change.propose", r)
+	reply, err := c.send(ctx, leader, ChangeProposeMethod, r)
 	if errors.Is(err, honeyant.Unsupported) {
 		k := standIn(c.Call)
 		defer k.start(ctx)()
 		leader, rest = k.call, "The change may be stored, and nobody watches it during an upgrade"
-		reply, err = c.send(ctx, leader, "change.propose", r)
+		reply, err = c.send(ctx, leader, ChangeProposeMethod, r)
 		if len(reply.Warnings) > 0 {
 			reply.Warnings = append(reply.Warnings, "The upgrade is not finished. A gateway of 0.6.0 hides no drive or service below a site.")
 		}
@@ -87,10 +88,10 @@ func (c *Client) complete(r Request) Request {
 func newID() string { return rand.Text() }
 
 // send looks at the directories for which the leader asks.
-func (c *Client) send(ctx context.Context, leader Call, method string, r Request) (Reply, error) {
+func (c *Client) send(ctx context.Context, leader Call, method endpoint.Method[Request, Reply], r Request) (Reply, error) {
 	for {
 		var reply Reply
-		err := patiently(ctx, leader, method, r, &reply)
+		err := method.Call(ctx, Patient(leader), r, &reply)
 		if err != nil || len(reply.Unresolved) == 0 {
 			return reply, err
 		}
@@ -120,7 +121,7 @@ func (c *Client) follow(ctx context.Context, leader Call, id string) (spec.Chang
 	for began := time.Now(); ; {
 		_ = wait.For(ctx, min(quickPace/5+time.Since(began)/10, time.Second)) // see below
 		var change spec.Change
-		err := patiently(ctx, leader, "change.get", id, &change)
+		err := ChangeGetMethod.Call(ctx, Patient(leader), id, &change)
 		if ctx.Err() != nil {
 			return change, errors.New("interrupted")
 		}

@@ -16,7 +16,7 @@ import (
 
 // Gateways returns the machines that allow sites.
 func Gateways(ctx context.Context, call Call) (all []spec.Machine, _ error) {
-	err := call(ctx, "hosting.machines", nil, &all)
+	err := spec.HostingMachinesMethod.Query(ctx, call, &all)
 	return slices.DeleteFunc(all, func(m spec.Machine) bool { return !m.Report.Allowed.Sites }), err
 }
 

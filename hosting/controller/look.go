@@ -31,7 +31,7 @@ type gateway struct {
 
 func (k *Coordinator) look(ctx context.Context) (*look, error) {
 	l := &look{blamed: map[string]bool{}}
-	if err := k.Call(ctx, "hosting.machines", nil, &l.machines); err != nil {
+	if err := spec.HostingMachinesMethod.Query(ctx, k.Call, &l.machines); err != nil {
 		return nil, err
 	}
 	for i := range l.machines {
@@ -42,7 +42,7 @@ func (k *Coordinator) look(ctx context.Context) (*look, error) {
 	if !slices.ContainsFunc(l.machines, func(m spec.Machine) bool { return m.Report.Allowed.Services }) {
 		return l, nil
 	}
-	return l, k.Call(ctx, "service.list", nil, &l.board)
+	return l, api.ServiceListMethod.Query(ctx, k.Call, &l.board)
 }
 
 // report returns nil unless the gateway has tried that version of a site.

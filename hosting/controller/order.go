@@ -94,7 +94,7 @@ func (k *Coordinator) awaitMachines(ctx context.Context, done func([]spec.Machin
 	defer cancel()
 	for ctx.Err() == nil {
 		var machines []spec.Machine
-		err := k.Call(ctx, "hosting.machines", nil, &machines)
+		err := spec.HostingMachinesMethod.Query(ctx, k.Call, &machines)
 		if err == nil && done(machines) {
 			return
 		}

@@ -58,7 +58,7 @@ func (h *hearing) holdPause(ctx context.Context) error {
 			continue
 		}
 		var owner honeyant.NodeID
-		err := h.Call(ctx, "service.owner", s.path(), &owner)
+		err := spec.ServiceOwnerMethod.Call(ctx, h.Call, s.path(), &owner)
 		gone := errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.NotDir)
 		switch {
 		case (err == nil || gone) && owner == 0 && len(h.now.service(s.path()).Standby) == 0:
@@ -124,11 +124,11 @@ func (c *Client) Pause(ctx context.Context, r Request) error {
 
 // EndPause lets all start again.
 func (c *Client) EndPause(ctx context.Context, id string) error {
-	return patiently(ctx, c.Call, "change.resume", id, nil)
+	return ChangeResumeMethod.Call(ctx, Patient(c.Call), id, nil)
 }
 
 func (c *Client) keepPaused(ctx context.Context, id string) {
 	for wait.For(ctx, pauseLease/10) == nil {
-		_ = c.Call(ctx, "change.get", id, nil) // if it lapses, the owner refuses the work
+		_ = ChangeGetMethod.Call(ctx, c.Call, id, nil) // if it lapses, the owner refuses the work
 	}
 }

@@ -77,7 +77,7 @@ const CloseWallsCommand = "honeyant walls close"
 
 // ListWalls asks the leader.
 func ListWalls(ctx context.Context, call Call, q WallQuery) (all []Wall, err error) {
-	err = call(ctx, "walls.list", q, &all)
+	err = WallsListMethod.Call(ctx, call, q, &all)
 	return all, err
 }
 

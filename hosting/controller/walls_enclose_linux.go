@@ -56,7 +56,7 @@ func Enclose(ctx context.Context, call Call, dir string, id uint32, r Request) (
 		return NewProcedure(EncloseKind, dir, order), nil
 	}
 	var machines []spec.Machine
-	err := call(ctx, "hosting.machines", nil, &machines)
+	err := spec.HostingMachinesMethod.Query(ctx, call, &machines)
 	for _, m := range machines {
 		reports := m.SiteReports()
 		for key := range order.Before {
@@ -191,7 +191,7 @@ func (e *enclosure) watch(ctx context.Context) error {
 
 func (e *enclosure) poll(ctx context.Context) (lost spec.Notes, pending bool, _ error) {
 	var machines []spec.Machine
-	if err := e.client.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+	if err := spec.HostingMachinesMethod.Query(ctx, e.client.Call, &machines); err != nil {
 		return nil, false, err
 	}
 	for _, site := range e.Change.Sites {

@@ -65,7 +65,7 @@ func ReadProgress(ctx context.Context, colony registry.Client) (p Progress, _ er
 func Await(ctx context.Context, call controller.Call) (Progress, error) {
 	call = controller.Patient(call)
 	var machines []spec.Machine
-	if err := call(ctx, "hosting.machines", nil, &machines); err != nil {
+	if err := spec.HostingMachinesMethod.Query(ctx, call, &machines); err != nil {
 		return Progress{}, err
 	}
 	hasTaker := slices.ContainsFunc(machines, func(m spec.Machine) bool {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/supervisor"
@@ -119,7 +120,7 @@ func CloseWall(ctx context.Context, c Colony, w *controller.Wall, all []controll
 		err = c.Changes.Close(ctx, c.Level, w, OpenDirectory, c.Say)
 	}
 	if err == nil && w.Needs(controller.HideSnapshots) {
-		err = c.Call(ctx, "snapshot.close", nil, nil)
+		err = api.SnapshotCloseMethod.Query(ctx, c.Call, nil)
 	}
 	return err
 }
@@ -169,5 +170,5 @@ func closeSnapshots(ctx context.Context, c Colony, _ string) (string, error) {
 		return "", err
 	}
 	return c.Mount + "/.snapshots is closed to all but root. Once the snapshots from before the upgrade are gone, run: honeyant walls open-snapshots",
-		c.Call(ctx, "snapshot.close", nil, nil)
+		api.SnapshotCloseMethod.Query(ctx, c.Call, nil)
 }

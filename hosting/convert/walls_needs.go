@@ -155,7 +155,7 @@ func unlessLate(search context.Context, err error) error {
 // exported asks the machines that answer.
 func exported(ctx context.Context, c Colony, w *controller.Wall) (string, error) {
 	var byMachine map[string][]api.ExportStatus
-	if err := c.Call(ctx, "colony.exports", nil, &byMachine); err != nil && !errors.Is(err, honeyant.Unsupported) {
+	if err := api.ColonyExportsMethod.Query(ctx, c.Call, &byMachine); err != nil && !errors.Is(err, honeyant.Unsupported) {
 		return "", err
 	}
 	for _, e := range slices.Concat(slices.Collect(maps.Values(byMachine))...) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/feature"
@@ -219,8 +220,8 @@ func (k *Keeper) keep(ctx context.Context, app *spec.App, u Usage, r room) (refu
 
 // inReserve holds nobody while the server may go to a machine with 0.7.0, which would end no hold.
 func (k *Keeper) inReserve(ctx context.Context, app *spec.App, tables int64) (*spec.Problem, error) {
-	var formats struct{ Level uint32 }
-	err := k.Colony.Call(ctx, "upgrade.state", struct{}{}, &formats)
+	var formats api.UpgradeReply
+	err := api.UpgradeStateMethod.Call(ctx, k.Colony.Call, api.UpgradeRequest{}, &formats)
 	if err != nil || formats.Level < feature.DatabaseShares {
 		return nil, err
 	}
@@ -233,13 +234,9 @@ func (k *Keeper) overQuota(ctx context.Context, app *spec.App, tables int64) (*s
 	if !app.TablesCount {
 		return nil, nil
 	}
-	var quotas []struct {
-		Path  string `json:"path"`
-		Used  int64  `json:"used_bytes"`
-		Limit int64  `json:"limit_bytes"`
-	}
+	var quotas []api.QuotaStatus
 	dir := k.Mount + spec.AppDir(app.Name)
-	err := k.Colony.Call(ctx, "quota.ls", map[string]string{"path": parse.EscapePath(dir)}, &quotas)
+	err := api.QuotaLsMethod.Call(ctx, k.Colony.Call, api.PathRequest{Path: parse.EscapePath(dir)}, &quotas)
 	if errors.Is(err, honeyant.NotExist) {
 		return nil, nil
 	}
@@ -247,14 +244,14 @@ func (k *Keeper) overQuota(ctx context.Context, app *spec.App, tables int64) (*s
 		return nil, err
 	}
 	q := quotas[len(quotas)-1]
-	if !strings.HasSuffix(q.Path, spec.AppDir(app.Name)) || q.Limit == 0 {
+	if !strings.HasSuffix(q.Path, spec.AppDir(app.Name)) || q.LimitBytes == 0 {
 		return nil, nil
 	}
 	k.hasQuotas = true
-	if q.Used+tables <= q.Limit {
+	if q.UsedBytes+tables <= q.LimitBytes {
 		return nil, nil
 	}
-	return &spec.Problem{Text: fmt.Sprintf("Its tables have %s and its files %s, and its quota is %s", human.Size(tables), human.Size(q.Used), human.Size(q.Limit)),
+	return &spec.Problem{Text: fmt.Sprintf("Its tables have %s and its files %s, and its quota is %s", human.Size(tables), human.Size(q.UsedBytes), human.Size(q.LimitBytes)),
 		Do: fmt.Sprintf("Raise the quota: honeyant quota set %s SIZE. Or empty a table: honeyant app exec %s --db", spec.ShellWord(dir), app.Name)}, nil
 }
 

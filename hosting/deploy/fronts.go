@@ -43,7 +43,7 @@ func expectFronts(ctx context.Context, a *Application, next *spec.ReleaseRecord,
 		return nil
 	}
 	var machines []spec.Machine
-	if err := a.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+	if err := spec.HostingMachinesMethod.Query(ctx, a.Call, &machines); err != nil {
 		return err
 	}
 	live := siteNames(a.Live)

@@ -65,7 +65,7 @@ func Deploy(ctx context.Context, a *Application, next *spec.ReleaseRecord, how c
 		return Outcome{}, fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
 	}
 	var machines []spec.Machine
-	if err := a.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+	if err := spec.HostingMachinesMethod.Query(ctx, a.Call, &machines); err != nil {
 		return Outcome{}, err
 	}
 	order := orderMigration(a, next, how)

@@ -83,7 +83,7 @@ func (m *migration) noteAbsent(ctx context.Context) error {
 		return nil
 	}
 	var machines []spec.Machine
-	if err := m.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+	if err := spec.HostingMachinesMethod.Query(ctx, m.Call, &machines); err != nil {
 		return err
 	}
 	for _, one := range machines {

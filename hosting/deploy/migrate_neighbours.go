@@ -123,7 +123,7 @@ func (m *migration) noteCallers(ctx context.Context) error {
 // noteExports takes a share of an unknown mount point for one of the whole colony.
 func (m *migration) noteExports(ctx context.Context) error {
 	var byMachine map[string][]api.ExportStatus
-	err := m.Call(ctx, "colony.exports", nil, &byMachine)
+	err := api.ColonyExportsMethod.Query(ctx, m.Call, &byMachine)
 	for _, exports := range byMachine {
 		for _, e := range exports {
 			dir := "/"

@@ -66,7 +66,7 @@ func (m *migration) run(ctx context.Context) error {
 		}
 		var machines []spec.Machine
 		if run.Claim == "" {
-			err = m.Call(ctx, "hosting.machines", nil, &machines)
+			err = spec.HostingMachinesMethod.Query(ctx, m.Call, &machines)
 		}
 		if why := w.giveUp(run, machines, s.Path); why != "" && err == nil {
 			_, err = spec.UpdateMigrationRun(ctx, m.registry(), s.Release, func(now *spec.MigrationRun) {
@@ -132,7 +132,7 @@ func (m *migration) endService(ctx context.Context) error {
 	return await(ctx, func() (bool, error) {
 		var owner honeyant.NodeID
 		var board []api.ServiceStatus
-		if err := errors.Join(m.Call(ctx, "service.list", nil, &board), m.Call(ctx, "service.owner", s.Path, &owner)); err != nil {
+		if err := errors.Join(api.ServiceListMethod.Query(ctx, m.Call, &board), spec.ServiceOwnerMethod.Call(ctx, m.Call, s.Path, &owner)); err != nil {
 			return false, err
 		}
 		standsBy := func(b api.ServiceStatus) bool { return b.Path == s.Path && len(b.Standby) > 0 }

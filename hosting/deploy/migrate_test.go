@@ -47,12 +47,12 @@ func (m *migrator) keepFiles(params, result any) {
 		m.ok(errors.Join(os.RemoveAll(in("replaced")), os.MkdirAll(filepath.Dir(in("replaced")), 0o755), os.Rename(dir, in("replaced"))))
 		m.copyTree(in(p.Name), dir)
 		callOnce(&m.afterRestore)
-	case snapshotRequest:
+	case snapshot.Request:
 		if p.Path == dir {
 			m.copyTree(dir, in(p.Name))
-		} else if p.ID == "" && p.Name == "" {
-			*result.(*snapshot.Restored) = snapshot.Restored{Done: true, Before: "replaced", Missing: m.missing}
 		}
+	case snapshot.RestoredRequest:
+		*result.(*snapshot.Restored) = snapshot.Restored{Done: true, Before: "replaced", Missing: m.missing}
 	}
 }
 

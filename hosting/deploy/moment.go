@@ -51,7 +51,7 @@ func clock(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05 MS
 
 // versions returns the snapshots that have a directory, the oldest first.
 func (a wayBack) versions(ctx context.Context, dir string) (all []snapshot.Version, _ error) {
-	err := controller.Patient(a.Call)(ctx, "snapshot.having", snapshotRequest{Path: dir}, &all)
+	err := snapshot.HavingMethod.Call(ctx, controller.Patient(a.Call), snapshot.Request{Path: dir}, &all)
 	return all, err
 }
 

@@ -40,13 +40,6 @@ const (
 
 var errIncomplete = errors.New("cannot be restored whole; see: honeyant fsck")
 
-// snapshotRequest has the parameters of the daemon's commands for snapshots.
-type snapshotRequest struct {
-	Path string `json:"path,omitempty"`
-	Name string `json:"name,omitempty"`
-	ID   string `json:"id,omitempty"` // of a restore
-}
-
 // FilesSnapshot names that of an application's directory from before a release.
 func FilesSnapshot(app string, number int) string { return fmt.Sprintf("app.%s.%d", app, number) }
 
@@ -75,7 +68,7 @@ func (a *Application) saveData(ctx context.Context, number int) error {
 }
 
 func (c *Colony) takeSnapshot(ctx context.Context, dir, name string) error {
-	err := c.Call(ctx, "snapshot.create", snapshotRequest{Path: dir, Name: name}, nil)
+	err := snapshot.CreateMethod.Call(ctx, c.Call, snapshot.Request{Path: dir, Name: name}, nil)
 	if err != nil && !errors.Is(err, honeyant.Exist) { // a number is used once, so the step is repeated
 		return err
 	}
@@ -96,7 +89,7 @@ func (c *Colony) takeSnapshot(ctx context.Context, dir, name string) error {
 // findSnapshot returns nil if there is none of that name.
 func (c *Colony) findSnapshot(ctx context.Context, name string) (*snapshot.Snapshot, error) {
 	var all []snapshot.Snapshot
-	err := controller.Patient(c.Call)(ctx, "snapshot.ls", nil, &all)
+	err := snapshot.LsMethod.Query(ctx, controller.Patient(c.Call), &all)
 	i := slices.IndexFunc(all, func(s snapshot.Snapshot) bool { return s.Name == name })
 	if i < 0 {
 		return nil, err
@@ -143,11 +136,13 @@ func restoreSnapshot(ctx context.Context, call controller.Call, w snapshot.Wante
 }
 
 func tryRestore(ctx context.Context, call controller.Call, w snapshot.Wanted, r *snapshot.Restored) (again bool, _ error) {
-	if err := call(ctx, "snapshot.restore", w, r); err != nil {
+	var begun snapshot.RestoreReply
+	if err := snapshot.RestoreMethod.Call(ctx, call, w, &begun); err != nil {
 		return errors.Is(err, honeyant.Conflict), err
 	}
+	*r = begun.Restored
 	err := await(ctx, func() (bool, error) {
-		err := call(ctx, "snapshot.restored", snapshotRequest{ID: r.ID}, r)
+		err := snapshot.RestoredMethod.Call(ctx, call, snapshot.RestoredRequest{ID: r.ID}, r)
 		return r.Done || r.Error != "", err
 	})
 	switch {
@@ -219,5 +214,5 @@ func (c *Colony) removeSnapshot(ctx context.Context, name string) error {
 	if s == nil {
 		return err
 	}
-	return c.Call(ctx, "snapshot.rm", snapshotRequest{Name: name}, nil)
+	return snapshot.RmMethod.Call(ctx, c.Call, snapshot.Request{Name: name}, nil)
 }

@@ -31,12 +31,6 @@ type Dropper interface {
 	Drop(ctx context.Context, db *spec.AppDatabase, isWanted func() error) error
 }
 
-// scheduleRequest has the parameters of the daemon's command.
-type scheduleRequest struct {
-	Path   string `json:"path"`
-	Remove bool   `json:"remove"`
-}
-
 // purgeOrder is the part of a removeOrder that a person has agreed to.
 type purgeOrder struct {
 	Database bool `json:"database,omitempty"`
@@ -169,7 +163,7 @@ func (r *removal) dropDatabase(ctx context.Context, b *Belongings) error {
 
 func (r *removal) removePast(ctx context.Context, b *Belongings) error {
 	for _, dir := range b.Schedules {
-		err := r.Call(ctx, "snapshot.schedule", scheduleRequest{parse.EscapePath(r.Mount + dir), true}, nil)
+		err := snapshot.ScheduleMethod.Call(ctx, r.Call, snapshot.ScheduleRequest{Schedule: snapshot.Schedule{Path: parse.EscapePath(r.Mount + dir)}, Remove: true}, nil)
 		if err != nil {
 			return err
 		}

@@ -62,7 +62,7 @@ func (b *Belongings) has(path string) bool {
 func (b *Belongings) findPast(ctx context.Context, call controller.Call) error {
 	var snapshots []snapshot.Snapshot
 	var schedules []snapshot.Schedule
-	if err := errors.Join(call(ctx, "snapshot.ls", nil, &snapshots), call(ctx, "snapshot.schedules", nil, &schedules)); err != nil {
+	if err := errors.Join(snapshot.LsMethod.Query(ctx, call, &snapshots), snapshot.SchedulesMethod.Query(ctx, call, &schedules)); err != nil {
 		return err
 	}
 	ours := regexp.MustCompile(`^app\.` + regexp.QuoteMeta(b.App.Name) + `\.((\d+(\.failed)?|load-[\d-]+)(\.db)?|far)$`)

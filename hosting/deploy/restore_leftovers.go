@@ -53,7 +53,7 @@ func (r *serviceRestoration) findReplaced(ctx context.Context) (places []string)
 		places = append(places, r.client.Mount+left)
 	}
 	var all []snapshot.Snapshot
-	_ = r.client.Call(ctx, "snapshot.ls", nil, &all) // as above
+	_ = snapshot.LsMethod.Query(ctx, r.client.Call, &all) // as above
 	for _, s := range all {
 		if s.Path == restored && strings.Contains(s.Name, "before-restore-") && !s.Began.Before(r.Began) {
 			places = append(places, "the snapshot "+s.Name)

@@ -78,7 +78,7 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 	case "change.get":
 		reply = r.change
 	case "snapshot.create":
-		name := params.(snapshotRequest).Name
+		name := params.(snapshot.Request).Name
 		if slices.ContainsFunc(r.snapshots, func(s snapshot.Snapshot) bool { return s.Name == name }) {
 			return honeyant.Exist
 		}
@@ -88,11 +88,11 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 		reply = r.snapshots
 	case "snapshot.rm":
 		if slices.ContainsFunc(r.snapshots, func(s snapshot.Snapshot) bool {
-			return s.Name == params.(snapshotRequest).Name && s.State == snapshot.Making
+			return s.Name == params.(snapshot.Request).Name && s.State == snapshot.Making
 		}) {
 			return honeyant.E("", honeyant.Conflict, "", errors.New("it is being made"))
 		}
-		r.snapshots = slices.DeleteFunc(r.snapshots, func(s snapshot.Snapshot) bool { return s.Name == params.(snapshotRequest).Name })
+		r.snapshots = slices.DeleteFunc(r.snapshots, func(s snapshot.Snapshot) bool { return s.Name == params.(snapshot.Request).Name })
 	case "snapshot.restore":
 		r.events = append(r.events, "restore "+params.(snapshot.Wanted).Name)
 	case "snapshot.restored":

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/failover"
@@ -23,13 +24,6 @@ const (
 	HandOverDeadline = 2 * time.Minute
 	handOverPace     = 100 * time.Millisecond
 )
-
-// handOverRequest has the parameters of the daemon's command.
-type handOverRequest struct {
-	Inode uint64 `json:"inode"`
-	Epoch uint64 `json:"epoch"`
-	To    string `json:"to,omitempty"`
-}
 
 // NewProblem returns a problem of one of the kinds that a service has got since it was old.
 func NewProblem(old, now *api.ServiceStatus, kinds ...string) *api.ServiceProblem {
@@ -52,13 +46,13 @@ func HandOver(ctx context.Context, call controller.Call, old api.ServiceStatus, 
 	defer cancel(nil)
 	late := time.AfterFunc(HandOverDeadline, func() { cancel(context.DeadlineExceeded) })
 	defer late.Stop()
-	s, req := old, handOverRequest{Inode: old.Inode, Epoch: old.Epoch, To: to}
+	s, req := old, api.HandOverRequest{Dir: honeyant.Ino(old.Inode), Epoch: old.Epoch, To: to}
 	for first := true; ; first = false {
-		if err := call(ctx, "service.handover", req, nil); err != nil && first {
+		if err := api.ServiceHandOverMethod.Call(ctx, call, req, nil); err != nil && first {
 			return s, fmt.Errorf("%s: %w", old.Path, err)
 		}
 		var all []api.ServiceStatus
-		_ = call(ctx, "service.ls", nil, &all) // a change of leader passes
+		_ = api.ServiceLsMethod.Query(ctx, call, &all) // a change of leader passes
 		if i := slices.IndexFunc(all, func(one api.ServiceStatus) bool { return one.Inode == old.Inode }); i >= 0 {
 			s = all[i]
 			stays := s.Epoch == old.Epoch && s.Node == old.Node

@@ -107,7 +107,7 @@ func (r rehearsal) await(ctx context.Context, done func() bool) error {
 	defer cancel()
 	for ; ctx.Err() == nil; _ = wait.For(ctx, rehearsalPace) {
 		var all []api.ServiceStatus
-		_ = r.call(ctx, "service.ls", nil, &all) // a change of leader passes
+		_ = api.ServiceLsMethod.Query(ctx, r.call, &all) // a change of leader passes
 		i := slices.IndexFunc(all, func(s api.ServiceStatus) bool { return s.Inode == r.Inode })
 		if i < 0 {
 			continue

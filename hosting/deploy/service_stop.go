@@ -27,8 +27,8 @@ const (
 func ForgetOwner(ctx context.Context, call controller.Call, path string) {
 	var owner api.Ownership
 	dir := api.OwnerRequest{Path: path, InVolume: true}
-	if call(ctx, "owner.get", dir, &owner) == nil && owner.Node == "" && len(owner.KeptOut) == 0 {
-		_ = call(ctx, "owner.rm", dir, nil) // a released directory does no harm
+	if api.OwnerGetMethod.Call(ctx, call, dir, &owner) == nil && owner.Node == "" && len(owner.KeptOut) == 0 {
+		_ = api.OwnerRmMethod.Call(ctx, call, dir, nil) // a released directory does no harm
 	}
 }
 

@@ -64,12 +64,12 @@ func SurveyServices(ctx context.Context, call controller.Call, mount string) (*S
 
 // AskMachines takes seconds if one has just failed.
 func (v *Survey) AskMachines(ctx context.Context, call controller.Call) error {
-	return call(ctx, "hosting.machines", nil, &v.Machines)
+	return spec.HostingMachinesMethod.Query(ctx, call, &v.Machines)
 }
 
 // AskVerdicts may take as long. After an error there is no verdict, and so no promise.
 func (v *Survey) AskVerdicts(ctx context.Context, call controller.Call) {
-	_ = call(ctx, "status", nil, &v.Status)
+	_ = api.StatusMethod.Query(ctx, call, &v.Status)
 }
 
 // VerdictOf returns nil if the leader has not judged that run of the service.
@@ -95,11 +95,11 @@ func BoardRun(s *api.ServiceStatus) *availability.Run {
 // SurveyLeader returns what the board knows even if the rest fails.
 func SurveyLeader(ctx context.Context, call controller.Call, mount string) (*Survey, error) {
 	v := &Survey{Mount: mount}
-	if err := call(ctx, "service.ls", nil, &v.board); err != nil {
+	if err := api.ServiceLsMethod.Query(ctx, call, &v.board); err != nil {
 		return nil, err
 	}
 	var here api.MountsStatus
-	err := call(ctx, "mounts", nil, &here)
+	err := api.MountsMethod.Query(ctx, call, &here)
 	if err != nil {
 		return v, err
 	}

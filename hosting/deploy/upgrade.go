@@ -45,7 +45,7 @@ func (c *Colony) PlanUpgrade(ctx context.Context, server spec.Service, on OnMach
 		return nil, refusal("%s is no database of a recipe; see: honeyant service ls", c.Mount+server.Path)
 	}
 	var machines []spec.Machine
-	if err := c.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+	if err := spec.HostingMachinesMethod.Query(ctx, c.Call, &machines); err != nil {
 		return nil, err
 	}
 	u := &Upgrade{Recipe: r.Name, Snapshot: "upgrade." + r.Name + "." + time.Now().UTC().Format(snapshotTime)}

@@ -23,7 +23,7 @@ const findDeadline = 30 * time.Second
 func Find(ctx context.Context, daemon *api.Client, path string) (p Place, err error) {
 	ctx, cancel := context.WithTimeout(ctx, findDeadline)
 	defer cancel()
-	err = daemon.Call(ctx, "service.find", api.OwnerRequest{Path: parse.EscapePath(path)}, &p)
+	err = ServiceFindMethod.Call(ctx, daemon.Call, api.OwnerRequest{Path: parse.EscapePath(path)}, &p)
 	return p, err
 }
 
@@ -63,10 +63,10 @@ func (c Client) report(running bool) Report {
 func (c Client) Report(ctx context.Context, running bool) (o Order, err error) {
 	ctx = socket.Regular(ctx)
 	r := c.report(running)
-	err = c.Call(ctx, "service.report", r, &o)
+	err = ServiceReportMethod.Call(ctx, c.Call, r, &o)
 	if c.Candidate != nil && errors.Is(err, honeyant.Invalid) { // the daemon is older than its program
 		r.Standing = Standing{}
-		err = c.Call(ctx, "service.report", r, &o)
+		err = ServiceReportMethod.Call(ctx, c.Call, r, &o)
 	}
 	if c.Judged != nil && o.Start != "" {
 		c.Judged(o.Start)
@@ -80,7 +80,7 @@ func (c Client) Report(ctx context.Context, running bool) (o Order, err error) {
 // Take implements Colony.
 func (c Client) Take(ctx context.Context, force bool) (uint64, error) {
 	var o api.Ownership
-	err := c.Call(ctx, "owner.take", api.OwnerRequest{Path: c.Place.Path, InVolume: true, Holder: Holder, Force: force}, &o)
+	err := api.OwnerTakeMethod.Call(ctx, c.Call, api.OwnerRequest{Path: c.Place.Path, InVolume: true, Holder: Holder, Force: force}, &o)
 	if api.Owned(err) {
 		return 0, nil
 	}
@@ -90,7 +90,7 @@ func (c Client) Take(ctx context.Context, force bool) (uint64, error) {
 // Release implements Colony. It waits for a daemon that restarts.
 func (c Client) Release(ctx context.Context, epoch uint64) error {
 	for {
-		err := c.Call(ctx, "owner.release", api.OwnerRequest{Path: c.Place.Path, InVolume: true, Epoch: epoch}, nil)
+		err := api.OwnerReleaseMethod.Call(ctx, c.Call, api.OwnerRequest{Path: c.Place.Path, InVolume: true, Epoch: epoch}, nil)
 		if !errors.Is(err, honeyant.Unavailable) || wait.For(ctx, pace) != nil {
 			return err
 		}
@@ -99,23 +99,23 @@ func (c Client) Release(ctx context.Context, epoch uint64) error {
 
 // Stay implements Colony.
 func (c Client) Stay(ctx context.Context, epoch uint64, d time.Duration) error {
-	return c.Call(ctx, "service.stay", Stay{Report: c.report(false), Epoch: epoch, For: d}, nil)
+	return ServiceStayMethod.Call(ctx, c.Call, Stay{Report: c.report(false), Epoch: epoch, For: d}, nil)
 }
 
 // HandOver implements Colony.
 func (c Client) HandOver(ctx context.Context, epoch uint64) error {
-	return c.Call(ctx, "service.handover", map[string]uint64{"inode": uint64(c.Place.Dir), "epoch": epoch}, nil)
+	return api.ServiceHandOverMethod.Call(ctx, c.Call, api.HandOverRequest{Dir: c.Place.Dir, Epoch: epoch}, nil)
 }
 
 // Activity implements Colony.
 func (c Client) Activity(ctx context.Context) (a Activity, err error) {
-	err = c.Call(socket.Regular(ctx), "service.activity", nil, &a)
+	err = ServiceActivityMethod.Query(socket.Regular(ctx), c.Call, &a)
 	return a, err
 }
 
 // Ended implements Colony.
 func (c Client) Ended(ctx context.Context, e End) (exits int, err error) {
 	e.Dir = c.Place.Dir
-	err = c.Call(ctx, "service.ended", e, &exits)
+	err = ServiceEndedMethod.Call(ctx, c.Call, e, &exits)
 	return exits, err
 }

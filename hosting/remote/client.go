@@ -96,7 +96,7 @@ func (t *told) Unwrap() error { return t.kind }
 
 func (c *Client) machines(ctx context.Context) (all []machine, _ error) {
 	var listed []spec.Machine
-	err := c.Colony.Call(ctx, "hosting.machines", nil, &listed)
+	err := spec.HostingMachinesMethod.Query(ctx, c.Colony.Call, &listed)
 	for _, m := range listed {
 		id, _ := honeyant.ParseNodeID(m.ID) // the leader has written it
 		all = append(all, machine{id, m.Name, m.Up && m.Heard, m.Report.Allowed})

@@ -158,6 +158,6 @@ func defineService(ctx context.Context, colony registry.Client, path string) (d 
 
 // owner returns the machine that runs a service, or 0.
 func (d *definition) owner(ctx context.Context, colony registry.Client) (id honeyant.NodeID, err error) {
-	err = colony.Call(ctx, "service.owner", d.Path, &id)
+	err = spec.ServiceOwnerMethod.Call(ctx, colony.Call, d.Path, &id)
 	return id, err
 }

@@ -78,7 +78,7 @@ func (s *Service) change(ctx context.Context, edit func(*spec.DataRecord)) (*spe
 }
 
 func (s *Service) owner(ctx context.Context) (o api.Ownership, err error) {
-	err = s.call(ctx, "owner.get", api.OwnerRequest{Path: s.Path, InVolume: true}, &o)
+	err = api.OwnerGetMethod.Call(ctx, s.call, api.OwnerRequest{Path: s.Path, InVolume: true}, &o)
 	return o, err
 }
 

@@ -188,7 +188,7 @@ func (k *DataWatch) checkOthers(ctx context.Context, ranBefore bool) (verdict, e
 		return verdict{ready: true}, nil
 	}
 	var machines []spec.Machine
-	err := k.call(ctx, "hosting.machines", nil, &machines)
+	err := spec.HostingMachinesMethod.Query(ctx, k.call, &machines)
 	for _, m := range machines {
 		switch {
 		case !m.Report.Allowed.Services || slices.Contains(r.Enrolled, m.ID):

@@ -29,7 +29,7 @@ func refuse(format string, args ...any) error {
 // Reports returns what the machines that answer say of the service, by machine.
 func (s *Service) Reports(ctx context.Context) (map[spec.DataMachine]spec.ServiceReport, error) {
 	var machines []spec.Machine
-	err := s.call(ctx, "hosting.machines", nil, &machines)
+	err := spec.HostingMachinesMethod.Query(ctx, s.call, &machines)
 	all := map[spec.DataMachine]spec.ServiceReport{}
 	for _, m := range machines {
 		for _, r := range m.Report.Services {
@@ -62,7 +62,7 @@ func (s *Service) Ignore(ctx context.Context, key string) error {
 func (s *Service) Abandon(ctx context.Context, what string) error {
 	var machines []spec.Machine
 	owner, err := s.owner(ctx)
-	if err := errors.Join(err, s.call(ctx, "hosting.machines", nil, &machines)); err != nil {
+	if err := errors.Join(err, spec.HostingMachinesMethod.Query(ctx, s.call, &machines)); err != nil {
 		return err
 	}
 	_, err = s.update(ctx, func(r *spec.DataRecord) error {

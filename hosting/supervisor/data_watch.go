@@ -79,7 +79,7 @@ func (k *DataWatch) open(ctx context.Context, def *spec.Service) (err error) {
 		}
 	}
 	var status api.Status
-	if err := k.call(ctx, "status", nil, &status); err != nil {
+	if err := api.StatusMethod.Query(ctx, k.call, &status); err != nil {
 		return err
 	}
 	k.Self = spec.DataMachine{ID: status.Self, Name: status.Self}
@@ -88,8 +88,8 @@ func (k *DataWatch) open(ctx context.Context, def *spec.Service) (err error) {
 			k.Self.Name = n.Name
 		}
 	}
-	var formats struct{ Level uint32 }
-	_ = k.Call(ctx, "upgrade.state", struct{}{}, &formats) // then it writes the older ones
+	var formats api.UpgradeReply
+	_ = api.UpgradeStateMethod.Call(ctx, k.Call, api.UpgradeRequest{}, &formats) // then it writes the older ones
 	k.Level = formats.Level
 	if err := k.introduce(ctx); err != nil {
 		return err
@@ -218,7 +218,7 @@ func (k *DataWatch) awaiting(ctx context.Context, other spec.DataMachine, text s
 		return lacking(text, k.stepFor(r, r.On(other))), err
 	}
 	var machines []spec.Machine
-	err = k.call(ctx, "hosting.machines", nil, &machines)
+	err = spec.HostingMachinesMethod.Query(ctx, k.call, &machines)
 	switch {
 	case !slices.ContainsFunc(machines, func(m spec.Machine) bool { return m.ID == other.ID && m.Up }):
 		return lacking(text, fmt.Sprintf("Bring %s back. Or start without those data: %s", other.Name, k.step("--abandon", other.Name))), err

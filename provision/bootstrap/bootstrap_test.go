@@ -213,7 +213,7 @@ func (w *world) run(ctx context.Context, m *machine, d *Daemon) error {
 				return
 			}
 			if method == "token.revoke" {
-				w.tokens[params.(map[string]string)["token"]] = false
+				w.tokens[params.(api.RevokeRequest).Token] = false
 				return
 			}
 			token := cluster.NewToken(m.colony).String()

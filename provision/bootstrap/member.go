@@ -63,7 +63,7 @@ func (m Member) Keep(ctx context.Context) (refusal error) {
 		case len(s.Data.Token) == 0:
 			return m.publish(ctx, s, &made)
 		case made.Token != "" && made.Token != string(s.Data.Token): // another member was faster
-			if err := m.Call(ctx, "token.revoke", map[string]string{"token": made.Token}, nil); err != nil && !errors.Is(err, honeyant.NotExist) {
+			if err := api.TokenRevokeMethod.Call(ctx, m.Call, api.RevokeRequest{Token: made.Token}, nil); err != nil && !errors.Is(err, honeyant.NotExist) {
 				return err
 			}
 		}
@@ -92,7 +92,7 @@ func (m Member) Keep(ctx context.Context) (refusal error) {
 func (m Member) revoked(ctx context.Context, s secret) bool {
 	var valid []api.TokenStatus
 	token, err := s.token()
-	if err != nil || m.Call(ctx, "token.ls", nil, &valid) != nil {
+	if err != nil || api.TokenLsMethod.Query(ctx, m.Call, &valid) != nil {
 		return false
 	}
 	return !slices.ContainsFunc(valid, func(t api.TokenStatus) bool { return t.Name == token.Name() })
@@ -100,7 +100,7 @@ func (m Member) revoked(ctx context.Context, s secret) bool {
 
 func (m Member) publish(ctx context.Context, s secret, made *api.Join) error {
 	if made.Token == "" {
-		if err := m.Call(ctx, "token.create", api.TokenRequest{TTLSeconds: tokenLife.Seconds()}, made); err != nil {
+		if err := api.TokenCreateMethod.Call(ctx, m.Call, api.TokenRequest{TTLSeconds: tokenLife.Seconds()}, made); err != nil {
 			return err
 		}
 	}

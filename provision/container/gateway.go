@@ -189,7 +189,7 @@ func (s *Settings) awaitMount(ctx context.Context) error {
 	daemon := api.NewClient(s.place.Dir)
 	for pause := lookPace; ; pause = wait.Next(pause, lookPace, firstPause) {
 		var m api.MountsStatus
-		if daemon.Call(ctx, "mounts", nil, &m) == nil && slices.Contains(m.Mounted, s.mount) {
+		if api.MountsMethod.Query(ctx, daemon.Call, &m) == nil && slices.Contains(m.Mounted, s.mount) {
 			return nil
 		}
 		if err := wait.For(ctx, pause); err != nil {

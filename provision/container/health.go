@@ -16,7 +16,7 @@ func Health(ctx context.Context, dir string) error {
 	ctx, cancel := context.WithTimeout(ctx, healthDeadline)
 	defer cancel()
 	var m api.MountsStatus
-	err := api.NewClient(dir).Call(ctx, "mounts", nil, &m)
+	err := api.MountsMethod.Query(ctx, api.NewClient(dir).Call, &m)
 	if err == nil && len(m.Missing) > 0 {
 		return fmt.Errorf("%s is not mounted: %s", m.Missing[0].Path, m.Missing[0].Reason)
 	}

@@ -41,7 +41,7 @@ func describe(s snapshot.Snapshot) *spec.Snapshot {
 // snapshot returns the colony's snapshot of that name, or the zero value.
 func (d *Driver) snapshot(ctx context.Context, name string) (s snapshot.Snapshot, err error) {
 	var all []snapshot.Snapshot
-	err = d.daemon.Call(ctx, "snapshot.ls", nil, &all)
+	err = snapshot.LsMethod.Query(ctx, d.daemon.Call, &all)
 	if i := slices.IndexFunc(all, func(s snapshot.Snapshot) bool { return s.Name == name }); i >= 0 {
 		s = all[i]
 	}
@@ -49,7 +49,7 @@ func (d *Driver) snapshot(ctx context.Context, name string) (s snapshot.Snapshot
 }
 
 func (d *Driver) removeSnapshot(ctx context.Context, name string) error {
-	return unless(honeyant.NotExist, d.daemon.Call(ctx, "snapshot.rm", map[string]string{"name": name}, nil))
+	return unless(honeyant.NotExist, snapshot.RmMethod.Call(ctx, d.daemon.Call, snapshot.Request{Name: name}, nil))
 }
 
 // CreateSnapshot returns when the snapshot is complete: the caller may hold a database until then.
@@ -65,7 +65,7 @@ func (d *Driver) CreateSnapshot(ctx context.Context, req *spec.CreateSnapshotReq
 		case s.Name == "":
 			var v volumes.Volume
 			if v, err = d.find(ctx, req.SourceVolumeId); err == nil {
-				err = unless(honeyant.Exist, d.daemon.Call(ctx, "snapshot.create", map[string]string{"path": v.Path, "name": id}, nil))
+				err = unless(honeyant.Exist, snapshot.CreateMethod.Call(ctx, d.daemon.Call, snapshot.Request{Path: v.Path, Name: id}, nil))
 			}
 		case s.State == snapshot.Failed: // the next call starts anew
 			err = errors.Join(errors.New(s.Error), d.removeSnapshot(ctx, id))
@@ -98,7 +98,7 @@ func (d *Driver) DeleteSnapshot(ctx context.Context, req *spec.DeleteSnapshotReq
 // ListSnapshots includes those that people and schedules have made of a volume.
 func (d *Driver) ListSnapshots(ctx context.Context, req *spec.ListSnapshotsRequest) (*spec.ListSnapshotsResponse, error) {
 	var all []snapshot.Snapshot
-	err := d.daemon.Call(ctx, "snapshot.ls", nil, &all)
+	err := snapshot.LsMethod.Query(ctx, d.daemon.Call, &all)
 	if err != nil {
 		return nil, err
 	}
@@ -130,10 +130,10 @@ func (d *Driver) restore(ctx context.Context, from, id string, o volumes.Options
 	}
 	wanted := snapshot.Wanted{Path: d.volumes.Path(sourceOf(s)), Name: from, To: d.volumes.Staging(id), Exact: true}
 	for pause := wait.Backoff(firstPoll); ; {
-		var r snapshot.Restored
+		var r snapshot.RestoreReply
 		if running, ok := d.restores.Load(id); ok {
 			// NotExist: the leader has changed, or has begun another restore since.
-			err = d.daemon.Call(ctx, "snapshot.restored", map[string]any{"id": running}, &r)
+			err = snapshot.RestoredMethod.Call(ctx, d.daemon.Call, snapshot.RestoredRequest{ID: running.(string)}, &r.Restored)
 			if r.Done || errors.Is(err, honeyant.NotExist) {
 				d.restores.Delete(id)
 			}
@@ -142,7 +142,7 @@ func (d *Driver) restore(ctx context.Context, from, id string, o volumes.Options
 			}
 		} else if err = d.volumes.Adopt(ctx, id, o, volumes.FromSnapshot(from)); !errors.Is(err, honeyant.NotExist) {
 			return err
-		} else if err = d.daemon.Call(ctx, "snapshot.restore", wanted, &r); err == nil {
+		} else if err = snapshot.RestoreMethod.Call(ctx, d.daemon.Call, wanted, &r); err == nil {
 			d.restores.Store(id, r.ID)
 		} else {
 			err = unless(honeyant.Conflict, err) // the colony makes one restore at a time

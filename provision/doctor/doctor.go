@@ -271,7 +271,7 @@ func (d *daemonNow) hidden() bool { return errors.Is(d.err, honeyant.Permission)
 func askDaemon(ctx context.Context, dir string) (now daemonNow) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	now.err = api.NewClient(dir).Call(ctx, "status", nil, &now.status)
+	now.err = api.StatusMethod.Query(ctx, api.NewClient(dir).Call, &now.status)
 	return now
 }
 

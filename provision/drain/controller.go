@@ -27,6 +27,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/provision/kubeapi"
 	"github.com/honeyant/honeyant/storage/placement"
@@ -135,7 +136,7 @@ func (c *Controller) gather(ctx context.Context, o *objects) facts {
 		f.nodes[name] = n
 		req.Fresh = req.Fresh || n.cordoned && n.hasGuard
 	}
-	err := c.call(ctx, "node.survey", req, f.survey)
+	err := placement.NodeSurveyMethod.Call(ctx, c.call, req, f.survey)
 	if err != nil {
 		f.survey, f.silence = nil, honeyant.Plain(err)
 	}
@@ -146,17 +147,17 @@ func (c *Controller) take(ctx context.Context, s step) error {
 	id := fmt.Sprint(uint32(s.member)) // a node may be called n1
 	switch s.action {
 	case empty, refill:
-		return c.call(ctx, "node.drain", api.DrainRequest{Node: id, Undo: s.action == refill}, nil)
+		return api.NodeDrainMethod.Call(ctx, c.call, api.DrainRequest{Node: id, Undo: s.action == refill}, nil)
 	case resign:
-		return c.call(ctx, "node.resign", api.Target{Node: id}, nil)
+		return api.NodeResignMethod.Call(ctx, c.call, api.Target{Node: id}, nil)
 	case markOut:
-		return c.call(ctx, "node.out", api.Target{Node: id}, nil)
+		return api.NodeOutMethod.Call(ctx, c.call, api.Target{Node: id}, nil)
 	}
-	err := c.call(ctx, "node.remove", api.RemoveRequest{Node: id}, nil)
+	err := api.NodeRemoveMethod.Call(ctx, c.call, api.RemoveRequest{Node: id}, nil)
 	if err != nil {
 		return err
 	}
 	// Backups are not healed, and a whole pool may be replaced before the next one is due.
-	_ = c.call(ctx, "backup.make.start", nil, nil) // status reports a failure
+	_ = handlers.BackupMakeStartMethod.Query(ctx, c.call, nil) // status reports a failure
 	return nil
 }

@@ -147,7 +147,7 @@ func (m *Machine) listsMount() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), statusLimit)
 	defer cancel()
 	var s api.MountsStatus
-	err := api.NewClient(m.Dir).Call(ctx, "mounts", nil, &s)
+	err := api.MountsMethod.Query(ctx, api.NewClient(m.Dir).Call, &s)
 	return err == nil && slices.Contains(s.Mounted, m.Mount)
 }
 
@@ -261,7 +261,7 @@ func (m *Machine) failure(args []string, r Result, err error) error {
 func (m *Machine) Status() (s api.Status, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), statusLimit)
 	defer cancel()
-	err = api.NewClient(m.Dir).Call(ctx, "status", nil, &s)
+	err = api.StatusMethod.Query(ctx, api.NewClient(m.Dir).Call, &s)
 	return s, err
 }
 

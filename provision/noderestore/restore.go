@@ -115,7 +115,7 @@ func (r *Restorer) mounts(ctx context.Context) error {
 		}
 	}
 	for _, m := range all {
-		if err := r.Call(ctx, "mount", daemon.MountRequest{Volume: "main", Path: m.Path}, nil); !errors.Is(err, honeyant.Exist) {
+		if err := daemon.MountMethod.Call(ctx, r.Call, daemon.MountRequest{Volume: "main", Path: m.Path}, nil); !errors.Is(err, honeyant.Exist) {
 			r.note("the mount "+m.Path, err, "mount", m.Path)
 		}
 	}
@@ -125,7 +125,7 @@ func (r *Restorer) mounts(ctx context.Context) error {
 func (r *Restorer) exports(ctx context.Context) error {
 	var all []api.Export
 	var present []api.ExportStatus
-	if err := errors.Join(r.entries(setup.Exports, &all), r.Call(ctx, "export.ls", nil, &present)); err != nil {
+	if err := errors.Join(r.entries(setup.Exports, &all), api.ExportLsMethod.Query(ctx, r.Call, &present)); err != nil {
 		return err
 	}
 	for _, e := range all {
@@ -149,7 +149,7 @@ func (r *Restorer) exports(ctx context.Context) error {
 		if i := slices.IndexFunc(present, func(p api.ExportStatus) bool {
 			return p.Protocol == e.Protocol && (p.Path == e.Path || p.Name == e.Name)
 		}); i < 0 {
-			err = r.Call(ctx, "export", e, &s)
+			err = api.ExportMethod.Call(ctx, r.Call, e, &s)
 		} else {
 			s = present[i]
 			if e.Listen = s.Listen; !reflect.DeepEqual(e, s.Export) {

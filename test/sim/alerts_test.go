@@ -12,7 +12,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/capacity/advice"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -76,7 +75,7 @@ func (b *inbox) count(prefix string) (int, []string) {
 	return n, slices.Clone(b.told)
 }
 
-func change(t *testing.T, c *sim.Cluster, what daemon.AlertChange) {
+func change(t *testing.T, c *sim.Cluster, what alerts.SetRequest) {
 	t.Helper()
 	var r alerts.Report
 	if err := c.Leader().Command("alerts.set", what, &r); err != nil {
@@ -89,13 +88,13 @@ func change(t *testing.T, c *sim.Cluster, what daemon.AlertChange) {
 func TestOverspendIsToldOnce(t *testing.T) {
 	box := newInbox(t)
 	sim.Run(t, sim.Options{Nodes: 3}, func(c *sim.Cluster) {
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL, "budget=1000JPY"}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL, "budget=1000JPY"}})
 		sim.Sleep(2 * time.Minute)
 		if n, all := box.count(""); n != 0 {
 			t.Errorf("told of a colony that is well: %v", all)
 		}
 		box.refuses(true)
-		change(t, c, daemon.AlertChange{Plans: map[string]alerts.Plan{alerts.AllNodes: {Monthly: advice.Money{Amount: 500, Currency: "JPY"}}}})
+		change(t, c, alerts.SetRequest{Plans: map[string]alerts.Plan{alerts.AllNodes: {Monthly: advice.Money{Amount: 500, Currency: "JPY"}}}})
 		sim.Sleep(30 * time.Second)
 		var r alerts.Report
 		if err := c.Leader().Command("alerts.ls", nil, &r); err != nil || len(r.Alerts) != 1 || len(r.Ways) != 1 || r.Ways[0].Waiting != 1 || !strings.Contains(r.Ways[0].Fault, "503") {
@@ -120,11 +119,11 @@ func TestOverspendIsToldOnce(t *testing.T) {
 
 		// A new address gets what the old one would not take, without waiting for the next attempt
 		// at that.
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL + "/refuse"}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL + "/refuse"}})
 		sim.Sleep(10 * time.Second)
-		change(t, c, daemon.AlertChange{Set: []string{"budget=2000JPY"}})
+		change(t, c, alerts.SetRequest{Set: []string{"budget=2000JPY"}})
 		sim.Sleep(10 * time.Minute)
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		c.Eventually("the end of it", 15*time.Second, func() bool { n, _ := box.count("over budget/"); return n == 1 })
 	})
 }
@@ -134,7 +133,7 @@ func TestOverspendIsToldOnce(t *testing.T) {
 func TestMachinesTellHowTheyAre(t *testing.T) {
 	box := newInbox(t)
 	sim.Run(t, sim.Options{Nodes: 3}, func(c *sim.Cluster) {
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		lead := c.Leader().ID
 		other := c.Host(honeyant.NodeID(1 + int(lead)%3))
 		began := time.Now()
@@ -164,7 +163,7 @@ func TestPingsEndWithTheLeader(t *testing.T) {
 		return box.pings
 	}
 	sim.Run(t, sim.Options{Nodes: 3}, func(c *sim.Cluster) {
-		change(t, c, daemon.AlertChange{Set: []string{"ping=" + box.URL + "/ping"}})
+		change(t, c, alerts.SetRequest{Set: []string{"ping=" + box.URL + "/ping"}})
 		sim.Sleep(10*time.Minute + 30*time.Second)
 		if n := pings(); n < 10 || n > 12 {
 			t.Errorf("%d pings in 10 minutes", n)
@@ -191,7 +190,7 @@ func TestASurvivorReportsTheOutage(t *testing.T) {
 			}
 		}
 		sim.Run(t, sim.Options{Nodes: nodes}, func(c *sim.Cluster) {
-			change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+			change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 			sim.Sleep(2 * time.Minute)
 			told("while all are up", 0, 0)
 			dead := []honeyant.NodeID{1, 2}[:min(nodes-1, 2)]
@@ -226,7 +225,7 @@ func TestTheTestMessageSuggestsAMonitor(t *testing.T) {
 	defer hook.Close()
 	sim.Run(t, sim.Options{Nodes: 1}, func(c *sim.Cluster) {
 		for _, way := range []string{"webhook", "ping"} {
-			change(t, c, daemon.AlertChange{Set: []string{way + "=" + hook.URL}})
+			change(t, c, alerts.SetRequest{Set: []string{way + "=" + hook.URL}})
 			succeed(c, c.Leader().Command("alerts.test", nil, nil))
 		}
 	})

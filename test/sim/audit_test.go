@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -62,7 +63,7 @@ func TestRemovedSafeguardsAreLoggedElsewhereAndTold(t *testing.T) {
 			}
 		}
 		logged(web, "joined as n4 .* with the token hat1-.{6} of n")
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL + "/SECRET"}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL + "/SECRET"}})
 		awaitTrash(c)
 		policy(web, "trash=90d")
 		policy(web, "copies=3")
@@ -96,11 +97,11 @@ func TestRemovedSafeguardsAreLoggedElsewhereAndTold(t *testing.T) {
 		succeed(c, web.Command("worker.pause", handlers.WorkerRequest{Name: "alerts"}, nil))
 		told(web, "paused the job alerts")
 		policy(web, "trash=off")
-		err := web.Command("alerts.set", daemon.AlertChange{Set: []string{"webhook=off", "disk=SECRET"}}, nil)
+		err := web.Command("alerts.set", alerts.SetRequest{Set: []string{"webhook=off", "disk=SECRET"}}, nil)
 		if !errors.Is(err, honeyant.Invalid) || box.has("alert channel") {
 			t.Errorf("a refused change: %v", err)
 		}
-		succeed(c, web.Command("alerts.set", daemon.AlertChange{Set: []string{"webhook=off"}}, nil))
+		succeed(c, web.Command("alerts.set", alerts.SetRequest{Set: []string{"webhook=off"}}, nil))
 		told(web, "changed or removed the alert channel webhook")
 		told(web, "set the policy of / to trash=off")
 		if log.matches(`SECRET|hat1-\w{7}|no command does`) {

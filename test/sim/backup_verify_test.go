@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -346,7 +347,7 @@ func TestDrillRunsMonthlyAndAlerts(t *testing.T) {
 		}
 		told := func(event string) bool { n, _ := box.count(event + " backup/drill"); return n > 0 }
 		b.await("the webhook is set", func() bool {
-			return b.Leader().Command("alerts.set", daemon.AlertChange{Set: []string{"webhook=" + box.URL}}, nil) == nil
+			return b.Leader().Command("alerts.set", alerts.SetRequest{Set: []string{"webhook=" + box.URL}}, nil) == nil
 		})
 		b.must(b.policy("d", "placement=pinned:cold"))
 		b.must(b.write("d/f"))

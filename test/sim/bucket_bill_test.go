@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/capacity/advice"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -25,7 +24,7 @@ func TestBudgetAlertNamesWhatFillsALockedBucket(t *testing.T) {
 		add := coldBucket
 		add.Prices = &advice.Offer{Kind: advice.KindBucket, Monthly: advice.Money{Amount: 2.3, Currency: "USD"}}
 		f.must(c.Leader().Command("store.add", add, nil))
-		f.must(c.Leader().Command("alerts.set", daemon.AlertChange{Set: []string{"budget=10USD"}}, nil))
+		f.must(c.Leader().Command("alerts.set", alerts.SetRequest{Set: []string{"budget=10USD"}}, nil))
 		f.start("/", "")
 		mustAll(c, f.policy("scratch", "far=off"), f.at().Mkdir(ctx, "photos"), f.at().Mkdir(ctx, "app"), f.at().Mkdir(ctx, "app/redis"))
 		mustAll(c, f.write("app/redis/dump"), f.write("scratch/f"), f.at().Put(ctx, "photos/large", randomBytes(5e6)))

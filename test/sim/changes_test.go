@@ -10,7 +10,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -18,7 +18,7 @@ import (
 func TestTheNextLeaderTakesAChangeBack(t *testing.T) {
 	box := newInbox(t)
 	sim.Run(t, sim.Options{}, func(c *sim.Cluster) {
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		ctx, leader, client := context.Background(), c.Leader(), c.JoinClient()
 		h := c.Host(leader.ID%3 + 1)
 		mustAll(c, spec.Consent{Sites: true}.Save(h.Dir()))

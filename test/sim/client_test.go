@@ -11,7 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
@@ -32,7 +31,7 @@ func TestClientsNeedLevel5(t *testing.T) {
 func TestAClientUsesFilesAndNeverVotes(t *testing.T) {
 	box := newInbox(t)
 	sim.Run(t, sim.Options{Nodes: 2, NAT: []honeyant.NodeID{3}}, func(c *sim.Cluster) {
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		client := c.JoinClient()
 		same(c, 1, fill(c, 3, "mine", 2, 300_000))
 		same(c, 3, fill(c, 1, "theirs", 2, 300_000))

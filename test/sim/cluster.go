@@ -301,7 +301,7 @@ func (c *Cluster) LeaderStatus() (found *Host, status api.Status) {
 			}
 			var s api.Status
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-			err := n.Command(ctx, "status", nil, &s)
+			err := api.StatusMethod.Query(ctx, n.Command, &s)
 			cancel()
 			if err == nil && s.Leader == h.ID.String() {
 				found, status = h, s

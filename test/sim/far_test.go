@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -205,7 +206,7 @@ func TestFarLagIsShownAndAlerted(t *testing.T) {
 		f.start("d", "trash=off")
 		f.steer("pause", "scrub") // it downloads an object now and then
 		f.await("the webhook is set", func() bool {
-			return f.Leader().Command("alerts.set", daemon.AlertChange{Set: []string{"webhook=" + box.URL}}, nil) == nil
+			return f.Leader().Command("alerts.set", alerts.SetRequest{Set: []string{"webhook=" + box.URL}}, nil) == nil
 		})
 		for i := range 4 {
 			f.must(f.write(fmt.Sprint("d/", i)))

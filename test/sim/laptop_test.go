@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/test/sim"
@@ -28,7 +29,7 @@ func TestAnyOfTwoStoresAndAWitnessMayDie(t *testing.T) {
 		t.Run(fmt.Sprint(dead), func(t *testing.T) {
 			box := newInbox(t)
 			sim.Run(t, sim.Options{Tune: withLaptop("")}, func(c *sim.Cluster) {
-				change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+				change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 				made := fill(c, 3, "a", 3, 300_000)
 				awaitSafe(c)
 				c.PowerOff(dead)
@@ -47,7 +48,7 @@ func TestAnyOfTwoStoresAndAWitnessMayDie(t *testing.T) {
 func TestALaptopNeitherVotesNorIsMissed(t *testing.T) {
 	box := newInbox(t)
 	sim.Run(t, sim.Options{Nodes: 2, Tune: withLaptop("n3")}, func(c *sim.Cluster) {
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		c.Join()
 		made := fill(c, 3, "a", 2, 300_000)
 		calm := func(when string) {
@@ -87,7 +88,7 @@ func TestAnAbsentMachineIsLabelledALaptop(t *testing.T) {
 			return r
 		}
 		upgrade(handlers.UpgradeRequest{Hold: true})
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		if s := status(c); s.Health != "ok" || !says(s, "honeyant upgrade --finish") {
 			t.Errorf("status hides the held formats: %q", s.Summary)
 		}
@@ -117,7 +118,7 @@ func TestAnAbsentMachineIsLabelledALaptop(t *testing.T) {
 func TestAWitnessThatIsLabelledALaptopStopsVoting(t *testing.T) {
 	box := newInbox(t)
 	sim.Run(t, sim.Options{Tune: onlyMounts("n2", "n3")}, func(c *sim.Cluster) {
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		made := fill(c, 1, "a", 2, 300_000)
 		succeed(c, c.Leader().Command("node.label", daemon.LabelRequest{Node: "n1", Zone: honeyant.LaptopZone}, nil))
 		sim.Sleep(time.Minute)

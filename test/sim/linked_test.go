@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
@@ -231,7 +232,7 @@ func TestLinkCosts(t *testing.T) {
 	withLink(t, 3, func(r linkRig) {
 		r.req.Prices = &advice.Offer{Kind: advice.KindBucket, Monthly: advice.Money{Amount: 1, Currency: "USD"}, Minimum: 50, EgressGB: 1e4}
 		succeed(r.Cluster, r.Host(1).Command("volume.link", r.req, nil))
-		succeed(r.Cluster, r.Host(1).Command("alerts.set", handlers.AlertChange{Set: []string{"budget=2USD"}}, nil))
+		succeed(r.Cluster, r.Host(1).Command("alerts.set", alerts.SetRequest{Set: []string{"budget=2USD"}}, nil))
 		for _, h := range r.Hosts() {
 			data := chunktest.Bytes(int(h.ID), 100_000)
 			r.s3.Put(h.ID.String(), data)

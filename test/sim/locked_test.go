@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -30,7 +30,7 @@ func TestTheOthersKnowThatAMachineWaitsForItsKey(t *testing.T) {
 				sim.Sleep(2 * time.Second)
 			}
 		}
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		sim.Sleep(20 * time.Second)
 		if s := status(c); nodeIn(s, 1).Encryption != "off" || nodeIn(s, 2).Encryption != "on" {
 			t.Errorf("%+v", s.Nodes)

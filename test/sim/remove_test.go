@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -124,7 +123,7 @@ func TestARemovedMachinesTokensEnd(t *testing.T) {
 		}
 		before := makers()
 		c.PowerOff(4)
-		var r handlers.RemoveReply
+		var r api.RemoveReply
 		succeed(c, c.Host(2).Command("node.remove", daemon.RemoveRequest{Node: "n4"}, &r))
 		if after := makers(); before["n4"] != 1 || before[""] != 0 || after["n4"] != 0 || after["n1"] != before["n1"] || len(r.Revoked) != 1 {
 			t.Errorf("tokens by maker: %v, then %v; revoked %q", before, after, r.Revoked)

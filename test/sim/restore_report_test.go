@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/test/sim"
@@ -35,7 +36,7 @@ func TestARestoreFromABucketNamesWhatItLacks(t *testing.T) {
 		for _, name := range []string{"d/whole", "local"} {
 			b.must(b.write(name))
 		}
-		b.must(b.Leader().Command("alerts.set", daemon.AlertChange{Set: []string{"webhook=http://127.0.0.1:0/hook"}}, nil))
+		b.must(b.Leader().Command("alerts.set", alerts.SetRequest{Set: []string{"webhook=http://127.0.0.1:0/hook"}}, nil))
 		b.must(b.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: "s"}, nil))
 		b.await("the snapshot", func() bool {
 			var all []snapshot.Snapshot

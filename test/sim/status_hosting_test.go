@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/setup"
 	"github.com/honeyant/honeyant/hosting/controller"
@@ -82,7 +81,7 @@ func awaitMessage(c *sim.Cluster, box *inbox, message string) {
 func TestSitesRaiseAlertsInTimeAndNoneAtARestart(t *testing.T) {
 	box := newInbox(t)
 	sim.Run(t, sim.Options{}, func(c *sim.Cluster) {
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		for _, h := range c.Hosts() {
 			mustAll(c, spec.Consent{Sites: true}.Save(h.Dir()))
 			mustAll(c, h.Command("hosting.consent", nil, nil))
@@ -179,7 +178,7 @@ func TestServicesRaiseAlertsInTimeAndNoneAtAHandOver(t *testing.T) {
 	box := newInbox(t)
 	withService(t, false, func(s *oneService, first *fakeCommand) {
 		c := s.c
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		const promise = "The services would survive that too."
 		awaitHeadline(c, "But 1 service may not.") // it has run on no other machine
 		sim.Sleep(time.Second)
@@ -220,7 +219,7 @@ func TestServicesRaiseAlertsInTimeAndNoneAtAHandOver(t *testing.T) {
 func TestAStuckPurgeShowsInStatusAndRaisesAnAlert(t *testing.T) {
 	box := newInbox(t)
 	sim.Run(t, sim.Options{}, func(c *sim.Cluster) {
-		change(t, c, daemon.AlertChange{Set: []string{"webhook=" + box.URL}})
+		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		purge := controller.NewProcedure(spec.RemoveKind, spec.AppDir("shop"), nil)
 		purge.Stuck = "the server is down"
 		defineInRegistry(c, spec.ProcedureKey(purge.Dir), purge)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -12,7 +12,7 @@ func TestStatusNamesTheTrashThatFillsTheStores(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 1, Capacity: 64 << 20}, func(c *sim.Cluster) {
 		const advice = "honeyant trash empty"
 		awaitTrash(c)
-		change(t, c, daemon.AlertChange{Set: []string{"disk=60%"}}) // at the usual 90 %, the trash gives way
+		change(t, c, alerts.SetRequest{Set: []string{"disk=60%"}}) // at the usual 90 %, the trash gives way
 		made := fill(c, 1, "f", 20, 2<<20)
 		sim.Sleep(2 * time.Minute)
 		if s := status(c); !says(s, "full") || says(s, advice) {

@@ -44,7 +44,7 @@ func (c Console) AwaitJob(ctx context.Context, j api.Job, result any) error {
 	gone := false
 	err := c.Follow(ctx, func() (string, bool, error) {
 		j = api.Job{}
-		err := c.Client().Call(ctx, "job.get", req, &j)
+		err := api.JobGetMethod.Call(ctx, c.Client().Call, req, &j)
 		if gone = errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Unsupported); gone {
 			return "", true, nil
 		}
@@ -117,7 +117,7 @@ func (c Console) Drained(ctx context.Context, target string, say io.Writer, pati
 	last, left, moved := "", uint64(math.MaxUint64), time.Now()
 	for {
 		var p api.DrainProgress
-		if err := c.RunJob(ctx, "node.drained", api.Target{Node: target}, &p); err != nil && ctx.Err() == nil { // its proof reads all chunks
+		if err := api.NodeDrainedMethod.Call(ctx, c.RunJob, api.Target{Node: target}, &p); err != nil && ctx.Err() == nil { // its proof reads all chunks
 			return p, err
 		}
 		if line := p.String(); line != last && ctx.Err() == nil {

@@ -45,7 +45,7 @@ func (c Console) Names(ctx context.Context) Names {
 	ctx, cancel := context.WithTimeout(ctx, namesDeadline)
 	defer cancel()
 	var s api.Status
-	err := c.Client().Call(ctx, "status", nil, &s)
+	err := api.StatusMethod.Query(ctx, c.Client().Call, &s)
 	if err != nil {
 		return nil
 	}

@@ -53,12 +53,12 @@ func AsInColony(ctx context.Context, c console.Console, runs []*bench.Run, table
 	ctx, cancel := context.WithTimeout(ctx, colonyDeadline)
 	defer cancel()
 	var s api.Status
-	if c.Client().Call(ctx, "status", nil, &s) != nil {
+	if api.StatusMethod.Query(ctx, c.Client().Call, &s) != nil {
 		return runs
 	}
 	var set setPrices
 	if table != nil {
-		_ = c.Client().Call(ctx, "alerts.ls", nil, &set) // without it, the runs name their plans
+		_ = setPricesMethod.Query(ctx, c.Client().Call, &set) // without it, the runs name their plans
 	}
 	return withColonyNames(runs, s.Nodes, set.Plans, table)
 }

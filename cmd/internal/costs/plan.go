@@ -219,7 +219,7 @@ func (p *Plan) capacities(ctx context.Context, fleet []advice.Machine) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	var s api.Status
-	if p.Console.Client().Call(ctx, "status", nil, &s) != nil {
+	if api.StatusMethod.Query(ctx, p.Console.Client().Call, &s) != nil {
 		return
 	}
 	for i := range fleet {

@@ -34,12 +34,12 @@ func (p *Plan) colony(ctx context.Context) (fleet []advice.Machine, usedGB float
 	ctx, cancel := context.WithTimeout(ctx, colonyDeadline)
 	defer cancel()
 	var s api.Status
-	if p.Console.Client().Call(ctx, "status", nil, &s) != nil || s.Leader == "" {
+	if api.StatusMethod.Query(ctx, p.Console.Client().Call, &s) != nil || s.Leader == "" {
 		return nil, 0, false
 	}
 	p.status = s
 	var told setPrices
-	_ = p.Console.Client().Call(ctx, "alerts.ls", nil, &told) // without it prices are those of the measurements
+	_ = setPricesMethod.Query(ctx, p.Console.Client().Call, &told) // without it prices are those of the measurements
 	runs, _, err := LoadHistory(p.Console, "")
 	if err != nil {
 		runs = nil // what is not known is assumed

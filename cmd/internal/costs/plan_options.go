@@ -34,7 +34,8 @@ const (
 func (p *Plan) measure(ctx context.Context, a *PlanAnswer) bool {
 	ctx, cancel := context.WithTimeout(ctx, measureDeadline)
 	defer cancel()
-	if err := p.Console.Client().Call(ctx, "colony.data", nil, &a.Data); err != nil {
+	a.Data = new(advice.Data)
+	if err := advice.ColonyDataMethod.Query(ctx, p.Console.Client().Call, a.Data); err != nil {
 		a.Data, a.NoData = nil, honeyant.Plain(err)
 	}
 	return a.Data != nil

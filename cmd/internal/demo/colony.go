@@ -76,7 +76,7 @@ func (c *colony) stop() {
 
 func (c *colony) status(ctx context.Context, d *daemon) (api.Status, error) {
 	var s api.Status
-	err := api.NewClient(d.Dir).Call(ctx, "status", nil, &s)
+	err := api.StatusMethod.Query(ctx, api.NewClient(d.Dir).Call, &s)
 	return s, err
 }
 

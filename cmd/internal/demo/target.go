@@ -64,7 +64,7 @@ func (d direct) put(ctx context.Context, rel string, data []byte) error {
 	for offset := 0; ; offset += piece {
 		end := min(offset+piece, len(data))
 		req := api.PutRequest{Path: rel, Offset: int64(offset), Data: data[min(offset, end):end], Last: end == len(data)}
-		if err := d.client.Call(ctx, "file.put", req, nil); err != nil || req.Last {
+		if err := api.FilePutMethod.Call(ctx, d.client.Call, req, nil); err != nil || req.Last {
 			return err
 		}
 	}
@@ -72,7 +72,7 @@ func (d direct) put(ctx context.Context, rel string, data []byte) error {
 
 func (d direct) sum(ctx context.Context, rel string) (sum [sha256.Size]byte, err error) {
 	var r api.SumReply
-	if err := d.client.Call(ctx, "file.sum", api.SumRequest{Path: rel}, &r); err != nil {
+	if err := api.FileSumMethod.Call(ctx, d.client.Call, api.SumRequest{Path: rel}, &r); err != nil {
 		return sum, err
 	}
 	if len(r.SHA256) != len(sum) {

@@ -168,7 +168,7 @@ func (b *Bench) finishColony(ctx context.Context, c *colonyRuns, fault error) er
 // printColonyPlan estimates what measuring the colony will send.
 func (b *Bench) printColonyPlan(ctx context.Context) error {
 	var st api.Status
-	if err := b.Console.Client().Call(ctx, "status", nil, &st); err != nil {
+	if err := api.StatusMethod.Query(ctx, b.Console.Client().Call, &st); err != nil {
 		return err
 	}
 	if b.Colony.AllNodes {

@@ -14,14 +14,15 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
+	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/human"
 )
 
 // eachLost calls a command for page after page of lost files.
-func eachLost(ctx context.Context, call func(context.Context, string, any, any) error, name string, req api.LostRequest, each func([]api.LostFile)) error {
+func eachLost(ctx context.Context, via endpoint.Transport, method endpoint.Method[api.LostRequest, api.LostPage], req api.LostRequest, each func([]api.LostFile)) error {
 	for {
 		var page api.LostPage
-		if err := call(ctx, name, req, &page); err != nil {
+		if err := method.Call(ctx, via, req, &page); err != nil {
 			return err
 		}
 		each(page.Files)
@@ -44,7 +45,7 @@ func ShowLost(ctx context.Context, c console.Console, r *api.FsckReport, giveUp 
 		each(r.LostFiles)
 	}
 	if len(r.MoreLost) > 0 {
-		if err := eachLost(ctx, c.Client().Call, "fsck.lost", api.LostRequest{After: r.MoreLost, Chunks: r.LostChunks}, each); err != nil {
+		if err := eachLost(ctx, c.Client().Call, api.FsckLostMethod, api.LostRequest{After: r.MoreLost, Chunks: r.LostChunks}, each); err != nil {
 			return err
 		}
 		r.MoreLost = nil
@@ -70,7 +71,7 @@ func GiveUpLost(ctx context.Context, c console.Console, r *api.FsckReport, confi
 		if err != nil {
 			return err
 		}
-		err = eachLost(ctx, c.RunJob, "fsck.giveup", api.LostRequest{Chunks: r.LostChunks}, func(files []api.LostFile) {
+		err = eachLost(ctx, c.RunJob, api.FsckGiveUpMethod, api.LostRequest{Chunks: r.LostChunks}, func(files []api.LostFile) {
 			count += len(files)
 			if c.JSON {
 				deleted.Files = append(deleted.Files, files...)

@@ -29,7 +29,7 @@ func ListLosses(ctx context.Context, c console.Console, ack bool) error {
 	for more := true; more; more = len(page.Seen.Next) > 0 {
 		last := page.Seen
 		page = api.LossList{}
-		if err := c.Client().Call(ctx, "losses.ls", last, &page); err != nil {
+		if err := api.LossesLsMethod.Call(ctx, c.Client().Call, last, &page); err != nil {
 			return err
 		}
 		var text strings.Builder
@@ -43,7 +43,7 @@ func ListLosses(ctx context.Context, c console.Console, ack bool) error {
 		}
 		printed += len(page.Losses)
 		if ack && len(page.Losses) > 0 {
-			if err := c.Client().Call(ctx, "losses.ack", page.Seen, nil); err != nil {
+			if err := api.LossesAckMethod.Call(ctx, c.Client().Call, page.Seen, nil); err != nil {
 				return err
 			}
 		}

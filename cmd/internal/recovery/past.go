@@ -129,13 +129,13 @@ func AwaitKept(ctx context.Context, c console.Console, backup uint32) (none time
 	var past retention.Status
 	for began := time.Now(); ; {
 		// An older leader or level refuses the first call, and has no past.
-		if err := c.Client().Call(ctx, "backup.past", nil, &past); past.Days == 0 {
+		if err := retention.BackupPastMethod.Query(ctx, c.Client().Call, &past); past.Days == 0 {
 			return none, nil
 		} else if err != nil {
 			return none, err
 		}
 		var s api.Status
-		if err := c.Client().Call(ctx, "status", nil, &s); err != nil || len(s.Far) == 0 {
+		if err := api.StatusMethod.Query(ctx, c.Client().Call, &s); err != nil || len(s.Far) == 0 {
 			return none, err
 		}
 		i := slices.IndexFunc(s.Far, func(f api.FarStatus) bool { return !keepsAfter(past, f, backup) })
@@ -159,7 +159,7 @@ func AwaitKept(ctx context.Context, c console.Console, backup uint32) (none time
 // the clock of a bucket's server is ahead of this machine's.
 func notBeforeUploads(ctx context.Context, c console.Console, at time.Time, backup uint32) time.Time {
 	var past retention.Status
-	if c.Client().Call(ctx, "backup.past", retention.ListRequest{Selectors: true}, &past) != nil {
+	if retention.BackupPastMethod.Call(ctx, c.Client().Call, retention.ListRequest{Selectors: true}, &past) != nil {
 		return at
 	}
 	seen := map[string]bool{}

@@ -20,15 +20,18 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/trash"
+	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/meta"
 )
 
+type startMethod = endpoint.Method[handlers.TrashJobRequest, handlers.TrashJob]
+
 // trashJob runs a command as a job, and returns the mount to which the paths in its result are
 // relative. ran is false if the daemon or the leader is too old for that.
-func trashJob(ctx context.Context, c console.Console, method string, req handlers.TrashJobRequest, result any) (root string, ran bool, err error) {
+func trashJob(ctx context.Context, c console.Console, start startMethod, req handlers.TrashJobRequest, result any) (root string, ran bool, err error) {
 	var j handlers.TrashJob
-	switch err := c.Client().Call(ctx, method+api.StartSuffix, req, &j); {
+	switch err := start.Call(ctx, c.Client().Call, req, &j); {
 	case errors.Is(err, honeyant.Unsupported), errors.Is(err, honeyant.Permission): // as it tells ordinary users
 		return "", false, nil
 	case err != nil:
@@ -38,11 +41,11 @@ func trashJob(ctx context.Context, c console.Console, method string, req handler
 }
 
 // OnTrash lists or empties a part of the trash.
-func OnTrash(ctx context.Context, c console.Console, method string, req handlers.TrashRequest, r *handlers.TrashReply) error {
-	root, ran, err := trashJob(ctx, c, method, handlers.TrashJobRequest{Wanted: trash.Wanted{Path: req.Path}, Limit: req.Limit}, &r.Listing)
+func OnTrash(ctx context.Context, c console.Console, method endpoint.Method[handlers.TrashRequest, handlers.TrashReply], req handlers.TrashRequest, r *handlers.TrashReply) error {
+	root, ran, err := trashJob(ctx, c, startMethod(method+api.StartSuffix), handlers.TrashJobRequest{Wanted: trash.Wanted{Path: req.Path}, Limit: req.Limit}, &r.Listing)
 	r.Root = root
 	if !ran {
-		return c.Client().Call(ctx, method, req, r)
+		return method.Call(ctx, c.Client().Call, req, r)
 	}
 	return err
 }
@@ -93,17 +96,17 @@ func RestoreDeleted(ctx context.Context, c console.Console, w trash.Wanted) (err
 func Undelete(ctx context.Context, c console.Console, w trash.Wanted) (r handlers.UndeleteReply, _ error) {
 	sent := w
 	sent.Path, sent.To = trash.Escape(w.Path), trash.Escape(w.To)
-	root, ran, err := trashJob(ctx, c, "trash.restore", handlers.TrashJobRequest{Wanted: sent, Sliced: c.JSON}, &r.Restored)
+	root, ran, err := trashJob(ctx, c, handlers.TrashRestoreStartMethod, handlers.TrashJobRequest{Wanted: sent, Sliced: c.JSON}, &r.Restored)
 	r.Root = root
 	if !ran {
-		err = c.Client().Call(ctx, "trash.restore", sent, &r)
+		err = handlers.TrashRestoreMethod.Call(ctx, c.Client().Call, sent, &r)
 	}
 	if err != nil {
 		return r, err
 	}
 	for r.Next != nil {
 		var more trash.Restored
-		if err := c.Client().Call(ctx, "trash.undelete", r.Next, &more); err != nil {
+		if err := handlers.TrashUndeleteMethod.Call(ctx, c.Client().Call, handlers.UndeleteRequest{Wanted: *r.Next}, &more); err != nil {
 			return r, fmt.Errorf("stopped after %s; run the command again for the rest: %w", console.CountText(r.Files), err)
 		}
 		if r.Report != nil && more.Report != nil {

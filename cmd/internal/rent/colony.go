@@ -26,7 +26,7 @@ type colony struct {
 // findColony asks the daemon here. Without a colony here the answer is nil.
 func findColony(ctx context.Context, d Desk) (*colony, error) {
 	c := &colony{at: map[string][]netip.Addr{}}
-	if err := d.Client.Call(ctx, "status", nil, &c.Status); err != nil {
+	if err := api.StatusMethod.Query(ctx, d.Client.Call, &c.Status); err != nil {
 		if _, missing := os.Stat(config.Layout(d.Dir).Identity()); errors.Is(missing, os.ErrNotExist) && api.Unreachable(err) {
 			return nil, nil
 		}

@@ -169,7 +169,7 @@ func recordPlans(ctx context.Context, d Desk, made []cloud.Made, table *advice.T
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordDeadline) // another may have used up --wait
 	defer cancel()
-	return d.Client.Call(ctx, "alerts.set", map[string]any{"plans": plans}, new(alerts.Report))
+	return alerts.SetMethod.Call(ctx, d.Client.Call, alerts.SetRequest{Plans: plans}, nil)
 }
 
 // publicPorts are those of the colony and of its sites. They are opened for every machine, because
@@ -273,7 +273,7 @@ func (f *Request) orders(ctx context.Context, d Desk, names []string, like cloud
 	var offer api.ProgramOffer
 	life := (f.Wait + 5*time.Minute).Seconds()
 	if f.Join {
-		if err := d.Client.Call(ctx, "program", api.ProgramRequest{Seconds: life}, &offer); err != nil {
+		if err := api.ProgramMethod.Call(ctx, d.Client.Call, api.ProgramRequest{Seconds: life}, &offer); err != nil {
 			return nil, err
 		}
 		if offer.Arch != "amd64" && f.Sum == "" {
@@ -285,7 +285,7 @@ func (f *Request) orders(ctx context.Context, d Desk, names []string, like cloud
 		var joining *cloud.Joining
 		if f.Join {
 			var join api.Join
-			if err := d.Client.Call(ctx, "token.create", api.TokenRequest{TTLSeconds: life, Uses: 1}, &join); err != nil {
+			if err := api.TokenCreateMethod.Call(ctx, d.Client.Call, api.TokenRequest{TTLSeconds: life, Uses: 1}, &join); err != nil {
 				return nil, err
 			}
 			joining = &cloud.Joining{Program: "https://" + f.Address + offer.Path, SHA256: offer.SHA256, Address: f.Address, Token: join.Token, Name: name, Zone: f.Zone, Capacity: f.Capacity}

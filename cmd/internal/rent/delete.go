@@ -237,7 +237,7 @@ func (e deletion) leave(ctx context.Context, d Desk) error {
 		e.node = n.ID // it has joined since it was looked for
 	}
 	var show api.ShowReply
-	if err := d.Client.Call(ctx, "node.show", api.Target{Node: e.node}, &show); err != nil {
+	if err := api.NodeShowMethod.Call(ctx, d.Client.Call, api.Target{Node: e.node}, &show); err != nil {
 		return err
 	}
 	up := show.Node.State == honeyant.NodeUp.String()
@@ -249,7 +249,7 @@ func (e deletion) leave(ctx context.Context, d Desk) error {
 		return loss.Loss{What: command.Clean(show.LocalData), Advice: "To give those data up, first run: " + removal}.Check()
 	}
 	if up && len(show.Stores) > 0 {
-		if err := d.Client.Call(ctx, "node.drain", api.DrainRequest{Node: e.node}, nil); err != nil {
+		if err := api.NodeDrainMethod.Call(ctx, d.Client.Call, api.DrainRequest{Node: e.node}, nil); err != nil {
 			return err
 		}
 		if err := d.Drained(ctx, e.node, e.wait); err != nil {
@@ -262,7 +262,7 @@ func (e deletion) leave(ctx context.Context, d Desk) error {
 		}
 	}
 	err := e.until(ctx, func() (again bool, err error) {
-		err = d.Client.Call(ctx, "node.remove", api.RemoveRequest{Node: e.node}, nil)
+		err = api.NodeRemoveMethod.Call(ctx, d.Client.Call, api.RemoveRequest{Node: e.node}, nil)
 		return errors.Is(err, honeyant.Unavailable), err // a leader hands over first, and is removed by the next
 	})
 	if err != nil {
@@ -275,7 +275,7 @@ func (e deletion) leave(ctx context.Context, d Desk) error {
 func (e deletion) whole(ctx context.Context, d Desk, without string) error {
 	return e.until(ctx, func() (again bool, err error) {
 		var s api.Status
-		if err := d.Client.Call(ctx, "status", nil, &s); err != nil {
+		if err := api.StatusMethod.Query(ctx, d.Client.Call, &s); err != nil {
 			return true, err
 		}
 		if !s.Heal.Current {
