@@ -66,7 +66,10 @@ func newAdd(o *options) *cobra.Command {
 				if err != nil {
 					return nil, command.Usage(err)
 				}
-				if err := checkAloneInFPM(all, ch.adds); err != nil && !sharesFPM && !restored {
+				if !sharesFPM && !restored {
+					err = ch.checkFPM(cmd.Context(), all)
+				}
+				if err != nil {
 					return nil, err
 				}
 				if err := record(ch.config, slices.Concat(all, ch.adds), time.Time{}); err != nil {

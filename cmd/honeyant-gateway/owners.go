@@ -12,12 +12,20 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"time"
 
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/server"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
+
+// colonyDeadline bounds the questions about the colony's PHP sites.
+const colonyDeadline = 10 * time.Second
 
 // takePHPUser reports whether --user names the user of PHP, and then takes it out of the logins.
 func (s *sourceFlags) takePHPUser(adds []server.Addition) (named bool, _ error) {
@@ -31,6 +39,38 @@ func (s *sourceFlags) takePHPUser(adds []server.Addition) (named bool, _ error) 
 	return true, nil
 }
 
+// inColonysFPM returns the PHP sites that the colony and its other machines run as the web server's
+// user. All of them see the same files. Without a colony that answers it returns none.
+func inColonysFPM(ctx context.Context, call func(context.Context, string, any, any) error) (all []server.Addition) {
+	ctx, cancel := context.WithTimeout(ctx, colonyDeadline)
+	defer cancel()
+	var mounts api.MountsStatus
+	var status api.Status
+	if call(ctx, "mounts", nil, &mounts) != nil || len(mounts.Mounted) == 0 || call(ctx, "status", nil, &status) != nil {
+		return nil
+	}
+	mount := mounts.Mounted[0]
+	ours, _ := registry.ListJSON[spec.Site](ctx, registry.Client{Call: call}, registry.Sites) // a client gets none
+	theirs, _ := spec.MachinesSites(ctx, call, status.Self)                                   // the same
+	for _, s := range ours {
+		theirs = append(theirs, s.At(mount))
+	}
+	for _, s := range theirs {
+		if s.PHP != "" && s.UID == 0 && within(s.PHP, mount) {
+			all = append(all, server.Addition{Site: strings.Split(s.Name, ","), PHP: s.PHP})
+		}
+	}
+	return all
+}
+
+// checkFPM also counts the colony's sites, if the addition is for the machine's own gateway.
+func (c *change) checkFPM(ctx context.Context, stored []server.Addition) error {
+	if c.service != "" && slices.ContainsFunc(c.adds, func(a server.Addition) bool { return a.PHP != "" }) {
+		stored = slices.Concat(stored, inColonysFPM(ctx, api.NewClient(dist.NodeDir).Call))
+	}
+	return checkAloneInFPM(stored, c.adds)
+}
+
 // checkAloneInFPM refuses a new PHP application beside another one.
 func checkAloneInFPM(stored, adds []server.Addition) error {
 	others := slices.DeleteFunc(slices.Clone(stored), func(a server.Addition) bool { return a.PHP == "" })
@@ -39,7 +79,7 @@ func checkAloneInFPM(stored, adds []server.Addition) error {
 			return slices.ContainsFunc(a.Names(), old.Has) || realPath(a.PHP) == realPath(old.PHP)
 		}
 		if a.PHP != "" && len(others) > 0 && !slices.ContainsFunc(others, isSame) {
-			return command.Usagef("%s runs in this machine's PHP-FPM already, so each site could read the other's passwords. "+
+			return command.Usagef("%s runs as the web server's user already, so each site could read the other's passwords. "+
 				"Add it with `honeyant site add`, which gives it its own user. If the sites may trust each other, add --user www-data", others[0].Names()[0])
 		}
 	}

@@ -1,9 +1,16 @@
 package main
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
 	"os"
 	"testing"
 
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/gateway/server"
 )
 
@@ -22,6 +29,30 @@ func TestASecondPHPApplicationMustNameTheSharedUser(t *testing.T) {
 		if named, err := flags.takePHPUser(site("b.test", "/blog")); named != want || (err == nil) != want {
 			t.Errorf("--user %s: %t, %v", user, named, err)
 		}
+	}
+}
+
+func TestThePHPSitesOfTheColonyAndItsMachinesCountToo(t *testing.T) {
+	store := registrytest.New()
+	for _, s := range []spec.Site{{Name: "old.test", PHP: "/old"}, {Name: "own.test", PHP: "/own", UID: spec.FirstOwnUser}, {Name: "www.test", Root: "/www"}} {
+		text, _ := json.Marshal(s) // it has only plain fields
+		if err := (registry.Client{Call: store.Call}).Put(t.Context(), s.Key(), text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	added := []byte(`[{"site": ["far.test"], "php": "/mnt/far"}, {"site": ["disk.test"], "php": "/var/www"}]`)
+	setup := map[string]any{"files": map[string][]byte{"Caddyfile.added": added}}
+	answers := map[string]any{"status": api.Status{Self: "n1"}, "mounts": api.MountsStatus{Mounted: []string{"/mnt"}},
+		"setup.ls": []map[string]any{{"id": "n1"}, {"id": "n2"}}, "setup.names": setup, "setup.get": setup}
+	found := inColonysFPM(t.Context(), func(ctx context.Context, method string, params, result any) error {
+		if answers[method] == nil {
+			return store.Call(ctx, method, params, result)
+		}
+		text, err := json.Marshal(answers[method])
+		return errors.Join(err, json.Unmarshal(text, result))
+	})
+	if len(found) != 2 || found[0].PHP != "/mnt/far" || found[1].PHP != "/mnt/old" {
+		t.Errorf("it finds %+v", found)
 	}
 }
 

@@ -55,7 +55,7 @@ func findSitesOnOwnDirectories(ctx context.Context, c Colony) (items []Item, _ e
 			Keep:    s.ExposeCommand(),
 		})
 	}
-	added, err := machinesSites(ctx, c)
+	added, err := spec.MachinesSites(ctx, c.Call, "")
 	return append(items, addedOnDrives(added)...), err
 }
 

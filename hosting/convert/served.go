@@ -67,7 +67,7 @@ func findStaticDenials(ctx context.Context, c Colony) (items []Item, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	added, err := machinesSites(ctx, c)
+	added, err := spec.MachinesSites(ctx, c.Call, "")
 	for _, s := range added {
 		if s.Root != "" && controller.Within(s.Root, c.Mount) { // only those files can be seen here
 			items = appendDenials(ctx, items, s.Name, s.Root)

@@ -7,8 +7,6 @@ package convert
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -29,53 +27,9 @@ var (
 	machinesFiles = Step{Name: "machines-files", Find: hiddenOnMachines}
 )
 
-// additionsFile ends the name under which a machine's setup has what `gateway add` has added.
-const additionsFile = "Caddyfile.added"
-
-// machinesSites returns the sites of `gateway add`, with the paths of their machines.
-func machinesSites(ctx context.Context, c Colony) (all []spec.Site, _ error) {
-	var machines []map[string]any
-	if err := c.Call(ctx, "setup.ls", nil, &machines); err != nil {
-		if errors.Is(err, honeyant.Unsupported) {
-			return nil, nil
-		}
-		return nil, err
-	}
-	for _, machine := range machines {
-		if machine["removed"] == true {
-			continue
-		}
-		var setup struct{ Files map[string][]byte }
-		if err := c.Call(ctx, "setup.names", machine, &setup); err != nil {
-			return nil, err
-		}
-		isAdditions := func(name string) bool { return strings.HasSuffix(name, additionsFile) }
-		if !slices.ContainsFunc(slices.Collect(maps.Keys(setup.Files)), isAdditions) {
-			continue // the colony logs a warning when the contents are read
-		}
-		if err := c.Call(ctx, "setup.get", machine, &setup); err != nil {
-			return nil, err
-		}
-		for name, text := range setup.Files {
-			var added []struct {
-				spec.Site          // an addition has the same fields for its directories
-				Names     []string `json:"site"`
-			}
-			if !isAdditions(name) || json.Unmarshal(text, &added) != nil {
-				continue
-			}
-			for _, one := range added {
-				one.Name = strings.Join(one.Names, ",")
-				all = append(all, one.Site)
-			}
-		}
-	}
-	return all, nil
-}
-
 // hiddenOnMachines lists what those sites will hide. Only files in the colony can be seen here.
 func hiddenOnMachines(ctx context.Context, c Colony) (items []Item, _ error) {
-	sites, err := machinesSites(ctx, c)
+	sites, err := spec.MachinesSites(ctx, c.Call, "")
 	for _, s := range sites {
 		dir := s.Root + s.PHP
 		if dir == "" || s.Private == spec.PublishPrivate {
@@ -110,7 +64,7 @@ func folderUses(ctx context.Context, c Colony) (map[string]*folderUse, error) {
 	if err != nil {
 		return nil, err
 	}
-	theirs, err := machinesSites(ctx, c)
+	theirs, err := spec.MachinesSites(ctx, c.Call, "")
 	uses := map[string]*folderUse{}
 	at := func(local string) *folderUse {
 		dir, isInColony := strings.CutPrefix(path.Clean(local), c.Mount+"/")

@@ -1,0 +1,59 @@
+// The colony knows the sites of `gateway add` only from the setups that its machines have saved.
+
+package spec
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/honeyant/honeyant"
+)
+
+// additionsFile ends the name under which a machine's setup has what `gateway add` has added.
+const additionsFile = "Caddyfile.added"
+
+// MachinesSites returns the sites of `gateway add`, with the paths of their machines. It leaves out
+// the machine with the ID except.
+func MachinesSites(ctx context.Context, call func(context.Context, string, any, any) error, except string) (all []Site, _ error) {
+	var machines []map[string]any
+	if err := call(ctx, "setup.ls", nil, &machines); err != nil {
+		if errors.Is(err, honeyant.Unsupported) {
+			return nil, nil
+		}
+		return nil, err
+	}
+	for _, machine := range machines {
+		if machine["removed"] == true || machine["id"] == except {
+			continue
+		}
+		var setup struct{ Files map[string][]byte }
+		if err := call(ctx, "setup.names", machine, &setup); err != nil {
+			return nil, err
+		}
+		isAdditions := func(name string) bool { return strings.HasSuffix(name, additionsFile) }
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(setup.Files)), isAdditions) {
+			continue // the colony logs a warning when the contents are read
+		}
+		if err := call(ctx, "setup.get", machine, &setup); err != nil {
+			return nil, err
+		}
+		for name, text := range setup.Files {
+			var added []struct {
+				Site           // an addition has the same fields for its directories
+				Names []string `json:"site"`
+			}
+			if !isAdditions(name) || json.Unmarshal(text, &added) != nil {
+				continue
+			}
+			for _, one := range added {
+				one.Name = strings.Join(one.Names, ",")
+				all = append(all, one.Site)
+			}
+		}
+	}
+	return all, nil
+}
