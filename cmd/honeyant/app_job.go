@@ -179,7 +179,7 @@ func showRootsJobs(ctx context.Context, colony registry.Client, jobs []spec.List
 		}
 		if app, err := spec.LoadApp(ctx, colony, j.App); err == nil && app.UID == 0 {
 			fmt.Println()
-			command.PrintText(os.Stdout, "", "The jobs of "+j.App+" run as root. To give them a user, remove them, deploy it again, and add them back.")
+			command.PrintText(os.Stdout, "", "The jobs of "+j.App+" run as root. To give them its own user, deploy it with --root-jobs=false.")
 		}
 	}
 }

@@ -35,6 +35,7 @@ type listedApp struct {
 	Machines  []string            `json:"machines"` // that of its service, or else its gateways
 	Database  string              `json:"database,omitempty"`
 	Loose     []string            `json:"loose,omitempty"` // see spec.LooseFlags
+	Open      []string            `json:"open,omitempty"`  // see spec.Service.AccessFlags
 	Releases  []listedRelease     `json:"releases"`        // the newest first
 	Jobs      []spec.ListedJob    `json:"jobs,omitempty"`
 	Workers   []spec.WorkerStatus `json:"workers,omitempty"` // of the live release
@@ -78,6 +79,7 @@ func appList(o *options) *cobra.Command {
 			default:
 				showApps(all, plain)
 				for _, l := range all {
+					showOpen(&l)
 					showDenial(os.Stdout, l.Name, l.Verdict)
 					showFaults(os.Stdout, l.Name, l.Faults)
 					showReplaced(os.Stdout, &l)
@@ -144,6 +146,9 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 		if err != nil {
 			return nil, nil, err
 		}
+		if l.Kind == spec.StaticApp && a.UID == 0 && len(l.Jobs) > 0 {
+			l.Loose = append(l.Loose, "--root-jobs")
+		}
 		l.Workers, err = listWorkers(ctx, colony, live[a.Name].Release)
 		if err != nil {
 			return nil, nil, err
@@ -184,7 +189,7 @@ func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, 
 	}
 	if s := v.Service(dir); s.Definition != nil && s.Definition.Release.App == a.Name {
 		l.Release, l.State, l.Machines = s.Definition.Release.Number, s.State, strings.Fields(s.Name)
-		l.Faults = s.Faults
+		l.Faults, l.Open = s.Faults, s.Definition.AccessFlags(v.Mount)
 	}
 	l.Verdict = v.Status.Applications.Verdicts[a.Name]
 	down := l.Verdict != nil && l.Verdict.State == availability.Down
@@ -230,12 +235,19 @@ func showApps(all []listedApp, plain []deploy.ListedService) {
 	command.PrintTable(os.Stdout, []string{"name", "kind", "release", "state", "on", "address"}, rows)
 }
 
+func showOpen(l *listedApp) {
+	if len(l.Open) > 0 {
+		fmt.Println(command.Clean(l.Name + " has " + strings.Join(l.Open, " ")))
+	}
+}
+
 func showApp(l *listedApp) {
 	showApps([]listedApp{*l}, nil)
 	command.Printf(os.Stdout, "\nIts files are in %s.\n", l.Directory)
 	if l.Database != "" {
 		command.Printf(os.Stdout, "It has a database of %s.\n", l.Database)
 	}
+	showOpen(l)
 	if len(l.Loose) > 0 {
 		command.Printf(os.Stdout, "It runs with %s. To end that, deploy with %s=false.\n", spec.Listed(l.Loose), strings.Join(l.Loose, "=false "))
 	}

@@ -85,6 +85,7 @@ func newDeploy(o *options) *cobra.Command {
 	f.Bool("all-variables", false, "give each container of a Compose project all of the application's variables, whatever its file says")
 	f.Bool("in-place", false, "let Compose read the project in the colony's directory, where a container may be able to change it; implies --all-variables")
 	f.Bool("shared-tmp", false, "give the application the machine's /tmp instead of its own")
+	f.Bool("root-jobs", false, "keep root for the jobs of a static application that has it; --root-jobs=false gives them its own user")
 	f.StringArrayVar(&d.Data, "data", nil, "a path in DIR that holds data: copied only if the application lacks the path, and then left alone; may be repeated")
 	f.StringArrayVar(&d.Code, "code", nil, "a path that each deploy replaces or removes to match DIR, such as a read-only database; may be repeated")
 	f.StringArrayVar(&d.Exclude, "exclude", nil, "leave out what this pattern matches, written as in .gitignore, and remove what earlier deploys have brought of it; may be repeated")
@@ -142,6 +143,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		d.Migrate = &d.migrate
 	}
 	d.AllVariables, d.InPlace, d.SharedTmp = givenBool(cmd, "all-variables"), givenBool(cmd, "in-place"), givenBool(cmd, "shared-tmp")
+	d.RootJobs = givenBool(cmd, "root-jobs")
 	if given("dotenv") {
 		d.KeepDotEnv = &d.dotEnv
 	}

@@ -29,6 +29,9 @@ func isOff(flag *bool) bool { return flag != nil && !*flag }
 
 // chooseLoose applies --shared-tmp, --all-variables and --in-place. The last implies the second.
 func chooseLoose(a *Application, s *spec.AppSpec, r *source.Request) error {
+	if err := chooseRootJobs(a, s, r); err != nil {
+		return err
+	}
 	switch {
 	case r.SharedTmp != nil && s.Kind == spec.ComposeApp:
 		return refusal("containers have their own /tmp; leave --shared-tmp out")

@@ -69,6 +69,7 @@ type Application struct {
 
 	wasStatic bool // the next release is the first of another kind
 	goesBack  bool // the next release is a rollback
+	dropsRoot bool // its jobs are to get its own user
 	printed   printedProject
 }
 

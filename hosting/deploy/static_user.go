@@ -1,7 +1,7 @@
 // Static files run nothing, but their jobs and `app exec` do.
 //
 // Invariant: the record names the user only after the files are its own, and a job that runs as
-// root keeps that until a person has removed it.
+// root keeps that until a person says otherwise.
 
 package deploy
 
@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/feature"
 )
 
@@ -20,6 +21,24 @@ func (a *Application) GiveStaticUser(ctx context.Context) error {
 		return nil
 	}
 	return a.giveStaticUser(ctx)
+}
+
+// chooseRootJobs applies --root-jobs, which can only keep root or end it.
+func chooseRootJobs(a *Application, s *spec.AppSpec, r *source.Request) error {
+	a.dropsRoot = isOff(r.RootJobs)
+	switch {
+	case r.RootJobs == nil:
+		return nil
+	case s.Kind != spec.StaticApp:
+		return refusal("--root-jobs is for static files")
+	case *r.RootJobs && (a.Current == nil || a.App.UID != 0):
+		return refusal("the application's jobs have its own user, and cannot get root; leave --root-jobs out")
+	case *r.RootJobs || a.App.UID != 0:
+		return nil
+	case os.Geteuid() != 0:
+		return refusal("only root can give an application its own user; deploy as root")
+	}
+	return a.needLevel(feature.ChosenUsers, "--root-jobs=false")
 }
 
 func (a *Application) giveStaticUser(ctx context.Context) error {
@@ -33,7 +52,7 @@ func (a *Application) giveStaticUser(ctx context.Context) error {
 	}
 	if uid == 0 {
 		jobs, err := spec.ListJobs(ctx, a.registry(), a.App.Name)
-		if err != nil || len(jobs) > 0 {
+		if err != nil || len(jobs) > 0 && !a.dropsRoot {
 			return err
 		}
 		uid, err = spec.TakeID(ctx, a.registry(), 0)
@@ -47,6 +66,9 @@ func (a *Application) giveStaticUser(ctx context.Context) error {
 	app, err := spec.UpdateApp(ctx, a.registry(), a.App.Name, func(app *spec.App) { app.UID = uid })
 	if err == nil {
 		a.App = app
+	}
+	if err == nil && a.dropsRoot {
+		a.Say("Its jobs run as " + spec.OwnUserName(uid) + " from their next start.")
 	}
 	return err
 }

@@ -34,9 +34,9 @@ func TestAStaticApplicationGetsAUserUnlessItsJobsHaveRoot(t *testing.T) {
 		r.Level = feature.ChosenUsers
 		r.deploy("index.html=2 style.css=a", again)
 		has(0)
-		r.ok(spec.RemoveJob(t.Context(), r.store, job))
-		r.deploy("index.html=3 style.css=a", again)
+		r.deploy("index.html=3 style.css=a", source.Request{RootJobs: new(false)})
 		has(spec.FirstOwnUser)
+		r.refuses("index.html=3 style.css=a", source.Request{RootJobs: new(true)}, "cannot get root")
 		r.runs(3, "index.html=3 style.css=a")
 	})
 }

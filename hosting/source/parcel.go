@@ -88,6 +88,7 @@ type Request struct {
 	SharedTmp    *bool `json:"shared_tmp,omitempty"`
 	AllVariables *bool `json:"all_variables,omitempty"`
 	InPlace      *bool `json:"in_place,omitempty"`
+	RootJobs     *bool `json:"root_jobs,omitempty"`
 
 	Data    []string `json:"data,omitempty"` // see spec.PathRoles
 	Code    []string `json:"code,omitempty"`
