@@ -21,7 +21,7 @@ var commonDifferences = []difference{
 	{`^GET .*[^/]$`, factStatus, `301`, `308`, "the gateway adds a directory's slash with 308"},
 }
 
-// hidden takes the endings of those of an application's files that Apache serves, but no page needs.
+// hidden takes the endings of an application's files that Apache serves, but no page needs.
 func hidden(endings string) difference {
 	return difference{`^GET .*(` + endings + `)$`, factStatus, `200`, `404`, "the gateway serves only what sites are made of"}
 }
