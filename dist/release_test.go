@@ -116,7 +116,7 @@ func TestTaggingARelease(t *testing.T) {
 	if log := s.do("head -n 20 CHANGELOG.md"); !top.MatchString(log) {
 		t.Errorf("the changelog begins:\n%s", log)
 	}
-	if left := s.do(`git grep -E '\| open: |\| the next \||= [0-9]+ // open|No release is' doc rpc README.md || true`); left != "" {
+	if left := s.do(`git grep -E '\| open: |\| the next \||= [0-9]+ // open|No release is' doc internal/rpc README.md || true`); left != "" {
 		t.Errorf("after the release:\n%s", left)
 	}
 

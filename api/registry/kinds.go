@@ -23,6 +23,7 @@ var kinds = []Kind{
 	{Services, "the secrets in the services' commands", "Change them where they are valid.", "honeyant service ls"},
 	{Apps, "the passwords of the applications' own databases", "Change them in the databases, and tell each application.", "honeyant app ls"},
 	{Releases, "the secrets in the applications' environments", "Change them where they are valid, and set the new ones with `honeyant app env`.", "honeyant app ls"},
+	{DotEnvs, "the deployed .env files", "Change their secrets where they are valid, and deploy the new files.", "honeyant app ls"},
 	{Jobs, "the secrets in the commands of scheduled jobs", "Change them where they are valid.", "honeyant app job ls"},
 	{DNS + "provider", "the DNS token or key", "Revoke it at the provider, and enter a new one.", "honeyant site dns"},
 	{TLS + "certificates/", "the private keys of the sites' certificates", "Each is valid until it expires, or you revoke it at its authority.", "honeyant site ls"},

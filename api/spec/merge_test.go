@@ -76,7 +76,9 @@ func TestWhatOpensOneDirectoryDoesNotPassToAnother(t *testing.T) {
 
 func TestEachFlagOfASiteIsMerged(t *testing.T) {
 	var s Site
-	merged := map[any]bool{&s.Name: true, &s.UID: true, &s.Home: true, &s.Release: true, &s.SiteOptions: true} // these are no flags
+	merged := map[any]bool{&s.Name: true, &s.Release: true, &s.SiteOptions: true} // these are no flags
+	// The user goes with the directory, not with the name. withKnownUser in the command keeps it.
+	merged[&s.UID], merged[&s.Home], merged[&s.PHPUser] = true, true, true
 	for _, field := range s.flagValues() {
 		merged[field] = true
 	}
