@@ -34,9 +34,10 @@ type listedApp struct {
 	Sites     []string            `json:"sites"`
 	Machines  []string            `json:"machines"` // that of its service, or else its gateways
 	Database  string              `json:"database,omitempty"`
-	Loose     []string            `json:"loose,omitempty"` // see spec.LooseFlags
-	Open      []string            `json:"open,omitempty"`  // see spec.Service.AccessFlags
-	Releases  []listedRelease     `json:"releases"`        // the newest first
+	Loose     []string            `json:"loose,omitempty"`      // see spec.LooseFlags
+	Open      []string            `json:"open,omitempty"`       // see spec.Service.AccessFlags
+	Releases  []listedRelease     `json:"releases"`             // the newest first
+	PathFlags []string            `json:"path_flags,omitempty"` // as in "--data uploads"
 	Jobs      []spec.ListedJob    `json:"jobs,omitempty"`
 	Workers   []spec.WorkerStatus `json:"workers,omitempty"` // of the live release
 
@@ -177,6 +178,7 @@ func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, 
 	if a.Database != nil {
 		l.Database = a.Database.Recipe
 	}
+	l.PathFlags = pathFlags(a)
 	gateways := slices.DeleteFunc(slices.Clone(v.Machines), func(m spec.Machine) bool { return !m.Report.Allowed.Sites })
 	served := true
 	for _, s := range sites {
@@ -211,6 +213,24 @@ func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, 
 		}
 	}
 	return l
+}
+
+// pathFlags returns those that the colony remembers for each deploy.
+func pathFlags(a spec.App) (flags []string) {
+	for _, name := range a.Roles.Data {
+		flags = append(flags, "--data "+spec.ShellWord(name))
+	}
+	for _, name := range a.Roles.Code {
+		flags = append(flags, "--code "+spec.ShellWord(name))
+	}
+	for _, line := range a.Exclude {
+		flag := "--exclude "
+		if included, found := strings.CutPrefix(line, "!"); found {
+			flag, line = "--include ", included
+		}
+		flags = append(flags, flag+spec.ShellWord(line))
+	}
+	return flags
 }
 
 func showApps(all []listedApp, plain []deploy.ListedService) {
@@ -248,6 +268,9 @@ func showApp(l *listedApp) {
 		command.Printf(os.Stdout, "It has a database of %s.\n", l.Database)
 	}
 	showOpen(l)
+	if len(l.PathFlags) > 0 {
+		command.Printf(os.Stdout, "Its deploys remember: %s\n", strings.Join(l.PathFlags, " "))
+	}
 	if len(l.Loose) > 0 {
 		command.Printf(os.Stdout, "It runs with %s. To end that, deploy with %s=false.\n", spec.Listed(l.Loose), strings.Join(l.Loose, "=false "))
 	}

@@ -91,7 +91,7 @@ func newDeploy(o *options) *cobra.Command {
 	f.StringArrayVar(&d.Exclude, "exclude", nil, "leave out what this pattern matches, written as in .gitignore, and remove what earlier deploys have brought of it; may be repeated")
 	f.StringArrayVar(&d.Include, "include", nil, "send a path or pattern that git ignores, or a file of local settings; may be repeated")
 	f.BoolVar(&d.DryRun, "dry-run", false, "only say what the deploy would add, change, remove and keep")
-	f.StringVar(&d.Changed, "changed", "", "what to do with files that both the application and the release have changed: keep or replace (default: refuse)")
+	f.StringVar(&d.Changed, "changed", "", "what to do with files that both the application and the release have changed: keep or replace (default: refuse); keep also leaves git-ignored files that came from another directory")
 	command.DefinePrivate(f, &d.Private)
 	f.BoolVar(&d.Internal, "internal", false, "certificates of the colony's own authority instead of ACME, for tests and private networks")
 	f.StringArrayVar(&d.Checks, "check", nil, "a path for the health check besides the front page, such as /login; may be repeated, and '' removes all such paths")
