@@ -29,7 +29,7 @@ func (n *Node) Leads() bool {
 func (n *Node) Volume(ctx context.Context) (*vfs.Volume, error) { return n.mounts.Use(ctx) }
 
 // SetPolicy is the command policy.set for a path below the root of the volume instead of a mount.
-func (n *Node) SetPolicy(ctx context.Context, req PolicyRequest) error {
+func (n *Node) SetPolicy(ctx context.Context, req handlers.PolicyRequest) error {
 	req.InVolume = true
 	_, err := n.commands.SetPolicy(ctx, req)
 	return err

@@ -124,7 +124,7 @@ func TestMountsTellTheirTransport(t *testing.T) {
 		}
 	}
 	var r api.WhyReport
-	if err := n.Command(t.Context(), "why", PathRequest{Path: paths[0] + "/"}, &r); err != nil || r.Path != paths[0] || r.Ino != uint64(honeyant.RootIno) {
+	if err := n.Command(t.Context(), "why", api.PathRequest{Path: paths[0] + "/"}, &r); err != nil || r.Path != paths[0] || r.Ino != uint64(honeyant.RootIno) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

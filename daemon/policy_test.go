@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 )
 
 func TestParsePolicy(t *testing.T) {
@@ -23,7 +23,7 @@ func TestParsePolicy(t *testing.T) {
 		{"names=lazy", honeyant.Policy{LazyNames: true}},
 		{"names=auto", honeyant.Policy{}},
 	} {
-		got, err := daemon.ParsePolicy(strings.Fields(c.words))
+		got, err := handlers.ParsePolicy(strings.Fields(c.words))
 		if err != nil || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %+v, %v; want %+v", c.words, got, err, c.want)
 		}
@@ -31,7 +31,7 @@ func TestParsePolicy(t *testing.T) {
 }
 
 func TestParsePolicyNamesEveryFault(t *testing.T) {
-	_, err := daemon.ParsePolicy([]string{"copies=9", "placement=pinned:", "tier=x", "colour=x", "nonsense", "min_copies=0", "names=fast"})
+	_, err := handlers.ParsePolicy([]string{"copies=9", "placement=pinned:", "tier=x", "colour=x", "nonsense", "min_copies=0", "names=fast"})
 	if !errors.Is(err, honeyant.Invalid) {
 		t.Fatalf("got %v", err)
 	}

@@ -15,10 +15,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/test/browser"
@@ -52,15 +52,15 @@ func (h *household) answerDaemon(method string, params, result any) error {
 	case method == "upgrade.state":
 		return json.Unmarshal([]byte(`{"level":9}`), result)
 	case method == "quota.set" && !h.failQuotas.Load():
-		var q handlers.QuotaRequest
+		var q api.QuotaRequest
 		if err := json.Unmarshal(raw, &q); err != nil || !q.InVolume {
 			return fmt.Errorf("cannot set the quota %s", raw)
 		}
 		h.quotas[q.Path] = *q.Bytes
 	case method == "quota.ls":
-		var list []handlers.QuotaStatus
+		var list []api.QuotaStatus
 		for dir, limit := range h.quotas {
-			list = append(list, handlers.QuotaStatus{Path: h.mount + dir, LimitBytes: limit})
+			list = append(list, api.QuotaStatus{Path: h.mount + dir, LimitBytes: limit})
 		}
 		raw, err = json.Marshal(list)
 		return errors.Join(err, json.Unmarshal(raw, result))

@@ -46,7 +46,7 @@ func inColonysFPM(ctx context.Context, call func(context.Context, string, any, a
 	defer cancel()
 	var mounts api.MountsStatus
 	var status api.Status
-	if call(ctx, "mounts", nil, &mounts) != nil || len(mounts.Mounted) == 0 || call(ctx, "status", nil, &status) != nil {
+	if api.MountsMethod.Query(ctx, call, &mounts) != nil || len(mounts.Mounted) == 0 || api.StatusMethod.Query(ctx, call, &status) != nil {
 		return nil
 	}
 	mount := mounts.Mounted[0]

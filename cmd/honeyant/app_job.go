@@ -116,7 +116,7 @@ func adviceOnJob(ctx context.Context, colony registry.Client, id spec.JobID) str
 		return "But the job is paused until " + id.App + " is deployed again."
 	}
 	var machines []spec.Machine
-	err := colony.Call(ctx, "hosting.machines", nil, &machines)
+	err := spec.HostingMachinesMethod.Query(ctx, colony.Call, &machines)
 	if err == nil && !slices.ContainsFunc(machines, func(m spec.Machine) bool { return m.Report.Allowed.Services }) {
 		return "But no machine lets the colony run commands yet. On each machine that should run jobs, run: honeyant node allow services"
 	}

@@ -35,7 +35,7 @@ func newBackup(o *options) *cobra.Command {
 }
 
 func backupNow(o *options) *cobra.Command {
-	var req daemon.BackupRequest
+	var req handlers.BackupRequest
 	c := &cobra.Command{
 		Use: "now", Short: "Back up the metadata now and verify the copy", Args: cobra.NoArgs,
 		Long:    "Makes a full backup, and waits up to a minute until each far copy keeps a recovery point of the present. It goes on if you interrupt the command; run that again to follow it.\n\nExits with 1 if a far copy is stuck, incomplete or still behind after that minute.",

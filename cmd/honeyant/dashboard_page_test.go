@@ -48,7 +48,7 @@ func richColony(tail string) map[string]any {
 	all["colony.exports"] = map[string][]api.ExportStatus{"n1": s.Exports,
 		"n3": {{Export: api.Export{Protocol: "smb", Path: "/srv/colony/scans", To: []string{"192.168.0.0/16"}}, Problem: "not served yet" + tail}}}
 	all["colony.contents"] = handlers.Contents{
-		Quotas:     []handlers.QuotaStatus{{Path: "/home/anna" + tail, UsedFiles: 1000, LimitFiles: 1000, UsedBytes: 1 << 20}, {Path: "/projects", UsedBytes: 5 << 30, LimitBytes: 20 << 30, UsedFiles: 1, Counting: true}},
+		Quotas:     []api.QuotaStatus{{Path: "/home/anna" + tail, UsedFiles: 1000, LimitFiles: 1000, UsedBytes: 1 << 20}, {Path: "/projects", UsedBytes: 5 << 30, LimitBytes: 20 << 30, UsedFiles: 1, Counting: true}},
 		MoreQuotas: 3, Trash: &handlers.TrashSummary{Files: 1234, Bytes: 300 << 20, Evicted: time.Now()},
 		Links: []api.LinkStatus{{Path: "/old-photos" + tail, URL: "s3://photos", RefreshSeconds: 60}},
 	}

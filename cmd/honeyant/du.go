@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/human"
@@ -34,7 +35,7 @@ func newDu(o *options) *cobra.Command {
 				return err
 			}
 			var begun handlers.TrashJob
-			if err := handlers.DuStartMethod.Call(cmd.Context(), o.client().Call, handlers.PathRequest{Path: at}, &begun); err != nil {
+			if err := handlers.DuStartMethod.Call(cmd.Context(), o.client().Call, api.PathRequest{Path: at}, &begun); err != nil {
 				return err
 			}
 			var f webui.Folders

@@ -13,7 +13,6 @@ import (
 
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/internal/config"
 )
 
@@ -21,7 +20,7 @@ func TestARemovalNamesTheMachine(t *testing.T) {
 	dir := alone(t)
 	daemon, err := api.Listen(dir, api.Methods{
 		"node.show": func(context.Context, json.RawMessage) (any, error) {
-			return daemon.ShowReply{Node: api.NodeStatus{ID: "n3", Name: "web"}}, nil
+			return api.ShowReply{Node: api.NodeStatus{ID: "n3", Name: "web"}}, nil
 		},
 		"node.remove": func(context.Context, json.RawMessage) (any, error) { return api.None{}, nil },
 	}, slog.New(slog.DiscardHandler))

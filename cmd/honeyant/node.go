@@ -53,7 +53,7 @@ func nodeShow(o *options) *cobra.Command {
 		Example: "  honeyant node show n2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var show api.ShowReply
-			if err := api.NodeShowMethod.Call(cmd.Context(), o.client().Call, daemon.Target{Node: args[0]}, &show); err != nil {
+			if err := api.NodeShowMethod.Call(cmd.Context(), o.client().Call, api.Target{Node: args[0]}, &show); err != nil {
 				return err
 			}
 			if o.json {
@@ -85,7 +85,7 @@ func nodeDrain(o *options) *cobra.Command {
 					return err
 				}
 			}
-			if err := api.NodeDrainMethod.Call(cmd.Context(), o.client().Call, daemon.DrainRequest{Node: args[0], Undo: undo}, nil); err != nil {
+			if err := api.NodeDrainMethod.Call(cmd.Context(), o.client().Call, api.DrainRequest{Node: args[0], Undo: undo}, nil); err != nil {
 				return err
 			}
 			if undo || noWait {
@@ -117,8 +117,8 @@ func watchDrain(ctx context.Context, o *options, target string) error {
 func (o *options) nameOf(ctx context.Context, typed string) string {
 	ctx, cancel := context.WithTimeout(ctx, warningDeadline)
 	defer cancel()
-	var shown daemon.ShowReply
-	err := api.NodeShowMethod.Call(ctx, o.client().Call, daemon.Target{Node: typed}, &shown)
+	var shown api.ShowReply
+	err := api.NodeShowMethod.Call(ctx, o.client().Call, api.Target{Node: typed}, &shown)
 	if err != nil {
 		return typed
 	}
@@ -147,7 +147,7 @@ func nodeRemove(o *options) *cobra.Command {
 				}
 			}
 			var r api.RemoveReply
-			if err := api.NodeRemoveMethod.Call(cmd.Context(), o.client().Call, daemon.RemoveRequest{Node: args[0], Force: force}, &r); err != nil {
+			if err := api.NodeRemoveMethod.Call(cmd.Context(), o.client().Call, api.RemoveRequest{Node: args[0], Force: force}, &r); err != nil {
 				return err
 			}
 			fmt.Fprintf(os.Stderr, "%s is locked out permanently.\n", machine)
@@ -180,7 +180,7 @@ func nodeLabel(o *options) *cobra.Command {
 				return command.Usagef("--name or --zone is required")
 			}
 			warning := o.warningOf(cmd.Context(), api.NodeChange{Node: args[0], Zone: zone})
-			if err := handlers.NodeLabelMethod.Call(cmd.Context(), o.client().Call, daemon.LabelRequest{Node: args[0], Name: name, Zone: zone}, nil); err != nil {
+			if err := handlers.NodeLabelMethod.Call(cmd.Context(), o.client().Call, handlers.LabelRequest{Node: args[0], Name: name, Zone: zone}, nil); err != nil {
 				return err
 			}
 			defer warn(warning)

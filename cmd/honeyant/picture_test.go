@@ -53,7 +53,7 @@ func sampleColony() map[string]any {
 	return map[string]any{
 		"status": status, "days": days,
 		"colony.trips":    map[string]map[string]float64{"n1": {"n2": 0.0004, "n3": 0.0123}, "n3": {"n2": 0.0118}},
-		"colony.contents": handlers.Contents{Trash: &handlers.TrashSummary{Files: 310, Bytes: 200 << 20}, Quotas: []handlers.QuotaStatus{}, Links: []api.LinkStatus{}},
+		"colony.contents": handlers.Contents{Trash: &handlers.TrashSummary{Files: 310, Bytes: 200 << 20}, Quotas: []api.QuotaStatus{}, Links: []api.LinkStatus{}},
 		"worker.ls":       []api.WorkerStatus{{Name: "heal", State: "idle"}, {Name: "scrub", State: "idle"}, {Name: "backup", State: "idle"}},
 		"snapshot.ls":     []snapshot.Snapshot{{Name: "daily", Path: "/", State: snapshot.Ready, Began: now, Bytes: 12 << 30}},
 		"alerts.ls": alerts.Report{Plans: plans, Ways: []alerts.WayStatus{{Name: "ntfy", To: "ntfy.sh"}},

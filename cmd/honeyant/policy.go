@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/status"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/handlers"
 )
 
@@ -35,7 +34,7 @@ func policyGet(o *options) *cobra.Command {
 				return err
 			}
 			var p api.PolicyStatus
-			if err := api.PolicyGetMethod.Call(cmd.Context(), o.client().Call, daemon.PathRequest{Path: path}, &p); err != nil {
+			if err := api.PolicyGetMethod.Call(cmd.Context(), o.client().Call, api.PathRequest{Path: path}, &p); err != nil {
 				return err
 			}
 			return o.showPolicy(&p)
@@ -61,7 +60,7 @@ func (f *policyFlags) on(c *cobra.Command) *cobra.Command {
 }
 
 // allow reports whether to make a change. It asks only at a terminal, so that scripts go on.
-func (f *policyFlags) allow(ctx context.Context, o *options, req daemon.PolicyRequest) (bool, error) {
+func (f *policyFlags) allow(ctx context.Context, o *options, req handlers.PolicyRequest) (bool, error) {
 	if !f.dryRun && (f.yes || !command.IsTerminal(os.Stdin)) {
 		return true, nil
 	}
@@ -116,8 +115,8 @@ func policySet(o *options) *cobra.Command {
 			if _, err := handlers.ResolvePolicy(honeyant.Policy{}, args[1:], anyStore); err != nil {
 				return err
 			}
-			p, _ := daemon.ParsePolicy(args[1:]) // for older daemons; only the daemon knows the buckets
-			req := daemon.PolicyRequest{Path: path, Policy: p, Set: args[1:]}
+			p, _ := handlers.ParsePolicy(args[1:]) // for older daemons; only the daemon knows the buckets
+			req := handlers.PolicyRequest{Path: path, Policy: p, Set: args[1:]}
 			if ok, err := flags.allow(cmd.Context(), o, req); !ok {
 				return err
 			}
@@ -143,7 +142,7 @@ func policyRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			req := daemon.PolicyRequest{Path: path, Remove: true}
+			req := handlers.PolicyRequest{Path: path, Remove: true}
 			if ok, err := flags.allow(cmd.Context(), o, req); !ok {
 				return err
 			}

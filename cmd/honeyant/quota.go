@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse"
 )
@@ -54,7 +53,7 @@ func quotaSet(o *options) *cobra.Command {
 			if req.Bytes != nil {
 				countTables(cmd.Context(), o.client().Call, args[0])
 			}
-			var list []handlers.QuotaStatus
+			var list []api.QuotaStatus
 			err = o.console().Follow(cmd.Context(), func() (string, bool, error) {
 				list = nil
 				if err := api.QuotaLsMethod.Call(cmd.Context(), o.client().Call, req.PathRequest, &list); err != nil || len(list) == 0 {
@@ -72,7 +71,7 @@ func quotaSet(o *options) *cobra.Command {
 }
 
 // parseLimits reads words such as "20GB" and "100000files". A unit may be a word of its own.
-func parseLimits(words []string) (req handlers.QuotaRequest, _ error) {
+func parseLimits(words []string) (req api.QuotaRequest, _ error) {
 	for len(words) > 0 {
 		word := words[0]
 		if words = words[1:]; len(words) > 0 && !strings.ContainsAny(parse.Fold(words[0]), "0123456789") {
@@ -106,14 +105,14 @@ func quotaList(o *options) *cobra.Command {
 		Example: "  honeyant quota ls\n  honeyant quota ls /srv/colony/projects/site",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && isDefaultQuota(args[0]) {
-				return o.defaultQuota(cmd.Context(), args[0], handlers.QuotaRequest{})
+				return o.defaultQuota(cmd.Context(), args[0], api.QuotaRequest{})
 			}
 			at, err := optionalPath(args)
 			if err != nil {
 				return err
 			}
-			var list []handlers.QuotaStatus
-			if err := api.QuotaLsMethod.Call(cmd.Context(), o.client().Call, handlers.PathRequest{Path: at}, &list); err != nil {
+			var list []api.QuotaStatus
+			if err := api.QuotaLsMethod.Call(cmd.Context(), o.client().Call, api.PathRequest{Path: at}, &list); err != nil {
 				return err
 			}
 			return o.showQuotas(list)
@@ -135,7 +134,7 @@ func optionalPath(args []string) (string, error) {
 	return daemonPath(args[0])
 }
 
-func (o *options) showQuotas(list []handlers.QuotaStatus) error {
+func (o *options) showQuotas(list []api.QuotaStatus) error {
 	if o.json {
 		return command.PrintJSON(os.Stdout, list)
 	}
@@ -168,7 +167,7 @@ func quotaRemove(o *options) *cobra.Command {
 		Use: "rm PATH", Short: "Remove the quota of a directory", Args: cobra.ExactArgs(1),
 		Example: "  honeyant quota rm /srv/colony/projects",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			req := handlers.QuotaRequest{Bytes: new(int64), Files: new(int64)}
+			req := api.QuotaRequest{Bytes: new(int64), Files: new(int64)}
 			if isDefaultQuota(args[0]) {
 				return o.defaultQuota(cmd.Context(), args[0], req)
 			}

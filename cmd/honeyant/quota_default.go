@@ -14,10 +14,10 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -30,7 +30,7 @@ func isDefaultQuota(typed string) bool {
 }
 
 // defaultQuota changes the limits that req has, and shows the result.
-func (o *options) defaultQuota(ctx context.Context, typed string, req handlers.QuotaRequest) error {
+func (o *options) defaultQuota(ctx context.Context, typed string, req api.QuotaRequest) error {
 	mount, pattern, err := o.placeFolder(ctx, typed)
 	if err != nil {
 		return err
@@ -55,10 +55,10 @@ func (o *options) defaultQuota(ctx context.Context, typed string, req handlers.Q
 		}
 	}
 	if limits == (record.Amount{}) {
-		return o.showQuotas([]handlers.QuotaStatus{})
+		return o.showQuotas([]api.QuotaStatus{})
 	}
 	if !o.json {
 		fmt.Println("Each private folder without a quota of its own gets this one at its user's next visit:")
 	}
-	return o.showQuotas([]handlers.QuotaStatus{{Path: local, LimitBytes: limits.Bytes, LimitFiles: limits.Files}})
+	return o.showQuotas([]api.QuotaStatus{{Path: local, LimitBytes: limits.Bytes, LimitFiles: limits.Files}})
 }

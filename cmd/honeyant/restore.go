@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/cmd/internal/recovery"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/hosting/controller"
@@ -108,7 +107,7 @@ func checkReplacing(ctx context.Context, call daemonCall, w snapshot.Wanted, for
 func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 	sent := w
 	sent.Path, sent.To = parse.EscapePath(w.Path), parse.EscapePath(w.To)
-	var r daemon.RestoreReply
+	var r snapshot.RestoreReply
 	err := snapshot.RestoreMethod.Call(ctx, o.client().Call, sent, &r)
 	if errors.Is(err, honeyant.NotExist) {
 		return fallBackToTrash(ctx, o, w, err)
@@ -131,9 +130,9 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 	return nil
 }
 
-func (o *options) followRestore(ctx context.Context, r *daemon.RestoreReply) error {
+func (o *options) followRestore(ctx context.Context, r *snapshot.RestoreReply) error {
 	return o.console().Follow(ctx, func() (string, bool, error) {
-		if err := snapshot.RestoredMethod.Call(ctx, o.client().Call, daemon.RestoredRequest{ID: r.ID}, &r.Restored); err != nil {
+		if err := snapshot.RestoredMethod.Call(ctx, o.client().Call, snapshot.RestoredRequest{ID: r.ID}, &r.Restored); err != nil {
 			return "", false, err
 		}
 		if r.Error != "" {
@@ -143,7 +142,7 @@ func (o *options) followRestore(ctx context.Context, r *daemon.RestoreReply) err
 	})
 }
 
-func (o *options) showRestored(ctx context.Context, r *daemon.RestoreReply, w snapshot.Wanted) error {
+func (o *options) showRestored(ctx context.Context, r *snapshot.RestoreReply, w snapshot.Wanted) error {
 	o.mendRestored(ctx, r.Root, r.Path, r.Before)
 	if o.json {
 		return errors.Join(command.PrintJSON(os.Stdout, r), recovery.Incomplete(r.Missing, 0))
@@ -184,7 +183,7 @@ func fallBackToTrash(ctx context.Context, o *options, w snapshot.Wanted, failed 
 // afterJSON returns a path as answers have it: with U+FFFD for each byte that is not UTF-8.
 func afterJSON(path string) string { return string([]rune(path)) }
 
-func printRestored(r *daemon.RestoreReply, wanted string) {
+func printRestored(r *snapshot.RestoreReply, wanted string) {
 	at, when := filepath.Join(r.Root, r.Path), r.Began.Local().Format("2006-01-02 15:04")
 	what := fmt.Sprintf("%s, %s", console.CountText(r.Files), human.Size(int64(r.Bytes)))
 	if at == afterJSON(wanted) {

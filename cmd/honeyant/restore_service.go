@@ -18,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/recovery"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
@@ -53,7 +52,7 @@ func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order de
 	case !out.Stopped:
 		return err
 	case out.Snapshot != nil:
-		err = o.showRestored(ctx, &daemon.RestoreReply{Restored: *out.Snapshot, Root: mount}, w)
+		err = o.showRestored(ctx, &snapshot.RestoreReply{Restored: *out.Snapshot, Root: mount}, w)
 	case out.Trash != nil:
 		err = recovery.ShowUndeleted(o.console(), &handlers.UndeleteReply{Restored: *out.Trash, Root: mount}, w.Path)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 )
@@ -29,7 +28,7 @@ func TestARestoreSparesFilesThatAreOpenForWriting(t *testing.T) {
 		called, text, got := converse(t, map[string]any{
 			"mounts":            api.MountsStatus{Mounted: []string{mount}},
 			"writers.ls":        []handlers.Writer{{Machine: "web2", Inodes: []honeyant.Ino{honeyant.Ino(log.Ino)}}},
-			"snapshot.restore":  daemon.RestoreReply{Root: mount},
+			"snapshot.restore":  snapshot.RestoreReply{Root: mount},
 			"snapshot.restored": snapshot.Restored{Done: true},
 		}, "", "restore "+mount+"/"+args)
 		if got != code || slices.Contains(called, "snapshot.restore") != (code == 0) {

@@ -19,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse"
@@ -51,8 +50,8 @@ func snapshotCreate(o *options) *cobra.Command {
 			if !utf8.ValidString(name) {
 				return command.Usagef("--name %q is not UTF-8; choose another name", name)
 			}
-			var s daemon.SnapshotReply
-			if err := snapshot.CreateMethod.Call(cmd.Context(), o.client().Call, daemon.SnapshotRequest{Path: path, Name: name}, &s); err != nil {
+			var s snapshot.CreateReply
+			if err := snapshot.CreateMethod.Call(cmd.Context(), o.client().Call, snapshot.Request{Path: path, Name: name}, &s); err != nil {
 				return err
 			}
 			err = o.console().Follow(cmd.Context(), func() (string, bool, error) {
@@ -131,7 +130,7 @@ func listVersions(ctx context.Context, o *options, at string) error {
 		return err
 	}
 	var all []snapshot.Version
-	if err := snapshot.VersionsMethod.Call(ctx, o.client().Call, daemon.SnapshotRequest{Path: parse.EscapePath(at)}, &all); err != nil {
+	if err := snapshot.VersionsMethod.Call(ctx, o.client().Call, snapshot.Request{Path: parse.EscapePath(at)}, &all); err != nil {
 		return err
 	}
 	if o.json {
@@ -173,7 +172,7 @@ func snapshotRemove(o *options) *cobra.Command {
 				return err
 			}
 			for _, name := range args {
-				if err := snapshot.RmMethod.Call(cmd.Context(), o.client().Call, daemon.SnapshotRequest{Name: name}, nil); err != nil {
+				if err := snapshot.RmMethod.Call(cmd.Context(), o.client().Call, snapshot.Request{Name: name}, nil); err != nil {
 					return err
 				}
 			}
@@ -204,7 +203,7 @@ func snapshotSchedule(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			req := daemon.ScheduleRequest{Schedule: snapshot.Schedule{Path: path}}
+			req := snapshot.ScheduleRequest{Schedule: snapshot.Schedule{Path: path}}
 			if words := args[1:]; len(words) > 0 && words[len(words)-1] == "off" {
 				req.Remove = true
 				if len(words) > 1 {
@@ -232,7 +231,7 @@ func lacksSchedulePath(args []string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-func changeSchedule(ctx context.Context, o *options, req daemon.ScheduleRequest) error {
+func changeSchedule(ctx context.Context, o *options, req snapshot.ScheduleRequest) error {
 	var before []snapshot.Schedule
 	_ = snapshot.SchedulesMethod.Query(ctx, o.client().Call, &before) // the change says what is wrong
 	if err := snapshot.ScheduleMethod.Call(ctx, o.client().Call, req, nil); err != nil || o.json {
@@ -279,7 +278,7 @@ func printSchedules(all []snapshot.Schedule) {
 // tellOfSnapshots names the snapshots that still have a daemonPath, for whoever wants it erased.
 func tellOfSnapshots(ctx context.Context, o *options, at string) {
 	var all []snapshot.Version
-	if err := snapshot.VersionsMethod.Call(ctx, o.client().Call, daemon.SnapshotRequest{Path: at}, &all); err != nil {
+	if err := snapshot.VersionsMethod.Call(ctx, o.client().Call, snapshot.Request{Path: at}, &all); err != nil {
 		fmt.Printf("Snapshots may still have it. See: honeyant snapshot ls %s\n", command.Clean(parse.UnescapePath(at)))
 		return
 	}

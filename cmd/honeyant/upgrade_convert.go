@@ -21,7 +21,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/hosting/agent"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/convert"
@@ -49,7 +48,7 @@ func newConvert(o *options) *cobra.Command {
 
 // upgradeReport is what `upgrade` prints.
 type upgradeReport struct {
-	handlers.UpgradeReply
+	api.UpgradeReply
 	Closes     []convert.Item    `json:"-"`
 	Conversion *convert.Progress `json:"conversion,omitempty"`
 }
@@ -63,7 +62,7 @@ func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) 
 		}
 		return nil
 	}
-	if err := api.UpgradeMethod.Call(ctx, call, handlers.UpgradeRequest{Hold: hold, Finish: finish}, &r.UpgradeReply); err != nil {
+	if err := api.UpgradeMethod.Call(ctx, call, api.UpgradeRequest{Hold: hold, Finish: finish}, &r.UpgradeReply); err != nil {
 		return err
 	}
 	switch {
@@ -89,14 +88,14 @@ func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) 
 }
 
 // awaitConversion brings the reply up to date, since the level may rise only meanwhile.
-func awaitConversion(ctx context.Context, call daemonCall, r *handlers.UpgradeReply) (*convert.Progress, error) {
+func awaitConversion(ctx context.Context, call daemonCall, r *api.UpgradeReply) (*convert.Progress, error) {
 	if !mayReadRegistry(ctx, call) {
 		return nil, nil
 	}
 	p, err := convert.Await(ctx, call)
 	if err == nil && r.Level < r.Next {
 		note := r.Note
-		err = api.UpgradeMethod.Call(ctx, call, handlers.UpgradeRequest{}, r)
+		err = api.UpgradeMethod.Call(ctx, call, api.UpgradeRequest{}, r)
 		r.Note = note
 	}
 	return &p, err

@@ -304,17 +304,17 @@ func TestAVMIsDeletedOnlyAfterItsProof(t *testing.T) {
 			return s, nil
 		},
 		"node.show": does("show", func() (any, error) {
-			return daemon.ShowReply{Node: api.NodeStatus{State: state}, Stores: []api.StoreStatus{{ID: "s3"}}}, nil
+			return api.ShowReply{Node: api.NodeStatus{State: state}, Stores: []api.StoreStatus{{ID: "s3"}}}, nil
 		}),
 		"node.drain": does("drain", nothing),
 		"node.drained": does("drained", func() (any, error) {
 			if stuck {
-				return daemon.DrainProgress{Node: "n3", Scanned: true, Left: 1, Stuck: "no other machine has room"}, nil
+				return api.DrainProgress{Node: "n3", Scanned: true, Left: 1, Stuck: "no other machine has room"}, nil
 			}
 			if !proven {
 				return nil, honeyant.E("node.Drain", honeyant.Conflict, "n3", errors.New("it holds the last copy of something"))
 			}
-			return daemon.DrainProgress{Node: "n3", Done: true}, nil
+			return api.DrainProgress{Node: "n3", Done: true}, nil
 		}),
 		"node.remove": does("remove", nothing),
 	}, slog.New(slog.DiscardHandler))

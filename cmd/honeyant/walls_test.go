@@ -11,12 +11,12 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 func TestARestoreSaysWhatItHasOpened(t *testing.T) {
-	var r daemon.RestoreReply
+	var r snapshot.RestoreReply
 	r.Root, r.Path, r.Done = "/mnt", "/www", true
 	open := func(dir string) controller.Wall {
 		return controller.Wall{Path: dir, Gaps: []controller.Gap{{Path: dir, Step: controller.GiveUser}}}

@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/internal/human"
 )
 
@@ -29,7 +28,7 @@ func newWhy(o *options) *cobra.Command {
 			if err := o.client().Ping(cmd.Context()); err != nil {
 				return err
 			}
-			return printAnswer(cmd.Context(), o, api.WhyMethod, daemon.PathRequest{Path: path}, func(r api.WhyReport) {
+			return printAnswer(cmd.Context(), o, api.WhyMethod, api.PathRequest{Path: path}, func(r api.WhyReport) {
 				showWhy(&r, o.console().Names(cmd.Context()))
 			})
 		},

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/parse"
@@ -49,7 +48,7 @@ func newWorker(o *options) *cobra.Command {
 			Use: verb.use + " NAME", Short: verb.short, Args: cobra.ExactArgs(1),
 			Example: "  honeyant worker " + verb.use + " heal",
 			RunE: func(cmd *cobra.Command, args []string) error {
-				return verb.method.Call(cmd.Context(), o.client().Call, daemon.WorkerRequest{Name: args[0]}, nil)
+				return verb.method.Call(cmd.Context(), o.client().Call, handlers.WorkerRequest{Name: args[0]}, nil)
 			},
 		})
 	}
@@ -59,13 +58,13 @@ func newWorker(o *options) *cobra.Command {
 		Example: "  honeyant worker pace balance 100%\n  honeyant worker pace balance auto",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[1] == "auto" {
-				return handlers.WorkerPaceMethod.Call(cmd.Context(), o.client().Call, daemon.WorkerRequest{Name: args[0], Auto: true}, nil)
+				return handlers.WorkerPaceMethod.Call(cmd.Context(), o.client().Call, handlers.WorkerRequest{Name: args[0], Auto: true}, nil)
 			}
 			share, err := parse.Number(strings.TrimSuffix(args[1], "%"), parse.Point)
 			if err != nil {
 				return honeyant.E("honeyant worker pace", honeyant.Invalid, args[1], errors.New("expected a percentage, such as 50%, or auto"))
 			}
-			return handlers.WorkerPaceMethod.Call(cmd.Context(), o.client().Call, daemon.WorkerRequest{Name: args[0], Percent: share}, nil)
+			return handlers.WorkerPaceMethod.Call(cmd.Context(), o.client().Call, handlers.WorkerRequest{Name: args[0], Percent: share}, nil)
 		},
 	})
 	return c

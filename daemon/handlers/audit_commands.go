@@ -51,7 +51,7 @@ func (a *auditor) backupMake(_ context.Context, req BackupRequest) *act {
 	return did.warnIf(true)
 }
 
-func (a *auditor) nodeDrain(_ context.Context, req DrainRequest) *act {
+func (a *auditor) nodeDrain(_ context.Context, req api.DrainRequest) *act {
 	if req.Undo {
 		return nil
 	}
@@ -77,7 +77,7 @@ func (a *auditor) zoneChange(id honeyant.NodeID, zone string) *act {
 	return did.warnIf(decides && !strings.EqualFold(zone, one.Zone))
 }
 
-func (a *auditor) nodeRemove(_ context.Context, req RemoveRequest) *act {
+func (a *auditor) nodeRemove(_ context.Context, req api.RemoveRequest) *act {
 	one, _ := FindNode(a.members().Nodes, req.Node) // the method refuses an unknown one
 	if one.ID == a.self {
 		return &act{text: "asked the leader to hand over, so that it can be removed"}
@@ -99,7 +99,7 @@ func registryPut(_ context.Context, c registry.Change) *act {
 	return &act{text: "changed " + c.Key}
 }
 
-func (a *auditor) snapshotPlan(ctx context.Context, req ScheduleRequest) *act {
+func (a *auditor) snapshotPlan(ctx context.Context, req snapshot.ScheduleRequest) *act {
 	dir := path.Join("/", req.Path)
 	if req.Remove {
 		did := &act{text: "ended a schedule of snapshots of " + dir}

@@ -28,10 +28,10 @@ type clientRule func(client honeyant.NodeID, params json.RawMessage) bool
 // among them: it takes a file out, which can then be overwritten.
 var clientRules = map[string]clientRule{
 	"trash.start":    onlyIf(func(_ honeyant.NodeID, r trashJobRequest) bool { return r.Command == "ls" }),
-	"upgrade.state":  onlyIf(func(_ honeyant.NodeID, r UpgradeRequest) bool { return !r.Finish && !r.Hold }),
+	"upgrade.state":  onlyIf(func(_ honeyant.NodeID, r api.UpgradeRequest) bool { return !r.Finish && !r.Hold }),
 	"silence.note":   onlyIf(func(client honeyant.NodeID, c comeback) bool { return c.Node == client }),
 	"registry.stamp": onlyIf(func(_ honeyant.NodeID, q registry.Query) bool { return q.Prefix == registry.Services }),
-	"node.remove":    onlyIf(func(client honeyant.NodeID, r RemoveRequest) bool { return r.Node == client.String() }),
+	"node.remove":    onlyIf(func(client honeyant.NodeID, r api.RemoveRequest) bool { return r.Node == client.String() }),
 }
 
 func onlyIf[T any](allowed func(client honeyant.NodeID, request T) bool) clientRule {

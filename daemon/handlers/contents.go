@@ -20,10 +20,10 @@ const shownQuotas = 20
 
 // Contents is what the dashboard shows besides the status. Paths start at the volume's root.
 type Contents struct {
-	Quotas     []QuotaStatus    `json:"quotas"` // the fullest first
-	MoreQuotas int              `json:"more_quotas"`
-	Trash      *TrashSummary    `json:"trash,omitempty"` // nil: the colony has none
-	Links      []api.LinkStatus `json:"links"`
+	Quotas     []api.QuotaStatus `json:"quotas"` // the fullest first
+	MoreQuotas int               `json:"more_quotas"`
+	Trash      *TrashSummary     `json:"trash,omitempty"` // nil: the colony has none
+	Links      []api.LinkStatus  `json:"links"`
 }
 
 // TrashSummary sums up the trash.
@@ -58,7 +58,7 @@ func (cr *contentsReport) contents(ctx context.Context, _ api.None) (c Contents,
 }
 
 // fullestQuotas returns the quotas that are nearest to a limit, and the number of the others.
-func fullestQuotas(ctx context.Context, d meta.Doer) (list []QuotaStatus, more int, _ error) {
+func fullestQuotas(ctx context.Context, d meta.Doer) (list []api.QuotaStatus, more int, _ error) {
 	var all []meta.QuotaState
 	counting := false
 	for op := (&meta.GetQuotas{Volume: honeyant.MainVolume}); ; op.After = all[len(all)-1].ID {
@@ -72,7 +72,7 @@ func fullestQuotas(ctx context.Context, d meta.Doer) (list []QuotaStatus, more i
 		all, counting = append(all, r.Quotas...), r.Counting
 	}
 	slices.SortStableFunc(all, func(a, b meta.QuotaState) int { return cmp.Compare(fullness(b), fullness(a)) })
-	list = []QuotaStatus{}
+	list = []api.QuotaStatus{}
 	for i, q := range all {
 		if len(list) == shownQuotas {
 			return list, len(all) - i, nil
@@ -86,7 +86,7 @@ func fullestQuotas(ctx context.Context, d meta.Doer) (list []QuotaStatus, more i
 		if shownLimit(p.Path, q.Limit) != q.Limit {
 			continue
 		}
-		list = append(list, QuotaStatus{p.Path, q.Used.Bytes, q.Limit.Bytes, q.Used.Files, q.Limit.Files, counting})
+		list = append(list, api.QuotaStatus{p.Path, q.Used.Bytes, q.Limit.Bytes, q.Used.Files, q.Limit.Files, counting})
 	}
 	return list, 0, nil
 }

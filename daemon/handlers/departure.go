@@ -103,7 +103,7 @@ func (d *departures) policies(ctx context.Context, fit *honeyant.Map) (all []pla
 
 // markOut has the copies and the vote of a machine that is down replaced now, instead of after
 // out_after. The machine may still come back.
-func (d *departures) markOut(ctx context.Context, req Target) (api.None, error) {
+func (d *departures) markOut(ctx context.Context, req api.Target) (api.None, error) {
 	nc := d.nodes
 	one, _, err := nc.roster.find(req.Node)
 	if err != nil {
@@ -121,7 +121,7 @@ func (d *departures) markOut(ctx context.Context, req Target) (api.None, error) 
 
 // resign moves a machine's vote to another one, if there is one to take it. The only voter changes
 // places with its mirror.
-func (d *departures) resign(ctx context.Context, req Target) (api.None, error) {
+func (d *departures) resign(ctx context.Context, req api.Target) (api.None, error) {
 	nc := d.nodes
 	one, _, err := nc.roster.find(req.Node)
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/syncx"
@@ -259,7 +260,7 @@ type folderCommands struct {
 }
 
 // start answers as the trash does: with the job, and the mount that its paths start at.
-func (fc *folderCommands) start(ctx context.Context, req PathRequest) (r TrashJob, err error) {
+func (fc *folderCommands) start(ctx context.Context, req api.PathRequest) (r TrashJob, err error) {
 	r.Root = fc.paths.anyMount()
 	if req.Path != "" {
 		r.Root, req.Path, err = fc.paths.within(req.Path)

@@ -1,9 +1,9 @@
 // Package handlers implements the methods of a node's command socket, including those forwarded to
-// the leader. Package node opens their dependencies and serves them.
+// the leader. Package daemon opens their dependencies and serves them.
 //
 // Each family of commands is a small struct with only the dependencies that it needs. To add a
-// command, write a method of its family, list it in methods.go, and define its request and reply
-// types here or in package admin. families.go makes the families from a Node.
+// command, declare an endpoint.Method beside its request and reply types, write a method of its
+// family, and bind the two in methods.go. families.go makes the families from a Node.
 package handlers
 
 import (

@@ -33,16 +33,16 @@ type nodeCommands struct {
 	registry *registrar.Store // may be nil
 }
 
-func (nc *nodeCommands) showNode(ctx context.Context, req Target) (ShowReply, error) {
+func (nc *nodeCommands) showNode(ctx context.Context, req api.Target) (api.ShowReply, error) {
 	one, m, err := nc.roster.find(req.Node)
 	if err != nil {
-		return ShowReply{}, err
+		return api.ShowReply{}, err
 	}
 	st := markLocked(nc.roster.nodeStatus(m, one, nc.fitness(ctx, true)), one.State != honeyant.NodeUp && nc.locked(one.ID))
-	return ShowReply{Node: st, Stores: nc.roster.storesOf(m, one.ID), LocalData: nc.localData(ctx, one.ID)}, nil
+	return api.ShowReply{Node: st, Stores: nc.roster.storesOf(m, one.ID), LocalData: nc.localData(ctx, one.ID)}, nil
 }
 
-func (nc *nodeCommands) drainNode(ctx context.Context, req DrainRequest) (api.None, error) {
+func (nc *nodeCommands) drainNode(ctx context.Context, req api.DrainRequest) (api.None, error) {
 	one, m, err := nc.roster.find(req.Node)
 	if err != nil {
 		return api.None{}, err
@@ -89,12 +89,12 @@ func withDrains(m, committed *honeyant.Map) *honeyant.Map {
 	return current
 }
 
-func (nc *nodeCommands) drainProgress(ctx context.Context, req Target) (DrainProgress, error) {
+func (nc *nodeCommands) drainProgress(ctx context.Context, req api.Target) (api.DrainProgress, error) {
 	one, m, err := nc.roster.find(req.Node)
 	if err != nil {
-		return DrainProgress{}, err
+		return api.DrainProgress{}, err
 	}
-	p := DrainProgress{Node: one.ID.String()}
+	p := api.DrainProgress{Node: one.ID.String()}
 	committed, err := meta.Do(ctx, nc.direct, &meta.ListNodes{})
 	if err != nil {
 		return p, err
@@ -149,7 +149,7 @@ func (nc *nodeCommands) drainedNote(ctx context.Context, m *honeyant.Map, one ho
 		"It may be removed and deleted: honeyant node remove %s", machineName(m, one.ID), one.ID)
 }
 
-func (nc *nodeCommands) removeNode(ctx context.Context, req RemoveRequest) (api.None, error) {
+func (nc *nodeCommands) removeNode(ctx context.Context, req api.RemoveRequest) (api.None, error) {
 	one, m, err := nc.roster.find(req.Node)
 	if err == nil {
 		err = mayLoseRelay(m, one)

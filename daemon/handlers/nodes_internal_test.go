@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/cluster/health"
 	"github.com/honeyant/honeyant/internal/syncx"
@@ -20,12 +21,12 @@ func (r *rig) nodes(found verdicts) *nodeCommands {
 func TestDrainAndUndo(t *testing.T) {
 	withRig(t, func(r *rig) {
 		for _, want := range []honeyant.StoreState{honeyant.StoreDraining, honeyant.StoreActive} {
-			r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2", Undo: want == honeyant.StoreActive}))
+			r.ok(r.nodes(nil).drainNode(r.ctx, api.DrainRequest{Node: "n2", Undo: want == honeyant.StoreActive}))
 			if s, _ := r.committed().Store(2); s.State != want {
 				r.t.Errorf("the store is %s, want %s", s.State, want)
 			}
 		}
-		_, err := r.nodes(nil).drainProgress(r.ctx, Target{Node: "n2"})
+		_, err := r.nodes(nil).drainProgress(r.ctx, api.Target{Node: "n2"})
 		wantError(r.t, err, honeyant.Conflict, "not being drained")
 	})
 }
@@ -33,9 +34,9 @@ func TestDrainAndUndo(t *testing.T) {
 func TestUndoOfADrainThatTheMapLacks(t *testing.T) {
 	withRig(t, func(r *rig) {
 		before := r.tracker.m
-		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2"}))
+		r.ok(r.nodes(nil).drainNode(r.ctx, api.DrainRequest{Node: "n2"}))
 		r.tracker.m = before
-		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2", Undo: true}))
+		r.ok(r.nodes(nil).drainNode(r.ctx, api.DrainRequest{Node: "n2", Undo: true}))
 		if s, _ := r.committed().Store(2); s.State != honeyant.StoreActive {
 			r.t.Errorf("the store is %s", s.State)
 		}
@@ -44,9 +45,9 @@ func TestUndoOfADrainThatTheMapLacks(t *testing.T) {
 
 func TestUndoOfADrainWhileTheDiskIsMissing(t *testing.T) {
 	withRig(t, func(r *rig) {
-		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2"}))
+		r.ok(r.nodes(nil).drainNode(r.ctx, api.DrainRequest{Node: "n2"}))
 		r.tracker.m.Stores[1] = honeyant.Store{ID: 2, Node: 2, State: honeyant.StoreFailing}
-		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2", Undo: true}))
+		r.ok(r.nodes(nil).drainNode(r.ctx, api.DrainRequest{Node: "n2", Undo: true}))
 		if s, _ := r.committed().Store(2); s.State != honeyant.StoreActive {
 			r.t.Errorf("the store is %s", s.State)
 		}
@@ -59,9 +60,9 @@ func TestLastFarMachineStaysAfterADrainThatTheMapLacks(t *testing.T) {
 		before.Nodes[1].Zone = "osaka"
 		before.Nodes[2].Zone = "osaka"
 		before.MarkFar([]honeyant.FarPlace{{Zone: "osaka"}})
-		r.ok(r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n2"}))
+		r.ok(r.nodes(nil).drainNode(r.ctx, api.DrainRequest{Node: "n2"}))
 		r.tracker.m = before
-		_, err := r.nodes(nil).drainNode(r.ctx, DrainRequest{Node: "n3"})
+		_, err := r.nodes(nil).drainNode(r.ctx, api.DrainRequest{Node: "n3"})
 		wantError(r.t, err, honeyant.Conflict, "no other machine in zone osaka")
 	})
 }
@@ -78,11 +79,11 @@ func TestNewNameWorksInTheNextCommand(t *testing.T) {
 func TestRemovalKeepsTheQuorum(t *testing.T) {
 	withRig(t, func(r *rig) {
 		unfit := r.nodes(verdicts{3: {Fault: health.DiskFailed}})
-		_, err := unfit.removeNode(r.ctx, RemoveRequest{Node: "n2", Force: true})
+		_, err := unfit.removeNode(r.ctx, api.RemoveRequest{Node: "n2", Force: true})
 		wantError(r.t, err, honeyant.Conflict, "would lose the quorum")
-		_, err = unfit.removeNode(r.ctx, RemoveRequest{Node: "n1", Force: true})
+		_, err = unfit.removeNode(r.ctx, api.RemoveRequest{Node: "n1", Force: true})
 		wantError(r.t, err, honeyant.Conflict, "too few metadata voters")
-		r.ok(unfit.removeNode(r.ctx, RemoveRequest{Node: "n3", Force: true}))
+		r.ok(unfit.removeNode(r.ctx, api.RemoveRequest{Node: "n3", Force: true}))
 		for _, one := range r.committed().Nodes {
 			if (one.State == honeyant.NodeRemoved) != (one.ID == 3) {
 				r.t.Errorf("%s is %s", one.ID, one.State)
@@ -95,7 +96,7 @@ func TestLeaderHandsOverBeforeItsRemoval(t *testing.T) {
 	withRig(t, func(r *rig) {
 		nc, handed := r.nodes(nil), false
 		nc.handOver = func(context.Context) error { handed = true; return nil }
-		_, err := nc.removeNode(r.ctx, RemoveRequest{Node: "n1"})
+		_, err := nc.removeNode(r.ctx, api.RemoveRequest{Node: "n1"})
 		wantError(r.t, err, honeyant.Unavailable, "run the command again")
 		if one, _ := r.committed().Node(1); !handed || one.State == honeyant.NodeRemoved {
 			r.t.Errorf("handed over: %v; it is %s", handed, one.State)

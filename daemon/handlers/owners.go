@@ -54,7 +54,7 @@ func (oc *ownerCommands) find(ctx context.Context, req api.OwnerRequest) (f foun
 	f.owners, rel = vfs.OwnersOf(v), parse.UnescapePath(rel)
 	f.OwnerReply, err = f.owners.Find(ctx, rel)
 	if errors.Is(err, honeyant.NotExist) || err == nil && f.Owner.ID == 0 { // the leader may lack new names
-		if _, _, err = oc.paths.find(ctx, PathRequest{Path: rel, InVolume: true}); err == nil {
+		if _, _, err = oc.paths.find(ctx, api.PathRequest{Path: rel, InVolume: true}); err == nil {
 			f.OwnerReply, err = f.owners.Find(ctx, rel)
 		}
 	}

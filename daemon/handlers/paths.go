@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/meta"
@@ -18,7 +19,7 @@ type paths struct {
 }
 
 // find resolves a path from the volume's root, and makes sure that the leader knows it.
-func (ps *paths) find(ctx context.Context, at PathRequest) (*vfs.Volume, honeyant.Attr, error) {
+func (ps *paths) find(ctx context.Context, at api.PathRequest) (*vfs.Volume, honeyant.Attr, error) {
 	rel := at.Path
 	if !at.InVolume {
 		var err error

@@ -28,7 +28,7 @@ type policyCommands struct {
 	paths *paths
 }
 
-func (pc *policyCommands) getPolicy(ctx context.Context, req PathRequest) (api.PolicyStatus, error) {
+func (pc *policyCommands) getPolicy(ctx context.Context, req api.PathRequest) (api.PolicyStatus, error) {
 	_, attr, err := pc.paths.find(ctx, req)
 	if err != nil {
 		return api.PolicyStatus{}, err
@@ -110,7 +110,7 @@ func noteNaming(s *api.PolicyStatus, p honeyant.Policy, named meta.Naming) {
 // resolvePolicy checks a request, and completes its policy.
 func (pc *policyCommands) resolvePolicy(ctx context.Context, req PolicyRequest) (*policyChange, error) {
 	const op = "node.SetPolicy"
-	_, attr, err := pc.paths.find(ctx, PathRequest{Path: req.Path, InVolume: req.InVolume})
+	_, attr, err := pc.paths.find(ctx, api.PathRequest{Path: req.Path, InVolume: req.InVolume})
 	if err != nil {
 		return nil, err
 	}
@@ -259,7 +259,7 @@ func (pc *policyCommands) setPolicy(ctx context.Context, req PolicyRequest) (api
 	if err != nil {
 		return api.PolicyStatus{}, err
 	}
-	s, err := pc.getPolicy(ctx, PathRequest{Path: req.Path, InVolume: req.InVolume})
+	s, err := pc.getPolicy(ctx, api.PathRequest{Path: req.Path, InVolume: req.InVolume})
 	if err != nil || c == nil || c.Remove {
 		return s, err
 	}
@@ -288,7 +288,7 @@ func (pc *policyCommands) setRetention(ctx context.Context, dir honeyant.Ino, re
 }
 
 // retention returns the trash key of the policy at a path; "" while the colony has no trash.
-func (pc *policyCommands) retention(ctx context.Context, at PathRequest, a honeyant.Attr) (_ string, err error) {
+func (pc *policyCommands) retention(ctx context.Context, at api.PathRequest, a honeyant.Attr) (_ string, err error) {
 	if pc.level() < feature.Trash || a.Ino.InSnapshot() {
 		return "", nil
 	}

@@ -39,7 +39,7 @@ func TestTriedPolicyIsCountedAndNotSet(t *testing.T) {
 		if err != nil || !cost.Removes || cost.Files != 1 || cost.DroppedBytes != size {
 			r.t.Errorf("got %+v, %v", cost, err)
 		}
-		if s, err := r.policies().getPolicy(r.ctx, PathRequest{Path: "/mnt/photos"}); err != nil || s.From != "default" {
+		if s, err := r.policies().getPolicy(r.ctx, api.PathRequest{Path: "/mnt/photos"}); err != nil || s.From != "default" {
 			r.t.Errorf("afterwards: %+v, %v", s, err)
 		}
 	})

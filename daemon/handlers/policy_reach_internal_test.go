@@ -24,7 +24,7 @@ func (r *rig) setWords(dir, words string) api.PolicyStatus {
 
 func (r *rig) policyOf(dir string) api.PolicyStatus {
 	r.t.Helper()
-	s, err := r.policies().getPolicy(r.ctx, PathRequest{Path: "/mnt/" + dir})
+	s, err := r.policies().getPolicy(r.ctx, api.PathRequest{Path: "/mnt/" + dir})
 	r.ok(s, err)
 	return s
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // setsLimit reports whether the request sets a limit, and does not only lift them.
-func setsLimit(req QuotaRequest) bool {
+func setsLimit(req api.QuotaRequest) bool {
 	return req.Bytes != nil && *req.Bytes != 0 || req.Files != nil && *req.Files != 0
 }
 
@@ -29,7 +29,7 @@ type quotaCommands struct {
 	paths *paths
 }
 
-func (qc *quotaCommands) setQuota(ctx context.Context, req QuotaRequest) (none api.None, _ error) {
+func (qc *quotaCommands) setQuota(ctx context.Context, req api.QuotaRequest) (none api.None, _ error) {
 	_, a, err := qc.paths.find(ctx, req.PathRequest)
 	if errors.Is(err, honeyant.NotExist) && setsLimit(req) && !req.InVolume {
 		err = honeyant.E("", honeyant.NotExist, "", fmt.Errorf("there is no directory %s. Check the name, or create it first: mkdir -p %s (add -m 700 for a user's private folder, which otherwise appears at their first login)",
@@ -57,8 +57,8 @@ func (qc *quotaCommands) setQuota(ctx context.Context, req QuotaRequest) (none a
 }
 
 // listQuotas lists the quotas that count a path, or all of them if it is empty.
-func (qc *quotaCommands) listQuotas(ctx context.Context, req PathRequest) ([]QuotaStatus, error) {
-	list, op := []QuotaStatus{}, &meta.GetQuotas{Volume: honeyant.MainVolume}
+func (qc *quotaCommands) listQuotas(ctx context.Context, req api.PathRequest) ([]api.QuotaStatus, error) {
+	list, op := []api.QuotaStatus{}, &meta.GetQuotas{Volume: honeyant.MainVolume}
 	if err := qc.paths.flushLocal(ctx); err != nil || qc.level() < feature.Quotas {
 		return list, err
 	}
@@ -85,11 +85,11 @@ func (qc *quotaCommands) listQuotas(ctx context.Context, req PathRequest) ([]Quo
 				continue // without its path, nobody can tell whether this user reaches it
 			}
 			q.Limit = shownLimit(p.Path, q.Limit)
-			list = append(list, QuotaStatus{path.Join(root, p.Path), q.Used.Bytes, q.Limit.Bytes, q.Used.Files, q.Limit.Files, r.Counting})
+			list = append(list, api.QuotaStatus{path.Join(root, p.Path), q.Used.Bytes, q.Limit.Bytes, q.Used.Files, q.Limit.Files, r.Counting})
 		}
 		more = op.Quota == 0 && len(r.Quotas) > 0
 	}
-	slices.SortFunc(list, func(a, b QuotaStatus) int { return cmp.Compare(a.Path, b.Path) })
+	slices.SortFunc(list, func(a, b api.QuotaStatus) int { return cmp.Compare(a.Path, b.Path) })
 	return list, nil
 }
 

@@ -23,7 +23,7 @@ type removal struct {
 	registry *registrar.Store
 }
 
-func (rm *removal) remove(ctx context.Context, req RemoveRequest) (api.RemoveReply, error) {
+func (rm *removal) remove(ctx context.Context, req api.RemoveRequest) (api.RemoveReply, error) {
 	r := api.RemoveReply{Revoked: []string{}}
 	one, m, err := rm.nodes.roster.find(req.Node)
 	if err != nil {

@@ -1,33 +1,8 @@
 package handlers
 
-import (
-	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/filesystem/snapshot"
-)
+import "github.com/honeyant/honeyant"
 
-// The parameters and answers of the command socket that are not in package admin.
-
-// Requests about a node, and their answers.
-type (
-	Target          = api.Target
-	ShowReply       = api.ShowReply
-	DrainRequest    = api.DrainRequest
-	DrainProgress   = api.DrainProgress
-	RemoveRequest   = api.RemoveRequest
-	PathRequest     = api.PathRequest
-	QuotaRequest    = api.QuotaRequest
-	QuotaStatus     = api.QuotaStatus
-	HandOverRequest = api.HandOverRequest
-	UpgradeRequest  = api.UpgradeRequest
-	UpgradeReply    = api.UpgradeReply
-	UpgradeWaiting  = api.UpgradeWaiting
-	SnapshotRequest = snapshot.Request
-	SnapshotReply   = snapshot.CreateReply
-	RestoreReply    = snapshot.RestoreReply
-	RestoredRequest = snapshot.RestoredRequest
-	ScheduleRequest = snapshot.ScheduleRequest
-)
+// The parameters and answers of the command socket that are not in package api.
 
 // LabelRequest changes a node's name or zone.
 type LabelRequest struct {

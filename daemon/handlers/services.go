@@ -168,7 +168,7 @@ func (ls *leaderServices) describeStarts(one *api.ServiceStatus, s *failover.Ser
 	}
 }
 
-func (ls *leaderServices) handOver(ctx context.Context, req HandOverRequest) (none api.None, _ error) {
+func (ls *leaderServices) handOver(ctx context.Context, req api.HandOverRequest) (none api.None, _ error) {
 	var to honeyant.Node
 	board, err := ls.filled(ctx)
 	if err == nil && req.To != "" {

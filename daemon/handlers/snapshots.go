@@ -26,7 +26,7 @@ func (ls *leaderSnapshots) listSnapshots(ctx context.Context, _ api.None) ([]sna
 	return k.List(ctx)
 }
 
-func (ls *leaderSnapshots) snapshotsHaving(ctx context.Context, req SnapshotRequest) ([]snapshot.Version, error) {
+func (ls *leaderSnapshots) snapshotsHaving(ctx context.Context, req snapshot.Request) ([]snapshot.Version, error) {
 	k, _, err := ls.keeper()
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (ls *leaderSnapshots) snapshotsHaving(ctx context.Context, req SnapshotRequ
 	return k.Versions(ctx, req.Path)
 }
 
-func (ls *leaderSnapshots) removeSnapshot(ctx context.Context, req SnapshotRequest) (api.None, error) {
+func (ls *leaderSnapshots) removeSnapshot(ctx context.Context, req snapshot.Request) (api.None, error) {
 	k, _, err := ls.keeper()
 	if err != nil {
 		return api.None{}, err
@@ -42,7 +42,7 @@ func (ls *leaderSnapshots) removeSnapshot(ctx context.Context, req SnapshotReque
 	return api.None{}, k.Remove(ctx, req.Name)
 }
 
-func (ls *leaderSnapshots) beginSnapshot(ctx context.Context, req SnapshotRequest) (snapshot.Snapshot, error) {
+func (ls *leaderSnapshots) beginSnapshot(ctx context.Context, req snapshot.Request) (snapshot.Snapshot, error) {
 	k, g, err := ls.keeper()
 	if err != nil {
 		return snapshot.Snapshot{}, err
@@ -63,7 +63,7 @@ func (ls *leaderSnapshots) beginRestore(ctx context.Context, w snapshot.Wanted) 
 	return k.Restore(ctx, g, w)
 }
 
-func (ls *leaderSnapshots) restoreProgress(_ context.Context, req RestoredRequest) (snapshot.Restored, error) {
+func (ls *leaderSnapshots) restoreProgress(_ context.Context, req snapshot.RestoredRequest) (snapshot.Restored, error) {
 	k, _, err := ls.keeper()
 	if err != nil {
 		return snapshot.Restored{}, err
@@ -79,7 +79,7 @@ func (ls *leaderSnapshots) listSchedules(ctx context.Context, _ api.None) ([]sna
 	return k.Schedules(ctx)
 }
 
-func (ls *leaderSnapshots) changeSchedule(ctx context.Context, req ScheduleRequest) (api.None, error) {
+func (ls *leaderSnapshots) changeSchedule(ctx context.Context, req snapshot.ScheduleRequest) (api.None, error) {
 	k, _, err := ls.keeper()
 	switch {
 	case err != nil:
@@ -122,14 +122,14 @@ type snapshotCommands struct {
 	paths *paths
 }
 
-func (sc *snapshotCommands) createSnapshot(ctx context.Context, req SnapshotRequest) (r SnapshotReply, err error) {
+func (sc *snapshotCommands) createSnapshot(ctx context.Context, req snapshot.Request) (r snapshot.CreateReply, err error) {
 	if r.Root, req.Path, err = sc.paths.within(req.Path); err == nil {
 		err = mountedAt(r.Root, snapshot.BeginMethod.Call(ctx, sc.ask, req, &r.Snapshot))
 	}
 	return r, err
 }
 
-func (sc *snapshotCommands) listVersions(ctx context.Context, req SnapshotRequest) (all []snapshot.Version, err error) {
+func (sc *snapshotCommands) listVersions(ctx context.Context, req snapshot.Request) (all []snapshot.Version, err error) {
 	var root string
 	if root, req.Path, err = sc.paths.within(req.Path); err == nil {
 		err = mountedAt(root, snapshot.HavingMethod.Call(ctx, sc.ask, req, &all))
@@ -137,7 +137,7 @@ func (sc *snapshotCommands) listVersions(ctx context.Context, req SnapshotReques
 	return all, err
 }
 
-func (sc *snapshotCommands) restoreSnapshot(ctx context.Context, w snapshot.Wanted) (r RestoreReply, err error) {
+func (sc *snapshotCommands) restoreSnapshot(ctx context.Context, w snapshot.Wanted) (r snapshot.RestoreReply, err error) {
 	if r.Root, w.Path, err = sc.paths.within(w.Path); err == nil && w.To != "" {
 		r.Root, w.To, err = sc.paths.within(w.To)
 		w.To = "/" + w.To
@@ -148,7 +148,7 @@ func (sc *snapshotCommands) restoreSnapshot(ctx context.Context, w snapshot.Want
 	return r, err
 }
 
-func (sc *snapshotCommands) scheduleSnapshots(ctx context.Context, req ScheduleRequest) (_ api.None, err error) {
+func (sc *snapshotCommands) scheduleSnapshots(ctx context.Context, req snapshot.ScheduleRequest) (_ api.None, err error) {
 	var root string
 	if root, req.Path, err = sc.paths.within(req.Path); err == nil {
 		err = mountedAt(root, snapshot.PlanMethod.Call(ctx, sc.ask, req, nil))

@@ -27,7 +27,7 @@ type upgradeCommands struct {
 }
 
 // upgrade is a command of every node: an old leader keeps the setting, but does not know of levels.
-func (uc *upgradeCommands) upgrade(ctx context.Context, req UpgradeRequest) (r UpgradeReply, err error) {
+func (uc *upgradeCommands) upgrade(ctx context.Context, req api.UpgradeRequest) (r api.UpgradeReply, err error) {
 	note := inheritanceNote(uc.known()) // first, since the level may rise at once
 	if req.Hold || req.Finish {
 		hold := &meta.PutSetting{Name: cluster.SettingHold}
@@ -41,7 +41,7 @@ func (uc *upgradeCommands) upgrade(ctx context.Context, req UpgradeRequest) (r U
 	leader := uc.leaderNow()
 	if err = api.UpgradeStateMethod.Call(ctx, uc.ask, req, &r); errors.Is(err, honeyant.Unsupported) {
 		one, _ := uc.known().Node(leader)
-		return UpgradeReply{Level: uint32(uc.level()), Next: uint32(uc.level()), Held: req.Hold, Waits: []UpgradeWaiting{{Node: leader.String(), Name: one.Name, Version: "an older version"}}}, nil
+		return api.UpgradeReply{Level: uint32(uc.level()), Next: uint32(uc.level()), Held: req.Hold, Waits: []api.UpgradeWaiting{{Node: leader.String(), Name: one.Name, Version: "an older version"}}}, nil
 	}
 	r.Note = note
 	return r, err
@@ -82,17 +82,17 @@ func (lu *leaderUpgrade) levels(ctx context.Context) (cluster.LevelState, error)
 }
 
 // upgradeState returns the leader's part.
-func (lu *leaderUpgrade) upgradeState(ctx context.Context, req UpgradeRequest) (UpgradeReply, error) {
+func (lu *leaderUpgrade) upgradeState(ctx context.Context, req api.UpgradeRequest) (api.UpgradeReply, error) {
 	if req.Finish {
 		lu.tracker.SkipCalm()
 	}
 	s, err := lu.levels(ctx)
 	if err != nil {
-		return UpgradeReply{}, err
+		return api.UpgradeReply{}, err
 	}
-	r := UpgradeReply{Level: uint32(s.Level), Next: uint32(s.Next), Held: s.Held, InSeconds: s.In.Seconds(), Waits: []UpgradeWaiting{}}
+	r := api.UpgradeReply{Level: uint32(s.Level), Next: uint32(s.Next), Held: s.Held, InSeconds: s.In.Seconds(), Waits: []api.UpgradeWaiting{}}
 	for _, w := range s.Waits {
-		r.Waits = append(r.Waits, UpgradeWaiting{Node: w.Node.String(), Name: w.Name, Version: w.Version})
+		r.Waits = append(r.Waits, api.UpgradeWaiting{Node: w.Node.String(), Name: w.Name, Version: w.Version})
 	}
 	if m := lu.tracker.Map(); m != nil {
 		for _, one := range m.Nodes {
@@ -110,10 +110,10 @@ func (uc *upgradeCommands) reachLevel(ctx context.Context, l wire.Level) bool {
 	if uc.level() >= l {
 		return true
 	}
-	var r UpgradeReply
-	if api.UpgradeStateMethod.Call(ctx, uc.ask, UpgradeRequest{}, &r) != nil || r.Held || wire.Level(r.Next) < l {
+	var r api.UpgradeReply
+	if api.UpgradeStateMethod.Call(ctx, uc.ask, api.UpgradeRequest{}, &r) != nil || r.Held || wire.Level(r.Next) < l {
 		return false
 	}
-	return api.UpgradeStateMethod.Call(ctx, uc.ask, UpgradeRequest{Finish: true}, &r) == nil &&
+	return api.UpgradeStateMethod.Call(ctx, uc.ask, api.UpgradeRequest{Finish: true}, &r) == nil &&
 		uc.roster.await(ctx, func(m *honeyant.Map) bool { return wire.LevelOf(m) >= l })
 }

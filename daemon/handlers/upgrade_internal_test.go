@@ -31,7 +31,7 @@ func TestLevelIsReachedUnlessHeldOrUnknown(t *testing.T) {
 func TestUpgradeWaitsForAnOlderLeader(t *testing.T) {
 	uc := &upgradeCommands{ask: askOf(nil), level: func() wire.Level { return 1 }, leaderNow: func() honeyant.NodeID { return 2 },
 		known: func() *honeyant.Map { return machines("up v", "up v") }}
-	if r, err := uc.upgrade(t.Context(), UpgradeRequest{}); err != nil || len(r.Waits) != 1 || r.Waits[0].Node != "n2" {
+	if r, err := uc.upgrade(t.Context(), api.UpgradeRequest{}); err != nil || len(r.Waits) != 1 || r.Waits[0].Node != "n2" {
 		t.Errorf("got %+v, %v", r, err)
 	}
 }
@@ -67,7 +67,7 @@ func TestUpgradeAwaitsTheFirstHeartbeats(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			lu := &leaderUpgrade{tracker: freshTracker{state: c.state, heard: began.Add(c.heard)}}
-			r, err := lu.upgradeState(t.Context(), UpgradeRequest{})
+			r, err := lu.upgradeState(t.Context(), api.UpgradeRequest{})
 			if took := time.Since(began); err != nil || len(r.Waits) != c.waits || took != c.took {
 				t.Errorf("%+v: after %v: %s, %v", c, took, r.Text(), err)
 			}
@@ -83,7 +83,7 @@ func TestUpgradeSaysThatOffWillBeForgotten(t *testing.T) {
 		tr := &fakeTracker{m: &honeyant.Map{FeatureLevel: c.level, Stores: []honeyant.Store{{ID: 1, Node: 1, Far: c.far}}}}
 		uc := &upgradeCommands{known: tr.Map, leaderNow: func() honeyant.NodeID { return 1 },
 			ask: askOf(api.Methods{"upgrade.state": api.Typed((&leaderUpgrade{tracker: tr}).upgradeState)})}
-		if r, err := uc.upgrade(t.Context(), UpgradeRequest{}); err != nil || strings.Contains(r.Text(), "far=off") != c.says {
+		if r, err := uc.upgrade(t.Context(), api.UpgradeRequest{}); err != nil || strings.Contains(r.Text(), "far=off") != c.says {
 			t.Errorf("%+v: %s, %v", c, r.Text(), err)
 		}
 	}

@@ -65,7 +65,7 @@ func reachesMount(who acl.Caller, at string) bool {
 	return true
 }
 
-func (uc *userCommands) userWhy(ctx context.Context, req PathRequest) (api.WhyReport, error) {
+func (uc *userCommands) userWhy(ctx context.Context, req api.PathRequest) (api.WhyReport, error) {
 	if err := uc.access.reachLocal(ctx, req.Path); err != nil {
 		return api.WhyReport{}, err
 	}
@@ -74,16 +74,18 @@ func (uc *userCommands) userWhy(ctx context.Context, req PathRequest) (api.WhyRe
 
 // userQuotas lists the quotas of a path that the caller can reach. Without a path, it lists those
 // that the caller could find by listing directories.
-func (uc *userCommands) userQuotas(ctx context.Context, req PathRequest) (shown []QuotaStatus, err error) {
+func (uc *userCommands) userQuotas(ctx context.Context, req api.PathRequest) (shown []api.QuotaStatus, err error) {
 	want := uint16(acl.Read | acl.Search)
 	if req.Path != "" {
 		if want, err = acl.Search, uc.access.reachLocal(ctx, req.Path); err != nil {
 			return nil, err
 		}
 	}
-	list, err := uc.quotas.listQuotas(ctx, PathRequest{Path: req.Path})
+	list, err := uc.quotas.listQuotas(ctx, api.PathRequest{Path: req.Path})
 	root := uc.paths.anyMount()
-	return slices.DeleteFunc(list, func(q QuotaStatus) bool { return uc.access.pass(ctx, strings.TrimPrefix(q.Path, root), want) != nil }), err
+	return slices.DeleteFunc(list, func(q api.QuotaStatus) bool {
+		return uc.access.pass(ctx, strings.TrimPrefix(q.Path, root), want) != nil
+	}), err
 }
 
 // namesPath matches a sentence with an absolute path or a URL in it.

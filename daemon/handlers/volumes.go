@@ -52,8 +52,8 @@ type volumeDir struct {
 	marker volumeMarker
 }
 
-func volumePath(name string) PathRequest {
-	return PathRequest{Path: path.Join("/", volumes.Dir, name), InVolume: true}
+func volumePath(name string) api.PathRequest {
+	return api.PathRequest{Path: path.Join("/", volumes.Dir, name), InVolume: true}
 }
 
 func volumeError(kind honeyant.Kind, name, format string, args ...any) error {
@@ -208,7 +208,7 @@ func (vc *volumeCommands) configure(ctx context.Context, d *volumeDir, o volumes
 		_, err = vc.policies.change(ctx, PolicyRequest{Path: at.Path, InVolume: true, Set: []string{fmt.Sprint("copies=", o.Copies)}})
 	}
 	if err == nil && o.Size > 0 {
-		_, err = vc.quotas.setQuota(ctx, QuotaRequest{PathRequest: at, Bytes: &o.Size})
+		_, err = vc.quotas.setQuota(ctx, api.QuotaRequest{PathRequest: at, Bytes: &o.Size})
 	}
 	return err
 }
@@ -216,7 +216,7 @@ func (vc *volumeCommands) configure(ctx context.Context, d *volumeDir, o volumes
 func (vc *volumeCommands) resize(ctx context.Context, req volumes.Request) (volumes.Volume, error) {
 	_, err := vc.find(ctx, req.Name)
 	if err = cmp.Or(req.Check(), err); err == nil {
-		_, err = vc.quotas.setQuota(ctx, QuotaRequest{PathRequest: volumePath(req.Name), Bytes: &req.Size})
+		_, err = vc.quotas.setQuota(ctx, api.QuotaRequest{PathRequest: volumePath(req.Name), Bytes: &req.Size})
 	}
 	if err != nil {
 		return volumes.Volume{}, err

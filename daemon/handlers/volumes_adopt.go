@@ -25,7 +25,7 @@ func (vc *volumeCommands) adopt(ctx context.Context, req volumes.Request) (none 
 		err = vc.configure(ctx, d, req.Options)
 	}
 	if err == nil && req.Size == 0 { // a restored tree has its old quota
-		_, err = vc.quotas.setQuota(ctx, QuotaRequest{PathRequest: volumePath(d.name), Bytes: &req.Size})
+		_, err = vc.quotas.setQuota(ctx, api.QuotaRequest{PathRequest: volumePath(d.name), Bytes: &req.Size})
 		if errors.Is(err, honeyant.NotExist) { // it had none
 			err = nil
 		}

@@ -40,7 +40,7 @@ type whyCommands struct {
 }
 
 // why explains a path below a mount of this node.
-func (wc *whyCommands) why(ctx context.Context, req PathRequest) (api.WhyReport, error) {
+func (wc *whyCommands) why(ctx context.Context, req api.PathRequest) (api.WhyReport, error) {
 	at := path.Clean(req.Path)
 	rel, err := wc.mounts.Locate(at)
 	if err != nil {
@@ -50,7 +50,7 @@ func (wc *whyCommands) why(ctx context.Context, req PathRequest) (api.WhyReport,
 }
 
 // whyFile explains a path below the root of the volume.
-func (wc *whyCommands) whyFile(ctx context.Context, req PathRequest) (api.WhyReport, error) {
+func (wc *whyCommands) whyFile(ctx context.Context, req api.PathRequest) (api.WhyReport, error) {
 	return wc.explain(ctx, "/", req.Path)
 }
 

@@ -18,13 +18,13 @@ func TestWhyShowsWhichCopyIsDown(t *testing.T) {
 		in := &inspector{state: r, tracker: r.tracker, leases: r.colony.Leader, level: r.levelNow}
 		ask := askOf(api.Methods{"file.read": api.Typed(in.readApplied), "lease.holders": api.Typed(in.leaseHolders)})
 		wc := &whyCommands{self: 1, mounts: r.mounts, ask: ask, atLeader: atLeader{ask, r.levelNow}, known: r.colony.Map}
-		got, err := wc.why(r.ctx, PathRequest{Path: "/mnt/a"})
+		got, err := wc.why(r.ctx, api.PathRequest{Path: "/mnt/a"})
 		if err != nil || len(got.Chunks) != 1 || !strings.Contains(got.Sentences[0], "has all its copies") {
 			r.t.Fatalf("got %+v, %v", got, err)
 		}
 		holder, _ := honeyant.ParseNodeID(got.Chunks[0].Replicas[0].Node)
 		r.colony.SetDown(holder, true)
-		got, err = wc.why(r.ctx, PathRequest{Path: "/mnt/a"})
+		got, err = wc.why(r.ctx, api.PathRequest{Path: "/mnt/a"})
 		if err != nil || got.Chunks[0].Replicas[0].State != "down" || !strings.Contains(got.Sentences[0], "fewer copies") {
 			r.t.Errorf("got %+v, %v", got, err)
 		}
@@ -39,7 +39,7 @@ func TestWhySaysWhenItHasSeenOnlyAPartOfAFile(t *testing.T) {
 		in := &inspector{state: r, tracker: r.tracker, leases: r.colony.Leader, level: r.levelNow}
 		ask := askOf(api.Methods{"lease.holders": api.Typed(in.leaseHolders)})
 		wc := &whyCommands{self: 1, mounts: r.mounts, ask: ask, atLeader: slowChunks{applied{r}}, known: r.colony.Map}
-		got, err := wc.why(r.ctx, PathRequest{Path: "/mnt/a"})
+		got, err := wc.why(r.ctx, api.PathRequest{Path: "/mnt/a"})
 		if err != nil || len(got.Chunks) != 1 || got.Holes != 0 || !strings.Contains(got.Sentences[0], "about its first") {
 			r.t.Errorf("got %+v, %v", got, err)
 		}

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
@@ -171,7 +172,7 @@ func convertSiteFolder(ctx context.Context, c Colony, dir string) (string, error
 		return closeFolder(c, dir), nil
 	}
 	// This comes first, since a repeated task skips a closed directory.
-	if err := c.Call(ctx, "snapshot.close", nil, nil); err != nil {
+	if err := api.SnapshotCloseMethod.Query(ctx, c.Call, nil); err != nil {
 		return "", err
 	}
 	return closeFolder(c, dir) + " Only root can enter .snapshots, until: honeyant walls open-snapshots", nil

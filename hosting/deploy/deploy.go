@@ -163,7 +163,7 @@ func (a *Application) checkDirectory() error {
 
 func (a *Application) checkMachines(ctx context.Context, appSpec *spec.AppSpec) error {
 	var machines []spec.Machine
-	if err := a.Call(ctx, "hosting.machines", nil, &machines); err != nil {
+	if err := spec.HostingMachinesMethod.Query(ctx, a.Call, &machines); err != nil {
 		return err
 	}
 	lacking := spec.Consent{Sites: len(appSpec.Sites) > 0, Services: appSpec.Migration.Line != "" || hasService(appSpec.Kind) || len(appSpec.Workers) > 0}

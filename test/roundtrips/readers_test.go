@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -27,7 +27,7 @@ func removeListed(c *colony) { c.removeListed("") }
 
 func lazyNames(c *colony) {
 	c.store.check(c.store.v.Sync(c.store.ctx))
-	err := c.Leader().Node().SetPolicy(c.store.ctx, daemon.PolicyRequest{Path: "/work", Set: []string{"names=lazy"}})
+	err := c.Leader().Node().SetPolicy(c.store.ctx, handlers.PolicyRequest{Path: "/work", Set: []string{"names=lazy"}})
 	c.store.check(err)
 	c.removeListed(" with names=lazy")
 }

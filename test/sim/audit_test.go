@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -46,7 +46,7 @@ func TestRemovedSafeguardsAreLoggedElsewhereAndTold(t *testing.T) {
 	sim.Run(t, o, func(c *sim.Cluster) {
 		web, leader := c.Host(4), c.Leader()
 		policy := func(on *sim.Host, word string) {
-			succeed(c, on.Command("policy.set", daemon.PolicyRequest{Path: "/", InVolume: true, Set: []string{word}}, nil))
+			succeed(c, on.Command("policy.set", handlers.PolicyRequest{Path: "/", InVolume: true, Set: []string{word}}, nil))
 		}
 		logged := func(caller *sim.Host, text string) string {
 			t.Helper()
@@ -67,7 +67,7 @@ func TestRemovedSafeguardsAreLoggedElsewhereAndTold(t *testing.T) {
 		awaitTrash(c)
 		policy(web, "trash=90d")
 		policy(web, "copies=3")
-		succeed(c, web.Command("snapshot.begin", handlers.SnapshotRequest{Path: "/", Name: "monday"}, nil))
+		succeed(c, web.Command("snapshot.begin", snapshot.Request{Path: "/", Name: "monday"}, nil))
 		succeed(c, leader.Command("store.key", nil, nil))
 		logged(leader, "read the recovery key")
 		sim.Sleep(30 * time.Second)
@@ -75,7 +75,7 @@ func TestRemovedSafeguardsAreLoggedElsewhereAndTold(t *testing.T) {
 			t.Errorf("told of new safeguards: %q", all)
 		}
 
-		succeed(c, web.Command("snapshot.rm", handlers.SnapshotRequest{Name: "monday"}, nil))
+		succeed(c, web.Command("snapshot.rm", snapshot.Request{Name: "monday"}, nil))
 		sim.Sleep(15 * time.Second)
 		told(web, "removed the snapshot monday")
 		for range 10 {

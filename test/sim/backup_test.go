@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -233,7 +233,7 @@ func TestBackupRightAfterAStart(t *testing.T) {
 					c.Start(id)
 				}
 				var made api.BackupStatus
-				err := c.Leader().Command("backup.make", daemon.BackupRequest{}, &made)
+				err := c.Leader().Command("backup.make", handlers.BackupRequest{}, &made)
 				if err != nil || made.Copies != len(nodes) {
 					c.TB.Errorf("start %d of %d machines: %d copies, %v", round, len(nodes), made.Copies, err)
 				}

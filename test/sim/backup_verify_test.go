@@ -12,8 +12,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -67,7 +68,7 @@ func outcomes(r api.VerifyReport) (all []string) {
 
 func (b *bucketColony) pause(jobs ...string) {
 	for _, name := range jobs {
-		b.must(b.Leader().Command("worker.pause", daemon.WorkerRequest{Name: name}, nil))
+		b.must(b.Leader().Command("worker.pause", handlers.WorkerRequest{Name: name}, nil))
 	}
 }
 
@@ -180,7 +181,7 @@ func TestVerifyTellsChangesFromLosses(t *testing.T) {
 		for _, name := range []string{"tmp/deleted", "tmp/overwritten", "tmp/replaced", "b/moved", "b/appended", "b/trashed", "later/f"} {
 			b.must(b.write(name))
 		}
-		b.must(b.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/b", Name: "s"}, nil))
+		b.must(b.Leader().Command("snapshot.begin", snapshot.Request{Path: "/b", Name: "s"}, nil))
 		b.await("the snapshot", func() bool { return len(snapshots(b.Cluster)) == 1 })
 		objects := []string{b.objectOf("b/moved"), b.objectOf("b/appended"), b.objectOf("b/trashed")}
 		b.must(b.at().Remove(ctx, "b/trashed"))
@@ -242,7 +243,7 @@ func TestVerifyWithSilentAndLostMachines(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 		sim.Sleep(20 * time.Second)
-		b.must(c.Leader().Command("node.remove", daemon.RemoveRequest{Node: "n4", Force: true}, nil))
+		b.must(c.Leader().Command("node.remove", api.RemoveRequest{Node: "n4", Force: true}, nil))
 		b.verify("failed /alone/f")
 
 		var lost api.FsckReport

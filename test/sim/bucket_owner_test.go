@@ -10,14 +10,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
 func (b *bucketColony) backUp(h *sim.Host) (made api.BackupStatus) {
 	b.TB.Helper()
-	b.must(h.Command("backup.make", daemon.BackupRequest{}, &made))
+	b.must(h.Command("backup.make", handlers.BackupRequest{}, &made))
 	return made
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -72,7 +72,7 @@ func TestBucketDoesNotHideTheMachinesRoom(t *testing.T) {
 	withBucket(t, 3, func(b *bucketColony) {
 		var room [][2]int64
 		for _, words := range []string{"copies=2", "copies=3 bucket=cold"} {
-			b.must(b.Leader().Node().SetPolicy(b.TB.Context(), daemon.PolicyRequest{Path: "/", Set: strings.Fields(words)}))
+			b.must(b.Leader().Node().SetPolicy(b.TB.Context(), handlers.PolicyRequest{Path: "/", Set: strings.Fields(words)}))
 			sim.Sleep(5 * time.Second)
 			df, err := b.Leader().Volume().StatFS(b.TB.Context())
 			b.must(err)

@@ -12,9 +12,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/buckets"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -54,7 +54,7 @@ func (b *bucketColony) policy(dir, words string) error {
 	if err := b.at().Mkdir(b.TB.Context(), dir); !errors.Is(err, honeyant.Exist) {
 		b.must(err)
 	}
-	return b.Leader().Node().SetPolicy(b.TB.Context(), daemon.PolicyRequest{Path: dir, Set: strings.Fields(words)})
+	return b.Leader().Node().SetPolicy(b.TB.Context(), handlers.PolicyRequest{Path: dir, Set: strings.Fields(words)})
 }
 
 func (b *bucketColony) write(name string) error {
@@ -260,7 +260,7 @@ func TestBucketKeepsWhatItsBackupNeeds(t *testing.T) {
 			if len(b.objects()) < 3 {
 				t.Errorf("deleted before a backup: %q", b.objects())
 			}
-			b.must(b.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+			b.must(b.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 			if !restart {
 				b.await("garbage is deleted", func() bool { return len(b.objects()) == 2 })
 			}
@@ -281,7 +281,7 @@ func TestBucketRestoresColony(t *testing.T) {
 		b.must(b.policy("tier", "tier=cold after=1m"))
 		b.must(b.write("both/f"))
 		b.must(b.write("tier/f"))
-		b.must(b.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		b.must(b.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		// The backup knows neither that one file is overwritten nor that the other one moves.
 		b.pause("offsite")
 		b.must(b.at().Overwrite(b.TB.Context(), "both/f", make([]byte, 150_000)))
@@ -318,7 +318,7 @@ func TestBucketRestoresMember(t *testing.T) {
 		b.must(b.policy("d", "placement=pinned:cold"))
 		b.must(b.write("d/f"))
 		b.must(b.write("local"))
-		b.must(b.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		b.must(b.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		source := b.source()
 		b.Stop(1)
 		b.Host(1).LoseMetadata()
@@ -336,7 +336,7 @@ func TestBucketWithTwoColonies(t *testing.T) {
 		b.must(b.policy("d", "placement=pinned:cold"))
 		b.must(b.write("d/0"))
 		b.must(b.write("d/1"))
-		b.must(b.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		b.must(b.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		hosts := []*sim.Host{b.Host(1), b.Rebuild(b.source())}
 		for i, h := range hosts {
 			h.Volume()
@@ -344,7 +344,7 @@ func TestBucketWithTwoColonies(t *testing.T) {
 		}
 		sim.Sleep(150 * time.Second)
 		for _, h := range hosts {
-			b.must(h.Command("backup.make", daemon.BackupRequest{}, nil))
+			b.must(h.Command("backup.make", handlers.BackupRequest{}, nil))
 		}
 		sim.Sleep(90 * time.Second)
 		var s api.Status
@@ -403,7 +403,7 @@ func TestBucketPolicyOutlivesItsDirectory(t *testing.T) {
 		}
 		undelete := func() { b.must(b.Leader().Command("trash.undelete", trash.Wanted{Path: "d"}, nil)) }
 		// The scrub downloads one object in a hundred, deleted or not.
-		b.must(b.Leader().Command("worker.pause", daemon.WorkerRequest{Name: "scrub"}, nil))
+		b.must(b.Leader().Command("worker.pause", handlers.WorkerRequest{Name: "scrub"}, nil))
 		b.s3.Inject(func(_, key string) buckettest.Fault {
 			if strings.Contains(key, "chunks/") {
 				t.Errorf("a request for %s", key)
@@ -439,7 +439,7 @@ func TestMovesSpareStalledDisksAndShowInStatus(t *testing.T) {
 			t.Errorf("the stalled machine holds %d bytes", used)
 		}
 		b.Host(3).Disk.Slow(50 * time.Millisecond)
-		b.must(b.Leader().Command("node.label", daemon.LabelRequest{Node: "n3", Zone: "attic"}, nil))
+		b.must(b.Leader().Command("node.label", handlers.LabelRequest{Node: "n3", Zone: "attic"}, nil))
 		b.Eventually("status shows the move", time.Minute, func() bool { s := status(b.Cluster).Balance; return s.Bytes > 0 && s.ETASeconds > 0 })
 		b.await("it ends", func() bool { s := status(b.Cluster); return s.Balance.Bytes == 0 && s.Nodes[2].UsedBytes >= 12*150_000 })
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/storage/chunk/chunktest"
@@ -47,7 +47,7 @@ func TestDiskCache(t *testing.T) {
 			if round == 0 {
 				succeed(c, c.Host(1).Command("store.add", api.BucketRequest{Location: s3.Client("").Location(), Credentials: buckettest.Credentials}, nil))
 				sim.Sleep(5 * time.Second)
-				succeed(c, c.Host(1).Command("policy.set", daemon.PolicyRequest{Path: "/", InVolume: true, Set: []string{"placement=pinned:" + buckettest.Name}}, nil))
+				succeed(c, c.Host(1).Command("policy.set", handlers.PolicyRequest{Path: "/", InVolume: true, Set: []string{"placement=pinned:" + buckettest.Name}}, nil))
 				sim.Sleep(30 * time.Second)
 			}
 		}

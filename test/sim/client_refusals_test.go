@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/rpc"
@@ -68,7 +68,7 @@ func TestTheOthersRefuseAClient(t *testing.T) {
 		awaitTrash(c)
 		data := bytes.Repeat([]byte("kept"), 10_000)
 		mustAll(c, files.Put(ctx, "f", data), files.Put(ctx, "gone", data), files.Mkdir(ctx, "ruled"))
-		mustAll(c, c.Host(1).Node().SetPolicy(ctx, daemon.PolicyRequest{Path: "ruled", Set: []string{"copies=1"}}))
+		mustAll(c, c.Host(1).Node().SetPolicy(ctx, handlers.PolicyRequest{Path: "ruled", Set: []string{"copies=1"}}))
 		gone, err := files.Stat(ctx, "gone")
 		mustAll(c, err, files.Remove(ctx, "gone"))
 		mustAll(c, c.Host(1).Command("snapshot.begin", map[string]string{"name": "s", "path": "/"}, nil))
@@ -101,13 +101,13 @@ func refusesCommands(c *sim.Cluster, client *sim.Host) {
 	for name, params := range map[string]any{
 		"snapshot.rm": map[string]string{"name": "s"}, "snapshot.plan": nil, "trash.empty": nil, "trash.empty.start": nil,
 		"trash.undelete": nil, "backup.make": nil, "alerts.set": nil, "token.create": nil, "store.rm": nil,
-		"node.remove": daemon.RemoveRequest{Node: "n1"}, "upgrade.state": handlers.UpgradeRequest{Finish: true},
+		"node.remove": api.RemoveRequest{Node: "n1"}, "upgrade.state": api.UpgradeRequest{Finish: true},
 		"silence.note": map[string]int{"node": 1},
 	} {
 		wantKind(c, name, client.Command(name, params, nil), honeyant.NotPermitted)
 	}
 	for _, word := range []string{"trash=off", "copies=1"} {
-		wantKind(c, word, client.Node().SetPolicy(ctx, daemon.PolicyRequest{Path: "/", Set: []string{word}}), honeyant.NotPermitted)
+		wantKind(c, word, client.Node().SetPolicy(ctx, handlers.PolicyRequest{Path: "/", Set: []string{word}}), honeyant.NotPermitted)
 	}
 	wantKind(c, "the recovery key", client.Command("store.key", nil, nil), honeyant.NotExist)
 	for n := range 20 { // so that it has the leases

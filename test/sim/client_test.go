@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
@@ -128,7 +127,7 @@ func TestOthersReachBucketsForAClient(t *testing.T) {
 			t.Errorf("%d new objects after fsync", n)
 		}
 		var policy api.PolicyStatus
-		b.must(client.Host.Command("policy.get", handlers.PathRequest{Path: "both", InVolume: true}, &policy))
+		b.must(client.Host.Command("policy.get", api.PathRequest{Path: "both", InVolume: true}, &policy))
 		if policy.Bucket != "cold" {
 			t.Errorf("%+v", policy)
 		}

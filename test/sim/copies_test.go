@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -29,7 +29,7 @@ func says(s api.Status, words string) bool {
 
 func setPolicy(c *sim.Cluster, path string, words ...string) (p api.PolicyStatus) {
 	c.TB.Helper()
-	if err := c.Host(1).Command("policy.set", daemon.PolicyRequest{Path: path, InVolume: true, Set: words}, &p); err != nil {
+	if err := c.Host(1).Command("policy.set", handlers.PolicyRequest{Path: path, InVolume: true, Set: words}, &p); err != nil {
 		c.TB.Fatal(err)
 	}
 	return p
@@ -148,12 +148,12 @@ func TestDrainOneOfTwo(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 2}, func(c *sim.Cluster) {
 		made := fill(c, 1, "a", 4, 2<<20)
 		c.Eventually("two copies", time.Minute, func() bool { return whole(c) })
-		if err := c.Leader().Command("node.drain", daemon.DrainRequest{Node: "n2"}, nil); err != nil {
+		if err := c.Leader().Command("node.drain", api.DrainRequest{Node: "n2"}, nil); err != nil {
 			t.Fatal(err)
 		}
 		c.Eventually("n2 is empty", 5*time.Minute, func() bool {
-			var p daemon.DrainProgress
-			return c.Leader().Command("node.drained", daemon.Target{Node: "n2"}, &p) == nil && p.Done
+			var p api.DrainProgress
+			return c.Leader().Command("node.drained", api.Target{Node: "n2"}, &p) == nil && p.Done
 		})
 		same(c, 1, made)
 		if s := status(c); !says(s, "one copy only, on s1 (n1)") || says(s, "has everything that is acknowledged") {
@@ -222,12 +222,12 @@ func TestRetiringTheOnlyStoreKeepsClosedFiles(t *testing.T) {
 				}
 			}
 			if drain {
-				if err := c.Leader().Command("node.drain", daemon.DrainRequest{Node: "n2"}, nil); err != nil {
+				if err := c.Leader().Command("node.drain", api.DrainRequest{Node: "n2"}, nil); err != nil {
 					t.Fatal(err)
 				}
 				sim.Sleep(10 * time.Second)
 			}
-			if err := c.Leader().Command("node.remove", daemon.RemoveRequest{Node: "n2"}, nil); err == nil {
+			if err := c.Leader().Command("node.remove", api.RemoveRequest{Node: "n2"}, nil); err == nil {
 				t.Error("the only store was removed")
 			} else if !strings.Contains(err.Error(), "honeyant node drain n2") {
 				t.Errorf("no next step: %v", err)

@@ -24,7 +24,7 @@ func TestDashboardLearnsAllThatTheColonyHas(t *testing.T) {
 		for i := range 23 {
 			dir := fmt.Sprint("q", i)
 			mustAll(c, r.files.Mkdir(ctx, dir), r.files.Create(ctx, dir+"/f", []byte("12345")),
-				r.files.Host.Command("quota.set", handlers.QuotaRequest{PathRequest: handlers.PathRequest{Path: dir, InVolume: true}, Files: new(int64(100 - i))}, nil))
+				r.files.Host.Command("quota.set", api.QuotaRequest{PathRequest: api.PathRequest{Path: dir, InVolume: true}, Files: new(int64(100 - i))}, nil))
 		}
 		mustAll(c, r.files.Remove(ctx, "q0/f"))
 		sim.Sleep(time.Minute)
@@ -75,7 +75,7 @@ func TestDashboardRecallsNoLease(t *testing.T) {
 		holder := c.Host(2)
 		files := sim.Files{Host: holder, Unsynced: true}
 		mustAll(c, files.Mkdir(c.TB.Context(), "d"),
-			holder.Command("quota.set", handlers.QuotaRequest{PathRequest: handlers.PathRequest{Path: "d", InVolume: true}, Files: new(int64(1000))}, nil))
+			holder.Command("quota.set", api.QuotaRequest{PathRequest: api.PathRequest{Path: "d", InVolume: true}, Files: new(int64(1000))}, nil))
 		sim.Sleep(5 * time.Second)
 		before := holder.Volume().Stats().Journal.Recalls
 		for i, h := range c.Hosts() {
@@ -84,7 +84,7 @@ func TestDashboardRecallsNoLease(t *testing.T) {
 			}
 		}
 		var s api.WhyReport
-		mustAll(c, c.Host(3).Command("file.why", handlers.PathRequest{Path: "d"}, &s))
+		mustAll(c, c.Host(3).Command("file.why", api.PathRequest{Path: "d"}, &s))
 		if recalls := holder.Volume().Stats().Journal.Recalls - before; recalls != 0 || len(s.Leases) != 1 || !s.Leases[0].Exclusive {
 			t.Errorf("%d recalls; leases: %+v", recalls, s.Leases)
 		}

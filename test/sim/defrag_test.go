@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -16,7 +16,7 @@ import (
 func (d *database) extents() (n int) {
 	d.c.TB.Helper()
 	var why api.WhyReport
-	mustAll(d.c, d.c.Leader().Command("file.why", handlers.PathRequest{Path: databasePath}, &why))
+	mustAll(d.c, d.c.Leader().Command("file.why", api.PathRequest{Path: databasePath}, &why))
 	for _, c := range why.Chunks {
 		n += c.Extents
 	}
@@ -42,7 +42,7 @@ func TestDatabaseIsDefragmented(t *testing.T) {
 			})
 		}
 		commit()
-		mustAll(c, c.Leader().Command("snapshot.begin", handlers.SnapshotRequest{Path: "/db", Name: "one"}, nil))
+		mustAll(c, c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/db", Name: "one"}, nil))
 		c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
 		first := d.acked
 		if n := d.extents(); n < 30 {
@@ -72,8 +72,8 @@ func TestDefragWithQuotaAndTrash(t *testing.T) {
 	sim.Run(t, sim.Options{}, func(c *sim.Cluster) {
 		awaitTrash(c)
 		ctx, d := c.TB.Context(), newDatabase(c, 2)
-		dir := handlers.PathRequest{Path: "db", InVolume: true}
-		mustAll(c, d.h.Command("quota.set", handlers.QuotaRequest{PathRequest: dir, Bytes: new(int64(1 << 20))}, nil))
+		dir := api.PathRequest{Path: "db", InVolume: true}
+		mustAll(c, d.h.Command("quota.set", api.QuotaRequest{PathRequest: dir, Bytes: new(int64(1 << 20))}, nil))
 		for range 40 {
 			d.commit(2)
 			sim.Sleep(time.Second)

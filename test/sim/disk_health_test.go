@@ -121,7 +121,7 @@ func TestRepairedDamageIsToldUntilAScrubFindsNoMore(t *testing.T) {
 
 func TestDamageIsRepairedWithoutACountAtAnOlderLevel(t *testing.T) {
 	sim.Run(t, sim.Options{Level: feature.DamageCounts - 1}, func(c *sim.Cluster) {
-		mustAll(c, c.Leader().Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
 		files := noiseFiles(c, "f", 6)
 		rotAll(c, 1, files)
 		scrubAndHeal(c)

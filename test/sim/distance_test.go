@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -234,7 +233,7 @@ func copiesAtFsync(c *sim.Cluster, h *sim.Host, path string) int {
 		c.TB.Fatal(err)
 	}
 	var why api.WhyReport
-	if err := h.Command("file.why", daemon.PathRequest{Path: "/" + path}, &why); err != nil {
+	if err := h.Command("file.why", api.PathRequest{Path: "/" + path}, &why); err != nil {
 		c.TB.Fatal(err)
 	}
 	return len(why.Chunks[0].Replicas)

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/diskkey"
 	"github.com/honeyant/honeyant/test/sim"
@@ -87,7 +87,7 @@ func TestEncryptedDisks(t *testing.T) {
 			c.KeyFile = key
 		}
 	}}, func(c *sim.Cluster) {
-		succeed(c, c.Host(3).Command("policy.set", daemon.PolicyRequest{Path: "/", InVolume: true, Policy: honeyant.Policy{Copies: 3}}, nil))
+		succeed(c, c.Host(3).Command("policy.set", handlers.PolicyRequest{Path: "/", InVolume: true, Policy: honeyant.Policy{Copies: 3}}, nil))
 		files := map[string][]byte{"/secret-name": []byte("small secret"), "/large": bytes.Repeat([]byte("large secret"), 50_000)}
 		for path, data := range files {
 			succeed(c, sim.Files{Host: c.Host(3)}.Put(c.TB.Context(), path, data))

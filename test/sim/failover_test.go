@@ -15,7 +15,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -202,7 +201,7 @@ func (s *oneService) status(ask honeyant.NodeID) api.ServiceStatus {
 
 func (s *oneService) handOver(ask honeyant.NodeID, to string) error {
 	now := s.status(ask)
-	return s.c.Host(ask).Command("service.handover", handlers.HandOverRequest{Dir: honeyant.Ino(now.Inode), Epoch: now.Epoch, To: to}, nil)
+	return s.c.Host(ask).Command("service.handover", api.HandOverRequest{Dir: honeyant.Ino(now.Inode), Epoch: now.Epoch, To: to}, nil)
 }
 
 func TestServiceFailsOverWithin10s(t *testing.T) {

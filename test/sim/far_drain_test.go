@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
 // advice returns what a finished drain says, and the warning before a removal.
 func (f *farColony) advice(machine string) (note, warning string) {
 	var p api.DrainProgress
-	f.must(f.Leader().Command("node.drained", daemon.Target{Node: machine}, &p))
+	f.must(f.Leader().Command("node.drained", api.Target{Node: machine}, &p))
 	var w api.Warning
 	f.must(f.Leader().Command("node.try", api.NodeChange{Node: machine, Remove: true}, &w))
 	return p.SafeNote, w.Warning
@@ -28,7 +27,7 @@ func TestDrainedFarMachineNamesThePointsThatNeedIt(t *testing.T) {
 			f.must(sim.Files{Host: f.Leader()}.Put(f.TB.Context(), fmt.Sprint("d/", i), randomBytes(4000)))
 		}
 		f.awaitKept(f.backUpNow)
-		f.must(f.Leader().Command("node.drain", daemon.DrainRequest{Node: "n3"}, nil))
+		f.must(f.Leader().Command("node.drain", api.DrainRequest{Node: "n3"}, nil))
 		sim.Sleep(3 * time.Minute)
 		note, warning := f.advice("n3")
 		if !strings.Contains(note, "recovery point") || !strings.Contains(warning, "recovery point") {
@@ -42,7 +41,7 @@ func TestDrainedFarMachineNamesThePointsThatNeedIt(t *testing.T) {
 		if !strings.Contains(note, "holds nothing") || warning != "" {
 			t.Errorf("with points from after the drain: %q, %q", note, warning)
 		}
-		f.must(f.Leader().Command("node.remove", daemon.RemoveRequest{Node: "n3"}, nil))
+		f.must(f.Leader().Command("node.remove", api.RemoveRequest{Node: "n3"}, nil))
 		sim.Sleep(2 * time.Second)
 		if f.lag().LagSeconds == nil {
 			t.Error("the removal has ended the cover")
@@ -61,7 +60,7 @@ func TestPointsOutliveTheDrainOfAFarMachine(t *testing.T) {
 		if f.used(ids(2)) > f.used(ids(3)) {
 			drained = "n2"
 		}
-		f.must(f.Leader().Command("node.drain", daemon.DrainRequest{Node: drained}, nil))
+		f.must(f.Leader().Command("node.drain", api.DrainRequest{Node: drained}, nil))
 		sim.Sleep(3 * time.Minute)
 		if note, _ := f.advice(drained); note == "" {
 			f.TB.Fatal("the drain has not finished")

@@ -10,8 +10,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/buckets"
+	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
@@ -38,7 +39,7 @@ func (f *farColony) restore(source buckets.Source) *sim.Host {
 	f.Start(h.ID)
 	f.awaitFinding("Only far machines are up")
 	for _, id := range f.near {
-		f.must(f.Leader().Command("node.remove", daemon.RemoveRequest{Node: id.String(), Force: true}, nil))
+		f.must(f.Leader().Command("node.remove", api.RemoveRequest{Node: id.String(), Force: true}, nil))
 	}
 	return h
 }
@@ -179,7 +180,7 @@ func TestFarDrillAfterTheLeaderDied(t *testing.T) {
 		f.Start(first.ID)
 		m.churnFor(3 * time.Second)
 		sim.Sleep(80 * time.Second)
-		f.must(f.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		f.must(f.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		sim.Sleep(70 * time.Second)
 		m.drill(4 * time.Minute)
 	})
@@ -217,7 +218,7 @@ func TestFarDrillWithTrashSnapshotAndRepacking(t *testing.T) {
 		f.start("/", "")
 		f.must(f.write("deleted"))
 		f.must(f.write("changed"))
-		f.must(f.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: "one"}, nil))
+		f.must(f.Leader().Command("snapshot.begin", snapshot.Request{Path: "/", Name: "one"}, nil))
 		f.await("the snapshot", func() bool { return len(snapshots(f.Cluster)) == 1 })
 		f.files[honeyant.SnapshotDir+"/one/changed"] = f.files["changed"]
 		f.must(f.write("changed"))

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/bucket"
@@ -27,7 +26,7 @@ func withFarAtLevel(t *testing.T, level wire.Level, test func(*farColony)) {
 	tune := func(c *config.Config) { c.FarEvery = farEvery }
 	sim.Run(t, sim.Options{Nodes: 1, Buckets: s3, Tune: tune, Level: level}, func(c *sim.Cluster) {
 		f := &farColony{&bucketColony{c, s3, map[string][]byte{}}, "cold", ids(1), nil}
-		f.must(c.Leader().Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+		f.must(c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
 		f.must(c.Leader().Command("store.add", coldBucket, nil))
 		test(f)
 	})

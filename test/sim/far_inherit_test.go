@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -18,7 +17,7 @@ import (
 
 func (b *bucketColony) setWords(dir, words string) (s api.PolicyStatus) {
 	b.TB.Helper()
-	b.must(b.Leader().Command("policy.set", daemon.PolicyRequest{Path: dir, InVolume: true, Set: strings.Fields(words)}, &s))
+	b.must(b.Leader().Command("policy.set", handlers.PolicyRequest{Path: dir, InVolume: true, Set: strings.Fields(words)}, &s))
 	return s
 }
 
@@ -81,7 +80,7 @@ func TestOlderPoliciesInheritWhenLevel4Comes(t *testing.T) {
 	s3 := buckettest.New()
 	sim.Run(t, sim.Options{Nodes: 3, Buckets: s3, Level: 3, Seed: 1}, func(c *sim.Cluster) {
 		b := &bucketColony{c, s3, map[string][]byte{}}
-		b.must(c.Leader().Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+		b.must(c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
 		b.must(c.Leader().Command("store.add", coldBucket, nil))
 		b.must(b.policy("photos", "copies=3"))
 		b.must(b.write("photos/f"))
@@ -97,7 +96,7 @@ func TestOlderPoliciesInheritWhenLevel4Comes(t *testing.T) {
 		}
 		b.awaitCover(0, 0, 1, "[/] [{/photos its policy inherits far= and bucket= only from format level 4}]")
 
-		b.must(c.Leader().Command("upgrade", handlers.UpgradeRequest{Finish: true}, nil))
+		b.must(c.Leader().Command("upgrade", api.UpgradeRequest{Finish: true}, nil))
 		b.awaitCopies("photos/f", 3, 1)
 		if s := b.setWords("/", "far=off"); len(s.Unreached) != 1 || s.Unreached[0].Path != "/copied" {
 			t.Errorf("off at level 4: %+v", s)
@@ -105,7 +104,7 @@ func TestOlderPoliciesInheritWhenLevel4Comes(t *testing.T) {
 		b.setWords("copied", "far=auto")
 		b.setWords("/", "bucket=cold")
 		b.awaitCopies("photos/f", 2, 1)
-		b.must(c.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		b.must(c.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		b.awaitCover(1, 0, 0, "[/] []")
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
@@ -157,7 +157,7 @@ func TestFarPackThatIsLost(t *testing.T) {
 		lost := f.packs()[0]
 		f.writeRound("b", 2)
 		f.awaitCurrent()
-		f.must(f.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		f.must(f.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		sim.Sleep(2 * farEvery)
 		f.verify("ok", "ok")
 		f.s3.Delete(lost)
@@ -183,7 +183,7 @@ func TestFarPackThatIsLost(t *testing.T) {
 func TestFarPacksAreAdopted(t *testing.T) {
 	withFar(t, ids(1), nil, func(f *farColony) {
 		f.writeRound("a", 3)
-		f.must(f.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		f.must(f.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		f.s3.Inject(func(method, key string) buckettest.Fault {
 			return buckettest.Fault{Deny: method == http.MethodPut && strings.Contains(key, "backups/")}
 		})

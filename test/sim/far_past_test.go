@@ -11,8 +11,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/buckets"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -40,7 +40,7 @@ func (f *farColony) awaitKept(cause func()) time.Time {
 }
 
 func (f *farColony) backUpNow() {
-	f.must(f.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+	f.must(f.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 }
 
 // overwrite gives three files new contents, and returns them.

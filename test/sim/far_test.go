@@ -13,8 +13,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -126,7 +126,7 @@ func (f *farColony) awaitCurrent() {
 
 func (f *farColony) steer(verb, job string) {
 	f.TB.Helper()
-	f.must(f.Leader().Command("worker."+verb, daemon.WorkerRequest{Name: job}, nil))
+	f.must(f.Leader().Command("worker."+verb, handlers.WorkerRequest{Name: job}, nil))
 }
 
 // used returns what the stores of some machines hold.
@@ -245,7 +245,7 @@ func TestFarLagIsShownAndAlerted(t *testing.T) {
 		f.connect()
 		f.awaitCurrent()
 		f.await("the alert ends", func() bool { return told("over") })
-		f.must(f.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		f.must(f.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		f.await("the far space is free", func() bool { return f.farChunks() == 1 && status(f.Cluster).Chunks.Dead == 0 })
 		fsck(f.Cluster)
 	})
@@ -312,7 +312,7 @@ func TestFarPolicyChanges(t *testing.T) {
 		f.awaitCopies("d/f", 3, 0)
 		f.awaitCurrent()
 		f.awaitCopies("e/f", 2, 0)
-		if err := f.Leader().Command("node.drain", daemon.DrainRequest{Node: "n3"}, nil); !errors.Is(err, honeyant.Conflict) {
+		if err := f.Leader().Command("node.drain", api.DrainRequest{Node: "n3"}, nil); !errors.Is(err, honeyant.Conflict) {
 			t.Errorf("draining the only far machine: %v", err)
 		}
 
@@ -351,7 +351,7 @@ func TestFarPointEndsWhenAMachineLeavesTheZone(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 2}, func(c *sim.Cluster) {
 		f := &farColony{bucketColony: &bucketColony{Cluster: c}, place: "osaka", near: ids(1)}
 		label := func(zone string) {
-			f.must(f.Leader().Command("node.label", daemon.LabelRequest{Node: "n2", Zone: zone}, nil))
+			f.must(f.Leader().Command("node.label", handlers.LabelRequest{Node: "n2", Zone: zone}, nil))
 			sim.Sleep(2 * time.Second)
 		}
 		label("osaka")
@@ -373,7 +373,7 @@ func TestFarCopyOnALostStoreDoesNotCount(t *testing.T) {
 		f.awaitCurrent()
 		f.steer("pause", "far")
 		f.PowerOff(3)
-		f.must(f.Leader().Command("node.remove", daemon.RemoveRequest{Node: "n3"}, nil))
+		f.must(f.Leader().Command("node.remove", api.RemoveRequest{Node: "n3"}, nil))
 		if sim.Sleep(5 * time.Second); f.lag().LagSeconds != nil {
 			t.Errorf("%+v", f.lag())
 		}
@@ -386,7 +386,7 @@ func TestFarCopyOnALostStoreDoesNotCount(t *testing.T) {
 
 func TestFarNeedsLevel3(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 1, Level: 2}, func(c *sim.Cluster) {
-		err := c.Leader().Node().SetPolicy(c.TB.Context(), daemon.PolicyRequest{Path: "/", Set: []string{"far=osaka"}})
+		err := c.Leader().Node().SetPolicy(c.TB.Context(), handlers.PolicyRequest{Path: "/", Set: []string{"far=osaka"}})
 		if !errors.Is(err, honeyant.Unsupported) {
 			t.Error(err)
 		}

@@ -12,8 +12,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/meta"
@@ -224,7 +222,7 @@ func (j *jobColony) scrubHealAndDrain() {
 	j.writeSome()
 	j.untilOn("n2")
 	j.must(j.policy("d", "placement=spread"))
-	j.must(j.Leader().Command("node.drain", daemon.DrainRequest{Node: "n2"}, nil))
+	j.must(j.Leader().Command("node.drain", api.DrainRequest{Node: "n2"}, nil))
 	j.untilOn("n1")
 }
 
@@ -341,12 +339,12 @@ func (j *jobColony) snapshotsAndTrash() {
 	delete(j.files, "kept")
 	j.arm()
 	j.job("resume", "trash")
-	j.must(j.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/d", Name: "one"}, nil))
-	j.must(j.Leader().Command("snapshot.plan", handlers.ScheduleRequest{Schedule: snapshot.Schedule{Path: "/d", Every: "weekly", Keep: "4"}}, nil))
+	j.must(j.Leader().Command("snapshot.begin", snapshot.Request{Path: "/d", Name: "one"}, nil))
+	j.must(j.Leader().Command("snapshot.plan", snapshot.ScheduleRequest{Schedule: snapshot.Schedule{Path: "/d", Every: "weekly", Keep: "4"}}, nil))
 	j.until("both snapshots", func(api.Status) bool { return len(snapshots(j.Cluster)) == 2 })
 	j.remove("d/0")
 	for _, name := range snapshots(j.Cluster) {
-		j.must(j.Leader().Command("snapshot.rm", handlers.SnapshotRequest{Name: name}, nil))
+		j.must(j.Leader().Command("snapshot.rm", snapshot.Request{Name: name}, nil))
 	}
 	j.until("one file is left, and one in the trash", func(s api.Status) bool { return s.Chunks.Total == 2 })
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
@@ -83,11 +83,11 @@ func TestALaptopNeitherVotesNorIsMissed(t *testing.T) {
 func TestAnAbsentMachineIsLabelledALaptop(t *testing.T) {
 	box := newInbox(t)
 	sim.Run(t, sim.Options{Nodes: 4, Level: 2, Tune: onlyMounts("n1", "n2", "n3")}, func(c *sim.Cluster) {
-		upgrade := func(req handlers.UpgradeRequest) (r handlers.UpgradeReply) {
+		upgrade := func(req api.UpgradeRequest) (r api.UpgradeReply) {
 			succeed(c, c.Leader().Command("upgrade", req, &r))
 			return r
 		}
-		upgrade(handlers.UpgradeRequest{Hold: true})
+		upgrade(api.UpgradeRequest{Hold: true})
 		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		if s := status(c); s.Health != "ok" || !says(s, "honeyant upgrade --finish") {
 			t.Errorf("status hides the held formats: %q", s.Summary)
@@ -98,13 +98,13 @@ func TestAnAbsentMachineIsLabelledALaptop(t *testing.T) {
 		c.Stop(old)
 		c.Start(old)
 		c.Settle()
-		if r := upgrade(handlers.UpgradeRequest{Finish: true}); len(r.Waits) != 1 || !says(status(c), "node label n4 --zone laptop") {
+		if r := upgrade(api.UpgradeRequest{Finish: true}); len(r.Waits) != 1 || !says(status(c), "node label n4 --zone laptop") {
 			t.Errorf("%+v, %q", r, status(c).Summary)
 		}
 
-		succeed(c, c.Leader().Command("node.label", daemon.LabelRequest{Node: "n4", Zone: honeyant.LaptopZone}, nil))
+		succeed(c, c.Leader().Command("node.label", handlers.LabelRequest{Node: "n4", Zone: honeyant.LaptopZone}, nil))
 		sim.Sleep(2 * time.Minute)
-		if r := upgrade(handlers.UpgradeRequest{}); r.Level <= 2 || !strings.Contains(r.Text(), "laptops that are off: n4") {
+		if r := upgrade(api.UpgradeRequest{}); r.Level <= 2 || !strings.Contains(r.Text(), "laptops that are off: n4") {
 			t.Errorf("%+v: %s", r, r.Text())
 		}
 		if s := status(c); s.Health != "ok" || s.CanLose != 1 || len(s.Findings) > 0 {
@@ -120,7 +120,7 @@ func TestAWitnessThatIsLabelledALaptopStopsVoting(t *testing.T) {
 	sim.Run(t, sim.Options{Tune: onlyMounts("n2", "n3")}, func(c *sim.Cluster) {
 		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		made := fill(c, 1, "a", 2, 300_000)
-		succeed(c, c.Leader().Command("node.label", daemon.LabelRequest{Node: "n1", Zone: honeyant.LaptopZone}, nil))
+		succeed(c, c.Leader().Command("node.label", handlers.LabelRequest{Node: "n1", Zone: honeyant.LaptopZone}, nil))
 		sim.Sleep(time.Minute)
 		if s := status(c); !nodeIn(s, 1).Laptop || s.Health != "ok" {
 			t.Fatalf("%+v: %q", s.Nodes, s.Summary)
@@ -137,8 +137,8 @@ func TestAWitnessThatIsLabelledALaptopStopsVoting(t *testing.T) {
 
 func TestHeldFormatsNameTheCommandThatReleasesThem(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 1, Level: 1}, func(c *sim.Cluster) {
-		succeed(c, c.Leader().Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
-		err := c.Leader().Command("policy.set", daemon.PolicyRequest{Path: "/", InVolume: true, Set: []string{"trash=1d"}}, nil)
+		succeed(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
+		err := c.Leader().Command("policy.set", handlers.PolicyRequest{Path: "/", InVolume: true, Set: []string{"trash=1d"}}, nil)
 		if err == nil || !strings.Contains(err.Error(), "upgrade --finish") {
 			t.Error(err)
 		}

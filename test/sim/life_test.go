@@ -11,7 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/meta"
@@ -109,14 +108,14 @@ func TestDrain(t *testing.T) {
 		made := fill(c, 2, "f", 30, 300_000)
 		leaving := c.Leader().ID%4 + 1
 		name := leaving.String()
-		if err := c.Leader().Command("node.drain", daemon.DrainRequest{Node: name}, nil); err != nil {
+		if err := c.Leader().Command("node.drain", api.DrainRequest{Node: name}, nil); err != nil {
 			t.Fatal(err)
 		}
-		var p daemon.DrainProgress
+		var p api.DrainProgress
 		c.Eventually("drained", 10*time.Minute, func() bool {
-			return c.Leader().Command("node.drained", daemon.Target{Node: name}, &p) == nil && p.Done
+			return c.Leader().Command("node.drained", api.Target{Node: name}, &p) == nil && p.Done
 		})
-		if err := c.Leader().Command("node.remove", daemon.RemoveRequest{Node: name}, nil); err != nil {
+		if err := c.Leader().Command("node.remove", api.RemoveRequest{Node: name}, nil); err != nil {
 			t.Fatal(err)
 		}
 		c.Eventually("the removed node ends itself", time.Minute, func() bool {

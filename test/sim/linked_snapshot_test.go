@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -21,14 +20,14 @@ func TestSnapshotOfALinkedBucket(t *testing.T) {
 			h, ctx := c.Leader(), c.TB.Context()
 			files := sim.Files{Host: h}
 			take := func(name string) {
-				succeed(c, h.Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: name}, nil))
+				succeed(c, h.Command("snapshot.begin", snapshot.Request{Path: "/", Name: name}, nil))
 				c.Eventually("it is ready", time.Minute, func() bool { return slices.Contains(snapshots(c), name) })
 			}
 			restore := func(w snapshot.Wanted) {
 				var r snapshot.Restored
 				succeed(c, h.Command("snapshot.bring", w, &r))
 				c.Eventually("it is restored", time.Minute, func() bool {
-					succeed(c, h.Command("snapshot.restored", daemon.RestoredRequest{ID: r.ID}, &r))
+					succeed(c, h.Command("snapshot.restored", snapshot.RestoredRequest{ID: r.ID}, &r))
 					return r.Done
 				})
 			}

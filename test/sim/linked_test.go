@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -222,7 +221,7 @@ func TestLinkRespectsAHeldLevel(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	s3 := buckettest.New()
 	sim.Run(t, sim.Options{Nodes: 1, Buckets: s3, Level: 1}, func(c *sim.Cluster) {
-		succeed(c, c.Host(1).Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+		succeed(c, c.Host(1).Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
 		req := api.LinkRequest{Path: "/b", InVolume: true, Location: s3.Client("").Location(), Credentials: buckettest.Credentials}
 		linkRig{Cluster: c}.fails(c.Host(1).Command("volume.link", req, nil), honeyant.Unsupported)
 	})

@@ -9,7 +9,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/test/sim"
@@ -102,7 +101,7 @@ func TestALostWriteReachesTheRecordAndStays(t *testing.T) {
 
 func TestLossesWaitForLevel4OnTheirMachine(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 4, Seed: 1, Level: 3, Tune: onlyMounts("n1", "n2", "n3")}, func(c *sim.Cluster) {
-		mustAll(c, c.Leader().Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
 		drop := writeCutOff(c)
 		drop()
 		sim.Sleep(time.Minute)
@@ -111,7 +110,7 @@ func TestLossesWaitForLevel4OnTheirMachine(t *testing.T) {
 		if list, _ := onRecord(c, c.Host(1)); len(list.Losses) > 0 || fmt.Sprint(list.Elsewhere) != "[n4]" {
 			t.Errorf("%+v", list)
 		}
-		mustAll(c, c.Leader().Command("upgrade", handlers.UpgradeRequest{Finish: true}, nil))
+		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Finish: true}, nil))
 		sim.Sleep(2 * time.Minute)
 		shownUntilAcknowledged(c, c.Host(1), "write /d/f")
 	})
@@ -119,7 +118,7 @@ func TestLossesWaitForLevel4OnTheirMachine(t *testing.T) {
 
 func TestEarlyPurgesBeforeLevel4AreShown(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 1, Seed: 1, Level: 3, Capacity: 32 << 20}, func(c *sim.Cluster) {
-		mustAll(c, c.Leader().Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
 		awaitTrash(c)
 		ctx, files := c.TB.Context(), sim.Files{Host: c.Host(1)}
 		mustAll(c, files.Mkdir(ctx, "d"))
@@ -146,7 +145,7 @@ func TestRollbacksAreOnRecord(t *testing.T) {
 		c.Promote(h.ID)
 		c.Start(h.ID)
 		c.Eventually("the removal", time.Minute, func() bool {
-			return h.Command("node.remove", handlers.RemoveRequest{Node: old.String(), Force: true}, nil) == nil
+			return h.Command("node.remove", api.RemoveRequest{Node: old.String(), Force: true}, nil) == nil
 		})
 		c.Settle()
 		shownUntilAcknowledged(c, h, "rollback /")

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -39,7 +40,7 @@ func TestFsckNamesLostFilesUntilTheyAreGivenUp(t *testing.T) {
 		setPolicy(c, "d", "placement=pinned:"+newestStore(c, 4).Store)
 		fill(c, 1, "d/f", 3, 50_000)
 		kept := fill(c, 1, "kept", 3, 50_000)
-		mustAll(c, c.Leader().Command("snapshot.begin", handlers.SnapshotRequest{Path: "/d", Name: "s"}, nil))
+		mustAll(c, c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/d", Name: "s"}, nil))
 		c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
 		mustAll(c, files.Remove(ctx, "d/f2"))
 		c.PowerOff(4)
@@ -48,7 +49,7 @@ func TestFsckNamesLostFilesUntilTheyAreGivenUp(t *testing.T) {
 			t.Errorf("a machine is only down: %+v", r)
 		}
 
-		mustAll(c, c.Leader().Command("node.remove", handlers.RemoveRequest{Node: "n4", Force: true}, nil))
+		mustAll(c, c.Leader().Command("node.remove", api.RemoveRequest{Node: "n4", Force: true}, nil))
 		setPolicy(c, "d", "placement=spread")
 		sim.Sleep(time.Minute)
 		r, paths := lostFiles(c)
@@ -93,7 +94,7 @@ func TestFsckNamesLostFilesUntilTheyAreGivenUp(t *testing.T) {
 			t.Errorf("a lost file reads as %d bytes", len(data))
 		}
 
-		mustAll(c, c.Leader().Command("trash.undelete", handlers.PathRequest{Path: "d/f0"}, nil))
+		mustAll(c, c.Leader().Command("trash.undelete", api.PathRequest{Path: "d/f0"}, nil))
 		if r, paths := lostFiles(c); !r.Bad() || fmt.Sprint(paths) != "[/d/f0]" {
 			t.Errorf("a lost file is back: %+v", r)
 		}

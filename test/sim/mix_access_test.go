@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/test/sim"
@@ -92,7 +92,7 @@ func (m *mix) mkdirWithQuota() {
 		dir, limit := m.fresh("d"), int64(1<<30+m.number)
 		m.mkdirAt(dir)
 		m.tell("quota", dir)
-		m.command("quota.set", handlers.QuotaRequest{PathRequest: handlers.PathRequest{Path: dir, InVolume: true}, Bytes: &limit}, nil)
+		m.command("quota.set", api.QuotaRequest{PathRequest: api.PathRequest{Path: dir, InVolume: true}, Bytes: &limit}, nil)
 		m.quotas[dir] = limit
 		sim.Sleep(3 * time.Second) // links cross the border until it is counted
 	}
@@ -135,9 +135,9 @@ func (m *mixModel) bound(name string) bool {
 
 // miscounted describes how the quotas differ from the model, if they do.
 func (m *mix) miscounted() string {
-	var want, got []handlers.QuotaStatus
+	var want, got []api.QuotaStatus
 	for _, dir := range sorted(m.quotas) {
-		q, seen := handlers.QuotaStatus{Path: dir, LimitBytes: m.quotas[dir]}, map[*mixFile]bool{}
+		q, seen := api.QuotaStatus{Path: dir, LimitBytes: m.quotas[dir]}, map[*mixFile]bool{}
 		for name, f := range m.names {
 			if below(name, dir) && !seen[f] {
 				seen[f], q.UsedFiles, q.UsedBytes = true, q.UsedFiles+1, q.UsedBytes+int64(len(f.data))

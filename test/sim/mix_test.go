@@ -320,7 +320,7 @@ func (m *mix) snapshot() {
 	m.number++
 	name, dir := fmt.Sprint("s", m.number), pickFrom(m, m.dirs)
 	m.tell("snapshot", name, dir)
-	m.command("snapshot.begin", handlers.SnapshotRequest{Path: dir, Name: name}, nil)
+	m.command("snapshot.begin", snapshot.Request{Path: dir, Name: name}, nil)
 	m.Eventually("the snapshot", time.Minute, func() bool { return slices.Contains(snapshots(m.Cluster), name) })
 	m.snapshots[name] = map[string][]byte{}
 	for p, f := range m.names {
@@ -333,7 +333,7 @@ func (m *mix) snapshot() {
 func (m *mix) removeSnapshot() {
 	if name := pickFrom(m, m.snapshots); name != "" {
 		m.tell("snapshot rm", name)
-		m.command("snapshot.rm", handlers.SnapshotRequest{Name: name}, nil)
+		m.command("snapshot.rm", snapshot.Request{Name: name}, nil)
 		delete(m.snapshots, name)
 	}
 }
@@ -349,7 +349,7 @@ func (m *mix) restore() {
 	var r snapshot.Restored
 	m.command("snapshot.bring", w, &r)
 	m.Eventually("the restore", time.Minute, func() bool {
-		m.command("snapshot.restored", handlers.RestoredRequest{ID: r.ID}, &r)
+		m.command("snapshot.restored", snapshot.RestoredRequest{ID: r.ID}, &r)
 		return r.Done
 	})
 	m.checkSight(w.To, m.sights[name+w.Path])
@@ -368,7 +368,7 @@ func (m *mix) relax() {
 // copies returns the stores of each chunk of a file.
 func (m *mix) copies(name string) map[string][]string {
 	var r api.WhyReport
-	m.must(m.host.Command("file.why", handlers.PathRequest{Path: name}, &r))
+	m.must(m.host.Command("file.why", api.PathRequest{Path: name}, &r))
 	stores := map[string][]string{}
 	for _, c := range r.Chunks {
 		stores[c.ID] = []string{}

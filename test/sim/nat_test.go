@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -85,7 +84,7 @@ func TestOneReachableMachineIsEnough(t *testing.T) {
 			t.Errorf("%s %s", s.Headline, text)
 		}
 		c.Eventually("copies behind NAT", time.Minute, func() bool { return whole(c) && usedOn(c, 2) > 0 && usedOn(c, 3) > 0 })
-		if err := c.Leader().Command("node.remove", handlers.RemoveRequest{Node: "n1", Force: true}, nil); !errors.Is(err, honeyant.Conflict) || !strings.Contains(err.Error(), "NAT") {
+		if err := c.Leader().Command("node.remove", api.RemoveRequest{Node: "n1", Force: true}, nil); !errors.Is(err, honeyant.Conflict) || !strings.Contains(err.Error(), "NAT") {
 			t.Errorf("removing the only relay: %v", err)
 		}
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -39,7 +38,7 @@ func TestNightsYieldToWriters(t *testing.T) {
 				for n := range files {
 					mustAll(c, sim.Files{Host: c.Host(1)}.Create(ctx, fmt.Sprint(n), data))
 				}
-				again := handlers.ScheduleRequest{Schedule: planned[0], Remove: true} // a new schedule is due at once
+				again := snapshot.ScheduleRequest{Schedule: planned[0], Remove: true} // a new schedule is due at once
 				mustAll(c, c.Leader().Command("snapshot.plan", again, nil))
 				again.Remove = false
 				mustAll(c, c.Leader().Command("snapshot.plan", again, nil))

@@ -31,7 +31,7 @@ func TestWhatFillsTheDisks(t *testing.T) {
 		mustAll(c, files.Mkdir(ctx, "home"), files.Mkdir(ctx, "home/anna"), files.Mkdir(ctx, "db"),
 			files.Create(ctx, "home/anna/film", make([]byte, 300_000)), files.Create(ctx, "home/note", []byte("12345")),
 			files.Create(ctx, "db/table", make([]byte, 200_000)), files.Create(ctx, "old", make([]byte, 100_000)),
-			h.Command("snapshot.begin", handlers.SnapshotRequest{Path: "/db", Name: "monday"}, nil))
+			h.Command("snapshot.begin", snapshot.Request{Path: "/db", Name: "monday"}, nil))
 		c.Eventually("the snapshot is ready", time.Minute, func() bool {
 			var all []snapshot.Snapshot
 			return h.Command("snapshot.ls", nil, &all) == nil && len(all) == 1 && all[0].State == snapshot.Ready
@@ -103,7 +103,7 @@ func TestEventsAndActsOutliveTheirLeader(t *testing.T) {
 func TestAnOlderLevelListsItsLastAlertsAsEvents(t *testing.T) {
 	sim.Run(t, sim.Options{Level: 5}, func(c *sim.Cluster) {
 		leader := c.Leader()
-		mustAll(c, leader.Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+		mustAll(c, leader.Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
 		other := leader.ID%3 + 1
 		c.Kill(other)
 		c.Eventually("the death is an event", 10*time.Minute, func() bool { return hasEvent(leader, webui.Question{}, "warning", other.String()) })

@@ -118,7 +118,7 @@ func TestOwnerCommands(t *testing.T) {
 			wantKind(c, "take "+path, a.Host.Command("owner.take", api.OwnerRequest{Path: path, InVolume: true}, nil), kind)
 		}
 		var why api.WhyReport
-		mustAll(c, b.Host.Command("file.why", handlers.PathRequest{Path: "/db/f"}, &why))
+		mustAll(c, b.Host.Command("file.why", api.PathRequest{Path: "/db/f"}, &why))
 		if why.Owner == nil || why.Owner.Node != "n2" || why.Owner.Mine || !strings.Contains(strings.Join(why.Sentences, " "), `owns /db for "test"`) {
 			t.Errorf("why: %+v", why)
 		}
@@ -280,12 +280,12 @@ func TestOwnedTreesWithSnapshotsTrashAndQuotas(t *testing.T) {
 		a.take()
 
 		// Any machine may set a quota or a policy, and the leader applies them.
-		mustAll(c, b.Host.Command("quota.set", handlers.QuotaRequest{PathRequest: handlers.PathRequest{Path: "db", InVolume: true}, Files: &limit}, nil),
+		mustAll(c, b.Host.Command("quota.set", api.QuotaRequest{PathRequest: api.PathRequest{Path: "db", InVolume: true}, Files: &limit}, nil),
 			b.Host.Command("policy.set", handlers.PolicyRequest{Path: "db", InVolume: true, Set: []string{"copies=1"}}, nil))
 		sim.Sleep(5 * time.Second)
 		wantKind(c, "a third file", a.Create(ctx, "db/h", nil), honeyant.Quota)
 
-		mustAll(c, b.Host.Command("snapshot.begin", handlers.SnapshotRequest{Path: "/db", Name: "one"}, nil))
+		mustAll(c, b.Host.Command("snapshot.begin", snapshot.Request{Path: "/db", Name: "one"}, nil))
 		c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
 		same(c, 1, map[string][]byte{honeyant.SnapshotDir + "/one/db/f": data})
 		restore := func(w snapshot.Wanted) error {
@@ -295,7 +295,7 @@ func TestOwnedTreesWithSnapshotsTrashAndQuotas(t *testing.T) {
 				return err
 			}
 			c.Eventually("the restore ends", time.Minute, func() bool {
-				return b.Host.Command("snapshot.restored", handlers.RestoredRequest{ID: r.ID}, &r) == nil && r.Done
+				return b.Host.Command("snapshot.restored", snapshot.RestoredRequest{ID: r.ID}, &r) == nil && r.Done
 			})
 			if r.Error != "" {
 				return errors.New(r.Error)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc"
@@ -213,7 +213,7 @@ func TestWhatNeedsNoPatience(t *testing.T) {
 				t.Fatalf("after %s: %+v", after, longest)
 			}
 		}
-		mustAll(c, c.Leader().Command("node.label", daemon.LabelRequest{Node: "n4", Zone: honeyant.LaptopZone}, nil))
+		mustAll(c, c.Leader().Command("node.label", handlers.LabelRequest{Node: "n4", Zone: honeyant.LaptopZone}, nil))
 		lockable(c)
 		sim.Sleep(5 * time.Second)
 		cutOffFor(c, 4, 8*time.Second)

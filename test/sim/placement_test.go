@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/test/sim"
@@ -228,7 +227,7 @@ func TestServiceOfAnOlderColonyIsRecordedAfterTheUpgrade(t *testing.T) {
 		if got := s.status(1); len(s.stored(1, registry.Starts)) != 0 || got.Memory != 0 || !got.Proven {
 			t.Errorf("before: %+v", got)
 		}
-		mustAll(s.c, s.c.Leader().Command("upgrade", handlers.UpgradeRequest{Finish: true}, nil))
+		mustAll(s.c, s.c.Leader().Command("upgrade", api.UpgradeRequest{Finish: true}, nil))
 		sim.Sleep(5 * time.Second)
 		s.stays(f)
 		if got := s.status(1); len(s.stored(1, registry.Starts)) != 1 || got.Memory == 0 || len(got.Untried) != 2 {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
@@ -62,7 +61,7 @@ func TestWhyAndFsckMissTheCopyOfAnotherName(t *testing.T) {
 			t.Helper()
 			var why api.WhyReport
 			var r api.FsckReport
-			m.command("file.why", handlers.PathRequest{Path: "/keep/f"}, &why)
+			m.command("file.why", api.PathRequest{Path: "/keep/f"}, &why)
 			m.command("fsck", nil, &r)
 			if !strings.Contains(fmt.Sprint(why.Sentences), sentence) || r.ShortChunks != short {
 				t.Errorf("want %q and %d short: %q, %+v", sentence, short, why.Sentences, r)

@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -171,7 +171,7 @@ func TestTheRegistryComesBackFromAMachinesOwnBackup(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 1}, func(c *sim.Cluster) {
 		ctx, r, key := c.TB.Context(), registryOn(c, 1), registry.Users+"anna"
 		succeed(c, r.Put(ctx, key, []byte("secret")))
-		succeed(c, c.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		succeed(c, c.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		c.Stop(1)
 		c.Host(1).LoseMetadata()
 		_, err := c.Host(1).Restore()

@@ -24,13 +24,13 @@ func TestRemoveKeepsTheQuorum(t *testing.T) {
 		down, other := leader.ID%3+1, (leader.ID+1)%3+1
 		c.PowerOff(down)
 		sim.Sleep(15 * time.Second)
-		err := leader.Command("node.remove", daemon.RemoveRequest{Node: other.String(), Force: true}, nil)
+		err := leader.Command("node.remove", api.RemoveRequest{Node: other.String(), Force: true}, nil)
 		if !errors.Is(err, honeyant.Conflict) {
 			t.Errorf("the removal of %v while %v is down: %v", other, down, err)
 		}
 		sim.Sleep(15 * time.Second)
 		same(c, leader.ID, made)
-		if err := leader.Command("node.remove", daemon.RemoveRequest{Node: down.String(), Force: true}, nil); err != nil {
+		if err := leader.Command("node.remove", api.RemoveRequest{Node: down.String(), Force: true}, nil); err != nil {
 			t.Errorf("the removal of the one that is down: %v", err)
 		}
 		sim.Sleep(15 * time.Second)
@@ -51,7 +51,7 @@ func TestRemoveWhileVotersChange(t *testing.T) {
 			c.Join()
 			sim.Sleep(time.Duration(i) * 250 * time.Millisecond)
 			c.Eventually("the machine is removed or may not be", time.Minute, func() bool {
-				err := c.Leader().Command("node.remove", daemon.RemoveRequest{Node: other.String(), Force: true}, nil)
+				err := c.Leader().Command("node.remove", api.RemoveRequest{Node: other.String(), Force: true}, nil)
 				return err == nil || errors.Is(err, honeyant.Conflict)
 			})
 			sim.Sleep(10 * time.Second)
@@ -65,7 +65,7 @@ func TestAMachineLearnsThatItWasRemovedWhileOff(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 3, Seed: 1}, func(c *sim.Cluster) {
 		c.PowerOff(1)
 		sim.Sleep(15 * time.Second)
-		if err := c.Leader().Command("node.remove", daemon.RemoveRequest{Node: "n1"}, nil); err != nil {
+		if err := c.Leader().Command("node.remove", api.RemoveRequest{Node: "n1"}, nil); err != nil {
 			t.Fatal(err)
 		}
 		sim.Sleep(5 * time.Second) // until all refuse it, it could still get the new map
@@ -95,7 +95,7 @@ func TestTheLeaderOfTwoIsRemoved(t *testing.T) {
 		made := fill(c, 1, "f", 3, 100_000)
 		c.Settle()
 		c.Eventually("it is removed", time.Minute, func() bool {
-			return c.Host(2).Command("node.remove", daemon.RemoveRequest{Node: "n1"}, nil) == nil
+			return c.Host(2).Command("node.remove", api.RemoveRequest{Node: "n1"}, nil) == nil
 		})
 		c.PowerOff(1)
 		sim.Sleep(15 * time.Second)
@@ -124,7 +124,7 @@ func TestARemovedMachinesTokensEnd(t *testing.T) {
 		before := makers()
 		c.PowerOff(4)
 		var r api.RemoveReply
-		succeed(c, c.Host(2).Command("node.remove", daemon.RemoveRequest{Node: "n4"}, &r))
+		succeed(c, c.Host(2).Command("node.remove", api.RemoveRequest{Node: "n4"}, &r))
 		if after := makers(); before["n4"] != 1 || before[""] != 0 || after["n4"] != 0 || after["n1"] != before["n1"] || len(r.Revoked) != 1 {
 			t.Errorf("tokens by maker: %v, then %v; revoked %q", before, after, r.Revoked)
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
@@ -42,7 +41,7 @@ func (b *bucketColony) backUpNow() (made api.BackupStatus) {
 
 func (b *bucketColony) job(verb, name string) {
 	b.TB.Helper()
-	b.must(b.Leader().Command("worker."+verb, daemon.WorkerRequest{Name: name}, nil))
+	b.must(b.Leader().Command("worker."+verb, handlers.WorkerRequest{Name: name}, nil))
 }
 
 // appendPieces makes a file for the job defrag.
@@ -155,7 +154,7 @@ func TestRestoreAfterRewritesWithoutBackups(t *testing.T) {
 	for _, level := range []wire.Level{wire.Third, wire.Fourth} {
 		t.Run(fmt.Sprint("level=", level), func(t *testing.T) {
 			withFiles(t, sim.Options{Nodes: 1, Level: level}, func(b *bucketColony) {
-				b.must(b.Leader().Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+				b.must(b.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
 				b.must(b.policy("d", "trash=off"))
 				b.appendPieces("d/mailbox")
 				b.thinPack("d")
@@ -307,10 +306,10 @@ func (b *bucketColony) onStores() (nodes []string) {
 
 func (b *bucketColony) drain(id honeyant.NodeID) {
 	b.TB.Helper()
-	b.must(b.Leader().Command("node.drain", daemon.DrainRequest{Node: id.String()}, nil))
+	b.must(b.Leader().Command("node.drain", api.DrainRequest{Node: id.String()}, nil))
 	b.await("the drain", func() bool {
-		var p daemon.DrainProgress
-		return b.Leader().Command("node.drained", daemon.Target{Node: id.String()}, &p) == nil && p.Done
+		var p api.DrainProgress
+		return b.Leader().Command("node.drained", api.Target{Node: id.String()}, &p) == nil && p.Done
 	})
 }
 
@@ -385,10 +384,10 @@ func TestRestoreAfterMovesToANewMachine(t *testing.T) {
 			b.job("pause", "backup")
 			b.Join()
 			b.await("the balance", func() bool { return usedOn(b.Cluster, 2) > 1<<20 })
-			b.must(b.Leader().Command("node.drain", daemon.DrainRequest{Node: "n1"}, nil))
+			b.must(b.Leader().Command("node.drain", api.DrainRequest{Node: "n1"}, nil))
 			b.await("the reason", func() bool {
-				var p daemon.DrainProgress
-				return b.Leader().Command("node.drained", daemon.Target{Node: "n1"}, &p) == nil && strings.Contains(p.Stuck, "wait for a backup")
+				var p api.DrainProgress
+				return b.Leader().Command("node.drained", api.Target{Node: "n1"}, &p) == nil && strings.Contains(p.Stuck, "wait for a backup")
 			})
 			b.PowerOff(2)
 			b.restoreAndRead()

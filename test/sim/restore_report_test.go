@@ -10,8 +10,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/test/sim"
@@ -37,12 +37,12 @@ func TestARestoreFromABucketNamesWhatItLacks(t *testing.T) {
 			b.must(b.write(name))
 		}
 		b.must(b.Leader().Command("alerts.set", alerts.SetRequest{Set: []string{"webhook=http://127.0.0.1:0/hook"}}, nil))
-		b.must(b.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: "s"}, nil))
+		b.must(b.Leader().Command("snapshot.begin", snapshot.Request{Path: "/", Name: "s"}, nil))
 		b.await("the snapshot", func() bool {
 			var all []snapshot.Snapshot
 			return b.Leader().Command("snapshot.ls", nil, &all) == nil && len(all) == 1 && all[0].State == snapshot.Ready
 		})
-		b.must(b.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+		b.must(b.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 		source := b.source()
 		b.Kill(1)
 		b.s3.Delete(expired)
@@ -70,7 +70,7 @@ func TestARestoreFromABucketNamesWhatItLacks(t *testing.T) {
 		var old snapshot.Restored
 		b.must(h.Command("snapshot.bring", snapshot.Wanted{Path: "/local", Name: "s", To: "/old"}, &old))
 		b.await("the restore", func() bool {
-			return h.Command("snapshot.restored", daemon.RestoredRequest{ID: old.ID}, &old) == nil && old.Done
+			return h.Command("snapshot.restored", snapshot.RestoredRequest{ID: old.ID}, &old) == nil && old.Done
 		})
 		b.must(h.Volume().Unlink(b.TB.Context(), honeyant.RootIno, "local"))
 		b.must(h.Volume().Sync(b.TB.Context()))
@@ -110,7 +110,7 @@ func TestARestoreFromStoresTellsLostFromUnchecked(t *testing.T) {
 			b.must(b.policy("other", "placement=pinned:s2"))
 			b.must(b.write("other/f"))
 			b.must(b.write("both"))
-			b.must(b.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+			b.must(b.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 			b.Kill(2)
 			b.Kill(1)
 			report := restore(b, b.Host(1))

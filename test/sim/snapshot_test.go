@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -41,7 +40,7 @@ func TestSnapshotsKeepWhatIsDeleted(t *testing.T) {
 				c.Kill(killed)
 			}
 			c.Eventually("a snapshot is begun", time.Minute, func() bool {
-				err := c.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: name}, nil)
+				err := c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/", Name: name}, nil)
 				return err == nil || errors.Is(err, honeyant.Exist)
 			})
 			if name == "one" {
@@ -74,12 +73,12 @@ func TestSnapshotsKeepWhatIsDeleted(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Eventually("one file is restored", time.Minute, func() bool {
-			return c.Leader().Command("snapshot.restored", daemon.RestoredRequest{ID: begun.ID}, &begun) == nil && begun.Done
+			return c.Leader().Command("snapshot.restored", snapshot.RestoredRequest{ID: begun.ID}, &begun) == nil && begun.Done
 		})
 		same(c, c.Leader().ID, map[string][]byte{"kept7": made["kept7"]})
 
 		for _, name := range snapshots(c) {
-			if err := c.Leader().Command("snapshot.rm", daemon.SnapshotRequest{Name: name}, nil); err != nil {
+			if err := c.Leader().Command("snapshot.rm", snapshot.Request{Name: name}, nil); err != nil {
 				t.Fatal(err)
 			}
 		}

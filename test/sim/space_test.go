@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/test/sim"
@@ -110,7 +110,7 @@ func TestSpaceComesBack(t *testing.T) {
 			w.saveAgain(300, 20_000, round)
 			w.update("db/data", 200)
 		}
-		mustAll(c, c.Leader().Command("snapshot.begin", handlers.SnapshotRequest{Path: "/db", Name: "one"}, nil))
+		mustAll(c, c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/db", Name: "one"}, nil))
 		c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
 		frozen := map[string][]byte{".snapshots/one/db/data": w.files["db/data"]}
 		saved := w.update("db/data", 150)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -42,17 +42,19 @@ func TestPauseAndPaceOutliveTheLeader(t *testing.T) {
 				c.Settle()
 			}
 		}
-		steer := func(verb string, req daemon.WorkerRequest) { succeed(c, c.Leader().Command("worker."+verb, req, nil)) }
+		steer := func(verb string, req handlers.WorkerRequest) {
+			succeed(c, c.Leader().Command("worker."+verb, req, nil))
+		}
 		usual := job("repack").PacePercent
-		steer("pause", daemon.WorkerRequest{Name: "balance"})
-		steer("pause", daemon.WorkerRequest{Name: "trash"})
-		steer("pace", daemon.WorkerRequest{Name: "repack", Percent: 7})
+		steer("pause", handlers.WorkerRequest{Name: "balance"})
+		steer("pause", handlers.WorkerRequest{Name: "trash"})
+		steer("pace", handlers.WorkerRequest{Name: "repack", Percent: 7})
 		check(true, 7)
-		steer("resume", daemon.WorkerRequest{Name: "balance"})
-		steer("resume", daemon.WorkerRequest{Name: "trash"})
-		steer("pace", daemon.WorkerRequest{Name: "repack", Auto: true})
+		steer("resume", handlers.WorkerRequest{Name: "balance"})
+		steer("resume", handlers.WorkerRequest{Name: "trash"})
+		steer("pace", handlers.WorkerRequest{Name: "repack", Auto: true})
 		check(false, usual)
-		if err := c.Leader().Command("worker.pause", daemon.WorkerRequest{Name: "typo"}, nil); !errors.Is(err, honeyant.NotExist) {
+		if err := c.Leader().Command("worker.pause", handlers.WorkerRequest{Name: "typo"}, nil); !errors.Is(err, honeyant.NotExist) {
 			t.Errorf("an unknown job: %v", err)
 		}
 	})

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon"
-	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
@@ -72,7 +72,7 @@ func TestRewrittenPagesWithOtherFeatures(t *testing.T) {
 		"snapshot": func(c *sim.Cluster, d *database) {
 			d.rewritePages()
 			frozen := d.acked
-			mustAll(c, c.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: "one"}, nil))
+			mustAll(c, c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/", Name: "one"}, nil))
 			c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
 			d.rewritePages()
 			c.PowerOff(4)
@@ -95,8 +95,8 @@ func TestRewrittenPagesWithOtherFeatures(t *testing.T) {
 		"a full quota": func(c *sim.Cluster, d *database) {
 			d.rewritePage(5, 1)
 			d.sync()
-			db := handlers.PathRequest{Path: "db", InVolume: true}
-			mustAll(c, d.h.Command("quota.set", handlers.QuotaRequest{PathRequest: db, Bytes: new(int64(len(d.acked)))}, nil))
+			db := api.PathRequest{Path: "db", InVolume: true}
+			mustAll(c, d.h.Command("quota.set", api.QuotaRequest{PathRequest: db, Bytes: new(int64(len(d.acked)))}, nil))
 			sim.Sleep(5 * time.Second) // until the tree is counted
 			d.rewritePages()
 			if _, err := d.f.WriteAt(ctx, make([]byte, databasePage), int64(len(d.acked)), vfs.WriteFlags{}); !errors.Is(err, honeyant.Quota) {

@@ -12,8 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
-	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -62,12 +61,12 @@ func awaitReplay(c *sim.Cluster) {
 
 func limitFiles(c *sim.Cluster, files int64) {
 	c.TB.Helper()
-	mustAll(c, c.Host(1).Command("quota.set", handlers.QuotaRequest{PathRequest: handlers.PathRequest{Path: "db", InVolume: true}, Files: &files}, nil))
+	mustAll(c, c.Host(1).Command("quota.set", api.QuotaRequest{PathRequest: api.PathRequest{Path: "db", InVolume: true}, Files: &files}, nil))
 }
 
 func takeSnapshot(c *sim.Cluster) {
 	c.TB.Helper()
-	mustAll(c, c.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: "one"}, nil))
+	mustAll(c, c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/", Name: "one"}, nil))
 	c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
 }
 

@@ -10,8 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/storage/disk"
@@ -241,7 +239,7 @@ func TestLogThatIsGivenUpIsOnRecord(t *testing.T) {
 			c.Start(other)
 		},
 		"its machine is removed": func(c *sim.Cluster, other honeyant.NodeID) {
-			mustAll(c, c.Leader().Command("node.remove", daemon.RemoveRequest{Node: other.String(), Force: true}, nil))
+			mustAll(c, c.Leader().Command("node.remove", api.RemoveRequest{Node: other.String(), Force: true}, nil))
 		},
 		"a person gives it up": func(c *sim.Cluster, _ honeyant.NodeID) {
 			var r api.Released
@@ -298,7 +296,7 @@ func TestLogWaitsForItsStoresAfterARestore(t *testing.T) {
 // Logs have no cells then, and the metadata no record of losses.
 func TestLogIsGivenUpBelowLevel4(t *testing.T) {
 	sim.Run(t, sim.Options{Seed: 1, Level: 3}, func(c *sim.Cluster) {
-		mustAll(c, c.Leader().Command("upgrade", handlers.UpgradeRequest{Hold: true}, nil))
+		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
 		awaitSafe(c)
 		d := newDatabase(c, 1)
 		d.fillLog()

@@ -16,8 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
-	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
@@ -372,7 +371,7 @@ func TestLoggedCommitsWithOtherFeatures(t *testing.T) {
 		"snapshot": func(c *sim.Cluster, d *database) {
 			d.fillLog()
 			c.World.Isolate(4)
-			mustAll(c, c.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: "one"}, nil))
+			mustAll(c, c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/", Name: "one"}, nil))
 			c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
 			d.check(1, ".snapshots/one/"+databasePath)
 		},
@@ -389,7 +388,7 @@ func TestLoggedCommitsWithOtherFeatures(t *testing.T) {
 			d.check(1, databasePath)
 		},
 		"quota": func(c *sim.Cluster, d *database) {
-			mustAll(c, d.h.Command("quota.set", handlers.QuotaRequest{PathRequest: handlers.PathRequest{Path: "db", InVolume: true}, Files: new(int64(9))}, nil))
+			mustAll(c, d.h.Command("quota.set", api.QuotaRequest{PathRequest: api.PathRequest{Path: "db", InVolume: true}, Files: new(int64(9))}, nil))
 			d.fillLog()
 			c.PowerOff(4)
 			d.check(1, databasePath)
@@ -556,7 +555,7 @@ func TestSnapshotKeepsTheOrderOfSyncs(t *testing.T) {
 		c.PowerOff(5)
 		stop := d.ordered()
 		sim.Sleep(200 * time.Millisecond)
-		mustAll(c, c.Leader().Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: "one"}, nil))
+		mustAll(c, c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/", Name: "one"}, nil))
 		c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
 		stop()
 		checkOrder(c, c.Leader(), ".snapshots/one/db")

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/filesystem/vfs"
@@ -284,8 +284,8 @@ func TestCountsInTurnsWithQuotaAndTrash(t *testing.T) {
 	withTally(t, func(c *sim.Cluster, y *tally) {
 		awaitTrash(c)
 		ctx, m := c.TB.Context(), claimantOn(c, 2)
-		root := handlers.PathRequest{Path: "/", InVolume: true}
-		mustAll(c, c.Leader().Command("quota.set", handlers.QuotaRequest{PathRequest: root, Bytes: new(int64(1 << 20))}, nil))
+		root := api.PathRequest{Path: "/", InVolume: true}
+		mustAll(c, c.Leader().Command("quota.set", api.QuotaRequest{PathRequest: root, Bytes: new(int64(1 << 20))}, nil))
 		stop := y.run(4, 1)
 		sim.Sleep(time.Duration(1_500_000+c.Rand.IntN(300_000)) * time.Microsecond)
 		if err := m.Create(ctx, "large", make([]byte, 1<<20+1)); !errors.Is(err, honeyant.Quota) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/config"
@@ -100,7 +101,7 @@ func TestTheTrashGivesUpTheFilesOfThoseWhoFillIt(t *testing.T) {
 			b.must(b.at().Mkdir(ctx, "limited"))
 			b.must(b.at().Mkdir(ctx, "private"))
 			b.must(b.at().Sync(ctx))
-			b.must(b.Leader().Command("quota.set", handlers.QuotaRequest{PathRequest: handlers.PathRequest{Path: "/limited", InVolume: true}, Bytes: &limit}, nil))
+			b.must(b.Leader().Command("quota.set", api.QuotaRequest{PathRequest: api.PathRequest{Path: "/limited", InVolume: true}, Bytes: &limit}, nil))
 			private, err := b.at().Stat(ctx, "private")
 			b.must(err)
 			_, err = b.at().Host.Volume().SetAttr(ctx, &meta.SetAttr{Ino: private.Ino, Valid: meta.SetMode, Mode: 0o700})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/test/sim"
@@ -41,7 +42,7 @@ func TestTrashAndQuotaSurviveAPowerCut(t *testing.T) {
 			}
 		}
 		must(files.Mkdir(ctx, "q"))
-		must(c.Host(3).Command("quota.set", handlers.QuotaRequest{PathRequest: handlers.PathRequest{Path: "q", InVolume: true}, Files: &limit}, nil))
+		must(c.Host(3).Command("quota.set", api.QuotaRequest{PathRequest: api.PathRequest{Path: "q", InVolume: true}, Files: &limit}, nil))
 		made := fill(c, 2, "q/f", int(limit), 10_000)
 		for p := range made {
 			must(files.Remove(ctx, p))

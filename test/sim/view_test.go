@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -37,12 +37,12 @@ func TestSnapshotSurvivesPowerCutAndRepack(t *testing.T) {
 			names = append(names, name)
 			must(files.Create(ctx, name, data))
 		}
-		must(c.Leader().Command("snapshot.begin", handlers.SnapshotRequest{Path: "/in", Name: "one"}, nil))
+		must(c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/in", Name: "one"}, nil))
 		c.Eventually("the snapshot", time.Minute, func() bool { return len(snapshots(c)) == 1 })
 		for _, name := range names[10:] {
 			must(files.Remove(ctx, name))
 		}
-		must(files.Sync(ctx), c.Leader().Command("snapshot.begin", handlers.SnapshotRequest{Path: "/in", Name: "two"}, nil))
+		must(files.Sync(ctx), c.Leader().Command("snapshot.begin", snapshot.Request{Path: "/in", Name: "two"}, nil))
 		c.PowerOff(1, 2, 3)
 		for _, h := range c.Hosts() {
 			c.Start(h.ID)

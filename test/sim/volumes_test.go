@@ -57,7 +57,7 @@ func TestNamedVolumes(t *testing.T) {
 			t.Errorf("other options: %v", err)
 		}
 		var policy api.PolicyStatus
-		ok(c.Host(3).Command("policy.get", daemon.PathRequest{Path: "/volumes/data", InVolume: true}, &policy))
+		ok(c.Host(3).Command("policy.get", api.PathRequest{Path: "/volumes/data", InVolume: true}, &policy))
 		if policy.Copies != 3 {
 			t.Errorf("policy: %+v", policy)
 		}

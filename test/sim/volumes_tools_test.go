@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -47,10 +47,10 @@ func TestOneUseFillsAVolume(t *testing.T) {
 func TestMarkingADirectoryAsAVolume(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 3}, func(c *sim.Cluster) {
 		t, ctx, h := c.TB, c.TB.Context(), c.Host(1)
-		files, size, at := sim.Files{Host: h}, int64(1<<20), daemon.PathRequest{Path: "/volumes/data", InVolume: true}
+		files, size, at := sim.Files{Host: h}, int64(1<<20), api.PathRequest{Path: "/volumes/data", InVolume: true}
 		if err := errors.Join(files.Mkdir(ctx, "/volumes"), files.Mkdir(ctx, at.Path), files.Put(ctx, "/volumes/file", nil),
-			h.Command("quota.set", handlers.QuotaRequest{PathRequest: at, Bytes: &size}, nil),
-			h.Command("policy.set", daemon.PolicyRequest{Path: at.Path, InVolume: true, Set: []string{"copies=3"}}, nil)); err != nil {
+			h.Command("quota.set", api.QuotaRequest{PathRequest: at, Bytes: &size}, nil),
+			h.Command("policy.set", handlers.PolicyRequest{Path: at.Path, InVolume: true, Set: []string{"copies=3"}}, nil)); err != nil {
 			t.Fatal(err)
 		}
 		for _, step := range []struct {
@@ -80,7 +80,7 @@ func TestAVolumeKeepsItsDoubtsWhileTheyApply(t *testing.T) {
 		if v, _ := volumesOf(c.Host(2)).Get(ctx, "data"); err != nil || !strings.Contains(v.Warning, "read as 1500G") || !strings.Contains(v.Warning, "get only 3") {
 			t.Errorf("%+v, %v", v, err)
 		}
-		if err := c.Host(1).Command("policy.set", daemon.PolicyRequest{Path: "/volumes/data", InVolume: true, Set: []string{"copies=3"}}, nil); err != nil {
+		if err := c.Host(1).Command("policy.set", handlers.PolicyRequest{Path: "/volumes/data", InVolume: true, Set: []string{"copies=3"}}, nil); err != nil {
 			t.Fatal(err)
 		}
 		if v, err := client.Resize(ctx, "data", 3<<29); err != nil || v.Warning != "" {

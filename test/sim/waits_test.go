@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/storage/disk"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -23,7 +22,7 @@ func TestWhoKeepsOthersWaitingIsNamed(t *testing.T) {
 		why := func() (r api.WhyReport) {
 			t.Helper()
 			began := time.Now()
-			if err := other.Command("file.why", daemon.PathRequest{Path: "d/f"}, &r); err != nil {
+			if err := other.Command("file.why", api.PathRequest{Path: "d/f"}, &r); err != nil {
 				t.Fatal(err)
 			}
 			if took := time.Since(began); took > 3*time.Second {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -28,7 +28,7 @@ func TestAServerThatOnlyMountsVotesOnlyWhenChosen(t *testing.T) {
 		c.Start(3)
 		c.Settle()
 
-		succeed(c, c.Host(4).Command("node.label", daemon.LabelRequest{Node: "n3", Zone: "osaka"}, nil))
+		succeed(c, c.Host(4).Command("node.label", handlers.LabelRequest{Node: "n3", Zone: "osaka"}, nil))
 		sim.Sleep(3 * time.Second)
 		setPolicy(c, "/", "far=osaka")
 		onlyMountsStill("while a store is far")
@@ -36,7 +36,7 @@ func TestAServerThatOnlyMountsVotesOnlyWhenChosen(t *testing.T) {
 			t.Errorf("two near stores are %s, and may lose %d: %q", s.Health, s.CanLose, s.Summary)
 		}
 
-		succeed(c, c.Host(1).Command("node.label", daemon.LabelRequest{Node: "n4", Zone: "witness"}, nil))
+		succeed(c, c.Host(1).Command("node.label", handlers.LabelRequest{Node: "n4", Zone: "witness"}, nil))
 		c.Eventually("the vote of the witness", time.Minute, func() bool { return nodeIn(status(c), 4).Voter })
 	})
 }

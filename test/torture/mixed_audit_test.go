@@ -269,8 +269,8 @@ func (x *mixer) checkQuota(dir string) error {
 		}
 		return nil
 	})
-	var quotas []handlers.QuotaStatus
-	if err = cmp.Or(err, x.ask("quota.ls", handlers.PathRequest{Path: x.at(dir)}, &quotas)); err != nil {
+	var quotas []api.QuotaStatus
+	if err = cmp.Or(err, x.ask("quota.ls", api.PathRequest{Path: x.at(dir)}, &quotas)); err != nil {
 		return err
 	}
 	if len(quotas) == 1 && quotas[0].LimitBytes == mixedQuota && bytes <= mixedQuota {
@@ -297,7 +297,7 @@ func (x *mixer) checkCopies(name string, attempt int) error {
 		need--
 	}
 	var why api.WhyReport
-	err := x.ask("why", handlers.PathRequest{Path: x.at(name)}, &why)
+	err := x.ask("why", api.PathRequest{Path: x.at(name)}, &why)
 	for _, c := range why.Chunks {
 		on := map[string]bool{}
 		for _, r := range c.Replicas {

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/provision/localcluster"
 )
@@ -109,7 +108,7 @@ func hangUp(m *machine) {
 
 func level(m *machine) wire.Level {
 	m.Colony.T.Helper()
-	var r handlers.UpgradeReply
+	var r api.UpgradeReply
 	m.JSON(&r, "upgrade")
 	return wire.Level(r.Level)
 }

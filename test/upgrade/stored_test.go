@@ -24,6 +24,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/fileapi"
 	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/provision/localcluster"
@@ -163,7 +164,7 @@ func TestMakeStored(t *testing.T) {
 		}
 	}
 	ctx, commands := t.Context(), api.NewClient(m.Dir)
-	if err := commands.Call(ctx, "snapshot.begin", daemon.SnapshotRequest{Path: "some", Name: "kept"}, nil); err != nil {
+	if err := commands.Call(ctx, "snapshot.begin", snapshot.Request{Path: "some", Name: "kept"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	until(m, "the snapshot is made", func() error {
@@ -177,7 +178,7 @@ func TestMakeStored(t *testing.T) {
 	})
 	growLog(t, m, files)
 	until(m, "the backup is made", func() error { // the daemon's first one may be running by now
-		return commands.Call(ctx, "backup.make", daemon.BackupRequest{}, nil)
+		return commands.Call(ctx, "backup.make", handlers.BackupRequest{}, nil)
 	})
 	m.Stop()
 	pack(t, m.Dir, "testdata/stored-"+name+".tar.gz")

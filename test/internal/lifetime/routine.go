@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
@@ -37,7 +36,7 @@ func (l *life) upgrade() {
 	}
 	l.honeyant("", "upgrade", "--finish")
 	l.until("the new formats", func() error {
-		var r handlers.UpgradeReply
+		var r api.UpgradeReply
 		err := l.ask(l.machines[0], &r, "upgrade")
 		if err == nil && r.Level != uint32(wire.Newest) {
 			return fmt.Errorf("the level is %d", r.Level)

@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/failpoint/failpointtest"
 	"github.com/honeyant/honeyant/test/sim"
@@ -435,27 +436,27 @@ func (r *colony) retire(id honeyant.NodeID) {
 		return
 	}
 	ask := func(command string, params, result any) error { return r.c.Leader().Command(command, params, result) }
-	if err := ask("node.drain", daemon.DrainRequest{Node: id.String()}, nil); err != nil && !strings.Contains(err.Error(), "no store") {
+	if err := ask("node.drain", api.DrainRequest{Node: id.String()}, nil); err != nil && !strings.Contains(err.Error(), "no store") {
 		r.say("%v cannot be drained: %v", id, err)
 		return
 	}
-	var p daemon.DrainProgress
+	var p api.DrainProgress
 	for range 60 {
-		if err := ask("node.drained", daemon.Target{Node: id.String()}, &p); err == nil && p.Done {
+		if err := ask("node.drained", api.Target{Node: id.String()}, &p); err == nil && p.Done {
 			break
 		}
 		sim.Sleep(time.Second)
 	}
 	var err error
 	for range 3 { // who leads hands that over first
-		if err = ask("node.remove", daemon.RemoveRequest{Node: id.String()}, nil); err == nil {
+		if err = ask("node.remove", api.RemoveRequest{Node: id.String()}, nil); err == nil {
 			break
 		}
 		sim.Sleep(time.Second)
 	}
 	if err != nil {
 		r.say("%v stays: %v, %v", id, p, err)
-		if err := ask("node.drain", daemon.DrainRequest{Node: id.String(), Undo: true}, nil); err != nil {
+		if err := ask("node.drain", api.DrainRequest{Node: id.String(), Undo: true}, nil); err != nil {
 			r.say("%v cannot be taken back: %v", id, err)
 		}
 		return
@@ -487,7 +488,7 @@ func (r *colony) setPolicy(dir string, p honeyant.Policy) {
 			return
 		}
 	}
-	err := r.c.Leader().Node().SetPolicy(context.Background(), daemon.PolicyRequest{Path: dir, Policy: p})
+	err := r.c.Leader().Node().SetPolicy(context.Background(), handlers.PolicyRequest{Path: dir, Policy: p})
 	r.say("policy of %s: %s%s", dir, policyText(p), outcome(err))
 }
 

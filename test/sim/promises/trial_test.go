@@ -12,7 +12,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -26,7 +25,7 @@ type holding struct {
 func (r *colony) holdings() (all []holding) {
 	for _, name := range r.ledger.paths() {
 		var why api.WhyReport
-		if err := r.c.Leader().Command("file.why", daemon.PathRequest{Path: name}, &why); err != nil {
+		if err := r.c.Leader().Command("file.why", api.PathRequest{Path: name}, &why); err != nil {
 			continue // removed, or not known to the leader yet
 		}
 		for _, chunk := range why.Chunks {

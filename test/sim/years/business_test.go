@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/seedtest"
@@ -124,7 +124,7 @@ func (b *business) rename(id honeyant.NodeID, from, to string) {
 func newBusiness(c *sim.Cluster) *business {
 	b := &business{c: c, ctx: c.TB.Context(), files: map[string]file{}}
 	c.Eventually("the trash is on", 5*time.Minute, func() bool {
-		return c.Host(1).Command("policy.set", daemon.PolicyRequest{Path: "/", InVolume: true, Set: []string{"trash=2m"}}, nil) == nil
+		return c.Host(1).Command("policy.set", handlers.PolicyRequest{Path: "/", InVolume: true, Set: []string{"trash=2m"}}, nil) == nil
 	})
 	for _, dir := range []string{"log", "db", "mail", "photos", "office"} {
 		b.must(b.on(1).Mkdir(b.ctx, dir))
@@ -199,7 +199,7 @@ func snapshotName(day int) string { return fmt.Sprint("day-", day) }
 
 func (b *business) snapshot() {
 	office, name := b.c.Host(3), snapshotName(b.today)
-	b.must(office.Command("snapshot.begin", daemon.SnapshotRequest{Path: "/", Name: name}, nil))
+	b.must(office.Command("snapshot.begin", snapshot.Request{Path: "/", Name: name}, nil))
 	b.c.Eventually("the snapshot "+name, 5*time.Minute, func() bool {
 		sim.Sleep(time.Second)
 		var all []snapshot.Snapshot
@@ -207,7 +207,7 @@ func (b *business) snapshot() {
 		return slices.ContainsFunc(all, func(s snapshot.Snapshot) bool { return s.Name == name && s.State == snapshot.Ready })
 	})
 	if expired := b.today - keptSnapshots; expired > 0 {
-		b.must(office.Command("snapshot.rm", daemon.SnapshotRequest{Name: snapshotName(expired)}, nil))
+		b.must(office.Command("snapshot.rm", snapshot.Request{Name: snapshotName(expired)}, nil))
 		b.past = slices.DeleteFunc(b.past, func(p piece) bool { return p.died <= expired+1 })
 	}
 }

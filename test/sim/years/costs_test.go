@@ -11,7 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/storage/disk"
 	"github.com/honeyant/honeyant/test/sim"
@@ -71,7 +71,7 @@ func (b *business) startAfterPowerCut(id honeyant.NodeID) time.Duration {
 
 // metadataBytes returns the size of all keys and values. It stops the machines.
 func (b *business) metadataBytes() (sum int) {
-	b.must(b.c.Leader().Command("backup.make", daemon.BackupRequest{}, nil))
+	b.must(b.c.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
 	b.c.PowerOff(1, 2, 3)
 	b.must(b.c.Host(1).ReadBackup(func(key, value []byte) error {
 		sum += len(key) + len(value)
