@@ -43,7 +43,7 @@ func newDeploy(o *options) *cobra.Command {
 		Long: "Deploys the application in DIR: a Compose project, a program that COMMAND starts, a PHP application or static files. Only changed files are sent, and of what git ignores only dependencies, builds and what you name. " +
 			"The colony remembers the flags, so later deploys need only DIR. " + command.KeepSiteHelp + "\n\n" +
 			"Requests wait until the new release passes its health check. If the release exits or answers with errors, the colony rolls it back, even after this command has ended. " +
-			"A deploy keeps the files that the application has written, its databases, and the paths named with --data. See: honeyant help deploy",
+			"A deploy keeps the files that the application has written, its databases, and the paths named with --data. See: honeyant help guides/deploy",
 		Example: "  honeyant deploy ./shop --site shop.example.org\n" +
 			"  honeyant deploy ./api --site api.example.org --db postgres -- ./api\n" +
 			"  honeyant deploy ./blog --site example.org --php --db mariadb\n" +
