@@ -1,15 +1,3 @@
-// Package api is the daemon's JSON API on a Unix socket in the node's directory: server, client
-// and types.
-//
-// A call is a POST of JSON to /v1/<method>. The reply is JSON, or an error that carries its Kind so
-// that errors.Is works at the caller. The node supplies the methods.
-//
-// Invariants:
-//
-//	A1  The socket is mode 0600: only the daemon's user (root) may command it. Other users get
-//	    a few methods on the UserSocket.
-//	A2  Names of JSON keys are a contract with scripts: only ever added, unit in the name.
-//	A3  Every call ends with its context or CallDeadline. Longer work is a Job.
 package api
 
 import (

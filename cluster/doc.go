@@ -6,8 +6,8 @@
 // to the leader each second, gets the map back, keeps it, and answers control calls. Nodes
 // that may lead also run a Tracker, which does the leader's part while it leads.
 //
-// The metadata (nodes, stores, tokens, the authority's key) are reached through meta.Doer;
-// package node joins the parts and lets rpc recheck its connections on each new map.
+// The metadata (nodes, stores, tokens, the authority's key) are reached through meta.Doer; package
+// daemon joins the parts and lets rpc recheck its connections on each new map.
 //
 // Invariants (numbers of doc/internals/invariants.md in brackets):
 //
@@ -30,4 +30,22 @@
 //
 // No lock is held during a call, a callback or I/O. Agent.mu and Tracker.mu are never held
 // together.
+//
+// # The way of a new machine
+//
+//  1. Join dials a member, checks the colony's authority against the token, and gets a certificate
+//     and a node ID from the leader.
+//  2. The node's Agent sends heartbeats. The leader's Tracker enters them into the map, and each
+//     reply carries that map back.
+//  3. Other nodes dial the node through their AddressBook. Package nat reaches it if it is behind
+//     NAT, and package clones refuses a second machine with the same identity.
+//  4. Package health judges whether the node can do its work. If it holds metadata, package
+//     consistency compares that with the other replicas.
+//
+// # When an address changes
+//
+// A node keeps its first address until its machine loses it, and then picks another. Heartbeats
+// carry the address. If the address in the map fails, the AddressBook tries the last one that
+// worked, the one that the node announces, the one that it connected from, and those that other
+// nodes report. A node that hears from no leader asks every node that it can reach.
 package cluster

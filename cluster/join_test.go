@@ -36,7 +36,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// machine is a node over real TLS on 127.0.0.1, as package node would build it.
+// machine is a node over real TLS on 127.0.0.1, as package daemon would build it.
 type machine struct {
 	id      *cluster.Identity
 	net     *rpc.TLS

@@ -31,7 +31,7 @@ func (n builder) newCommands() *handlers.Node {
 	}
 }
 
-// methods returns the socket's commands: those of package commands, and those that need this
+// methods returns the socket's commands: those of package handlers, and those that need this
 // package's internals.
 func (n *Node) methods() api.Methods {
 	all := n.commands.Local()

@@ -1,5 +1,5 @@
-// This file maps a tree of paths that clients see onto a tree of an origin, and what the
-// origin says of its paths back: the MOUNT of DeleGate.
+// This file maps the paths that clients see to those of an origin, and maps the paths in the
+// origin's responses back, like DeleGate's MOUNT.
 //
 // Invariants:
 //

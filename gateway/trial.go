@@ -1,5 +1,4 @@
-// This file judges something new by how often it fails, beside what was there before. Standard
-// library only.
+// This file compares the error rate of a canary with that of the route before it.
 
 package gateway
 

@@ -1,4 +1,4 @@
-// This file names directories in lists for people.
+// This file finds a directory's path from its inode number, for lists that people read.
 
 package meta
 

@@ -4,8 +4,8 @@
 // An operation (Op) is a struct with its arguments, a reply type and an eval method. eval is a pure
 // function from the current state (Tx) to a reply and a set of key changes. The leader evaluates
 // operations one at a time, against the database plus an overlay of uncommitted changes. It
-// collects the changes of many operations into one batch and proposes that batch to consensus.
-// Replicas only apply the resulting bytes.
+// collects the changes of many operations into one batch and proposes that batch to Raft. Replicas
+// only apply the resulting bytes.
 //
 // So eval runs on the leader alone, and different versions need not compute the same result. It
 // must not use clocks, I/O or goroutines: Tx supplies the time and says which stores are up.
@@ -25,10 +25,10 @@
 //	lease   leases, opens, and the barriers at which replies wait
 //	shadow  the records that a session holds and changes locally
 //	history the metadata as a snapshot sees it
-//	check   consistency checks for fsck
+//	fsck    consistency checks
 //
-// Two packages build on it: remote carries operations from a session to the leader, and metatest
-// holds the reference model.
+// Two packages build on it: metaclient carries operations from a session to the leader, and
+// metatest holds the reference model.
 //
 // Lock order: pending.mu, leadership.reaping, State.apply, lease.Table.mu, State.mu. The session
 // table and the table of open files have their own locks; no other lock is taken under those.
@@ -65,4 +65,29 @@
 //	    leases. [14, 18]
 //	M15 A session changes an inode of a tree only if the tree admits its machine. When a tree is
 //	    taken from a machine, all its sessions end in the same batch. [44]
+//
+// # The way of a change
+//
+//  1. A session sends the operation through metaclient, with a slot and a sequence number, so that
+//     a retry runs only once.
+//  2. The Leader evaluates it. If it touched an inode that another session holds, package lease
+//     recalls that lease, and the operation is evaluated again.
+//  3. Its key changes join the next batch, which package raft replicates to a quorum of the voters.
+//  4. The State of each replica applies the batch to its database.
+//  5. The leader replies once the batch is applied, and no other session caches the old state.
+//
+// # Snapshots, the trash and quotas
+//
+// OpenView recalls the exclusive leases and marks a moment. From then on, the first change of a
+// record saves its old value. Package history finds the inodes of the snapshot's tree, and after
+// PublishView only their records are saved. SweepViews frees the values that no view reads any
+// more.
+//
+// Where the leader would delete an inode, it gives it a read-only number and appends its path to a
+// log. Sessions see an ordinary deletion. The job of filesystem/trash later adds the name below
+// .trash, and the entry to an index.
+//
+// Each inode names its innermost quota, and every change is charged in its own batch. A session
+// pays for local changes from credit that it has reserved (ReserveQuota), so a quota never refuses
+// a Flush.
 package meta

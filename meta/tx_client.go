@@ -8,8 +8,8 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
-// Package remote decides which operations a client may send. The rules here depend on the state,
-// and also hold for the records of a journal.
+// Package metaclient decides which operations a client may send. The rules here depend on the
+// state, and also hold for the records of a journal.
 
 // fromClient reports whether the calling session is a client's.
 func fromClient(tx *Tx) bool {

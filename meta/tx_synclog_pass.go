@@ -10,7 +10,7 @@ import (
 
 // A pass is the changes by which a database's next journal takes the name and the sync log of the
 // last: Unlink, Make, any number of SetAttr, and a Commit that lists the log. The log can carry a
-// pass, so a replay may apply it before the session's Flush does (doc/internals/synclog.md).
+// pass, so a replay may apply it before the session's Flush does.
 
 // PassLen returns how many of the first records form a pass, or 0.
 func PassLen(records []JournalRecord) int {

@@ -1,6 +1,3 @@
-// Package door has what the gateway needs of a colony beyond system calls on its mount: the trash,
-// owners, replacing a file without twice the quota, and whether a file has only grown. All of it
-// may be used on any directory.
 package door
 
 import (

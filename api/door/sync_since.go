@@ -1,6 +1,6 @@
 package door
 
-// The gateway answers for programs that never call fsync. See package syncmark.
+// The gateway answers for programs that never call fsync. See record.XattrSyncMark.
 
 import (
 	"os"

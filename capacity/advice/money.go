@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
 
-// These are shared with package admin.
+// These are shared with package api.
 type (
 	Money      = price.Money      // an amount in a currency
 	Offer      = price.Offer      // a row of the price table

@@ -21,9 +21,8 @@ const (
 	cpuOpenLeader   = 0.16
 )
 
-// Two machines that create files in one directory take turns (doc/internals/leases.md).
-// turnShare follows the two rows "create" of
-// doc/internals/measurements.md#one-tree-on-two-machines.
+// Two machines that create files in one directory take turns (filesystem/vfs/metacache). turnShare
+// follows the two rows "create" of doc/internals/measurements.md#one-tree-on-two-machines.
 const (
 	turnShare  = 0.28 // each one's part of the rate of one alone, as measured
 	turnMostMS = 80   // the longest turn

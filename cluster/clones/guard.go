@@ -1,17 +1,3 @@
-// Package clones keeps a second copy of a machine out of the colony.
-//
-// An image of a member's disk has that member's key, so certificates cannot tell the two apart.
-// Each daemon therefore shows an instance number in its handshakes. It names the boot and the
-// directory: a daemon that starts again keeps it, and an image gets another.
-//
-// Invariants:
-//
-//	I1  A node has connections with one instance of each other node at a time.
-//	I2  Of two instances, the one that answers at the node's address in the map counts. If neither
-//	    does, the earlier one counts until it has been silent for Grace.
-//	I3  An instance is told that it is a clone only on proof that the other one lives.
-//
-// The rules need no leader, so they cover Raft too. doc/internals/clones.md has the reasons.
 package clones
 
 import (

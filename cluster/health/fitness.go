@@ -1,5 +1,5 @@
 // Package health judges whether a machine that is up can do its work. Status, alerts, the map and
-// the choice of a leader all go by Judge. It is pure: package node collects the facts.
+// the choice of a leader all go by Judge. It is pure: package daemon collects the facts.
 package health
 
 import (

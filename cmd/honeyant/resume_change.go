@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// The daemon takes the steps of a procedure, such as a restore, in a child process.
-// Invariant: this command only calls package changes.
+// The daemon takes the steps of a procedure, such as a restore, in a child process. Invariant: this
+// command only calls package controller.
 
 package main
 

@@ -1,16 +1,3 @@
-// Package drill checks that the backups would restore. It runs on the leader.
-//
-// For each source, which is the colony's own stores, a far zone or a bucket, it takes three steps:
-//
-//  1. It finds and reads the newest backup as a restore does, into a scratch database (source.go).
-//  2. It looks for each chunk of that backup in the source, and marks those that it does not find
-//     in the scratch database (chunks.go).
-//  3. If there are marks, it walks the backup's tree to name the files (files.go).
-//
-// It also has the past of a far place audited, and its oldest point read (package maintenance).
-//
-// Its memory does not grow with the colony. The colony goes on meanwhile, and deletes what it no
-// longer needs. The live metadata tell that from a loss.
 package drill
 
 import (

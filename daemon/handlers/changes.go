@@ -1,4 +1,4 @@
-// The leader makes the changes of sites and services: see package changes.
+// The leader makes the changes of sites and services: see hosting/controller.
 //
 // Invariant: its Keeper calls only this node, so it ends with the leadership. It takes no change
 // while an older program, which would not go on with it, may become the leader.

@@ -1,5 +1,3 @@
-// Package mounts is the life cycle of a node's mounts. It opens the volume behind them, mounts and
-// unmounts, brings back what is missing, and passes the mounts from one daemon to the next.
 package mounts
 
 import (

@@ -1,5 +1,5 @@
-// This file knows the files from which pages are made. A page that a visitor has open asks for
-// them later, also after a deploy has replaced them.
+// This file recognizes the assets of web pages, such as scripts and style sheets. A page that a
+// visitor has open asks for them later, also after a deploy has replaced them.
 //
 // Invariant: a file is judged by its name alone, and no page, document or source map is an asset.
 

@@ -1,5 +1,6 @@
-// This file tells a door whether it belongs to the colony. Caddy makes doors from JSON, which
-// cannot carry a connection, so a door finds the colony by the users file that it names.
+// This file tells a front end, such as WebDAV or S3, whether it belongs to the colony. Caddy makes
+// them from JSON, which cannot carry a connection, so each finds the colony by the users file that
+// it names.
 //
 // Only the gateway's copy of the colony's users is registered. A machine's own doors find nothing.
 

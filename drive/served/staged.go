@@ -1,5 +1,5 @@
-// This file is the one way in which WebDAV, the page, S3, collecting links and restores store
-// a file: it grows under a hidden name, and then takes its own.
+// This file stores an upload under a hidden name, and renames it when it is complete. WebDAV, the
+// page, S3, collecting links and restores all use it.
 //
 // Invariants: no crash leaves a visible name with a part of its bytes. Once Publish or Checkpoint
 // has returned nil, no crash takes away what it was called for.

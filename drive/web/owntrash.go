@@ -17,8 +17,8 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
-// The page's own trash is for directories outside a colony, and has what version 0.2.0 deleted.
-// See package pagetrash.
+// The page's own trash is for directories outside a colony, and has what version 0.2.0 deleted. See
+// record.PageTrashDir.
 const (
 	itemName   = "/" + record.PageTrashItem
 	originName = "/" + record.PageTrashOrigin

@@ -1,9 +1,3 @@
-// Package fence keeps out the programs that have lost a file lock, since another machine may be
-// working under that lock by now. The same goes for a tree that their machine no longer owns,
-// and for a name that another machine has won.
-//
-// A descriptor is fenced, for good, if the lost lock was taken through it or a barred process
-// opened it. A process is barred while it or an ancestor has the lock's descriptor open.
 package fence
 
 import (

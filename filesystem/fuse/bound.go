@@ -21,7 +21,7 @@ import (
 )
 
 // A bind mount of a file uses its inode without opening it, and no request announces the mount. So
-// the daemon finds such files in the mount tables, and pins them (F15, doc/internals/fuse.md).
+// the daemon finds such files in the mount tables, and pins them (F15).
 
 const (
 	// reviewEvery is shorter than the time for which the leader keeps a replaced file.

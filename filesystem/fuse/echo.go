@@ -20,8 +20,8 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// Echo lets a mount raise inotify events for changes made elsewhere (doc/internals/inotify.md). It
-// takes effect for root in the initial PID namespace.
+// Echo lets a mount raise inotify events for changes made elsewhere (package inotify). It takes
+// effect for root in the initial PID namespace.
 type Echo struct {
 	// Enabled reports whether watches are followed now. No daemon that does not know echoes may be
 	// able to take over the mount then.

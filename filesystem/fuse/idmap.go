@@ -9,7 +9,7 @@ import (
 )
 
 // unknownID is FUSE_INVALID_UIDGID. Once ID-mapped mounts are allowed, it is the caller of every
-// request that creates no inode, on mapped and plain mounts alike (doc/internals/fuse.md).
+// request that creates no inode, on mapped and plain mounts alike.
 const unknownID = ^uint32(0)
 
 // byRoot reports whether the caller's file system UID is 0. It errs towards true, for a caller that

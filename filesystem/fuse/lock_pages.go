@@ -11,8 +11,8 @@ import (
 )
 
 // A lock must carry what programs have written through mappings, and its next holder must not find
-// old pages. Packages kernelcache and twins decide what that takes. This file connects them to the
-// requests.
+// old pages. Package kernelcache and buffers.Twins decide what that takes. This file connects them
+// to the requests.
 
 // writeBack is the mount's vfs.PagesFunc.
 func (k *cache) writeBack(ctx context.Context, ino honeyant.Ino, compare bool) error {

@@ -1,5 +1,5 @@
-// Package posix has Linux's rules for when a file loses setuid and setgid. Mounts and NFS share
-// them.
+// Package posix has Linux's rules for when a file loses setuid and setgid, and for finding its data
+// and holes. Mounts and NFS share them.
 package posix
 
 import (

@@ -10,7 +10,7 @@ import (
 
 // A program closes a file, and then tells others by a rename or a marker. Its close has not waited
 // for the upload, so the journal holds the later changes back until the bytes are committed (V21,
-// and localstate/order.go). That must not let one file stop the machine: a file that waits for its
+// and metacache/order.go). That must not let one file stop the machine: a file that waits for its
 // stores is passed, but only while the leader answers. In an outage all changes wait anyway.
 
 const (

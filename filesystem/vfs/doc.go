@@ -20,7 +20,7 @@
 //	inodeTable          the inodes in memory, each with its queue of writebacks
 //	client              metadata operations under the live session
 //
-// The client uses package localstate, which reads and changes metadata under leases. That uses
+// The client uses package metacache, which reads and changes metadata under leases. That uses
 // package session, which calls the leader. A lower part reaches a higher one only through what New
 // gives it: metacache.Files, writebackSteps, and a few functions. layers_test.go keeps the order.
 //
@@ -80,4 +80,76 @@
 // Link.mu, pool.mu, Backlog.mu and readcache.Cache.mu. The locks of that last group do not nest,
 // except that the read cache takes its pool.mu under its own, and so does a lane. Only inode.write
 // is held across I/O.
+//
+// # Files that wait for their stores
+//
+// Uploads, commits and the journal's flush wait out any outage. Only the calls of programs have a
+// deadline. Each policy has a lane (lane.go), and lanes do not wait for each other. A lane is
+// failing from a failed attempt to store a chunk until its next success. It is held up in that time
+// too, and after 2 s without a success. A lane that is held up may only be slow, so no bytes are
+// dropped or refused for that.
+//
+//   - Each lane has 16 upload slots and 2 packers. A failing one soon starts only one attempt a
+//     second.
+//   - Its writers block once its oldest bytes are 2 s old.
+//   - Files of up to 4 KiB leave the packs of a failing lane, and go into the metadata.
+//   - One fast writer fills the buffer before its first upload fails. So the buffer has an
+//     overdraft for the other lanes: as much again, but at most 16 MiB. The shared memory has room
+//     for it.
+//   - syncfs, snapshots and a daemon that stops or resumes need every file, so they wait.
+//
+// # The slow writer pays
+//
+// A close returns only when its lane is expected to store all its closed bytes within a window
+// (closed_pace.go). The window is 0.1 s, or 1.5 latencies if that is more, since a far line needs
+// several files on their way. It is half as long beside other uploads, which make the forecast less
+// sure. Within a second of any fsync it is 10 ms for files over 128 KiB, because each commit of a
+// database would wait for it. A close does not wait while its lane fails or the machine has no
+// leases.
+//
+// # Sync logs
+//
+// A commit through the metadata waits for the stores, and then for the voters. A database cannot
+// afford both. So a file that is synced again and again gets a write-ahead log on its stores, the
+// sync log. fsync appends the new bytes to it, and returns after one round trip. The bytes stay
+// dirty, and the usual writeback commits them within a second.
+//
+//  1. The writer creates the log on its stores, in the background.
+//  2. The file's next commit lists the log. Only then do its records count.
+//  3. Each fsync appends the ranges written since the last one. It needs all stores, within 2.5 s.
+//     If one fails, the log ends, and that fsync commits.
+//  4. Each writeback tells the leader the last record that it includes. The log then starts again
+//     at its first byte.
+//  5. After 10 s without a sync, or before it returns the lease, the writer commits and ends the
+//     log.
+//
+// SQLite makes a new rollback journal for each transaction, so one log passes from each to the next
+// (synclog_rollback.go). The deleted journal keeps the log, in case its deletion is lost. Records
+// name their file, and the next journal's first record overwrites none, so a replay for the last
+// journal is still right. The deletion commits a transaction, so it waits for the voters unless the
+// policy is names=lazy. Only there does the log carry whole passes (meta/tx_synclog_pass.go). A
+// replay then applies the newest pass first, and the leader skips those passes when the writer
+// flushes them.
+//
+// A writer that was cut off and still has the bytes goes on after a replay, which keeps the file's
+// version and lease. The metadata keeps the earlier size and mtime for 15 minutes, to tell a replay
+// from another machine's write. A writer that has dropped the bytes abandons the log, and waits for
+// the replay like any other machine. So does a new daemon. doc/internals/synclog.md says when a
+// file gets a log, and how the leader replays it.
+//
+// # Expired sessions
+//
+// A session that ends by silence loses its leases and opens, but four things stay until its machine
+// closes it:
+//
+//   - Its locks stay until another session's request meets one, since nobody else may want them.
+//   - Its slots stay, so a call in flight gets its stored reply, or learns that it never ran.
+//   - Its uncommitted chunks stay, because the journal names them and their buffers are gone.
+//   - The files that it had open stay for up to 10 minutes, or until a change of leader.
+//
+// The next session inherits the locks that are still listed (expiry_locks.go). The machine fences
+// what relied on the others. That can spoil a kept lock, which is then lost too, and the step is
+// repeated. The shared memory names the next session only after that, so after a crash the next
+// daemon finds a dead session, and loses all its locks. The next session flushes the journal with
+// its premises before it answers any call.
 package vfs

@@ -15,7 +15,7 @@ type InvalidateFunc = metacache.InvalidateFunc
 // Cause is why cached metadata are invalidated.
 type Cause = metacache.Cause
 
-// Causes, see package localstate.
+// Causes, see package metacache.
 const (
 	ChangedRemotely = metacache.ChangedRemotely
 	ChangedLocally  = metacache.ChangedLocally

@@ -16,8 +16,8 @@ import (
 )
 
 // syncLogs answers the fsyncs of files that are synced again and again. It appends the new bytes to
-// the file's sync log on the stores, and leaves them dirty for the next writeback
-// (doc/internals/synclog.md). It is safe for concurrent use.
+// the file's sync log on the stores, and leaves them dirty for the next writeback (see the package
+// comment). It is safe for concurrent use.
 type syncLogs struct {
 	o      *Options
 	bg     *background

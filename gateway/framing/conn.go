@@ -29,7 +29,7 @@ type addr struct {
 	whole net.Conn // with all that it can
 }
 
-// NetConn returns the connection; package ledger looks for it.
+// NetConn returns the connection; package inflight looks for it.
 func (a *addr) NetConn() net.Conn { return a.whole }
 
 // plain is a connection without TLS.

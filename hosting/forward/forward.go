@@ -1,9 +1,3 @@
-// Package forward gives each of the colony's services one address on every machine. Applications
-// connect to it, and their daemon carries the bytes to the daemon that runs the service now.
-//
-// Invariant: a daemon connects only to a port that one of its own runners offers, and only while
-// that runner may run its command. A connection that does not end properly is reset, so that
-// nobody takes half an answer for a whole one. doc/internals/forwarding.md has the design.
 package forward
 
 import (

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// layerThrift times the length of a look at the layers lies between two, unless their stamp
-	// changes. The engine compares all files of the image for it.
+	// After each scan of the layers, wait layerThrift times as long as it took, unless their stamp
+	// changes. For a scan, the engine compares all files of the image.
 	layerThrift        = 200
 	shortestLayerPause = 30 * time.Second
 	longestLayerPause  = 10 * time.Minute

@@ -1,6 +1,7 @@
 // A machine that would start without the service's data must not stand by.
 //
-// Invariant: a colony that does not answer adds no lack. Launch checks the record again.
+// If the leader is unreachable, this machine is not marked as unfit. Launch checks the record
+// again.
 
 package supervisor
 

@@ -1,6 +1,6 @@
 // Package failpoint names places in the code that simulated tests make misbehave. Each fault is
 // something that real networks, disks or schedulers do, but too rarely for a test to meet it. Only
-// package faulttest switches them on; in a daemon a point costs one atomic load.
+// package failpointtest switches them on; in a daemon a point costs one atomic load.
 package failpoint
 
 import (

@@ -1,4 +1,4 @@
-// This file names the files that decide how the database beside them reads.
+// This file names the side files of a database, such as SQLite's journal and write-ahead log.
 
 package fsutil
 

@@ -1,4 +1,5 @@
-// Package fsutil makes the names in a directory durable.
+// Package fsutil has helpers for local files: syncing a directory, lock files, derived names, and
+// the side files of databases.
 package fsutil
 
 import "errors"

@@ -1,4 +1,5 @@
-// This file turns errors into text in which no name can pass for a line of the message.
+// This file turns errors into text, and escapes names so that none looks like a further line of the
+// message.
 
 package human
 

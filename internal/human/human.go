@@ -1,4 +1,4 @@
-// Package human writes sizes, durations and machines for people. Numbers are rounded:
+// Package human writes sizes, durations, machines and errors for people. Numbers are rounded:
 // config.Size and config.DurationText write what can be read back.
 package human
 

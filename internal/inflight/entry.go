@@ -88,7 +88,7 @@ type Limit struct {
 
 // Outcome is how something ended.
 type Outcome struct {
-	Code   string `json:"code,omitempty"` // of package code, "" for a plain end
+	Code   string `json:"code,omitempty"` // of package logcode, "" for a plain end
 	Status int    `json:"status"`         // as logged: 499 if the client went away
 	Text   string `json:"text"`           // in words
 	By     string `json:"by"`             // client, origin, gateway, operator

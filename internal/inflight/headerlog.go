@@ -1,5 +1,5 @@
-// This file makes headers fit to be logged: what identifies or authorizes somebody is
-// replaced, so that a log can be shown to others; the names stay.
+// This file redacts the values of headers that identify or authorize somebody, so that a log can be
+// shown to others. Their names stay.
 //
 // Invariants:
 //

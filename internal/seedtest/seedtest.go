@@ -1,5 +1,6 @@
 // Package seedtest gives random tests their seeds: fixed ones under -short, so that a change does
 // not fail for a fault that it did not bring, and new ones otherwise. HONEYANT_SEED overrides both.
+// It also draws unusual names for tests.
 package seedtest
 
 import (

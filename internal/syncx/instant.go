@@ -1,5 +1,5 @@
-// This file is a monotonic time with a third of the size of time.Time, for atomics and for
-// tables with an entry for each inode.
+// This file has a monotonic time with a third of the size of time.Time, for atomics and for tables
+// with an entry for each inode.
 
 package syncx
 

@@ -1,5 +1,5 @@
-// This file has a mutex for what is held for microseconds, and wanted by threads that are dear
-// to wake.
+// This file has a mutex that spins before it sleeps. It suits locks that are held for microseconds,
+// where waking a thread would cost more.
 
 package syncx
 

@@ -1,4 +1,5 @@
-// Package syncx is a lock that may be held across I/O: waiting for it ends with a context.
+// Package syncx has the means of synchronization that the standard library lacks: a lock whose wait
+// ends with a context, a spinning mutex, lazy contexts, and a guard against calls that hang.
 package syncx
 
 import "context"

@@ -1,15 +1,3 @@
-// Package lease tracks, in the leader's memory and for one epoch, which sessions may cache which
-// inodes (shared leases), which may change them locally (exclusive leases), and which have them
-// open. It knows nothing about operations except the inodes that they read and change (Access).
-// doc/internals/leases.md describes the protocol.
-//
-// A change is complete when it is applied, its recalls are acknowledged or have timed out, and all
-// earlier changes to the inodes that it read or changed are complete. A reply waits at a Barrier
-// until the changes that it reveals are complete (M12 of package meta).
-//
-// A session's term lasts from its first renewal until it is silent for too long. Its shared leases
-// end with the term. The grace period is the start of an epoch, while sessions may still use leases
-// from the previous leader.
 package lease
 
 import (

@@ -1,5 +1,3 @@
-// Package timeouts has the setting that lets a colony wait longer for a silent machine, and the
-// record of silences from which `status` advises a value. doc/internals/patience.md explains both.
 package timeouts
 
 import (

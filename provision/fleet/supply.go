@@ -27,9 +27,9 @@ const (
 // supplier is the part of a command that concerns packages.
 type supplier struct{ *fleet }
 
-// Supply offers to install what the machines of o.Choice lack for needs, which package hosting
-// names. Without needs, it takes those of all that the colony runs. A machine that does not answer
-// is left out. Errors: NotExist if no colony is known or named, Invalid.
+// Supply offers to install what the machines of o.Choice lack for needs, which package spec names.
+// Without needs, it takes those of all that the colony runs. A machine that does not answer is left
+// out. Errors: NotExist if no colony is known or named, Invalid.
 func Supply(ctx context.Context, o Options, needs []string) error {
 	r, err := recall(o.Remember)
 	if err != nil {

@@ -198,7 +198,7 @@ func (c *Colony) Found() {
 	})
 }
 
-// Await waits until ask's status shows a state of package ready for so many machines.
+// Await waits until ask's status shows a state of ready.go for so many machines.
 func (c *Colony) Await(ask *Machine, state func(*api.Status, int) error, machines int) (s api.Status) {
 	c.T.Helper()
 	var lack error

@@ -39,4 +39,9 @@
 //
 // Backups are not healed chunk by chunk: when one is found damaged or on too few stores, a full one
 // goes to the stores that are there then.
+//
+// Every hour the leader checkpoints its state with hard links, and writes a backup to up to five
+// nodes. The Watcher notes the changed keys, so the next backup reads only those. A new leader
+// reads everything once. Chunk IDs identify backups, so `honeyant backup find` needs only a store's
+// directory.
 package backup

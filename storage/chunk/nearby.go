@@ -1,4 +1,5 @@
-// This file tells a read in a part of a chunk that was read recently from a first one.
+// This file remembers which parts of chunks were read recently, to recognize a read near an earlier
+// one.
 
 package chunk
 

@@ -46,4 +46,58 @@
 //	    point is kept. That one stays until there is another. [43]
 //	J17 A kept point that has lost a replica is repaired or marked by the next audit. [43]
 //	J18 A far zone is not changed while it may have a point from another history of the colony. [43]
+//
+// # Finding and doing the work
+//
+// heal, balance, tier and inventory read all chunks once under a new leader. After that, the state
+// machine tells them each change of a chunk's record (meta.ChunkWatch). They keep what they learn
+// in memory only (kinds.go, backlog.go).
+//
+// A chunk that fails rests for 5 s, and twice as long each time, up to 5 minutes. After 64 failures
+// in a row, all chunks of its kind rest. Up to 512 chunks are in progress. Each machine sends in 4
+// calls at once, receives in 4, and verifies or deletes in 4, so programs share its links and disks
+// with only a few calls. A call carries up to 64 chunks or 4 MiB, which share their syncs and
+// commits.
+//
+// Each store sums its chunks into 4,096 hashes, and the leader keeps the same sums of the metadata.
+// The inventory compares them every ten minutes (stocktaking.go). `honeyant fsck` computes them
+// anew.
+//
+// # Repacking and defragmenting
+//
+// The metadata marks a chunk as sparse once more than a fifth of it is unused. repack rewrites it
+// when it has not changed for two minutes, or regardless of changes if half of it is unused. The
+// live bytes go into new chunks of about 2 MiB. The extents of snapshots and clones overlap, so
+// meta.MeasureChunks works out what is unused in a shared chunk.
+//
+// A commit of a small extent marks that window of its file, and defrag scans the marked windows
+// once a minute. It rewrites each range of up to 2 MiB whose extents would merge into at least 16
+// fewer, and one fewer for each 32 KiB.
+//
+// # Buckets
+//
+// A bucket is a store with a node ID that no machine has (honeyant.BucketNode), so placement and
+// healing count it like a machine in a zone of its own. Nodes report the chunks that they read
+// every 10 s. tier copies an idle chunk to the bucket and marks it cold. A cold chunk's policy is
+// one copy in the bucket, so the usual rules drop the others. The job bucket compares a daily
+// listing with the metadata. It reports missing objects, adopts those that a restored backup did
+// not know, and deletes unused ones after the next backup.
+//
+// # Far copies
+//
+// The job far works in rounds:
+//
+//  1. It copies the live chunks that the far place lacks. For a bucket, it puts small ones into
+//     packs.
+//  2. It checkpoints the metadata, and copies what that still lacks. Chunks that die meanwhile stay
+//     until then, for 30 minutes at most, unless space is short.
+//  3. Package backup writes the checkpoint to the place as a recovery point.
+//  4. Every ten minutes it keeps that point: it enters its replicas into a catalog, and thins the
+//     older points.
+//  5. It deletes the far copies that were dead or surplus in the checkpoint. Those in the catalog
+//     go with the last point that needs them.
+//
+// Each step but the fourth looks only at the chunks whose records have changed since the last
+// point. It looks at all after a change of leader, policy or membership, when a machine goes down
+// or comes up, and once a week.
 package maintenance

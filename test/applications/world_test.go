@@ -127,6 +127,6 @@ func (w *world) addSite(colony *side, flags ...string) {
 }
 
 func addressOf(m *localcluster.Machine) string {
-	host, _, _ := net.SplitHostPort(m.Address) // testcolony has joined them
+	host, _, _ := net.SplitHostPort(m.Address) // localcluster has joined them
 	return host
 }

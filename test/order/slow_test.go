@@ -2,7 +2,7 @@ package order
 
 // One program copies photos into a slow bucket. Programs that have no part in that must not wait
 // for it, nor lose more in a crash. The line needs over 10 s for one write buffer, so a mistake
-// stands out on a busy host too. Package volume judges the exact waits on a virtual clock.
+// stands out on a busy host too. Package vfs judges the exact waits on a virtual clock.
 
 import (
 	"errors"

@@ -72,7 +72,7 @@ type program func(p thread) (call func())
 type door struct {
 	budgets []budget
 	// above has the cells that cost more than twice their budget, with what they may cost.
-	// doc/internals/measurements.md explains each.
+	// README.md explains each.
 	above map[string]cost
 	fill  func(p thread, row string)    // makes the files that the calls use
 	read  func(p thread) (close func()) // is the reader on B

@@ -15,4 +15,28 @@
 //	    not its disks, not its directory are the same.
 //	T3  Randomness comes from one seed, which is logged; HONEYANT_SEED sets it. Goroutines still run
 //	    as the scheduler likes: a seed repeats the plan of a test, not each step.
+//
+// # Background jobs
+//
+// `TestJobsCatchUp` in `test/sim` gives the leader's jobs work in ten stories, and fails their
+// calls to the metadata, the stores and the bucket. A call is known by its kind and the three
+// source lines that lead to it, so a new one needs no entry in a list.
+//
+// A call fails in one of three ways, and the job gets an error:
+//
+//   - refused: The call has no effect.
+//   - unknown: The call has had its effect.
+//   - cancelled: The call has its effect 3 s later.
+//
+// The work must then be done within 15 simulated minutes under the same leader; a drill has 80. No
+// intent may be left, and `fsck` must pass. By default each story cancels its first intents and
+// fails up to three calls that the seed picks. `make jobs` fails each call in each way, in a colony
+// of its own. The jobs `alerts`, `voters`, `seat`, `losses` and `patience` are not covered.
+//
+// # Pauses
+//
+// `Cluster.Pause` stops a node at a chosen step: a read or write on a connection, or a sync of its
+// log. Until the pause ends, the node receives nothing, nothing that it sends arrives, and its
+// syncs wait. Its timers go on, because a bubble has only one clock. `make hiccups` silences real
+// daemons.
 package sim

@@ -1,10 +1,3 @@
-// Package kernelcache owns what the kernel caches of one mount: names, attributes, listings, and
-// the pages and size of files. doc/internals/fuse.md describes the kernel's side.
-//
-// A method of Cache is an event, such as an open, a write or a recall. It updates the inode's
-// record, and returns the actions to take before the reply (Plan). The package itself never
-// sleeps, starts a goroutine or makes a system call. So its tests can run it in any order against a
-// model of the kernel, and leave out each safeguard in turn.
 package kernelcache
 
 import (

@@ -8,8 +8,8 @@ import (
 	"github.com/honeyant/honeyant/internal/syncx"
 )
 
-// This file models the steps of Linux that doc/internals/fuse.md relies on. Comments name the
-// kernel's functions. Each m.yield is a point at which the kernel holds no spin lock.
+// This file models the steps of Linux that this package relies on. Comments name the kernel's
+// functions. Each m.yield is a point at which the kernel holds no spin lock.
 
 type kernel struct {
 	inodes      [firstFile + 2]*kernelInode

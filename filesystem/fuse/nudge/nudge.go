@@ -1,6 +1,6 @@
-// Package nudge corrects the kernel's attributes of a file on a FUSE mount by system calls. A
-// read at the file's true end lowers the size. A utimensat brings the mtime, and keeps the pages.
-// doc/internals/fuse.md says why no notification can do either.
+// Package nudge corrects the kernel's attributes of a file on a FUSE mount by system calls. A read
+// at the file's true end lowers the size. A utimensat brings the mtime, and keeps the pages.
+// Package kernelcache says why no notification can do either.
 //
 // A nudge waits for the mount's daemon, and no signal ends that wait. So the holder runs it where
 // there is one.

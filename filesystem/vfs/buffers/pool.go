@@ -1,4 +1,5 @@
-// Package buffers hands out buffers in a few sizes, within a limit on their total.
+// Package buffers hands out buffers in a few sizes, within a limit on their total. It also keeps
+// the copies of mapped pages from which a writeback finds the changed bytes.
 package buffers
 
 import (

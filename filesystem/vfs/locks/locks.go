@@ -1,10 +1,3 @@
-// Package locks tracks a session's POSIX and flock locks on the files of a volume.
-//
-// For a file that the session holds exclusively, the leader has one lock that stands for all
-// (meta.Delegation), and the programs' locks are granted here. Before another machine may use the
-// file, the real locks replace the delegation at the leader. The leader always has one or the
-// other, for as long as the session lives. So it never grants a conflicting lock, whatever happens
-// to the lease.
 package locks
 
 import (

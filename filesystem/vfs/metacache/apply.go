@@ -217,7 +217,7 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 			result.awaited = rec
 		}
 		ap.usage.noteChange(op)
-		// For commits, learnCommit in package volume decides.
+		// For commits, learnCommit in package vfs decides.
 		if _, commit := op.(*meta.Commit); !commit && ap.watchers.watched() {
 			result.changed = touched
 		}

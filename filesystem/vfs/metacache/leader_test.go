@@ -8,7 +8,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
-// Package volumetest imports localstate, so the tests inside localstate cannot import it.
+// Package vfstest imports metacache, so the tests inside metacache cannot import it.
 func init() {
 	metacache.NewLeader = func(t *testing.T) func() session.Leased {
 		c := vfstest.NewCluster(t, 1, 1<<30)

@@ -7,7 +7,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 )
 
-// Names of version 0.5.0, for programs that use them. Package volume does not.
+// Names of version 0.5.0, for programs that use them. Package vfs does not.
 
 // HeldAttr is Holds, but also returns the file's attributes.
 func (st *State) HeldAttr(ino honeyant.Ino) (honeyant.Attr, bool) {

@@ -1,26 +1,3 @@
-// Package metacache holds what a volume has cached and changed under its leases.
-//
-// Under shared leases it caches the leader's replies about names, attributes and contents. Under
-// exclusive leases it makes changes locally, on a copy of the affected records (the shadow), and
-// keeps them in a journal until the leader has applied them too. An inode is "held" while the
-// session has its exclusive lease.
-//
-// State routes each operation to one of its parts. They share one lock, and each uses only those
-// that come after it here:
-//
-//	applier      runs operations on the held state
-//	flusher      sends the journal to the leader, and reports losses
-//	taker        requests exclusive leases
-//	evictor      bounds the held state
-//	returner     gives exclusive leases back
-//	prefetcher   fills the cache with a directory, and treePrefetcher with a tree;
-//	             siblingPrefetcher tells which large files are read next
-//	leaseView    tells front ends how long they may cache
-//	cache        the state under shared leases
-//	holdings     the state under exclusive leases
-//	journal      the changes that the leader has not acknowledged
-//	usage        how inodes were used, and so when a lease is taken or handed over
-//	watchers     the front ends' caches
 package metacache
 
 import (

@@ -1,5 +1,6 @@
 // Package session connects a volume to the metadata leader. It holds the current session with the
-// counters of its chunks, and lets callers wait for the next session when one ends.
+// counters of its chunks, and lets callers wait for the next session when one ends. It also tracks
+// the data that is not durable yet, and the losses to report.
 package session
 
 import (

@@ -1,6 +1,5 @@
-// This file tracks the chunks that a session may still commit. The leader may reclaim
-// uncommitted chunks whose counter is below the lowest of them (doc/internals/invariants.md, rule
-// 10).
+// This file tracks the chunks that a session may still commit. The leader may reclaim uncommitted
+// chunks whose counter is below the lowest of them (rule 10).
 
 package session
 

@@ -16,8 +16,7 @@ import (
 	"github.com/honeyant/honeyant/storage/maintenance"
 )
 
-// NewSyncLogCluster is volumetest.NewSyncLogCluster at the newest format level, with Logs and their
-// replay.
+// NewSyncLogCluster is NewCluster at the newest format level, with Logs and their replay.
 func NewSyncLogCluster(tb testing.TB, nodes int, capacity int64) *Cluster {
 	tb.Helper()
 	return NewSyncLogClusterAt(tb, nodes, capacity, wire.Newest)

@@ -1,4 +1,5 @@
-// Package diskspace counts the inodes of a file system. A disk without any takes no new file,
+// Package diskspace finds what limits a disk besides its free bytes: its inodes, the eviction
+// threshold of a kubelet, and the end of a container. A disk without inodes takes no new file,
 // however many bytes are free, and its error is that of a full disk. A file system that does not
 // tell a number, such as btrfs, never counts as short of them.
 package diskspace

@@ -1,5 +1,3 @@
-// Package memlimit keeps a process's resident memory under a cap. Go's own limit counts only what
-// the runtime allocates, not the program's text or shared memory.
 package memlimit
 
 import (

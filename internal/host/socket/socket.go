@@ -1,4 +1,5 @@
-// Package socket is the HTTP client for the Unix sockets of the daemon and the gateway.
+// Package socket is the HTTP client for the Unix sockets of the daemon and the gateway. It also
+// reserves free TCP ports.
 package socket
 
 import (

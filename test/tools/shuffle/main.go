@@ -7,6 +7,11 @@
 // The overlay is DIR/overlay.json. It is made from the installed Go's source: one file is added to
 // the runtime, and the scheduler calls it. The command then builds a probe with the
 // overlay, and fails unless the seed decides the order of the probe's goroutines.
+//
+// A seeded generator chooses the next goroutine among all that can run. In meta/raft and
+// hashicorp/raft, one function call in 64 also preempts its goroutine, if that is in a synctest
+// bubble. For scale, without limitCommit in meta/raft/transport.go, TestStepAsideWhileTheDiskHangs
+// failed in 1 of 400 runs.
 package main
 
 import (

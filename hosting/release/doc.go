@@ -1,0 +1,18 @@
+// Package release keeps the files of an application's releases, and puts one release in the place
+// of another. The application runs in one directory, where it also writes. So only files that a
+// release has brought, and that are still as it brought them, are ever replaced or deleted.
+// Data are not even then: see data.go.
+//
+// Invariant: an Install that was cut off is finished, or undone, by the next one.
+//
+// An install is a three-way merge in place, between the previous release, the new one, and what the
+// directory has now. It plans after the program has stopped, so it also finds a database that has
+// appeared since the command looked. What a deployed directory lacks but is to stay is copied from
+// the previous manifest into the new one. So each release is a whole list, and a rollback returns
+// exactly its files.
+//
+// New files first become durable in .release.new, and are then renamed into place. From 100 entries
+// or 16 MiB on, that copy is made while the previous release still serves, in .release.next, which
+// only root can enter. A Compose project gets no such copy, since a container may run as root. All
+// that an install makes belongs to the application's user.
+package release
