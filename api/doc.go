@@ -13,9 +13,10 @@
 //
 // # The way of a call
 //
-// A command makes a Client for the node's directory, and calls a method. The daemon's server
-// decodes the parameters, and refuses unknown keys. daemon/handlers does the work, on this machine
-// or on the leader.
+// Each method is an endpoint.Method, which ties its name to the types of its request and reply. A
+// command makes a Client for the node's directory, and calls the method through it. The daemon's
+// server decodes the parameters, and refuses unknown keys. daemon/handlers does the work, on this
+// machine or on the leader.
 //
 // The packages below this one have the types and clients that the daemon shares with the commands
 // and the gateway. registry is the colony's key-value store. spec keeps the definitions of sites,
