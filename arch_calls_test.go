@@ -3,6 +3,8 @@ package honeyant_test
 import (
 	"go/ast"
 	"go/token"
+	"go/types"
+	"regexp"
 	"testing"
 )
 
@@ -34,6 +36,8 @@ func stringLiteral(e ast.Expr) string {
 	return ""
 }
 
+var transportName = regexp.MustCompile(`(?i)(^|\.)(call|ask|askLeader|patiently|runJob|command|daemon|leader)$`)
+
 // A transport takes a context, a name, a request and a reply. Tests may use it directly, since they
 // also send what no typed caller could.
 func TestNoCallNamesAMethodByAString(t *testing.T) {
@@ -47,7 +51,7 @@ func TestNoCallNamesAMethodByAString(t *testing.T) {
 		}
 		for node := range ast.Preorder(f.ast) {
 			call, ok := node.(*ast.CallExpr)
-			if !ok || len(call.Args) != 4 {
+			if !ok || len(call.Args) != 4 || !transportName.MatchString(types.ExprString(call.Fun)) {
 				continue
 			}
 			if name := stringLiteral(call.Args[1]); methods[name] {

@@ -15,3 +15,20 @@ const (
 	HostingServiceMethod  endpoint.Method[ServiceReport, endpoint.None] = "hosting.service"
 	ServiceOwnerMethod    endpoint.Method[string, honeyant.NodeID]      = "service.owner"
 )
+
+// These are the parts that sites need of the methods of package setup, which api may not import.
+const (
+	setupLsMethod    endpoint.Method[endpoint.None, []setupMachine] = "setup.ls"
+	setupNamesMethod endpoint.Method[setupMachine, setupFiles]      = "setup.names"
+	setupGetMethod   endpoint.Method[setupMachine, setupFiles]      = "setup.get"
+)
+
+type setupMachine struct {
+	ID      string `json:"id"`
+	Name    string `json:"name"`
+	Removed bool   `json:"removed"`
+}
+
+type setupFiles struct {
+	Files map[string][]byte `json:"files"`
+}

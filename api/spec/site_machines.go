@@ -19,26 +19,26 @@ const additionsFile = "Caddyfile.added"
 // MachinesSites returns the sites of `gateway add`, with the paths of their machines. It leaves out
 // the machine with the ID except.
 func MachinesSites(ctx context.Context, call func(context.Context, string, any, any) error, except string) (all []Site, _ error) {
-	var machines []map[string]any
-	if err := call(ctx, "setup.ls", nil, &machines); err != nil {
+	var machines []setupMachine
+	if err := setupLsMethod.Query(ctx, call, &machines); err != nil {
 		if errors.Is(err, honeyant.Unsupported) {
 			return nil, nil
 		}
 		return nil, err
 	}
 	for _, machine := range machines {
-		if machine["removed"] == true || machine["id"] == except {
+		if machine.Removed || machine.ID == except {
 			continue
 		}
-		var setup struct{ Files map[string][]byte }
-		if err := call(ctx, "setup.names", machine, &setup); err != nil {
+		var setup setupFiles
+		if err := setupNamesMethod.Call(ctx, call, machine, &setup); err != nil {
 			return nil, err
 		}
 		isAdditions := func(name string) bool { return strings.HasSuffix(name, additionsFile) }
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(setup.Files)), isAdditions) {
 			continue // the colony logs a warning when the contents are read
 		}
-		if err := call(ctx, "setup.get", machine, &setup); err != nil {
+		if err := setupGetMethod.Call(ctx, call, machine, &setup); err != nil {
 			return nil, err
 		}
 		for name, text := range setup.Files {
