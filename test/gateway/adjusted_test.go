@@ -134,6 +134,6 @@ func TestAdjustedSitesOfAColony(t *testing.T) {
 		r, _ := a.Call(localcluster.CallLimit, "site", "ls")
 		return strings.Contains(r.Out+r.Errs, "it answers 500")
 	})
-	a.says(0, "has --login otto", "user", "rm", "otto")
+	a.says(0, "Nobody can log in at :8080", "user", "rm", "otto")
 	a.Colony.Until(time.Minute, "the end of the login", func() bool { return strings.HasSuffix(b.get(otto+"8080/own"), " 401") })
 }
