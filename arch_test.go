@@ -166,7 +166,7 @@ const maxMethods = 60
 // largeTypes are the exceptions, with limits of their own. Add none, and raise none.
 var largeTypes = map[string]int{
 	"meta.Tx": 120, "filesystem/nfs.compound": 140, "filesystem/fuse.FS": 90,
-	"meta/lease.Table": 80, "storage/chunk.Store": 80, "filesystem/snapshot.Keeper": 70, "meta/raft.Node": 65,
+	"meta/lease.Table": 80, "storage/chunk.Store": 80, "filesystem/snapshot.Manager": 70, "meta/raft.Node": 65,
 }
 
 // receivers returns the type of each method in a file.

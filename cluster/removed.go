@@ -22,13 +22,13 @@ var removalQuestion = noticeKind{"MEMBER1", "honeyant asks whether it was remove
 
 func isQuestion(raw []byte) bool { return bytes.HasPrefix(raw, []byte(removalQuestion.magic)) }
 
-// standing is what a member's map says of the node that asks.
-type standing struct {
+// membership is what a member's map says of the node that asks.
+type membership struct {
 	Removed     bool
 	Incarnation uint32
 }
 
-func (s *standing) fields(c *wire.Codec) {
+func (s *membership) fields(c *wire.Codec) {
 	c.Bool(&s.Removed)
 	wire.Uint(c, &s.Incarnation)
 }
@@ -41,7 +41,7 @@ func (a *Agent) serveQuestion(raw []byte) ([]byte, error) {
 		return nil, honeyant.E(opJoin, honeyant.Invalid, "question", errors.New("no node of this colony has signed it"))
 	}
 	n, ok := m.Node(node)
-	return wire.First.Marshal((&standing{ok && n.State == honeyant.NodeRemoved, m.Incarnation}).fields), nil
+	return wire.First.Marshal((&membership{ok && n.State == honeyant.NodeRemoved, m.Incarnation}).fields), nil
 }
 
 // RemovedAccordingTo reports whether a member answers that this node was removed. A member from
@@ -63,6 +63,6 @@ func (i *Identity) RemovedAccordingTo(ctx context.Context, d Dialer, member hone
 		return false
 	}
 	raw, err := readJoin(conn, joinRequests)
-	var s standing
+	var s membership
 	return err == nil && len(raw) > 0 && raw[0] == joinTaken && wire.Receive(raw[1:], s.fields) == nil && s.Removed && s.Incarnation >= incarnation
 }

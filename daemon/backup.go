@@ -134,7 +134,7 @@ const (
 )
 
 // aside passes a hard-linked checkpoint of the state to use, so that nothing blocks. It is a
-// backup.Keeper.
+// backup.DetachableCopy.
 func (d *database) aside(use func(kv.Reader) error) error {
 	c := &checkpoint{d: d, path: filepath.Join(d.dir, "db-backup-"+rand.Text())} // after a crash, OpenHome removes it
 	defer func() {
@@ -160,7 +160,7 @@ type openCheckpoint struct {
 	*checkpoint
 }
 
-// Keep implements backup.Keeper.
+// Keep implements backup.DetachableCopy.
 func (c *checkpoint) Keep() backup.Saved {
 	c.kept = true
 	return c

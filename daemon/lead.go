@@ -54,7 +54,7 @@ type leadership struct {
 type staff struct {
 	service *maintenance.Service
 	backup  *backup.Maker
-	keeper  *snapshot.Keeper
+	keeper  *snapshot.Manager
 	watcher *alerts.Watcher
 	referee *consistency.Referee
 	voters  *worker.Group
@@ -168,7 +168,7 @@ func (l *leadership) Backups() (*backup.Maker, bool) {
 }
 
 // Snapshots returns the snapshot keeper if this node leads.
-func (l *leadership) Snapshots() (*snapshot.Keeper, bool) {
+func (l *leadership) Snapshots() (*snapshot.Manager, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.keeper, l.keeper != nil

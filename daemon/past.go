@@ -23,7 +23,7 @@ type trust struct {
 	direct  meta.Doer            // this node's own leader
 	known   func() *honeyant.Map // this node's newest map
 	damage  *damage
-	past    func() raft.Past
+	past    func() raft.LogLoss
 	compare func(context.Context, honeyant.NodeID) error
 	halt    func(error)
 

@@ -10,12 +10,12 @@ import (
 	"github.com/honeyant/honeyant/meta/raft"
 )
 
-func trustOf(m *honeyant.Map, past raft.Past) *trust {
+func trustOf(m *honeyant.Map, past raft.LogLoss) *trust {
 	return &trust{self: 1, known: always(m), past: always(past), damage: newDamage()}
 }
 
 func TestUnsureVoterSkipsNumbersBeforeItServes(t *testing.T) {
-	unseen := raft.Past{Unseen: []honeyant.NodeID{2}}
+	unseen := raft.LogLoss{Unseen: []honeyant.NodeID{2}}
 	if !trustOf(colonyOf("v", "lr"), unseen).mayServe() {
 		t.Error("it waits for a node that was removed")
 	}
@@ -31,14 +31,14 @@ func TestUnsureVoterSkipsNumbersBeforeItServes(t *testing.T) {
 }
 
 func TestTroubleSaysWhatToDo(t *testing.T) {
-	lost := raft.Past{Refilling: true}
+	lost := raft.LogLoss{Refilling: true}
 	for want, tr := range map[string]*trust{
 		"":                                     trustOf(colonyOf("", "v"), lost),
 		"until a leader has refilled it":       trustOf(colonyOf("v", "v", "v"), lost),
 		"honeyant backup restore":              trustOf(colonyOf("v"), lost),
 		"The mirror has a copy. Run on n2":     trustOf(colonyOf("v", "l"), lost),
-		"n2 has the newer metadata. Run on n2": trustOf(colonyOf("v", "l"), raft.Past{Ahead: 2}),
-		"Choose whose changes to keep":         trustOf(colonyOf("v", "l"), raft.Past{Ahead: 2, Forked: true}),
+		"n2 has the newer metadata. Run on n2": trustOf(colonyOf("v", "l"), raft.LogLoss{Ahead: 2}),
+		"Choose whose changes to keep":         trustOf(colonyOf("v", "l"), raft.LogLoss{Ahead: 2, Forked: true}),
 	} {
 		if got := tr.troubleText(); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("got %q, want %q", got, want)
@@ -49,7 +49,7 @@ func TestTroubleSaysWhatToDo(t *testing.T) {
 func TestOnlyOneOfSeveralVotersYields(t *testing.T) {
 	for m, want := range map[*honeyant.Map]error{colonyOf("v", "l"): nil, colonyOf("v", "v", "v"): raft.ErrDiverged} {
 		var halted error
-		tr := trustOf(m, raft.Past{Ahead: 2})
+		tr := trustOf(m, raft.LogLoss{Ahead: 2})
 		m.Leader, tr.halt = 2, func(err error) { halted = err }
 		if tr.yield(); !errors.Is(halted, want) {
 			t.Errorf("%d nodes: halted with %v", len(m.Nodes), halted)

@@ -29,7 +29,7 @@ type Promotion struct {
 	MirrorKnown bool
 
 	known   *honeyant.Map // the last one, for the names of machines
-	past    raft.Past
+	past    raft.LogLoss
 	damaged bool // its log is
 }
 

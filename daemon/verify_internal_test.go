@@ -16,7 +16,7 @@ import (
 )
 
 func verifierOf(t *testing.T, state, log error) *verifier {
-	tr := trustOf(colonyOf("v", "v", "v"), raft.Past{})
+	tr := trustOf(colonyOf("v", "v", "v"), raft.LogLoss{})
 	return &verifier{log: discard, damage: tr.damage, trust: tr, home: newHome(t),
 		verifyState: func(pebblekv.Pace) error { return state }, verifyLog: func(pebblekv.Pace) error { return log }}
 }

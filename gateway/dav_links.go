@@ -18,7 +18,7 @@ const linkPath = links.Prefix
 
 func (m *davModule) serveLink(w http.ResponseWriter, r *http.Request) error {
 	_, prefix := asAsked(r)
-	door := sharing.Door{Colony: m.colony(), Dir: m.dir, Users: m.users, Prefix: prefix}
+	door := sharing.Handler{Colony: m.colony(), Dir: m.dir, Users: m.users, Prefix: prefix}
 	err := door.Serve(w, r, sharing.Client{Address: clientOf(r), Private: isConfidential(r)})
 	failure, ok := errors.AsType[*webdav.Failure](err)
 	switch {

@@ -141,7 +141,7 @@ type Call struct {
 	leases  lease.Call
 	actsFor honeyant.SessionID // Tx.actsFor of the last evaluation
 	yields  bool               // the call may return Busy instead of waiting for a recall
-	survey  *survey            // if it removesStores
+	survey  *lastReplicaScan   // if it removesStores
 }
 
 // Do runs a call. The op must not be modified until Do returns. A successful change is on stable

@@ -10,8 +10,8 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
-// A survey looks for a last replica before stores are removed, while other changes go on.
-type survey struct {
+// A lastReplicaScan looks for a last replica before stores are removed, while other changes go on.
+type lastReplicaScan struct {
 	removal removal
 	lost    honeyant.ChunkID
 	found   bool
@@ -26,7 +26,7 @@ const maxSurveyed = 100_000
 // surveys are those in progress.
 type surveys struct {
 	mu  sync.Mutex
-	all []*survey
+	all []*lastReplicaScan
 }
 
 // learn notes the chunks among accepted changes.
@@ -58,14 +58,14 @@ func removesStores(op Op) bool {
 // beginSurvey prepares a call that removesStores, on the caller's goroutine. Call end after its
 // evaluation, also on an error.
 func beginSurvey(ctx context.Context, t *leadership, call *Call) (end func(), err error) {
-	s, ss := &survey{changed: map[string]struct{}{}}, &t.surveys
+	s, ss := &lastReplicaScan{changed: map[string]struct{}{}}, &t.surveys
 	ss.mu.Lock()
 	ss.all, call.survey = append(ss.all, s), s
 	ss.mu.Unlock()
 	end = func() {
 		ss.mu.Lock()
 		defer ss.mu.Unlock()
-		ss.all = slices.DeleteFunc(ss.all, func(other *survey) bool { return other == s })
+		ss.all = slices.DeleteFunc(ss.all, func(other *lastReplicaScan) bool { return other == s })
 	}
 	// This returns once all changes that learn has missed are applied.
 	if _, err := t.do(ctx, &Call{Op: &GetSetting{Name: SettingFeatureLevel}}); err != nil {

@@ -48,10 +48,10 @@ type Env struct {
 	// Silent reports whether a machine may lose the trees that it owns. If nil, none may.
 	Silent func(honeyant.NodeID) bool
 
-	survey  *survey         // see lastReplica; may be nil
-	defects *worker.Defects // nil: a panic is not caught
-	aside   *asideItems     // may be nil
-	spared  *sparedFiles    // open besides Opens; may be nil
+	survey  *lastReplicaScan // see lastReplica; may be nil
+	defects *worker.Defects  // nil: a panic is not caught
+	aside   *asideItems      // may be nil
+	spared  *sparedFiles     // open besides Opens; may be nil
 }
 
 // LeaseView describes the exclusive leases as the calling session sees them.

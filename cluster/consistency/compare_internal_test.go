@@ -34,7 +34,7 @@ func ballotOf(text string) *ballot {
 		}
 		b.members = append(b.members, m)
 		a := answer{Digest: word[:1], At: meta.Position{Epoch: 5, Seq: 9}}
-		a.standing = standing{Copied: strings.Contains(word, "c"), Odd: strings.Contains(word, "o"), Disputed: strings.Contains(word, "d")}
+		a.replicaState = replicaState{Copied: strings.Contains(word, "c"), Odd: strings.Contains(word, "o"), Disputed: strings.Contains(word, "d")}
 		if strings.Contains(word, "g") {
 			a.Gaps = []gap{{Epoch: 2, Seq: 3}}
 		}
@@ -257,13 +257,13 @@ func TestOlderProgramsAreNotJudged(t *testing.T) {
 	})
 }
 
-// A verdict counts only from the leader, and only for the digest that the replica still holds.
+// A conclusion counts only from the leader, and only for the digest that the replica still holds.
 func TestStaleVerdictsAreRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newColony(t, 1)
 		c.step(t)
 		send := func(from honeyant.NodeID, mark uint64) error {
-			raw, _ := json.Marshal(request{Verdict: &verdict{Mark: mark, Right: "other", Refill: 3}})
+			raw, _ := json.Marshal(request{Verdict: &conclusion{Mark: mark, Right: "other", Refill: 3}})
 			_, err := c.replicas[2].Serve(t.Context(), from, Method, raw)
 			return err
 		}
@@ -299,12 +299,12 @@ func TestStandingOutlastsACrash(t *testing.T) {
 		fs := vfs.NewCrashableMem()
 		r := c.replicas[2]
 		r.file.fs = fs
-		afterCrash := func() standing {
+		afterCrash := func() replicaState {
 			return NewReplica(3, r.host, fs.CrashClone(vfs.CrashCloneCfg{}), "", r.log).standing
 		}
 		r.Missed(meta.Position{Epoch: 2, Seq: 3})
 		err := r.Replacing()
-		if s := afterCrash(); err != nil || !s.equal(standing{Copied: true, Gaps: []gap{{2, 3}}}) {
+		if s := afterCrash(); err != nil || !s.equal(replicaState{Copied: true, Gaps: []gap{{2, 3}}}) {
 			t.Errorf("a copy with a gap: %+v, %v", s, err)
 		}
 		c.states[2].last = 1
@@ -314,7 +314,7 @@ func TestStandingOutlastsACrash(t *testing.T) {
 		}
 		c.states[2].last = 0
 		_, err = c.referee.Now(t.Context())
-		if s := afterCrash(); err != nil || !s.equal(standing{}) {
+		if s := afterCrash(); err != nil || !s.equal(replicaState{}) {
 			t.Errorf("after an agreement: %+v, %v", s, err)
 		}
 	})
@@ -322,10 +322,10 @@ func TestStandingOutlastsACrash(t *testing.T) {
 
 // The loss of an epoch's last batch shows only in the position, which the next epoch hides.
 func TestDisputeRemembersWhoWasBehind(t *testing.T) {
-	v := &verdict{Furthest: meta.Position{Epoch: 5, Seq: 9}}
-	behind := standing{}.after(v, &pass{at: meta.Position{Epoch: 5, Seq: 8}})
-	ahead := standing{}.after(v, &pass{at: v.Furthest})
-	if !behind.missedMore(ahead) || !ahead.equal(standing{Disputed: true}) {
+	v := &conclusion{Furthest: meta.Position{Epoch: 5, Seq: 9}}
+	behind := replicaState{}.after(v, &pass{at: meta.Position{Epoch: 5, Seq: 8}})
+	ahead := replicaState{}.after(v, &pass{at: v.Furthest})
+	if !behind.missedMore(ahead) || !ahead.equal(replicaState{Disputed: true}) {
 		t.Errorf("behind: %+v, ahead: %+v", behind, ahead)
 	}
 }

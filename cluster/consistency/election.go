@@ -129,7 +129,7 @@ func (a answer) betterThan(leader answer) bool {
 	case a.Copied, a.At.Index < leader.At.Index, a.At.Lacks(leader.At):
 		return false
 	}
-	return leader.missedMore(a.standing) && !a.missedMore(leader.standing)
+	return leader.missedMore(a.replicaState) && !a.missedMore(leader.replicaState)
 }
 
 // reply is the outcome of asking one member.

@@ -107,7 +107,7 @@ func (b *ballot) witnesses(digest string) (count int) {
 // Replicas that got their entries from one damaged log are equal, and still wrong.
 func (b *ballot) suspect(a answer) bool {
 	for _, other := range b.answers {
-		if other.Digest != a.Digest && !b.discredited(other) && a.missedMore(other.standing) {
+		if other.Digest != a.Digest && !b.discredited(other) && a.missedMore(other.replicaState) {
 			return true
 		}
 	}

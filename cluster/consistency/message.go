@@ -22,11 +22,11 @@ const callDeadline = 5 * time.Second
 
 // request has one of Want, Mark and Verdict.
 type request struct {
-	Want    bool     `json:"want,omitempty"`  // to the leader: compare soon
-	Mark    uint64   `json:"mark,omitempty"`  // asks for the digest at the mark with this index
-	Peek    bool     `json:"peek,omitempty"`  // the position at that mark is enough
-	Hurry   bool     `json:"hurry,omitempty"` // a person waits for that digest
-	Verdict *verdict `json:"verdict,omitempty"`
+	Want    bool        `json:"want,omitempty"`  // to the leader: compare soon
+	Mark    uint64      `json:"mark,omitempty"`  // asks for the digest at the mark with this index
+	Peek    bool        `json:"peek,omitempty"`  // the position at that mark is enough
+	Hurry   bool        `json:"hurry,omitempty"` // a person waits for that digest
+	Verdict *conclusion `json:"verdict,omitempty"`
 }
 
 // answer describes a replica at the mark that was asked for. Before it has reached the mark, it
@@ -35,11 +35,11 @@ type answer struct {
 	At      meta.Position `json:"at"`
 	Digest  string        `json:"digest,omitempty"` // empty until all records are read
 	Records uint64        `json:"records,omitempty"`
-	standing
+	replicaState
 }
 
-// verdict is what the leader has concluded from the digests at a mark.
-type verdict struct {
+// conclusion is what the leader has concluded from the digests at a mark.
+type conclusion struct {
 	Mark   uint64          `json:"mark"`
 	Right  string          `json:"right"`            // the digest; "" in a dispute
 	Proven bool            `json:"proven,omitempty"` // it does not rest on one replica and its copies

@@ -54,9 +54,9 @@ type Replica struct {
 	pass      *pass         // of the last mark; may be nil
 	marked    chan struct{} // closed and replaced at each mark
 	restUntil time.Time
-	standing  standing
-	stored    standing // in the file
-	skipping  bool     // since the last mark or epoch
+	standing  replicaState
+	stored    replicaState // in the file
+	skipping  bool         // since the last mark or epoch
 }
 
 // NewReplica returns the Replica of the state in dir. It wants a comparison, because its machine
@@ -66,7 +66,7 @@ func NewReplica(self honeyant.NodeID, host Host, fs vfs.FS, dir string, log *slo
 	known, err := r.file.load()
 	if err != nil {
 		log.Warn("cannot read what is known about this machine's metadata, so it has no say in the next comparison", "error", err)
-		known = standing{Copied: true}
+		known = replicaState{Copied: true}
 	}
 	r.standing, r.stored = known, known
 	wait.Wake(r.wanted)
@@ -75,7 +75,7 @@ func NewReplica(self honeyant.NodeID, host Host, fs vfs.FS, dir string, log *slo
 
 // setLocked changes the standing. After an error the change holds until the next start, and the
 // next call tries again to store it.
-func (r *Replica) setLocked(s standing) error {
+func (r *Replica) setLocked(s replicaState) error {
 	r.standing = s
 	if s.equal(r.stored) {
 		return nil
@@ -93,7 +93,7 @@ func (r *Replica) setLocked(s standing) error {
 func (r *Replica) standAlone() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_ = r.setLocked(standing{}) // it is logged
+	_ = r.setLocked(replicaState{}) // it is logged
 }
 
 // Marked takes over the snapshot at a mark. It does not block.
@@ -159,7 +159,7 @@ func (r *Replica) Replacing() error {
 	r.dropLocked()
 	r.skipping = false
 	wait.Wake(r.wanted)
-	return r.setLocked(standing{Copied: true, Gaps: r.standing.Gaps})
+	return r.setLocked(replicaState{Copied: true, Gaps: r.standing.Gaps})
 }
 
 // Drop releases the last mark's snapshot soon, so that the database can close.
@@ -228,7 +228,7 @@ func (r *Replica) present() (answer, *pass) {
 	at := r.host.Position()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return answer{At: at, standing: r.standing}, r.pass
+	return answer{At: at, replicaState: r.standing}, r.pass
 }
 
 // digest describes the replica at a mark, as far as it gets within answerWithin.
@@ -271,7 +271,7 @@ func (r *Replica) awaitMark(ctx context.Context, index uint64) {
 }
 
 // follow acts on a verdict.
-func (r *Replica) follow(from honeyant.NodeID, v *verdict) error {
+func (r *Replica) follow(from honeyant.NodeID, v *conclusion) error {
 	odd, current := r.note(from, v)
 	switch {
 	case !current:
@@ -285,7 +285,7 @@ func (r *Replica) follow(from honeyant.NodeID, v *verdict) error {
 }
 
 // note remembers a verdict if it is current.
-func (r *Replica) note(from honeyant.NodeID, v *verdict) (odd, current bool) {
+func (r *Replica) note(from honeyant.NodeID, v *conclusion) (odd, current bool) {
 	leader := r.host.Leader()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -298,7 +298,7 @@ func (r *Replica) note(from honeyant.NodeID, v *verdict) (odd, current bool) {
 }
 
 // after returns the standing that follows from a verdict on a pass.
-func (s standing) after(v *verdict, p *pass) standing {
+func (s replicaState) after(v *conclusion, p *pass) replicaState {
 	if p.at.Lacks(v.Furthest) {
 		s = s.withGap(p.at) // no later batch shows the loss of an epoch's last one
 	}

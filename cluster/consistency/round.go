@@ -91,7 +91,7 @@ func (f *Referee) await(ctx context.Context, id honeyant.NodeID, mark uint64) (a
 // announce sends the verdict to all that have answered, and last to the replica that is to stop.
 // It returns the error of that last call.
 func (f *Referee) announce(ctx context.Context, r *round) error {
-	v := verdict{Mark: r.mark, Right: r.right, Proven: r.proven, Refill: r.refill, Furthest: r.furthest()}
+	v := conclusion{Mark: r.mark, Right: r.right, Proven: r.proven, Refill: r.refill, Furthest: r.furthest()}
 	v.Unanimous = len(r.sound) == len(r.members)
 	req := request{Verdict: &v}
 	send := func(id honeyant.NodeID) (answer, error) { return call(ctx, f.replica.host, id, req) }

@@ -22,8 +22,8 @@ const (
 	mostGaps     = 64 // they pile up only while a member is away
 )
 
-// standing is what is known about a replica apart from its digest.
-type standing struct {
+// replicaState is what is known about a replica apart from its digest.
+type replicaState struct {
 	Copied   bool `json:"copied,omitempty"`   // from another replica, and not confirmed since
 	Odd      bool `json:"odd,omitempty"`      // by the last verdict
 	Disputed bool `json:"disputed,omitempty"` // the last verdict named no right digest
@@ -40,7 +40,7 @@ type gap struct {
 }
 
 // withGap adds a gap after a position.
-func (s standing) withGap(at meta.Position) standing {
+func (s replicaState) withGap(at meta.Position) replicaState {
 	g := gap{at.Epoch, at.Seq}
 	if len(s.Gaps) < mostGaps && !slices.Contains(s.Gaps, g) {
 		s.Gaps = append(slices.Clone(s.Gaps), g)
@@ -49,11 +49,11 @@ func (s standing) withGap(at meta.Position) standing {
 }
 
 // missedMore reports whether this replica has a gap that the other one does not have.
-func (s standing) missedMore(other standing) bool {
+func (s replicaState) missedMore(other replicaState) bool {
 	return slices.ContainsFunc(s.Gaps, func(g gap) bool { return !slices.Contains(other.Gaps, g) })
 }
 
-func (s standing) equal(other standing) bool {
+func (s replicaState) equal(other replicaState) bool {
 	sameFlags := s.Copied == other.Copied && s.Odd == other.Odd && s.Disputed == other.Disputed
 	return sameFlags && slices.Equal(s.Gaps, other.Gaps)
 }
@@ -64,7 +64,7 @@ type standingFile struct {
 	dir string
 }
 
-func (f standingFile) load() (s standing, err error) {
+func (f standingFile) load() (s replicaState, err error) {
 	file, err := f.fs.Open(f.fs.PathJoin(f.dir, standingName))
 	if errors.Is(err, os.ErrNotExist) {
 		return s, nil
@@ -82,7 +82,7 @@ func (f standingFile) load() (s standing, err error) {
 }
 
 // save replaces the file atomically and durably.
-func (f standingFile) save(s standing) error {
+func (f standingFile) save(s replicaState) error {
 	raw, err := json.Marshal(s)
 	if err != nil {
 		return err

@@ -172,7 +172,7 @@ func listWorkers(ctx context.Context, colony registry.Client, live spec.Release)
 	return spec.ListWorkers(ctx, colony, live, now)
 }
 
-func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, v *deploy.Survey) listedApp {
+func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, v *deploy.ServiceOverview) listedApp {
 	dir := spec.AppDir(a.Name)
 	l := listedApp{Name: a.Name, Directory: v.Mount + dir, State: deploy.Stopped, Sites: []string{}, Machines: []string{}, Releases: []listedRelease{}}
 	if a.Database != nil {

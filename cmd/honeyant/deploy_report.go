@@ -122,7 +122,7 @@ func (r *releaseReport) survey(ctx context.Context, a *deploy.Application) error
 		r.Service = &deploy.ListedService{}
 		(&serviceAddition{call: a.Call, at: at}).awaitStandbys(ctx, r.Service, service.Version)
 	}
-	var judged deploy.Survey
+	var judged deploy.ServiceOverview
 	judged.AskVerdicts(ctx, a.Call)
 	r.Verdict = judged.Status.Applications.Verdicts[r.App]
 	return err

@@ -217,7 +217,7 @@ func (a *serviceAddition) request() controller.Request {
 }
 
 // fit completes the definition, and checks it against the colony.
-func (a *serviceAddition) fit(ctx context.Context, colony *deploy.Survey) (err error) {
+func (a *serviceAddition) fit(ctx context.Context, colony *deploy.ServiceOverview) (err error) {
 	s := &a.def
 	s.Path = a.at.path
 	if strings.Contains(strings.Join(s.Command, " ")+s.Up+s.Down, a.at.mount) {

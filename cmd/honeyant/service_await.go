@@ -69,7 +69,7 @@ func (a *serviceAddition) try(ctx context.Context, o *options) error {
 }
 
 // look updates s. It returns nil if the colony does not answer, as during a change of leader.
-func (a *serviceAddition) look(ctx context.Context, s *deploy.ListedService) *deploy.Survey {
+func (a *serviceAddition) look(ctx context.Context, s *deploy.ListedService) *deploy.ServiceOverview {
 	v, err := deploy.SurveyServices(ctx, a.call, a.at.mount)
 	if err != nil {
 		return nil
@@ -79,7 +79,7 @@ func (a *serviceAddition) look(ctx context.Context, s *deploy.ListedService) *de
 }
 
 func (a *serviceAddition) addVerdict(ctx context.Context, s *deploy.ListedService) {
-	v := deploy.Survey{Mount: a.at.mount}
+	v := deploy.ServiceOverview{Mount: a.at.mount}
 	v.AskVerdicts(ctx, a.call)
 	s.Verdict = v.VerdictOf(&s.ServiceStatus)
 }

@@ -82,7 +82,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 	var work supervisor.Work
 	wall := supervisor.PortWall{Colony: registry.Client{Call: daemon.Call}, Dir: at.local(), NodeDir: nodeDir, Runs: data.Runs, Say: say}
 	defer wall.Close()
-	shares := &database.Keeper{Colony: registry.Client{Call: daemon.Call}, Mount: at.mount, Program: proc.Self.Program(), Say: say}
+	shares := &database.Allocator{Colony: registry.Client{Call: daemon.Call}, Mount: at.mount, Program: proc.Self.Program(), Say: say}
 	var latest atomic.Pointer[spec.ServiceReport] // a report precedes the runner
 	s := supervisor.Standby{Registry: registry.Client{Call: daemon.Call}, Path: at.path, Machine: host, Describe: host.Describe, Say: say, Wake: wake,
 		Report: func(ctx context.Context, r spec.ServiceReport) error {

@@ -39,13 +39,13 @@ func (c *Config) terms() (t holdings.Terms) {
 	return t
 }
 
-func (t *Table) mark(m *honeyant.Map, l Ledger, id honeyant.StoreID) holdings.Mark {
+func (t *Table) mark(m *honeyant.Map, l Accounts, id honeyant.StoreID) holdings.Mark {
 	store, _ := m.Store(id)
 	return holdings.Mark{At: t.now(id).Truncate(time.Second), Uploaded: l[id].Uploaded, Stored: store.Used}
 }
 
 // AddBill adds to a bucket's status what it holds, its usage, and the prices of both.
-func (t *Table) AddBill(ctx context.Context, d meta.Doer, m *honeyant.Map, l Ledger, c *Config, b *api.BucketStatus) error {
+func (t *Table) AddBill(ctx context.Context, d meta.Doer, m *honeyant.Map, l Accounts, c *Config, b *api.BucketStatus) error {
 	r, err := holdings.Load(ctx, d, c.Store)
 	if err != nil {
 		return err

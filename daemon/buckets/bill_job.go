@@ -24,11 +24,11 @@ const listingRetry = time.Hour
 type accountant struct {
 	t     *Table
 	state kv.Reader
-	books map[honeyant.StoreID]*book
+	books map[honeyant.StoreID]*pendingBill
 }
 
-// book is what this leader has under way for one bucket.
-type book struct {
+// pendingBill is what this leader has under way for one bucket.
+type pendingBill struct {
 	tried    time.Time // when the last listing began
 	searched time.Time // when the last search did
 	search   *churnSearch
@@ -36,7 +36,7 @@ type book struct {
 
 // BillJob returns the job that counts what the buckets hold. state is the leader's applied one.
 func (t *Table) BillJob(state kv.Reader) worker.Job {
-	a := &accountant{t, state, map[honeyant.StoreID]*book{}}
+	a := &accountant{t, state, map[honeyant.StoreID]*pendingBill{}}
 	return worker.Job{Name: "bill", Every: time.Minute, Delay: 10 * time.Second, Pace: 1, Backoff: time.Minute, MaxBackoff: 10 * time.Minute, Run: a.step}
 }
 
@@ -47,7 +47,7 @@ func (a *accountant) step(ctx context.Context, p *worker.Pace) (more bool, last 
 	}
 	for _, id := range m.Buckets() {
 		if a.books[id] == nil {
-			a.books[id] = &book{}
+			a.books[id] = &pendingBill{}
 		}
 		if a.t.Failure(id) == nil { // or status tells of it
 			last = errors.Join(last, a.visit(ctx, p, m, id))

@@ -268,7 +268,7 @@ func TestBillOutlivesOldDataAndAWrongClock(t *testing.T) {
 		r.level = feature.Holdings
 		future := holdings.Mark{At: time.Now().Add(3650 * day)}
 		r.must(holdings.Update(r.Context(), r, r.id, func(h *holdings.Record) { h.Listing.Mark, h.Hours = future, []holdings.Mark{future} }))
-		r.must(setting.UpdateJSON(r.Context(), r, "buckets.usage", func(l *buckets.Ledger) { (*l)[r.id] = buckets.Account{Month: "2099-01"} }))
+		r.must(setting.UpdateJSON(r.Context(), r, "buckets.usage", func(l *buckets.Accounts) { (*l)[r.id] = buckets.Account{Month: "2099-01"} }))
 		for range 3 {
 			r.upload()
 			r.hour()

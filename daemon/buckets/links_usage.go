@@ -56,19 +56,19 @@ type account struct {
 	billing
 }
 
-type ledger struct {
+type linkUsageTable struct {
 	Month    string             `json:"month"`
 	Accounts map[string]account `json:"accounts"`
 }
 
 // turn begins a new ledger if the month has ended.
-func (l *ledger) turn() {
+func (l *linkUsageTable) turn() {
 	if month := time.Now().UTC().Format(linkMonthFormat); month > l.Month {
-		*l = ledger{month, map[string]account{}}
+		*l = linkUsageTable{month, map[string]account{}}
 	}
 }
 
-func (l ledger) add(name string, a account) {
+func (l linkUsageTable) add(name string, a account) {
 	if _, ok := l.Accounts[name]; !ok && len(l.Accounts) >= maxAccounts {
 		if name = "others"; a.Prices != nil {
 			name += " at " + a.Prices.Name()
@@ -83,7 +83,7 @@ func (l ledger) add(name string, a account) {
 
 // LinkUsage returns this month's usage and cost of each linked bucket.
 func LinkUsage(ctx context.Context, d meta.Doer) (list []api.LinkUsage, err error) {
-	l, err := setting.LoadJSON[ledger](ctx, d, linkUsageSetting)
+	l, err := setting.LoadJSON[linkUsageTable](ctx, d, linkUsageSetting)
 	l.turn()
 	for _, name := range slices.Sorted(maps.Keys(l.Accounts)) {
 		a := l.Accounts[name]
@@ -157,7 +157,7 @@ func (t *LinkTable) Report(ctx context.Context) {
 func (t *LinkTable) book(ctx context.Context, accounts map[string]account) error {
 	ctx, cancel := context.WithTimeout(ctx, linkReportTimeout)
 	defer cancel()
-	return setting.UpdateJSON(ctx, t.Meta, linkUsageSetting, func(l *ledger) {
+	return setting.UpdateJSON(ctx, t.Meta, linkUsageSetting, func(l *linkUsageTable) {
 		l.turn()
 		for name, a := range accounts {
 			l.add(name, a)

@@ -29,19 +29,19 @@ type Auditor interface {
 	Unconfirmed(ctx context.Context, m *honeyant.Map) (bool, error)
 }
 
-// lockKeeper is the leader's job. Its progress is in the buckets' settings.
-type lockKeeper struct {
+// lockRenewer is the leader's job. Its progress is in the buckets' settings.
+type lockRenewer struct {
 	t       *Table
 	auditor Auditor
 }
 
 // LockJob returns the job that renews locks, and removes hidden versions once their locks end.
 func (t *Table) LockJob(a Auditor) worker.Job {
-	k := &lockKeeper{t, a}
+	k := &lockRenewer{t, a}
 	return worker.Job{Name: "lock", Every: time.Minute, Delay: 10 * time.Second, Pace: 1, Backoff: time.Minute, MaxBackoff: 10 * time.Minute, Run: k.step}
 }
 
-func (k *lockKeeper) step(ctx context.Context, _ *worker.Pace) (more bool, last error) {
+func (k *lockRenewer) step(ctx context.Context, _ *worker.Pace) (more bool, last error) {
 	m := k.t.o.Map()
 	if m == nil || m.FeatureLevel < feature.ObjectLock {
 		return false, nil
@@ -58,7 +58,7 @@ func (k *lockKeeper) step(ctx context.Context, _ *worker.Pace) (more bool, last 
 }
 
 // visit does a slice of the work for one bucket, and records the outcome.
-func (k *lockKeeper) visit(ctx context.Context, e *entry) (more bool, err error) {
+func (k *lockRenewer) visit(ctx context.Context, e *entry) (more bool, err error) {
 	conn, err := k.t.connect(ctx, e)
 	if err != nil || conn.config.readOnly() != nil {
 		return false, err
@@ -88,7 +88,7 @@ func (k *lockKeeper) visit(ctx context.Context, e *entry) (more bool, err error)
 }
 
 // work does a slice of a pass, if one is due by the server's clock.
-func (k *lockKeeper) work(ctx context.Context, conn *connection, c *Config) (more bool, err error) {
+func (k *lockRenewer) work(ctx context.Context, conn *connection, c *Config) (more bool, err error) {
 	if !c.Lock.inUse() && len(c.Gaps) == 0 {
 		return false, nil
 	}
@@ -108,7 +108,7 @@ func (k *lockKeeper) work(ctx context.Context, conn *connection, c *Config) (mor
 func (l *Lock) inUse() bool { return *l != Lock{Unasked: l.Unasked} }
 
 // review asks the bucket for its default retention, if that is due.
-func (k *lockKeeper) review(ctx context.Context, e *entry, conn *connection, c *Config) error {
+func (k *lockRenewer) review(ctx context.Context, e *entry, conn *connection, c *Config) error {
 	l := &c.Lock
 	keep, err := retention.Days(ctx, k.t.o.Meta)
 	if err != nil {
@@ -157,7 +157,7 @@ func (l *Lock) beginPass(now time.Time, level uint32) {
 }
 
 // advance begins, continues or ends a pass.
-func (k *lockKeeper) advance(ctx context.Context, conn *connection, c *Config) error {
+func (k *lockRenewer) advance(ctx context.Context, conn *connection, c *Config) error {
 	// A renewal destroys nothing. So another owner stops it, but an unreadable marker does not.
 	unproven := k.t.Owned(ctx, c.Store)
 	if errors.Is(unproven, errRestored) || errors.Is(unproven, errOvertaken) {

@@ -27,8 +27,8 @@ const (
 	maxProbePause = 2 * time.Minute
 )
 
-// Ledger is what the nodes have reported about each bucket.
-type Ledger map[honeyant.StoreID]Account
+// Accounts is what the nodes have reported about each bucket.
+type Accounts map[honeyant.StoreID]Account
 
 // Account is the ledger's entry for one bucket.
 type Account struct {
@@ -40,16 +40,16 @@ type Account struct {
 }
 
 // LoadLedger reads the ledger.
-func LoadLedger(ctx context.Context, d meta.Doer) (Ledger, error) {
-	return setting.LoadJSON[Ledger](ctx, d, ledgerSetting)
+func LoadLedger(ctx context.Context, d meta.Doer) (Accounts, error) {
+	return setting.LoadJSON[Accounts](ctx, d, ledgerSetting)
 }
 
 // Current returns a bucket's account for this month, with the problems of nodes that are up.
-func (l Ledger) Current(m *honeyant.Map, id honeyant.StoreID) Account {
+func (l Accounts) Current(m *honeyant.Map, id honeyant.StoreID) Account {
 	return l.at(m, id, time.Now())
 }
 
-func (l Ledger) at(m *honeyant.Map, id honeyant.StoreID, now time.Time) Account {
+func (l Accounts) at(m *honeyant.Map, id honeyant.StoreID, now time.Time) Account {
 	a := l[id]
 	if month := now.UTC().Format(monthFormat); month > a.Month {
 		a.Month, a.Usage = month, bucket.Usage{}
@@ -135,7 +135,7 @@ func (t *Table) report(ctx context.Context, e *entry) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	err := setting.UpdateJSON(ctx, t.o.Meta, ledgerSetting, func(l *Ledger) {
+	err := setting.UpdateJSON(ctx, t.o.Meta, ledgerSetting, func(l *Accounts) {
 		a := l.at(t.o.Map(), e.id, t.now(e.id))
 		if now := t.Clock(e.id); !now.IsZero() { // a wrong clock's month would never end
 			a.Month = min(a.Month, now.Add(clockSlack).Format(monthFormat))
@@ -151,7 +151,7 @@ func (t *Table) report(ctx context.Context, e *entry) error {
 			a.Problems[t.o.Self] = problem
 		}
 		if *l == nil {
-			*l = Ledger{}
+			*l = Accounts{}
 		}
 		(*l)[e.id] = a
 	})

@@ -1,6 +1,6 @@
 // The leader makes the changes of sites and services: see hosting/controller.
 //
-// Invariant: its Keeper calls only this node, so it ends with the leadership. It takes no change
+// Invariant: its manager calls only this node, so it ends with the leadership. It takes no change
 // while an older program, which would not go on with it, may become the leader.
 
 package handlers

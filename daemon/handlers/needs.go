@@ -31,7 +31,7 @@ type State interface {
 type Leading interface {
 	Jobs() (*maintenance.Service, bool)
 	Backups() (*backup.Maker, bool)
-	Snapshots() (*snapshot.Keeper, bool)
+	Snapshots() (*snapshot.Manager, bool)
 	Watcher() (*alerts.Watcher, bool)
 	// MapChanged wakes the jobs after a change of the map.
 	MapChanged()

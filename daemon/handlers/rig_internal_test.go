@@ -123,11 +123,11 @@ func threeVoters(found verdicts) *voters {
 // newLeader is a leader whose jobs have not started yet.
 type newLeader struct{}
 
-func (newLeader) Jobs() (*maintenance.Service, bool)  { return nil, false }
-func (newLeader) Backups() (*backup.Maker, bool)      { return nil, false }
-func (newLeader) Snapshots() (*snapshot.Keeper, bool) { return nil, false }
-func (newLeader) Watcher() (*alerts.Watcher, bool)    { return nil, false }
-func (newLeader) MapChanged()                         {}
+func (newLeader) Jobs() (*maintenance.Service, bool)   { return nil, false }
+func (newLeader) Backups() (*backup.Maker, bool)       { return nil, false }
+func (newLeader) Snapshots() (*snapshot.Manager, bool) { return nil, false }
+func (newLeader) Watcher() (*alerts.Watcher, bool)     { return nil, false }
+func (newLeader) MapChanged()                          {}
 
 // fakeMounts has the volume at /mnt.
 type fakeMounts struct {

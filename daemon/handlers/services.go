@@ -43,17 +43,17 @@ type leaderServices struct {
 	epoch  func() (uint64, bool) // of the leadership
 	roster *roster
 
-	due    chan struct{} // has room for one; wakes the serviceKeeper
+	due    chan struct{} // has room for one; wakes the serviceManager
 	ended  atomic.Bool   // a command has, since its last round
 	sought atomic.Bool   // a forwarder has asked for an owner since then
 
 	mu    sync.Mutex
-	board *failover.Board
+	board *failover.Scheduler
 	made  time.Time
 }
 
 // current returns a new board in each leadership: another leader may have heard runners meanwhile.
-func (ls *leaderServices) current() (*failover.Board, error) {
+func (ls *leaderServices) current() (*failover.Scheduler, error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	epoch, open := ls.epoch()
@@ -61,7 +61,7 @@ func (ls *leaderServices) current() (*failover.Board, error) {
 		return nil, errNewLeader("")
 	}
 	if ls.board == nil || ls.board.Epoch != epoch {
-		ls.board, ls.made = &failover.Board{Epoch: epoch}, time.Now()
+		ls.board, ls.made = &failover.Scheduler{Epoch: epoch}, time.Now()
 	}
 	return ls.board, nil
 }
@@ -118,7 +118,7 @@ func (ls *leaderServices) attend(ctx context.Context, r failover.Report) (failov
 }
 
 // filled is current for people, who must not hear from a new leader that nothing runs.
-func (ls *leaderServices) filled(ctx context.Context) (*failover.Board, error) {
+func (ls *leaderServices) filled(ctx context.Context) (*failover.Scheduler, error) {
 	board, err := ls.current()
 	ls.mu.Lock()
 	rest := boardFillTime - time.Since(ls.made)
@@ -138,7 +138,7 @@ func (ls *leaderServices) list(ctx context.Context, _ api.None) ([]api.ServiceSt
 }
 
 // describe has paths from the volume's root.
-func (ls *leaderServices) describe(board *failover.Board) []api.ServiceStatus {
+func (ls *leaderServices) describe(board *failover.Scheduler) []api.ServiceStatus {
 	ls.prune(context.Background(), board) // it waits for no other machine
 	all := []api.ServiceStatus{}
 	for _, s := range board.List() {
@@ -260,7 +260,7 @@ func (sc *serviceCommands) relayReport(ctx context.Context, r failover.Report) (
 		r.Listener = failover.Listener{}
 	}
 	if wire.LevelOf(sc.known()) < feature.Placement {
-		r.Standing = failover.Standing{}
+		r.Standing = failover.MachineState{}
 	}
 	err = failover.ServiceAttendMethod.Call(ctx, sc.ask, r, &o)
 	switch {

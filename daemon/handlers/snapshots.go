@@ -93,7 +93,7 @@ func (ls *leaderSnapshots) changeSchedule(ctx context.Context, req snapshot.Sche
 }
 
 // keeper has the snapshots, and the workers that make them, if this node leads.
-func (ls *leaderSnapshots) keeper() (*snapshot.Keeper, *worker.Group, error) {
+func (ls *leaderSnapshots) keeper() (*snapshot.Manager, *worker.Group, error) {
 	s, err := jobsOf(ls.leading)
 	if err != nil {
 		return nil, nil, err
@@ -157,7 +157,7 @@ func (sc *snapshotCommands) scheduleSnapshots(ctx context.Context, req snapshot.
 }
 
 // nightsOf tells the alerts how the nightly snapshots fare.
-func nightsOf(k *snapshot.Keeper) alerts.Nights {
+func nightsOf(k *snapshot.Manager) alerts.Nights {
 	n := alerts.Nights{GaveWay: snapshot.GaveWay(k)}
 	for _, s := range k.There() {
 		if s.Schedule == snapshot.Nightly {

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// Safe is the leader's side of a Keeper from level 5 on. It encrypts with the recovery key, which
+// Safe is the leader's side of a Store from level 5 on. It encrypts with the recovery key, which
 // only machines that keep the metadata have: a users file has S3 secrets in clear.
 type Safe struct {
 	Leader meta.Doer            // this node's own

@@ -43,7 +43,7 @@ func TestAMachinesFilesAreKept(t *testing.T) {
 	}
 	save := func(puts int) { // as after a restart
 		t.Helper()
-		if err := NewKeeper(o).Save(t.Context()); err != nil || leader.puts != puts {
+		if err := NewStore(o).Save(t.Context()); err != nil || leader.puts != puts {
 			t.Fatalf("%d changes, want %d: %v", leader.puts, puts, err)
 		}
 	}
@@ -59,7 +59,7 @@ func TestAMachinesFilesAreKept(t *testing.T) {
 	m.FeatureLevel = 4
 	save(1)
 	save(1)
-	k := NewKeeper(o)
+	k := NewStore(o)
 	s, err := k.Get(t.Context(), Machine{ID: "n1"})
 	if err != nil || len(s.Files) != 4 || string(s.Files[Gateway+"guests"]) != "anna:hash" || s.Files[Services+"db.service"] == nil || !slices.Equal(s.Omitted, []string{Users}) {
 		t.Errorf("%q, %v", s, err)

@@ -35,7 +35,7 @@ type claims struct {
 	sites map[string][]spec.Claim // by their directory as configured
 
 	mu       sync.Mutex
-	known    *survey
+	known    *claimScan
 	next     chan struct{} // is closed when the running survey ends; nil without one
 	patience time.Time     // until when requests wait for that
 }
@@ -51,7 +51,7 @@ func SetClaims(mount string, all []spec.Claim) {
 		c.all = append(c.all, one)
 		c.sites[alias] = append(c.sites[alias], one)
 	}
-	last := &survey{}
+	last := &claimScan{}
 	if old := claimed.Load(); old != nil {
 		old.mu.Lock()
 		last = old.known
@@ -70,8 +70,8 @@ type plot struct {
 	owner uint32 // of real
 }
 
-// survey is where the claims lay at one time.
-type survey struct {
+// claimScan is where the claims lay at one time.
+type claimScan struct {
 	mount    string
 	made     time.Time // zero if it is only carried over
 	looked   bool      // this or an earlier one has asked the file system
@@ -80,8 +80,8 @@ type survey struct {
 	admitted sync.Map          // the real path that a turned site has passed with, by its claim
 }
 
-func (c *claims) newSurvey(find func(spec.Claim) plot) *survey {
-	s := &survey{mount: c.mount, plots: map[spec.Claim]plot{}, at: map[string][]plot{}}
+func (c *claims) newSurvey(find func(spec.Claim) plot) *claimScan {
+	s := &claimScan{mount: c.mount, plots: map[spec.Claim]plot{}, at: map[string][]plot{}}
 	for _, one := range c.all {
 		if _, done := s.plots[one]; done || one.Use == spec.ForPages {
 			continue
@@ -95,7 +95,7 @@ func (c *claims) newSurvey(find func(spec.Claim) plot) *survey {
 	return s
 }
 
-func (s *survey) plotOf(c spec.Claim) plot {
+func (s *claimScan) plotOf(c spec.Claim) plot {
 	if p, ok := s.plots[c]; ok {
 		return p
 	}
@@ -104,7 +104,7 @@ func (s *survey) plotOf(c spec.Claim) plot {
 
 // locate looks where a claim lies now. A symlink that is refused claims nothing, or a page could
 // hide the files of others with it.
-func (s *survey) locate(c spec.Claim) plot {
+func (s *claimScan) locate(c spec.Claim) plot {
 	if c.Use.IsService() { // its path has no symlink
 		return s.plotOf(c)
 	}
@@ -124,7 +124,7 @@ func (s *survey) locate(c spec.Claim) plot {
 }
 
 // current returns a fresh survey, or the last one if the file system is slow.
-func (c *claims) current() *survey {
+func (c *claims) current() *claimScan {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.next == nil && time.Since(c.known.made) > surveyLife {
@@ -145,7 +145,7 @@ func (c *claims) current() *survey {
 	return c.known
 }
 
-func (c *claims) renew(last *survey) {
+func (c *claims) renew(last *claimScan) {
 	s := c.newSurvey(last.locate)
 	s.made, s.looked = time.Now(), true
 	c.mu.Lock()
@@ -155,7 +155,7 @@ func (c *claims) renew(last *survey) {
 }
 
 // live returns the path that one in a snapshot stands for, and others as they are.
-func (s *survey) live(p string) string {
+func (s *claimScan) live(p string) string {
 	rest, _ := below(p, s.mount)
 	rest, frozen := below(rest, honeyant.SnapshotDir)
 	if !frozen {
@@ -167,7 +167,7 @@ func (s *survey) live(p string) string {
 
 // tenant is one of the colony's sites among the others, for one request.
 type tenant struct {
-	*survey
+	*claimScan
 	site spec.Claim
 	top  string // its real path, outside any snapshot
 }
@@ -190,7 +190,7 @@ func tenantOf(alias, top string, pages bool) (*tenant, error) {
 		return nil, nil
 	}
 	s := c.current()
-	t := &tenant{survey: s, site: site, top: s.live(top)}
+	t := &tenant{claimScan: s, site: site, top: s.live(top)}
 	return t, t.checkTop(top)
 }
 

@@ -25,8 +25,8 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
-// Past is the past of one of a visitor's folders. Its names are those of the view.
-type Past struct {
+// History is the past of one of a visitor's folders. Its names are those of the view.
+type History struct {
 	view *View
 
 	// These are zero outside a colony.
@@ -38,8 +38,8 @@ type Past struct {
 
 // OpenPast returns the past of the outermost folder in which the visitor may write a name. The name
 // must be clean. It need not exist.
-func OpenPast(v *View, name string) (*Past, error) {
-	p, at := &Past{view: v}, path.Join(v.dir, name)
+func OpenPast(v *View, name string) (*History, error) {
+	p, at := &History{view: v}, path.Join(v.dir, name)
 	switch has := v.whole(at); {
 	case has < pass:
 		return nil, &fs.PathError{Op: "open", Path: name, Err: unix.ENOENT}
@@ -98,17 +98,19 @@ func (s *secrets) openVolume(point string, of fs.FileInfo) *os.File {
 }
 
 // Close ends the use of the past.
-func (p *Past) Close() {
+func (p *History) Close() {
 	if p.volume != nil {
 		p.volume.Close()
 	}
 }
 
 // HasVolume reports whether the snapshots and the trash of a colony can be read.
-func (p *Past) HasVolume() bool { return p.volume != nil }
+func (p *History) HasVolume() bool { return p.volume != nil }
 
 // Admits reports whether the visitor may see the past of a name that lies in the folder.
-func (p *Past) Admits(name string) bool { return p.view.whole(path.Join(p.view.dir, name)) >= change }
+func (p *History) Admits(name string) bool {
+	return p.view.whole(path.Join(p.view.dir, name)) >= change
+}
 
 // WasOwn reports whether the visitor may see what a name held at a time. A drive or folder shows
 // nothing from before it was given. One that he has by his name was somebody else's before he had
@@ -127,7 +129,7 @@ func (v *View) WasOwn(name string, at time.Time) bool {
 }
 
 // Below returns a name's path from Folder.
-func (p *Past) Below(name string) string {
+func (p *History) Below(name string) string {
 	rest, _ := below(path.Join(p.view.dir, name), p.Folder)
 	return rest
 }
@@ -140,7 +142,7 @@ type Snapshot struct {
 
 // Snapshots returns the complete snapshots, the newest first. It leaves out those made of clones,
 // which do not tell which directory a folder was.
-func (p *Past) Snapshots() (all []Snapshot, _ error) {
+func (p *History) Snapshots() (all []Snapshot, _ error) {
 	if p.volume == nil {
 		return nil, nil
 	}
@@ -174,7 +176,7 @@ func (f Frozen) Original(info fs.FileInfo) uint64 { return statOf(info).Ino - f.
 
 // OpenSnapshot opens the folder in a snapshot. It fails with ENOENT unless the snapshot was taken
 // of name or above it, and the folder was the same directory then.
-func (p *Past) OpenSnapshot(s Snapshot, name string) (f Frozen, err error) {
+func (p *History) OpenSnapshot(s Snapshot, name string) (f Frozen, err error) {
 	missing := &fs.PathError{Op: "open", Path: name, Err: unix.ENOENT}
 	if p.volume == nil || !record.InView(s.Number) || strings.Contains(s.Name, "/") {
 		return f, missing
@@ -226,7 +228,7 @@ func readNote(top *os.File) (note snapshotNote, err error) {
 
 // OpenDeleted opens the file that had a number, at the place in the trash that the leader has named
 // for an entry of Folder. Another file gets that place once the entry is gone.
-func (p *Past) OpenDeleted(place string, ino uint64) (*os.File, error) {
+func (p *History) OpenDeleted(place string, ino uint64) (*os.File, error) {
 	f, err := OpenBeneath(p.volume, place, os.O_RDONLY|unix.O_NONBLOCK)
 	if err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ type route struct {
 }
 
 // trace follows a path in the mount as the kernel does.
-func (s *survey) trace(dir string) (route, error) {
+func (s *claimScan) trace(dir string) (route, error) {
 	rest, _ := below(dir, s.mount)
 	r := route{end: s.mount}
 	for todo := split(rest); len(todo) > 0; {
@@ -90,7 +90,7 @@ func readLink(at string) (l link, target string, err error) {
 }
 
 // strays reports whether a symlink leads out of the directory that its maker can change.
-func (s *survey) strays(l link, end string) bool {
+func (s *claimScan) strays(l link, end string) bool {
 	return l.shared && l.maker != 0 || !within(s.live(end), s.live(path.Dir(l.path)))
 }
 
@@ -99,7 +99,7 @@ func notOwn(from, to, why string) error {
 }
 
 // checkLinks judges the symlinks by who has made them. In a drive, their owner does not tell that.
-func (s *survey) checkLinks(r route) error {
+func (s *claimScan) checkLinks(r route) error {
 	for _, l := range r.links {
 		if !s.strays(l, r.end) {
 			continue

@@ -46,7 +46,7 @@ func (c *call) checkOnlyWriter() error {
 
 // publicAs returns a record's Public. It is bound to the key, so that a file which is moved or
 // copied on a mount is private.
-func (s standing) publicAs(key string, public bool) string {
+func (s requesterRole) publicAs(key string, public bool) string {
 	if !public {
 		return ""
 	}

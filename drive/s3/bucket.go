@@ -27,7 +27,7 @@ type bucketDir struct {
 }
 
 // openBucket leaves it to the caller to close the root.
-func (c *call) openBucket(name string) (standing, error) {
+func (c *call) openBucket(name string) (requesterRole, error) {
 	root, err := (*access.View)(nil), fs.ErrNotExist
 	if isBucket(name) {
 		root, err = fresh(func() (*access.View, error) { return c.top.Sub(name) })
@@ -36,11 +36,11 @@ func (c *call) openBucket(name string) (standing, error) {
 		err = refuse(gofakes3.ErrNoSuchBucket, "There is no bucket %q.", name)
 	}
 	if err != nil {
-		return standing{}, err
+		return requesterRole{}, err
 	}
-	s := standing{bucketDir: bucketDir{root.Staging(), &c.Server.commits, c.Work}, name: name, user: c.login.User}
+	s := requesterRole{bucketDir: bucketDir{root.Staging(), &c.Server.commits, c.Work}, name: name, user: c.login.User}
 	if err := aclSetting.load(s.root, &s.publisher); err != nil {
-		return standing{}, cmp.Or(err, root.Close())
+		return requesterRole{}, cmp.Or(err, root.Close())
 	}
 	return s, nil
 }
@@ -105,9 +105,9 @@ func (c *call) createBucket() error {
 		return err
 	}
 	made := false
-	if c.standing, err = c.openBucket(c.bucket); err != nil {
+	if c.requesterRole, err = c.openBucket(c.bucket); err != nil {
 		if made, err = c.makeBucket(public); err == nil {
-			c.standing, err = c.openBucket(c.bucket)
+			c.requesterRole, err = c.openBucket(c.bucket)
 		}
 		if err != nil {
 			return err

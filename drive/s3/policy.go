@@ -123,7 +123,7 @@ func wildcard(pattern, text string) bool {
 }
 
 // policy returns the bucket's. One that was written for another name allows nothing.
-func (s standing) policy() (policy, error) {
+func (s requesterRole) policy() (policy, error) {
 	var text string
 	err := policySetting.load(s.root, &text)
 	p, _ := parsePolicy(text, s.name)

@@ -16,8 +16,8 @@ var errAnonymous = denied("This is not public; sign the request.")
 
 func (q *request) anonymous() bool { return q.login.User == "" }
 
-// standing is how a request relates to a bucket. It decides what guests may read.
-type standing struct {
+// requesterRole is how a request relates to a bucket. It decides what guests may read.
+type requesterRole struct {
 	bucketDir
 	name      string // of the bucket
 	listed    string // the prefix that the request names
@@ -26,9 +26,11 @@ type standing struct {
 }
 
 // guest reports whether the request gets only what is public.
-func (s standing) guest() bool { return s.user == "" || s.publisher != "" && s.publisher != s.user }
+func (s requesterRole) guest() bool {
+	return s.user == "" || s.publisher != "" && s.publisher != s.user
+}
 
-func (s standing) notPublic() error {
+func (s requesterRole) notPublic() error {
 	if s.user == "" {
 		return errAnonymous
 	}
@@ -36,7 +38,7 @@ func (s standing) notPublic() error {
 }
 
 // saveACL makes the user the bucket's publisher, or leaves it without one.
-func (s standing) saveACL(public bool) error {
+func (s requesterRole) saveACL(public bool) error {
 	switch {
 	case public == (s.publisher != ""):
 		return nil
@@ -47,7 +49,7 @@ func (s standing) saveACL(public bool) error {
 }
 
 // admit judges a guest's request. openToRead judges the object.
-func (s standing) admit(op operation, query url.Values) error {
+func (s requesterRole) admit(op operation, query url.Values) error {
 	if op.public == "" {
 		return s.notPublic()
 	}
@@ -63,7 +65,7 @@ func (s standing) admit(op operation, query url.Values) error {
 }
 
 // anybodyMay asks the bucket's policy and ACL.
-func (s standing) anybodyMay(action, resource string) error {
+func (s requesterRole) anybodyMay(action, resource string) error {
 	p, err := s.policy()
 	allowed := p.allows(action, resource, s.listed) || action != getObject && s.publisher != ""
 	if err == nil && !allowed {
@@ -73,7 +75,7 @@ func (s standing) anybodyMay(action, resource string) error {
 }
 
 // openToRead opens an object, if the request may read it.
-func (s standing) openToRead(key string) (*object, error) {
+func (s requesterRole) openToRead(key string) (*object, error) {
 	o, err := openObject(s.root, key)
 	if !s.guest() {
 		return o, err
@@ -87,7 +89,7 @@ func (s standing) openToRead(key string) (*object, error) {
 
 // admitTo judges a guest's read of what openObject has returned. Only those who may list or read
 // learn that a key is missing.
-func (s standing) admitTo(key string, o *object, openErr error) error {
+func (s requesterRole) admitTo(key string, o *object, openErr error) error {
 	if openErr != nil && s.anybodyMay(listBucket, s.name) == nil {
 		return openErr
 	}
@@ -104,7 +106,7 @@ func (s standing) admitTo(key string, o *object, openErr error) error {
 
 // worldReadable reports whether any user of a mount could read f, from the bucket down. Whoever may
 // write a bucket's directory can set its policy, and must gain nothing by that.
-func (s standing) worldReadable(f *os.File, info fs.FileInfo) bool {
+func (s requesterRole) worldReadable(f *os.File, info fs.FileInfo) bool {
 	name, inside := strings.CutPrefix(f.Name()+"/", s.root.Name()+"/")
 	return inside && info.Mode()&0o004 != 0 && worldSearchable(s.root, path.Dir(path.Clean(name)))
 }

@@ -73,9 +73,9 @@ type call struct {
 	served.Work
 	request
 	answer
-	standing              // known once the bucket is open
-	top      *access.View // the served directory
-	partly   error        // for the log: why a part failed, though the call succeeded
+	requesterRole              // known once the bucket is open
+	top           *access.View // the served directory
+	partly        error        // for the log: why a part failed, though the call succeeded
 }
 
 // request is what a client asks for, and who that is. It knows no files.
@@ -160,7 +160,7 @@ func (c *call) serve() (err error) {
 	case name == "GET /", name == "PUT bucket":
 		return c.top.QuotaError(c.bucket, op.handle(c))
 	}
-	if c.standing, err = c.openBucket(c.bucket); err != nil {
+	if c.requesterRole, err = c.openBucket(c.bucket); err != nil {
 		if c.anonymous() && explain(err).status == http.StatusNotFound {
 			return errAnonymous
 		}

@@ -24,8 +24,8 @@ import (
 	"github.com/honeyant/honeyant/internal/webui"
 )
 
-// Door serves the links of one drive.
-type Door struct {
+// Handler serves the links of one drive.
+type Handler struct {
 	Colony *access.Colony // nil for a drive of one machine, which has no links
 	Dir    *webdav.Dir
 	Users  *users.File
@@ -40,7 +40,7 @@ type Client struct {
 
 // visit is one request for a link.
 type visit struct {
-	Door
+	Handler
 	served.Work
 	w      http.ResponseWriter
 	r      *http.Request
@@ -68,8 +68,8 @@ var (
 
 // Serve answers a request whose path begins with links.Prefix. An error is a *webdav.Failure, and
 // nothing was sent then.
-func (d Door) Serve(w http.ResponseWriter, r *http.Request, client Client) error {
-	v := &visit{Door: d, Work: d.Dir.Files().Work(r), w: w, r: r, client: client, query: r.URL.Query()}
+func (d Handler) Serve(w http.ResponseWriter, r *http.Request, client Client) error {
+	v := &visit{Handler: d, Work: d.Dir.Files().Work(r), w: w, r: r, client: client, query: r.URL.Query()}
 	v.token, v.rest = links.SplitPath(r.URL.Path)
 	h := w.Header()
 	h.Set("Referrer-Policy", "no-referrer")

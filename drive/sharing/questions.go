@@ -32,27 +32,27 @@ func newQuestionQueue(misses *users.GuessCounter) *questionQueue {
 	return &questionQueue{fast: make(chan struct{}, maxQuestions), slow: make(chan struct{}, 1), misses: misses}
 }
 
-// turn is the right to ask one question.
-type turn struct {
+// questionSlot is the right to ask one question.
+type questionSlot struct {
 	missed func() // tells that the token is unknown
 	leave  func()
 }
 
 // enter waits for a turn. Call its leave.
-func (q *questionQueue) enter(ctx context.Context, from netip.Addr) (turn, error) {
+func (q *questionQueue) enter(ctx context.Context, from netip.Addr) (questionSlot, error) {
 	guess := users.NewGuessCounter(from, "", rand.Text()) // a token that is repeated costs a question too
 	if err := takeTurn(ctx, q.fast); err != nil {
-		return turn{}, err
+		return questionSlot{}, err
 	}
 	if !q.exhausted(guess) { // only now, since guesses may come together
-		return turn{missed: func() { q.count(guess) }, leave: func() { <-q.fast }}, nil
+		return questionSlot{missed: func() { q.count(guess) }, leave: func() { <-q.fast }}, nil
 	}
 	<-q.fast
 	if err := takeTurn(ctx, q.slow); err != nil {
-		return turn{}, err
+		return questionSlot{}, err
 	}
 	// The visitor's leaving must not shorten the pause.
-	return turn{missed: func() { time.Sleep(missPause) }, leave: func() { <-q.slow }}, nil
+	return questionSlot{missed: func() { time.Sleep(missPause) }, leave: func() { <-q.slow }}, nil
 }
 
 func (q *questionQueue) exhausted(guess users.Guess) bool {

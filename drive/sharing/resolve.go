@@ -24,9 +24,9 @@ import (
 // askDeadline bounds a question to the colony. It outlasts the election of a leader.
 const askDeadline = 15 * time.Second
 
-func (d Door) store() links.Store { return links.Store{Registry: d.Colony.Registry} }
+func (d Handler) store() links.Store { return links.Store{Registry: d.Colony.Registry} }
 
-func (d Door) find(ctx context.Context, from Client, token string) (none links.Link, _ error) {
+func (d Handler) find(ctx context.Context, from Client, token string) (none links.Link, _ error) {
 	if d.Colony == nil || !links.IsToken(token) {
 		return none, errEnded
 	}
@@ -49,7 +49,7 @@ func (d Door) find(ctx context.Context, from Client, token string) (none links.L
 }
 
 // checkUnpublished is for a site that came after the link, and for a folder that was moved.
-func (d Door) checkUnpublished(ctx context.Context, l links.Link) error {
+func (d Handler) checkUnpublished(ctx context.Context, l links.Link) error {
 	if l.Kind != links.Collect || l.Exposed {
 		return nil
 	}

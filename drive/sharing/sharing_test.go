@@ -200,7 +200,7 @@ func TestMadeUpTokensCostTheLeaderLittleAndDelayNobodyElse(t *testing.T) {
 		}
 		const roundTrip = 10 * time.Millisecond
 		var asked atomic.Int64
-		door := Door{Colony: &access.Colony{Dir: "/", Registry: registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
+		door := Handler{Colony: &access.Colony{Dir: "/", Registry: registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
 			asked.Add(1)
 			time.Sleep(roundTrip)
 			return colony.Registry.Call(ctx, method, params, result)

@@ -42,7 +42,7 @@ type visitor struct {
 	t     *testing.T
 	drive string
 	site  string
-	door  sharing.Door
+	door  sharing.Handler
 
 	breakAt   atomic.Value // the offset of the piece in which the connection breaks
 	down      atomic.Bool  // from then on
@@ -53,7 +53,7 @@ func newVisitor(t *testing.T) *visitor {
 	mount, logins := t.TempDir(), t.TempDir()+"/users"
 	write(logins, "")
 	colony := &access.Colony{Registry: registrytest.New(), Mount: mount, Dir: "/drive"}
-	v := &visitor{t: t, drive: mount + "/drive", door: sharing.Door{Colony: colony, Dir: webdav.New(mount + "/drive"), Users: users.Open(logins)}}
+	v := &visitor{t: t, drive: mount + "/drive", door: sharing.Handler{Colony: colony, Dir: webdav.New(mount + "/drive"), Users: users.Open(logins)}}
 	web := httptest.NewServer(v)
 	t.Cleanup(web.Close)
 	v.site, v.Tab = web.URL, browser.NewTab(t)

@@ -1,6 +1,6 @@
 // People want yesterday's file without asking the owner. These calls list and send the earlier
 // states of a path. They are for users who have logged in and may write that path, so nothing that
-// was deleted reaches a stranger or a reader. access.Past decides how far back a user sees.
+// was deleted reaches a stranger or a reader. access.History decides how far back a user sees.
 
 package web
 
@@ -65,7 +65,7 @@ func (v version) usable() bool { return v.mode.IsDir() || v.mode.IsRegular() }
 // history is one request for the past of the call's name.
 type history struct {
 	*call
-	past   *access.Past
+	past   *access.History
 	opened []*os.File // are closed at its end
 }
 

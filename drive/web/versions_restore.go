@@ -58,17 +58,17 @@ func (h *history) makeParent(name string) error {
 	return h.root.MkdirAll(path.Dir(name), closeDir)
 }
 
-// A keeper is where a replaced file goes.
-type keeper int
+// A versionStore is where a replaced file goes.
+type versionStore int
 
 const (
-	keptBeside keeper = iota
+	keptBeside versionStore = iota
 	keptByColony
 	keptByPage
 )
 
 // keeperOf chooses a trash only if that is certain to take the present file and to show it.
-func (h *history) keeperOf(present fs.FileInfo) keeper {
+func (h *history) keeperOf(present fs.FileInfo) versionStore {
 	if h.past.Folder == "" {
 		return keptByPage
 	}
@@ -210,7 +210,7 @@ func (h *history) addAs(name string, add func(name string) error) (string, error
 
 // replace renames a copy over the present file, which gets a second name first unless the colony
 // keeps it. So the name is never missing, and links to the file stay.
-func (h *history) replace(whole served.StoreWhole, present fs.FileInfo, keeper keeper) (r restored, err error) {
+func (h *history) replace(whole served.StoreWhole, present fs.FileInfo, keeper versionStore) (r restored, err error) {
 	beforeRestoreStep()
 	if now, err := h.root.Lstat(h.name); err != nil || !os.SameFile(present, now) {
 		return r, refuse(http.StatusServiceUnavailable, "somebody has just saved or deleted the file; try again")

@@ -19,8 +19,8 @@ import (
 // loser and its descendants then change nothing more. A name has no descriptor to close, so this
 // lasts until the process ends. A command that has ended passes it to the script that ran it.
 
-// standing is what is known of a process that has lost a name, or is never fenced for one.
-type standing struct {
+// processState is what is known of a process that has lost a name, or is never fenced for one.
+type processState struct {
 	server bool
 	since  uint64   // the number of the change that lost
 	found  uint64   // the number of the last change before that was known
@@ -43,12 +43,12 @@ const keepEnded = time.Hour
 
 // standings are those of all processes. Safe for concurrent use.
 type standings struct {
-	losers atomic.Bool                         // there has been one
-	all    atomic.Pointer[map[uint32]standing] // replaced as a whole
-	mu     sync.Mutex                          // held to replace it, and to use a dir
+	losers atomic.Bool                             // there has been one
+	all    atomic.Pointer[map[uint32]processState] // replaced as a whole
+	mu     sync.Mutex                              // held to replace it, and to use a dir
 }
 
-func (s *standings) load() map[uint32]standing {
+func (s *standings) load() map[uint32]processState {
 	if all := s.all.Load(); all != nil {
 		return *all
 	}
@@ -58,7 +58,7 @@ func (s *standings) load() map[uint32]standing {
 // LoseNames fences the authors of changes whose names another machine has won. It returns the
 // processes that are fenced, and the files that have newly fenced descriptors. Hold no lock.
 func (t *Table) LoseNames(changes []Authors) (processes []uint32, fenced []honeyant.Ino) {
-	t.updateStandings(func(all map[uint32]standing) {
+	t.updateStandings(func(all map[uint32]processState) {
 		now := t.changes.Load()
 		for _, by := range slices.Concat(changes...) {
 			if by.process == nil {
@@ -73,7 +73,7 @@ func (t *Table) LoseNames(changes []Authors) (processes []uint32, fenced []honey
 			}
 			s := all[p.id]
 			if s.dir == nil && s.found != now {
-				s = standing{since: by.number, found: now, until: now, ended: time.Now(), dir: p.open()}
+				s = processState{since: by.number, found: now, until: now, ended: time.Now(), dir: p.open()}
 			}
 			s.elders = nil
 			if p != by.process {
@@ -95,7 +95,7 @@ func (t *Table) LoseNames(changes []Authors) (processes []uint32, fenced []honey
 // answerable returns the process that may go on as if it had the name: the author, or else its
 // nearest living ancestor in the same process group and of the same user. That leaves out servers
 // whose workers change their user. Nor is it a login shell, or the first process of a container.
-func answerable(p *ancestry, all map[uint32]standing) *ancestry {
+func answerable(p *ancestry, all map[uint32]processState) *ancestry {
 	for p.parent != nil && !p.init && !spared(p.id, all) && !p.lives() {
 		up := p.parent
 		if up.group != p.group || up.user != p.user || up.init || spared(up.id, all) || statOf(up.id).LeadsTerminal {
@@ -122,7 +122,7 @@ func childrenBefore(parent uint32, limit uint64) map[uint32]uint64 {
 }
 
 // spared reports whether a process works for others, who would all be fenced with it for good.
-func spared(id uint32, all map[uint32]standing) bool {
+func spared(id uint32, all map[uint32]processState) bool {
 	return int(id) == os.Getpid() || all[id].server
 }
 
@@ -156,7 +156,7 @@ func (t *Table) NameLost(by Authors) bool {
 	return slices.ContainsFunc(by, func(one author) bool { return one.followsLoss(all) })
 }
 
-func (by author) followsLoss(all map[uint32]standing) bool {
+func (by author) followsLoss(all map[uint32]processState) bool {
 	if by.first != 0 { // any loser may be among them
 		for _, s := range all {
 			if by.number > s.since && by.first <= s.found {
@@ -193,7 +193,7 @@ func (t *Table) BarsChanges(thread uint32) bool {
 	if !t.standings.losers.Load() || !t.NameLost(t.AuthorOf(thread, true)) {
 		return false
 	}
-	t.updateStandings(func(map[uint32]standing) {}) // another process may have that ID by now
+	t.updateStandings(func(map[uint32]processState) {}) // another process may have that ID by now
 	return t.NameLost(t.AuthorOf(thread, true))
 }
 
@@ -204,22 +204,22 @@ func (t *Table) Serves(thread uint32) {
 	if p == nil {
 		return
 	}
-	t.updateStandings(func(all map[uint32]standing) {
+	t.updateStandings(func(all map[uint32]processState) {
 		dir := all[p.id].dir
 		if dir == nil {
 			dir = p.open()
 		}
 		if dir != nil {
-			all[p.id] = standing{server: true, dir: dir}
+			all[p.id] = processState{server: true, dir: dir}
 		}
 	})
 }
 
 // updateStandings notes which processes have ended, and then lets change edit the table.
-func (t *Table) updateStandings(change func(map[uint32]standing)) {
+func (t *Table) updateStandings(change func(map[uint32]processState)) {
 	t.standings.mu.Lock()
 	defer t.standings.mu.Unlock()
-	all := map[uint32]standing{}
+	all := map[uint32]processState{}
 	for id, s := range t.standings.load() {
 		if s.dir != nil && unix.Faccessat(int(s.dir.Fd()), "status", unix.F_OK, 0) != nil {
 			_ = s.dir.Close() // it was only read

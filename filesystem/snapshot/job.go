@@ -19,7 +19,7 @@ const purgeSlice = 5 * time.Second
 
 // step does one piece of work, in this order of priority: finish a requested snapshot, begin a
 // scheduled one, expire an old one, delete a removed one, or sweep.
-func (k *Keeper) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
+func (k *Manager) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
 	if err := k.turn.Take(ctx); err != nil {
 		return false, err
 	}
@@ -67,7 +67,7 @@ func (k *Keeper) step(ctx context.Context, p *worker.Pace) (more bool, err error
 
 // finish creates a snapshot that was requested. It discards an earlier leader's partial copy, whose
 // files could be older than the rest.
-func (k *Keeper) finish(ctx context.Context, p *worker.Pace, home honeyant.Ino, f *found) error {
+func (k *Manager) finish(ctx context.Context, p *worker.Pace, home honeyant.Ino, f *found) error {
 	// No record: begin failed halfway and never reported success, or it wrote the record after the
 	// list was read.
 	if f.Name == "" {
@@ -99,7 +99,7 @@ func resigned(err error) bool {
 }
 
 // settle records the result of creating a snapshot. trouble is empty on success.
-func (k *Keeper) settle(f *found, trouble string) {
+func (k *Manager) settle(f *found, trouble string) {
 	if f.Schedule != "" {
 		k.rest(f.Path, f.Schedule, trouble)
 	}
@@ -112,7 +112,7 @@ func (k *Keeper) settle(f *found, trouble string) {
 }
 
 // make builds a snapshot under its hidden name, and then renames it.
-func (k *Keeper) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f *found) (err error) {
+func (k *Manager) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f *found) (err error) {
 	defer worker.Catch(ctx, &err) // so that it is given up, and the next one is made
 	top, s := f.ino, f.Snapshot
 	begun := false
@@ -156,7 +156,7 @@ func (k *Keeper) make(ctx context.Context, p *worker.Pace, home honeyant.Ino, f 
 }
 
 // track returns where List finds the progress of a snapshot. k.mu guards it.
-func (k *Keeper) track(name string) *progress {
+func (k *Manager) track(name string) *progress {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.making[name] = new(progress)
@@ -164,7 +164,7 @@ func (k *Keeper) track(name string) *progress {
 }
 
 // fill clones the snapshot's tree into top, including the directories on the path to it.
-func (k *Keeper) fill(ctx context.Context, top honeyant.Ino, s *Snapshot, told func(files, bytes uint64)) ([]string, error) {
+func (k *Manager) fill(ctx context.Context, top honeyant.Ino, s *Snapshot, told func(files, bytes uint64)) ([]string, error) {
 	names := split(s.Path)
 	if len(names) == 0 {
 		if err := k.dress(ctx, honeyant.RootIno, top); err != nil {
@@ -207,7 +207,7 @@ func notThere(err error, path string) error {
 
 // dress copies the mode, owner, mtime and extended attributes of directory like to ino. It leaves
 // out S3 settings.
-func (k *Keeper) dress(ctx context.Context, like, ino honeyant.Ino) error {
+func (k *Manager) dress(ctx context.Context, like, ino honeyant.Ino) error {
 	r, err := meta.Do(ctx, k.o.Meta, &meta.GetAttr{Volume: k.o.Volume, Ino: like})
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ type MissingFile struct {
 const maxMissingBytes = 64 << 10
 
 // checkData notes the files of a clone that the snapshot does not have whole.
-func checkData(ctx context.Context, k *Keeper, b *bringing, dir honeyant.Ino, part string) error {
+func checkData(ctx context.Context, k *Manager, b *bringing, dir honeyant.Ino, part string) error {
 	listed := 0
 	miss := func(below, why string) {
 		k.mu.Lock()

@@ -67,7 +67,7 @@ func (r Room) short() bool { return r.MetadataTight || r.below(shortFree) }
 
 // nights schedules the nightly snapshots, and lets them give way. It is safe for concurrent use.
 type nights struct {
-	k        *Keeper
+	k        *Manager
 	planning syncx.Turn  // held while the default is scheduled
 	planned  atomic.Bool // and the record has been read
 
@@ -81,7 +81,7 @@ type nights struct {
 }
 
 // GaveWay returns when a nightly snapshot was last removed early or not made, for lack of space.
-func GaveWay(k *Keeper) time.Time {
+func GaveWay(k *Manager) time.Time {
 	k.nights.mu.Lock()
 	defer k.nights.mu.Unlock()
 	return k.nights.gaveWay

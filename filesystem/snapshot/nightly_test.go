@@ -18,7 +18,7 @@ import (
 
 const night = 24 * time.Hour
 
-// withNights runs a Keeper that schedules the default. free is in per cent.
+// withNights runs a Manager that schedules the default. free is in per cent.
 func withNights(t *testing.T, before func(*rig), test func(r *rig, free *atomic.Int64)) {
 	runAs(t, false, func(_ *testing.T, r *rig) {
 		var free atomic.Int64

@@ -16,7 +16,7 @@ import (
 const deletions = 64
 
 // purge deletes a directory entry and everything below it.
-func (k *Keeper) purge(ctx context.Context, parent honeyant.Ino, name string) error {
+func (k *Manager) purge(ctx context.Context, parent honeyant.Ino, name string) error {
 	a, err := k.lookup(ctx, parent, name)
 	if err != nil {
 		return ignoreGone(err)
@@ -29,7 +29,7 @@ func (k *Keeper) purge(ctx context.Context, parent honeyant.Ino, name string) er
 }
 
 type purger struct {
-	k     *Keeper
+	k     *Manager
 	group *errgroup.Group
 }
 

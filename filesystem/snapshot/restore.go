@@ -52,7 +52,7 @@ type Restored struct {
 
 // find chooses the snapshot to restore from. It also returns the wanted entry's attributes and its
 // parent directory in that snapshot.
-func (k *Keeper) find(ctx context.Context, w *Wanted) (f found, what honeyant.Attr, parent honeyant.Ino, err error) {
+func (k *Manager) find(ctx context.Context, w *Wanted) (f found, what honeyant.Attr, parent honeyant.Ino, err error) {
 	at := clean(w.Path)
 	_, all, err := k.all(ctx)
 	if err != nil {
@@ -87,7 +87,7 @@ func (k *Keeper) find(ctx context.Context, w *Wanted) (f found, what honeyant.At
 
 // Restore starts a restore as a job in g; Restored reports its progress. It returns Conflict if
 // another restore is running.
-func (k *Keeper) Restore(ctx context.Context, g *worker.Group, w Wanted) (Restored, error) {
+func (k *Manager) Restore(ctx context.Context, g *worker.Group, w Wanted) (Restored, error) {
 	f, what, above, err := k.find(ctx, &w)
 	if err != nil {
 		return Restored{}, err
@@ -128,7 +128,7 @@ func (k *Keeper) Restore(ctx context.Context, g *worker.Group, w Wanted) (Restor
 }
 
 // stillThere returns an error if the snapshot was removed meanwhile.
-func (k *Keeper) stillThere(ctx context.Context, f *found) error {
+func (k *Manager) stillThere(ctx context.Context, f *found) error {
 	home, err := k.home(ctx, false)
 	if err != nil {
 		return err
@@ -142,7 +142,7 @@ func (k *Keeper) stillThere(ctx context.Context, f *found) error {
 
 // Restoring reports whether a restore is running. The job deletes no snapshot meanwhile, because
 // the restore may be reading one that was removed.
-func (k *Keeper) Restoring() bool {
+func (k *Manager) Restoring() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.restore.ID != "" && !k.restore.Done
@@ -156,7 +156,7 @@ const maxEarlier = 256
 const restoreName = "restore"
 
 // restored records the result of the current restore.
-func (k *Keeper) restored(before string, mixed []string, err error) {
+func (k *Manager) restored(before string, mixed []string, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.restore.Done, k.restore.Before, k.restore.Mixed = true, before, mixed
@@ -167,7 +167,7 @@ func (k *Keeper) restored(before string, mixed []string, err error) {
 
 // Restored returns the status of the restore with that ID, or NotExist if this leader does not know
 // it.
-func (k *Keeper) Restored(id string) (Restored, error) {
+func (k *Manager) Restored(id string) (Restored, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.restore.ID == id {
@@ -180,7 +180,7 @@ func (k *Keeper) Restored(id string) (Restored, error) {
 }
 
 // target returns the destination path. It never chooses an existing path unless w.Replace is set.
-func (k *Keeper) target(ctx context.Context, w *Wanted, f *found) (string, error) {
+func (k *Manager) target(ctx context.Context, w *Wanted, f *found) (string, error) {
 	at, to := clean(w.Path), clean(w.Path)
 	if w.To != "" {
 		to = clean(w.To)
@@ -228,7 +228,7 @@ type bringing struct {
 
 // bring clones the entry under a temporary name next to the destination, and moves it into place
 // once it is complete.
-func (k *Keeper) bring(ctx context.Context, p *worker.Pace, b *bringing) (before string, mixed []string, err error) {
+func (k *Manager) bring(ctx context.Context, p *worker.Pace, b *bringing) (before string, mixed []string, err error) {
 	defer worker.Catch(ctx, &err) // so that the command learns of it
 	b.told = func(files, bytes uint64) {
 		k.mu.Lock()
@@ -272,7 +272,7 @@ func (k *Keeper) bring(ctx context.Context, p *worker.Pace, b *bringing) (before
 }
 
 // cloneTop clones what is wanted into a directory. A replacement may exceed quotas at first.
-func (k *Keeper) cloneTop(ctx context.Context, b *bringing, dir honeyant.Ino, name string) (mixed []string, err error) {
+func (k *Manager) cloneTop(ctx context.Context, b *bringing, dir honeyant.Ino, name string) (mixed []string, err error) {
 	if b.from != "/" {
 		_, mixed, err = k.cloneOne(ctx, meta.CloneEntries{Src: b.above, Dst: dir, Name: path.Base(b.from), As: name, BeyondQuota: b.replace}, b.told)
 		return mixed, err
@@ -289,7 +289,7 @@ func (k *Keeper) cloneTop(ctx context.Context, b *bringing, dir honeyant.Ino, na
 
 // finishClone gives the clone its policies and quotas: the snapshot's, and over them those of
 // the tree that it replaces. Of S3 settings it gets only those that both have.
-func (k *Keeper) finishClone(ctx context.Context, b *bringing, dir honeyant.Ino, part string) error {
+func (k *Manager) finishClone(ctx context.Context, b *bringing, dir honeyant.Ino, part string) error {
 	next, err := k.lookup(ctx, dir, part)
 	if err == nil {
 		err = k.apply(ctx, b.settings, b.from, next.Ino)
@@ -316,7 +316,7 @@ func (k *Keeper) finishClone(ctx context.Context, b *bringing, dir honeyant.Ino,
 
 // place renames the restored entry part to its final name. If it replaces something, that is saved
 // in a snapshot and only then deleted. before is that snapshot's name.
-func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, part, to string, replace bool) (before string, err error) {
+func (k *Manager) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, part, to string, replace bool) (before string, err error) {
 	name := path.Base(to)
 	move := &meta.Rename{Volume: k.o.Volume, OldParent: dir, OldName: part, NewParent: dir, NewName: name, NoReplace: true}
 	_, err = meta.Do(ctx, k.o.Meta, move)
@@ -352,7 +352,7 @@ func (k *Keeper) place(ctx context.Context, p *worker.Pace, dir honeyant.Ino, pa
 
 // freeStamp returns the time for the snapshot of a replaced path. It adds a number if a restore in
 // the same second has taken that name.
-func (k *Keeper) freeStamp(ctx context.Context, to string) (string, error) {
+func (k *Manager) freeStamp(ctx context.Context, to string) (string, error) {
 	_, all, err := k.all(ctx)
 	now := k.o.Now().Format("2006-01-02-150405")
 	stamp := now
@@ -364,7 +364,7 @@ func (k *Keeper) freeStamp(ctx context.Context, to string) (string, error) {
 }
 
 // keep creates a snapshot and waits for it. It fails if any file changed too fast to be captured.
-func (k *Keeper) keep(ctx context.Context, p *worker.Pace, s Snapshot) error {
+func (k *Manager) keep(ctx context.Context, p *worker.Pace, s Snapshot) error {
 	if err := k.turn.Take(ctx); err != nil {
 		return err
 	}
@@ -388,7 +388,7 @@ func (k *Keeper) keep(ctx context.Context, p *worker.Pace, s Snapshot) error {
 
 // parents returns the directory at a path. It creates missing ones, with the attributes that they
 // have in the snapshot.
-func (k *Keeper) parents(ctx context.Context, at string, b *bringing) (honeyant.Ino, error) {
+func (k *Manager) parents(ctx context.Context, at string, b *bringing) (honeyant.Ino, error) {
 	a, err := k.walk(ctx, at)
 	if err == nil && (!a.IsDir() || a.Ino.InSnapshot() || meta.ShowsBucket(a.Ino)) {
 		err = honeyant.E("", honeyant.NotDir, at, errors.New("nothing can be restored there"))

@@ -20,7 +20,7 @@ import (
 // What a restore checks so that it harms nothing beside the files that it brings.
 
 // gatesAbove returns the gates of the directories above a path, in the tree that begins at top.
-func (k *Keeper) gatesAbove(ctx context.Context, at string, top honeyant.Ino) (gates acl.Gates, err error) {
+func (k *Manager) gatesAbove(ctx context.Context, at string, top honeyant.Ino) (gates acl.Gates, err error) {
 	for _, name := range split(at) {
 		g, err := gateOf(ctx, &k.o, top)
 		if err != nil {
@@ -57,7 +57,7 @@ type exposure struct {
 
 // exposes returns nil unless users who could not reach the files could reach them at the new place.
 // That is refused if the caller has not chosen the place.
-func (k *Keeper) exposes(ctx context.Context, b *bringing) (*exposure, error) {
+func (k *Manager) exposes(ctx context.Context, b *bringing) (*exposure, error) {
 	old, err1 := k.gatesAbove(ctx, b.from, b.found.ino)
 	now, err2 := k.gatesAbove(ctx, b.to, honeyant.RootIno)
 	own, err3 := meta.GateOf(ctx, k.o.Meta, k.o.Volume, b.what.Ino)
@@ -78,7 +78,7 @@ func (k *Keeper) exposes(ctx context.Context, b *bringing) (*exposure, error) {
 }
 
 // cloneClosed is cloneTop for a place that is too open. It works in a private directory.
-func (k *Keeper) cloneClosed(ctx context.Context, b *bringing, e *exposure, dir honeyant.Ino, part string) (mixed []string, err error) {
+func (k *Manager) cloneClosed(ctx context.Context, b *bringing, e *exposure, dir honeyant.Ino, part string) (mixed []string, err error) {
 	box := part + "~"
 	if err := k.purge(ctx, dir, box); err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (k *Keeper) cloneClosed(ctx context.Context, b *bringing, e *exposure, dir 
 }
 
 // checkJournals keeps a database apart from the journal of another version of it.
-func (k *Keeper) checkJournals(ctx context.Context, b *bringing) error {
+func (k *Manager) checkJournals(ctx context.Context, b *bringing) error {
 	used := func(at string, top honeyant.Ino) bool {
 		a, err := k.walk(ctx, at, top)
 		return err == nil && a.IsFile() && a.Size > 0
@@ -125,7 +125,7 @@ func (k *Keeper) checkJournals(ctx context.Context, b *bringing) error {
 }
 
 // checkQuotas refuses a replacement that leaves a quota exceeded once the old version is gone.
-func (k *Keeper) checkQuotas(ctx context.Context, dir honeyant.Ino, old honeyant.Attr) error {
+func (k *Manager) checkQuotas(ctx context.Context, dir honeyant.Ino, old honeyant.Attr) error {
 	a, err := meta.Do(ctx, k.o.Meta, &meta.GetAttr{Volume: k.o.Volume, Ino: dir})
 	if err != nil || a.Attr.Quota == 0 {
 		return err
@@ -154,7 +154,7 @@ func (k *Keeper) checkQuotas(ctx context.Context, dir honeyant.Ino, old honeyant
 }
 
 // addUsage adds up what a tree takes of a quota. linked has the files with several names.
-func (k *Keeper) addUsage(ctx context.Context, a honeyant.Attr, sum *meta.Amount, linked map[honeyant.Ino]bool) error {
+func (k *Manager) addUsage(ctx context.Context, a honeyant.Attr, sum *meta.Amount, linked map[honeyant.Ino]bool) error {
 	if !linked[a.Ino] {
 		*sum = sum.Plus(record.ChargeOf(&a).Amount)
 	}

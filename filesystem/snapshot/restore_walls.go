@@ -16,7 +16,7 @@ import (
 )
 
 // keepWalls makes a clone as private as the live tree of its source, and as the one it replaces.
-func keepWalls(ctx context.Context, k *Keeper, b *bringing, clone honeyant.Ino) error {
+func keepWalls(ctx context.Context, k *Manager, b *bringing, clone honeyant.Ino) error {
 	if k.o.Walls == nil {
 		return nil
 	}
@@ -34,7 +34,7 @@ func keepWalls(ctx context.Context, k *Keeper, b *bringing, clone honeyant.Ino) 
 }
 
 // copyWalls visits the directories that both trees have. at is the path of the live one.
-func copyWalls(ctx context.Context, k *Keeper, walls []string, at string, live honeyant.Attr, clone honeyant.Ino) error {
+func copyWalls(ctx context.Context, k *Manager, walls []string, at string, live honeyant.Attr, clone honeyant.Ino) error {
 	if !live.IsDir() || meta.ShowsBucket(live.Ino) {
 		return nil
 	}

@@ -26,15 +26,15 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// rig is a colony in memory with two mounts, a and b, and a Keeper at the leader.
+// rig is a colony in memory with two mounts, a and b, and a Manager at the leader.
 type rig struct {
 	t      *testing.T
 	c      *vfstest.Cluster
 	va, vb *vfs.Volume
 	a, b   vfstest.FS
-	keeper *snapshot.Keeper
+	keeper *snapshot.Manager
 	group  *worker.Group
-	ahead  atomic.Int64 // of the Keeper's clock: a month of heartbeats would take long
+	ahead  atomic.Int64 // of the Manager's clock: a month of heartbeats would take long
 	most   uint64       // MaxInodes
 	state  kv.Reader    // nil: snapshots are made of clones
 	gone   func(*meta.ChunkInfo) bool
@@ -45,7 +45,7 @@ type rig struct {
 
 func (r *rig) now() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
 
-// pass lets time go by for the Keeper.
+// pass lets time go by for the Manager.
 func (r *rig) pass(d time.Duration) {
 	r.ahead.Add(int64(d))
 	time.Sleep(time.Minute)
@@ -74,7 +74,7 @@ func runAs(t *testing.T, clones bool, test func(t *testing.T, r *rig)) {
 	})
 }
 
-// lead lets another Keeper take over, as when the leader changes.
+// lead lets another Manager take over, as when the leader changes.
 func (r *rig) lead(m meta.Doer) {
 	if r.group != nil {
 		r.group.Close()

@@ -21,7 +21,7 @@ func isS3Setting(name string) bool { return strings.HasPrefix(name, "user.honeya
 // keepS3Settings leaves each directory of a restored tree only the S3 settings that the one which
 // it replaces has too. A newer rule or policy was not meant for the files that come back. old is 0
 // if the tree replaces none. at is its future path.
-func keepS3Settings(ctx context.Context, k *Keeper, at string, old, tree honeyant.Ino) error {
+func keepS3Settings(ctx context.Context, k *Manager, at string, old, tree honeyant.Ino) error {
 	restored, err := s3Settings(ctx, k, tree)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func keepS3Settings(ctx context.Context, k *Keeper, at string, old, tree honeyan
 }
 
 // s3Settings returns those of a directory, or none if dir is 0.
-func s3Settings(ctx context.Context, k *Keeper, dir honeyant.Ino) (map[string]string, error) {
+func s3Settings(ctx context.Context, k *Manager, dir honeyant.Ino) (map[string]string, error) {
 	if dir == 0 {
 		return nil, nil
 	}
@@ -84,7 +84,7 @@ func s3Settings(ctx context.Context, k *Keeper, dir honeyant.Ino) (map[string]st
 }
 
 // subdirectory returns 0 if parent is 0, or has no directory of that name.
-func subdirectory(ctx context.Context, k *Keeper, parent honeyant.Ino, name string) (honeyant.Ino, error) {
+func subdirectory(ctx context.Context, k *Manager, parent honeyant.Ino, name string) (honeyant.Ino, error) {
 	if parent == 0 {
 		return 0, nil
 	}

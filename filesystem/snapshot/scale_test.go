@@ -25,7 +25,7 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
-// bare is a Keeper without machines or a leader, for which many files are cheap.
+// bare is a Manager without machines or a leader, for which many files are cheap.
 type bare struct {
 	rig
 	reads, ops atomic.Int64
@@ -36,7 +36,7 @@ type bare struct {
 	before func(meta.Op)
 }
 
-// countedDB counts the records that the Keeper and its operations read.
+// countedDB counts the records that the Manager and its operations read.
 type countedDB struct {
 	kv.DB
 	n *atomic.Int64
@@ -153,7 +153,7 @@ func (b *bulkDB) Flush() error {
 	return nil
 }
 
-// inBulk runs set-up that is not measured. The Keeper sleeps meanwhile.
+// inBulk runs set-up that is not measured. The Manager sleeps meanwhile.
 func (r *bare) inBulk(times int, do func(n int)) {
 	synctest.Wait()
 	db := &bulkDB{r.bare.DB, map[string]kv.Change{}, map[string]kv.Change{}}

@@ -107,13 +107,13 @@ func ParseAge(text string) (time.Duration, error) {
 }
 
 // Schedules lists the schedules.
-func (k *Keeper) Schedules(ctx context.Context) ([]Schedule, error) {
+func (k *Manager) Schedules(ctx context.Context) ([]Schedule, error) {
 	list, err := setting.LoadJSON[[]Schedule](ctx, k.o.Meta, SettingSchedules)
 	return withPaths(list, parse.UnescapePath), err
 }
 
 // change edits the schedules. edit runs again after a concurrent change.
-func (k *Keeper) change(ctx context.Context, edit func([]Schedule) ([]Schedule, error)) error {
+func (k *Manager) change(ctx context.Context, edit func([]Schedule) ([]Schedule, error)) error {
 	return setting.Update(ctx, k.o.Meta, SettingSchedules, func(old []byte) ([]byte, error) {
 		list, err := setting.Decode[[]Schedule](SettingSchedules, old)
 		if err != nil {
@@ -143,7 +143,7 @@ func checkRoom(list []Schedule) error {
 
 // SetSchedule adds a schedule, or changes how many snapshots it keeps. A new schedule's first
 // snapshot is due at once. An empty Keep stays as it is, or gets the default of the period.
-func (k *Keeper) SetSchedule(ctx context.Context, s Schedule) error {
+func (k *Manager) SetSchedule(ctx context.Context, s Schedule) error {
 	keep := s.Keep
 	s = Schedule{Path: clean(s.Path), Every: s.Every, Keep: cmp.Or(keep, periods[s.Every].keep)}
 	if _, _, err := parseKeep(s.Keep); err != nil || periods[s.Every].name == "" {
@@ -174,7 +174,7 @@ func (k *Keeper) SetSchedule(ctx context.Context, s Schedule) error {
 // RemoveSchedule removes a tree's schedule for the period every, or all its schedules if every is
 // empty. Their snapshots stay, but nightly ones only for a week. It returns NotExist if none
 // matches.
-func (k *Keeper) RemoveSchedule(ctx context.Context, path, every string) error {
+func (k *Manager) RemoveSchedule(ctx context.Context, path, every string) error {
 	path = clean(path)
 	if err := k.nights.plan(ctx); err != nil { // or the default could come after its removal
 		return err
@@ -209,7 +209,7 @@ type (
 const restFor = 10 * time.Minute
 
 // rest pauses a schedule after a failure, or ends the pause if trouble is empty.
-func (k *Keeper) rest(path, every, trouble string) {
+func (k *Manager) rest(path, every, trouble string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if s := (scheduled{path, every}); trouble == "" {
@@ -220,7 +220,7 @@ func (k *Keeper) rest(path, every, trouble string) {
 }
 
 // Trouble returns the errors of the schedules whose last snapshot failed, or "" if none did.
-func (k *Keeper) Trouble() string {
+func (k *Manager) Trouble() string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var all []string
@@ -232,7 +232,7 @@ func (k *Keeper) Trouble() string {
 }
 
 // schedule begins one snapshot that is due.
-func (k *Keeper) schedule(ctx context.Context, all []found) (begun bool, err error) {
+func (k *Manager) schedule(ctx context.Context, all []found) (begun bool, err error) {
 	list, err := k.Schedules(ctx)
 	if err != nil {
 		return false, err
@@ -272,7 +272,7 @@ func (k *Keeper) schedule(ctx context.Context, all []found) (begun bool, err err
 }
 
 // began records when a schedule's last snapshot began.
-func (k *Keeper) began(ctx context.Context, path, every string, at time.Time) error {
+func (k *Manager) began(ctx context.Context, path, every string, at time.Time) error {
 	return k.change(ctx, func(list []Schedule) ([]Schedule, error) {
 		for n := range list {
 			if list[n].Path == path && list[n].Every == every {
@@ -285,7 +285,7 @@ func (k *Keeper) began(ctx context.Context, path, every string, at time.Time) er
 
 // expire removes one snapshot that its schedule no longer keeps. Snapshots whose schedule was
 // removed stay, except nightly ones.
-func (k *Keeper) expire(ctx context.Context, home honeyant.Ino, all []found) (bool, error) {
+func (k *Manager) expire(ctx context.Context, home honeyant.Ino, all []found) (bool, error) {
 	list, err := k.Schedules(ctx)
 	if err != nil {
 		return false, err

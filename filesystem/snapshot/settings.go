@@ -42,7 +42,7 @@ type dirSetting struct {
 func within(at, top string) bool { return strings.HasPrefix(at+"/", strings.TrimSuffix(top, "/")+"/") }
 
 // settingsAround lists the present settings of the directories at, below and above a path.
-func (k *Keeper) settingsAround(ctx context.Context, top string) ([]dirSetting, error) {
+func (k *Manager) settingsAround(ctx context.Context, top string) ([]dirSetting, error) {
 	var all, near []dirSetting
 	if k.o.State != nil {
 		policies, err := meta.Policies(k.o.State, k.o.Volume)
@@ -79,7 +79,7 @@ func (k *Keeper) settingsAround(ctx context.Context, top string) ([]dirSetting, 
 }
 
 // pathOf returns the path of a directory, or "" if it has none.
-func (k *Keeper) pathOf(ctx context.Context, dir honeyant.Ino) (string, error) {
+func (k *Manager) pathOf(ctx context.Context, dir honeyant.Ino) (string, error) {
 	r, err := meta.Do(ctx, k.o.Meta, &meta.Path{Volume: k.o.Volume, Ino: dir})
 	if err != nil && !errors.Is(err, honeyant.NameTooLong) {
 		return "", ignoreGone(err)
@@ -90,7 +90,7 @@ func (k *Keeper) pathOf(ctx context.Context, dir honeyant.Ino) (string, error) {
 }
 
 // noteOf returns the record of a new view.
-func (k *Keeper) noteOf(ctx context.Context, s Snapshot) ([]byte, error) {
+func (k *Manager) noteOf(ctx context.Context, s Snapshot) ([]byte, error) {
 	settings, err := k.settingsAround(ctx, s.Path)
 	if err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func (k *Keeper) noteOf(ctx context.Context, s Snapshot) ([]byte, error) {
 }
 
 // settingsOf returns the settings that a snapshot has noted, with their paths of that time.
-func (k *Keeper) settingsOf(ctx context.Context, f *found) (list []dirSetting, err error) {
+func (k *Manager) settingsOf(ctx context.Context, f *found) (list []dirSetting, err error) {
 	r, err := meta.Do(ctx, k.o.Meta, &meta.GetXattr{Volume: k.o.Volume, Ino: f.ino, Name: recordAttr})
 	if err != nil {
 		return nil, err
@@ -137,7 +137,7 @@ func (k *Keeper) settingsOf(ctx context.Context, f *found) (list []dirSetting, e
 }
 
 // apply gives a restored tree the settings that lie at and below from.
-func (k *Keeper) apply(ctx context.Context, settings []dirSetting, from string, tree honeyant.Ino) error {
+func (k *Manager) apply(ctx context.Context, settings []dirSetting, from string, tree honeyant.Ino) error {
 	for _, s := range settings {
 		if !within(s.path, from) {
 			continue
@@ -176,7 +176,7 @@ func (k *Keeper) apply(ctx context.Context, settings []dirSetting, from string, 
 }
 
 // inherit gives a restored tree the settings of the one that it is about to replace.
-func (k *Keeper) inherit(ctx context.Context, at string, parent, old, tree honeyant.Ino) error {
+func (k *Manager) inherit(ctx context.Context, at string, parent, old, tree honeyant.Ino) error {
 	settings, err := k.settingsAround(ctx, at)
 	if err == nil {
 		err = k.apply(ctx, settings, at, tree)
@@ -198,7 +198,7 @@ func (k *Keeper) inherit(ctx context.Context, at string, parent, old, tree honey
 }
 
 // remark tells the user something about the restore in progress.
-func (k *Keeper) remark(text string) {
+func (k *Manager) remark(text string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.restore.Notes) < maxMixed {

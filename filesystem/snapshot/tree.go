@@ -40,7 +40,7 @@ func (p paced) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 
 // A cloner clones a directory tree. Its methods run on many goroutines.
 type cloner struct {
-	k     *Keeper
+	k     *Manager
 	slow  paced
 	group *errgroup.Group
 	room  uint64                   // inodes that it may create
@@ -58,7 +58,7 @@ type cloner struct {
 }
 
 // clone clones the contents of directory src into dst.
-func (k *Keeper) clone(ctx context.Context, src, dst honeyant.Ino, told func(made, bytes uint64)) (mixed []string, err error) {
+func (k *Manager) clone(ctx context.Context, src, dst honeyant.Ino, told func(made, bytes uint64)) (mixed []string, err error) {
 	c, ctx, err := k.newCloner(ctx, told)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (k *Keeper) clone(ctx context.Context, src, dst honeyant.Ino, told func(mad
 }
 
 // cloneOne clones the single entry that from names, and everything below it.
-func (k *Keeper) cloneOne(ctx context.Context, from meta.CloneEntries, told func(made, bytes uint64)) (honeyant.Ino, []string, error) {
+func (k *Manager) cloneOne(ctx context.Context, from meta.CloneEntries, told func(made, bytes uint64)) (honeyant.Ino, []string, error) {
 	c, ctx, err := k.newCloner(ctx, told)
 	if err != nil {
 		return 0, nil, err
@@ -92,7 +92,7 @@ func (k *Keeper) cloneOne(ctx context.Context, from meta.CloneEntries, told func
 	return top, c.mixed, err
 }
 
-func (k *Keeper) newCloner(ctx context.Context, told func(made, bytes uint64)) (*cloner, context.Context, error) {
+func (k *Manager) newCloner(ctx context.Context, told func(made, bytes uint64)) (*cloner, context.Context, error) {
 	st, err := meta.Do(ctx, k.o.Meta, &meta.StatFS{Volume: k.o.Volume})
 	if err != nil {
 		return nil, nil, err

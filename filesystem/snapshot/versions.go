@@ -26,7 +26,7 @@ type version struct {
 
 // Versions lists the versions of a path in all snapshots, oldest first. The path need not exist any
 // more.
-func (k *Keeper) Versions(ctx context.Context, path string) ([]Version, error) {
+func (k *Manager) Versions(ctx context.Context, path string) ([]Version, error) {
 	_, all, err := k.all(ctx)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func forJSON(t honeyant.Time) time.Time {
 }
 
 // having returns the snapshots in all that contain the clean path at.
-func (k *Keeper) having(ctx context.Context, at string, all []found) (there []version, err error) {
+func (k *Manager) having(ctx context.Context, at string, all []found) (there []version, err error) {
 	if inSnapshots(at) {
 		return nil, honeyant.E("", honeyant.Invalid, at, errors.New("say where it was, not where a snapshot keeps it: honeyant restore PATH@SNAPSHOT"))
 	}

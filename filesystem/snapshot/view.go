@@ -14,7 +14,7 @@ import (
 
 // makeView creates a copy-on-write snapshot in place of its placeholder. It returns Unsupported if
 // the snapshot must be made of clones instead.
-func (k *Keeper) makeView(ctx context.Context, p *worker.Pace, home honeyant.Ino, placeholder string, s Snapshot) error {
+func (k *Manager) makeView(ctx context.Context, p *worker.Pace, home honeyant.Ino, placeholder string, s Snapshot) error {
 	if k.o.State == nil || s.From != "" { // a view shows a tree only under its own path
 		return honeyant.Unsupported
 	}
@@ -53,7 +53,7 @@ func (k *Keeper) makeView(ctx context.Context, p *worker.Pace, home honeyant.Ino
 }
 
 // addMembers stores the members of the open view.
-func (k *Keeper) addMembers(ctx context.Context, base uint64, c *history.Tally) error {
+func (k *Manager) addMembers(ctx context.Context, base uint64, c *history.Tally) error {
 	op := &meta.AddMembers{Volume: k.o.Volume, Base: base}
 	for page := range c.Pages() {
 		if len(op.Pages) == meta.MaxPages {
@@ -68,7 +68,7 @@ func (k *Keeper) addMembers(ctx context.Context, base uint64, c *history.Tally) 
 	return err
 }
 
-func (k *Keeper) views() (head record.Views, err error) {
+func (k *Manager) views() (head record.Views, err error) {
 	if k.o.State == nil {
 		return head, nil
 	}
@@ -80,7 +80,7 @@ func (k *Keeper) views() (head record.Views, err error) {
 }
 
 // dropUnfinished drops the view that a failure or an earlier leader has left open.
-func (k *Keeper) dropUnfinished(ctx context.Context) error {
+func (k *Manager) dropUnfinished(ctx context.Context) error {
 	head, err := k.views()
 	if err == nil && head.Open {
 		_, err = k.o.Meta.Do(ctx, &meta.DropView{Volume: k.o.Volume, Base: head.Base})
@@ -92,7 +92,7 @@ func (k *Keeper) dropUnfinished(ctx context.Context) error {
 const sweepSlice = 200 * time.Millisecond
 
 // sweep frees a part of what removed snapshots held, and reports whether there is more.
-func (k *Keeper) sweep(ctx context.Context) (more bool, err error) {
+func (k *Manager) sweep(ctx context.Context) (more bool, err error) {
 	head, err := k.views()
 	more = err == nil && len(head.Sweep) > 0
 	for began := time.Now(); more && time.Since(began) < sweepSlice; {

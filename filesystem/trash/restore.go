@@ -222,7 +222,7 @@ func (r *restoring) resume(ctx context.Context) (bool, error) {
 }
 
 // chooseRun takes the latest run, unless the caller has named a time.
-func (r *restoring) chooseRun(s *survey, run span) span {
+func (r *restoring) chooseRun(s *restorePlan, run span) span {
 	if !s.manyOwners && s.entries > 0 {
 		r.owner = s.first.uid
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/honeyant/honeyant/internal/job"
 )
 
-// A survey is what a restore learns from one pass over the chosen entries.
-type survey struct {
+// A restorePlan is what a restore learns from one pass over the chosen entries.
+type restorePlan struct {
 	first      item
 	entries    uint64
 	strangers  uint64 // not among the entries
@@ -25,8 +25,8 @@ type survey struct {
 }
 
 // look surveys the entries.
-func (r *restoring) look(ctx context.Context) (*survey, error) {
-	s := new(survey)
+func (r *restoring) look(ctx context.Context) (*restorePlan, error) {
+	s := new(restorePlan)
 	for after, more := "", true; more; after = r.last {
 		more = r.read(ctx, after)
 		for n := range r.items {
@@ -40,7 +40,7 @@ func (r *restoring) look(ctx context.Context) (*survey, error) {
 	return s, r.err
 }
 
-func (r *restoring) see(ctx context.Context, s *survey, it *item) {
+func (r *restoring) see(ctx context.Context, s *restorePlan, it *item) {
 	role := r.roleOf(ctx, it)
 	if role == paired {
 		return
@@ -60,7 +60,7 @@ func (r *restoring) see(ctx context.Context, s *survey, it *item) {
 }
 
 // latestRun returns the latest run of deletions. It tells runs apart as run.takes does.
-func (s *survey) latestRun() span {
+func (s *restorePlan) latestRun() span {
 	deleted, written := s.deleted.sorted(), s.written.sorted()
 	if len(deleted) == 0 {
 		return span{s.newest, s.newest, 0}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A survey sees the entries in any order, and must find the run that grows from the newest one.
+// A restorePlan sees the entries in any order, and must find the run that grows from the newest one.
 func TestASurveyFindsTheLatestRun(t *testing.T) {
 	pauses := []time.Duration{0, time.Millisecond, workGap - 1, workGap, 5 * time.Second, runGap - 1, runGap}
 	for seed := range uint64(500) {
@@ -20,7 +20,7 @@ func TestASurveyFindsTheLatestRun(t *testing.T) {
 		for n := 0; n < len(all) && (n == 0 || want.takes(&all[n])); n++ {
 			want.add(&all[n])
 		}
-		var s survey
+		var s restorePlan
 		for _, n := range rng.Perm(len(all)) {
 			s.deleted.add(span{all[n].at, all[n].at, 1})
 			s.written.add(span{all[n].written, all[n].written, 1})
@@ -33,7 +33,7 @@ func TestASurveyFindsTheLatestRun(t *testing.T) {
 
 func TestASlowDeletionStaysOneRun(t *testing.T) {
 	const files = 5 * maxSpans
-	var s survey
+	var s restorePlan
 	for _, n := range rand.New(rand.NewPCG(1, 0)).Perm(files) {
 		at := int64(n+1) * int64(runGap-time.Second)
 		if s.deleted.add(span{at, at, 1}); len(s.deleted.list) > 2*maxSpans {

@@ -26,8 +26,8 @@ type syncLogs struct {
 	placer *placer
 	flush  func(context.Context, *inode, durability) error // writer.flush
 
-	mu        sync.Mutex         // guards the maps
-	kept      map[*inode]*keeper // by the file that has the log now
+	mu        sync.Mutex             // guards the maps
+	kept      map[*inode]*logManager // by the file that has the log now
 	histories map[honeyant.Ino]*syncHistory
 }
 

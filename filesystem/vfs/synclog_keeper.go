@@ -18,8 +18,8 @@ import (
 	"github.com/honeyant/honeyant/storage/placement"
 )
 
-// keeper is the goroutine that creates a log and closes it.
-type keeper struct {
+// logManager is the goroutine that creates a log and closes it.
+type logManager struct {
 	done     chan struct{}
 	unlisted chan struct{}        // closed before done, when only the stores may still have the log
 	series   rollbackSeries       // see storedLog
@@ -49,7 +49,7 @@ func (ls *syncLogs) mayStart(in *inode) bool {
 }
 
 // enter puts a keeper into a lane, unless that has maxSyncLogs of them.
-func (ls *syncLogs) enter(k *keeper, l *lane) bool {
+func (ls *syncLogs) enter(k *logManager, l *lane) bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	others := 0
@@ -72,7 +72,7 @@ func (ls *syncLogs) start(in *inode, series rollbackSeries) {
 	if in.log != nil || !ls.mayStart(in) {
 		return
 	}
-	k := &keeper{done: make(chan struct{}), unlisted: make(chan struct{}), series: series}
+	k := &logManager{done: make(chan struct{}), unlisted: make(chan struct{}), series: series}
 	in.retain()
 	if !ls.bg.start(func() {
 		defer close(k.done)
@@ -92,7 +92,7 @@ func (ls *syncLogs) start(in *inode, series rollbackSeries) {
 
 // keep creates a file's log, waits until it is idle or has ended, and closes it. It returns the
 // files whose references it still has.
-func (ls *syncLogs) keep(k *keeper, in *inode) []logUser {
+func (ls *syncLogs) keep(k *logManager, in *inode) []logUser {
 	l := ls.create(k, in)
 	users, served := []logUser{{in, l}}, 0
 	if l != nil {
@@ -121,7 +121,7 @@ func (ls *syncLogs) keep(k *keeper, in *inode) []logUser {
 }
 
 // create makes a log on stores that satisfy the file's policy, or returns nil.
-func (ls *syncLogs) create(k *keeper, in *inode) *syncLog {
+func (ls *syncLogs) create(k *logManager, in *inode) *syncLog {
 	ctx, cancel := context.WithTimeout(ls.bg.ctx, logDeadline)
 	defer cancel()
 	s, m := ls.link.Current(), ls.o.Map()
@@ -155,7 +155,7 @@ func (ls *syncLogs) choose(m *honeyant.Map, policy honeyant.Policy) []honeyant.S
 	return ls.placer.avoidSilent(m, policy, stores, o)
 }
 
-func (ls *syncLogs) awaitEnd(k *keeper, l *syncLog) {
+func (ls *syncLogs) awaitEnd(k *logManager, l *syncLog) {
 	for left := logIdle; left > 0; {
 		select {
 		case <-time.After(left):
@@ -175,7 +175,7 @@ func (ls *syncLogs) awaitEnd(k *keeper, l *syncLog) {
 
 // close commits what an ended log holds, and has the leader and the stores forget it. It returns
 // how many records the log has taken. If bytes are lost meanwhile, the log is left to the leader.
-func (ls *syncLogs) close(k *keeper, users []logUser) (records int) {
+func (ls *syncLogs) close(k *logManager, users []logUser) (records int) {
 	listed := false
 	for _, u := range users {
 		listed = ls.unlist(u.in, u.log) || listed
@@ -230,7 +230,7 @@ func (ls *syncLogs) remove(l *syncLog) {
 }
 
 // endAll lets no log take more records, and returns the files that had one.
-func (ls *syncLogs) endAll() map[*inode]*keeper {
+func (ls *syncLogs) endAll() map[*inode]*logManager {
 	ls.mu.Lock()
 	kept := maps.Clone(ls.kept)
 	ls.mu.Unlock()
@@ -245,7 +245,7 @@ func (ls *syncLogs) unlistFiles(ctx context.Context, inos []honeyant.Ino) {
 	ls.mu.Lock()
 	kept := maps.Clone(ls.kept)
 	ls.mu.Unlock()
-	maps.DeleteFunc(kept, func(in *inode, _ *keeper) bool { return !slices.Contains(inos, in.ino) || !in.endLog() })
+	maps.DeleteFunc(kept, func(in *inode, _ *logManager) bool { return !slices.Contains(inos, in.ino) || !in.endLog() })
 	for _, k := range kept {
 		select {
 		case <-k.unlisted:

@@ -89,7 +89,7 @@ func (ls *syncLogs) onlyListingLacks(in *inode, l *syncLog) bool {
 	return (l.state == logAhead || l.state == logCarried) && l.length < chunk.MaxLogSize/2 && ls.state.HoldsAt(in.ino, l.listedAt)
 }
 
-func (ls *syncLogs) keeperOf(name rollbackSeries) *keeper {
+func (ls *syncLogs) keeperOf(name rollbackSeries) *logManager {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	for _, k := range ls.kept {
@@ -101,7 +101,7 @@ func (ls *syncLogs) keeperOf(name rollbackSeries) *keeper {
 }
 
 // pass moves a keeper's log to a file. It returns the writeback that lists it there, or nil.
-func (ls *syncLogs) pass(k *keeper, in *inode) *writeback {
+func (ls *syncLogs) pass(k *logManager, in *inode) *writeback {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.users) == 0 {

@@ -64,7 +64,7 @@ func newWriter(bg *background, t *inodeTable, ad *admission, cache *readcache.Ca
 	wr.closer.wr = wr
 	wr.uploader.giveWay = wr.closer.giveWay
 	wr.closed = &closedFiles{packMax: int64(wr.uploader.packMax)}
-	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, flush: wr.flush, kept: map[*inode]*keeper{}}
+	wr.logs = &syncLogs{o: o, bg: bg, link: t.link, state: t.state, placer: wr.placer, flush: wr.flush, kept: map[*inode]*logManager{}}
 	wr.packer = &packer{
 		o: o, bg: bg, link: t.link, state: t.state, admission: ad,
 		placer: wr.placer, uploader: wr.uploader, flusher: wr.flusher, cache: cache,

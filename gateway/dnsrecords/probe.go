@@ -19,7 +19,7 @@ func probe(ctx context.Context, at netip.AddrPort, site spec.Site) bool {
 	return site.Knock(ctx, at) == nil
 }
 
-func (k *Keeper) probeAll(ctx context.Context, targets map[netip.AddrPort]spec.Site) map[string]bool {
+func (k *Updater) probeAll(ctx context.Context, targets map[netip.AddrPort]spec.Site) map[string]bool {
 	var mu sync.Mutex
 	var probes sync.WaitGroup
 	reaches := map[string]bool{}

@@ -17,7 +17,7 @@ const holdPace = 250 * time.Millisecond
 
 // Addresses looks a name up now. If the colony is about to make its records, it waits for those
 // instead. known is false if the resolver fails.
-func (k *Keeper) Addresses(ctx context.Context, name string) (addresses []string, known bool) {
+func (k *Updater) Addresses(ctx context.Context, name string) (addresses []string, known bool) {
 	if (spec.Site{Name: name}).DNSName() == "" {
 		return nil, false
 	}

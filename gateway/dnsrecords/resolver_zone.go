@@ -34,7 +34,7 @@ func (r *resolver) hold(provider bool) {
 }
 
 // release ends the wait of the names that the provider has, or will not get.
-func (r *resolver) release(s *survey) {
+func (r *resolver) release(s *gatewayScan) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	soon := time.Now().Add(spreadTime)

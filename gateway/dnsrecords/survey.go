@@ -30,16 +30,16 @@ const (
 	serving = 2
 )
 
-// survey is the gateways at one moment.
-type survey struct {
+// gatewayScan is the gateways at one moment.
+type gatewayScan struct {
 	gateways  []spec.Machine // by ID
 	addresses [][]netip.Addr
 	sites     []map[string]spec.SiteReport // by name
 	hosts     map[string][]spec.Site       // by their name in DNS
 }
 
-func newSurvey(machines []spec.Machine) *survey {
-	s := &survey{hosts: map[string][]spec.Site{}}
+func newSurvey(machines []spec.Machine) *gatewayScan {
+	s := &gatewayScan{hosts: map[string][]spec.Site{}}
 	s.gateways = slices.DeleteFunc(slices.Clone(machines), func(m spec.Machine) bool { return !m.Report.Allowed.Sites })
 	slices.SortFunc(s.gateways, func(a, b spec.Machine) int { return strings.Compare(a.ID, b.ID) })
 	s.addresses = spec.VisitorAddresses(s.gateways)
@@ -67,12 +67,12 @@ func newSurvey(machines []spec.Machine) *survey {
 	return s
 }
 
-func (s *survey) runs(i int) bool {
+func (s *gatewayScan) runs(i int) bool {
 	m := s.gateways[i]
 	return m.Up && m.Heard && m.Report.Gateway != nil
 }
 
-func (s *survey) report(i int) spec.DNSReport {
+func (s *gatewayScan) report(i int) spec.DNSReport {
 	if !s.runs(i) || s.gateways[i].Report.Gateway.DNS == nil {
 		return spec.DNSReport{}
 	}
@@ -81,7 +81,7 @@ func (s *survey) report(i int) spec.DNSReport {
 
 // witnesses returns the gateways that check an address of gateway i. Its own word would not count:
 // it passes no firewall.
-func (s *survey) witnesses(i int, ip netip.Addr) (all []int) {
+func (s *gatewayScan) witnesses(i int, ip netip.Addr) (all []int) {
 	for step := 1; step < len(s.gateways) && len(all) < maxWitnesses; step++ {
 		w := (i + step) % len(s.gateways)
 		canAsk := ip.Is4() && len(s.addresses[w]) == 0 || slices.ContainsFunc(s.addresses[w], func(own netip.Addr) bool { return own.Is4() == ip.Is4() })
@@ -93,7 +93,7 @@ func (s *survey) witnesses(i int, ip netip.Addr) (all []int) {
 }
 
 // targets returns what a gateway has to check, each with a site that is served there.
-func (s *survey) targets(self int) map[netip.AddrPort]spec.Site {
+func (s *gatewayScan) targets(self int) map[netip.AddrPort]spec.Site {
 	ports := map[uint16]spec.Site{}
 	for _, host := range slices.Sorted(maps.Keys(s.hosts)) {
 		for _, site := range s.hosts[host] {
@@ -115,7 +115,7 @@ func (s *survey) targets(self int) map[netip.AddrPort]spec.Site {
 }
 
 // reached reports whether any witness gets an answer. Without a witness, the gateway is believed.
-func (s *survey) reached(i int, at netip.AddrPort) (reached, known bool) {
+func (s *gatewayScan) reached(i int, at netip.AddrPort) (reached, known bool) {
 	witnesses := s.witnesses(i, at.Addr())
 	for _, w := range witnesses {
 		yes, asked := s.report(w).Reaches[at.String()]
@@ -127,7 +127,7 @@ func (s *survey) reached(i int, at netip.AddrPort) (reached, known bool) {
 
 // acts reports whether a gateway should change the records: all before it are gone, or have a
 // problem with the provider. A dead gateway's report lingers, so the witnesses count too.
-func (s *survey) acts(self int) bool {
+func (s *gatewayScan) acts(self int) bool {
 	for i := range self {
 		if r := s.report(i); r.Version != 0 && r.Problem == nil && !s.silent(i) {
 			return false
@@ -138,7 +138,7 @@ func (s *survey) acts(self int) bool {
 
 // keepsAll reports whether the acting gateway can change each record. Without its report, the
 // answer stays as it was.
-func (s *survey) keepsAll(before bool) bool {
+func (s *gatewayScan) keepsAll(before bool) bool {
 	byHand := func(n spec.DNSName) bool { return n.Note != nil && !n.Unused }
 	for i := range s.gateways {
 		if r := s.report(i); len(r.Names) > 0 || r.Problem != nil {
@@ -148,7 +148,7 @@ func (s *survey) keepsAll(before bool) bool {
 	return before
 }
 
-func (s *survey) silent(i int) (silent bool) {
+func (s *gatewayScan) silent(i int) (silent bool) {
 	for _, ip := range s.addresses[i] {
 		for _, w := range s.witnesses(i, ip) {
 			for at, reached := range s.report(w).Reaches {
@@ -166,7 +166,7 @@ func (s *survey) silent(i int) (silent bool) {
 }
 
 // grade sums up how an address serves the sites of one host name. It is negative if not known yet.
-func (s *survey) grade(i int, ip netip.Addr, sites []spec.Site, now time.Time) (sum int) {
+func (s *gatewayScan) grade(i int, ip netip.Addr, sites []spec.Site, now time.Time) (sum int) {
 	for _, site := range sites {
 		r := s.sites[i][site.Name]
 		if !r.Served {
@@ -196,15 +196,15 @@ type verdict struct {
 }
 
 // history remembers since when an address has been among the best of a name, or not.
-type history map[string]map[netip.Addr]standing
+type history map[string]map[netip.Addr]gatewayState
 
-type standing struct {
+type gatewayState struct {
 	best  bool
 	since time.Time // zero: it has been among the best from the start
 }
 
 // judge returns the verdict for each name, and the next history.
-func (s *survey) judge(before history, now time.Time) (map[string]verdict, history) {
+func (s *gatewayScan) judge(before history, now time.Time) (map[string]verdict, history) {
 	verdicts, after := map[string]verdict{}, history{}
 	unsure := slices.ContainsFunc(s.gateways, func(m spec.Machine) bool { return m.Report.Gateway == nil })
 	for name, sites := range s.hosts {
@@ -214,11 +214,11 @@ func (s *survey) judge(before history, now time.Time) (map[string]verdict, histo
 				grades[ip] = dead
 			}
 		}
-		after[name] = map[netip.Addr]standing{}
+		after[name] = map[netip.Addr]gatewayState{}
 		var v verdict
 		for _, ip := range slices.SortedFunc(maps.Keys(grades), netip.Addr.Compare) {
 			v.gateways = append(v.gateways, ip)
-			is := standing{best: grades[ip] == top && top > dead}
+			is := gatewayState{best: grades[ip] == top && top > dead}
 			was, seen := before[name][ip]
 			switch {
 			case grades[ip] < 0:
@@ -240,7 +240,7 @@ func (s *survey) judge(before history, now time.Time) (map[string]verdict, histo
 
 // working returns the addresses of the gateways on which one of the sites answers. It may lack its
 // certificate: a dead address can be the reason for that.
-func (s *survey) working(sites []spec.Site) (all []netip.Addr) {
+func (s *gatewayScan) working(sites []spec.Site) (all []netip.Addr) {
 	for i := range s.gateways {
 		if slices.ContainsFunc(sites, func(site spec.Site) bool { return s.sites[i][site.Name].Answers() }) {
 			all = append(all, s.addresses[i]...)
@@ -249,7 +249,7 @@ func (s *survey) working(sites []spec.Site) (all []netip.Addr) {
 	return all
 }
 
-func (s *survey) grades(sites []spec.Site, now time.Time) (grades map[netip.Addr]int, top int) {
+func (s *gatewayScan) grades(sites []spec.Site, now time.Time) (grades map[netip.Addr]int, top int) {
 	grades = map[netip.Addr]int{}
 	for i := range s.gateways {
 		for _, ip := range s.addresses[i] {

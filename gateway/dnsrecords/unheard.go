@@ -36,7 +36,7 @@ func leftKey(m spec.Machine) string {
 }
 
 // leaveReport does nothing unless the gateway is among the unheard machines.
-func (k *Keeper) leaveReport(ctx context.Context, machines []spec.Machine) {
+func (k *Updater) leaveReport(ctx context.Context, machines []spec.Machine) {
 	var own spec.GatewayReport
 	k.change(func() { own = k.own })
 	if len(own.Addresses) == 0 || len(own.Sites) == 0 {
@@ -59,7 +59,7 @@ func (k *Keeper) leaveReport(ctx context.Context, machines []spec.Machine) {
 }
 
 // readLeftReports completes a survey.
-func (k *Keeper) readLeftReports(ctx context.Context, s *survey) error {
+func (k *Updater) readLeftReports(ctx context.Context, s *gatewayScan) error {
 	ctx, cancel := context.WithTimeout(ctx, surveyDeadline)
 	defer cancel()
 	for i, m := range s.gateways {

@@ -198,7 +198,7 @@ func TestHoldersNamesThisProcess(t *testing.T) {
 		if err != nil || len(holders) != 1 {
 			t.Fatalf("%s: %v, %v", at, holders, err)
 		}
-		if h := holders[0]; h.PID != os.Getpid() || h.Address != at || !strings.Contains(h.Command, "life") {
+		if h := holders[0]; h.PID != os.Getpid() || h.Address != at || !strings.Contains(h.Command, "graceful") {
 			t.Errorf("%s: %+v", at, h)
 		}
 	}

@@ -20,7 +20,7 @@ type parts struct {
 	ctx         context.Context // ends with the consent
 	f           *follower
 	credentials *credentials.Colony // nil until the first site
-	dns         *dnsrecords.Keeper
+	dns         *dnsrecords.Updater
 }
 
 func startParts(ctx context.Context, f *follower) *parts {

@@ -78,7 +78,7 @@ func (l *JobLauncher) startUnit(ctx context.Context, id spec.JobID, line []strin
 	}
 	settings := []string{"SyslogIdentifier=" + remote.JobIdentifier(id.App), "After=honeyant.service", "KillMode=mixed", "OOMPolicy=continue", "LimitNOFILE=65536"}
 	args := []string{"--quiet", "--collect", "--no-block", "--unit=" + unit, "--description=Honeyant: the " + id.Words()}
-	for _, setting := range append(settings, isolation.Envelope{UID: app.UID}.Settings()...) {
+	for _, setting := range append(settings, isolation.Sandbox{UID: app.UID}.Settings()...) {
 		args = append(args, "--property="+setting)
 	}
 	args = append(args, "--", line[0])

@@ -46,7 +46,7 @@ type Scheduler struct {
 	Log     *slog.Logger
 
 	claims map[string]sighting // by the keys of the states
-	turns  map[spec.JobID]turn
+	turns  map[spec.JobID]nextStart
 	tidy   bool // there was no state at the last look
 }
 
@@ -56,8 +56,8 @@ type sighting struct {
 	at      time.Time
 }
 
-// turn is when this machine next starts a runner for a due time or a request.
-type turn struct {
+// nextStart is when this machine next starts a runner for a due time or a request.
+type nextStart struct {
 	due     time.Time
 	request string
 	at      time.Time
@@ -66,7 +66,7 @@ type turn struct {
 
 // Run returns when ctx ends, and leaves the runners running.
 func (s *Scheduler) Run(ctx context.Context) {
-	s.claims, s.turns, s.tidy = map[string]sighting{}, map[spec.JobID]turn{}, true
+	s.claims, s.turns, s.tidy = map[string]sighting{}, map[spec.JobID]nextStart{}, true
 	for ctx.Err() == nil {
 		consent, reconsidered := s.Consent()
 		var changed <-chan struct{}
@@ -131,7 +131,7 @@ func (r *round) run(ctx context.Context) error {
 	}
 	maps.DeleteFunc(r.claims, func(key string, seen sighting) bool { return states[key].Version != seen.version })
 	earlier := r.turns
-	r.turns = map[spec.JobID]turn{}
+	r.turns = map[spec.JobID]nextStart{}
 	for _, e := range defined {
 		var j spec.Job
 		if json.Unmarshal(e.Value, &j) == nil && j.Check() == nil { // status tells of damage
@@ -183,7 +183,7 @@ func (r *round) swap(ctx context.Context, old registry.Entry, state *spec.JobSta
 	return r.Colony.Swap(ctx, old.Key, old.Version, value)
 }
 
-func (r *round) consider(ctx context.Context, j *spec.Job, e registry.Entry, mine turn) error {
+func (r *round) consider(ctx context.Context, j *spec.Job, e registry.Entry, mine nextStart) error {
 	when, err := spec.ParseSchedule(j.Schedule)
 	if err != nil {
 		return noteObstacle(ctx, r.Colony, j.ID, spec.UnreadableSchedule(err))
@@ -219,8 +219,8 @@ func (r *round) consider(ctx context.Context, j *spec.Job, e registry.Entry, min
 }
 
 // renewed returns a new turn if something else is due than at the last look.
-func (r *round) renewed(old turn, state *spec.JobState, due time.Time, live spec.LiveApp) turn {
-	t := turn{due: due, at: time.Now()}
+func (r *round) renewed(old nextStart, state *spec.JobState, due time.Time, live spec.LiveApp) nextStart {
+	t := nextStart{due: due, at: time.Now()}
 	if state.Request != nil {
 		t.request = state.Request.ID
 	}
@@ -237,7 +237,7 @@ func (r *round) renewed(old turn, state *spec.JobState, due time.Time, live spec
 	return t
 }
 
-func (r *round) take(ctx context.Context, id spec.JobID, t turn) error {
+func (r *round) take(ctx context.Context, id spec.JobID, t nextStart) error {
 	if left := time.Until(t.at); left > 0 {
 		r.turns[id] = t
 		r.within(left)

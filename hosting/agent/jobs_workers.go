@@ -42,7 +42,7 @@ type workerWait struct {
 	release spec.Release
 	after   string // the ID of the last run
 	since   time.Time
-	turn    turn // zero until the worker may start here
+	turn    nextStart // zero until the worker may start here
 }
 
 // Run returns when ctx ends, and leaves the runners running.
@@ -165,7 +165,7 @@ func (k *Workers) look(ctx context.Context, r *round, crews []crew) error {
 	}
 	maps.DeleteFunc(k.claims, func(key string, seen sighting) bool { return states[key].Version != seen.version })
 	earlier := k.waits
-	k.waits, k.turns = map[spec.JobID]workerWait{}, map[spec.JobID]turn{}
+	k.waits, k.turns = map[spec.JobID]workerWait{}, map[spec.JobID]nextStart{}
 	for _, c := range crews {
 		for _, w := range c.workers {
 			state := spec.DecodeJobState(states[w.StateKey()].Value)

@@ -167,7 +167,7 @@ func (d *Systemd) text(mount string, s *spec.Service) string {
 	case s.Recipe != "":
 		text += fmt.Sprintf("OOMScoreAdjust=%d\n", isolation.DatabaseScore)
 	case s.Release.App != "" && s.HasOwnUser():
-		text += strings.Join(isolation.Envelope{UID: s.UID}.Settings(), "\n") + "\n"
+		text += strings.Join(isolation.Sandbox{UID: s.UID}.Settings(), "\n") + "\n"
 	}
 	return text
 }

@@ -29,7 +29,7 @@ func (k *Coordinator) admit(ctx context.Context, r spec.Release) (admitted bool,
 	if err != nil {
 		return false, err
 	}
-	err = k.with(ctx, func(b *books) error {
+	err = k.with(ctx, func(b *registryState) error {
 		if !b.names(r) { // it was taken back, and the gate has yet to learn that
 			return nil
 		}
@@ -44,12 +44,12 @@ func (k *Coordinator) admit(ctx context.Context, r spec.Release) (admitted bool,
 }
 
 // names reports whether a site runs a release.
-func (b *books) names(r spec.Release) bool {
+func (b *registryState) names(r spec.Release) bool {
 	return slices.ContainsFunc(b.after(nil), func(d definition) bool { return d.site.Release == r })
 }
 
 // tries returns the newest open change that makes a release live, or nil.
-func (b *books) tries(r spec.Release) *trial {
+func (b *registryState) tries(r spec.Release) *pendingChange {
 	for _, t := range b.open() {
 		if t.App == r.App && t.Release == r.Number {
 			return t
@@ -58,8 +58,8 @@ func (b *books) tries(r spec.Release) *trial {
 	return nil
 }
 
-func (b *books) keepsOut(r spec.Release) bool {
-	return slices.ContainsFunc(b.trials, func(t *trial) bool { return t.KeepsOut(r) })
+func (b *registryState) keepsOut(r spec.Release) bool {
+	return slices.ContainsFunc(b.trials, func(t *pendingChange) bool { return t.KeepsOut(r) })
 }
 
 // showing is how far a release has come behind its gates.
@@ -106,7 +106,7 @@ func (h *hearing) shownByService(s step) showing {
 
 // mindVisitors keeps them from waiting long for a part of the service. It also clears the mark of a
 // release that works, since one without a site has no gate that would ask.
-func (h *hearing) mindVisitors(ctx context.Context, v verdict) (verdict, error) {
+func (h *hearing) mindVisitors(ctx context.Context, v checkResult) (checkResult, error) {
 	r := spec.Release{App: h.trial.App, Number: h.trial.Release}
 	if !h.books.keepsOut(r) {
 		return v, nil
@@ -130,7 +130,7 @@ func (h *hearing) mindVisitors(ctx context.Context, v verdict) (verdict, error) 
 }
 
 // noteVisited also clears the mark of a change that has ended, whose release may be tried again.
-func (k *Coordinator) noteVisited(ctx context.Context, b *books, r spec.Release) error {
+func (k *Coordinator) noteVisited(ctx context.Context, b *registryState, r spec.Release) error {
 	for _, t := range b.trials {
 		if !t.KeepsOut(r) {
 			continue

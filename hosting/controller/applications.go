@@ -64,7 +64,7 @@ func (d *draft) checkApplications(r *Request) error {
 
 // oldNames returns the sites that a command has removed for new ones, as it does below level 8 once
 // its release works. If that is taken back later, the new ones go too.
-func (b *books) oldNames(t *trial, live []step) (gone []step) {
+func (b *registryState) oldNames(t *pendingChange, live []step) (gone []step) {
 	if !slices.ContainsFunc(live, func(s step) bool { return s.isDeployed() && len(s.Before) == 0 }) {
 		return nil
 	}
@@ -81,7 +81,7 @@ func (h *hearing) mayServe(s step) bool {
 	return len(spec.Undrained(h.now.machines, decode[spec.Site](s.After).Release)) > 0
 }
 
-func (d *draft) addHolds(b *books, r *Request) error {
+func (d *draft) addHolds(b *registryState, r *Request) error {
 	for _, name := range r.Hold {
 		key := spec.SiteKey(name)
 		site := decode[spec.Site](b.entries[key].Value)

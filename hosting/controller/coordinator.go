@@ -65,7 +65,7 @@ func (k *Coordinator) Methods() api.Methods {
 }
 
 // with calls use for books in which no change is half done.
-func (k *Coordinator) with(ctx context.Context, use func(*books) error) error {
+func (k *Coordinator) with(ctx context.Context, use func(*registryState) error) error {
 	if err := k.turn.Take(ctx); err != nil {
 		return err
 	}
@@ -88,8 +88,8 @@ func (k *Coordinator) with(ctx context.Context, use func(*books) error) error {
 	return use(b)
 }
 
-func (k *Coordinator) read(ctx context.Context) (b *books, err error) {
-	b = &books{entries: map[string]registry.Entry{}}
+func (k *Coordinator) read(ctx context.Context) (b *registryState, err error) {
+	b = &registryState{entries: map[string]registry.Entry{}}
 	for _, prefix := range []string{registry.Sites, registry.Services, spec.DNSProviderKey} {
 		entries, err := k.colony.List(ctx, prefix)
 		if err != nil {
@@ -105,7 +105,7 @@ func (k *Coordinator) read(ctx context.Context) (b *books, err error) {
 
 // check says what propose would, and changes nothing.
 func (k *Coordinator) check(ctx context.Context, r Request) (reply Reply, err error) {
-	err = k.with(ctx, func(b *books) error {
+	err = k.with(ctx, func(b *registryState) error {
 		d, err := b.draft(&r)
 		if err == nil {
 			reply = d.Reply
@@ -128,7 +128,7 @@ func (k *Coordinator) propose(ctx context.Context, r Request) (reply Reply, _ er
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), roundDeadline)
 	defer cancel()
 	defer wait.Wake(k.wake)
-	err = k.with(ctx, func(b *books) error {
+	err = k.with(ctx, func(b *registryState) error {
 		if b.find(r.ID) != nil {
 			return nil
 		}
@@ -150,13 +150,13 @@ func (k *Coordinator) propose(ctx context.Context, r Request) (reply Reply, _ er
 	return reply, err
 }
 
-func (k *Coordinator) begin(ctx context.Context, b *books, r *Request, d *draft) error {
+func (k *Coordinator) begin(ctx context.Context, b *registryState, r *Request, d *draft) error {
 	for _, t := range d.ends {
 		if err := k.end(ctx, b, t, spec.Kept); err != nil {
 			return err
 		}
 	}
-	t := &trial{plan: d.plan}
+	t := &pendingChange{plan: d.plan}
 	t.Change = spec.Change{ID: r.ID, Began: time.Now().UTC(), Pause: r.isPause(), Migration: r.Migration, Upgrade: r.Upgrade}
 	for _, s := range t.Steps[:min(len(t.Steps), namedKeys)] {
 		t.Keys = append(t.Keys, s.Key)
@@ -185,7 +185,7 @@ func (k *Coordinator) get(ctx context.Context, id string) (spec.Change, error) {
 
 // resume ends a pause.
 func (k *Coordinator) resume(ctx context.Context, id string) (api.None, error) {
-	return api.None{}, k.with(ctx, func(b *books) error {
+	return api.None{}, k.with(ctx, func(b *registryState) error {
 		t := b.find(id)
 		if t == nil || !t.Pause || !t.State.Open() {
 			return nil
@@ -207,7 +207,7 @@ func (k *Coordinator) resume(ctx context.Context, id string) (api.None, error) {
 }
 
 // write changes a definition, unless somebody has just done so without the Coordinator.
-func (k *Coordinator) write(ctx context.Context, b *books, key string, value []byte) error {
+func (k *Coordinator) write(ctx context.Context, b *registryState, key string, value []byte) error {
 	err := k.colony.Swap(ctx, key, b.entries[key].Version, value)
 	if err != nil && !errors.Is(err, honeyant.Conflict) {
 		return err
@@ -216,7 +216,7 @@ func (k *Coordinator) write(ctx context.Context, b *books, key string, value []b
 	return err
 }
 
-func (k *Coordinator) store(ctx context.Context, b *books, t *trial) error {
+func (k *Coordinator) store(ctx context.Context, b *registryState, t *pendingChange) error {
 	for _, s := range b.inOrder(t) {
 		if !s.Write || b.entries[s.Key].Version != s.From {
 			continue
@@ -242,7 +242,7 @@ func (k *Coordinator) store(ctx context.Context, b *books, t *trial) error {
 }
 
 // fail takes a change back, if there is a way back.
-func (k *Coordinator) fail(ctx context.Context, b *books, t *trial, why []spec.Problem) error {
+func (k *Coordinator) fail(ctx context.Context, b *registryState, t *pendingChange, why []spec.Problem) error {
 	t.Why = shorten(why)
 	if !t.reversible() {
 		return k.end(ctx, b, t, spec.Failed)
@@ -250,14 +250,14 @@ func (k *Coordinator) fail(ctx context.Context, b *books, t *trial, why []spec.P
 	return k.takeBack(ctx, b, t)
 }
 
-func (k *Coordinator) takeBack(ctx context.Context, b *books, t *trial) error {
+func (k *Coordinator) takeBack(ctx context.Context, b *registryState, t *pendingChange) error {
 	if err := k.journal.set(ctx, t, spec.Undoing); err != nil {
 		return err
 	}
 	return k.undo(ctx, b, t)
 }
 
-func (k *Coordinator) undo(ctx context.Context, b *books, t *trial) error {
+func (k *Coordinator) undo(ctx context.Context, b *registryState, t *pendingChange) error {
 	paused, err := k.pauseAgain(ctx, b, t)
 	if err != nil {
 		return err
@@ -282,7 +282,7 @@ func (k *Coordinator) undo(ctx context.Context, b *books, t *trial) error {
 	return k.journal.set(ctx, t, spec.TakenBack)
 }
 
-func (k *Coordinator) putBack(ctx context.Context, b *books, t *trial, steps []step) error {
+func (k *Coordinator) putBack(ctx context.Context, b *registryState, t *pendingChange, steps []step) error {
 	for _, s := range b.inOrderBack(steps) {
 		if !s.reversible() {
 			continue
@@ -299,7 +299,7 @@ func (k *Coordinator) putBack(ctx context.Context, b *books, t *trial, steps []s
 
 // end leaves the definitions as they are. No earlier change takes back what a person has chosen to
 // keep, or what has passed a whole trial.
-func (k *Coordinator) end(ctx context.Context, b *books, t *trial, state spec.ChangeState) error {
+func (k *Coordinator) end(ctx context.Context, b *registryState, t *pendingChange, state spec.ChangeState) error {
 	settles := t.Keep || state == spec.Kept && t.reversible()
 	for _, earlier := range b.open() {
 		known := len(earlier.Lost)

@@ -24,7 +24,7 @@ import (
 type draft struct {
 	plan
 	Reply
-	ends []*trial // changes that work, and that cannot be taken back beside this one
+	ends []*pendingChange // changes that work, and that cannot be taken back beside this one
 }
 
 func (r *Request) check() error {
@@ -59,7 +59,7 @@ func (r *Request) check() error {
 	return nil
 }
 
-func (b *books) draft(r *Request) (*draft, error) {
+func (b *registryState) draft(r *Request) (*draft, error) {
 	if err := cmp.Or(r.check(), b.checkPauses(r)); err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (b *books) draft(r *Request) (*draft, error) {
 	return d, refused
 }
 
-func (b *books) checkPauses(r *Request) error {
+func (b *registryState) checkPauses(r *Request) error {
 	for _, t := range b.open() {
 		if t.Pause && t.ID != r.Ends && slices.ContainsFunc(r.Keys(), t.has) {
 			return refusal("%s has stopped %s; wait for its end, and try again", t.Purpose(), t.Subject())
@@ -116,7 +116,7 @@ func (b *books) checkPauses(r *Request) error {
 
 // checkNames refuses a name that can never get a certificate. A site that has such a name already
 // can still be changed, since a Caddyfile may load a certificate that covers it.
-func (b *books) checkNames(r *Request) error {
+func (b *registryState) checkNames(r *Request) error {
 	for _, site := range r.Sites {
 		stored := decode[spec.Site](b.entries[site.Key()].Value)
 		if err := site.CheckCertifiable(); err != nil && !r.Import && stored.CheckCertifiable() == nil {
@@ -127,7 +127,7 @@ func (b *books) checkNames(r *Request) error {
 }
 
 // checkSpellings refuses a second site for one host. A pair from 0.6.0 can still be changed.
-func (d *draft) checkSpellings(b *books, r *Request) error {
+func (d *draft) checkSpellings(b *registryState, r *Request) error {
 	spellings := map[string][]string{}
 	for key := range b.entries {
 		name, isSite := strings.CutPrefix(key, registry.Sites)
@@ -158,12 +158,12 @@ func encode(definition any) []byte {
 	return text
 }
 
-func (b *books) step(key string, value []byte) step {
+func (b *registryState) step(key string, value []byte) step {
 	now := b.entries[key]
 	return step{Key: key, Before: now.Value, After: value, From: now.Version, Write: !bytes.Equal(now.Value, value)}
 }
 
-func (d *draft) addSteps(b *books, r *Request) error {
+func (d *draft) addSteps(b *registryState, r *Request) error {
 	for _, service := range r.Services {
 		d.Steps = append(d.Steps, b.step(spec.ServiceKey(service.Path), encode(service)))
 	}
@@ -212,7 +212,7 @@ func (d *draft) addSteps(b *books, r *Request) error {
 func followed(s spec.Service) string { return fmt.Sprintf("%s:%d", s.Path, s.Port) }
 
 // followPort gives a service's new port to its sites. They would fail, and so undo the change.
-func (d *draft) followPort(b *books, service spec.Service) {
+func (d *draft) followPort(b *registryState, service spec.Service) {
 	old := decode[spec.Service](b.entries[spec.ServiceKey(service.Path)].Value)
 	if old.Port == service.Port || service.Port == 0 {
 		return
@@ -232,7 +232,7 @@ func (d *draft) followPort(b *books, service spec.Service) {
 // inherit takes the way back from the changes that this one overtakes before they have worked. It
 // also takes on the sites that have followed such a service to its port, and those that such a
 // release has dropped.
-func (d *draft) inherit(b *books) {
+func (d *draft) inherit(b *registryState) {
 	for _, t := range b.open() {
 		steps, _ := b.live(t)
 		if t.Worked && t.ID != d.Ends || t.Keep || !slices.ContainsFunc(steps, func(s step) bool { return d.has(s.Key) }) {
@@ -252,7 +252,7 @@ func (d *draft) inherit(b *books) {
 }
 
 // after returns the definitions as they would be after the steps, by key.
-func (b *books) after(steps []step) (all []definition) {
+func (b *registryState) after(steps []step) (all []definition) {
 	entries := maps.Clone(b.entries)
 	for _, s := range steps {
 		entries[s.Key] = registry.Entry{Value: s.After}

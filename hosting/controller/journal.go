@@ -81,8 +81,8 @@ type journalEntry struct {
 	Lost   []int  `json:"lost,omitempty"` // the steps that a later change has settled
 }
 
-// trial is a change in the journal.
-type trial struct {
+// pendingChange is a change in the journal.
+type pendingChange struct {
 	journalEntry
 	plan
 	version uint64 // of the record
@@ -92,7 +92,7 @@ type trial struct {
 type journal struct{ registry.Client }
 
 // load returns the changes, the newest first. It deletes what is not needed any more.
-func (j journal) load(ctx context.Context) (all []*trial, _ error) {
+func (j journal) load(ctx context.Context) (all []*pendingChange, _ error) {
 	records, err := j.List(ctx, spec.ChangePrefix)
 	if err != nil {
 		return nil, err
@@ -106,10 +106,10 @@ func (j journal) load(ctx context.Context) (all []*trial, _ error) {
 		plans[planID(e.Key)] = append(plans[planID(e.Key)], e.Value...)
 	}
 	var waste []string
-	var ended []*trial
+	var ended []*pendingChange
 	open := map[string]bool{}
 	for _, e := range records {
-		t := &trial{version: e.Version}
+		t := &pendingChange{version: e.Version}
 		err := json.Unmarshal(e.Value, &t.journalEntry)
 		if err == nil && t.State.Open() {
 			err = json.Unmarshal(plans[t.ID], &t.plan)
@@ -124,8 +124,10 @@ func (j journal) load(ctx context.Context) (all []*trial, _ error) {
 			ended = append(ended, t)
 		}
 	}
-	slices.SortFunc(all, func(a, b *trial) int { return cmp.Compare(b.Number, a.Number) })
-	slices.SortFunc(ended, func(a, b *trial) int { return cmp.Or(b.Ended.Compare(a.Ended), cmp.Compare(b.Number, a.Number)) })
+	slices.SortFunc(all, func(a, b *pendingChange) int { return cmp.Compare(b.Number, a.Number) })
+	slices.SortFunc(ended, func(a, b *pendingChange) int {
+		return cmp.Or(b.Ended.Compare(a.Ended), cmp.Compare(b.Number, a.Number))
+	})
 	for _, t := range ended[min(len(ended), keptRecords):] {
 		waste = append(waste, spec.ChangePrefix+t.ID)
 	}
@@ -147,7 +149,7 @@ func planID(key string) string {
 	return id
 }
 
-func (j journal) begin(ctx context.Context, t *trial) error {
+func (j journal) begin(ctx context.Context, t *pendingChange) error {
 	text, err := json.Marshal(t.plan)
 	if err != nil {
 		return err
@@ -161,7 +163,7 @@ func (j journal) begin(ctx context.Context, t *trial) error {
 }
 
 // set stores the record with a state.
-func (j journal) set(ctx context.Context, t *trial, state spec.ChangeState) error {
+func (j journal) set(ctx context.Context, t *pendingChange, state spec.ChangeState) error {
 	t.State = state
 	if !state.Open() {
 		t.Ended = time.Now().UTC()
@@ -170,7 +172,7 @@ func (j journal) set(ctx context.Context, t *trial, state spec.ChangeState) erro
 }
 
 // write stores the record. It fails if another leader has changed it.
-func (j journal) write(ctx context.Context, t *trial) error {
+func (j journal) write(ctx context.Context, t *pendingChange) error {
 	text, err := json.Marshal(t.journalEntry)
 	if err != nil {
 		return err
@@ -183,18 +185,18 @@ func (j journal) write(ctx context.Context, t *trial) error {
 	return err
 }
 
-// books are the definitions and the changes at one moment.
-type books struct {
+// registryState are the definitions and the changes at one moment.
+type registryState struct {
 	entries map[string]registry.Entry
-	trials  []*trial // the newest first
+	trials  []*pendingChange // the newest first
 }
 
-func (b *books) open() []*trial {
-	return slices.DeleteFunc(slices.Clone(b.trials), func(t *trial) bool { return !t.State.Open() })
+func (b *registryState) open() []*pendingChange {
+	return slices.DeleteFunc(slices.Clone(b.trials), func(t *pendingChange) bool { return !t.State.Open() })
 }
 
-func (b *books) find(id string) *trial {
-	i := slices.IndexFunc(b.trials, func(t *trial) bool { return t.ID == id })
+func (b *registryState) find(id string) *pendingChange {
+	i := slices.IndexFunc(b.trials, func(t *pendingChange) bool { return t.ID == id })
 	if i < 0 {
 		return nil
 	}
@@ -203,14 +205,14 @@ func (b *books) find(id string) *trial {
 
 // live returns the steps of a change that are in force. waits is true if a later change is trying
 // another of its definitions, and so may bring that back.
-func (b *books) live(t *trial) (steps []step, waits bool) {
-	later := slices.DeleteFunc(b.open(), func(other *trial) bool {
+func (b *registryState) live(t *pendingChange) (steps []step, waits bool) {
+	later := slices.DeleteFunc(b.open(), func(other *pendingChange) bool {
 		return other.Number <= t.Number || !other.Keep && !other.reversible() // such as a restart
 	})
 	for i, s := range t.Steps {
 		switch {
 		case slices.Contains(t.Lost, i):
-		case slices.ContainsFunc(later, func(other *trial) bool { return other.has(s.Key) }):
+		case slices.ContainsFunc(later, func(other *pendingChange) bool { return other.has(s.Key) }):
 			waits = true
 		case bytes.Equal(b.entries[s.Key].Value, s.After), b.isMigration(t, s):
 			steps = append(steps, s)

@@ -67,7 +67,7 @@ func (l *look) service(path string) (s api.ServiceStatus) {
 func hasRunner(s *api.ServiceStatus) bool { return s.Node != "" && s.State != failover.Silent }
 
 // noteWell enters into a plan what must go on working.
-func (l *look) noteWell(b *books, p *plan) {
+func (l *look) noteWell(b *registryState, p *plan) {
 	for _, s := range l.board {
 		if s.State == failover.Running && !p.has(spec.ServiceKey(s.Path)) {
 			p.Running = append(p.Running, s.Path)

@@ -19,7 +19,7 @@ import (
 const gatePatience = 30 * time.Second
 
 // inOrder returns the steps as they are stored.
-func (b *books) inOrder(t *trial) []step {
+func (b *registryState) inOrder(t *pendingChange) []step {
 	dropped, others := splitDropped(t.Steps)
 	steps := append(dropped, others...)
 	movesPort := func(s step) bool { return b.movesPort(s, s.After) }
@@ -30,7 +30,7 @@ func (b *books) inOrder(t *trial) []step {
 }
 
 // inOrderBack returns steps as they are taken back.
-func (b *books) inOrderBack(steps []step) []step {
+func (b *registryState) inOrderBack(steps []step) []step {
 	movesPort := func(s step) bool { return b.movesPort(s, s.Before) }
 	if slices.ContainsFunc(steps, movesPort) {
 		return servicesLast(steps)
@@ -40,7 +40,7 @@ func (b *books) inOrderBack(steps []step) []step {
 
 // movesPort reports whether the step is an application's service that runs, and has another port in
 // the next definition.
-func (b *books) movesPort(s step, next []byte) bool {
+func (b *registryState) movesPort(s step, next []byte) bool {
 	if !s.isService() || len(next) == 0 {
 		return false
 	}
@@ -69,7 +69,7 @@ func splitDropped(steps []step) (dropped, others []step) {
 }
 
 // awaitDrain returns when no request runs from before the release that the change's sites name now.
-func (k *Coordinator) awaitDrain(ctx context.Context, b *books, t *trial) {
+func (k *Coordinator) awaitDrain(ctx context.Context, b *registryState, t *pendingChange) {
 	for _, s := range t.Steps {
 		named := decode[spec.Site](b.entries[s.Key].Value).Release
 		if s.isSite() && named.App != "" { // all sites of an application have one gate
@@ -81,7 +81,7 @@ func (k *Coordinator) awaitDrain(ctx context.Context, b *books, t *trial) {
 
 // awaitGates delays a dropped site's return while a gate is still open on the failed release. After
 // gatePatience the site returns all the same: one machine must not keep it from all the others.
-func (k *Coordinator) awaitGates(ctx context.Context, t *trial) {
+func (k *Coordinator) awaitGates(ctx context.Context, t *pendingChange) {
 	isOpen := func(m spec.Machine) bool {
 		g := m.Report.Gate(t.App)
 		return m.Up && g.State == spec.GateOpen && g.Release.Number == t.Release

@@ -14,7 +14,7 @@ import (
 )
 
 // pauseAgain reports whether a pause has taken the place of a failed change.
-func (k *Coordinator) pauseAgain(ctx context.Context, b *books, t *trial) (bool, error) {
+func (k *Coordinator) pauseAgain(ctx context.Context, b *registryState, t *pendingChange) (bool, error) {
 	if !t.Repause || t.Worked {
 		return false, nil
 	}
@@ -26,7 +26,7 @@ func (k *Coordinator) pauseAgain(ctx context.Context, b *books, t *trial) (bool,
 	if holder == nil {
 		return false, err
 	}
-	again := &trial{plan: plan{Steps: b.pausing(t)}}
+	again := &pendingChange{plan: plan{Steps: b.pausing(t)}}
 	again.Change = spec.Change{ID: t.Ends, Began: time.Now().UTC(), Pause: true, Migration: true, Keys: t.Keys, More: t.More, App: t.App}
 	again.Number = b.trials[0].Number + 1
 	if pause != nil {
@@ -35,13 +35,13 @@ func (k *Coordinator) pauseAgain(ctx context.Context, b *books, t *trial) (bool,
 	if err := k.journal.begin(ctx, again); err != nil {
 		return false, err
 	}
-	b.trials = slices.DeleteFunc(b.trials, func(other *trial) bool { return other == pause })
+	b.trials = slices.DeleteFunc(b.trials, func(other *pendingChange) bool { return other == pause })
 	b.trials = slices.Insert(b.trials, 0, again)
 	return true, k.store(ctx, b, again)
 }
 
 // pausing returns the steps that stop what a change has started.
-func (b *books) pausing(t *trial) (steps []step) {
+func (b *registryState) pausing(t *pendingChange) (steps []step) {
 	live, _ := b.live(t)
 	for _, s := range live {
 		var after []byte
@@ -58,6 +58,6 @@ func (b *books) pausing(t *trial) (steps []step) {
 }
 
 // isMigration reports whether a service that a pause has removed is there only for a migration.
-func (b *books) isMigration(t *trial, s step) bool {
+func (b *registryState) isMigration(t *pendingChange, s step) bool {
 	return t.Pause && s.isService() && decode[spec.Service](b.entries[s.Key].Value).Release.Paused
 }

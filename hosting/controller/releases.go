@@ -72,7 +72,7 @@ func (h *hearing) poll(s step) (p poll) {
 // releases judges the sites of applications, given the health of their service. Probes pass a gate
 // only after an answer. So their errors count also if the service fails again, as a container does
 // that its engine keeps restarting.
-func (h *hearing) releases(service health) (v verdict) {
+func (h *hearing) releases(service health) (v checkResult) {
 	for _, s := range h.steps {
 		switch {
 		case !s.isDeployed():
@@ -85,7 +85,7 @@ func (h *hearing) releases(service health) (v verdict) {
 	return v
 }
 
-func (h *hearing) release(s step) verdict {
+func (h *hearing) release(s step) checkResult {
 	if h.clocks.releases[s.Key] == nil {
 		h.clocks.releases[s.Key] = &releaseClocks{}
 	}
@@ -98,9 +98,9 @@ func (h *hearing) release(s step) verdict {
 	awaited := p.pending+p.closed > 0 && seen.waiting < LoadPatience && !h.trial.Worked
 	switch {
 	case p.good > 0 && !awaited:
-		return verdict{}
+		return checkResult{}
 	case p.good > 0:
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	case len(p.errors) > 0 && h.lostDatabase():
 		return noted(slow, p.errors)
 	case len(p.errors) > 0:
@@ -114,17 +114,17 @@ func (h *hearing) release(s step) verdict {
 		}
 		return noted(failing, p.errors)
 	case h.trial.Worked: // the machines have changed, not the release
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	case p.closed > 0:
 		return because(slow, "Its requests still wait for the release.", "See: honeyant status")
 	case awaited:
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	case len(p.uninstalled) > 0:
 		return noted(broken, p.uninstalled)
 	case len(h.now.gateways) == 0:
 		return because(untried, "No machine serves sites.", "Run on each that should: honeyant node allow sites")
 	case seen.waiting < max(LoadPatience, h.trial.Trial): // a gateway may be about to start
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	}
 	return because(untried, "No gateway has tried it.", "See: honeyant site ls")
 }

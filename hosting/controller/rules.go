@@ -148,7 +148,7 @@ func (r *rules) services(s, other *spec.Service) error {
 
 // check judges the whole set as it would be after the steps. A conflict that it has already is only
 // a warning, so that those definitions can still be changed.
-func (r *rules) check(b *books, steps []step) (warnings []string, refused error) {
+func (r *rules) check(b *registryState, steps []step) (warnings []string, refused error) {
 	all := b.after(steps)
 	stored := func(key string) *definition { return new(define(key, b.entries[key].Value)) }
 	for _, s := range steps {
@@ -209,7 +209,7 @@ func (r *rules) overlaps(s *spec.Site, other *definition) (warnings []string) {
 }
 
 // blocks says why a change could no longer be taken back after the steps.
-func (r *rules) blocks(steps []step, t *trial) error {
+func (r *rules) blocks(steps []step, t *pendingChange) error {
 	var fresh []definition
 	for _, s := range steps {
 		if s.Write {

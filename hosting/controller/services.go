@@ -83,7 +83,7 @@ func (l *look) crew(path string, version uint64, owner string) (c crew) {
 	return c
 }
 
-func (h *hearing) service(s step) verdict {
+func (h *hearing) service(s step) checkResult {
 	if h.clocks.services[s.Key] == nil {
 		h.clocks.services[s.Key] = &serviceClocks{}
 	}
@@ -109,13 +109,13 @@ func (h *hearing) service(s step) verdict {
 		seen.noteAnswer(now, h.clocks)
 		return h.parts(&c, outage)
 	case c.owner != nil && c.owner.Report.Stalled:
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	case exits != nil && exits.Kind == failover.Exits: // the board's advice is for a definition that stays
 		return because(broken, exits.Text, "Read its log there: "+spec.LogCommand(def.Release.App, def.Unit()))
 	case exits != nil:
 		return because(broken, exits.Text, exits.Do)
 	case c.owner == nil && hasRunner(&board):
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	case outage, board.State == failover.Stopping:
 		return silence(slow, &def, &board)
 	case c.preparing, c.owner != nil && seen.works(c.owner) && !c.idle, c.able == 0 && c.pending > 0:
@@ -123,13 +123,13 @@ func (h *hearing) service(s step) verdict {
 	case c.able > 0:
 		return silence(failing, &def, &board)
 	case h.trial.Worked || len(c.lacks) == 0: // the machines have changed, not the definition
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	}
 	seen.lacking = lacking + h.clocks.tick
 	if seen.lacking < h.Steady { // the old command may still have had the port
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	}
-	var v verdict
+	var v checkResult
 	for _, n := range c.lacks {
 		v = v.and(because(broken, fmt.Sprintf("%s cannot run it: %s.", spec.Listed(n.Machines), strings.TrimSuffix(n.Text, ".")), n.Do))
 	}
@@ -137,7 +137,7 @@ func (h *hearing) service(s step) verdict {
 }
 
 // parts judges a service that answers. A part may fail for a while because it waits for another.
-func (h *hearing) parts(c *crew, outage bool) (v verdict) {
+func (h *hearing) parts(c *crew, outage bool) (v checkResult) {
 	for _, p := range c.faults {
 		health := failing
 		if outage {
@@ -172,8 +172,8 @@ func (h *hearing) lostDatabase() bool {
 }
 
 // neverRan reports whether a step replaces a service whose start has failed, and which is down.
-func (l *look) neverRan(b *books, s step) bool {
-	last := slices.IndexFunc(b.trials, func(t *trial) bool { return t.State != spec.TakenBack && slices.Contains(t.Keys, s.Key) })
+func (l *look) neverRan(b *registryState, s step) bool {
+	last := slices.IndexFunc(b.trials, func(t *pendingChange) bool { return t.State != spec.TakenBack && slices.Contains(t.Keys, s.Key) })
 	return s.isService() && last >= 0 && b.trials[last].State == spec.Failed && l.service(s.path()).State != failover.Running
 }
 
@@ -207,7 +207,7 @@ func (seen *serviceClocks) works(m *spec.Machine) bool {
 	return seen.working
 }
 
-func silence(h health, def *spec.Service, board *api.ServiceStatus) verdict {
+func silence(h health, def *spec.Service, board *api.ServiceStatus) checkResult {
 	log := "Read its log there: " + spec.LogCommand(def.Release.App, def.Unit())
 	switch {
 	case board.Name == "":

@@ -52,7 +52,7 @@ func (l *look) site(e registry.Entry) (on []string, faults []siteFault) {
 	return on, faults
 }
 
-func noted(h health, notes spec.Notes) (v verdict) {
+func noted(h health, notes spec.Notes) (v checkResult) {
 	for _, n := range notes {
 		v = v.and(because(h, n.Sentence(), n.Do))
 	}
@@ -61,7 +61,7 @@ func noted(h health, notes spec.Notes) (v verdict) {
 
 // loading waits for the gateways to try the changed sites. One that comes later refuses for itself.
 // A dropped site needs no wait: each gate stays closed until its gateway has unloaded the site.
-func (h *hearing) loading() verdict {
+func (h *hearing) loading() checkResult {
 	var refusals spec.Notes
 	var pending bool
 	for _, s := range h.steps {
@@ -80,14 +80,14 @@ func (h *hearing) loading() verdict {
 		}
 	}
 	if pending && h.clocks.age < LoadPatience {
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	}
 	return noted(broken, refusals)
 }
 
 // visitors judges the sites that were served before the change. Of several changes that may have
 // caused a failure, the newest answers for it.
-func (h *hearing) visitors() verdict {
+func (h *hearing) visitors() checkResult {
 	var notes spec.Notes
 	for _, key := range slices.Sorted(maps.Keys(h.trial.Served)) {
 		if h.deploys(key) {
@@ -154,7 +154,7 @@ func (h *hearing) isFollowed(s step) bool {
 }
 
 // provider waits until one gateway has used the DNS provider, or all have failed to.
-func (h *hearing) provider() verdict {
+func (h *hearing) provider() checkResult {
 	var refused *spec.Problem
 	var pending bool
 	for _, m := range h.now.gateways {
@@ -165,14 +165,14 @@ func (h *hearing) provider() verdict {
 		case g.DNS.Refused:
 			refused = g.DNS.Problem
 		default:
-			return verdict{}
+			return checkResult{}
 		}
 	}
 	switch late := h.clocks.age >= providerPatience; {
 	case refused != nil && (late || !pending):
 		return because(broken, "the gateways cannot use the provider: "+refused.Text, "")
 	case late:
-		return verdict{health: untried}
+		return checkResult{health: untried}
 	}
-	return verdict{health: unknown}
+	return checkResult{health: unknown}
 }

@@ -32,7 +32,7 @@ func (k *Coordinator) start(ctx context.Context) (stop func()) {
 		done.Wait()
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), roundDeadline)
 		defer cancel()
-		_ = k.with(last, func(*books) error { return nil }) // the command has an error to tell then
+		_ = k.with(last, func(*registryState) error { return nil }) // the command has an error to tell then
 	}
 }
 

@@ -6,7 +6,7 @@ package controller
 
 import "fmt"
 
-func (s *survey) judgePort(w *Wall, one *WalledService) {
+func (s *wallScan) judgePort(w *Wall, one *WalledService) {
 	def := one.def
 	if def.Port != 0 && def.Opening().Has(def.Port) {
 		one.OpenedPort = def.Port

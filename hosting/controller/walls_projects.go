@@ -29,7 +29,7 @@ func ProjectsReadInPlace(ctx context.Context, colony registry.Client, services [
 	return paths, nil
 }
 
-func (s *survey) noteReadInPlace(w *Wall) {
+func (s *wallScan) noteReadInPlace(w *Wall) {
 	const do = "Deploy it with --in-place=false. Compose then reads the stored release."
 	w.note(ByHand, "has Compose files that a container can change, if it binds this directory", do)
 }

@@ -37,7 +37,7 @@ type WallSurvey struct {
 	OldFormat bool           // has no own users yet
 }
 
-type survey struct {
+type wallScan struct {
 	WallSurvey
 	tree
 	walls []Wall
@@ -50,7 +50,7 @@ func (c WallSurvey) Survey(ctx context.Context, q WallQuery) ([]Wall, error) {
 	}
 	c.Sites = overlay(c.Sites, q.Sites, spec.Site.Key)
 	c.Services = overlay(c.Services, q.Services, func(s spec.Service) string { return s.Path })
-	s := &survey{WallSurvey: c, tree: tree{state: c.State, mount: q.Mount}, walls: []Wall{}}
+	s := &wallScan{WallSurvey: c, tree: tree{state: c.State, mount: q.Mount}, walls: []Wall{}}
 	s.gather()
 	for i := 0; i < len(s.walls) && ctx.Err() == nil; i++ {
 		s.judge(&s.walls[i])
@@ -69,7 +69,7 @@ func IsPublicPart(dir string) bool {
 }
 
 // home returns the directory of a PHP site's application. That may lie above what is served.
-func (s *survey) home(site spec.Site) (dir string, sure bool) {
+func (s *wallScan) home(site spec.Site) (dir string, sure bool) {
 	if site.Home != "" {
 		return site.Home, true
 	}
@@ -86,7 +86,7 @@ func (s *survey) home(site spec.Site) (dir string, sure bool) {
 }
 
 // gather puts what lies in another's directory behind that one's wall.
-func (s *survey) gather() {
+func (s *wallScan) gather() {
 	byDir := map[string]*Wall{}
 	in := func(dir string) *Wall {
 		byDir[dir] = cmp.Or(byDir[dir], &Wall{})
@@ -130,7 +130,7 @@ func (w *Wall) note(step GapStep, text, do string) {
 	w.Gaps = append(w.Gaps, Gap{Path: w.Path, Step: step, Problem: spec.Problem{Text: text, Do: do}})
 }
 
-func (s *survey) judge(w *Wall) {
+func (s *wallScan) judge(w *Wall) {
 	at := s.lstat(w.Path)
 	if len(w.Sites) > 0 && !slices.ContainsFunc(w.Sites, func(site spec.Site) bool { return site.UID != 0 || site.PHPUser == "" }) {
 		s.judgeSharedPool(w, at)
@@ -172,7 +172,7 @@ func (s *survey) judge(w *Wall) {
 }
 
 // judgeSharedPool is for sites that run in the machine's FPM on purpose.
-func (s *survey) judgeSharedPool(w *Wall, at place) {
+func (s *wallScan) judgeSharedPool(w *Wall, at place) {
 	whom := at.openTo()
 	if whom == "" && slices.ContainsFunc(s.walls, func(other Wall) bool { return other.Path != w.Path && other.SharesUser() }) {
 		whom = "the other PHP sites without their own user"
@@ -193,7 +193,7 @@ func (w *Wall) locksOut(site spec.Site) bool {
 }
 
 // obstacle returns what a person must do because `walls close` cannot, or "".
-func (s *survey) obstacle(w *Wall) string {
+func (s *wallScan) obstacle(w *Wall) string {
 	own := w.OwnID()
 	foreign := slices.ContainsFunc(w.Services, func(one WalledService) bool { return own == 0 || one.UID != own })
 	switch {
@@ -214,7 +214,7 @@ func (s *survey) obstacle(w *Wall) string {
 }
 
 // judgeUsers finds the services that no mode keeps apart from others.
-func (s *survey) judgeUsers(w *Wall) {
+func (s *wallScan) judgeUsers(w *Wall) {
 	for _, one := range w.Services {
 		do := "Unless it needs that user: remove it with honeyant service rm, and add it again without --user."
 		if one.recipe {
@@ -234,7 +234,7 @@ func (s *survey) judgeUsers(w *Wall) {
 	}
 }
 
-func (s *survey) judgeSnapshots(w *Wall, owner uint32) {
+func (s *wallScan) judgeSnapshots(w *Wall, owner uint32) {
 	for _, name := range s.Snapshots {
 		then := s.lstat(path.Join("/", honeyant.SnapshotDir, name, w.Path))
 		whom := then.openTo()

@@ -44,17 +44,17 @@ const (
 	untried        // nor would it tell more
 )
 
-type verdict struct {
+type checkResult struct {
 	health health
 	why    []spec.Problem
 }
 
-func because(h health, text, do string) verdict {
-	return verdict{h, []spec.Problem{{Text: text, Do: do}}}
+func because(h health, text, do string) checkResult {
+	return checkResult{h, []spec.Problem{{Text: text, Do: do}}}
 }
 
 // and returns the worse one.
-func (v verdict) and(other verdict) verdict {
+func (v checkResult) and(other checkResult) checkResult {
 	switch {
 	case other.health > v.health:
 		return other
@@ -132,7 +132,7 @@ func (k *Coordinator) round(ctx context.Context, seen map[string]*clocks) (open 
 	ctx, cancel := context.WithTimeout(ctx, roundDeadline)
 	defer cancel()
 	stored := map[string]bool{} // before the look
-	err := k.with(ctx, func(b *books) error {
+	err := k.with(ctx, func(b *registryState) error {
 		for _, t := range b.trials {
 			if len(t.Steps) > 0 { // also one that has just ended: the next round deletes its plan
 				stored[t.ID] = true
@@ -152,7 +152,7 @@ func (k *Coordinator) round(ctx context.Context, seen map[string]*clocks) (open 
 	if err != nil {
 		return true, err
 	}
-	return true, k.with(ctx, func(b *books) error {
+	return true, k.with(ctx, func(b *registryState) error {
 		for _, t := range b.open() {
 			if !stored[t.ID] {
 				continue
@@ -172,9 +172,9 @@ func (k *Coordinator) round(ctx context.Context, seen map[string]*clocks) (open 
 // hearing judges one change by one look.
 type hearing struct {
 	*Coordinator
-	books  *books
+	books  *registryState
 	now    *look
-	trial  *trial
+	trial  *pendingChange
 	clocks *clocks
 	steps  []step // that are in force
 }
@@ -215,7 +215,7 @@ func (h *hearing) hold(ctx context.Context) error {
 	return h.decide(ctx, v)
 }
 
-func (h *hearing) judge() (v verdict) {
+func (h *hearing) judge() (v checkResult) {
 	for _, s := range h.steps {
 		switch {
 		case s.isService():
@@ -233,7 +233,7 @@ func (h *hearing) judge() (v verdict) {
 	return v.and(visitors)
 }
 
-func (h *hearing) decide(ctx context.Context, v verdict) error {
+func (h *hearing) decide(ctx context.Context, v checkResult) error {
 	t, b, c := h.trial, h.books, h.clocks
 	switch {
 	case v.health == untried:

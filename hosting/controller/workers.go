@@ -14,7 +14,7 @@ import (
 )
 
 // workers judges those of the release that the change makes live.
-func (h *hearing) workers(ctx context.Context) (v verdict, _ error) {
+func (h *hearing) workers(ctx context.Context) (v checkResult, _ error) {
 	var live spec.Release
 	for _, s := range h.steps {
 		switch {
@@ -34,7 +34,7 @@ func (h *hearing) workers(ctx context.Context) (v verdict, _ error) {
 	return v, err
 }
 
-func (h *hearing) worker(w *spec.WorkerStatus) verdict {
+func (h *hearing) worker(w *spec.WorkerStatus) checkResult {
 	if h.clocks.excused == nil {
 		h.clocks.excused = map[string]int{}
 	}
@@ -42,7 +42,7 @@ func (h *hearing) worker(w *spec.WorkerStatus) verdict {
 	if outage || w.Crashes < h.clocks.excused[w.Name] {
 		h.clocks.excused[w.Name] = w.Crashes
 	}
-	says := func(health health, does string) verdict {
+	says := func(health health, does string) checkResult {
 		text := strings.TrimSpace(fmt.Sprintf("Its worker %s %s. %s", w.Name, does, w.Why.Text))
 		return because(health, text, strings.TrimSpace(w.Why.Do+" Read its output: honeyant app logs "+w.App))
 	}
@@ -52,11 +52,11 @@ func (h *hearing) worker(w *spec.WorkerStatus) verdict {
 	case w.State == spec.WorkerStopping:
 		return says(slow, "has not stopped under the release before")
 	case w.State == spec.WorkerRunning, w.Machine != "":
-		return verdict{}
+		return checkResult{}
 	case outage:
 		return says(slow, "does not run")
 	case h.trial.Worked && w.Crashes == 0: // the machines have changed, not the release
-		return verdict{health: unknown}
+		return checkResult{health: unknown}
 	}
 	return says(failing, "does not run")
 }

@@ -49,7 +49,7 @@ func findPorts(ctx context.Context, c Colony) (items []Item, _ error) {
 func describePorts(ctx context.Context, c Colony, n *spec.Neighbours, s *spec.Service) (item Item, err error) {
 	item.Subject = s.Path
 	who, command := "The service "+c.Mount+s.Path, "honeyant service add "+spec.ShellWord(c.Mount+s.Path)
-	var ports deploy.PortSurvey
+	var ports deploy.ReachablePorts
 	if app := s.Release.App; app == "" {
 		ports = deploy.ServicePorts(c.Mount+s.Path, s)
 	} else {

@@ -72,8 +72,8 @@ type appEngine interface {
 	discard(ctx context.Context) error
 	drop(ctx context.Context) error
 	stage(ctx context.Context) error
-	seal(ctx context.Context) (survey, error)
-	survey(ctx context.Context) (survey, error)
+	seal(ctx context.Context) (tableSummary, error)
+	survey(ctx context.Context) (tableSummary, error)
 	save(ctx context.Context) error
 	usage(ctx context.Context) (map[string]Usage, error)
 	share(ctx context.Context) error
@@ -197,7 +197,7 @@ func (j *job) change(ctx context.Context, e appEngine) error {
 	return fmt.Errorf("this machine does not know the step %q; upgrade it", j.Step)
 }
 
-func (j *job) print(s survey, err error) error {
+func (j *job) print(s tableSummary, err error) error {
 	if err != nil || j.Out == nil {
 		return err
 	}

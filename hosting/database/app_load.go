@@ -35,8 +35,8 @@ var (
 	createExtension = regexp.MustCompile(`(?im)^create extension if not exists "?(\w+)`)
 )
 
-// survey is what Survey prints about the application's database, and Seal about the loaded one.
-type survey struct {
+// tableSummary is what Survey prints about the application's database, and Seal about the loaded one.
+type tableSummary struct {
 	Tables  []string `json:"tables"`
 	Version string   `json:"version,omitempty"` // of MariaDB
 	Roles   []string `json:"roles,omitempty"`   // that may enter it, in PostgreSQL
@@ -86,7 +86,7 @@ func (c *Client) Load(ctx context.Context, app string, db *spec.AppDatabase, dum
 	return &Loaded{r, account.changes, doubts(account, live, staged)}, nil
 }
 
-func translateDump(ctx context.Context, out io.Writer, dump io.Reader, account *dumpAccount, live survey) error {
+func translateDump(ctx context.Context, out io.Writer, dump io.Reader, account *dumpAccount, live tableSummary) error {
 	sql, err := plainSQL(ctx, dump)
 	if err == nil {
 		s := &scanner{in: bufio.NewReader(sql), out: bufio.NewWriter(out), account: account, dialect: newMySQLDialect(account, live.Version)}
@@ -125,7 +125,7 @@ func (r *Restore) stage(ctx context.Context, app string, sql io.Reader) error {
 	return r.client.Feed(ctx, app, buffered) // psql cannot be kept from the shell, so it runs as the application
 }
 
-func (r *Restore) survey(ctx context.Context, step Step) (s survey, _ error) {
+func (r *Restore) survey(ctx context.Context, step Step) (s tableSummary, _ error) {
 	var out bytes.Buffer
 	q := request(step, r.server, r.db, r.attempt)
 	q.Out = &out
@@ -135,7 +135,7 @@ func (r *Restore) survey(ctx context.Context, step Step) (s survey, _ error) {
 	return s, json.Unmarshal(out.Bytes(), &s)
 }
 
-func doubts(account *dumpAccount, live, staged survey) (all []string) {
+func doubts(account *dumpAccount, live, staged tableSummary) (all []string) {
 	if account.unmarked {
 		all = append(all, "The dump may be cut short: it does not begin and end with the lines of a known tool.")
 	}

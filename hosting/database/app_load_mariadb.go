@@ -37,7 +37,7 @@ func (m mariaDBApp) stage(ctx context.Context) error {
 	return errors.Join(err, f.Close())
 }
 
-func (m mariaDBApp) seal(ctx context.Context) (loaded survey, _ error) {
+func (m mariaDBApp) seal(ctx context.Context) (loaded tableSummary, _ error) {
 	err := m.trial().load(ctx, m.spool()+unfinished)
 	if errors.Is(err, fs.ErrNotExist) {
 		return loaded, errNotPrepared
@@ -51,13 +51,13 @@ func (m mariaDBApp) seal(ctx context.Context) (loaded survey, _ error) {
 	return loaded, publish(m.spool())
 }
 
-func (m mariaDBApp) survey(ctx context.Context) (survey, error) { return m.live().survey(ctx) }
+func (m mariaDBApp) survey(ctx context.Context) (tableSummary, error) { return m.live().survey(ctx) }
 
-func (s mariaDBServer) survey(ctx context.Context) (survey, error) {
+func (s mariaDBServer) survey(ctx context.Context) (tableSummary, error) {
 	const query = "select version(); select table_name from information_schema.tables where table_schema = '{name}' and table_type <> 'VIEW' order by 1;"
 	answer, err := s.admin().with("--default-character-set=utf8mb4").ask(ctx, s.fill(query))
 	version, tables, _ := strings.Cut(answer, "\n")
-	return survey{Version: version, Tables: lines(tables)}, err
+	return tableSummary{Version: version, Tables: lines(tables)}, err
 }
 
 func (m mariaDBApp) dropTrial(ctx context.Context) error {

@@ -66,7 +66,7 @@ func (p postgresApp) provideStaging(ctx context.Context, extensions string) erro
 	return nil
 }
 
-func (p postgresApp) seal(ctx context.Context) (loaded survey, _ error) {
+func (p postgresApp) seal(ctx context.Context) (loaded tableSummary, _ error) {
 	staged, err := p.live().ask(ctx, p.fill(postgresIsStaged))
 	if err != nil {
 		return loaded, err
@@ -82,14 +82,14 @@ func (p postgresApp) seal(ctx context.Context) (loaded survey, _ error) {
 	if err != nil {
 		return loaded, err
 	}
-	return survey{Tables: lines(tables)}, p.live().tell(ctx, settings+"\n"+p.fill(postgresSeal))
+	return tableSummary{Tables: lines(tables)}, p.live().tell(ctx, settings+"\n"+p.fill(postgresSeal))
 }
 
-func (p postgresApp) survey(ctx context.Context) (survey, error) {
+func (p postgresApp) survey(ctx context.Context) (tableSummary, error) {
 	roles, err := p.live().ask(ctx, p.fill(postgresGuests))
 	if err != nil {
-		return survey{}, err
+		return tableSummary{}, err
 	}
 	tables, err := p.psql(p.Port, p.name).ask(ctx, postgresTables)
-	return survey{Tables: lines(tables), Roles: lines(roles)}, err
+	return tableSummary{Tables: lines(tables), Roles: lines(roles)}, err
 }

@@ -166,8 +166,8 @@ func (p postgresApp) addRules(ctx context.Context) error {
 	return config.WriteFile(path, append([]byte(rules), before...), 0o600)
 }
 
-// postgresPast is what the administrator has found in a snapshot, beside the dump.
-type postgresPast struct {
+// postgresSnapshot is what the administrator has found in a snapshot, beside the dump.
+type postgresSnapshot struct {
 	extensions, settings string // statements for before and after the load
 	checksums            string
 }
@@ -221,7 +221,7 @@ func (p postgresApp) restoreAsOwner(ctx context.Context, arguments []string) err
 }
 
 // readSnapshot makes the dump.
-func (p postgresApp) readSnapshot(ctx context.Context) (past postgresPast, _ error) {
+func (p postgresApp) readSnapshot(ctx context.Context) (past postgresSnapshot, _ error) {
 	program, data, err := p.scratchData(ctx)
 	if err != nil {
 		return past, err
@@ -235,7 +235,7 @@ func (p postgresApp) readSnapshot(ctx context.Context) (past postgresPast, _ err
 	return past, err
 }
 
-func (p postgresApp) readScratch(ctx context.Context, past *postgresPast) error {
+func (p postgresApp) readScratch(ctx context.Context, past *postgresSnapshot) error {
 	client := p.psql(scratchPort, "postgres")
 	found, err := p.has(ctx, client, p.name)
 	if err != nil {

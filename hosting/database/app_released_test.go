@@ -31,7 +31,7 @@ func TestAPersonsNumberOfConnectionsIsNotHalved(t *testing.T) {
 
 func TestNobodyIsHeldWhileAMachineMayBeUnableToEndThat(t *testing.T) {
 	for level, holds := range map[uint32]int{feature.DatabaseShares - 1: 0, feature.DatabaseShares: 1} {
-		k := &Keeper{Program: "true", server: &spec.Service{Path: "/", UID: uint32(os.Geteuid())}, accounts: map[string]*account{"db": {}}}
+		k := &Allocator{Program: "true", server: &spec.Service{Path: "/", UID: uint32(os.Geteuid())}, accounts: map[string]*account{"db": {}}}
 		k.Colony.Call = func(_ context.Context, _ string, _, state any) error {
 			return json.Unmarshal(fmt.Appendf(nil, `{"level": %d}`, level), state)
 		}

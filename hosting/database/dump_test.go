@@ -45,7 +45,7 @@ func translated(t *testing.T, recipe, dump string) (string, *dumpAccount, error)
 	defer cancel()
 	var sql strings.Builder
 	account := &dumpAccount{recipe: recipe}
-	err := translateDump(ctx, &sql, strings.NewReader(dump), account, survey{Version: "10.11.6-MariaDB", Roles: []string{"guest"}})
+	err := translateDump(ctx, &sql, strings.NewReader(dump), account, tableSummary{Version: "10.11.6-MariaDB", Roles: []string{"guest"}})
 	return sql.String(), account, err
 }
 

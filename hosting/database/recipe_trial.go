@@ -43,8 +43,8 @@ const (
 
 var trialPort = sync.OnceValues(socket.FreePort)
 
-// Trial says how this machine starts a server.
-type Trial struct {
+// StartCheck says how this machine starts a server.
+type StartCheck struct {
 	NodeDir string // keeps what has been tried
 	UID     uint32
 	// Starter calls Prepare and becomes the server. It gets the recipe, Dir, Port and RunDir.
@@ -74,18 +74,18 @@ func (a *attempt) make(ctx context.Context, subject string, do func() *spec.Prob
 	return failure
 }
 
-func (s *Server) trialFile(t Trial) string {
+func (s *Server) trialFile(t StartCheck) string {
 	return filepath.Join(t.NodeDir, "trials", s.Name+"-"+s.has)
 }
 
 // Tried reports whether the server that the last Check found has started on this machine.
-func (s *Server) Tried(t Trial) bool {
+func (s *Server) Tried(t StartCheck) bool {
 	noted, err := os.ReadFile(s.trialFile(t))
 	return err == nil && string(noted) == s.asked
 }
 
 // Try starts that server on scratch data, unless it has been tried. It returns why that fails.
-func (s *Server) Try(ctx context.Context, t Trial) *spec.Problem {
+func (s *Server) Try(ctx context.Context, t StartCheck) *spec.Problem {
 	if s.Tried(t) {
 		return nil
 	}
@@ -102,7 +102,7 @@ func (s *Server) Try(ctx context.Context, t Trial) *spec.Problem {
 }
 
 // tryAlone waits for the machine's other trials, since each takes a server's memory.
-func (s *Server) tryAlone(ctx context.Context, t Trial) error {
+func (s *Server) tryAlone(ctx context.Context, t StartCheck) error {
 	trials := filepath.Dir(s.trialFile(t))
 	if err := os.MkdirAll(trials, 0o700); err != nil {
 		return err
@@ -135,11 +135,11 @@ func (s *Server) tryAlone(ctx context.Context, t Trial) error {
 }
 
 // scratch is always the same, so the next trial clears what a power cut has left.
-func (t Trial) scratch() string {
+func (t StartCheck) scratch() string {
 	return fmt.Sprintf("%s/honeyant-trial-%.4x", scratchHome, sha256.Sum256([]byte(t.NodeDir)))
 }
 
-func (s *Server) startOnce(ctx context.Context, t Trial, data, sockets string) error {
+func (s *Server) startOnce(ctx context.Context, t StartCheck, data, sockets string) error {
 	port, err := trialPort()
 	if err != nil {
 		return err

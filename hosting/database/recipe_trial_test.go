@@ -29,8 +29,8 @@ func TestMain(m *testing.M) {
 	os.Exit(1)
 }
 
-func newTrial(t *testing.T) Trial {
-	return Trial{NodeDir: t.TempDir(), UID: uint32(os.Geteuid()), Starter: []string{"/proc/self/exe", starterWord}}
+func newTrial(t *testing.T) StartCheck {
+	return StartCheck{NodeDir: t.TempDir(), UID: uint32(os.Geteuid()), Starter: []string{"/proc/self/exe", starterWord}}
 }
 
 func checked(t *testing.T, s *Server) *Server {

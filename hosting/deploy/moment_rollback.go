@@ -93,7 +93,7 @@ func (a wayBack) settleOn(ctx context.Context, m moment, releases []spec.Release
 }
 
 // checkNamesake refuses the files of a removed application that had the same name.
-func (a wayBack) checkNamesake(past *release.Past, o origin, releases []spec.ReleaseRecord) error {
+func (a wayBack) checkNamesake(past *release.SnapshotDir, o origin, releases []spec.ReleaseRecord) error {
 	info, err := past.Dir.Stat(".")
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func (a wayBack) describe(m moment, releases []spec.ReleaseRecord) []string {
 }
 
 // revive stores a release's files again, so that a later deploy can be taken back to it.
-func (a wayBack) revive(ctx context.Context, past *release.Past, files *manifest.Manifest, next *spec.ReleaseRecord, releases []spec.ReleaseRecord) error {
+func (a wayBack) revive(ctx context.Context, past *release.SnapshotDir, files *manifest.Manifest, next *spec.ReleaseRecord, releases []spec.ReleaseRecord) error {
 	tree, err := a.tree()
 	if err != nil {
 		return err

@@ -49,7 +49,7 @@ func (p ports) choose(ctx context.Context, s *spec.AppSpec, r *source.Request) (
 	if err := p.checkLogin(s); err != nil {
 		return err
 	}
-	a.Ports = PortSurvey{}
+	a.Ports = ReachablePorts{}
 	if s.Kind == spec.CommandApp && len(s.Sites) == 0 {
 		a.Ports = a.Ports.withPort(s.Port, s.Opening())
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
-// PortSurvey has the ports that other machines could reach, apart from that of a site.
-type PortSurvey struct {
+// ReachablePorts has the ports that other machines could reach, apart from that of a site.
+type ReachablePorts struct {
 	Open, Closed spec.PortList
 	// Unknown means that its containers may have more, such as on the machine's own network.
 	Unknown bool
@@ -28,7 +28,7 @@ type PortSurvey struct {
 	idle    spec.PortList // the named ports that open nothing
 }
 
-func surveyProject(project *source.ComposeProject, ports []source.ComposePort, open spec.Opening) PortSurvey {
+func surveyProject(project *source.ComposeProject, ports []source.ComposePort, open spec.Opening) ReachablePorts {
 	var opened, closed []spec.PortRange
 	unknown := project.Partial || project.UsesHostNetwork()
 	isSure := !unknown
@@ -43,7 +43,7 @@ func surveyProject(project *source.ComposeProject, ports []source.ComposePort, o
 			closed = append(closed, r)
 		}
 	}
-	v := PortSurvey{Open: spec.JoinPorts(opened), Closed: spec.JoinPorts(closed), Unknown: unknown, opening: open}
+	v := ReachablePorts{Open: spec.JoinPorts(opened), Closed: spec.JoinPorts(closed), Unknown: unknown, opening: open}
 	for _, named := range open.Ports.Ranges() {
 		if isSure && !slices.ContainsFunc(opened, spec.Opening{Ports: spec.PortList{named.String()}}.Covers) {
 			v.idle = append(v.idle, named.String())
@@ -53,13 +53,13 @@ func surveyProject(project *source.ComposeProject, ports []source.ComposePort, o
 }
 
 // withSite lets a person name the port of the project's site too.
-func (v PortSurvey) withSite(port int) PortSurvey {
+func (v ReachablePorts) withSite(port int) ReachablePorts {
 	v.idle = slices.DeleteFunc(v.idle, func(named string) bool { return spec.Opening{Ports: spec.PortList{named}}.Has(port) })
 	return v
 }
 
 // withPort adds the port of a service that has no site.
-func (v PortSurvey) withPort(port int, open spec.Opening) PortSurvey {
+func (v ReachablePorts) withPort(port int, open spec.Opening) ReachablePorts {
 	v.opening = open
 	if port != 0 && !open.Has(port) {
 		v.Closed = spec.Opening{Ports: v.Closed}.With(spec.PortList{fmt.Sprint(port)}).Ports
@@ -68,14 +68,14 @@ func (v PortSurvey) withPort(port int, open spec.Opening) PortSurvey {
 }
 
 // ServicePorts surveys a service of `service add`, whose directory is dir on this machine.
-func ServicePorts(dir string, s *spec.Service) PortSurvey {
+func ServicePorts(dir string, s *spec.Service) ReachablePorts {
 	line := compose.Parse(dir, s.Command)
 	if line == nil {
-		return PortSurvey{}.withPort(s.Port, s.Opening())
+		return ReachablePorts{}.withPort(s.Port, s.Opening())
 	}
 	project, err := line.Skim()
 	if err != nil {
-		return PortSurvey{Unknown: true}.withPort(s.Port, s.Opening())
+		return ReachablePorts{Unknown: true}.withPort(s.Port, s.Opening())
 	}
 	v := surveyProject(project, project.Entries(), s.Opening())
 	if v.Unknown {
@@ -85,16 +85,16 @@ func ServicePorts(dir string, s *spec.Service) PortSurvey {
 }
 
 // AppPorts surveys the live release of an application, by the files in its directory.
-func (c *Colony) AppPorts(ctx context.Context, s *spec.Service) (PortSurvey, error) {
+func (c *Colony) AppPorts(ctx context.Context, s *spec.Service) (ReachablePorts, error) {
 	r, err := spec.LoadRelease(ctx, c.registry(), s.Release.App, s.Release.Number)
 	if err != nil || r.Spec.Kind != spec.ComposeApp {
-		return PortSurvey{}, err
+		return ReachablePorts{}, err
 	}
 	dir := c.Mount + s.Path
 	dotEnv, _ := os.ReadFile(filepath.Join(dir, source.EnvFile)) // it is optional
 	project, err := source.SkimCompose(dir, dotenv.Skim(dotEnv, r.Env))
 	if err != nil {
-		return PortSurvey{Unknown: true}, nil
+		return ReachablePorts{Unknown: true}, nil
 	}
 	ports := project.Entries()
 	if len(r.Spec.Sites) > 0 {
@@ -107,7 +107,7 @@ func (c *Colony) AppPorts(ctx context.Context, s *spec.Service) (PortSurvey, err
 
 // ClosedLine says which named ports open nothing, which ports stay closed, and how to open them. It
 // is "" if there are none.
-func (v PortSurvey) ClosedLine() string {
+func (v ReachablePorts) ClosedLine() string {
 	open, closed := v.opening, slices.Clone(v.Closed)
 	if v.Unknown && !open.All {
 		closed = append(closed, "any other port of its containers")

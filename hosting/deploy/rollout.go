@@ -57,7 +57,7 @@ type Application struct {
 	// Current is the live release, or else the last good one. It is nil before the first.
 	Current *spec.ReleaseRecord
 	// Ports are those of the next release.
-	Ports PortSurvey
+	Ports ReachablePorts
 
 	// Notices say which of two sources wins in the next release, and what is left out of it.
 	Notices []string

@@ -20,8 +20,8 @@ import (
 // Stopped is that of a defined service that the board does not know.
 const Stopped = "stopped"
 
-// Survey is what the board, the registry and the machines say of all services.
-type Survey struct {
+// ServiceOverview is what the board, the registry and the machines say of all services.
+type ServiceOverview struct {
 	Mount    string // to which the board's paths lead
 	board    []api.ServiceStatus
 	Defined  []spec.Service
@@ -54,7 +54,7 @@ type UnableMachine struct {
 }
 
 // SurveyServices asks all three.
-func SurveyServices(ctx context.Context, call controller.Call, mount string) (*Survey, error) {
+func SurveyServices(ctx context.Context, call controller.Call, mount string) (*ServiceOverview, error) {
 	v, err := SurveyLeader(ctx, call, mount)
 	if err != nil {
 		return v, err
@@ -63,17 +63,17 @@ func SurveyServices(ctx context.Context, call controller.Call, mount string) (*S
 }
 
 // AskMachines takes seconds if one has just failed.
-func (v *Survey) AskMachines(ctx context.Context, call controller.Call) error {
+func (v *ServiceOverview) AskMachines(ctx context.Context, call controller.Call) error {
 	return spec.HostingMachinesMethod.Query(ctx, call, &v.Machines)
 }
 
 // AskVerdicts may take as long. After an error there is no verdict, and so no promise.
-func (v *Survey) AskVerdicts(ctx context.Context, call controller.Call) {
+func (v *ServiceOverview) AskVerdicts(ctx context.Context, call controller.Call) {
 	_ = api.StatusMethod.Query(ctx, call, &v.Status)
 }
 
 // VerdictOf returns nil if the leader has not judged that run of the service.
-func (v *Survey) VerdictOf(s *api.ServiceStatus) *availability.Verdict {
+func (v *ServiceOverview) VerdictOf(s *api.ServiceStatus) *availability.Verdict {
 	for _, judged := range v.Status.Services {
 		if v.Mount+judged.Path == s.Path && judged.Node == s.Node {
 			return judged.Verdict
@@ -93,8 +93,8 @@ func BoardRun(s *api.ServiceStatus) *availability.Run {
 }
 
 // SurveyLeader returns what the board knows even if the rest fails.
-func SurveyLeader(ctx context.Context, call controller.Call, mount string) (*Survey, error) {
-	v := &Survey{Mount: mount}
+func SurveyLeader(ctx context.Context, call controller.Call, mount string) (*ServiceOverview, error) {
+	v := &ServiceOverview{Mount: mount}
 	if err := api.ServiceLsMethod.Query(ctx, call, &v.board); err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func SurveyLeader(ctx context.Context, call controller.Call, mount string) (*Sur
 }
 
 // All returns the services by path. The board may still know a directory that was replaced.
-func (v *Survey) All() []ListedService {
+func (v *ServiceOverview) All() []ListedService {
 	all := []ListedService{}
 	for _, def := range v.Defined {
 		all = append(all, v.Service(def.Path))
@@ -134,7 +134,7 @@ func (v *Survey) All() []ListedService {
 }
 
 // Service describes the directory at a path from the volume's root.
-func (v *Survey) Service(path string) ListedService {
+func (v *ServiceOverview) Service(path string) ListedService {
 	s := ListedService{ServiceStatus: api.ServiceStatus{Path: v.Mount + path, State: Stopped, Standby: []string{}}}
 	for _, found := range v.board {
 		if found.Path == s.Path && len(s.Standby) == 0 && (s.Node == "" || s.State == "silent") {
@@ -176,7 +176,7 @@ func (v *Survey) Service(path string) ListedService {
 }
 
 // ForwardingFaults returns what keeps connections from the services.
-func (v *Survey) ForwardingFaults() (all []string) {
+func (v *ServiceOverview) ForwardingFaults() (all []string) {
 	for _, m := range v.Machines {
 		for _, text := range m.Report.Forwarding {
 			all = append(all, m.Name+": "+text)

@@ -43,7 +43,7 @@ type Client struct {
 
 // Candidate is the machine of a stored service. Its methods do not wait.
 type Candidate interface {
-	Standing(running bool) Standing
+	Standing(running bool) MachineState
 	// Check begins a check of the settings, unless it has done so for that number.
 	Check(number int64)
 }
@@ -65,7 +65,7 @@ func (c Client) Report(ctx context.Context, running bool) (o Order, err error) {
 	r := c.report(running)
 	err = ServiceReportMethod.Call(ctx, c.Call, r, &o)
 	if c.Candidate != nil && errors.Is(err, honeyant.Invalid) { // the daemon is older than its program
-		r.Standing = Standing{}
+		r.Standing = MachineState{}
 		err = ServiceReportMethod.Call(ctx, c.Call, r, &o)
 	}
 	if c.Judged != nil && o.Start != "" {

@@ -1,7 +1,7 @@
 // Package failover runs a command on one machine at a time: `honeyant run --one`.
 //
 // The directory's owner alone keeps the data safe. This package decides who should be the owner.
-// Each machine's Runner reports to a Board in the leader's memory, and gets an order. A runner
+// Each machine's Runner reports to a Scheduler in the leader's memory, and gets an order. A runner
 // kills its command before its timeout has passed since it sent the last report that was answered.
 // The board lets another one take over only after that time, so the two commands do not overlap.
 //

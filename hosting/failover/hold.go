@@ -24,7 +24,7 @@ const (
 // Hold delays the answer to a standby's Report while the command runs elsewhere: until the next
 // pulse, or until the owner changes. So a standby reports less often, yet learns of its turn as
 // soon. The first order to wait is news, and is not delayed.
-func (b *Board) Hold(ctx context.Context, r Report, owner Owner) {
+func (b *Scheduler) Hold(ctx context.Context, r Report, owner Owner) {
 	changed := b.beginHold(r, owner)
 	if changed == nil {
 		return
@@ -38,7 +38,7 @@ func (b *Board) Hold(ctx context.Context, r Report, owner Owner) {
 }
 
 // beginHold returns nil if the answer must go at once.
-func (b *Board) beginHold(r Report, owner Owner) <-chan struct{} {
+func (b *Scheduler) beginHold(r Report, owner Owner) <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.services[r.Dir]
@@ -49,7 +49,7 @@ func (b *Board) beginHold(r Report, owner Owner) <-chan struct{} {
 	return s.changed
 }
 
-func (b *Board) endHold(r Report) {
+func (b *Scheduler) endHold(r Report) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.held[r.Node]--

@@ -11,7 +11,7 @@ import (
 var holdingOwner = Owner{Node: 1, Holder: Holder, Epoch: 1}
 
 // answerTime is how long a board takes to answer a report.
-func answerTime(t *testing.T, b *Board, r Report) time.Duration {
+func answerTime(t *testing.T, b *Scheduler, r Report) time.Duration {
 	began := time.Now()
 	r.Timeout = DefaultTimeout
 	_, owner := b.Report(r, holdingOwner, began)
@@ -21,7 +21,7 @@ func answerTime(t *testing.T, b *Board, r Report) time.Duration {
 
 func TestOnlyOldNewsToAStandbyIsHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := new(Board)
+		b := new(Scheduler)
 		for i, step := range []struct {
 			Report
 			held bool
@@ -46,7 +46,7 @@ func TestOnlyOldNewsToAStandbyIsHeld(t *testing.T) {
 
 func TestHoldsLeaveRoomForHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := new(Board)
+		b := new(Scheduler)
 		answerTime(t, b, Report{Node: 1, Running: true})
 		answerTime(t, b, Report{Node: 2})
 		for range 2 {

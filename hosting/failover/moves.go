@@ -23,7 +23,7 @@ const (
 )
 
 // SetUnreached takes the machines to which some other cannot connect.
-func (b *Board) SetUnreached(machines []honeyant.NodeID) {
+func (b *Scheduler) SetUnreached(machines []honeyant.NodeID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	since := map[honeyant.NodeID]time.Time{}

@@ -29,9 +29,9 @@ const (
 	longestPause = 30 * time.Second
 )
 
-// Standing is what the runner of a stored service knows of its machine. Daemons and leaders below
+// MachineState is what the runner of a stored service knows of its machine. Daemons and leaders below
 // feature.Placement refuse it.
-type Standing struct {
+type MachineState struct {
 	Version uint64 `json:"version"`           // of the definition that it follows
 	Tried   bool   `json:"tried,omitempty"`   // see spec.ServiceReport
 	Doubted bool   `json:"doubted,omitempty"` // a trial has failed
@@ -162,7 +162,7 @@ func (s *service) placeAgain() {
 }
 
 // Advise completes the order for a runner that has told its Standing.
-func (b *Board) Advise(r Report, o *Order) {
+func (b *Scheduler) Advise(r Report, o *Order) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.services[r.Dir]

@@ -14,7 +14,7 @@ import (
 
 // fleet plays the runners of three machines, which do at once what the board says.
 type fleet struct {
-	Board
+	Scheduler
 	owners []Owner // by directory
 	quiet  [4]bool // these machines do not report
 	numb   [4]bool // and these cannot take a directory
@@ -50,7 +50,7 @@ func (f *fleet) pass(d time.Duration) {
 func (f *fleet) report(id honeyant.NodeID, dir int) {
 	o := &f.owners[dir]
 	r := Report{Place: Place{Dir: honeyant.Ino(dir), Path: f.path}, Node: id, Running: o.Node == id, Timeout: DefaultTimeout, Stored: Stored{Version: 1 + f.changes},
-		Listener: Listener{Port: 1, Answers: true, Forward: true}, Standing: Standing{Version: 1 + f.changes, Tried: true, Free: 800<<20 - f.count(id)*serviceBytes}}
+		Listener: Listener{Port: 1, Answers: true, Forward: true}, Standing: MachineState{Version: 1 + f.changes, Tried: true, Free: 800<<20 - f.count(id)*serviceBytes}}
 	if r.Running && loaded(*o) {
 		r.Standing.Used = serviceBytes
 	}
@@ -235,8 +235,8 @@ func TestARecipeServesFromItsGreetingOn(t *testing.T) {
 
 func TestARemovedServiceWithoutAPortLeavesNoProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var b Board
-		r := Report{Node: 1, Standing: Standing{Version: 1}, Stored: Stored{Version: 1}}
+		var b Scheduler
+		r := Report{Node: 1, Standing: MachineState{Version: 1}, Stored: Stored{Version: 1}}
 		want := func(when string, count int) {
 			b.Report(r, holdingOwner, time.Now())
 			b.Ended(End{Node: 1, Epoch: 1, Kind: Killed})

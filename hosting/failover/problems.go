@@ -159,7 +159,7 @@ func single(e End) Problem {
 }
 
 // Ended notes an end, and returns how often the command has exited in a row.
-func (b *Board) Ended(e End) (exits int) {
+func (b *Scheduler) Ended(e End) (exits int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.services[e.Dir]

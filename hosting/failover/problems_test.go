@@ -8,7 +8,7 @@ import (
 
 func TestProblemsComeAndGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var b Board
+		var b Scheduler
 		var epoch uint64
 		run := func(d time.Duration) {
 			epoch++

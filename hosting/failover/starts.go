@@ -177,14 +177,14 @@ func (s *service) noteMemory(used int64) {
 }
 
 // Knows reports whether the board has a directory's Record.
-func (b *Board) Knows(dir honeyant.Ino) bool {
+func (b *Scheduler) Knows(dir honeyant.Ino) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.services[dir] != nil
 }
 
 // Records returns those of all directories that it knows, but for removed services.
-func (b *Board) Records() map[honeyant.Ino]Record {
+func (b *Scheduler) Records() map[honeyant.Ino]Record {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	all := map[honeyant.Ino]Record{}
@@ -197,7 +197,7 @@ func (b *Board) Records() map[honeyant.Ino]Record {
 }
 
 // Define tells the board of a definition without a report, as Stored does with one.
-func (b *Board) Define(dir honeyant.Ino, version uint64, asked time.Time) {
+func (b *Scheduler) Define(dir honeyant.Ino, version uint64, asked time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if s := b.services[dir]; s != nil {
@@ -206,7 +206,7 @@ func (b *Board) Define(dir honeyant.Ino, version uint64, asked time.Time) {
 }
 
 // Quiet reports whether no runner has reported on a directory for d.
-func (b *Board) Quiet(dir honeyant.Ino, d time.Duration) bool {
+func (b *Scheduler) Quiet(dir honeyant.Ino, d time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.services[dir]
@@ -214,7 +214,7 @@ func (b *Board) Quiet(dir honeyant.Ino, d time.Duration) bool {
 }
 
 // Drop forgets a directory. That is safe: with a later report, the wait for the owner begins anew.
-func (b *Board) Drop(dir honeyant.Ino) {
+func (b *Scheduler) Drop(dir honeyant.Ino) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.services, dir)

@@ -29,14 +29,14 @@ const Argument = "in-envelope"
 var tmpDirs = []string{"/tmp", "/var/tmp"}
 
 // Holds reports whether systemd has put this process into the application's slice.
-func (e Envelope) Holds() bool {
+func (e Sandbox) Holds() bool {
 	inSlice := func(g proc.Cgroup) bool { return strings.Contains(g.Path, "/"+Slice(e.UID)+"/") }
 	return slices.ContainsFunc(proc.Self.Cgroups(), inSlice)
 }
 
 // Enter prepares the calling thread, which must be root's and locked, to become the application's
 // program.
-func (e Envelope) Enter() error {
+func (e Sandbox) Enter() error {
 	if e.UID == 0 {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (e Envelope) Enter() error {
 
 // Line returns the words before a command that is to Enter and to become the user. The command
 // must be started as root.
-func (e Envelope) Line() []string {
+func (e Sandbox) Line() []string {
 	return []string{proc.Of(os.Getpid()).Program(), Argument, "--", fmt.Sprint(e.UID)}
 }
 
@@ -63,7 +63,7 @@ func Exec(uid uint32, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := (Envelope{UID: uid, OwnTmp: true}).Enter(); err != nil {
+	if err := (Sandbox{UID: uid, OwnTmp: true}).Enter(); err != nil {
 		return err
 	}
 	if err := errors.Join(syscall.Setgid(int(uid)), syscall.Setuid(int(uid))); err != nil {
@@ -77,7 +77,7 @@ func setScore(p proc.Process, score int) {
 	_ = os.WriteFile(p.KillScore(), []byte(strconv.Itoa(score)), 0)
 }
 
-func (e Envelope) mountTmp() error {
+func (e Sandbox) mountTmp() error {
 	err := unix.Unshare(unix.CLONE_NEWNS)
 	if err == nil {
 		err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, "") // a new mount of the colony still arrives
@@ -106,7 +106,7 @@ func (e Envelope) mountTmp() error {
 // placeTmp returns the application's own directory for dir. If dir is in memory, as /tmp is on
 // Debian 13, that lies in disk instead: files in memory would use up the application's limit, and
 // outlast each process that is killed for them. One that is in use already stays until the boot.
-func (e Envelope) placeTmp(dir, disk string) (string, error) {
+func (e Sandbox) placeTmp(dir, disk string) (string, error) {
 	if isInMemory(dir) && isWritableDisk(disk) && !isClosed(e.closedIn(dir)) {
 		return e.makeTmp(disk, "slash-tmp")
 	}
@@ -122,11 +122,11 @@ func isWritableDisk(dir string) bool { return !isInMemory(dir) && unix.Access(di
 
 // closedIn names a directory as systemd names its own. systemd-tmpfiles then spares it, and removes
 // it at the next boot.
-func (e Envelope) closedIn(dir string) string {
+func (e Sandbox) closedIn(dir string) string {
 	return fmt.Sprintf("%s/systemd-private-%s-%s", dir, strings.ReplaceAll(proc.BootID(), "-", ""), Slice(e.UID))
 }
 
-func (e Envelope) makeTmp(in, name string) (string, error) {
+func (e Sandbox) makeTmp(in, name string) (string, error) {
 	closed := e.closedIn(in)
 	if err := makeClosed(closed); err != nil {
 		return "", err

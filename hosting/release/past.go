@@ -14,14 +14,14 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 )
 
-// Past is an application's directory in a snapshot.
-type Past struct {
+// SnapshotDir is an application's directory in a snapshot.
+type SnapshotDir struct {
 	Dir   *os.Root
 	store *os.Root // nil if the snapshot has only the directory
 }
 
 // OpenPast takes the directory in which a snapshot has the colony's root.
-func OpenPast(top, app string) (*Past, error) {
+func OpenPast(top, app string) (*SnapshotDir, error) {
 	dir, err := openBelow(top, spec.AppDir(app))
 	if err != nil {
 		return nil, err
@@ -30,11 +30,11 @@ func OpenPast(top, app string) (*Past, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(err, dir.Close())
 	}
-	return &Past{dir, store}, nil
+	return &SnapshotDir{dir, store}, nil
 }
 
 // Close closes its directories.
-func (p *Past) Close() {
+func (p *SnapshotDir) Close() {
 	_ = p.Dir.Close() // both were only read
 	if p.store != nil {
 		_ = p.store.Close()
@@ -42,7 +42,7 @@ func (p *Past) Close() {
 }
 
 // HasStored reports whether the snapshot's store has a manifest, so that a deploy has made it.
-func (p *Past) HasStored(sum string) bool {
+func (p *SnapshotDir) HasStored(sum string) bool {
 	if p.store == nil {
 		return false
 	}
@@ -52,7 +52,7 @@ func (p *Past) HasStored(sum string) bool {
 
 // Manifest returns that of the release which was installed whole, or nil. The application may have
 // written it.
-func (p *Past) Manifest() (*manifest.Manifest, error) {
+func (p *SnapshotDir) Manifest() (*manifest.Manifest, error) {
 	sum, err := Installed(p.Dir)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (p *Past) Manifest() (*manifest.Manifest, error) {
 
 // Revive copies the files of a manifest into a store, unless they are stored. It returns the paths
 // of those that the application had changed or deleted, and that the snapshot has nowhere else.
-func (p *Past) Revive(ctx context.Context, m *manifest.Manifest, into Store, stored map[string]bool) (missing []string, _ error) {
+func (p *SnapshotDir) Revive(ctx context.Context, m *manifest.Manifest, into Store, stored map[string]bool) (missing []string, _ error) {
 	for _, e := range m.Entries {
 		if e.Sum == "" || stored[e.Sum] {
 			continue

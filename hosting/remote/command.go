@@ -133,7 +133,7 @@ func (h *Host) checkOwner(ctx context.Context, d *definition) error {
 type entrance struct {
 	mount, path string
 	user        *syscall.Credential // nil: the daemon's
-	envelope    isolation.Envelope
+	envelope    isolation.Sandbox
 	env         map[string]string
 	steps       []string // for the shell
 	args        []string

@@ -39,7 +39,7 @@ type Candidate struct {
 	measure, check, judged chan struct{}
 
 	mu      sync.Mutex
-	found   failover.Standing
+	found   failover.MachineState
 	running bool
 	asked   int64
 	start   string // see failover.Order
@@ -49,7 +49,7 @@ type Candidate struct {
 // Start looks at the machine until ctx ends.
 func (c *Candidate) Start(ctx context.Context) {
 	c.measure, c.check = make(chan struct{}, 1), make(chan struct{}, 1)
-	c.found = failover.Standing{Free: freeMemory(), Checks: c.Settings != nil}
+	c.found = failover.MachineState{Free: freeMemory(), Checks: c.Settings != nil}
 	noted, _ := os.ReadFile(c.Note) // then it has not started here
 	c.start = string(noted)
 	c.judged = make(chan struct{}, 1)
@@ -61,7 +61,7 @@ func (c *Candidate) Start(ctx context.Context) {
 }
 
 // Standing implements failover.Candidate.
-func (c *Candidate) Standing(running bool) failover.Standing {
+func (c *Candidate) Standing(running bool) failover.MachineState {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if running != c.running {

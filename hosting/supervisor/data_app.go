@@ -188,14 +188,14 @@ func (l *launch) logs(ctx context.Context) (*compose.Logs, error) {
 }
 
 // checkApp is checkProject for an application.
-func (k *DataWatch) checkApp(ctx context.Context) (verdict, error) {
+func (k *DataWatch) checkApp(ctx context.Context) (checkResult, error) {
 	e := &k.engine
 	if e.enrolled.IsZero() {
 		if err := compose.CheckProgram(ctx); err != nil {
 			return lacking(err.Error(), "Install Compose there"), nil
 		}
 		if err := k.edit(ctx, func(r *spec.DataRecord) { spec.IncludeWord(&r.Enrolled, k.Self.ID) }); err != nil {
-			return verdict{}, err
+			return checkResult{}, err
 		}
 		k.dropImages(ctx, k.record.Load()) // no start here can be naming one yet
 		e.enrolled = time.Now()
@@ -205,7 +205,7 @@ func (k *DataWatch) checkApp(ctx context.Context) (verdict, error) {
 		var err error
 		e.config, err = k.readStarted(ctx)
 		if errors.Is(err, honeyant.Unavailable) {
-			return verdict{}, err
+			return checkResult{}, err
 		}
 		if err != nil {
 			return unreadable(k.Dir, err), nil

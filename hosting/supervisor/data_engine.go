@@ -42,14 +42,14 @@ type engineCheck struct {
 	again    time.Time
 }
 
-func (k *DataWatch) checkProject(ctx context.Context) (verdict, error) {
+func (k *DataWatch) checkProject(ctx context.Context) (checkResult, error) {
 	e := &k.engine
 	if _, err := exec.LookPath(k.Command[0]); errors.Is(err, exec.ErrNotFound) { // the Host says so
-		return verdict{}, k.enrolWithout(ctx)
+		return checkResult{}, k.enrolWithout(ctx)
 	}
 	ranBefore, err := k.noteOlderOwner(ctx)
 	if err != nil {
-		return verdict{}, err
+		return checkResult{}, err
 	}
 	if err := compose.Ping(ctx); err != nil {
 		return lacking("Docker does not answer: "+err.Error(), "Run there: systemctl start docker"), nil
@@ -66,7 +66,7 @@ func (k *DataWatch) checkProject(ctx context.Context) (verdict, error) {
 	}
 	if e.enrolled.IsZero() {
 		if err := k.enrol(ctx); err != nil {
-			return verdict{}, err
+			return checkResult{}, err
 		}
 		e.enrolled = time.Now()
 	}
@@ -81,7 +81,7 @@ func (k *DataWatch) checkProject(ctx context.Context) (verdict, error) {
 	return k.checkImages(ctx, tags)
 }
 
-func unreadable(dir string, err error) verdict {
+func unreadable(dir string, err error) checkResult {
 	return lacking("Compose cannot read the project: "+err.Error(), "Install Compose there, or mend the files in "+dir)
 }
 
@@ -171,13 +171,13 @@ func (s *Service) offer(r *spec.DataRecord, items []spec.DataItem, pins map[stri
 }
 
 // checkOthers waits for the machines that may have volumes, and have not said so.
-func (k *DataWatch) checkOthers(ctx context.Context, ranBefore bool) (verdict, error) {
+func (k *DataWatch) checkOthers(ctx context.Context, ranBefore bool) (checkResult, error) {
 	r := k.record.Load()
 	if slices.Contains(r.Enrolled, r.Last.ID) {
-		return verdict{ready: true}, nil
+		return checkResult{ready: true}, nil
 	}
 	stores := k.unsettled(k.engine.config, r)
-	await := func(m spec.DataMachine) (verdict, error) {
+	await := func(m spec.DataMachine) (checkResult, error) {
 		return k.awaiting(ctx, m, fmt.Sprintf("an older Honeyant may have left its data on the disk of %s: %s", m.Name,
 			cmp.Or(stores[0].Path, "the volume "+stores[0].Volume)))
 	}
@@ -185,7 +185,7 @@ func (k *DataWatch) checkOthers(ctx context.Context, ranBefore bool) (verdict, e
 	case r.Last.ID != "" && len(stores) > 0:
 		return await(r.Last)
 	case r.Last.ID != "":
-		return verdict{ready: true}, nil
+		return checkResult{ready: true}, nil
 	}
 	var machines []spec.Machine
 	err := spec.HostingMachinesMethod.Query(ctx, k.call, &machines)
@@ -193,21 +193,21 @@ func (k *DataWatch) checkOthers(ctx context.Context, ranBefore bool) (verdict, e
 		switch {
 		case !m.Report.Allowed.Services || slices.Contains(r.Enrolled, m.ID):
 		case m.Up && time.Since(k.engine.enrolled) < gatherDeadline:
-			return verdict{}, nil
+			return checkResult{}, nil
 		case ranBefore && len(stores) > 0:
 			v, err := await(spec.DataMachine{ID: m.ID, Name: m.Name})
 			v.lacks[0].Do = fmt.Sprintf("Start and upgrade %s. Or, if it has none: %s", m.Name, k.step("--abandon", m.Name))
 			return v, err
 		}
 	}
-	return verdict{ready: true}, err
+	return checkResult{ready: true}, err
 }
 
 // checkImages takes the names of the images by their keys. It then checks what else is needed.
-func (k *DataWatch) checkImages(ctx context.Context, tags map[string]string) (verdict, error) {
+func (k *DataWatch) checkImages(ctx context.Context, tags map[string]string) (checkResult, error) {
 	r, config := k.record.Load(), k.engine.config
 	k.engine.collect()
-	v := verdict{ready: true, tried: true}
+	v := checkResult{ready: true, tried: true}
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		pin, pinned := r.Images[key]
 		if !pinned {
@@ -225,7 +225,7 @@ func (k *DataWatch) checkImages(ctx context.Context, tags map[string]string) (ve
 	}
 	k.engine.fetched = spec.PinnedImage{}
 	if config == nil { // the release is not installed yet
-		return verdict{ready: true}, nil
+		return checkResult{ready: true}, nil
 	}
 	for _, need := range config.Unmet(ctx) {
 		v.tried = false
@@ -261,7 +261,7 @@ func (e *engineCheck) collect() {
 }
 
 // awaitImage fetches one image at a time, beside the reports.
-func (k *DataWatch) awaitImage(ctx context.Context, key string, pin spec.PinnedImage) (verdict, error) {
+func (k *DataWatch) awaitImage(ctx context.Context, key string, pin spec.PinnedImage) (checkResult, error) {
 	e := &k.engine
 	if e.fetching == nil && pin != e.fetched {
 		e.fetched, e.failure, e.pause, e.again = pin, nil, 0, time.Time{}

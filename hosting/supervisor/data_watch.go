@@ -46,7 +46,7 @@ type DataWatch struct {
 	// Only the goroutine of Lacks and Describe uses these.
 	checked   *spec.DataRecord
 	checkedAt time.Time
-	verdict   verdict
+	verdict   checkResult
 	compared  string // the record's Moved, when the directory last agreed with it
 	engine    engineCheck
 
@@ -54,18 +54,20 @@ type DataWatch struct {
 	unsaved spec.DataRecord // the items that the colony has yet to learn of
 }
 
-// verdict is the outcome of a check.
-type verdict struct {
+// checkResult is the outcome of a check.
+type checkResult struct {
 	lacks, doubts          []spec.Problem
 	ready, tried, fetching bool
 }
 
-func lacking(text, do string) verdict { return verdict{lacks: []spec.Problem{{Text: text, Do: do}}} }
+func lacking(text, do string) checkResult {
+	return checkResult{lacks: []spec.Problem{{Text: text, Do: do}}}
+}
 
 // unexamined keeps a machine from standing by. Only a wait for the colony ends by itself.
-func unexamined(err error) verdict {
+func unexamined(err error) checkResult {
 	if errors.Is(err, honeyant.Unavailable) || err == errNoUser {
-		return verdict{}
+		return checkResult{}
 	}
 	return lacking("its data and images cannot be checked: "+honeyant.Plain(err), "Run there: honeyant doctor")
 }
@@ -180,7 +182,7 @@ func (k *DataWatch) Lacks(ctx context.Context, def *spec.Service) []spec.Problem
 	return k.verdict.lacks
 }
 
-func (k *DataWatch) check(ctx context.Context) (v verdict, err error) {
+func (k *DataWatch) check(ctx context.Context) (v checkResult, err error) {
 	v.ready = true
 	if k.line() != nil {
 		v, err = k.checkProject(ctx)
@@ -208,7 +210,7 @@ func (k *DataWatch) check(ctx context.Context) (v verdict, err error) {
 
 // awaiting is the verdict while another machine has the data. It advises to give them up only if
 // that machine is down, or if both have some.
-func (k *DataWatch) awaiting(ctx context.Context, other spec.DataMachine, text string) (verdict, error) {
+func (k *DataWatch) awaiting(ctx context.Context, other spec.DataMachine, text string) (checkResult, error) {
 	r := k.record.Load()
 	o, err := k.owner(ctx)
 	runs := o.Node == other.ID && !o.Silent

@@ -31,7 +31,7 @@ const (
 // unsurprising has the names that nobody expects to be served, and the folders of libraries.
 var unsurprising = set(".htaccess .gitignore .gitattributes .gitkeep .honeyant .honeyantignore .release .release.new .release.next .releases .service .snapshots node_modules vendor")
 
-type survey struct {
+type scan struct {
 	files          fs.FS
 	rule           Rule
 	program        map[string]bool
@@ -76,7 +76,7 @@ func Note(found []string, whole bool) string {
 // Survey returns the paths that --publish would open, those with a dot last. A directory ends with
 // a slash. It follows no symlink. whole is false if a limit, ctx or an error has ended it.
 func Survey(ctx context.Context, files fs.FS, r Rule) (found []string, whole bool) {
-	s := &survey{files: files, rule: r, dirs: []string{"."}, whole: true}
+	s := &scan{files: files, rule: r, dirs: []string{"."}, whole: true}
 	if !r.RunsPHP {
 		var err error
 		s.program, err = ProgramFiles(files)
@@ -95,7 +95,7 @@ func Survey(ctx context.Context, files fs.FS, r Rule) (found []string, whole boo
 	return append(slices.DeleteFunc(s.found, HasDot), dotted...), s.whole
 }
 
-func (s *survey) list(dir string) []fs.DirEntry {
+func (s *scan) list(dir string) []fs.DirEntry {
 	f, err := s.files.Open(dir)
 	if err != nil {
 		s.whole = false
@@ -115,7 +115,7 @@ func (s *survey) list(dir string) []fs.DirEntry {
 	return entries
 }
 
-func (s *survey) judge(ctx context.Context, p string, kind fs.FileMode) {
+func (s *scan) judge(ctx context.Context, p string, kind fs.FileMode) {
 	name := path.Base(p)
 	switch {
 	case unsurprising[name], IsAlwaysHidden(name), s.rule.Publishes(p), s.rule.RunsPHP && HasDot(name):
@@ -127,7 +127,7 @@ func (s *survey) judge(ctx context.Context, p string, kind fs.FileMode) {
 		s.found = append(s.found, p)
 	case !kind.IsRegular(), IsPHPName(name), isAsset(p) && !HasDot(p): // source has a rule of its own
 	default:
-		contents := &lazyFile{survey: s, name: p, mayOpen: s.opens < maxOpens && ctx.Err() == nil}
+		contents := &lazyFile{scan: s, name: p, mayOpen: s.opens < maxOpens && ctx.Err() == nil}
 		hidden, err := s.rule.Hides(p, contents)
 		contents.close()
 		s.whole = s.whole && err == nil
@@ -139,7 +139,7 @@ func (s *survey) judge(ctx context.Context, p string, kind fs.FileMode) {
 
 // lazyFile is opened only if the name cannot tell.
 type lazyFile struct {
-	*survey
+	*scan
 	name    string
 	mayOpen bool
 	file    fs.File

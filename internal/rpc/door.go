@@ -6,9 +6,9 @@ import (
 	"sync"
 )
 
-// door lets a number of strangers in at once, and of each address only a part of it. Safe
+// admission lets a number of strangers in at once, and of each address only a part of it. Safe
 // for concurrent use.
-type door struct {
+type admission struct {
 	all, each int
 
 	mu     sync.Mutex // guards what follows
@@ -16,12 +16,12 @@ type door struct {
 	from   map[netip.Prefix]int
 }
 
-func newDoor(all, each int) *door {
-	return &door{all: all, each: each, from: map[netip.Prefix]int{}}
+func newDoor(all, each int) *admission {
+	return &admission{all: all, each: each, from: map[netip.Prefix]int{}}
 }
 
 // enter takes a place, which leave gives back.
-func (d *door) enter(addr net.Addr) (leave func(), ok bool) {
+func (d *admission) enter(addr net.Addr) (leave func(), ok bool) {
 	who := stranger(addr)
 	d.mu.Lock()
 	defer d.mu.Unlock()

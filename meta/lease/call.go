@@ -22,7 +22,7 @@ type Call struct {
 
 	Granted Grant // set by Read and Take
 
-	turn    *turn
+	turn    *queuePosition
 	waiting *waitingCall
 }
 

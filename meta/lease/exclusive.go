@@ -18,7 +18,7 @@ type exclusives struct {
 	sessions map[honeyant.SessionID]map[OpenFile]*exclusive
 	held     int
 	wanted   map[*exclusive]struct{} // recalled, and a call waits for them
-	queues   map[OpenFile][]*turn
+	queues   map[OpenFile][]*queuePosition
 	blocked  blockedCalls
 	// claims has the sessions that have not reclaimed their leases in this epoch yet. Each channel
 	// is closed when its session has.
@@ -49,7 +49,7 @@ type exclusive struct {
 func newExclusives(old []honeyant.SessionID) exclusives {
 	x := exclusives{
 		sessions: map[honeyant.SessionID]map[OpenFile]*exclusive{}, wanted: map[*exclusive]struct{}{},
-		queues: map[OpenFile][]*turn{}, claims: map[honeyant.SessionID]chan struct{}{}, closed: map[honeyant.SessionID]bool{},
+		queues: map[OpenFile][]*queuePosition{}, claims: map[honeyant.SessionID]chan struct{}{}, closed: map[honeyant.SessionID]bool{},
 		lapsed:    map[honeyant.SessionID]chan struct{}{},
 		graceOver: make(chan struct{}), blocked: blockedCalls{},
 	}

@@ -20,8 +20,8 @@ type Request struct {
 	Held   bool // the session holds the directory, and only wants more entries
 }
 
-// turn is a call's place in the queue for an inode.
-type turn struct {
+// queuePosition is a call's place in the queue for an inode.
+type queuePosition struct {
 	Request
 	session honeyant.SessionID
 	first   chan struct{} // closed when it reaches the front
@@ -35,7 +35,7 @@ func (t *Table) Enqueue(call *Call, r Request) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := r.File
-	next := &turn{Request: r, session: call.Session, first: make(chan struct{})}
+	next := &queuePosition{Request: r, session: call.Session, first: make(chan struct{})}
 	e := t.inodes[f]
 	next.wanted = len(t.x.queues[f]) > 0 || e != nil && e.owner != nil && e.owner.id != call.Session
 	line := append(t.x.queues[f], next)

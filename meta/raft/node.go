@@ -26,7 +26,7 @@ type Node struct {
 	progress  *progress
 	verify    *verifier
 	pacer     *pacer
-	past      *past
+	past      *lossGuard
 	transfers *transfers
 
 	incarnation incarnation

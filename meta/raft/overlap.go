@@ -20,7 +20,7 @@ import (
 // other changes wait for it.
 type overlappedLog struct {
 	*logStore
-	past    *past
+	past    *lossGuard
 	raft    atomic.Pointer[hraft.Raft] // nil while raft starts
 	pending atomic.Pointer[logWrite]   // stays set after a failure, which halts the node
 	terms   termGate

@@ -30,8 +30,8 @@ var (
 	ErrDiverged = errors.New("the leader lacks changes that this machine has applied")
 )
 
-// Past is what a node knows about losses of its own log.
-type Past struct {
+// LogLoss is what a node knows about losses of its own log.
+type LogLoss struct {
 	// Refilling means that it has lost its log, and does not vote until a leader has refilled it.
 	Refilling bool
 	// Ahead is a node that has entries which this node, the sole voter, has lost, or 0 if none is
@@ -46,9 +46,9 @@ type Past struct {
 }
 
 // Past returns what this node knows about losses of its log. It does not wait for the disk.
-func (n *Node) Past() Past {
+func (n *Node) Past() LogLoss {
 	r := n.past.get()
-	return Past{Refilling: r.refilling, Ahead: r.ahead, Forked: r.forked, Unseen: slices.Sorted(maps.Keys(r.unseen))}
+	return LogLoss{Refilling: r.refilling, Ahead: r.ahead, Forked: r.forked, Unseen: slices.Sorted(maps.Keys(r.unseen))}
 }
 
 // position is the end of a log. raft's elections compare logs by it.
@@ -93,8 +93,8 @@ func (r *pastRecord) fields(c *wire.Codec) {
 	})
 }
 
-// past decides whether this node may vote, lead, and talk to another one.
-type past struct {
+// lossGuard decides whether this node may vote, lead, and talk to another one.
+type lossGuard struct {
 	n       *Node
 	begun   chan struct{} // closed when the record includes this start
 	asked   chan struct{} // closed when the others have had time to answer
@@ -106,8 +106,8 @@ type past struct {
 	best   []honeyant.NodeID // the only candidates that it votes for; nil means any
 }
 
-func loadPast(n *Node) (*past, error) {
-	p := &past{n: n, begun: make(chan struct{}), asked: make(chan struct{}), writing: make(chan struct{}, 1)}
+func loadPast(n *Node) (*lossGuard, error) {
+	p := &lossGuard{n: n, begun: make(chan struct{}), asked: make(chan struct{}), writing: make(chan struct{}, 1)}
 	p.record.unseen = map[honeyant.NodeID]position{}
 	raw, _, err := n.log.db.Get(stableKey(pastKey))
 	if err == nil && len(raw) > 0 {
@@ -119,14 +119,14 @@ func loadPast(n *Node) (*past, error) {
 	return p, p.change(func(r *pastRecord) { r.refilling = true })
 }
 
-func (p *past) get() pastRecord {
+func (p *lossGuard) get() pastRecord {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.record
 }
 
 // change edits the record. The edit takes effect once it is durable.
-func (p *past) change(edit func(*pastRecord)) error {
+func (p *lossGuard) change(edit func(*pastRecord)) error {
 	p.writing <- struct{}{}
 	defer func() { <-p.writing }()
 	was := p.get()
@@ -180,7 +180,7 @@ func (n *Node) Compare(ctx context.Context, id honeyant.NodeID) error {
 }
 
 // meet checks whether an unseen node's report shows that it is ahead.
-func (p *past) meet(id honeyant.NodeID, answer report) error {
+func (p *lossGuard) meet(id honeyant.NodeID, answer report) error {
 	mark, unseen := p.get().unseen[id]
 	if !unseen {
 		return nil
@@ -194,7 +194,7 @@ func (p *past) meet(id honeyant.NodeID, answer report) error {
 }
 
 // overtaken is called when the node by has entries that this node wrote and has lost.
-func (p *past) overtaken(by honeyant.NodeID) {
+func (p *lossGuard) overtaken(by honeyant.NodeID) {
 	n := p.n
 	if !n.soleVoter() {
 		n.halt(honeyant.E("consensus.Lead", honeyant.Conflict, by.String(), ErrDiverged))
@@ -218,7 +218,7 @@ func (p *past) overtaken(by honeyant.NodeID) {
 }
 
 // mayVote is called before each vote. The first call waits for the other nodes' answers.
-func (p *past) mayVote(candidate honeyant.NodeID) error {
+func (p *lossGuard) mayVote(candidate honeyant.NodeID) error {
 	select {
 	case <-p.asked:
 	case <-p.n.ctx.Done():
@@ -240,7 +240,7 @@ func (p *past) mayVote(candidate honeyant.NodeID) error {
 
 // mayDelete halts the node if raft is about to replace an applied entry (C15). Entries that the
 // snapshot covers may be deleted: raft trims them, and some may predate an installed snapshot.
-func (p *past) mayDelete(lower, upper uint64) error {
+func (p *lossGuard) mayDelete(lower, upper uint64) error {
 	covered, _ := p.n.snapshots.covered()
 	if from := max(lower, covered+1); from <= min(upper, p.n.fsm.applied.Load()) {
 		return p.diverged(from)
@@ -250,7 +250,7 @@ func (p *past) mayDelete(lower, upper uint64) error {
 
 // mayInstall halts the node if a snapshot's last entry differs from the one that it applied at that
 // index.
-func (p *past) mayInstall(index, term uint64) error {
+func (p *lossGuard) mayInstall(index, term uint64) error {
 	var l hraft.Log
 	covered, _ := p.n.snapshots.covered()
 	if index > covered && index <= p.n.fsm.applied.Load() && p.n.log.GetLog(index, &l) == nil && l.Term != term {
@@ -259,7 +259,7 @@ func (p *past) mayInstall(index, term uint64) error {
 	return nil
 }
 
-func (p *past) diverged(index uint64) error {
+func (p *lossGuard) diverged(index uint64) error {
 	err := honeyant.E("consensus.Follow", honeyant.Conflict, fmt.Sprintf("entry %d", index), ErrDiverged)
 	p.n.halt(err)
 	return err

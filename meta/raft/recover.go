@@ -107,7 +107,7 @@ func StoredIncarnation(o Options) (uint64, error) {
 // Stored describes the directory of a node that is not running.
 type Stored struct {
 	Incarnation uint64
-	Past        Past
+	Past        LogLoss
 	Last        uint64 // the newest entry in log or snapshot
 	Whole       bool   // snapshot and log have no gap: the state can be rebuilt from them
 }

@@ -29,7 +29,7 @@ const (
 func (r *report) end() position { return position{r.lastTerm, r.last} }
 
 // run performs the checks that follow a start.
-func (p *past) run() {
+func (p *lossGuard) run() {
 	n := p.n
 	voters, learners := n.roles()
 	sole := n.soleVoter()
@@ -60,7 +60,7 @@ func (p *past) run() {
 
 // leadAlone lets a sole voter lead unless another node is ahead. Nodes that do not answer now are
 // checked at their first contact.
-func (p *past) leadAlone(unseen []honeyant.NodeID) {
+func (p *lossGuard) leadAlone(unseen []honeyant.NodeID) {
 	n := p.n
 	for id, answer := range n.survey(unseen, true) {
 		_ = p.meet(id, answer) // the result is in the record
@@ -77,7 +77,7 @@ func (p *past) leadAlone(unseen []honeyant.NodeID) {
 
 // refill waits until this node has everything that its leader had at some time since the start.
 // That includes all entries that this node acknowledged earlier.
-func (p *past) refill() {
+func (p *lossGuard) refill() {
 	n := p.n
 	var goal report
 	for goal.term == 0 || n.end().before(goal.end()) {
@@ -97,7 +97,7 @@ func (p *past) refill() {
 
 // doubt restricts this node's votes to the voters with the longest logs, while it lags behind them,
 // for at most surveyDoubt. It may have acknowledged their entries and lost that.
-func (p *past) doubt(voters []honeyant.NodeID) {
+func (p *lossGuard) doubt(voters []honeyant.NodeID) {
 	n := p.n
 	choose := func(best []honeyant.NodeID) {
 		p.mu.Lock()

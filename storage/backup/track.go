@@ -19,8 +19,8 @@ import (
 // The watch begins before the copy is made, so it misses no change (B7). All of this is lost with
 // the leadership, and dropped after any doubt. The next backup then reads everything.
 
-// Keeper is a copy of the state that can outlast the call of Options.Copy.
-type Keeper interface {
+// DetachableCopy is a copy of the state that can outlast the call of Options.Copy.
+type DetachableCopy interface {
 	// Keep saves the copy as it will be when that call returns.
 	Keep() Saved
 }
@@ -98,7 +98,7 @@ func (w *writer) copyState(use func(kv.Reader) error) error {
 		w.next = &mark{changes: w.m.Watch()} // first, so that it misses nothing that the copy lacks
 	}
 	return w.m.o.Copy(func(db kv.Reader) error {
-		if k, ok := db.(Keeper); ok && w.next != nil {
+		if k, ok := db.(DetachableCopy); ok && w.next != nil {
 			w.next.state = k.Keep()
 		}
 		return use(db)

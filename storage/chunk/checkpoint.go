@@ -112,7 +112,7 @@ type draft struct {
 }
 
 // draft takes the state of the store. No delete is in progress.
-func (k *keeper) draft() *draft {
+func (k *housekeeping) draft() *draft {
 	s := k.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +135,7 @@ func (k *keeper) draft() *draft {
 
 // save puts a draft on stable storage. A full disk leaves all as it was. then follows if it is not
 // nil, and returns what to change in memory together with the runs.
-func (k *keeper) save(d *draft, then func() (func(), error)) (err error) {
+func (k *housekeeping) save(d *draft, then func() (func(), error)) (err error) {
 	s := k.s
 	var fresh *run
 	defer func() {
@@ -186,12 +186,12 @@ func (k *keeper) save(d *draft, then func() (func(), error)) (err error) {
 	return nil
 }
 
-func (k *keeper) nextRun() *run {
+func (k *housekeeping) nextRun() *run {
 	k.lastRun++
 	return newRun(k.s.key, k.lastRun)
 }
 
-func (k *keeper) writeChanges(changes []entry) (*run, error) {
+func (k *housekeeping) writeChanges(changes []entry) (*run, error) {
 	slices.SortFunc(changes, compareEntries)
 	r := k.nextRun()
 	err := r.write(k.s.fs, func(add func(entry) error) error {
@@ -210,7 +210,7 @@ func (k *keeper) writeChanges(changes []entry) (*run, error) {
 
 // checkpoint saves the state of the store, and returns the segments that were empty by then, even
 // with an error.
-func (k *keeper) checkpoint() ([]*row, error) {
+func (k *housekeeping) checkpoint() ([]*row, error) {
 	k.s.erasing.shut()
 	d := k.draft()
 	k.s.erasing.open()
@@ -218,7 +218,7 @@ func (k *keeper) checkpoint() ([]*row, error) {
 }
 
 // merge makes one run of the newest ones if that is due.
-func (k *keeper) merge() error {
+func (k *housekeeping) merge() error {
 	c := &k.s.index
 	n, newer := 0, int64(0)
 	for i, r := range c.runs {
@@ -262,7 +262,7 @@ func (k *keeper) merge() error {
 }
 
 // removeMerged removes the runs that the checkpoint on disk does not name any more.
-func (k *keeper) removeMerged() {
+func (k *housekeeping) removeMerged() {
 	for _, r := range k.merged {
 		if err := r.remove(k.s.fs); err != nil {
 			k.s.log.Warn("unused file stays until the next start", "error", err)

@@ -21,7 +21,7 @@ import (
 // checkpoint, and removes the old ones. If there is no room for all records of the first segment,
 // it copies only the last ones, and truncates that segment.
 type compaction struct {
-	*keeper
+	*housekeeping
 	room  room
 	parts []part
 	moves []move
@@ -47,9 +47,9 @@ type move struct {
 func copyName(number uint64) string { return fmt.Sprintf("%012x.new", number) }
 
 // compact makes one step. Segments that it fails on are left alone for a while.
-func (k *keeper) compact(victims []*row, space room) (err error) {
+func (k *housekeeping) compact(victims []*row, space room) (err error) {
 	s := k.s
-	c := &compaction{keeper: k, room: space, to: row{end: sectorSize, packed: true, sealed: true}}
+	c := &compaction{housekeeping: k, room: space, to: row{end: sectorSize, packed: true, sealed: true}}
 	s.mu.Lock()
 	s.index.gone = map[slot]bool{}
 	s.mu.Unlock()
@@ -130,7 +130,7 @@ func (c *compaction) take(r *row) (bool, error) {
 // pacedReader pauses between reads, as keeper.pace does.
 type pacedReader struct {
 	io.ReaderAt
-	k *keeper
+	k *housekeeping
 }
 
 func (r pacedReader) ReadAt(p []byte, off int64) (int, error) {
@@ -143,7 +143,7 @@ func (r pacedReader) ReadAt(p []byte, off int64) (int, error) {
 // survey returns the live records of a sealed segment. It fails unless they are exactly those of
 // the catalog: a record whose head is damaged stays where it is, until the leader has replaced it.
 func (c *compaction) survey(seg *segment) ([]*record, error) {
-	found := seg.scanUpTo(pacedReader{seg.file, c.keeper}, sectorSize, seg.end)
+	found := seg.scanUpTo(pacedReader{seg.file, c.housekeeping}, sectorSize, seg.end)
 	if err := c.pace(0); err != nil {
 		return nil, err
 	}

@@ -109,7 +109,7 @@ type Store struct {
 	ident    identity // its key never changes
 	index    catalog
 	segments segmentTable
-	keeper   keeper
+	keeper   housekeeping
 	active   [classes]*segment
 	next     uint64                   // number of the next segment
 	busy     map[uint64]chan struct{} // by key: put or delete in progress; closed at its end
@@ -146,7 +146,7 @@ func Open(fs disk.FS, o Options) (*Store, error) {
 	s.logs = SyncLogs{s: s, reading: syncx.New(1), open: map[honeyant.ChunkID]*syncLog{}, sealed: map[honeyant.ChunkID]sealedLog{}}
 	s.index.s, s.index.changed = s, map[slot]address{}
 	s.segments.s, s.segments.open = s, map[uint64]*segment{}
-	s.keeper = keeper{s: s, wake: make(chan struct{}, 1), stop: make(chan struct{}), turn: syncx.New(1), postponed: map[uint64]postponement{}, resumed: time.Now()}
+	s.keeper = housekeeping{s: s, wake: make(chan struct{}, 1), stop: make(chan struct{}), turn: syncx.New(1), postponed: map[uint64]postponement{}, resumed: time.Now()}
 	for range o.Streams {
 		s.slabs <- nil
 	}

@@ -45,14 +45,14 @@ type postponement struct {
 	wait  time.Duration
 }
 
-func (k *keeper) postpone(number uint64) {
+func (k *housekeeping) postpone(number uint64) {
 	pause := wait.Next(k.postponed[number].wait, firstRetry, lastRetry)
 	k.postponed[number] = postponement{time.Now().Add(pause), pause}
 }
 
 // roomNow returns how much a step may write. That comes out of the capacity that puts leave free
 // [C8]. Store.mu is held.
-func (k *keeper) roomNow(free int64) room {
+func (k *housekeeping) roomNow(free int64) room {
 	s := k.s
 	capacity := s.capacity(free)
 	taken := s.used() + s.spare
@@ -65,7 +65,7 @@ func (k *keeper) roomNow(free int64) room {
 }
 
 // pick returns the sealed segments to compact next, those that gain most for their cost first.
-func (k *keeper) pick(calm bool) ([]*row, room) {
+func (k *housekeeping) pick(calm bool) ([]*row, room) {
 	s := k.s
 	free := s.diskFree()
 	s.mu.RLock()
@@ -82,7 +82,7 @@ func (k *keeper) pick(calm bool) ([]*row, room) {
 
 // choose returns the victims for a step of so many bytes: wasteful segments, or else tiny ones to
 // join. thorough tolerates less waste. Store.mu is held.
-func (k *keeper) choose(thorough bool, step int64) (victims []*row) {
+func (k *housekeeping) choose(thorough bool, step int64) (victims []*row) {
 	t := &k.s.segments
 	part, slack := int64(busyPart), int64(busySlack)
 	if thorough {

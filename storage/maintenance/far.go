@@ -299,7 +299,7 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 }
 
 // prepare makes a copy of the state fit to be written as a point. It notes in gap what that lacks.
-func (f *farCopier) prepare(ctx context.Context, copies *farCopies, look farScope, then *past, gap *farGap) (scope meta.FarScope, err error) {
+func (f *farCopier) prepare(ctx context.Context, copies *farCopies, look farScope, then *pointState, gap *farGap) (scope meta.FarScope, err error) {
 	m, place := copies.m, copies.place
 	list, err := backup.Summary(ctx, then)
 	if err != nil {
@@ -334,7 +334,7 @@ func (f *farCopier) prepare(ctx context.Context, copies *farCopies, look farScop
 
 // complete copies all that a past state needs, be it dead by now, and records it there too. A
 // restore then finds the copies without a search. It passes over no chunk that is not in gap.
-func (f *farCopier) complete(ctx context.Context, copies *farCopies, look farScope, then *past, gap *farGap) error {
+func (f *farCopier) complete(ctx context.Context, copies *farCopies, look farScope, then *pointState, gap *farGap) error {
 	var bad badItems
 	return copies.wait(f.chunks(ctx, then, look, honeyant.ChunkID{}, func(c meta.ChunkInfo) error {
 		if !copies.lacks(&c) {

@@ -127,19 +127,19 @@ func (fc *farCopies) send(ctx context.Context, id honeyant.ChunkID, evenDead boo
 	return v.sources[len(v.sources)-1], nil
 }
 
-// past runs operations on the private copy of the state from which a recovery point is made.
-type past struct {
+// pointState runs operations on the private copy of the state from which a recovery point is made.
+type pointState struct {
 	mu  sync.Mutex // one operation at a time
 	db  kv.DB
 	env meta.Env
 }
 
-func newPast(db kv.DB, m *honeyant.Map) *past {
-	return &past{db: db, env: meta.Env{Level: wire.LevelOf(m)}}
+func newPast(db kv.DB, m *honeyant.Map) *pointState {
+	return &pointState{db: db, env: meta.Env{Level: wire.LevelOf(m)}}
 }
 
 // Do implements meta.Doer.
-func (p *past) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
+func (p *pointState) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	reply, changes, err := meta.Eval(p.db, p.env, op)

@@ -21,7 +21,7 @@ func inFarZone(m *honeyant.Map, id honeyant.StoreID) bool {
 
 // free deletes the copies in a far zone that its new recovery point does not need. m is the map by
 // which that was made.
-func (f *farCopier) free(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, look farScope, then *past) error {
+func (f *farCopier) free(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, look farScope, then *pointState) error {
 	if place.Bucket != 0 {
 		return nil
 	}

@@ -100,7 +100,7 @@ func (f *farCopier) tolerate(m *honeyant.Map, r *farRound, gap *farGap, before *
 
 // recordGap prepares the listing of an incomplete point, whose state is then. before is the gap of
 // the newest listed one.
-func (f *farCopier) recordGap(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, then *past, gap *farGap, before *retention.Gap) error {
+func (f *farCopier) recordGap(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, then *pointState, gap *farGap, before *retention.Gap) error {
 	list, err := backup.Summary(ctx, then)
 	if err != nil {
 		return err
@@ -127,7 +127,7 @@ func (f *farCopier) recordGap(ctx context.Context, m *honeyant.Map, place honeya
 }
 
 // describe says what a point lacks. A name that cannot be found is left out.
-func (f *farCopier) describe(ctx context.Context, then *past, gap *farGap) string {
+func (f *farCopier) describe(ctx context.Context, then *pointState, gap *farGap) string {
 	var parts []string
 	if gap.bytes > 0 {
 		parts = append(parts, fmt.Sprintf("%s of %s that could not be copied", human.Size(gap.bytes), named(f.filesOf(then.db, gap.chunks), "files")))
@@ -196,7 +196,7 @@ func (f *farCopier) loggedFiles(db kv.Reader) (paths []string) {
 	return paths
 }
 
-func (f *farCopier) unsettledDirs(ctx context.Context, then *past) (paths []string) {
+func (f *farCopier) unsettledDirs(ctx context.Context, then *pointState) (paths []string) {
 	var dirs []honeyant.Ino
 	queue := record.VolumeKey(record.TabRetag, f.s.o.Volume, 0)
 	_ = then.db.Scan(queue, kv.PrefixEnd(queue), func(key, _ []byte) bool {

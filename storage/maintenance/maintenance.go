@@ -134,7 +134,7 @@ type Service struct {
 	ctx   context.Context
 	stop  context.CancelFunc
 
-	keep      *keeper
+	keep      *deletionGuard
 	heal      *healer
 	reclaim   *reclaimer
 	repack    *repacker

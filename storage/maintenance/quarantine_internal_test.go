@@ -145,7 +145,7 @@ func TestAnEarlierConfirmationDoesNotCoverARestore(t *testing.T) {
 		b.must(err)
 		b.must(retention.SetOrigin(ctx, b.state, 2, []honeyant.StoreID{1}))
 		b.m.Incarnation = 3
-		b.s.o.Past = retention.NewCatalog(b.state, b.state.(*past).db)
+		b.s.o.Past = retention.NewCatalog(b.state, b.state.(*pointState).db)
 		expect := func(want int) {
 			b.t.Helper()
 			a := &audit{s: b.s, m: b.m, store: 1, objects: b.store, nextSession: 2, released: true}

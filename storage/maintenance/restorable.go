@@ -14,12 +14,12 @@ import (
 	"github.com/honeyant/honeyant/storage/backup"
 )
 
-// keeper holds back the deletions that would cost the newest backup a file which nobody has
+// deletionGuard holds back the deletions that would cost the newest backup a file which nobody has
 // changed, and asks for the backup that ends the wait (J11).
 //
 // A backup takes its number before it copies the state. So one whose number is above the highest
 // that was given out at some moment knows all that happened before. No clock decides anything.
-type keeper struct {
+type deletionGuard struct {
 	s *Service
 
 	// These belong to the goroutine of the job reclaim.
@@ -62,15 +62,15 @@ var (
 		errors.New("old copies wait for a backup of the metadata that knows the new stores; run honeyant backup now"))
 )
 
-func newKeeper(s *Service) *keeper {
-	return &keeper{s: s, held: newSightings[heldChunk](reclaimKept), rewritten: map[honeyant.ChunkID]bool{}}
+func newKeeper(s *Service) *deletionGuard {
+	return &deletionGuard{s: s, held: newSightings[heldChunk](reclaimKept), rewritten: map[honeyant.ChunkID]bool{}}
 }
 
 // off reports whether nothing is to wait for a backup.
-func (k *keeper) off() bool { return k.s.o.Points == nil || k.s.o.Points.GaveWay() }
+func (k *deletionGuard) off() bool { return k.s.o.Points == nil || k.s.o.Points.GaveWay() }
 
 // ask wants a backup with a number above after.
-func (k *keeper) ask(m *honeyant.Map, after uint32, urgent bool) {
+func (k *deletionGuard) ask(m *honeyant.Map, after uint32, urgent bool) {
 	// Just after a restore, it would get a number that the old incarnation may have used.
 	if m.Incarnation >= k.s.o.Incarnation && k.s.o.Points.Ask(after, urgent) {
 		_ = k.s.group.Wake("backup") // a job that has not started yet runs by itself
@@ -78,7 +78,7 @@ func (k *keeper) ask(m *honeyant.Map, after uint32, urgent bool) {
 }
 
 // rewriting notes the chunks that a rewrite is about to take from.
-func (k *keeper) rewriting(m *honeyant.Map, moves []meta.Move) {
+func (k *deletionGuard) rewriting(m *honeyant.Map, moves []meta.Move) {
 	if k.s.o.Points == nil || wire.LevelOf(m) >= feature.Rewrites {
 		return
 	}
@@ -90,21 +90,21 @@ func (k *keeper) rewriting(m *honeyant.Map, moves []meta.Move) {
 }
 
 // forget is told of a chunk that is gone.
-func (k *keeper) forget(id honeyant.ChunkID) {
+func (k *deletionGuard) forget(id honeyant.ChunkID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.rewritten, id)
 }
 
 // begin begins a pass through the dead chunks.
-func (k *keeper) begin() {
+func (k *deletionGuard) begin() {
 	k.held.begin()
 	k.pass = heldPass{}
 }
 
 // needs reports whether a backup may need a dead chunk, and whether that is only a guess. Below
 // level 4, a leader knows only its own rewrites.
-func (k *keeper) needs(m *honeyant.Map, id honeyant.ChunkID, marked bool) (needed, guessed bool) {
+func (k *deletionGuard) needs(m *honeyant.Map, id honeyant.ChunkID, marked bool) (needed, guessed bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if marked || k.rewritten[id] {
@@ -116,7 +116,7 @@ func (k *keeper) needs(m *honeyant.Map, id honeyant.ChunkID, marked bool) (neede
 
 // holds reports whether a dead chunk must stay, and since when it is known to be dead. backups
 // returns their list as of some time after the chunk was seen dead.
-func (k *keeper) holds(m *honeyant.Map, id honeyant.ChunkID, marked bool, backups func() (*backup.List, error)) (held bool, since time.Time, _ error) {
+func (k *deletionGuard) holds(m *honeyant.Map, id honeyant.ChunkID, marked bool, backups func() (*backup.List, error)) (held bool, since time.Time, _ error) {
 	now := time.Now()
 	needed, guessed := k.needs(m, id, marked)
 	if !needed || k.s.o.Points == nil {
@@ -151,7 +151,7 @@ func outdates(list *backup.List, number uint32) bool {
 
 // end ends a pass. It asks for the backup halfway through DeadDelay, so that one serves many
 // rewrites, and is there in time.
-func (k *keeper) end(ctx context.Context, m *honeyant.Map) error {
+func (k *deletionGuard) end(ctx context.Context, m *honeyant.Map) error {
 	k.held.end()
 	k.passed = true
 	k.mu.Lock()
@@ -165,14 +165,14 @@ func (k *keeper) end(ctx context.Context, m *honeyant.Map) error {
 }
 
 // waitsSince reports whether a chunk has been waiting for a backup since a time, or for longer.
-func (k *keeper) waitsSince(t time.Time) bool {
+func (k *deletionGuard) waitsSince(t time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return !k.oldest.IsZero() && !k.oldest.After(t)
 }
 
 // stalled reports whether backups do not come.
-func (k *keeper) stalled() bool { return k.waitsSince(time.Now().Add(-holdPatience)) }
+func (k *deletionGuard) stalled() bool { return k.waitsSince(time.Now().Add(-holdPatience)) }
 
 func highestStore(m *honeyant.Map) (highest honeyant.StoreID) {
 	for _, s := range m.Stores {
@@ -183,7 +183,7 @@ func highestStore(m *honeyant.Map) (highest honeyant.StoreID) {
 
 // knows reports whether the newest backup is sure to know a store of the map. Their IDs only rise,
 // so it knows all up to the last one that holds it.
-func (k *keeper) knows(ctx context.Context, m *honeyant.Map, store honeyant.StoreID) (bool, error) {
+func (k *deletionGuard) knows(ctx context.Context, m *honeyant.Map, store honeyant.StoreID) (bool, error) {
 	k.mu.Lock()
 	known := k.known
 	k.mu.Unlock()
@@ -212,7 +212,7 @@ func (k *keeper) knows(ctx context.Context, m *honeyant.Map, store honeyant.Stor
 
 // mayDrop fails unless a restored colony would find one of the copies that stay. It looks into all
 // stores that its backup knows, but has no access to others.
-func (k *keeper) mayDrop(ctx context.Context, m *honeyant.Map, staying []honeyant.Replica) error {
+func (k *deletionGuard) mayDrop(ctx context.Context, m *honeyant.Map, staying []honeyant.Replica) error {
 	if len(staying) == 0 || k.off() {
 		return nil
 	}
@@ -229,7 +229,7 @@ func (k *keeper) mayDrop(ctx context.Context, m *honeyant.Map, staying []honeyan
 }
 
 // blocksDrops reports whether more moves would only leave more copies.
-func (k *keeper) blocksDrops() bool {
+func (k *deletionGuard) blocksDrops() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.refused > k.known && !k.off()
@@ -237,7 +237,7 @@ func (k *keeper) blocksDrops() bool {
 
 // onlyOn returns the chunks of the newest backup if it would leave with a node, and asks for
 // another one. Without a store to take that, the colony is ending.
-func (k *keeper) onlyOn(ctx context.Context, m *honeyant.Map, node honeyant.NodeID) (uint64, error) {
+func (k *deletionGuard) onlyOn(ctx context.Context, m *honeyant.Map, node honeyant.NodeID) (uint64, error) {
 	if k.off() {
 		return 0, nil
 	}

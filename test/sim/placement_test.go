@@ -28,8 +28,8 @@ type fakeCandidate struct {
 
 func (m *fakeCandidate) Check(number int64) { m.checked.Store(number) }
 
-func (m *fakeCandidate) Standing(running bool) failover.Standing {
-	s := failover.Standing{Version: m.version, Free: m.free, Checks: true, Checked: m.checked.Load()}
+func (m *fakeCandidate) Standing(running bool) failover.MachineState {
+	s := failover.MachineState{Version: m.version, Free: m.free, Checks: true, Checked: m.checked.Load()}
 	if running {
 		s.Used = 100 << 20
 	}

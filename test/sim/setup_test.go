@@ -13,14 +13,14 @@ import (
 	"github.com/honeyant/honeyant/test/sim"
 )
 
-// keeperOn returns the Keeper of a machine whose gateway has a user.
-func keeperOn(c *sim.Cluster, id honeyant.NodeID) *setup.Keeper {
+// keeperOn returns the Store of a machine whose gateway has a user.
+func keeperOn(c *sim.Cluster, id honeyant.NodeID) *setup.Store {
 	dir := c.TB.TempDir()
 	succeed(c, os.WriteFile(filepath.Join(dir, "gateway-users"), []byte("anna s3:ID:SECRET"), 0o600))
 	ask := func(_ context.Context, method string, params, result any) error {
 		return c.Host(id).Command(method, params, result)
 	}
-	return setup.NewKeeper(setup.Options{Self: id, Places: setup.Places{Node: dir, Gateway: dir, Units: dir}, Map: c.Host(id).Node().Map, Ask: ask})
+	return setup.NewStore(setup.Options{Self: id, Places: setup.Places{Node: dir, Gateway: dir, Units: dir}, Map: c.Host(id).Node().Map, Ask: ask})
 }
 
 func TestAMemberGetsTheUsersOfALostMachineOnly(t *testing.T) {

@@ -66,7 +66,7 @@ func TestOnlyANewApplicationLosesSightOfTheMachinesTmp(t *testing.T) {
 }
 
 func TestWhatLiesInThePlaceOfATmpIsMovedAside(t *testing.T) {
-	in, elsewhere, e := t.TempDir(), t.TempDir(), Envelope{UID: 70001}
+	in, elsewhere, e := t.TempDir(), t.TempDir(), Sandbox{UID: 70001}
 	own, err := e.makeTmp(in, "tmp")
 	must(t, err)
 	must(t, os.WriteFile(own+"/kept", nil, 0o600))
@@ -83,7 +83,7 @@ func TestWhatLiesInThePlaceOfATmpIsMovedAside(t *testing.T) {
 }
 
 func TestATmpInMemoryIsKeptOnTheDisk(t *testing.T) {
-	disk, e := t.TempDir(), Envelope{UID: 70001}
+	disk, e := t.TempDir(), Sandbox{UID: 70001}
 	memory, err := os.MkdirTemp("/dev/shm", "honeyant-test")
 	if err == nil {
 		defer os.RemoveAll(memory)

@@ -14,7 +14,7 @@ import (
 
 // Keep sets Go's memory limit to what the mappings leave of the cap, and paces the collector: now,
 // and after each garbage collection until ctx ends. An idle process pays nothing for it.
-func Keep(ctx context.Context, limit int64) { (&keeper{ctx: ctx, limit: limit}).adjust() }
+func Keep(ctx context.Context, limit int64) { (&limiter{ctx: ctx, limit: limit}).adjust() }
 
 // growth serializes the changes of the collector's settings.
 var growth struct {
@@ -42,16 +42,16 @@ func Expect(bytes int64) (done func()) {
 	}
 }
 
-type keeper struct {
+type limiter struct {
 	ctx   context.Context
 	limit int64
 }
 
-func (k *keeper) adjust() {
+func (k *limiter) adjust() {
 	if k.ctx.Err() != nil {
 		return
 	}
-	defer func() { runtime.AddCleanup(new(*byte), (*keeper).adjust, k) }()
+	defer func() { runtime.AddCleanup(new(*byte), (*limiter).adjust, k) }()
 	growth.Lock()
 	defer growth.Unlock()
 	if growth.expected {

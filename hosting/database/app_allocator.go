@@ -47,8 +47,8 @@ const (
 	looksAhead = 4
 )
 
-// Keeper gives the applications their shares of a server, while that runs on this machine.
-type Keeper struct {
+// Allocator gives the applications their shares of a server, while that runs on this machine.
+type Allocator struct {
 	Colony  registry.Client // its Call reaches all commands of the daemon
 	Mount   string
 	Program string // this one
@@ -85,7 +85,7 @@ func (a *account) overdraws(size int64, r room) bool {
 }
 
 // Refused returns what the last look has found.
-func (k *Keeper) Refused() []spec.Refusal {
+func (k *Allocator) Refused() []spec.Refusal {
 	found := k.refused.Load()
 	if found == nil {
 		return nil
@@ -94,7 +94,7 @@ func (k *Keeper) Refused() []spec.Refusal {
 }
 
 // Run returns when ctx ends, and at once for a service that is no server for applications.
-func (k *Keeper) Run(ctx context.Context, server *spec.Service, runsHere func() bool) {
+func (k *Allocator) Run(ctx context.Context, server *spec.Service, runsHere func() bool) {
 	if _, err := RecipeForApps(server.Recipe); err != nil {
 		return
 	}
@@ -124,7 +124,7 @@ func (k *Keeper) Run(ctx context.Context, server *spec.Service, runsHere func() 
 }
 
 // noticed spares a busy colony the looks, as long as no limit is near.
-func (k *Keeper) noticed(r room) int64 {
+func (k *Allocator) noticed(r room) int64 {
 	if k.hasQuotas {
 		return noticedBytes
 	}
@@ -132,7 +132,7 @@ func (k *Keeper) noticed(r room) int64 {
 }
 
 // complain says each failure once. The next look tries again.
-func (k *Keeper) complain(err error) {
+func (k *Allocator) complain(err error) {
 	text := fmt.Sprint(err)
 	if err != nil && text != k.failure && !errors.Is(err, context.Canceled) {
 		k.Say("cannot look after the applications' shares: " + text)
@@ -141,7 +141,7 @@ func (k *Keeper) complain(err error) {
 }
 
 // room relies on df, which counts the reserve only in a service's directory.
-func (k *Keeper) room() (room, error) {
+func (k *Allocator) room() (room, error) {
 	var outside, inside syscall.Statfs_t
 	err := errors.Join(syscall.Statfs(k.Mount, &outside), syscall.Statfs(k.Mount+k.server.Path, &inside))
 	open := int64(outside.Bavail) * int64(outside.Bsize)
@@ -149,7 +149,7 @@ func (k *Keeper) room() (room, error) {
 	return room{open: min(open, all), reserve: max(0, all-open)}, err
 }
 
-func (k *Keeper) look(ctx context.Context, r room) error {
+func (k *Allocator) look(ctx context.Context, r room) error {
 	ctx, cancel := context.WithTimeout(ctx, lookDeadline)
 	defer cancel()
 	apps, err := k.apps(ctx)
@@ -178,7 +178,7 @@ func (k *Keeper) look(ctx context.Context, r room) error {
 	return errors.Join(failures...)
 }
 
-func (k *Keeper) apps(ctx context.Context) (own []spec.App, _ error) {
+func (k *Allocator) apps(ctx context.Context) (own []spec.App, _ error) {
 	all, err := registry.ListJSON[spec.App](ctx, k.Colony, registry.Apps)
 	for _, a := range all {
 		if a.Database != nil && a.Database.Server == k.server.Path && a.Database.Recipe == k.server.Recipe {
@@ -189,7 +189,7 @@ func (k *Keeper) apps(ctx context.Context) (own []spec.App, _ error) {
 }
 
 // keep holds or releases one application, and returns what the server refuses it.
-func (k *Keeper) keep(ctx context.Context, app *spec.App, u Usage, r room) (refused []spec.Refusal, _ error) {
+func (k *Allocator) keep(ctx context.Context, app *spec.App, u Usage, r room) (refused []spec.Refusal, _ error) {
 	a := k.accounts[app.Database.Name]
 	if a == nil {
 		a = &account{size: u.Bytes}
@@ -219,7 +219,7 @@ func (k *Keeper) keep(ctx context.Context, app *spec.App, u Usage, r room) (refu
 }
 
 // inReserve holds nobody while the server may go to a machine with 0.7.0, which would end no hold.
-func (k *Keeper) inReserve(ctx context.Context, app *spec.App, tables int64) (*spec.Problem, error) {
+func (k *Allocator) inReserve(ctx context.Context, app *spec.App, tables int64) (*spec.Problem, error) {
 	var formats api.UpgradeReply
 	err := api.UpgradeStateMethod.Call(ctx, k.Colony.Call, api.UpgradeRequest{}, &formats)
 	if err != nil || formats.Level < feature.DatabaseShares {
@@ -230,7 +230,7 @@ func (k *Keeper) inReserve(ctx context.Context, app *spec.App, tables int64) (*s
 }
 
 // overQuota heeds only the quota of the application's own directory.
-func (k *Keeper) overQuota(ctx context.Context, app *spec.App, tables int64) (*spec.Problem, error) {
+func (k *Allocator) overQuota(ctx context.Context, app *spec.App, tables int64) (*spec.Problem, error) {
 	if !app.TablesCount {
 		return nil, nil
 	}
@@ -256,7 +256,7 @@ func (k *Keeper) overQuota(ctx context.Context, app *spec.App, tables int64) (*s
 }
 
 // send has Serve called as the server's user, whose locks root must not make.
-func (k *Keeper) send(ctx context.Context, r Request, answer any) error {
+func (k *Allocator) send(ctx context.Context, r Request, answer any) error {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return err

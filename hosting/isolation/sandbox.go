@@ -34,16 +34,16 @@ MemoryMax=%d
 TasksMax=33%%
 `
 
-// Envelope is that of one application. Static files and Compose projects have the zero value.
-type Envelope struct {
+// Sandbox is that of one application. Static files and Compose projects have the zero value.
+type Sandbox struct {
 	UID    uint32
 	OwnTmp bool
 }
 
 // Of returns the envelope of an application, on a machine that has the colony at mount.
-func Of(app *spec.App, mount string) Envelope {
+func Of(app *spec.App, mount string) Sandbox {
 	hidden := spec.KeyWithin(mount, tmpDirs...)
-	return Envelope{UID: app.UID, OwnTmp: app.UID != 0 && !app.SharedTmp && !hidden}
+	return Sandbox{UID: app.UID, OwnTmp: app.UID != 0 && !app.SharedTmp && !hidden}
 }
 
 // Slice names the slice of a user. id may be a specifier of systemd.
@@ -52,7 +52,7 @@ func Slice(id any) string { return fmt.Sprint("colony-", id, ".slice") }
 // Settings returns the lines for a unit of the application, as a file and systemd-run take them.
 // They leave the user and the score out: the unit's first process is root's, and must outlive the
 // application's. See Enter.
-func (e Envelope) Settings() []string {
+func (e Sandbox) Settings() []string {
 	if e.UID == 0 {
 		return nil
 	}

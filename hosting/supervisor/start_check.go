@@ -16,8 +16,8 @@ import (
 // trialPause precedes each try. By then it is clear which machine runs the service.
 const trialPause = 3 * time.Second
 
-// trial is the state of a Host's trials.
-type trial struct {
+// startCheck is the state of a Host's trials.
+type startCheck struct {
 	server  *database.Server // apart from the Host's, for the trial's goroutine
 	due     time.Time
 	cancel  func() // not nil during a try
@@ -28,7 +28,7 @@ type trial struct {
 
 // try begins or ends a trial, and reports on the last.
 func (h *Host) try(ctx context.Context, s *spec.Service, r *spec.ServiceReport) {
-	t, how := &h.trial, database.Trial{NodeDir: h.NodeDir, UID: s.UID, Starter: h.Starter}
+	t, how := &h.trial, database.StartCheck{NodeDir: h.NodeDir, UID: s.UID, Starter: h.Starter}
 	if t.server == nil {
 		t.server = &database.Server{Recipe: h.server.Recipe, Dir: h.Dir}
 		t.due, t.ended = time.Now().Add(trialPause), make(chan *spec.Problem, 1)
@@ -55,7 +55,7 @@ func (h *Host) try(ctx context.Context, s *spec.Service, r *spec.ServiceReport) 
 	}
 }
 
-func (t *trial) run(ctx context.Context, how database.Trial) *spec.Problem {
+func (t *startCheck) run(ctx context.Context, how database.StartCheck) *spec.Problem {
 	t.running.Lock()
 	defer t.running.Unlock()
 	failure := t.server.Check(ctx)

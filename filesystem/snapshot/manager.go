@@ -24,7 +24,7 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
-// Options configure a Keeper.
+// Options configure a Manager.
 type Options struct {
 	Meta   meta.Doer // the leader itself, without a session
 	Volume honeyant.VolumeID
@@ -49,9 +49,9 @@ type Options struct {
 	Level func() wire.Level
 }
 
-// Keeper creates, lists, expires and restores snapshots, for as long as one node leads. Safe for
+// Manager creates, lists, expires and restores snapshots, for as long as one node leads. Safe for
 // concurrent use.
-type Keeper struct {
+type Manager struct {
 	o    Options
 	wake func()
 	turn syncx.Turn // serializes the creation of snapshots; held across requests
@@ -76,8 +76,8 @@ func (at *progress) tell(p *worker.Pace, name string) {
 	p.Progress(fmt.Sprintf("%s: %d files and directories", name, at.files), 0, 0)
 }
 
-// New makes a Keeper. It does nothing until its Job runs.
-func New(o Options) *Keeper {
+// New makes a Manager. It does nothing until its Job runs.
+func New(o Options) *Manager {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -85,16 +85,16 @@ func New(o Options) *Keeper {
 	if o.Level == nil {
 		o.Level = func() wire.Level { return wire.Newest }
 	}
-	k := &Keeper{o: o, turn: syncx.New(1), wake: func() {}, begun: map[string]bool{}, making: map[string]*progress{}, failed: map[string]string{}, resting: map[scheduled]rest{}}
+	k := &Manager{o: o, turn: syncx.New(1), wake: func() {}, begun: map[string]bool{}, making: map[string]*progress{}, failed: map[string]string{}, resting: map[scheduled]rest{}}
 	k.nights = &nights{k: k, planning: syncx.New(1)}
 	return k
 }
 
-// JobName is the name of the Keeper's job.
+// JobName is the name of the Manager's job.
 const JobName = "snapshots"
 
-// Start runs the Keeper's job in a worker group.
-func (k *Keeper) Start(ctx context.Context, g *worker.Group) error {
+// Start runs the Manager's job in a worker group.
+func (k *Manager) Start(ctx context.Context, g *worker.Group) error {
 	k.wake = func() { _ = g.Wake(JobName) } // it fails only when the group is closed
 	err := g.Start(ctx, worker.Job{Name: JobName, Every: 15 * time.Second, Backoff: 15 * time.Second, MaxBackoff: 10 * time.Minute, Run: k.step})
 	if err != nil || k.o.Room == nil {
@@ -182,7 +182,7 @@ func defaultName(path, rest string) string {
 
 // Create requests a snapshot of a tree or a file, which the job then builds. It returns Exist if
 // the name is taken.
-func (k *Keeper) Create(ctx context.Context, path, name string) (Snapshot, error) {
+func (k *Manager) Create(ctx context.Context, path, name string) (Snapshot, error) {
 	s := Snapshot{Name: name, Path: clean(path)}
 	if name == "" {
 		s.Name = defaultName(s.Path, k.o.Now().Format("2006-01-02-150405"))
@@ -204,7 +204,7 @@ func (k *Keeper) Create(ctx context.Context, path, name string) (Snapshot, error
 }
 
 // begin durably records the request for a snapshot.
-func (k *Keeper) begin(ctx context.Context, s Snapshot) (Snapshot, error) {
+func (k *Manager) begin(ctx context.Context, s Snapshot) (Snapshot, error) {
 	s.Began, s.State = k.o.Now(), Making
 	if err := checkRecordable(ctx, k.o.Meta, s.Path, 1); err != nil {
 		return s, err
@@ -234,7 +234,7 @@ func (k *Keeper) begin(ctx context.Context, s Snapshot) (Snapshot, error) {
 
 // top creates the hidden directory in which a snapshot is built, and writes its record. The job
 // deletes directories without a record, so k.begun protects this one in between.
-func (k *Keeper) top(ctx context.Context, home honeyant.Ino, s *Snapshot) (honeyant.Ino, error) {
+func (k *Manager) top(ctx context.Context, home honeyant.Ino, s *Snapshot) (honeyant.Ino, error) {
 	name := makingPrefix + s.Name
 	mark := func(begun bool) {
 		k.mu.Lock()
@@ -254,13 +254,13 @@ func (k *Keeper) top(ctx context.Context, home honeyant.Ino, s *Snapshot) (honey
 }
 
 // beginning reports whether a directory is about to get its record.
-func (k *Keeper) beginning(name string) bool {
+func (k *Manager) beginning(name string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.begun[name]
 }
 
-func (k *Keeper) record(ctx context.Context, top honeyant.Ino, s *Snapshot) error {
+func (k *Manager) record(ctx context.Context, top honeyant.Ino, s *Snapshot) error {
 	raw, err := json.Marshal(s.escaped())
 	if err == nil {
 		_, err = meta.Do(ctx, k.o.Meta, &meta.SetXattr{Volume: k.o.Volume, Ino: top, Name: recordAttr, Value: raw})
@@ -274,7 +274,7 @@ const settingHome = "snapshot_dir"
 
 // home returns the snapshot directory. If there is none yet, it creates it if create is set, and
 // returns NotExist otherwise.
-func (k *Keeper) home(ctx context.Context, create bool) (honeyant.Ino, error) {
+func (k *Manager) home(ctx context.Context, create bool) (honeyant.Ino, error) {
 	k.mu.Lock()
 	ino := k.dir
 	k.mu.Unlock()
@@ -306,7 +306,7 @@ func (k *Keeper) home(ctx context.Context, create bool) (honeyant.Ino, error) {
 
 // makeHome creates the snapshot directory and records its number. It adopts one that an earlier
 // leader created but did not record.
-func (k *Keeper) makeHome(ctx context.Context) (honeyant.Ino, error) {
+func (k *Manager) makeHome(ctx context.Context) (honeyant.Ino, error) {
 	var a honeyant.Attr
 	r, err := meta.Do(ctx, k.o.Meta, &meta.Make{Volume: k.o.Volume, Parent: honeyant.RootIno, Name: honeyant.SnapshotDir, Mode: honeyant.ModeDir | 0o755, Exclusive: true})
 	if err == nil {
@@ -323,7 +323,7 @@ func (k *Keeper) makeHome(ctx context.Context) (honeyant.Ino, error) {
 	return a.Ino, err
 }
 
-func (k *Keeper) lookup(ctx context.Context, dir honeyant.Ino, name string) (honeyant.Attr, error) {
+func (k *Manager) lookup(ctx context.Context, dir honeyant.Ino, name string) (honeyant.Attr, error) {
 	r, err := meta.Do(ctx, k.o.Meta, &meta.Lookup{Volume: k.o.Volume, Parent: dir, Name: name})
 	if err != nil {
 		return honeyant.Attr{}, err
@@ -332,7 +332,7 @@ func (k *Keeper) lookup(ctx context.Context, dir honeyant.Ino, name string) (hon
 }
 
 // walk resolves a path from the root, or from the directory from if that is given.
-func (k *Keeper) walk(ctx context.Context, path string, from ...honeyant.Ino) (honeyant.Attr, error) {
+func (k *Manager) walk(ctx context.Context, path string, from ...honeyant.Ino) (honeyant.Attr, error) {
 	at := honeyant.RootIno
 	if len(from) > 0 {
 		at = from[0]
@@ -354,7 +354,7 @@ func (k *Keeper) walk(ctx context.Context, path string, from ...honeyant.Ino) (h
 }
 
 // entries lists a directory.
-func (k *Keeper) entries(ctx context.Context, dir honeyant.Ino, each func(meta.DirEntry) error) error {
+func (k *Manager) entries(ctx context.Context, dir honeyant.Ino, each func(meta.DirEntry) error) error {
 	op := &meta.ReadDir{Volume: k.o.Volume, Dir: dir}
 	for {
 		r, err := meta.Do(ctx, k.o.Meta, op)
@@ -385,7 +385,7 @@ type found struct {
 const mostListings = 10
 
 // all lists the snapshots, oldest first, including those being created or deleted.
-func (k *Keeper) all(ctx context.Context) (home honeyant.Ino, list []found, err error) {
+func (k *Manager) all(ctx context.Context) (home honeyant.Ino, list []found, err error) {
 	home, err = k.home(ctx, false)
 	if errors.Is(err, honeyant.NotExist) {
 		return 0, nil, nil
@@ -441,14 +441,14 @@ func (k *Keeper) all(ctx context.Context) (home honeyant.Ino, list []found, err 
 func (f *found) ready() bool { return f.Name != "" && f.name == f.Name }
 
 // There returns the ready snapshots as of the last listing, oldest first. It makes no requests.
-func (k *Keeper) There() []Snapshot {
+func (k *Manager) There() []Snapshot {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.there
 }
 
 // List returns the snapshots, oldest first, including those being created. Failed ones come last.
-func (k *Keeper) List(ctx context.Context) ([]Snapshot, error) {
+func (k *Manager) List(ctx context.Context) ([]Snapshot, error) {
 	_, all, err := k.all(ctx)
 	if err != nil {
 		return nil, err
@@ -479,7 +479,7 @@ func (k *Keeper) List(ctx context.Context) ([]Snapshot, error) {
 }
 
 // Remove deletes a snapshot. It disappears at once, and its space is freed in the background.
-func (k *Keeper) Remove(ctx context.Context, name string) error {
+func (k *Manager) Remove(ctx context.Context, name string) error {
 	if err := CheckName(name); err != nil {
 		return err
 	}
@@ -506,7 +506,7 @@ func (k *Keeper) Remove(ctx context.Context, name string) error {
 }
 
 // discard renames an entry of the snapshot directory so that the job deletes it.
-func (k *Keeper) discard(ctx context.Context, home honeyant.Ino, name string) error {
+func (k *Manager) discard(ctx context.Context, home honeyant.Ino, name string) error {
 	gone := fmt.Sprintf("%s%d-%.200s", gonePrefix, k.o.Now().UnixNano(), strings.ToValidUTF8(name, ""))
 	_, err := meta.Do(ctx, k.o.Meta, &meta.Rename{Volume: k.o.Volume, OldParent: home, OldName: name, NewParent: home, NewName: gone, NoReplace: true})
 	if err == nil {

@@ -30,9 +30,9 @@ const (
 	freedPart = 32
 )
 
-// keeper does the background work of an upgraded store: checkpoints, merges of runs, compaction. It
+// housekeeping does the background work of an upgraded store: checkpoints, merges of runs, compaction. It
 // sleeps while nothing changes.
-type keeper struct {
+type housekeeping struct {
 	s    *Store
 	wake chan struct{}
 	stop chan struct{}
@@ -84,7 +84,7 @@ func (s *Store) Upgrade() error {
 }
 
 // note counts a put or a delete of n bytes. Store.mu is held.
-func (k *keeper) note(n int64) {
+func (k *housekeeping) note(n int64) {
 	k.debt += min(n, smallChunk)
 	k.traffic += max(n, 1)
 	k.dirty = true
@@ -93,14 +93,14 @@ func (k *keeper) note(n int64) {
 	}
 }
 
-func (k *keeper) nudge() { wait.Wake(k.wake) }
+func (k *housekeeping) nudge() { wait.Wake(k.wake) }
 
 // due reports whether a checkpoint cannot wait. Store.mu is held.
-func (k *keeper) due() bool {
+func (k *housekeeping) due() bool {
 	return !k.blocked && (k.debt >= maxDebt || k.s.index.unsaved() >= maxUnsaved || k.size == 0 && k.dirty && k.s.index.count > 0)
 }
 
-func (k *keeper) run() {
+func (k *housekeeping) run() {
 	var tick <-chan time.Time
 	for again, ticked := true, false; ; {
 		k.turn <- struct{}{}
@@ -132,9 +132,9 @@ func (k *keeper) run() {
 	}
 }
 
-func (k *keeper) stopped() bool { return wait.Over(k.stop) }
+func (k *housekeeping) stopped() bool { return wait.Over(k.stop) }
 
-func (k *keeper) report(err error) {
+func (k *housekeeping) report(err error) {
 	if err != nil && !k.stopped() && k.s.sound() == nil && time.Since(k.reported) >= reportEvery {
 		k.reported = time.Now()
 		k.s.log.Warn("the store's upkeep is postponed", "error", err)
@@ -142,7 +142,7 @@ func (k *keeper) report(err error) {
 }
 
 // blame gives the store up if err shows that its disk died, and returns err.
-func (k *keeper) blame(err error) error {
+func (k *housekeeping) blame(err error) error {
 	if diskDied(err) && !errors.Is(err, honeyant.Unavailable) {
 		return k.s.failFile(checkpointName, err)
 	}
@@ -150,7 +150,7 @@ func (k *keeper) blame(err error) error {
 }
 
 // maintain does what cannot wait for a tick.
-func (k *keeper) maintain() error {
+func (k *housekeeping) maintain() error {
 	s := k.s
 	s.mu.RLock()
 	due := k.due() || k.emptied
@@ -163,7 +163,7 @@ func (k *keeper) maintain() error {
 
 // flush makes a checkpoint, and removes the files that it makes needless. Empty segments go even
 // without one, since they may be what fills the disk. That only makes a start after a crash slower.
-func (k *keeper) flush() error {
+func (k *housekeeping) flush() error {
 	s := k.s
 	empty, err := k.checkpoint()
 	if err := s.sound(); err != nil {
@@ -181,7 +181,7 @@ func (k *keeper) flush() error {
 }
 
 // tidy gives space back, and reports whether there may be more to do at the next tick.
-func (k *keeper) tidy() bool {
+func (k *housekeeping) tidy() bool {
 	s := k.s
 	s.mu.Lock()
 	traffic := k.traffic
@@ -211,7 +211,7 @@ func (k *keeper) tidy() bool {
 
 // pace is called for each n bytes of long work. It leaves the disk to others for half of the time,
 // makes the checkpoints that are due, and fails when the store closes.
-func (k *keeper) pace(n int64) error {
+func (k *housekeeping) pace(n int64) error {
 	if k.stopped() {
 		return errClosed("chunk.Store")
 	}
@@ -238,7 +238,7 @@ func (k *keeper) pace(n int64) error {
 }
 
 // close makes the last checkpoint. It is a hint, so nothing is lost without it.
-func (k *keeper) close() {
+func (k *housekeeping) close() {
 	if k.dirty && k.s.sound() == nil {
 		empty, err := k.checkpoint()
 		if k.s.sound() == nil {
@@ -254,7 +254,7 @@ func (k *keeper) close() {
 }
 
 // bytes returns what the index takes on disk. Store.mu is held.
-func (k *keeper) bytes() int64 {
+func (k *housekeeping) bytes() int64 {
 	n := k.size
 	for _, r := range k.s.index.runs {
 		n += r.bytes()

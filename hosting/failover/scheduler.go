@@ -45,8 +45,8 @@ type Report struct {
 	Running bool            `json:"running"`
 	Timeout time.Duration   `json:"timeout_nanoseconds"`
 	Listener
-	Standing Standing `json:"standing,omitzero"`
-	Stored   Stored   `json:"-"` // the leader fills that in
+	Standing MachineState `json:"standing,omitzero"`
+	Stored   Stored       `json:"-"` // the leader fills that in
 }
 
 // Listener is the port of a command, if its runner knows one. Leaders below feature.Registry
@@ -91,8 +91,8 @@ type Order struct {
 	Start string `json:"start,omitempty"`
 }
 
-// Board knows the runners of one leadership. The zero value is ready. Safe for concurrent use.
-type Board struct {
+// Scheduler knows the runners of one leadership. The zero value is ready. Safe for concurrent use.
+type Scheduler struct {
 	Epoch uint64 // of the leadership
 
 	mu       sync.Mutex
@@ -103,7 +103,7 @@ type Board struct {
 }
 
 type service struct {
-	board   *Board
+	board   *Scheduler
 	owner   Owner
 	learned time.Time // when the board first saw this owner
 	ousted  bool      // the last one lost the directory while its command ran
@@ -155,7 +155,7 @@ func (s *service) serves() bool {
 }
 
 // Report notes a runner. The caller began to read the owner from the metadata at asked.
-func (b *Board) Report(r Report, owner Owner, asked time.Time) (Verb, Owner) {
+func (b *Scheduler) Report(r Report, owner Owner, asked time.Time) (Verb, Owner) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s, now := b.services[r.Dir], time.Now()
@@ -248,7 +248,7 @@ func (s *service) order(r Report) Verb {
 	return Force
 }
 
-func (b *Board) forget() {
+func (b *Scheduler) forget() {
 	maps.DeleteFunc(b.services, func(_ honeyant.Ino, s *service) bool {
 		return time.Since(s.last.at) > forgetAfter+s.last.Timeout && len(s.problems()) == 0
 	})
@@ -256,7 +256,7 @@ func (b *Board) forget() {
 
 // HandOver asks the owner of an epoch to pass the service to a machine, or to any for 0. It does
 // nothing if that epoch is over.
-func (b *Board) HandOver(dir honeyant.Ino, epoch uint64, to honeyant.NodeID) error {
+func (b *Scheduler) HandOver(dir honeyant.Ino, epoch uint64, to honeyant.NodeID) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.services[dir]
@@ -310,7 +310,7 @@ type Service struct {
 }
 
 // List returns the services by path, except those that have ended without a problem.
-func (b *Board) List() (all []Service) {
+func (b *Scheduler) List() (all []Service) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.forget()

@@ -41,7 +41,7 @@ const (
 type gateway struct {
 	fault  fault
 	since  time.Time
-	keeper *Keeper
+	keeper *Updater
 	stop   func()
 	last   spec.GatewayReport
 }

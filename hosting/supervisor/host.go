@@ -48,9 +48,9 @@ type Host struct {
 	// Clear ends what has outlived a power cut and may have the port, such as containers.
 	Clear   func(context.Context, *spec.Service)
 	Data    Data
-	Starter []string // see database.Trial
+	Starter []string // see database.StartCheck
 
-	trial   trial
+	trial   startCheck
 	cleared bool
 	mounts  []string
 	allowed atomic.Bool

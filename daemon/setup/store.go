@@ -27,7 +27,7 @@ import (
 // Setting names the setting with a machine's encrypted Setup.
 func Setting(node honeyant.NodeID) string { return "setup." + node.String() }
 
-// Options are the parts of the node that a Keeper needs.
+// Options are the parts of the node that a Store needs.
 type Options struct {
 	Self   honeyant.NodeID
 	Places Places
@@ -38,16 +38,16 @@ type Options struct {
 	Log    *slog.Logger
 }
 
-// Keeper stores this machine's Setup, and reads those of all. Safe for concurrent use.
-type Keeper struct {
+// Store stores this machine's Setup, and reads those of all. Safe for concurrent use.
+type Store struct {
 	o      Options
 	saving syncx.Turn // guards the fields below
 	saved  *Setup
 	sealed bool // by the leader
 }
 
-// NewKeeper returns a Keeper. Run makes it follow the files.
-func NewKeeper(o Options) *Keeper { return &Keeper{o: o, saving: syncx.New(1)} }
+// NewStore returns a Store. Run makes it follow the files.
+func NewStore(o Options) *Store { return &Store{o: o, saving: syncx.New(1)} }
 
 const (
 	saveEvery    = time.Minute
@@ -55,7 +55,7 @@ const (
 )
 
 // Run saves the Setup whenever it has changed.
-func (k *Keeper) Run(ctx context.Context) {
+func (k *Store) Run(ctx context.Context) {
 	for failing := false; wait.For(ctx, saveEvery) == nil; {
 		err := k.Save(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
@@ -66,7 +66,7 @@ func (k *Keeper) Run(ctx context.Context) {
 }
 
 // Save stores the Setup now. It does nothing below level 4.
-func (k *Keeper) Save(ctx context.Context) error {
+func (k *Store) Save(ctx context.Context) error {
 	if wire.LevelOf(k.o.Map()) < feature.Setups {
 		return nil
 	}
@@ -89,9 +89,9 @@ func (k *Keeper) Save(ctx context.Context) error {
 }
 
 // leaderSeals reports whether Setups go through the leader's Safe.
-func (k *Keeper) leaderSeals() bool { return wire.LevelOf(k.o.Map()) >= feature.SealedSetups }
+func (k *Store) leaderSeals() bool { return wire.LevelOf(k.o.Map()) >= feature.SealedSetups }
 
-func (k *Keeper) put(ctx context.Context, s Setup, sealed bool) error {
+func (k *Store) put(ctx context.Context, s Setup, sealed bool) error {
 	if s.empty() {
 		return setting.Update(ctx, k.o.Meta, Setting(k.o.Self), func([]byte) ([]byte, error) { return nil, nil })
 	}
@@ -148,7 +148,7 @@ type Machine struct {
 }
 
 // List returns the machines whose Setup is stored.
-func (k *Keeper) List(ctx context.Context, _ struct{}) ([]Machine, error) {
+func (k *Store) List(ctx context.Context, _ struct{}) ([]Machine, error) {
 	r, err := meta.Do(ctx, k.o.Meta, &meta.ListNodes{})
 	if err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (k *Keeper) List(ctx context.Context, _ struct{}) ([]Machine, error) {
 }
 
 // Get returns the stored Setup of a machine.
-func (k *Keeper) Get(ctx context.Context, m Machine) (s Setup, _ error) {
+func (k *Store) Get(ctx context.Context, m Machine) (s Setup, _ error) {
 	if k.leaderSeals() {
 		err := OpenMethod.Call(ctx, k.o.Ask, m, &s)
 		return s, err
@@ -201,7 +201,7 @@ func load(ctx context.Context, d meta.Doer, vault *cluster.Vault, m Machine) (s 
 
 // Forget deletes the Setup of a removed machine. This machine's own is saved first, since it may
 // have taken that one's place.
-func (k *Keeper) Forget(ctx context.Context, m Machine) (none struct{}, _ error) {
+func (k *Store) Forget(ctx context.Context, m Machine) (none struct{}, _ error) {
 	id, err := honeyant.ParseNodeID(m.ID)
 	if err != nil {
 		return none, err

@@ -25,8 +25,8 @@ const (
 	surveyDeadline = 10 * time.Second
 )
 
-// Keeper is one gateway's part. It is safe for concurrent use.
-type Keeper struct {
+// Updater is one gateway's part. It is safe for concurrent use.
+type Updater struct {
 	registry registry.Client
 	log      *slog.Logger
 	names    *resolver
@@ -42,21 +42,21 @@ type Keeper struct {
 	steers  bool
 }
 
-// Start runs a Keeper until ctx ends. The registry's Call must also reach hosting.machines.
-func Start(ctx context.Context, c registry.Client, log *slog.Logger) *Keeper {
+// Start runs an Updater until ctx ends. The registry's Call must also reach hosting.machines.
+func Start(ctx context.Context, c registry.Client, log *slog.Logger) *Updater {
 	k := newKeeper(c, log)
 	go k.names.run(ctx)
 	go k.run(ctx)
 	return k
 }
 
-func newKeeper(c registry.Client, log *slog.Logger) *Keeper {
+func newKeeper(c registry.Client, log *slog.Logger) *Updater {
 	open := func(p spec.DNSProvider) (provider, error) { return newProvider(p, http.DefaultClient) }
-	return &Keeper{registry: c, log: log, names: newResolver(), probe: probe, open: open, instance: rand.Text()}
+	return &Updater{registry: c, log: log, names: newResolver(), probe: probe, open: open, instance: rand.Text()}
 }
 
 // Report completes the gateway's report. It does not wait.
-func (k *Keeper) Report(r *spec.GatewayReport) {
+func (k *Updater) Report(r *spec.GatewayReport) {
 	k.names.fill(r.Sites)
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -69,20 +69,20 @@ func (k *Keeper) Report(r *spec.GatewayReport) {
 }
 
 // Steers reports whether the colony kept all records of all names when it last answered.
-func (k *Keeper) Steers() bool {
+func (k *Updater) Steers() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.version != 0 && k.steers
 }
 
-func (k *Keeper) change(f func()) {
+func (k *Updater) change(f func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	f()
 }
 
 // run keeps the records with whichever provider the registry has.
-func (k *Keeper) run(ctx context.Context) {
+func (k *Updater) run(ctx context.Context) {
 	var running uint64
 	var known bool
 	stop := func() {}
@@ -102,7 +102,7 @@ func (k *Keeper) run(ctx context.Context) {
 	stop()
 }
 
-func (k *Keeper) begin(ctx context.Context, p spec.DNSProvider, version uint64) (stop func()) {
+func (k *Updater) begin(ctx context.Context, p spec.DNSProvider, version uint64) (stop func()) {
 	k.change(func() { k.version, k.reaches, k.edited = version, nil, spec.DNSReport{} })
 	ctx, cancel := context.WithCancel(ctx)
 	var loops sync.WaitGroup
@@ -130,7 +130,7 @@ func offer[T any](c chan T, v T) {
 }
 
 // surveyLoop sends nil for the verdicts while another gateway acts.
-func (k *Keeper) surveyLoop(ctx context.Context, targets chan map[netip.AddrPort]spec.Site, verdicts chan map[string]verdict) {
+func (k *Updater) surveyLoop(ctx context.Context, targets chan map[netip.AddrPort]spec.Site, verdicts chan map[string]verdict) {
 	defer close(targets)
 	defer close(verdicts)
 	var past history
@@ -164,7 +164,7 @@ func (k *Keeper) surveyLoop(ctx context.Context, targets chan map[netip.AddrPort
 	}
 }
 
-func (k *Keeper) probeLoop(ctx context.Context, targets <-chan map[netip.AddrPort]spec.Site) {
+func (k *Updater) probeLoop(ctx context.Context, targets <-chan map[netip.AddrPort]spec.Site) {
 	for all := range targets {
 		reaches := k.probeAll(ctx, all)
 		if ctx.Err() == nil {
@@ -173,7 +173,7 @@ func (k *Keeper) probeLoop(ctx context.Context, targets <-chan map[netip.AddrPor
 	}
 }
 
-func (k *Keeper) editLoop(ctx context.Context, p spec.DNSProvider, verdicts <-chan map[string]verdict) {
+func (k *Updater) editLoop(ctx context.Context, p spec.DNSProvider, verdicts <-chan map[string]verdict) {
 	var e *editor
 	for now := range verdicts {
 		if now == nil || ctx.Err() != nil {

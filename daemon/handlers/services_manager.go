@@ -58,7 +58,7 @@ func (ls *leaderServices) records() *registrar.Store {
 }
 
 // stored takes a record that cannot be read for none. That must not stop a service.
-func (ls *leaderServices) stored(ctx context.Context, board *failover.Board, p failover.Place) (s failover.Stored, err error) {
+func (ls *leaderServices) stored(ctx context.Context, board *failover.Scheduler, p failover.Place) (s failover.Stored, err error) {
 	if !board.Knows(p.Dir) {
 		e, _ := ls.records().Get(ctx, registry.Query{Key: startsKey(p.Dir)})
 		_ = json.Unmarshal(e.Value, &s.Record)
@@ -81,7 +81,7 @@ func (ls *leaderServices) locate(ctx context.Context, p failover.Place) (*meta.O
 
 // prune takes the problems of removed and replaced services off the board. No runner may be left to
 // bring that news.
-func (ls *leaderServices) prune(ctx context.Context, board *failover.Board) {
+func (ls *leaderServices) prune(ctx context.Context, board *failover.Scheduler) {
 	for _, s := range board.List() {
 		asked := time.Now()
 		if version, err := ls.version(ctx, s.Path); err == nil {
@@ -94,22 +94,22 @@ func (ls *leaderServices) prune(ctx context.Context, board *failover.Board) {
 	wait.Wake(ls.due)
 }
 
-// serviceKeeper works while its node leads.
-type serviceKeeper struct {
+// serviceManager works while its node leads.
+type serviceManager struct {
 	*leaderServices
 	log     *slog.Logger
 	store   registrar.Store
 	fitness func(ctx context.Context, fresh bool) verdicts
 	owners  *ownerCommands
 
-	kept  *failover.Board
+	kept  *failover.Scheduler
 	saved map[honeyant.Ino][]byte // the registry's records, during that board's leadership
 }
 
 // KeepServices does the leader's work for the services, until ctx ends.
 func (n *Node) KeepServices(ctx context.Context) {
 	f := n.families()
-	k := &serviceKeeper{leaderServices: f.leaderServices, log: n.Log, fitness: n.Fitness, owners: f.owners,
+	k := &serviceManager{leaderServices: f.leaderServices, log: n.Log, fitness: n.Fitness, owners: f.owners,
 		store: registrar.Store{Leader: n.Leader.Direct(), View: n.State.View, Level: n.Level, Changed: func() {}}}
 	for last := (time.Time{}); ; {
 		select {
@@ -129,7 +129,7 @@ func (n *Node) KeepServices(ctx context.Context) {
 	}
 }
 
-func (k *serviceKeeper) round(ctx context.Context) error {
+func (k *serviceManager) round(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, keepServicesDeadline)
 	defer cancel()
 	board, err := k.current()
@@ -160,7 +160,7 @@ func (k *serviceKeeper) round(ctx context.Context) error {
 }
 
 // examine asks for new exams if a connection has missed its service. An idle colony makes few.
-func (k *serviceKeeper) examine(ctx context.Context, board *failover.Board) {
+func (k *serviceManager) examine(ctx context.Context, board *failover.Scheduler) {
 	var unreached []honeyant.NodeID
 	fresh := k.sought.Swap(false)
 	for id, v := range k.fitness(ctx, fresh) {
@@ -172,7 +172,7 @@ func (k *serviceKeeper) examine(ctx context.Context, board *failover.Board) {
 }
 
 // load may fail at a damaged record. The next save replaces that.
-func (k *serviceKeeper) load(ctx context.Context) error {
+func (k *serviceManager) load(ctx context.Context) error {
 	k.saved = map[honeyant.Ino][]byte{}
 	for q := (registry.Query{Prefix: registry.Starts}); ; {
 		page, err := k.records().List(ctx, q)
@@ -187,7 +187,7 @@ func (k *serviceKeeper) load(ctx context.Context) error {
 }
 
 // save deletes the record for nil.
-func (k *serviceKeeper) save(ctx context.Context, dir honeyant.Ino, value []byte) error {
+func (k *serviceManager) save(ctx context.Context, dir honeyant.Ino, value []byte) error {
 	if bytes.Equal(value, k.saved[dir]) {
 		return nil
 	}
@@ -203,7 +203,7 @@ func (k *serviceKeeper) save(ctx context.Context, dir honeyant.Ino, value []byte
 }
 
 // retire deletes a record that is of no more use.
-func (k *serviceKeeper) retire(ctx context.Context, board *failover.Board, dir honeyant.Ino) error {
+func (k *serviceManager) retire(ctx context.Context, board *failover.Scheduler, dir honeyant.Ino) error {
 	var r failover.Record
 	_ = json.Unmarshal(k.saved[dir], &r) // then it has no directory
 	version, unread := k.version(ctx, r.Path)
@@ -227,7 +227,7 @@ func (k *serviceKeeper) retire(ctx context.Context, board *failover.Board, dir h
 }
 
 // release takes the directory first, as a fail-over does. That fences what is left of the command.
-func (k *serviceKeeper) release(ctx context.Context, path string) error {
+func (k *serviceManager) release(ctx context.Context, path string) error {
 	taken, err := k.owners.take(ctx, api.OwnerRequest{Path: path, InVolume: true, Holder: failover.Holder, Force: true})
 	if err != nil {
 		return err
