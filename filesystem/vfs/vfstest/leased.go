@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
@@ -55,7 +56,7 @@ func (l *Leased) Do(ctx context.Context, op meta.Op) (r meta.Reply, err error) {
 	return r, err
 }
 
-// DoLeased implements vfs.Leaser.
+// DoLeased implements session.SharedLeases.
 func (l *Leased) DoLeased(ctx context.Context, op meta.Op, w meta.Want) (r meta.Reply, held meta.Held, err error) {
 	l.around(op, func() { r, held, err = l.Session.DoLeased(ctx, op, w) })
 	return r, held, err
@@ -131,5 +132,5 @@ func (c *Cluster) OpenLeased(tb testing.TB, change func(*vfs.Options)) (*vfs.Vol
 	return v, s
 }
 
-var _ vfs.Leaser = (*Leased)(nil)
-var _ vfs.Leaser = (*metaclient.Session)(nil)
+var _ session.SharedLeases = (*Leased)(nil)
+var _ session.SharedLeases = (*metaclient.Session)(nil)
