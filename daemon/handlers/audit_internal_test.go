@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,12 +23,9 @@ import (
 	"github.com/honeyant/honeyant/storage/retention"
 )
 
-func TestEveryMethodIsClassifiedForTheAudit(t *testing.T) {
-	f := &families{}
-	f.relay = &relay{methods: f.leaderMethods()}
-	names := slices.Collect(maps.Keys(f.localMethods()))
-	files, _ := filepath.Glob("../*.go") // the pattern is valid
-	added := regexp.MustCompile(`\ball\["([\w.]+)"\]`)
+// inSource calls each with the directory's name and the groups of every match, outside tests.
+func inSource(t *testing.T, glob, pattern string, each func(dir string, groups []string)) {
+	files, _ := filepath.Glob(filepath.Join("../..", glob)) // the patterns are valid
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
@@ -36,12 +34,38 @@ func TestEveryMethodIsClassifiedForTheAudit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, match := range added.FindAllSubmatch(source, -1) {
-			names = append(names, string(match[1]))
+		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(source), -1) {
+			each(filepath.Base(filepath.Dir(file)), match[1:])
 		}
 	}
+}
+
+// boundByDaemon returns the names of the methods that package daemon adds. It reads the source,
+// since that package imports this one.
+func boundByDaemon(t *testing.T) (names []string) {
+	declared := map[string]string{}
+	for _, glob := range []string{"*/endpoints.go", "*/*/endpoints.go"} {
+		inSource(t, glob, `(\w+) +endpoint\.Method\[.*= "(.+)"`, func(dir string, groups []string) {
+			declared[dir+"."+groups[0]] = groups[1]
+		})
+	}
+	inSource(t, "daemon/*.go", `api\.Bind\(([\w.]+),`, func(_ string, groups []string) {
+		name := cmp.Or(declared[groups[0]], declared["daemon."+groups[0]])
+		if name == "" {
+			t.Errorf("no endpoints.go declares %s", groups[0])
+		}
+		names = append(names, name)
+	})
+	return names
+}
+
+func TestEveryMethodIsClassifiedForTheAudit(t *testing.T) {
+	f := &families{}
+	f.relay = &relay{methods: f.leaderMethods()}
+	names := slices.Collect(maps.Keys(f.localMethods()))
+	names = append(names, boundByDaemon(t)...)
 	if !slices.Contains(names, "export") {
-		t.Error("the methods that package node adds were not found")
+		t.Error("the methods that package daemon adds were not found")
 	}
 	describers := new(auditor).describers()
 	for _, name := range names {
