@@ -23,7 +23,8 @@ func TestACutOffGatewaySendsItsVisitorsAway(t *testing.T) {
 		m.serve()
 	}
 	www := a.Mount + "/www"
-	check(t, os.Mkdir(www, 0o755))
+	// A few lookups make the mount cache the listing of www, but not that of a directory below.
+	check(t, os.MkdirAll(www+"/unread", 0o755))
 	check(t, os.WriteFile(www+"/index.html", []byte("honey"), 0o644))
 	const alone, beside, besideOwn, proxied = "http://www.test:8080", "http://www.test:8081", "http://www.test:9000", "http://app.test:8081"
 	// A search for hidden files would cache the directory, which then knows a missing name.
@@ -42,7 +43,7 @@ func TestACutOffGatewaySendsItsVisitorsAway(t *testing.T) {
 		cut.Lose(c.Machines[1], lost)
 		want := map[string]string{alone: "honey 200", beside: "honey 200", proxied: "own 200"}
 		if lost {
-			if got := ask(alone + "/never-seen"); !strings.Contains(got, " 503 ") {
+			if got := ask(alone + "/unread/never-seen"); !strings.Contains(got, " 503 ") {
 				t.Errorf("a visitor right after the cut: %s", got)
 			}
 			want[alone], want[beside], want[besideOwn] = " 000 exit 7", "503 exit 0 retry 5", "503 exit 0 retry 5"
