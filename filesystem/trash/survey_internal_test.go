@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A restorePlan sees the entries in any order, and must find the run that grows from the newest one.
+// A plan sees the entries in any order, and must find the run that grows from the newest one.
 func TestASurveyFindsTheLatestRun(t *testing.T) {
 	pauses := []time.Duration{0, time.Millisecond, workGap - 1, workGap, 5 * time.Second, runGap - 1, runGap}
 	for seed := range uint64(500) {

@@ -35,7 +35,8 @@ var (
 	createExtension = regexp.MustCompile(`(?im)^create extension if not exists "?(\w+)`)
 )
 
-// tableSummary is what Survey prints about the application's database, and Seal about the loaded one.
+// tableSummary is what Survey prints about the application's database, and Seal about the
+// loaded one.
 type tableSummary struct {
 	Tables  []string `json:"tables"`
 	Version string   `json:"version,omitempty"` // of MariaDB

@@ -30,8 +30,8 @@ const (
 	freedPart = 32
 )
 
-// housekeeping does the background work of an upgraded store: checkpoints, merges of runs, compaction. It
-// sleeps while nothing changes.
+// housekeeping does the background work of an upgraded store: checkpoints, merges of runs,
+// compaction. It sleeps while nothing changes.
 type housekeeping struct {
 	s    *Store
 	wake chan struct{}
