@@ -86,7 +86,7 @@ func fullestQuotas(ctx context.Context, d meta.Doer) (list []api.QuotaStatus, mo
 		if shownLimit(p.Path, q.Limit) != q.Limit {
 			continue
 		}
-		list = append(list, api.QuotaStatus{p.Path, q.Used.Bytes, q.Limit.Bytes, q.Used.Files, q.Limit.Files, counting})
+		list = append(list, quotaStatus(p.Path, q, counting))
 	}
 	return list, 0, nil
 }

@@ -85,7 +85,7 @@ func (qc *quotaCommands) listQuotas(ctx context.Context, req api.PathRequest) ([
 				continue // without its path, nobody can tell whether this user reaches it
 			}
 			q.Limit = shownLimit(p.Path, q.Limit)
-			list = append(list, api.QuotaStatus{path.Join(root, p.Path), q.Used.Bytes, q.Limit.Bytes, q.Used.Files, q.Limit.Files, r.Counting})
+			list = append(list, quotaStatus(path.Join(root, p.Path), q, r.Counting))
 		}
 		more = op.Quota == 0 && len(r.Quotas) > 0
 	}
@@ -100,4 +100,12 @@ func shownLimit(dir string, limit meta.Amount) meta.Amount {
 		return meta.Amount{}
 	}
 	return limit
+}
+
+func quotaStatus(dir string, q meta.QuotaState, counting bool) api.QuotaStatus {
+	return api.QuotaStatus{
+		Path: dir, Counting: counting,
+		UsedBytes: q.Used.Bytes, LimitBytes: q.Limit.Bytes,
+		UsedFiles: q.Used.Files, LimitFiles: q.Limit.Files,
+	}
 }

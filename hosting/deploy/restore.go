@@ -62,7 +62,7 @@ func (a wayBack) restore(ctx context.Context, next *spec.ReleaseRecord, order re
 	if err := a.keepDotEnv(ctx, next); err != nil {
 		return out, err
 	}
-	if err := (sealer{a.Application}).reviseFiles(ctx, next); err != nil {
+	if err := sealer(a).reviseFiles(ctx, next); err != nil {
 		return out, err
 	}
 	if err := checkContainers(ctx, a.Application, next); err != nil {

@@ -37,14 +37,14 @@ func TestEveryCodeIsUsed(t *testing.T) {
 			}
 		}
 	}
-	for _, root := range []string{"..", "../../cmd/honeyant-gateway"} {
+	for _, root := range []string{"..", "../../gateway", "../../drive", "../../cmd/honeyant-gateway"} {
 		err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
 			}
 			text, err := os.ReadFile(path)
 			for name := range names {
-				if !names[name] && strings.Contains(string(text), "code."+name) {
+				if !names[name] && strings.Contains(string(text), "logcode."+name) {
 					names[name] = true
 				}
 			}
@@ -56,7 +56,7 @@ func TestEveryCodeIsUsed(t *testing.T) {
 	}
 	for name, used := range names {
 		if !used {
-			t.Errorf("code.%s is explained, but nothing logs it", name)
+			t.Errorf("logcode.%s is explained, but nothing logs it", name)
 		}
 	}
 }

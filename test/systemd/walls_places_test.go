@@ -137,8 +137,8 @@ func (p *planted) plant(name string, trees ...tree) {
 	for _, files := range trees {
 		for _, path := range slices.Sorted(maps.Keys(files)) {
 			text := files[path]
-			if strings.Contains(text, markHere) {
-				text = strings.Replace(text, markHere, p.mark(place{name, path}), 1)
+			if before, after, isMarked := strings.Cut(text, markHere); isMarked {
+				text = before + p.mark(place{name, path}) + after
 			}
 			mode := os.FileMode(0o644)
 			if strings.HasPrefix(text, "#!") {
