@@ -203,7 +203,7 @@ desk: ## 3 min | compile and vet the program for macOS, and test its files on Li
 	$(call FOR_MAC,vet) ./cmd/honeyant ./cmd/internal/rent ./cmd/internal/console ./cmd/internal/costs ./cmd/internal/status
 	$(TEST) -timeout $(PATIENCE) -tags desk ./cmd/honeyant
 
-# The scripts of 0.2.0 are older than this check.
+# The scripts of 0.2.0 are older than this check. So is words.js, whose move git cannot follow.
 new-files = git diff -z --name-only --diff-filter=A 0854be5dac1f -- $(1)
 # No rule on unused or undefined names: a page joins its scripts into one.
 ESLINT_VERSION ?= 10.17.0
@@ -217,7 +217,7 @@ lint-scripts.packages = shellcheck
 lint-scripts: ## 6 s | new shell, Python and JavaScript files
 	$(call new-files,'*.sh') | xargs -0 shellcheck .ci/run .ci/tools
 	$(call new-files,'*.py') | xargs -0r $(PYTHON_LINT)
-	$(call new-files,'*.js' ':!*.min.js') | xargs -0r $(ESLINT)
+	$(call new-files,'*.js' ':!*.min.js' ':!drive/web/words.js') | xargs -0r $(ESLINT)
 
 # conda-forge has actionlint.
 lint-workflows.needs = actionlint
