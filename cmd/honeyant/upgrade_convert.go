@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -107,7 +108,7 @@ func mayReadRegistry(ctx context.Context, call daemonCall) bool {
 	return err == nil
 }
 
-// pendingConversion returns nil if it is done, or cannot be read in time.
+// pendingConversion returns nil if it is done, is not due, or cannot be read in time.
 func pendingConversion(ctx context.Context, call daemonCall) *convert.Progress {
 	ctx, cancel := context.WithTimeout(ctx, glanceDeadline)
 	defer cancel()
@@ -117,10 +118,20 @@ func pendingConversion(ctx context.Context, call daemonCall) *convert.Progress {
 		return nil
 	}
 	p, err := convert.ReadProgress(ctx, colony)
-	if err != nil || p.Done {
+	if err != nil || p.Done || nobodyHosts(ctx, call) {
 		return nil
 	}
 	return &p
+}
+
+// nobodyHosts reports whether no machine allows sites or services. Nothing is served or run then,
+// and the conversion begins when the first one does.
+func nobodyHosts(ctx context.Context, call daemonCall) bool {
+	var machines []spec.Machine
+	err := spec.HostingMachinesMethod.Query(ctx, call, &machines)
+	return err == nil && !slices.ContainsFunc(machines, func(m spec.Machine) bool {
+		return !m.Up || m.Report.Allowed.Sites || m.Report.Allowed.Services
+	})
 }
 
 // listCloses also works with the daemon of an older release.
