@@ -268,7 +268,7 @@ test-bulk: ## 2 min | the tests that race-core leaves out, without the race dete
 	@bulk=$(call with-test,$(PACKAGES),$(BULK_TESTS)); \
 	  [ -z "$$bulk" ] || $(SHORT) -run '^$(BULK_TESTS)' $(TESTFLAGS) $$bulk
 
-# Chance decides which goroutine runs next, and where one is preempted in raft and consensus.
+# Chance decides which goroutine runs next, and where one is preempted in meta/raft and its library.
 # It makes SHUFFLES runs, with the seeds from SEED on, or from a new one. It takes TESTFLAGS.
 SHUFFLES ?= 300
 preempted = -l -dwarf=false -c=1 -d=maymorestack=runtime.shufflePreempt
@@ -277,9 +277,9 @@ shuffle: ## minutes | the tests of consensus under a scheduler that shuffles gor
 	$(GO) run ./test/tools/shuffle bin/shuffle
 	$(GO) test -c -o bin/shuffle/consensus -overlay bin/shuffle/overlay.json -ldflags=-s \
 	  -gcflags 'github.com/hashicorp/raft=$(preempted)' -gcflags './meta/raft=$(preempted)' ./meta/raft
-	@cd consensus; first=$(or $(SEED),$$((RANDOM * 32768 + RANDOM))); \
+	@cd meta/raft; first=$(or $(SEED),$$((RANDOM * 32768 + RANDOM))); \
 	for ((seed = first; seed < first + $(SHUFFLES); seed++)); do echo "seed $$seed"; \
-	  GOMAXPROCS=1 HONEYANT_SEED=$$seed ../bin/shuffle/consensus -test.short -test.timeout $(PATIENCE) $(TESTFLAGS) || \
+	  GOMAXPROCS=1 HONEYANT_SEED=$$seed ../../bin/shuffle/consensus -test.short -test.timeout $(PATIENCE) $(TESTFLAGS) || \
 	    { echo "Seed $$seed has failed. doc/internals/testing.md says how to repeat that." >&2; exit 1; }; done
 
 crash: ## minutes | power cuts: drop what was not synced, reopen, check; many seeds
