@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // Verdict is the judgment of an application or a service. Others print it as it is.
@@ -42,7 +43,7 @@ type App struct {
 
 // AddServer returns the advice for an application whose database server was removed.
 func (a *App) AddServer() string {
-	return fmt.Sprintf("Add the server again, with its path in your mount: honeyant service add %s --recipe %s", spec.ShellWord("/srv/colony"+a.Database), a.Recipe)
+	return fmt.Sprintf("Add the server again, with its path in your mount: honeyant service add %s --recipe %s", shell.Word("/srv/colony"+a.Database), a.Recipe)
 }
 
 // LacksServer reports whether the server of an application's database was removed.
@@ -209,4 +210,4 @@ func (s *Service) partFor(name string, callers []*Machine) part {
 }
 
 // Rehearsal returns the command that tries the service on its stand-bys.
-func (r *Run) Rehearsal() string { return "honeyant service rehearse " + spec.ShellWord(r.Name) }
+func (r *Run) Rehearsal() string { return "honeyant service rehearse " + shell.Word(r.Name) }

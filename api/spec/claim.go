@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // ExposeOthers is the word of --expose by which a site serves the directories of others.
@@ -76,7 +77,7 @@ func (c Claim) GivesAway(other Use) bool {
 // ExposeCommand returns the command that lets the site serve the directories of others.
 func (s Site) ExposeCommand() string {
 	words := append(slices.Clip(s.Expose), ExposeOthers)
-	return "honeyant site add " + ShellWord(s.Name) + " --expose " + strings.Join(words, ",") + " --replace"
+	return "honeyant site add " + shell.Word(s.Name) + " --expose " + strings.Join(words, ",") + " --replace"
 }
 
 // Claims returns the directories that the site serves.

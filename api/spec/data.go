@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // mostItems keeps a record within the registry's limit. Further paths count as their directory.
@@ -246,11 +247,7 @@ func NameItems(items []DataItem) string {
 
 // DataCommand returns a line of `honeyant service data` for a shell.
 func DataCommand(dir string, args ...string) string {
-	line := "honeyant service data " + ShellWord(dir)
-	for _, arg := range args {
-		line += " " + ShellWord(arg)
-	}
-	return line
+	return "honeyant service data " + shell.Join(append([]string{dir}, args...)...)
 }
 
 // MoveDataStep is the next step for data that can be moved.

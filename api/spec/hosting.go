@@ -8,6 +8,8 @@ package spec
 import (
 	"strings"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // Report is what one machine knows of the sites and services on it.
@@ -63,7 +65,7 @@ const restoreStep = "If it was deleted from the colony, bring it back: honeyant 
 
 // MissingDirectory is the problem of a site or service whose directory is gone.
 func MissingDirectory(dir string) *Problem {
-	return &Problem{Text: "there is no directory " + dir, Do: restoreStep + ShellWord(dir)}
+	return &Problem{Text: "there is no directory " + dir, Do: restoreStep + shell.Word(dir)}
 }
 
 // IsMissingDirectory reports whether p is such a problem. One step mends it for all machines.

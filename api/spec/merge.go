@@ -11,6 +11,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // NoLines is the value of --caddy that removes the earlier lines. An empty value cannot mean that,
@@ -89,7 +91,7 @@ func (s Site) checkOpenings(before Site, named Named) error {
 		return refuse("anonymous", s.Anonymous, s.Dav)
 	}
 	if dir := s.Root + s.PHP; len(s.Publish) > 0 && dir != "" && !named.Has("publish") && !isAmong(dir, before.Root, before.PHP) {
-		return refuse("publish", ShellWord(s.Publish[0]), dir)
+		return refuse("publish", shell.Word(s.Publish[0]), dir)
 	}
 	for _, dir := range s.Directories() {
 		if len(s.Expose) > 0 && !named.Has("expose") && !isAmong(dir, before.Directories()...) {
@@ -123,7 +125,7 @@ func (o SiteOptions) LockedOut(next SiteOptions) string {
 		return ""
 	}
 	return fmt.Sprintf("%s will no longer get in, because --login replaces the whole list. To admit all: --login %s",
-		Listed(lost), ShellWord(strings.Join(slices.Concat(lost, next.Login), ",")))
+		Listed(lost), shell.Word(strings.Join(slices.Concat(lost, next.Login), ",")))
 }
 
 // withoutAlternatives drops the flags that typed ones stand in for, as --php does for --root.

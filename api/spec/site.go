@@ -16,6 +16,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // Site is a site of the colony, or its SFTP server. The fields are the flags of `site add`.
@@ -247,14 +249,14 @@ func (s Site) FlagsWith(users string) string {
 		{"terminal", s.Terminal}, {"admin", strings.Join(s.Admins, ",")}, {"expose", strings.Join(s.Expose, ",")},
 	} {
 		if f[1] != "" {
-			words = append(words, "--"+f[0], ShellWord(f[1]))
+			words = append(words, "--"+f[0], shell.Word(f[1]))
 		}
 	}
 	if s.PHPUser != "" && s.UID == 0 {
-		words = append(words, "--user", ShellWord(s.PHPUser))
+		words = append(words, "--user", shell.Word(s.PHPUser))
 	}
 	if s.UID != 0 && s.Home != s.PHP {
-		words = append(words, "--home", ShellWord(s.Home))
+		words = append(words, "--home", shell.Word(s.Home))
 	}
 	if s.Private == PublishPrivate {
 		words = append(words, "--private", PublishPrivate)
@@ -263,12 +265,4 @@ func (s Site) FlagsWith(users string) string {
 		words = append(words, "--internal")
 	}
 	return strings.Join(append(words, s.words()...), " ")
-}
-
-// ShellWord quotes a word of a command that people copy, if it needs that.
-func ShellWord(word string) string {
-	if strings.ContainsAny(word, " '\"`$&|;<>()*?[]{}#~!\\") {
-		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-	}
-	return word
 }

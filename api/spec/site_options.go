@@ -20,6 +20,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // maxOptions bounds the text of a site's headers and lines together.
@@ -154,7 +155,7 @@ func (o SiteOptions) words() (all []string) {
 	add := func(flag string, values ...string) {
 		for _, value := range values {
 			if value != "" {
-				all = append(all, "--"+flag, ShellWord(value))
+				all = append(all, "--"+flag, shell.Word(value))
 			}
 		}
 	}

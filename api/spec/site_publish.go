@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/private"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // The values of Site.Private. The first means the same as none.
@@ -33,7 +34,7 @@ func (s Site) Rule() private.Rule {
 
 // PublishCommand returns the command that makes a stored site serve some paths.
 func (s Site) PublishCommand(paths ...string) string {
-	words := []string{"honeyant site add", ShellWord(s.Name), "--replace"}
+	words := []string{"honeyant site add", shell.Word(s.Name), "--replace"}
 	if s.Release.App != "" {
 		words = []string{"honeyant app publish", s.Release.App}
 	}
@@ -43,7 +44,7 @@ func (s Site) PublishCommand(paths ...string) string {
 		} else if strings.HasPrefix(p, "-") {
 			p = "./" + p
 		}
-		words = append(words, ShellWord(p))
+		words = append(words, shell.Word(p))
 	}
 	return strings.Join(words, " ")
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/remote"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var errNoDash = command.Usagef("put -- between the name and the command, such as: honeyant app exec shop -- ls -l")
@@ -110,7 +111,7 @@ func checkDump(apps []string, isNamed, isEmpty bool) error {
 
 func loadDatabase(ctx context.Context, o *options, args []string, yes bool) error {
 	if len(args) == 2 && spec.IsAppName(args[0]) {
-		return command.Usagef("--load reads the dump from standard input: honeyant app exec %s --load < %s", args[0], spec.ShellWord(args[1]))
+		return command.Usagef("--load reads the dump from standard input: honeyant app exec %s --load < %s", args[0], shell.Word(args[1]))
 	}
 	if len(args) > 1 || !spec.IsAppName(args[0]) || command.IsTerminal(os.Stdin) {
 		return command.Usagef("--load takes an application's name, and a dump on standard input: honeyant app exec shop --load < shop.sql")

@@ -30,6 +30,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/agent"
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // announcedRuns is how many due times `job add` names.
@@ -155,15 +156,11 @@ func appJobList(o *options) *cobra.Command {
 func showJobs(w io.Writer, all []spec.ListedJob) {
 	var rows [][]string
 	for _, j := range all {
-		var words []string
-		for _, word := range j.Command {
-			words = append(words, spec.ShellWord(word))
-		}
 		next := "-"
 		if !j.Next.IsZero() {
 			next = spec.ScheduleTime(j.Next)
 		}
-		rows = append(rows, []string{j.App, j.Name, j.Schedule, j.Summary(), next, strings.Join(words, " ")})
+		rows = append(rows, []string{j.App, j.Name, j.Schedule, j.Summary(), next, shell.Join(j.Command...)})
 	}
 	command.PrintWideTable(w, []string{"app", "job", "schedule", "state", "next", "command"}, rows, "command", "next")
 }

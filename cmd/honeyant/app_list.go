@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // listedApp is an application in the output of `app ls`.
@@ -218,17 +219,17 @@ func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, 
 // pathFlags returns those that the colony remembers for each deploy.
 func pathFlags(a spec.App) (flags []string) {
 	for _, name := range a.Roles.Data {
-		flags = append(flags, "--data "+spec.ShellWord(name))
+		flags = append(flags, "--data "+shell.Word(name))
 	}
 	for _, name := range a.Roles.Code {
-		flags = append(flags, "--code "+spec.ShellWord(name))
+		flags = append(flags, "--code "+shell.Word(name))
 	}
 	for _, line := range a.Exclude {
 		flag := "--exclude "
 		if included, found := strings.CutPrefix(line, "!"); found {
 			flag, line = "--include ", included
 		}
-		flags = append(flags, flag+spec.ShellWord(line))
+		flags = append(flags, flag+shell.Word(line))
 	}
 	return flags
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const isPurged = " is removed for good, and its name is free."
@@ -62,7 +63,7 @@ func stopApp(ctx context.Context, o *options, colony *deploy.Colony, name string
 			return o.done(name + " has stopped, and its directory is gone.")
 		}
 		return o.done(command.Clean(fmt.Sprintf("%s has stopped. Its data stay in %s. To start it again: honeyant deploy %s --name %[1]s",
-			name, a.Dir(), spec.ShellWord(a.App.Source))))
+			name, a.Dir(), shell.Word(a.App.Source))))
 	})
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/convert"
 	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // ownerSearchDeadline bounds the search for other users' files in a new drive.
@@ -32,7 +33,7 @@ func checkOwners(ctx context.Context, dir string, familiar func(uint32) bool, ot
 		return err
 	}
 	return command.Usagef("%s belongs to the user %d, who would lose it to a user of the colony. If that is right, first run: chown -R root: %s\nOtherwise add %s",
-		name, owner, spec.ShellWord(dir), otherwise)
+		name, owner, shell.Word(dir), otherwise)
 }
 
 // closedAbove returns a directory between top and name that a user cannot pass, or "". An own user

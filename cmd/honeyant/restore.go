@@ -16,7 +16,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/cmd/internal/recovery"
@@ -28,6 +27,7 @@ import (
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/loss"
 	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func newRestore(o *options) *cobra.Command {
@@ -125,7 +125,7 @@ func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
 		return err
 	}
 	for _, dir := range deploy.StillStopped(ctx, o.client().Call, filepath.Join("/", r.Path)) {
-		printWarning("A service is still stopped since an incomplete restore. To start it: honeyant service restart " + spec.ShellWord(r.Root+dir))
+		printWarning("A service is still stopped since an incomplete restore. To start it: honeyant service restart " + shell.Word(r.Root+dir))
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // touchedApps are the applications that lie wholly in a directory, and those whose server does in
@@ -42,7 +43,7 @@ func rollbackLine(apps []string, when string) string {
 	if len(apps) == 1 {
 		name = apps[0]
 	}
-	return fmt.Sprintf("honeyant app rollback %s --data --at %s", name, spec.ShellWord(when))
+	return fmt.Sprintf("honeyant app rollback %s --data --at %s", name, shell.Word(when))
 }
 
 // lossToApps says what it means to replace a path.

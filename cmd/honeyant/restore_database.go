@@ -12,16 +12,16 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/recovery"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/loss"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func restoreFromTrash(ctx context.Context, o *options, w trash.Wanted, force bool) error {
 	if w.To == "" && !force && holdsDatabase(w.Path) {
-		dir := command.Clean(spec.ShellWord(filepath.Clean(w.Path)))
+		dir := command.Clean(shell.Word(filepath.Clean(w.Path)))
 		err := acceptLoss(loss.Loss{What: fmt.Sprintf("%s holds a database. The trash has old logs and tables that its server has deleted, and those can damage it.", dir),
 			Advice: fmt.Sprintf("Restore a file by its own path, or the whole database: honeyant restore %s@yesterday. If you have deleted these files yourself, add --force", dir)})
 		if err != nil {

@@ -11,8 +11,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var assignment = regexp.MustCompile(`^[A-Za-z_]\w*=`)
@@ -37,7 +37,7 @@ func checkNoShellLine(dir string, words []string) error {
 	}
 	var line []string
 	for _, word := range words {
-		line = append(line, spec.ShellWord(word))
+		line = append(line, shell.Word(word))
 	}
 	if quoted {
 		line[0] = words[0]
@@ -46,7 +46,7 @@ func checkNoShellLine(dir string, words []string) error {
 		line[0] = "env " + line[0]
 	}
 	if quoted && strings.ContainsAny(words[0], "&|;<>$`*") {
-		line[0] = "sh -c " + spec.ShellWord(words[0])
+		line[0] = "sh -c " + shell.Word(words[0])
 	}
 	return command.Usagef("no shell reads the command, so %q would be the name of a program. Write: -- %s", words[0], strings.Join(line, " "))
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -63,7 +64,7 @@ func (a *serviceAddition) try(ctx context.Context, o *options) error {
 		a.addVerdict(ctx, &s)
 	}
 	if stored.Version == a.old.Version {
-		command.PrintText(os.Stderr, "", "Nothing was changed, so it was not restarted. To run new code: honeyant service restart "+spec.ShellWord(a.at.local()))
+		command.PrintText(os.Stderr, "", "Nothing was changed, so it was not restarted. To run new code: honeyant service restart "+shell.Word(a.at.local()))
 	}
 	return a.show(o, s, change)
 }

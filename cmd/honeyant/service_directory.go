@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func (a *serviceAddition) makeDirectory() error {
@@ -50,7 +51,7 @@ func (a *serviceAddition) makeDirectory() error {
 	}
 	if !empty && s.UID != 0 && owner != s.UID && spec.IsOwnUser(owner) && info.Mode()&0o011 == 0 {
 		return command.Usagef("%s belongs to %s, and is closed to %s. To give it away, remove any service there, and run: chown -R %d:%d %s",
-			dir, spec.OwnUserName(owner), s.User, s.UID, s.GID, spec.ShellWord(dir))
+			dir, spec.OwnUserName(owner), s.User, s.UID, s.GID, shell.Word(dir))
 	}
 	if !empty || s.UID == 0 || owner == s.UID && (a.recipe == nil || info.Mode().Perm() == 0o700) {
 		return nil

@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const rootFlag = "--user root"
@@ -53,7 +54,7 @@ func (a *serviceAddition) takeOwnUser(ctx context.Context, defined []spec.Servic
 	case a.recipe != nil && old.Recipe != "":
 		return errDatabaseHasUser
 	case a.old.Version != 0:
-		return command.Usagef("the service must stop before its files get another owner. Run this, and then add it again: honeyant service rm %s", spec.ShellWord(a.at.local()))
+		return command.Usagef("the service must stop before its files get another owner. Run this, and then add it again: honeyant service rm %s", shell.Word(a.at.local()))
 	case os.Geteuid() != 0: // it can give no file away, and other machines may run services as root
 		a.def.User = fmt.Sprint(os.Geteuid(), ":", os.Getegid())
 		return nil
@@ -100,7 +101,7 @@ func (a *serviceAddition) checkFormerData(ctx context.Context) error {
 	for _, item := range r.Local {
 		if !hadOwnUser && !a.ownUser && !inHome.MatchString(item.Key()) {
 			return command.Usagef("the service has data of its former user in %s of %s. Name that user, such as %s. After `honeyant service data %s --move-in` it can have its own",
-				item.Path, item.On.Name, rootFlag, spec.ShellWord(data.Dir))
+				item.Path, item.On.Name, rootFlag, shell.Word(data.Dir))
 		}
 		places[item.Key()] = item.Path + " of " + item.On.Name
 	}
@@ -239,7 +240,7 @@ func (a *serviceAddition) owner() uint32 {
 
 // userAdvice is for a service that does not start, and is "" if its user cannot be the cause.
 func (a *serviceAddition) userAdvice() string {
-	dir := spec.ShellWord(a.at.local())
+	dir := shell.Word(a.at.local())
 	switch {
 	case a.recipe != nil:
 		return ""

@@ -9,7 +9,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -24,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func serviceRemove(o *options) *cobra.Command {
@@ -91,8 +91,6 @@ func removeService(ctx context.Context, call daemonCall, typed string, yes bool)
 	return command.Clean(text) + "\n" + again, nil
 }
 
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
 // addLine returns the command that makes a definition.
 func addLine(dir string, s *spec.Service) string {
 	usual := spec.Service{StopSignal: "TERM", StopTimeout: failover.DefaultStopTimeout, Timeout: failover.DefaultTimeout}
@@ -119,10 +117,5 @@ func addLine(dir string, s *spec.Service) string {
 	if len(s.Command) > 0 {
 		words = slices.Concat(words, []string{"--"}, s.Command)
 	}
-	for i, w := range words {
-		if !plainWord.MatchString(w) {
-			words[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(words, " ")
+	return shell.Join(words...)
 }

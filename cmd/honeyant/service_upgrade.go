@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/remote"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func serviceUpgrade(o *options) *cobra.Command {
@@ -71,7 +72,7 @@ func upgradeServer(ctx context.Context, o *options, typed string, yes bool) erro
 		return err
 	}
 	if err := link.await(ctx, server); err != nil {
-		return fmt.Errorf("%w\nTo return to version %s: honeyant restore %s --yes --force", err, plan.From, spec.ShellWord(at.local()+"@"+plan.Snapshot))
+		return fmt.Errorf("%w\nTo return to version %s: honeyant restore %s --yes --force", err, plan.From, shell.Word(at.local()+"@"+plan.Snapshot))
 	}
 	return o.done(fmt.Sprintf("%s runs version %s. Its old data stay until you run: honeyant snapshot rm %s", command.Clean(at.local()), plan.To, plan.Snapshot))
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 type shareFlags struct {
@@ -162,7 +163,7 @@ func (b siteBook) openShared(typed string) (f *os.File, mount string, err error)
 	case !inside:
 		return nil, "", command.Usagef("%s is not in the colony; copy it into a drive below %s", resolved, b.mounts[0])
 	case named != found:
-		return nil, "", command.Usagef("%s leads through a symlink; if you mean its target, name that: %s", abs, spec.ShellWord(resolved))
+		return nil, "", command.Usagef("%s leads through a symlink; if you mean its target, name that: %s", abs, shell.Word(resolved))
 	}
 	f, err = os.OpenFile(resolved, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
 	return f, strings.TrimSuffix(resolved, strings.TrimSuffix(found, "/")), err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // merge takes and returns sites with this machine's paths.
@@ -30,7 +31,7 @@ func (b siteBook) merge(ctx context.Context, flags *siteFlags, typed []spec.Site
 	for _, s := range typed {
 		before, _ := find(s.Name)
 		if app := before.Release.App; app != "" {
-			return nil, command.Usagef("%s belongs to the application %s. Change it with honeyant deploy, or first run: honeyant site rm %s", s.Name, app, spec.ShellWord(s.Name))
+			return nil, command.Usagef("%s belongs to the application %s. Change it with honeyant deploy, or first run: honeyant site rm %s", s.Name, app, shell.Word(s.Name))
 		}
 	}
 	sites, err := spec.MergeSites(typed, flags.named, find)

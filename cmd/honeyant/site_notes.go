@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/internal/htaccess"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // warnOfFiles takes a site with this machine's paths.
@@ -32,7 +33,7 @@ func warnOfFiles(ctx context.Context, s spec.Site) {
 	}
 	switch {
 	case s.Root != "" && has("index.php"):
-		printWarning("--root does not run PHP files. To run them, use --php " + spec.ShellWord(s.Root) + " --replace.")
+		printWarning("--root does not run PHP files. To run them, use --php " + shell.Word(s.Root) + " --replace.")
 	case s.SPA && !has("index.html"):
 		printWarning("--spa needs index.html in " + s.Root + ", which is missing.")
 	case s.NotFound != "" && !has(s.NotFound):
@@ -60,7 +61,7 @@ func (b siteBook) warnOfVisitors(ctx context.Context, s spec.Site) {
 		if same && one.Port != 0 && port != strconv.Itoa(one.Port) {
 			printWarning(fmt.Sprintf("That service was added with the port %d, not %s.", one.Port, port))
 		}
-		warnOfAccess(s, one, spec.ShellWord(b.mount()+one.Path))
+		warnOfAccess(s, one, shell.Word(b.mount()+one.Path))
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const sharedAdvice = "See: honeyant help walls#directories-that-are-shared"
@@ -98,7 +99,7 @@ func (b siteBook) homeOf(php, known, typed string) (home string, err error) {
 	case !controller.Within(controller.Actual(b.mount(), php), actual):
 		return "", fmt.Errorf("%s does not lie in %s. Name the directory of the whole application with --home", b.mount()+php, b.mount()+home)
 	case known+typed == "" && controller.IsPublicPart(php):
-		return "", fmt.Errorf("name the directory of the whole application: --home %s, or --home %s", spec.ShellWord(b.mount()+php), spec.ShellWord(b.mount()+path.Dir(php)))
+		return "", fmt.Errorf("name the directory of the whole application: --home %s, or --home %s", shell.Word(b.mount()+php), shell.Word(b.mount()+path.Dir(php)))
 	}
 	return home, nil
 }

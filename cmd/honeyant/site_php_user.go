@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const sharedUserFlag = "--user www-data"
@@ -146,7 +147,7 @@ func (b siteBook) tryShared(ctx context.Context, r controller.Request, user stri
 		return nil, err
 	}
 	if spec.IsOwnUser(w.Owner) && w.Mode&0o001 == 0 {
-		return nil, command.Usagef("%s is closed to %s. To give it to that user, first run: chown -R %[2]s: %s", b.mount()+w.Path, user, spec.ShellWord(b.mount()+w.Path))
+		return nil, command.Usagef("%s is closed to %s. To give it to that user, first run: chown -R %[2]s: %s", b.mount()+w.Path, user, shell.Word(b.mount()+w.Path))
 	}
 	added, err := b.try(ctx, r)
 	if err == nil && spec.IsWebUser(w.Owner) && w.Path != "/" && len(w.Drives)+len(w.Services) == 0 {
@@ -177,7 +178,7 @@ func (b siteBook) checkAloneInFPM(ctx context.Context, site spec.Site, w control
 		return err
 	}
 	return command.Usagef("%s runs as %s already, so each site could read the other's passwords. Leave --user out, or first give that site its own user: honeyant site add %s --replace --user ''",
-		stored[i].Name, stored[i].PHPUser, spec.ShellWord(stored[i].Name))
+		stored[i].Name, stored[i].PHPUser, shell.Word(stored[i].Name))
 }
 
 // keepUsers gives the PHP sites of an import the user that they have now, so that they are served
@@ -222,7 +223,7 @@ func (b siteBook) encloseImported(ctx context.Context, moved []siteChange, gatew
 		}
 		if err != nil {
 			notes = append(notes, fmt.Sprintf("%s still runs in the machine's PHP-FPM: %s. To try again: honeyant site add %s --replace --user ''",
-				s.Name, oneLine.Replace(honeyant.Plain(err)), spec.ShellWord(s.Name)))
+				s.Name, oneLine.Replace(honeyant.Plain(err)), shell.Word(s.Name)))
 		}
 	}
 	return notes

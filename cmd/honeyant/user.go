@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func (o *options) accounts() accounts.Store {
@@ -126,7 +127,7 @@ func (o *options) checkNewUser(ctx context.Context, all accounts.All, name strin
 	if err != nil {
 		return err
 	}
-	return all.CheckUnused(name, spec.ShellWord(name), append(mounts, "")[0])
+	return all.CheckUnused(name, shell.Word(name), append(mounts, "")[0])
 }
 
 func userPassword(o *options) *cobra.Command {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func userAdmin(o *options) *cobra.Command {
@@ -99,11 +100,11 @@ func (o *options) warnOfSiteAdmin(ctx context.Context, name string) {
 		flags := "--admin ''"
 		others := slices.DeleteFunc(s.Admins, func(admin string) bool { return admin == name })
 		if len(others) > 0 {
-			flags = "--admin " + spec.ShellWord(strings.Join(others, ","))
+			flags = "--admin " + shell.Word(strings.Join(others, ","))
 		} else if s.Terminal != "" { // it needs an administrator
 			flags += " --terminal ''"
 		}
 		command.Printf(os.Stderr, "The site %s has --admin %s, so they may open %s. To take the name out:\n", s.Name, name, what)
-		fmt.Fprintf(os.Stderr, "  honeyant site add %s %s --replace\n", command.Clean(spec.ShellWord(s.Name)), command.Clean(flags))
+		fmt.Fprintf(os.Stderr, "  honeyant site add %s %s --replace\n", command.Clean(shell.Word(s.Name)), command.Clean(flags))
 	}
 }

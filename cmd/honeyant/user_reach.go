@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // warnOfReach says what a change of folders means for the sites. given is the new folder, or "".
@@ -58,7 +59,7 @@ func lostNote(s spec.Site, dir string, before, after reach) string {
 	local := path.Join(after.mount, dir)
 	switch {
 	case before.opens(dir) && !after.opens(dir):
-		open := func(name string) string { return "honeyant user folder " + name + " " + spec.ShellWord(local) }
+		open := func(name string) string { return "honeyant user folder " + name + " " + shell.Word(local) }
 		do := open(accounts.Everybody)
 		if dir == s.Dav && s.Anonymous != "" {
 			do += "; " + open(accounts.Anonymous)

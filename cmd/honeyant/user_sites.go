@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func userSites(o *options) *cobra.Command {
@@ -177,7 +178,7 @@ func notesOnUsers(all accounts.All, s siteUsers, added []storedSite) (notes []st
 		here := len(reachedSites(all, a.Name, added)) > 0
 		switch named := slices.Contains(s.Names, a.Name); {
 		case named && !here:
-			notes = append(notes, fmt.Sprintf("%s has no folder in this site. Give one with: honeyant user folder %s DIRECTORY", a.Name, spec.ShellWord(a.Name)))
+			notes = append(notes, fmt.Sprintf("%s has no folder in this site. Give one with: honeyant user folder %s DIRECTORY", a.Name, shell.Word(a.Name)))
 		case !named && here && (a.CanLogIn() || a.Invitation.Open()):
 			unnamed = append(unnamed, a.Name)
 		}
@@ -186,7 +187,7 @@ func notesOnUsers(all accounts.All, s siteUsers, added []storedSite) (notes []st
 	case len(unnamed) > 0:
 		notes = append(notes, fmt.Sprintf("This site is also open to %s, who had its files already.", listed(atMost(mostNames, unnamed))))
 	case len(s.Names) == 0 && !s.Anonymous:
-		notes = append(notes, fmt.Sprintf("Nobody has this drive yet. Give it with: honeyant site add %s --user NAME", spec.ShellWord(added[0].Name)))
+		notes = append(notes, fmt.Sprintf("Nobody has this drive yet. Give it with: honeyant site add %s --user NAME", shell.Word(added[0].Name)))
 	}
 	return notes
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -126,14 +125,6 @@ func TestSectionsFollowTheList(t *testing.T) {
 	must(t, err)
 	if text, _ := os.ReadFile(file); strings.Contains(string(text), "[a]") || !strings.Contains(string(text), "[写真]\n  path = /m/b\n") {
 		t.Errorf("%s", text)
-	}
-}
-
-func TestQuote(t *testing.T) {
-	for _, text := range []string{"/写真", "it's $HOME", "[::1]:/*", "a\n"} {
-		if out, err := exec.Command("sh", "-c", "printf %s "+Quote(text)).Output(); string(out) != text {
-			t.Errorf("%q became %q, %v", text, out, err)
-		}
 	}
 }
 

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -81,7 +81,7 @@ func (t *Table) describe(e *entry) api.ExportStatus {
 		s.Windows, s.MacOS = `\\`+host+`\`+e.Name, "smb://"+host+"/"+url.PathEscape(e.Name)
 		return s
 	}
-	options, source := "", Quote(host+":"+e.Name)
+	options, source := "", shell.Word(host+":"+e.Name)
 	if at.Port() != nfsPort {
 		options = fmt.Sprint(",port=", at.Port())
 	}
@@ -96,14 +96,4 @@ func (t *Table) describe(e *entry) api.ExportStatus {
 	}
 	s.Linux = fmt.Sprintf("sudo mount -t nfs4 -o vers=4.2%s %s /mnt", options, source)
 	return s
-}
-
-var plainWord = regexp.MustCompile(`^[\pL\pN_./:-]+$`)
-
-// Quote makes text one word for a shell.
-func Quote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

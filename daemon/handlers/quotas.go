@@ -11,9 +11,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -33,7 +33,7 @@ func (qc *quotaCommands) setQuota(ctx context.Context, req api.QuotaRequest) (no
 	_, a, err := qc.paths.find(ctx, req.PathRequest)
 	if errors.Is(err, honeyant.NotExist) && setsLimit(req) && !req.InVolume {
 		err = honeyant.E("", honeyant.NotExist, "", fmt.Errorf("there is no directory %s. Check the name, or create it first: mkdir -p %s (add -m 700 for a user's private folder, which otherwise appears at their first login)",
-			req.Path, spec.ShellWord(req.Path)))
+			req.Path, shell.Word(req.Path)))
 	}
 	if err = cmp.Or(err, meta.NeedLevel(qc.level(), feature.Quotas)); err != nil {
 		return none, err

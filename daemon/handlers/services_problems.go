@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -82,7 +83,7 @@ func (ls *leaderServices) problem(p failover.Problem, s *failover.Service) api.S
 		one.Text = fmt.Sprintf("Its command hangs on %s: %s.", where, p.Cause)
 		one.Do = "A recovery may take that long. Otherwise check that it listens at that address. " + log
 		if s.Movable && s.State == failover.Starting {
-			one.Do += ". To try another machine: honeyant service handover " + spec.ShellWord(path)
+			one.Do += ". To try another machine: honeyant service handover " + shell.Word(path)
 		}
 	case failover.Forked:
 		one.Text = fmt.Sprintf("Its command forks on %s: %s.", where, p.Cause)
@@ -91,7 +92,7 @@ func (ls *leaderServices) problem(p failover.Problem, s *failover.Service) api.S
 		one.Text = fmt.Sprintf("It runs on %s, to which other machines cannot connect.", where)
 		one.Do = fmt.Sprintf("Open the colony's port on %s. No stand-by would do better.", where)
 		if s.Movable {
-			one.Do = "Move it to a machine that they reach: honeyant service handover " + spec.ShellWord(path)
+			one.Do = "Move it to a machine that they reach: honeyant service handover " + shell.Word(path)
 		}
 	case failover.Settings:
 		one.Text = fmt.Sprintf("It goes on running on %s. %s.", where, strings.TrimSuffix(p.Cause, "."))

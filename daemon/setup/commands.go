@@ -4,38 +4,33 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // ReloadSamba is the command that makes Samba read its shares again.
 const ReloadSamba = "systemctl restart smbd"
 
-var plainWord = regexp.MustCompile(`^[\pL\pN_./:,=@+-]+$`)
-
 // Line joins words to a line that a shell splits into the same words, and that steers no terminal.
 func Line(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
-		switch {
-		case plainWord.MatchString(word):
-			quoted[i] = word
-		case parse.Clean(word) == word:
-			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		default:
-			var b strings.Builder
-			for _, c := range []byte(word) {
-				if c < ' ' || c > '~' || c == '\'' || c == '\\' {
-					fmt.Fprintf(&b, `\%03o`, c)
-				} else {
-					b.WriteByte(c)
-				}
-			}
-			quoted[i] = "$'" + b.String() + "'"
+		if parse.Clean(word) == word {
+			quoted[i] = shell.Word(word)
+			continue
 		}
+		var b strings.Builder
+		for _, c := range []byte(word) {
+			if c < ' ' || c > '~' || c == '\'' || c == '\\' {
+				fmt.Fprintf(&b, `\%03o`, c)
+			} else {
+				b.WriteByte(c)
+			}
+		}
+		quoted[i] = "$'" + b.String() + "'"
 	}
 	return strings.Join(quoted, " ")
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var userActs = map[string]adminHandler{
@@ -172,7 +173,7 @@ func (c *adminCall) checkNewUser(all accounts.All, u newUser) error {
 		return err
 	}
 	looked := make(chan error, 1)
-	go func() { looked <- all.CheckUnused(u.Name, spec.ShellWord(u.Name), c.colony.Mount, u.Give...) }()
+	go func() { looked <- all.CheckUnused(u.Name, shell.Word(u.Name), c.colony.Mount, u.Give...) }()
 	select {
 	case err := <-looked:
 		if err != nil {
@@ -187,7 +188,7 @@ func (c *adminCall) checkNewUser(all accounts.All, u newUser) error {
 // checkPlainWord keeps an administrator from writing the commands that root is told to run: many
 // messages print a user's name inside one.
 func checkPlainWord(name string) error {
-	if spec.ShellWord(name) != name || strings.ContainsAny(name, "{}") || strings.HasPrefix(name, "-") {
+	if shell.Word(name) != name || strings.ContainsAny(name, "{}") || strings.HasPrefix(name, "-") {
 		return refuse(http.StatusBadRequest, fmt.Sprintf("a shell would read more than a name in %q; use letters, digits, dots and @", name))
 	}
 	return nil
@@ -199,7 +200,7 @@ func (c *adminCall) inviteUser(u namedUser) (any, error) {
 		return nil, err
 	}
 	if a.Admin {
-		return nil, refuse(http.StatusForbidden, "only the command line invites an administrator: honeyant user invite "+spec.ShellWord(u.Name))
+		return nil, refuse(http.StatusForbidden, "only the command line invites an administrator: honeyant user invite "+shell.Word(u.Name))
 	}
 	if err := c.checkNoTerminal(u.Name); err != nil {
 		return nil, err

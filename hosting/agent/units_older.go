@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // olderDeadline bounds what a round does about such runners.
@@ -52,7 +53,7 @@ func (k *Units) mindOne(ctx context.Context, s *definition, dir string, r *spec.
 	case owner.Mine || r.Answers:
 		r.LocalData = []spec.Problem{{Text: "it has run since before the upgrade, so its data on the local disk are not known", Do: spec.MoveDataStep(dir)}}
 	default:
-		r.Doubts = []spec.Problem{{Text: "its runner is from before the upgrade", Do: "Restart that there: honeyant service run " + spec.ShellWord(dir)}}
+		r.Doubts = []spec.Problem{{Text: "its runner is from before the upgrade", Do: "Restart that there: honeyant service run " + shell.Word(dir)}}
 	}
 	switch {
 	case err != nil, owner.Mine && s.Recipe != "":

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func (d definition) release() spec.Release { return cmp.Or(d.site.Release, d.service.Release) }
@@ -56,7 +57,7 @@ func (d *draft) checkApplications(r *Request) error {
 		case before != "":
 			return refusal("%s belongs to the application %s. Change it with honeyant deploy, or first run: honeyant app rm %[2]s", name, before)
 		default:
-			return refusal("%s is there already, and is no part of %s. To replace it, first run: honeyant %s rm %s", name, after, kind, spec.ShellWord(name))
+			return refusal("%s is there already, and is no part of %s. To replace it, first run: honeyant %s rm %s", name, after, kind, shell.Word(name))
 		}
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -216,7 +217,7 @@ func (e *enclosure) poll(ctx context.Context) (lost spec.Notes, pending bool, _ 
 
 func (e *enclosure) finish(ctx context.Context) error {
 	if e.left > 0 {
-		dir := spec.ShellWord(e.client.Mount + e.procedure.Dir)
+		dir := shell.Word(e.client.Mount + e.procedure.Dir)
 		e.procedure.Warn(fmt.Sprintf("Files with a hard link outside of it have kept their owner. To list them: find %s ! -uid %d", dir, e.ID))
 	}
 	return e.forgetOwners(ctx)

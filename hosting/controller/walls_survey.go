@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // webServers are the IDs of www-data and apache, as which the machines' own FPMs run.
@@ -180,7 +181,7 @@ func (s *wallScan) judgeSharedPool(w *Wall, at place) {
 	if whom == "" {
 		s.judgeSnapshots(w, w.Owner)
 	} else {
-		w.note(ByHand, "is open to "+whom, cmp.Or(s.obstacle(w), fmt.Sprintf("Give the site its own user: honeyant site add %s --replace --user ''", spec.ShellWord(w.Sites[0].Name))))
+		w.note(ByHand, "is open to "+whom, cmp.Or(s.obstacle(w), fmt.Sprintf("Give the site its own user: honeyant site add %s --replace --user ''", shell.Word(w.Sites[0].Name))))
 	}
 	for i := range w.Services {
 		s.judgePort(w, &w.Services[i])
@@ -207,7 +208,7 @@ func (s *wallScan) obstacle(w *Wall) string {
 	}
 	for _, site := range w.Sites {
 		if _, sure := s.home(site); !sure || !Within(s.stat(site.PHP).path, w.Path) {
-			return fmt.Sprintf("Name the directory of the whole application: honeyant site add %s --replace --home DIRECTORY", spec.ShellWord(site.Name))
+			return fmt.Sprintf("Name the directory of the whole application: honeyant site add %s --replace --home DIRECTORY", shell.Word(site.Name))
 		}
 	}
 	return ""

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var (
@@ -46,7 +47,7 @@ func describeSettings(app string, found deploy.OlderFiles) *Item {
 	}
 	words := []string{"honeyant deploy DIR --name " + app}
 	for _, name := range found.Settings {
-		words = append(words, "--include", spec.ShellWord(source.Literal(name)))
+		words = append(words, "--include", shell.Word(source.Literal(name)))
 	}
 	text := fmt.Sprintf("%s runs with %s, which git ignores. Its next deploy removes such local settings.", app, spec.Listed(found.Settings))
 	return &Item{Subject: app, Text: text, Keep: strings.Join(words, " ")}

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var (
@@ -77,7 +78,7 @@ func addedOnDrives(sites []spec.Site) (items []Item) {
 		item := Item{
 			Subject: s.Name,
 			Text:    fmt.Sprintf("%s, a site of one machine, stops answering, because its directory %s is that of %s.", s.Name, s.Root+s.PHP, spec.ForDrive),
-			Keep:    fmt.Sprintf("honeyant gateway add --site %s --replace --expose %s", spec.ShellWord(s.Name), words),
+			Keep:    fmt.Sprintf("honeyant gateway add --site %s --replace --expose %s", shell.Word(s.Name), words),
 		}
 		if !slices.Contains(items, item) {
 			items = append(items, item)
@@ -107,10 +108,10 @@ func findOpenLinks(ctx context.Context, c Colony) (items []Item, _ error) {
 			return nil, err
 		case l.HasEntered(privacy):
 			item.Text = fmt.Sprintf("A link to %s pauses, because that was moved into a private folder.", name)
-			item.Keep = "honeyant share add " + spec.ShellWord(name)
+			item.Keep = "honeyant share add " + shell.Word(name)
 		case site != "":
 			item.Text = fmt.Sprintf("A link that collects files in %s pauses, because %s publishes them.", name, site)
-			item.Keep = "honeyant share add " + spec.ShellWord(name) + " --collect --expose"
+			item.Keep = "honeyant share add " + shell.Word(name) + " --collect --expose"
 		case l.Kind == links.Folder && len(hidden) > 0:
 			item.Text = fmt.Sprintf("A link to %s leaves out the private folders %s.", name, c.Mount+strings.Join(hidden, ", "+c.Mount))
 		default:

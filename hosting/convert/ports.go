@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var portsStep = Step{Name: spec.PortsStep, Find: findPorts, Do: closePorts}
@@ -48,7 +49,7 @@ func findPorts(ctx context.Context, c Colony) (items []Item, _ error) {
 
 func describePorts(ctx context.Context, c Colony, n *spec.Neighbours, s *spec.Service) (item Item, err error) {
 	item.Subject = s.Path
-	who, command := "The service "+c.Mount+s.Path, "honeyant service add "+spec.ShellWord(c.Mount+s.Path)
+	who, command := "The service "+c.Mount+s.Path, "honeyant service add "+shell.Word(c.Mount+s.Path)
 	var ports deploy.ReachablePorts
 	if app := s.Release.App; app == "" {
 		ports = deploy.ServicePorts(c.Mount+s.Path, s)
@@ -83,7 +84,7 @@ func describePorts(ctx context.Context, c Colony, n *spec.Neighbours, s *spec.Se
 	item.Text, item.Keep = who+" "+strings.Join(losses, ", and ")+".", command+" "+strings.Join(flags, "\n"+command+" ")
 	for _, site := range n.Sites {
 		if site.DialsPort(ports.Closed) {
-			item.Text += fmt.Sprintf(" If %s leads to it, give that site --follow %s instead of --to.", site.Name, spec.ShellWord(c.Mount+s.Path))
+			item.Text += fmt.Sprintf(" If %s leads to it, give that site --follow %s instead of --to.", site.Name, shell.Word(c.Mount+s.Path))
 		}
 	}
 	return item, err

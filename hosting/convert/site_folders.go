@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/internal/private"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var (
@@ -45,7 +46,7 @@ func hiddenOnMachines(ctx context.Context, c Colony) (items []Item, _ error) {
 			what = private.Some(names, whole)
 		}
 		item := Item{Subject: s.Name, Text: fmt.Sprintf("%s, a site of one machine, will hide %s.", s.Name, what)}
-		item.Keep = fmt.Sprintf("honeyant gateway add --site %s --replace --publish PATH", spec.ShellWord(s.Name))
+		item.Keep = fmt.Sprintf("honeyant gateway add --site %s --replace --publish PATH", shell.Word(s.Name))
 		if !slices.Contains(items, item) { // several machines may have the same site
 			items = append(items, item)
 		}
@@ -141,7 +142,7 @@ func findSiteFolders(ctx context.Context, c Colony) (items []Item, _ error) {
 			continue
 		}
 		item := Item{Subject: dir, Text: c.Mount + dir + " closes to local users, services and PHP pages, because it has private files."}
-		item.Keep = fmt.Sprintf("chmod %04o %s", info.Mode().Perm(), spec.ShellWord(c.Mount+dir))
+		item.Keep = fmt.Sprintf("chmod %04o %s", info.Mode().Perm(), shell.Word(c.Mount+dir))
 		if isOpenInASnapshot(c, dir) {
 			item.Text += " Snapshots have them too, so .snapshots closes to all but root."
 		}

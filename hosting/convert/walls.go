@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var (
@@ -44,7 +45,7 @@ func findDirectories(ctx context.Context, c Colony) (items []Item, _ error) {
 		}
 		why, err := whyOpen(ctx, c, &w)
 		dir := c.Mount + w.Path
-		item := Item{Subject: w.Path, Keep: fmt.Sprintf("honeyant walls open %s --mode %04o", spec.ShellWord(dir), w.Mode&0o777)}
+		item := Item{Subject: w.Path, Keep: fmt.Sprintf("honeyant walls open %s --mode %04o", shell.Word(dir), w.Mode&0o777)}
 		switch {
 		case err != nil:
 			return nil, err
@@ -90,7 +91,7 @@ func convertDirectory(ctx context.Context, c Colony, dir string) (string, error)
 
 func stays(c Colony, w *controller.Wall, why string) string {
 	dir := c.Mount + w.Path
-	return fmt.Sprintf("%s stays open, because %s. To close it: %s %s", dir, why, controller.CloseWallsCommand, spec.ShellWord(dir))
+	return fmt.Sprintf("%s stays open, because %s. To close it: %s %s", dir, why, controller.CloseWallsCommand, shell.Word(dir))
 }
 
 // closeTop opens a service's directory again if the service does not come back.

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 func lacksUser(s spec.Site) bool { return s.UID == 0 && s.PHPUser == "" }
@@ -27,19 +28,19 @@ func siteNames(w *controller.Wall) (names []string) {
 }
 
 func describeOwnUser(ctx context.Context, c Colony, w *controller.Wall, all []controller.Wall) (text, keep string) {
-	dir, user := spec.ShellWord(c.Mount+w.Path), spec.WebUser(w.Owner)
+	dir, user := shell.Word(c.Mount+w.Path), spec.WebUser(w.Owner)
 	if !w.SharesUser() {
 		return c.Mount + w.Path + " closes to all but its site's user.", fmt.Sprintf("honeyant walls open %s --mode %04o", dir, w.Mode&0o777)
 	}
 	text = fmt.Sprintf("%s and all files in it go to a new user of %s. Other users and their cron jobs lose them.", c.Mount+w.Path, spec.Listed(siteNames(w)))
 	if slices.ContainsFunc(all, func(other controller.Wall) bool { return other.Path != w.Path && other.SharesUser() }) {
 		// A pasted chown would take a second site down, so only site add names it.
-		text += fmt.Sprintf(" Only one site can go back to %s; `honeyant site add %s --replace --user %[1]s` says how.", user, spec.ShellWord(w.Sites[0].Name))
+		text += fmt.Sprintf(" Only one site can go back to %s; `honeyant site add %s --replace --user %[1]s` says how.", user, shell.Word(w.Sites[0].Name))
 		return text + Leftovers(ctx, c.Mount, all), ""
 	}
 	keep = fmt.Sprintf("chown -R %s: %s", user, dir)
 	for _, s := range w.Sites {
-		keep += fmt.Sprintf(" && honeyant site add %s --replace --user %s", spec.ShellWord(s.Name), user)
+		keep += fmt.Sprintf(" && honeyant site add %s --replace --user %s", shell.Word(s.Name), user)
 	}
 	return text + Leftovers(ctx, c.Mount, all), keep
 }

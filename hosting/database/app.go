@@ -21,6 +21,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/fsutil"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // stepDeadline bounds a request, which may dump and load a large database.
@@ -208,7 +209,7 @@ func (j *job) print(s tableSummary, err error) error {
 func (j *job) lost(create string) error {
 	return fmt.Errorf("%s in %s no longer has the database %s. Restore it from a snapshot or a backup. "+
 		"To start with an empty one, run this and deploy again: echo %s | honeyant app exec %s",
-		j.recipe.Title, j.dir, j.name, spec.ShellWord(create), spec.ShellWord(j.dir))
+		j.recipe.Title, j.dir, j.name, shell.Word(create), shell.Word(j.dir))
 }
 
 // lock makes the requests to one server take turns at something.

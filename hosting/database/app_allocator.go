@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 )
@@ -252,7 +253,7 @@ func (k *Allocator) overQuota(ctx context.Context, app *spec.App, tables int64) 
 		return nil, nil
 	}
 	return &spec.Problem{Text: fmt.Sprintf("Its tables have %s and its files %s, and its quota is %s", human.Size(tables), human.Size(q.UsedBytes), human.Size(q.LimitBytes)),
-		Do: fmt.Sprintf("Raise the quota: honeyant quota set %s SIZE. Or empty a table: honeyant app exec %s --db", spec.ShellWord(dir), app.Name)}, nil
+		Do: fmt.Sprintf("Raise the quota: honeyant quota set %s SIZE. Or empty a table: honeyant app exec %s --db", shell.Word(dir), app.Name)}, nil
 }
 
 // send has Serve called as the server's user, whose locks root must not make.

@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/fsutil"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // discardDeadline bounds the clearing up in the server. The next restore does it too.
@@ -147,7 +148,7 @@ func (c *Client) server(ctx context.Context, db *spec.AppDatabase) (spec.Service
 		return all[i], nil
 	}
 	return spec.Service{}, cmp.Or(err, fmt.Errorf("the database lies in %s, %w. Add it again: honeyant service add %s --recipe %s",
-		c.Mount+db.Server, errServerRemoved, spec.ShellWord(c.Mount+db.Server), db.Recipe))
+		c.Mount+db.Server, errServerRemoved, shell.Word(c.Mount+db.Server), db.Recipe))
 }
 
 func request(step Step, server spec.Service, db *spec.AppDatabase, attempt string) Request {

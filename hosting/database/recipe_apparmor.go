@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/fsutil"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const profileDeadline = 2 * time.Minute
@@ -46,7 +47,7 @@ func (s *Server) extendProfile(ctx context.Context, files profileFiles) *spec.Pr
 			return nil
 		}
 		return &spec.Problem{Text: fmt.Sprintf("AppArmor keeps %s out of %s, and its profile could not be extended: %v", s.Title, s.Dir, err),
-			Do: fmt.Sprintf("Run there: echo %s >>%s && apparmor_parser -r %s", spec.ShellWord(strings.Join(rules, " ")), local, profile)}
+			Do: fmt.Sprintf("Run there: echo %s >>%s && apparmor_parser -r %s", shell.Word(strings.Join(rules, " ")), local, profile)}
 	})
 }
 

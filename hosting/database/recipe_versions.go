@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/host/packages"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const needsVersion = "the database needs "
@@ -53,7 +54,7 @@ func (s *Server) wayTo(want, has, distribution string) string {
 			offered = versions[s.Name]
 		}
 	}
-	upgrade := "honeyant service upgrade " + spec.ShellWord(s.Dir)
+	upgrade := "honeyant service upgrade " + shell.Word(s.Dir)
 	installable := s.versioned != "" && packages.Here().UsesApt()
 	switch {
 	case want == "", has == "" && (offered == "" || offered == want):

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // maxChoices keeps an application's record small.
@@ -112,7 +113,7 @@ func checkIncluded(r *source.Request, excluded spec.Paths) error {
 		isSpelt := slices.Contains(r.Include, name) || slices.Contains(r.Include, source.Literal(name))
 		if above := excluded.Above(name); above != "" && isSpelt {
 			return refusal("--include cannot send %s, because all of %s is excluded. Add --include %s --exclude %s",
-				name, above, spec.ShellWord(source.Literal(above)), spec.ShellWord(source.Literal(above)+"/*"))
+				name, above, shell.Word(source.Literal(above)), shell.Word(source.Literal(above)+"/*"))
 		}
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // searchedData bounds the search for excluded files among the data, which may have millions.
@@ -44,7 +45,7 @@ func (a picker) checkRemoved(removed []string, r *source.Request) error {
 		}
 		if line := lineFor(a.App.Exclude, name, false); line != "" {
 			return refusal("nothing was changed. The colony remembers --exclude %s, but the live release still has %s. "+
-				"To remove that file, repeat the flag. To go on sending it, add --include %[1]s", spec.ShellWord(line), printable([]string{name})[0])
+				"To remove that file, repeat the flag. To go on sending it, add --include %[1]s", shell.Word(line), printable([]string{name})[0])
 		}
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // directoryID stands for a path in a manifest, which the application can read.
@@ -94,7 +95,7 @@ func (a picker) includeFlags(names []string) (flags string) {
 	}
 	sorted := lines.Sorted()
 	for _, line := range sorted[:min(len(sorted), namedConflicts)] {
-		flags += " --include " + spec.ShellWord(line)
+		flags += " --include " + shell.Word(line)
 	}
 	return flags
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // Belongings is what Purge removes.
@@ -90,12 +91,12 @@ func (b *Belongings) findDefinitions(ctx context.Context, c *Colony) error {
 	b.Live = spec.GroupByApp(sites, services)[name]
 	for _, s := range sites {
 		if s.Release.App != name && slices.ContainsFunc(s.Claims(), func(claim spec.Claim) bool { return b.has(claim.Dir) }) {
-			return refusal("the site %s serves files of %s. First remove it: honeyant site rm %s", s.Name, name, spec.ShellWord(s.Name))
+			return refusal("the site %s serves files of %s. First remove it: honeyant site rm %s", s.Name, name, shell.Word(s.Name))
 		}
 	}
 	for _, s := range services {
 		if s.Release.App != name && b.has(s.Path) {
-			return refusal("another service has its data among the files of %s. First remove it: honeyant service rm %s", name, spec.ShellWord(c.Mount+s.Path))
+			return refusal("another service has its data among the files of %s. First remove it: honeyant service rm %s", name, shell.Word(c.Mount+s.Path))
 		}
 	}
 	return nil

@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const (
@@ -177,7 +178,7 @@ func (r *serviceRestoration) fromTrash(ctx context.Context, repeats bool) (*tras
 	w := trash.Wanted{Path: r.local(r.Path), To: r.local(r.To), Since: r.Since}
 	_, missing := os.Lstat(r.destination())
 	if repeats && !errors.Is(missing, fs.ErrNotExist) {
-		return nil, fmt.Errorf("a machine has failed, and %w; see: honeyant trash ls %s", errCutOff, spec.ShellWord(w.Path))
+		return nil, fmt.Errorf("a machine has failed, and %w; see: honeyant trash ls %s", errCutOff, shell.Word(w.Path))
 	}
 	restored, err := r.undelete(ctx, w)
 	if err != nil && restored.Files > 0 {

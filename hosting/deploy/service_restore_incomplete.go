@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var errCutOff = errors.New("the restore from the trash was cut off, so files may be missing")
@@ -33,7 +34,7 @@ func (r *serviceRestoration) ifWhole(start func(context.Context) error) func(con
 			return start(ctx)
 		}
 		r.procedure.Advice = "The service stays stopped. Restore another snapshot, or keep the files that are back. Then start it: honeyant service restart " +
-			spec.ShellWord(r.client.Mount+r.Services[0])
+			shell.Word(r.client.Mount+r.Services[0])
 		return errors.New("the restore is incomplete: " + out.Incomplete)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 var kindNames = map[spec.AppKind]string{
@@ -123,7 +124,7 @@ func checkProgram(word string, r *source.Request) error {
 	case !found && !slices.ContainsFunc(r.Manifest.Entries, isAbove):
 		return refusal("%s has no %s; build or install it there first", r.Source, word)
 	case found && e.Target == "" && (e.IsDir() || e.Mode&0o100 == 0):
-		return refusal("%s cannot be started; run: chmod +x %s", word, spec.ShellWord(path.Join(r.Source, word)))
+		return refusal("%s cannot be started; run: chmod +x %s", word, shell.Word(path.Join(r.Source, word)))
 	}
 	return nil
 }

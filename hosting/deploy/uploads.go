@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/loss"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // codeEndings belong to files that must be able to go at once, such as a script with a flaw.
@@ -72,7 +73,7 @@ func checkUploads(a *Application, dir *os.Root, before, next *manifest.Manifest,
 	}
 	var files, words []string
 	for _, folder := range written.Sorted() {
-		files, words = append(files, byFolder[folder]...), append(words, spec.ShellWord(folder))
+		files, words = append(files, byFolder[folder]...), append(words, shell.Word(folder))
 	}
 	return loss.Person{Say: a.Say}.Accept(loss.Loss{
 		What: "This release would remove files that may be uploads, because the application writes beside them:" + listPaths(printable(files)),

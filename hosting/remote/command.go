@@ -31,6 +31,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const (
@@ -178,8 +179,6 @@ func groupsOf(account *user.User) (ids []uint32) {
 	return ids
 }
 
-func quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
-
 // script follows no link on the mount: a client of the colony could have planted it.
 func (e *entrance) script() string {
 	const enter = `cd -P %s && set -- "$PWD"%[2]s && cd -P .%[2]s || exit 126
@@ -191,11 +190,11 @@ func (e *entrance) script() string {
 	lines := []string{
 		"unset " + scriptVariable,
 		fmt.Sprintf("{ echo %d >%s; } 2>/dev/null", score, proc.Self.KillScore()),
-		fmt.Sprintf(enter, quote(e.mount), quote(e.path)),
+		fmt.Sprintf(enter, shell.Quote(e.mount), shell.Quote(e.path)),
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.env)) {
 		if variableName.MatchString(name) {
-			lines = append(lines, "export "+name+"="+quote(e.env[name]))
+			lines = append(lines, "export "+name+"="+shell.Quote(e.env[name]))
 		}
 	}
 	return strings.Join(slices.Concat(lines, e.steps, e.lastSteps()), "\n")
@@ -206,7 +205,7 @@ func (e *entrance) script() string {
 func (e *entrance) lastSteps() (lines []string) {
 	var words string
 	for _, arg := range e.args {
-		words += " " + quote(arg)
+		words += " " + shell.Quote(arg)
 	}
 	if len(e.args) == 0 {
 		words = ` "$(command -v bash || echo sh)"`
@@ -215,14 +214,14 @@ func (e *entrance) lastSteps() (lines []string) {
 	for i, name := range slices.Sorted(maps.Keys(e.env)) {
 		if dottedName.MatchString(name) && !variableName.MatchString(name) {
 			carrier := fmt.Sprint("HONEYANT_VALUE_", i)
-			lines = append(lines, "export "+carrier+"="+quote(e.env[name]))
+			lines = append(lines, "export "+carrier+"="+shell.Quote(e.env[name]))
 			unset += "-u " + carrier + " "
 			set += name + "=${" + carrier + "} "
 		}
 	}
 	takenForVariable := len(e.args) > 0 && strings.Contains(e.args[0], "=")
 	if set != "" && !takenForVariable {
-		lines = append(lines, "/usr/bin/env -S /bin/true 2>/dev/null && exec /usr/bin/env -S "+quote(unset+set)+words)
+		lines = append(lines, "/usr/bin/env -S /bin/true 2>/dev/null && exec /usr/bin/env -S "+shell.Quote(unset+set)+words)
 	}
 	return append(lines, "exec"+words)
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
-func shell(t Target, script string) Command {
+func runShell(t Target, script string) Command {
 	return Command{Target: t, Args: []string{"sh", "-c", script}}
 }
 
@@ -59,7 +59,7 @@ func TestPipesAreExact(t *testing.T) {
 	for _, owner := range []uint32{1, 2} {
 		r.owner.Store(owner)
 		var out, errs bytes.Buffer
-		code, err := r.Client.Run(t.Context(), shell(db, "cat; pwd >&2; exit 42"), Streams{In: bytes.NewReader(dump), Out: &out, Errors: &errs})
+		code, err := r.Client.Run(t.Context(), runShell(db, "cat; pwd >&2; exit 42"), Streams{In: bytes.NewReader(dump), Out: &out, Errors: &errs})
 		if err != nil || code != 42 || !bytes.Equal(out.Bytes(), dump) || errs.String() != r.servers[owner-1].Mount()+"/db\n" {
 			t.Errorf("machine %d: %d of %d bytes, %q, code %d, %v", owner, out.Len(), len(dump), &errs, code, err)
 		}
@@ -73,7 +73,7 @@ func TestExitCodesAreThoseOfAShell(t *testing.T) {
 			t.Errorf("%q: code %d, %v: %s", args, code, err, said)
 		}
 	}
-	code, err := r.Client.Run(t.Context(), shell(db, "exit 3"), Streams{In: rand.Reader})
+	code, err := r.Client.Run(t.Context(), runShell(db, "exit 3"), Streams{In: rand.Reader})
 	if code != 3 || err != nil {
 		t.Errorf("with input that nobody reads: code %d, %v", code, err)
 	}
@@ -85,7 +85,7 @@ func TestAnApplicationsEnvironmentStaysTextAndSecret(t *testing.T) {
 	release := r.deploy(0, map[string]string{"SECRET": secret, "odd;name": "x", "my.secret": secret})
 	r.put(spec.ServiceKey("/apps/shop"), spec.Service{Path: "/apps/shop", Command: []string{"server"}, Release: release})
 	t.Setenv("OF_THE_DAEMON", "x")
-	c := shell(shop, `printf %s "$SECRET$OF_THE_DAEMON$`+scriptVariable+`$0"`)
+	c := runShell(shop, `printf %s "$SECRET$OF_THE_DAEMON$`+scriptVariable+`$0"`)
 	c.Args = append(c.Args, secret)
 	if said, code, err := r.run(c); said != secret+secret {
 		t.Errorf("%q, code %d, %v", said, code, err)
@@ -105,36 +105,36 @@ func TestAnApplicationsEnvironmentStaysTextAndSecret(t *testing.T) {
 func TestASiteRunsCommandsHereIfItMay(t *testing.T) {
 	r := newRig(t, services, spec.Consent{Sites: true}, services)
 	release := r.deploy(0, nil)
-	if _, _, err := r.run(shell(shop, "pwd")); !errors.Is(err, honeyant.NotExist) {
+	if _, _, err := r.run(runShell(shop, "pwd")); !errors.Is(err, honeyant.NotExist) {
 		t.Errorf("without a live release: %v", err)
 	}
 	r.put(spec.SiteKey("example.org"), spec.Site{Name: "example.org", Release: release})
 	for _, at := range []int{0, 2} {
-		if said, _, err := r.run(shell(shop, "pwd")); said != r.servers[at].Mount()+"/apps/shop\n" {
+		if said, _, err := r.run(runShell(shop, "pwd")); said != r.servers[at].Mount()+"/apps/shop\n" {
 			t.Errorf("want machine %d: %q, %v", at+1, said, err)
 		}
 		r.consents[at].SetConsent(spec.Consent{})
 	}
-	if _, _, err := r.run(shell(shop, "pwd")); !errors.Is(err, honeyant.NotPermitted) {
+	if _, _, err := r.run(runShell(shop, "pwd")); !errors.Is(err, honeyant.NotPermitted) {
 		t.Errorf("without consent: %v", err)
 	}
 }
 
 func TestTheMachineThatAnswersDecides(t *testing.T) {
 	r := newRig(t, services, services)
-	if _, err := r.open(t.Context(), 1, request{Run: new(shell(db, "true"))}); !errors.Is(err, honeyant.Conflict) {
+	if _, err := r.open(t.Context(), 1, request{Run: new(runShell(db, "true"))}); !errors.Is(err, honeyant.Conflict) {
 		t.Errorf("a machine that does not run it: %v", err)
 	}
-	if _, err := r.open(t.Context(), 2, request{Run: new(shell(Target{Path: "/apps"}, "true"))}); !errors.Is(err, honeyant.NotExist) {
+	if _, err := r.open(t.Context(), 2, request{Run: new(runShell(Target{Path: "/apps"}, "true"))}); !errors.Is(err, honeyant.NotExist) {
 		t.Errorf("a directory without a service: %v", err)
 	}
-	out, ended := r.start(t.Context(), shell(db, "echo $$; exec sleep 9999"), Streams{})
+	out, ended := r.start(t.Context(), runShell(db, "echo $$; exec sleep 9999"), Streams{})
 	r.consents[1].SetConsent(spec.Consent{Sites: true})
 	if err := <-ended; err == nil || !strings.Contains(err.Error(), "taken back") {
 		t.Errorf("after the consent has ended: %v", err)
 	}
 	r.awaitEnd(out)
-	if _, _, err := r.run(shell(db, "true")); !errors.Is(err, honeyant.NotPermitted) || !strings.Contains(err.Error(), "box2") {
+	if _, _, err := r.run(runShell(db, "true")); !errors.Is(err, honeyant.NotPermitted) || !strings.Contains(err.Error(), "box2") {
 		t.Errorf("without consent: %v", err)
 	}
 }
@@ -147,7 +147,7 @@ func TestACommandFollowsAMove(t *testing.T) {
 		return dial(ctx, node)
 	}
 	var out output
-	_, err := r.Client.Run(t.Context(), shell(db, "cat; pwd"), Streams{In: strings.NewReader("in "), Out: &out})
+	_, err := r.Client.Run(t.Context(), runShell(db, "cat; pwd"), Streams{In: strings.NewReader("in "), Out: &out})
 	if out.String() != "in "+r.servers[0].Mount()+"/db\n" {
 		t.Errorf("%q, %v", out.String(), err)
 	}
@@ -157,7 +157,7 @@ func TestALinkInTheDirectorysPlaceIsNotFollowed(t *testing.T) {
 	r := newRig(t, services, services)
 	dir := r.servers[1].Mount() + db.Path
 	r.must(errors.Join(os.Remove(dir), os.Symlink("apps", dir)))
-	if said, code, err := r.run(shell(db, "echo ran")); code != 126 || !strings.Contains(said, "symbolic link") {
+	if said, code, err := r.run(runShell(db, "echo ran")); code != 126 || !strings.Contains(said, "symbolic link") {
 		t.Errorf("%q, code %d, %v", said, code, err)
 	}
 }
@@ -165,7 +165,7 @@ func TestALinkInTheDirectorysPlaceIsNotFollowed(t *testing.T) {
 func TestProcessesEndWithTheirCaller(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, services, services)
-	out, ended := r.start(t.Context(), shell(db, "trap '' TERM HUP; sleep 9999 & echo $!; wait"), Streams{})
+	out, ended := r.start(t.Context(), runShell(db, "trap '' TERM HUP; sleep 9999 & echo $!; wait"), Streams{})
 	r.world.Break(1, 2)
 	if err := <-ended; !errors.Is(err, honeyant.Unavailable) {
 		t.Errorf("the caller learns: %v", err)
@@ -176,7 +176,7 @@ func TestProcessesEndWithTheirCaller(t *testing.T) {
 func TestProcessesEndWithTheirCommand(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, services, services)
-	out, ended := r.start(t.Context(), shell(db, "sleep 9999 & echo $!"), Streams{})
+	out, ended := r.start(t.Context(), runShell(db, "sleep 9999 & echo $!"), Streams{})
 	r.must(<-ended)
 	r.awaitEnd(out)
 }
@@ -184,7 +184,7 @@ func TestProcessesEndWithTheirCommand(t *testing.T) {
 func TestHalfAnInputNeverLooksWhole(t *testing.T) {
 	r := newRig(t, services, services)
 	in, feed := io.Pipe()
-	out, ended := r.start(t.Context(), shell(db, "echo $$; cat >/dev/null && touch whole"), Streams{In: io.MultiReader(in, iotest.ErrReader(syscall.EIO))})
+	out, ended := r.start(t.Context(), runShell(db, "echo $$; cat >/dev/null && touch whole"), Streams{In: io.MultiReader(in, iotest.ErrReader(syscall.EIO))})
 	feed.Close()
 	if err := <-ended; !strings.Contains(fmt.Sprint(err), "input has failed") {
 		t.Errorf("the caller learns: %v", err)
@@ -200,7 +200,7 @@ func TestATerminalHasTheCallersSize(t *testing.T) {
 	in, keys := io.Pipe()
 	defer keys.Close()
 	sizes := make(chan Window)
-	c := shell(db, `echo $TERM $(stty size </dev/tty); until [ "$(stty size)" = "50 132" ]; do sleep 0.02; done; echo resized; read line`)
+	c := runShell(db, `echo $TERM $(stty size </dev/tty); until [ "$(stty size)" = "50 132" ]; do sleep 0.02; done; echo resized; read line`)
 	c.Terminal = &Window{Kind: "vt100", Columns: 80, Rows: 24}
 	out, ended := r.start(t.Context(), c, Streams{In: in, Resized: sizes})
 	r.await(out, "vt100 24 80\r\n")
@@ -250,7 +250,7 @@ func TestAFailedFirstReleaseTakesCommandsButNotDuringAMigration(t *testing.T) {
 		t.Errorf("after a failed first deploy: %+v, %v", d, err)
 	}
 	r.put(spec.ProcedureKey("/apps/shop"), map[string]string{"kind": spec.MigrationKind})
-	if _, _, err := r.run(shell(shop, "pwd")); !errors.Is(err, honeyant.NotPermitted) {
+	if _, _, err := r.run(runShell(shop, "pwd")); !errors.Is(err, honeyant.NotPermitted) {
 		t.Errorf("during a migration: %v", err)
 	}
 }
@@ -265,7 +265,7 @@ func TestOpenCommandsAreCounted(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	r.start(ctx, shell(shop, "echo open; exec sleep 100"), Streams{})
+	r.start(ctx, runShell(shop, "echo open; exec sleep 100"), Streams{})
 	if count("shop") != 1 || count("blog") != 0 {
 		t.Errorf("shop has %d, and blog %d", count("shop"), count("blog"))
 	}

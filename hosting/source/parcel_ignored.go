@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const (
@@ -49,7 +50,7 @@ func (u Unnamed) List() string {
 func (u Unnamed) Error() string {
 	flags := func(flag string) (words string) {
 		for _, p := range u {
-			words += " " + flag + " " + spec.ShellWord(p.Pattern)
+			words += " " + flag + " " + shell.Word(p.Pattern)
 		}
 		return words
 	}
@@ -107,7 +108,7 @@ func (r *Request) omitIgnored() error {
 	for _, name := range local.Sorted() {
 		if !named.Spells(name) {
 			return fmt.Errorf("the colony's honeyant is older than this one, and would deploy %s. Run honeyant upgrade, or add --exclude or --include with %s",
-				name, spec.ShellWord(Literal(name)))
+				name, shell.Word(Literal(name)))
 		}
 	}
 	r.Include, r.MayAnswer = nil, false

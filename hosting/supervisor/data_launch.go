@@ -29,6 +29,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 const (
@@ -153,7 +154,7 @@ func (s *Service) checkMoved(r *spec.DataRecord) (*spec.Problem, error) {
 		if !listed(key) && !s.holds(key) {
 			return &spec.Problem{Text: fmt.Sprintf("%s was moved to %s, which is missing", key, s.Place(key)),
 				Do: fmt.Sprintf("Go to a snapshot from after the move, with `honeyant restore %s@SNAPSHOT --yes`. Or start without those data: %s",
-					spec.ShellWord(s.Dir), s.step("--abandon", key))}, nil
+					shell.Word(s.Dir), s.step("--abandon", key))}, nil
 		}
 	}
 	names, err := s.names(pathsDir)

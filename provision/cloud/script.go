@@ -3,9 +3,9 @@ package cloud
 import (
 	"encoding/base64"
 	"path"
-	"strings"
 
 	"github.com/honeyant/honeyant/dist"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // Joining is what a new machine needs to become a member of a colony by itself.
@@ -28,19 +28,19 @@ const JoinLog = "/var/log/honeyant-join.log"
 func Script(key string, j *Joining) string {
 	script := "#!/bin/sh\n# Written by `honeyant vm create`.\nset -eu\n"
 	if key != "" {
-		script += "key=" + quote(key) + scriptKey
+		script += "key=" + shell.Quote(key) + scriptKey
 	}
 	if j == nil {
 		return script
 	}
-	join := "join " + quote(j.Address) + " --token - --name " + quote(j.Name) + " --advertise seen"
+	join := "join " + shell.Quote(j.Address) + " --token - --name " + shell.Quote(j.Name) + " --advertise seen"
 	if j.Zone != "" {
-		join += " --zone " + quote(j.Zone)
+		join += " --zone " + shell.Quote(j.Zone)
 	}
 	if j.Capacity != "" {
-		join += " --capacity " + quote(j.Capacity)
+		join += " --capacity " + shell.Quote(j.Capacity)
 	}
-	script += "exec >>" + JoinLog + " 2>&1\nfrom=" + quote(j.Program) + "\nsum=" + quote(j.SHA256) + scriptProgram
+	script += "exec >>" + JoinLog + " 2>&1\nfrom=" + shell.Quote(j.Program) + "\nsum=" + shell.Quote(j.SHA256) + scriptProgram
 	for _, f := range dist.Files("systemd", dist.Program) {
 		script += "mkdir -p " + path.Dir(f.Path) + "\ncat >" + f.Path + " <<'END_OF_FILE'\n" + f.Text + "END_OF_FILE\n"
 	}
@@ -52,9 +52,6 @@ func Script(key string, j *Joining) string {
 func Line(script string) string {
 	return "echo " + base64.StdEncoding.EncodeToString([]byte(script)) + " | base64 -d | sh"
 }
-
-// quote makes one word of sh of any text.
-func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 // scriptKey lets $key log in as the image's first user, or as root where there is none.
 const scriptKey = `

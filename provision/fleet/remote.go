@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // CommandLine returns the shell line by which a person runs honeyant with args on the first machine
@@ -31,20 +31,10 @@ func CommandLine(o Options, flags, args []string) (string, error) {
 	if user, _, named := strings.Cut(c.Hosts[0], "@"); named && user != "root" {
 		there = slices.Insert(there, 0, "sudo")
 	}
-	return strings.Join(shellWords(slices.Concat(c.sshCommand(), flags, c.Hosts[:1], shellWords(there))), " "), nil // two shells read it
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// shellWords quotes the words that need it.
-func shellWords(words []string) (quoted []string) {
-	for _, w := range words {
-		if !plainWord.MatchString(w) {
-			w = quote(w)
-		}
-		quoted = append(quoted, w)
+	for i, word := range there { // two shells read it
+		there[i] = shell.Word(word)
 	}
-	return quoted
+	return shell.Join(slices.Concat(c.sshCommand(), flags, c.Hosts[:1], there)...), nil
 }
 
 // Run runs honeyant with args on a machine of o.Choice that answers, with this process's input and

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -107,9 +108,9 @@ func (s *ssh) on(ctx context.Context, login, line string, flags ...string) *exec
 // login shell, which could print at its exit. Without the variable, a member cannot pass a command
 // on to another colony.
 func asRootLine(script string, words []string) string {
-	line := "exec sh -c " + quote(asRoot) + " sh " + quote("unset HONEYANT_COLONY\n"+script) + " honeyant"
+	line := "exec sh -c " + shell.Quote(asRoot) + " sh " + shell.Quote("unset HONEYANT_COLONY\n"+script) + " honeyant"
 	for _, w := range words {
-		line += " " + quote(w)
+		line += " " + shell.Quote(w)
 	}
 	return line
 }
@@ -282,9 +283,6 @@ func (h *host) ask(ctx context.Context, to any, c call) error {
 	}
 	return nil
 }
-
-// quote escapes any text as one shell word.
-func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 func lastLine(s string) string {
 	lines := strings.Split(strings.TrimSpace(s), "\n")

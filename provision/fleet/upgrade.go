@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // Change holds the options of Upgrade.
@@ -158,7 +159,7 @@ func nameMachine(text string, o Options) string {
 	if ssh := strings.Join(o.SSH, " "); ssh != "" && ssh != "ssh" {
 		words = []string{"--ssh", ssh, o.Hosts[0]}
 	}
-	return strings.ReplaceAll(text, finish, finish+" "+strings.Join(shellWords(words), " "))
+	return strings.ReplaceAll(text, finish, finish+" "+shell.Join(words...))
 }
 
 var errNoMember = errors.New("it is in no colony: honeyant up adds it to one")

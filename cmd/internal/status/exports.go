@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/daemon/exports"
 	"github.com/honeyant/honeyant/daemon/setup"
+	"github.com/honeyant/honeyant/internal/shell"
 )
 
 // Exports prints each export with the commands that mount it.
@@ -59,7 +60,7 @@ func ExportSteps(w io.Writer, s *api.ExportStatus) {
   smbpasswd -a USER     # for each user of this machine who may log in
 After each change:
   %s
-`, command.Clean(s.SMBConfig), command.Clean(exports.Quote("include = "+s.SMBConfig)), setup.ReloadSamba)
+`, command.Clean(s.SMBConfig), command.Clean(shell.Word("include = "+s.SMBConfig)), setup.ReloadSamba)
 		return
 	}
 	text := "NFS has no passwords: root on these machines can act as any user of these files."
