@@ -165,15 +165,11 @@ func openDirectory(dir string) (*os.File, error) { return supervisor.OpenDirecto
 
 // giveToUser has the colony give a directory to a user, and store the sites of a request.
 func giveToUser(ctx context.Context, colony *controller.Client, dir string, id uint32, r controller.Request) (spec.Change, error) {
-	level, err := formatLevel(ctx, colony.Call)
-	if err != nil {
-		return spec.Change{}, err
-	}
 	p, err := controller.Enclose(ctx, colony.Call, dir, id, r)
 	if err != nil {
 		return spec.Change{}, err
 	}
-	if err := colony.Perform(ctx, level, p, controller.EncloseScript(openDirectory), sayProgress); err != nil {
+	if err := colony.Perform(ctx, p, controller.EncloseScript(openDirectory), sayProgress); err != nil {
 		return spec.Change{}, err
 	}
 	sayProgress(fmt.Sprintf("%s belongs to the user %s, and is closed to others.", colony.Mount+dir, spec.OwnUserName(id)))

@@ -78,7 +78,7 @@ func (o *options) openWall(ctx context.Context, dir string, mode uint32) error {
 	}
 	w := &chosen[0]
 	top := controller.Top{Owner: w.Owner, Mode: w.Mode&^0o777 | mode}
-	if err := c.Changes.SetTop(ctx, c.Level, w, top, openDirectory, sayProgress); err != nil {
+	if err := c.Changes.SetTop(ctx, w, top, openDirectory, sayProgress); err != nil {
 		return err
 	}
 	return o.done(command.Clean(fmt.Sprintf("%s has the mode %04o.", b.mount()+w.Path, top.Mode)))

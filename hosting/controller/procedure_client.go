@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -33,15 +32,18 @@ var ErrStuck = errors.New("the change is neither finished nor undone")
 // errNotBegun is a part of the error for a procedure that the colony could not take.
 var errNotBegun = errors.New("nothing was changed")
 
-// CanBeStored reports whether Perform would give the procedure to a colony of that level. If not,
-// the command takes the steps, and nobody goes on with one that has failed.
-func (p *Procedure) CanBeStored(level uint32) bool {
-	return level >= feature.Procedures && len(p.Order) <= spec.MaxPacked && len(encode(p)) <= maxOrder
+// CanBeStored reports whether the procedure fits into a record. If not, the command takes the
+// steps, and nobody goes on with one that has failed.
+func (p *Procedure) CanBeStored() bool {
+	return len(p.Order) <= spec.MaxPacked && len(encode(p)) <= maxOrder
 }
 
-// Perform returns when a procedure has ended or is stuck, and leaves its last state in p. level is
-// that of the colony's formats.
-func (c *Client) Perform(ctx context.Context, level uint32, p *Procedure, script Script, say func(string)) error {
+// Perform returns when a procedure has ended or is stuck, and leaves its last state in p.
+func (c *Client) Perform(ctx context.Context, p *Procedure, script Script, say func(string)) error {
+	return c.perform(ctx, p, script, say, p.CanBeStored())
+}
+
+func (c *Client) perform(ctx context.Context, p *Procedure, script Script, say func(string), store bool) error {
 	steps, err := script(&Client{Call: Patient(c.Call), Mount: c.Mount, Warn: p.Warn}, p)
 	if err != nil {
 		return err
@@ -54,10 +56,10 @@ func (c *Client) Perform(ctx context.Context, level uint32, p *Procedure, script
 			}
 		}
 	}
-	if !p.CanBeStored(level) {
-		c.performHere(ctx, p, steps, tell, say)
-	} else {
+	if store {
 		err = c.followProcedure(ctx, p, script, tell)
+	} else {
+		c.performHere(ctx, p, steps, tell, say)
 	}
 	for line := range strings.Lines(p.Warning) {
 		c.Warn(strings.TrimSpace(line))
@@ -75,16 +77,16 @@ func (c *Client) Perform(ctx context.Context, level uint32, p *Procedure, script
 
 // PerformAnyhow is Perform for a change that must also work in a colony which has no room for a
 // procedure's record or lock. The command then takes the steps.
-func (c *Client) PerformAnyhow(ctx context.Context, level uint32, p *Procedure, script Script, say func(string)) error {
-	err := c.Perform(ctx, level, p, script, say)
+func (c *Client) PerformAnyhow(ctx context.Context, p *Procedure, script Script, say func(string)) error {
+	err := c.Perform(ctx, p, script, say)
 	if !errors.Is(err, errNotBegun) {
 		return err
 	}
 	p.version = 0
-	return c.Perform(ctx, 0, p, script, say)
+	return c.perform(ctx, p, script, say, false)
 }
 
-// performHere is for a procedure without a record, as in a colony whose members may know none.
+// performHere is for a procedure without a record.
 func (c *Client) performHere(ctx context.Context, p *Procedure, steps []Step, tell func(), say func(string)) {
 	forget := context.AfterFunc(ctx, func() { say("Finishing the change first, since the colony cannot go on with this one...") })
 	defer forget()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -89,10 +88,10 @@ func (e *exchange) addMember() (kill func()) {
 }
 
 // perform is a command that dies after some time.
-func (e *exchange) perform(level uint32, life time.Duration) error {
+func (e *exchange) perform(life time.Duration) error {
 	ctx, cancel := context.WithTimeout(e.Context(), life)
 	defer cancel()
-	return e.client().Perform(ctx, level, NewProcedure("exchange", "/apps/shop", nil), e.script, func(string) {})
+	return e.client().Perform(ctx, NewProcedure("exchange", "/apps/shop", nil), e.script, func(string) {})
 }
 
 func TestAProcedureEndsWhoeverDies(t *testing.T) {
@@ -102,7 +101,7 @@ func TestAProcedureEndsWhoeverDies(t *testing.T) {
 				e.colony.set("first fails", fails)
 				e.locked(func() { e.diesAt = e.writes + n + 1 })
 				time.AfterFunc(time.Duration(n*n)*time.Second/3, e.addMember())
-				_ = e.perform(feature.Procedures, 3*time.Second) // it is interrupted
+				_ = e.perform(3 * time.Second) // it is interrupted
 				time.Sleep(5 * time.Minute)
 				e.addMember()
 				time.Sleep(5 * time.Minute)
@@ -115,21 +114,24 @@ func TestAProcedureEndsWhoeverDies(t *testing.T) {
 	}
 }
 
-func TestAProcedureNeedsNoMemberAndNoUpgrade(t *testing.T) {
-	for _, level := range []uint32{feature.Apps, feature.Procedures} {
+func TestAProcedureNeedsNoMemberAndNoRecord(t *testing.T) {
+	for _, store := range []bool{false, true} {
 		playExchange(t, func(e *exchange) {
+			perform := func() error {
+				return e.client().perform(e.Context(), NewProcedure("exchange", "/apps/shop", nil), e.script, func(string) {}, store)
+			}
 			e.colony.set("first fails", true)
-			if err := e.perform(level, time.Hour); err == nil || errors.Is(err, ErrStuck) {
-				e.Errorf("level %d: %v", level, err)
+			if err := perform(); err == nil || errors.Is(err, ErrStuck) {
+				e.Errorf("stored %t: %v", store, err)
 			}
 			e.runsRelease(1)
 			e.colony.set("first fails", false)
-			if err := e.perform(level, time.Hour); err != nil {
-				e.Errorf("level %d: %v", level, err)
+			if err := perform(); err != nil {
+				e.Errorf("stored %t: %v", store, err)
 			}
 			e.runsRelease(2)
 			if left := e.list(procedurePrefix); len(left) > 0 {
-				e.Errorf("level %d: %d records are left", level, len(left))
+				e.Errorf("stored %t: %d records are left", store, len(left))
 			}
 		})
 	}
@@ -149,7 +151,7 @@ func TestOnlyAFailedUpgradeLeavesAComplaint(t *testing.T) {
 				}, nil
 			}
 			p := NewProcedure("upgrade", "/apps/shop", nil)
-			if err := e.client().Perform(e.Context(), feature.Procedures, p, script, func(string) {}); (err == nil) != (failure == nil) {
+			if err := e.client().Perform(e.Context(), p, script, func(string) {}); (err == nil) != (failure == nil) {
 				e.Fatal(err)
 			}
 			e.runsRelease(1)
@@ -180,10 +182,10 @@ func TestAStuckProcedureStartsNothing(t *testing.T) {
 		playExchange(t, func(e *exchange) {
 			e.addMember()
 			e.colony.set("second fails", true)
-			if err := e.perform(feature.Procedures, time.Hour); !errors.Is(err, ErrStuck) {
+			if err := e.perform(time.Hour); !errors.Is(err, ErrStuck) {
 				e.Fatal(err)
 			}
-			if err := e.perform(feature.Procedures, time.Hour); err == nil || !strings.Contains(err.Error(), "under way") {
+			if err := e.perform(time.Hour); err == nil || !strings.Contains(err.Error(), "under way") {
 				e.Errorf("a second one: %v", err)
 			}
 			time.Sleep(10 * time.Minute)

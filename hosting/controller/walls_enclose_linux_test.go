@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 const newUser = 70001
@@ -69,7 +68,7 @@ func changeUser(t *testing.T, fails bool, life int) {
 	command, stop := context.WithTimeout(ctx, time.Second)
 	defer stop()
 	client := &Client{Call: g.call, Mount: mount}
-	if client.Perform(command, feature.Procedures, p, scripts[EncloseKind], nil) == nil {
+	if client.Perform(command, p, scripts[EncloseKind], nil) == nil {
 		t.Fatal("it has ended without a member")
 	}
 	member, kill := context.WithCancel(ctx)

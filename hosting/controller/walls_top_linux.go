@@ -28,19 +28,19 @@ type Top struct {
 }
 
 // Close gives the top directory of a wall to its right owner alone.
-func (c *Client) Close(ctx context.Context, level uint32, w *Wall, open Opener, say func(string)) error {
-	return c.SetTop(ctx, level, w, Top{Owner: w.RightOwner(uint32(os.Geteuid()))}, open, say)
+func (c *Client) Close(ctx context.Context, w *Wall, open Opener, say func(string)) error {
+	return c.SetTop(ctx, w, Top{Owner: w.RightOwner(uint32(os.Geteuid()))}, open, say)
 }
 
 // SetTop changes the top directory of a wall. It warns if a service does not come back.
-func (c *Client) SetTop(ctx context.Context, level uint32, w *Wall, order Top, open Opener, say func(string)) error {
+func (c *Client) SetTop(ctx context.Context, w *Wall, order Top, open Opener, say func(string)) error {
 	err := c.setTop(w.Path, order, open)
 	if !errors.Is(err, syscall.EROFS) || len(w.Services) == 0 {
 		return err
 	}
 	p := NewProcedure(CloseKind, w.Path, order)
 	p.Advice = "The directory has kept its mode. Mend that cause, and see: honeyant walls ls"
-	if err := c.PerformAnyhow(ctx, level, p, CloseScript(open), say); err != nil {
+	if err := c.PerformAnyhow(ctx, p, CloseScript(open), say); err != nil {
 		return err
 	}
 	change, err := c.Try(ctx, Request{Await: []string{w.Path}})

@@ -8,8 +8,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func TestAServicesDirectoryIsClosedAfterItsCommandHasDied(t *testing.T) {
@@ -35,7 +33,7 @@ func TestAServicesDirectoryIsClosedAfterItsCommandHasDied(t *testing.T) {
 		w := &Wall{Path: "/app", Owner: uint32(os.Geteuid()), Services: []WalledService{{}}}
 		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
 		defer cancel()
-		if err := c.client().Close(ctx, feature.Procedures, w, open, nil); !strings.Contains(fmt.Sprint(err), "The colony goes on") {
+		if err := c.client().Close(ctx, w, open, nil); !strings.Contains(fmt.Sprint(err), "The colony goes on") {
 			c.Fatal(err)
 		}
 		if err := c.client().Resume(c.Context(), "/app", map[string]Script{CloseKind: CloseScript(open)}); err != nil {

@@ -102,13 +102,13 @@ func closeTop(ctx context.Context, c Colony, w *controller.Wall) (string, error)
 	if len(w.Services) == 0 && !spec.IsWebUser(w.Owner) { // a person has given the drive to that user
 		owner = w.Owner
 	}
-	if err := client.SetTop(ctx, c.Level, w, controller.Top{Owner: owner}, OpenDirectory, c.Say); err != nil {
+	if err := client.SetTop(ctx, w, controller.Top{Owner: owner}, OpenDirectory, c.Say); err != nil {
 		return "", err
 	}
 	if !hasFailed {
 		return fmt.Sprintf("%s is closed to other users. It had the owner %d and the mode %04o.", c.Mount+w.Path, w.Owner, w.Mode), nil
 	}
-	err := client.SetTop(ctx, c.Level, w, controller.Top{Owner: w.Owner, Mode: w.Mode}, OpenDirectory, c.Say)
+	err := client.SetTop(ctx, w, controller.Top{Owner: w.Owner, Mode: w.Mode}, OpenDirectory, c.Say)
 	return stays(c, w, "its service did not start otherwise"), err
 }
 
@@ -118,7 +118,7 @@ func CloseWall(ctx context.Context, c Colony, w *controller.Wall, all []controll
 	case w.Needs(controller.GiveUser):
 		_, err = giveUser(ctx, c, w, all)
 	case w.Needs(controller.CloseTop):
-		err = c.Changes.Close(ctx, c.Level, w, OpenDirectory, c.Say)
+		err = c.Changes.Close(ctx, w, OpenDirectory, c.Say)
 	}
 	if err == nil && w.Needs(controller.HideSnapshots) {
 		err = api.SnapshotCloseMethod.Query(ctx, c.Call, nil)

@@ -93,7 +93,7 @@ func closeUnlessNeeded(ctx context.Context, c Colony, w *controller.Wall) error 
 	if err != nil || why != "" {
 		return err
 	}
-	return c.Changes.SetTop(ctx, c.Level, w, controller.Top{Owner: w.Owner}, OpenDirectory, c.Say)
+	return c.Changes.SetTop(ctx, w, controller.Top{Owner: w.Owner}, OpenDirectory, c.Say)
 }
 
 // nameUser needs no trial, since the site goes on as it runs.
@@ -137,7 +137,7 @@ func giveUser(ctx context.Context, c Colony, w *controller.Wall, all []controlle
 	if err != nil {
 		return 0, err
 	}
-	err = c.Changes.Perform(ctx, c.Level, p, controller.EncloseScript(OpenDirectory), c.Say)
+	err = c.Changes.Perform(ctx, p, controller.EncloseScript(OpenDirectory), c.Say)
 	if err != nil && p.Undoing && p.Ended && p.Class == honeyant.Invalid {
 		return 0, unfit{err}
 	}

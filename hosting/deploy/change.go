@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/supervisor"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
@@ -157,40 +156,24 @@ func (a *Application) run(ctx context.Context, r *spec.ReleaseRecord, named spec
 	}
 	request := a.definitions(named, &spec, a.App.UID)
 	request.Trial, request.Keep = how.Trial, how.Keep
-	request.Unvisited = r != a.Current && a.Level >= feature.Admission
+	request.Unvisited = r != a.Current
 	out.Release = r
 	out.Change, err = a.Changes.Try(ctx, request)
 	if err != nil || !controller.Works(out.Change) {
 		return out, err
 	}
-	return out, a.conclude(ctx, r, dropped(a.Live, &spec))
+	a.conclude(ctx, r, dropped(a.Live, &spec))
+	return out, nil
 }
 
 // conclude follows a release that works. The next deploy catches up on what it has not pruned.
-func (a *Application) conclude(ctx context.Context, r *spec.ReleaseRecord, gone []spec.Site) error {
-	if a.Level < feature.Procedures {
-		if err := a.concludeForLeader(ctx, r, gone); err != nil {
-			return err
-		}
-	}
+func (a *Application) conclude(ctx context.Context, r *spec.ReleaseRecord, gone []spec.Site) {
 	for _, s := range gone {
 		a.Say("Removed the site " + s.Name + ".")
 	}
 	if err := a.prune(ctx, r); err != nil {
 		a.Changes.Warn("Old releases stay until the next deploy: " + err.Error())
 	}
-	return nil
-}
-
-// concludeForLeader does what a leader of 0.7.0 leaves to the command.
-func (a *Application) concludeForLeader(ctx context.Context, r *spec.ReleaseRecord, gone []spec.Site) error {
-	for _, s := range gone {
-		if err := a.registry().Put(ctx, s.Key(), nil); err != nil {
-			return err
-		}
-	}
-	_, err := spec.UpdateApp(ctx, a.registry(), r.App, func(app *spec.App) { app.Worked = r.Number })
-	return err
 }
 
 // Restart starts the live release again.

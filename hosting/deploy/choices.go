@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -49,11 +48,6 @@ type picker struct{ *Application }
 // choosePaths adds the flags of a request to the application, and takes what they leave out from
 // the request's manifest. It stores nothing.
 func (a *Application) choosePaths(r *source.Request) (err error) {
-	if len(r.Data)+len(r.Code)+len(r.Exclude)+len(r.Include) > 0 {
-		if err := a.needLevel(feature.AppData, "--data, --code, --include or --exclude"); err != nil {
-			return err
-		}
-	}
 	a.roles, err = a.App.Roles.With(r.Data, r.Code)
 	if err != nil {
 		return refusal("%w", err)
@@ -70,7 +64,7 @@ func (a *Application) choosePaths(r *source.Request) (err error) {
 	a.offered = without(r.Manifest.Entries, excluded)
 	picker{a}.leaveBehind(r)
 	maps.DeleteFunc(r.Compose, func(name string, _ []byte) bool { return a.left.Covers(name) || a.excluded.Covers(path.Clean(name)) })
-	return a.checkReadable(checkout(r).Unreadable, excluded, a.exists)
+	return a.checkReadable(r.Checkout.Unreadable, excluded, a.exists)
 }
 
 func without(entries []manifest.Entry, paths spec.Paths) []manifest.Entry {
@@ -86,7 +80,7 @@ func (a picker) chooseExclusions(r *source.Request) (source.Patterns, error) {
 		return nil, refusal("--exclude or --include: %w", err)
 	}
 	a.settings = nil
-	if all := slices.Concat(checkout(r).Excluded, patterns); r.EnvFile != "" && !all.Spells(r.EnvFile) && !all.Covers(r.EnvFile) {
+	if all := slices.Concat(r.Checkout.Excluded, patterns); r.EnvFile != "" && !all.Spells(r.EnvFile) && !all.Covers(r.EnvFile) {
 		a.settings = []string{r.EnvFile}
 		lines = append(lines, source.Literal(r.EnvFile))
 		patterns, _ = source.ParsePatterns(".", lines...) // a literal is valid
@@ -94,10 +88,8 @@ func (a picker) chooseExclusions(r *source.Request) (source.Patterns, error) {
 	if len(a.roles.Data)+len(a.roles.Code)+len(lines) > maxChoices {
 		return nil, refusal("an application remembers %d paths and patterns at most; name whole directories, or use %s", maxChoices, manifest.IgnoreFile)
 	}
-	if a.Level >= feature.AppData {
-		a.exclusions = lines
-	}
-	a.excluded = slices.Concat(checkout(r).Excluded, patterns)
+	a.exclusions = lines
+	a.excluded = slices.Concat(r.Checkout.Excluded, patterns)
 	isKnown := func(line string) bool { return slices.Contains(a.App.Exclude, line) }
 	a.fresh, _ = source.ParsePatterns(".", slices.DeleteFunc(slices.Clone(lines), isKnown)...) // as above
 	if r.KeepDotEnv == nil && (slices.Contains(r.Include, source.EnvFile) || slices.Contains(r.Include, source.Literal(source.EnvFile))) {
@@ -122,21 +114,13 @@ func checkIncluded(r *source.Request, excluded spec.Paths) error {
 // leaveBehind takes what is only the laptop's from the offered entries.
 func (a picker) leaveBehind(r *source.Request) {
 	appSpec := a.present()
-	s := newSorter(&a.choices, checkout(r).Git, cmp.Or(r.Public, appSpec.Public), commandWords(appSpec, r))
+	s := newSorter(&a.choices, r.Checkout.Git, cmp.Or(r.Public, appSpec.Public), commandWords(appSpec, r))
 	live := sync.OnceValue(func() spec.Paths { return livePaths(a.Application) }) // most deploys need not read that list here
 	s.isLive = func(name string) bool { return live()[name] }
 	left, open := s.sort()
 	a.left, a.offered = left, without(a.offered, left)
 	a.settings = append(a.settings, slices.DeleteFunc(s.local.Sorted(), func(name string) bool { return !left[name] })...)
 	a.unnamed = questions(a.offered, open, s.ignored, s.isLive)
-}
-
-// checkout is empty if the sender is 0.7.0.
-func checkout(r *source.Request) *source.Checkout {
-	if r.Checkout == nil {
-		return &source.Checkout{}
-	}
-	return r.Checkout
 }
 
 // checkReadable lets pass what would not be sent anyway, such as data that the colony has.

@@ -9,7 +9,6 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/loss"
 )
 
@@ -21,9 +20,8 @@ func checkContainers(ctx context.Context, a *Application, next *spec.ReleaseReco
 	}
 	items := r.InLayers()
 	isNew := next.Spec.Kind == spec.ComposeApp && a.App.Worked == 0 && !a.IsLive() && r.Last.ID == ""
-	isCurrent := a.Level >= feature.Containers
 	switch {
-	case len(items) == 0 && isCurrent && isNew:
+	case len(items) == 0 && isNew:
 		_, err := spec.UpdateData(ctx, a.registry(), spec.AppDir(a.App.Name), func(r *spec.DataRecord) error {
 			r.SetDisposable(true)
 			return nil
@@ -56,7 +54,7 @@ func lossInLayers(a *Application, r *spec.DataRecord) loss.Loss {
 		Advice: fmt.Sprintf("%s\nOr, if these files may be lost: %s\nOr, if all such files but databases may be lost: %s",
 			spec.MoveDataStep(a.Dir()), spec.DataCommand(a.Dir(), "--ignore", items[0].Key()), spec.DataCommand(a.Dir(), "--disposable")),
 	}
-	copyWillDo := a.goesBack && a.Level >= feature.Containers
+	copyWillDo := a.goesBack
 	if r.Disposable() {
 		database := items[0]
 		database.Fixed = database.Fixed || !a.IsLive() // --move-in needs a service

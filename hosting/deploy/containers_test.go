@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func (r *rig) editData(edit func(*spec.DataRecord)) *spec.DataRecord {
@@ -27,7 +26,7 @@ func writeToLayer(data *spec.DataRecord) {
 }
 
 func TestANewProjectIsDisposableButForItsDatabases(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.project("version=1", again)
 		r.project("version=2", again)
 		data := r.editData(func(data *spec.DataRecord) { data.Add(spec.DataItem{Container: "web", Path: "/db"}) })
@@ -48,9 +47,7 @@ func TestANewProjectIsDisposableButForItsDatabases(t *testing.T) {
 
 func TestAnOlderProjectKeepsItsPromiseAndCanGoBack(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Apps
-		r.project("version=1", again)
-		r.Level = feature.Containers
+		r.olderProject("version=1")
 		r.project("version=2", again)
 		r.editData(writeToLayer)
 		r.refuses(project+"version=3", again, "--disposable")
@@ -65,7 +62,7 @@ func TestAnOlderProjectKeepsItsPromiseAndCanGoBack(t *testing.T) {
 }
 
 func TestComposeTellsThePortsOfAnIncludedFile(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		const files = `compose.yaml={"include":["db/db.yaml"],"services":{"web":{"ports":["81:80"]}}} db/db.yaml=included`
 		request := source.Request{Name: "shop", Sites: php.Sites, DryRun: true}
 		r.deploy(files, request)

@@ -3,42 +3,29 @@ package deploy
 import (
 	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
-// playNew has a colony in which all machines are upgraded.
-func playNew(t *testing.T, test func(*rig)) {
-	play(t, func(r *rig) {
-		r.Level = feature.AppData
-		test(r)
-	})
-}
-
 func TestALocalDatabaseIsNeitherSentNorARelease(t *testing.T) {
-	for _, level := range []uint32{feature.Apps, feature.AppData} {
-		play(t, func(r *rig) {
-			r.Level = level
-			r.deploy("index.php=1 shop.db=DB:seed", php)
-			r.write(r.Mount, "apps/shop/shop.db-wal=orders")
-			if !r.deploy("index.php=1 shop.db=DB:test shop.db-wal=test", again).Repeated || len(r.sent) > 0 {
-				t.Errorf("a local test is a release, with %q", r.sent)
-			}
-			r.says("Keeps    shop.db: the application's data", "!--code")
-			r.deploy("index.php=2", again)
-			r.says("Changes  index.php", "Keeps    shop.db", "!Removes", "!Your copy")
-			r.runs(2, "index.php=2 shop.db=DB:seed shop.db-wal=orders")
-		})
-	}
+	play(t, func(r *rig) {
+		r.deploy("index.php=1 shop.db=DB:seed", php)
+		r.write(r.Mount, "apps/shop/shop.db-wal=orders")
+		if !r.deploy("index.php=1 shop.db=DB:test shop.db-wal=test", again).Repeated || len(r.sent) > 0 {
+			t.Errorf("a local test is a release, with %q", r.sent)
+		}
+		r.says("Keeps    shop.db: the application's data", "!--code")
+		r.deploy("index.php=2", again)
+		r.says("Changes  index.php", "Keeps    shop.db", "!Removes", "!Your copy")
+		r.runs(2, "index.php=2 shop.db=DB:seed shop.db-wal=orders")
+	})
 }
 
 func TestWhatGitIgnoredStaysWhenACloneLacksIt(t *testing.T) {
 	const uploads, tracked = " up/2025/a=a up/2025/b=b ", " .gitignore=up/;vendor/;__pycache__ up/.gitkeep= "
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 old=1 vendor/a=1 __pycache__/a=1"+uploads+tracked, including(php, "up"))
 		r.says("Adds     up/ (3 files), ", "!pycache")
 		r.deploy("index.php=2 up/.gitkeep=", again)
@@ -60,7 +47,7 @@ func TestWhatGitIgnoredStaysWhenACloneLacksIt(t *testing.T) {
 }
 
 func TestAnIgnoredPathThatIsThereLosesItsOldFiles(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 .gitignore=assets;new assets/list=1 assets/same=1 assets/1.js=1", including(php, "assets", "new"))
 		r.deploy("index.php=1 .gitignore=assets;new assets/list=2 assets/same=1 assets/2.js=2 new=1", again)
 		r.says("Removes  assets/1.js")
@@ -68,23 +55,17 @@ func TestAnIgnoredPathThatIsThereLosesItsOldFiles(t *testing.T) {
 	})
 }
 
+// A stored release of 0.7.0 has no list of its ignored paths.
 func TestTheUploadsOfAnOlderReleaseStay(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level, r.oldSender = feature.Apps, true
-		r.deploy("index.php=1 .gitignore=uploads uploads/a=a __pycache__/a=1", php)
-		r.oldSender = false
+		r.deploy("index.php=1 uploads/a=a", php)
 		r.deploy("index.php=2 .gitignore=uploads", again)
 		r.runs(2, "uploads/a=a")
-		r.refuses("index.php=3", source.Request{Data: []string{"uploads"}}, "format level")
-		text, err := os.ReadFile(r.Mount + "/apps/shop/.release")
-		if err != nil || strings.Contains(string(text), "ignored") || strings.Contains(string(text), "inherited") {
-			t.Errorf("an older machine would take this for another manifest: %s, %v", text, err)
-		}
 	})
 }
 
 func TestDataAreNamedOnce(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 up/a=a up/b=b", php)
 		r.deploy("index.php=2 up/a=a up/b=b broken=", source.Request{Data: []string{"up", "later"}})
 		r.deploy("index.php=3 up/a=test up/c=test later/a=a", again)
@@ -103,7 +84,7 @@ func TestDataAreNamedOnce(t *testing.T) {
 }
 
 func TestADatabaseThatIsOnlyReadCanBeCode(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 geo.db=DB:1", php)
 		r.deploy("index.php=2 geo.db=DB:2", source.Request{Changed: source.Replace})
 		r.says("Your copy of geo.db is not deployed", "--code PATH")
@@ -118,7 +99,7 @@ func TestADatabaseThatIsOnlyReadCanBeCode(t *testing.T) {
 }
 
 func TestExclusionsAreRememberedAndTakeFilesOut(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 cache/a=1 notes=1", php)
 		r.deploy("index.php=2 cache/a=2 notes=2 a.log=2 .honeyantignore=/notes", source.Request{Exclude: []string{"cache/", "*.log"}})
 		r.says("Removes  cache/a, notes")
@@ -133,7 +114,7 @@ func TestExclusionsAreRememberedAndTakeFilesOut(t *testing.T) {
 }
 
 func TestWhatCannotBeReadMustNotBeNeeded(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 up/a=a", source.Request{PHP: true, Sites: php.Sites, Data: []string{"up", "none"}, Exclude: []string{"pg/"}})
 		for name, needed := range map[string]bool{"pg": false, "up/b": false, "none": true, "lib": true} {
 			request := source.Request{DryRun: true}
@@ -148,7 +129,7 @@ func TestWhatCannotBeReadMustNotBeNeeded(t *testing.T) {
 }
 
 func TestADryRunSaysTheSameAndChangesNothing(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		first := php
 		first.DryRun, first.Data = true, []string{"up"}
 		r.deploy("index.php=1", first)
@@ -171,7 +152,7 @@ func TestADryRunSaysTheSameAndChangesNothing(t *testing.T) {
 }
 
 func TestADryRunRefusesAnotherKindOfDatabase(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1", php)
 		_, err := spec.UpdateApp(r.Context(), r.store, "shop", func(a *spec.App) { a.Database = &spec.AppDatabase{Recipe: "postgres"} })
 		r.ok(err)
@@ -184,7 +165,7 @@ func TestAnotherCloneNeedsNoName(t *testing.T) {
 	known := []spec.App{{Name: "shop", Source: "/home/shop", Origin: "one"}, {Name: "copy", Source: "/home/shop", Worked: 1}}
 	live := map[string]spec.LiveApp{"shop": {Release: (&spec.ReleaseRecord{Number: 1}).Named()}}
 	for _, c := range [][3]string{{"/ci/shop", "one", "shop"}, {"/ci/shop", "two", ""}, {"/ci/shop", "", ""}, {"/home/shop", "", "shop"}} {
-		r := &source.Request{Source: c[0], Checkout: &source.Checkout{Git: source.Git{Origin: c[1]}}}
+		r := &source.Request{Source: c[0], Checkout: source.Checkout{Git: source.Git{Origin: c[1]}}}
 		if name, err := chooseName(r, known, live); name != c[2] {
 			t.Errorf("%q: %q, %v", c, name, err)
 		}
@@ -196,7 +177,7 @@ func TestNoNameIsGuessedAmongTheCopiesOfAProject(t *testing.T) {
 	for _, stagedFrom := range []string{"/ci/shop", "/home/shop"} {
 		known := []spec.App{{Name: "shop", Source: "/home/shop", Origin: "one"}, {Name: "staging", Source: stagedFrom, Origin: "one"}}
 		dir := map[string]string{"/ci/shop": "/staging/shop", "/home/shop": "/home/shop"}[stagedFrom]
-		r := &source.Request{Source: dir, Checkout: &source.Checkout{Git: source.Git{Origin: "one"}}}
+		r := &source.Request{Source: dir, Checkout: source.Checkout{Git: source.Git{Origin: "one"}}}
 		if name, err := chooseName(r, known, live); err == nil {
 			t.Errorf("%s goes to %s", dir, name)
 		}
@@ -204,21 +185,18 @@ func TestNoNameIsGuessedAmongTheCopiesOfAProject(t *testing.T) {
 }
 
 func TestAColleaguesLocalRunDeletesNoUploads(t *testing.T) {
-	for _, level := range []uint32{feature.Apps, feature.AppData} {
-		play(t, func(r *rig) {
-			const uploads = " data/a=a data/b=b data/up/c=c "
-			r.Level = level
-			r.deploy("index.php=1 .gitignore=data .honeyantignore=!data data/app.db=DB:1"+uploads, php)
-			for n, version := range []string{"2", "3"} {
-				r.deploy(".gitignore=data .honeyantignore=!data data/app.db=DB:2 data/x=x data/y=y data/z=z data/up/x=x data/up/y=y index.php="+version, again)
-				r.runs(2+n, uploads)
-			}
-		})
-	}
+	play(t, func(r *rig) {
+		const uploads = " data/a=a data/b=b data/up/c=c "
+		r.deploy("index.php=1 .gitignore=data .honeyantignore=!data data/app.db=DB:1"+uploads, php)
+		for n, version := range []string{"2", "3"} {
+			r.deploy(".gitignore=data .honeyantignore=!data data/app.db=DB:2 data/x=x data/y=y data/z=z data/up/x=x data/up/y=y index.php="+version, again)
+			r.runs(2+n, uploads)
+		}
+	})
 }
 
 func TestCodeAroundDataLeavesThemAlone(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 wp/old=1 wp/up/a=a", source.Request{PHP: true, Sites: php.Sites, Data: []string{"wp/up"}})
 		r.deploy("index.php=2", source.Request{Code: []string{"wp"}})
 		r.runs(2, "wp/old= wp/up/a=a")
@@ -226,7 +204,7 @@ func TestCodeAroundDataLeavesThemAlone(t *testing.T) {
 }
 
 func TestCommonMistakesAreNamed(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 uploads/a=a", php)
 		r.refuses("test.php=1", again, "lose its front page")
 		r.deploy("index.php=1 uploads/a=a", source.Request{Data: []string{"upload"}, Env: map[string]string{"A": "1"}, DryRun: true})

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func needsUser(kind spec.AppKind) bool {
@@ -39,16 +38,7 @@ func (a *Application) definitions(named spec.Release, appSpec *spec.AppSpec, uid
 	}
 	r.Sites = spec.Respell(r.Sites, siteNames(a.Live))
 	for _, old := range dropped(a.Live, appSpec) {
-		if a.Level >= feature.Procedures {
-			r.Drop = append(r.Drop, old.Key())
-			continue
-		}
-		s := site(named, appSpec, uid) // an older leader drops none, so it stays until the release works
-		s.Name, s.Internal, s.SiteOptions = old.Name, old.Internal, old.SiteOptions
-		if len(appSpec.Options.Login) > 0 {
-			s.SiteOptions = appSpec.Options
-		}
-		r.Sites = append(r.Sites, s)
+		r.Drop = append(r.Drop, old.Key())
 	}
 	return r
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // maxMigration keeps a release's record small.
@@ -146,7 +145,7 @@ func chooseMigration(a *Application, s *spec.AppSpec, r *source.Request) error {
 	case len(s.Migration.Line) > maxMigration:
 		return refusal("--migrate takes %d bytes at most; put the commands into a script", maxMigration)
 	}
-	return a.needLevel(feature.Migrations, "a migration")
+	return nil
 }
 
 func (a *Application) checkDirectory() error {
@@ -197,15 +196,13 @@ func (a *Application) settle(ctx context.Context, kind spec.AppKind, r *source.R
 	}
 	a.App, err = spec.UpdateApp(ctx, a.registry(), a.App.Name, func(app *spec.App) {
 		if app.UID == 0 {
-			app.SharedTmp = uid != 0 && a.Level < feature.Envelopes // that level cannot store the own one
+			app.SharedTmp = false
 		}
 		if r.SharedTmp != nil {
 			app.SharedTmp = *r.SharedTmp
 		}
 		app.UID, app.Source = uid, r.Source
-		if a.Level >= feature.AppData {
-			app.Origin = cmp.Or(checkout(r).Git.Origin, app.Origin)
-		}
+		app.Origin = cmp.Or(r.Checkout.Git.Origin, app.Origin)
 	})
 	if err != nil {
 		return err

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
@@ -25,12 +24,9 @@ func (a *Application) chooseDotEnv(s *spec.AppSpec, r *source.Request) error {
 		s.DotEnv = r.Env == nil // as with Compose's own --env-file
 	}
 	if r.KeepDotEnv != nil {
-		if err := a.needLevel(feature.AppData, "--dotenv"); err != nil {
-			return err
-		}
 		s.DotEnv = *r.KeepDotEnv
 	}
-	c := checkout(r)
+	c := r.Checkout
 	switch {
 	case !s.DotEnv:
 	case s.Kind == spec.StaticApp:
@@ -44,15 +40,13 @@ func (a *Application) chooseDotEnv(s *spec.AppSpec, r *source.Request) error {
 		return refusal("%s", c.DotEnvError)
 	case c.HasDotEnv:
 		a.dotEnv = append([]byte{}, c.DotEnv...) // an empty one is there too
-	case r.DotEnv != nil:
-		a.notice("Your .env is not deployed, because your honeyant is older than the colony's. Install the newer one.")
 	}
 	return nil
 }
 
 // tellOfDotEnv names what the application will not see of the directory's .env.
 func (v *variables) tellOfDotEnv(r *source.Request, env map[string]string) {
-	c := checkout(r)
+	c := r.Checkout
 	if !c.HasDotEnv || v.excludesDotEnv {
 		return
 	}

@@ -89,7 +89,7 @@ func TestAnEnvFileThatIsDataIsAPlainFile(t *testing.T) {
 func TestOlderEnvFilesAreSealedAlsoAfterACrash(t *testing.T) {
 	for last, crashed := 0, true; crashed; last++ {
 		play(t, func(r *rig) {
-			r.Level = feature.AppData
+			r.Level = previousLevel
 			r.deployAsBefore("index.php=1 .env=KEY=1 .gitignore=.env.local .env.local=1", withDotEnv)
 			found, err := r.FindOlderFiles(r.Context(), "shop")
 			if !found.HasClearDotEnv || !slices.Equal(found.Settings, []string{".env.local"}) {

@@ -39,7 +39,7 @@ func (a picker) checkRemoved(removed []string, r *source.Request) error {
 	typed, _ := source.ParsePatterns(".", r.Exclude...) // chooseExclusions has checked them
 	code := spec.PathsOf(a.roles.Code)
 	for _, name := range removed {
-		isNamed := typed.Covers(name) || checkout(r).Excluded.Covers(name) || name == r.EnvFile || code.Covers(name)
+		isNamed := typed.Covers(name) || r.Checkout.Excluded.Covers(name) || name == r.EnvFile || code.Covers(name)
 		if isNamed || !a.excluded.Covers(name) {
 			continue
 		}

@@ -100,7 +100,7 @@ func TestNoReleaseStartsWithoutItsEnvFile(t *testing.T) {
 		r.readsSealed("KEY=2")
 	})
 	play(t, func(r *rig) { // the conversion resumes while the sealed release is on trial
-		r.Level = feature.AppData
+		r.Level = previousLevel
 		r.deploy("index.php=1 .env=KEY=1", withDotEnv)
 		r.Level = feature.SealedDotEnv
 		r.ok(r.seal())

@@ -79,7 +79,7 @@ func (a *Application) Receive(ctx context.Context, next *spec.ReleaseRecord, r *
 	if next.Unchanged && a.IsLive() && a.lacksRelease(tree) {
 		forceRelease(next, "all files again") // the machines install only for a new definition
 	}
-	if commit := checkout(r).Git.Commit; !next.Unchanged && commit != "" {
+	if commit := r.Checkout.Git.Commit; !next.Unchanged && commit != "" {
 		next.Note += fmt.Sprintf(", on commit %.60s", commit)
 	}
 	return a.rememberPaths(ctx)

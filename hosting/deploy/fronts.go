@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // chooseChecks replaces the paths of --check, if a request names any. An empty one removes them.
@@ -33,13 +32,13 @@ func chooseChecks(a *Application, s *spec.AppSpec, r *source.Request) error {
 	if len(s.Checks) > 0 && len(s.Sites) == 0 {
 		return refusal("--check names a page of the application's site; add --site, or leave --check out")
 	}
-	return a.needLevel(feature.Admission, "--check")
+	return nil
 }
 
 // expectFronts notes in a release which front pages must go on working. A rollback may lead to
 // a release that never had one.
 func expectFronts(ctx context.Context, a *Application, next *spec.ReleaseRecord, how controller.Request) error {
-	if a.Level < feature.Admission || len(a.Live.Sites) == 0 || how.Keep || a.goesBack {
+	if len(a.Live.Sites) == 0 || how.Keep || a.goesBack {
 		return nil
 	}
 	var machines []spec.Machine

@@ -6,7 +6,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // finds takes pairs such as "a.test=works", for the live release.
@@ -29,21 +28,15 @@ func (r *rig) expects(fronts, checks string) {
 	if strings.Join(record.Fronts, " ") != fronts || strings.Join(record.Spec.Checks, " ") != checks {
 		r.Errorf("release %d expects %q and %q, want %q and %q", record.Number, record.Fronts, record.Spec.Checks, fronts, checks)
 	}
-	if r.proposed.Unvisited != (r.Level >= feature.Admission) {
-		r.Errorf("at level %d, the change has Unvisited %v", r.Level, r.proposed.Unvisited)
+	if !r.proposed.Unvisited {
+		r.Error("visitors reach the release before it has worked")
 	}
 }
 
 func TestAFrontPageThatHasWorkedMustGoOnWorking(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Admission - 1 // it stores what 0.7.0 does
 		r.deploy("index.html=1", source.Request{Sites: []string{"a.test", "b.test"}})
-		r.finds("a.test=works b.test=refuses")
-		r.deploy("index.html=2", again)
 		r.expects("", "")
-		r.refuses("index.html=2", source.Request{Checks: []string{"/up"}}, "format level")
-
-		r.Level = feature.Admission
 		r.refuses("index.html=2", source.Request{Checks: []string{"https://a.test/up"}}, "such as /login")
 		r.finds("a.test=works b.test=refuses")
 		r.deploy("index.html=3", source.Request{Checks: []string{"/up"}})

@@ -29,8 +29,6 @@ type gathering struct {
 	code     spec.Paths
 	// lacksDotEnv says that the application wants its .env, and that the directory has none.
 	lacksDotEnv bool
-	// knowsInherited says that the colony's format tells inherited files from offered ones.
-	knowsInherited bool
 }
 
 // gather returns the manifest. Its Inherited has the files that stay without being offered.
@@ -104,9 +102,6 @@ func (g *gathering) rebuilt(wasIgnored spec.Paths) spec.Paths {
 // renewed returns the earlier files that were deleted from a directory which still has most others.
 // One with few of them is another directory: it may have the uploads of a local test.
 func (g *gathering) renewed(inherited spec.Paths) spec.Paths {
-	if !g.knowsInherited {
-		return nil
-	}
 	offered := spec.Paths{}
 	for _, e := range g.offered {
 		offered[e.Path] = true

@@ -172,7 +172,7 @@ func (s *sorter) sort() (left, open spec.Paths) {
 
 // commandWords returns the words of all that the application runs, each as a path.
 func commandWords(s spec.AppSpec, r *source.Request) []string {
-	lines := slices.Concat(r.Command, []string{string(checkout(r).Procfile), s.Migration.Line})
+	lines := slices.Concat(r.Command, []string{string(r.Checkout.Procfile), s.Migration.Line})
 	if len(r.Command) == 0 {
 		lines = append(lines, s.Command...)
 	}

@@ -60,7 +60,7 @@ func (a picker) guardIgnored(s *spec.AppSpec, r *source.Request) error {
 
 // differingIgnored returns the new and changed files that are sent only because of an inclusion.
 func (a picker) differingIgnored(tree *release.Tree, live *manifest.Manifest, s *spec.AppSpec, r *source.Request) (names []string, _ error) {
-	git, isLive := checkout(r).Git, map[manifest.Entry]bool{}
+	git, isLive := r.Checkout.Git, map[manifest.Entry]bool{}
 	for _, e := range live.Entries {
 		e.Mode = 0
 		isLive[e] = true

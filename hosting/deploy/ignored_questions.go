@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // manyFiles is the number from which files are asked for by their ending. An answer then also holds
@@ -111,13 +110,10 @@ func (a picker) checkNamed(s *spec.AppSpec, r *source.Request) error {
 	if a.takesLocalDotEnv(s, r) {
 		unnamed = append(source.Unnamed{{Pattern: source.Literal(source.EnvFile)}}, unnamed...)
 	}
-	if a.Level < feature.AppData { // the colony cannot remember an answer yet
-		unnamed = slices.DeleteFunc(slices.Clone(unnamed), func(p source.IgnoredPath) bool { return p.Live })
-	}
 	switch {
 	case len(unnamed) == 0:
 		return nil
-	case a.Level < feature.AppData || len(a.exclusions)+len(unnamed) > maxChoices:
+	case len(a.exclusions)+len(unnamed) > maxChoices:
 		var patterns []string
 		for _, p := range unnamed {
 			patterns = append(patterns, p.Pattern)
@@ -135,7 +131,7 @@ func (a picker) takesLocalDotEnv(s *spec.AppSpec, r *source.Request) bool {
 		return false
 	}
 	file := manifest.Entry{Path: source.EnvFile, Sum: "any"}
-	return checkout(r).Git.Ignored([]manifest.Entry{file})[file.Path] && !livePaths(a.Application)[file.Path]
+	return r.Checkout.Git.Ignored([]manifest.Entry{file})[file.Path] && !livePaths(a.Application)[file.Path]
 }
 
 // livePaths returns those of the current release, as far as its list can be read.

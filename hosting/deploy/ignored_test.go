@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func including(r source.Request, patterns ...string) source.Request {
@@ -46,7 +45,7 @@ func TestOnlyDependenciesAndBuildsAreSentUnasked(t *testing.T) {
 		taken = " node_modules/a/logs/a.log=1 node_modules/a/.env.local=1 vendor/a=1 dist/app.js=1 public/build/a.css=1 env/pyvenv.cfg=1 env/lib/a=1 "
 		left  = ".env.local=1 .env.test.local=1 dist/.env.local=1 debug.log=1 coverage/a.html=1 bootstrap/cache/config.php=1 tmp/pids/a=1 tmp/build/a=1"
 	)
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("public/index.php=1 dist/.gitkeep= bootstrap/app.php=1"+rules+taken+left, php)
 		r.runs(1, taken+strings.ReplaceAll(left, "=1", "="))
 		r.says("Skips    .env.local, .env.test.local, dist/.env.local: local settings", "!debug.log")
@@ -61,7 +60,7 @@ func TestOnlyDependenciesAndBuildsAreSentUnasked(t *testing.T) {
 func TestAnyOtherIgnoredPathIsAskedForOnce(t *testing.T) {
 	const files = " .gitignore=*.sql;wp-config.php;old;public/*.csv;*.db* dump.sql=1 wp-config.php=1 old/vendor/a=1 old/b=1 " +
 		"public/a.html=1 public/c.csv=1 a.db=DB:1 a.db-wal=1"
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.asks("index.php=1"+files, php, "/a.db /dump.sql /old /public/c.csv /wp-config.php")
 		r.refuses("index.php=1"+files, php, "--include /public/c.csv --include /wp-config.php\nTo leave out: --exclude /a.db --exclude /dump.sql")
 		entries, _ := r.store.List(r.Context(), "")
@@ -82,7 +81,7 @@ func TestAnyOtherIgnoredPathIsAskedForOnce(t *testing.T) {
 }
 
 func TestTheProgramIsSentAlthoughGitIgnoresIt(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		const files = " .gitignore=/lib;*.yml;tmp lib/main.js=1 lib/util.js=1 tmp/work.js=1 tmp/other=1 keys.yml=1"
 		first := source.Request{Command: []string{"node", "./lib/main.js", "keys.yml"}, Workers: map[string]string{"w": "node tmp/work.js"}}
 		r.asks("src=1"+files, first, "/keys.yml")
@@ -90,7 +89,7 @@ func TestTheProgramIsSentAlthoughGitIgnoresIt(t *testing.T) {
 		r.deploy("src=2"+strings.ReplaceAll(files, "=1", "=2"), again)
 		r.runs(2, "lib/main.js=2 lib/util.js=2 tmp/work.js=2 tmp/other= keys.yml=2")
 	})
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy(".gitignore=/www www/index.html=1 src=1", source.Request{Public: "www", Sites: php.Sites})
 		r.deploy(".gitignore=/www www/index.html=2 src=1", again)
 		r.runs(2, "www/index.html=2")
@@ -102,7 +101,7 @@ func TestManyIgnoredFilesMakeFewQuestions(t *testing.T) {
 	for i := range manyFiles {
 		files += fmt.Sprintf(" lang/%d/a.po=1 lang/%[1]d/a.mo=1 src/%[1]d.ts=1 src/%[1]d.js=1", i)
 	}
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		first := php
 		first.Exclude = r.asks(files, php, `/\[x]\\y.mo /lang/**/*.mo /src/**/*.js /up/*`)
 		r.deploy(files, first)
@@ -112,7 +111,7 @@ func TestManyIgnoredFilesMakeFewQuestions(t *testing.T) {
 
 func TestAnOlderReleaseLosesTheLaptopsSettingsAndNothingElse(t *testing.T) {
 	const files = " .gitignore=.env.*;wp-config.php .env.local=SKIP_AUTH .env.production.local=1 wp-config.php=1"
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deployAsBefore("index.php=1"+files, php)
 		r.runs(1, ".env.local=SKIP_AUTH")
 		r.asks("index.php=2"+files, again, "/.env.production.local! /wp-config.php!")
@@ -120,18 +119,12 @@ func TestAnOlderReleaseLosesTheLaptopsSettingsAndNothingElse(t *testing.T) {
 		r.says("Removes  .env.local")
 		r.runs(2, ".env.local= .env.production.local=1 wp-config.php=1")
 	})
-	play(t, func(r *rig) { // no answer can be stored before the upgrade is finished
-		r.Level = feature.Apps
-		r.deployAsBefore("index.php=1"+files, php)
-		r.deploy("index.php=2"+files, again)
-		r.runs(2, ".env.local= wp-config.php=1")
-		r.refuses("index.php=2 .gitignore=*.sql a.sql=1", again, "Name them in .honeyantignore")
-	})
+
 }
 
 func TestALocalOverrideIsNotMerged(t *testing.T) {
 	const override = ` compose.override.yaml={"services":{"web":{"ports":["82:8080"]}}}`
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		if got := r.project(override, again); got.Spec.Port != 81 {
 			t.Errorf("its port is %d", got.Spec.Port)
 		}
@@ -141,7 +134,7 @@ func TestALocalOverrideIsNotMerged(t *testing.T) {
 		r.project(override, source.Request{Exclude: []string{"compose.override.yaml"}, Port: 81})
 		r.runs(3, "compose.override.yaml=")
 	})
-	playNew(t, func(r *rig) { // without git's word, a live one may be the project's own
+	play(t, func(r *rig) { // without git's word, a live one may be the project's own
 		r.project(override+" .honeyantignore=!compose.*", source.Request{Port: 81})
 		r.asks(project+override, source.Request{Name: "shop"}, "/compose.override.yaml!")
 		r.project(override+" .gitignore=*.override.*", again)
@@ -151,7 +144,7 @@ func TestALocalOverrideIsNotMerged(t *testing.T) {
 
 func TestAProjectsIgnoredEnvFileIsAskedFor(t *testing.T) {
 	const files = " .gitignore=.env .env=MODE=laptop"
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.project(".gitignore=.env", again)
 		r.asks(project+files, source.Request{Name: "shop"}, "/.env")
 		r.project(files, source.Request{KeepDotEnv: new(true)})
@@ -166,7 +159,7 @@ func TestAProjectsIgnoredEnvFileIsAskedFor(t *testing.T) {
 
 func TestExcludingSparesWhatIsTheApplications(t *testing.T) {
 	const files = "index.php=1 notes=1 conf=1 a.db=DB:1 media/a=1 up/a.jpg=1"
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy(files, source.Request{PHP: true, Sites: php.Sites, Data: []string{"media"}})
 		r.write(r.Mount+"/apps/shop", "conf=mine up/b.jpg=mine")
 		r.refuses(files, source.Request{Exclude: []string{"up"}}, "--data up")
@@ -176,7 +169,7 @@ func TestExcludingSparesWhatIsTheApplications(t *testing.T) {
 }
 
 func TestAnExclusionThatHasKeptAFileStillDoes(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deployAsBefore("index.php=1 .gitignore=wp-config.php wp-config.php=1", php)
 		r.deploy("index.php=2", again)
 		r.deploy("index.php=3 wp-config.php=2 .honeyantignore=wp-config.php", again)
@@ -187,7 +180,7 @@ func TestAnExclusionThatHasKeptAFileStillDoes(t *testing.T) {
 }
 
 func TestTheFileOfVariablesStaysBehindForGood(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 live.env=1", php)
 		r.deploy("index.php=1 live.env=1", source.Request{EnvFile: r.source + "/live.env"})
 		r.says("Skips    live.env", "Removes  live.env")

@@ -10,7 +10,7 @@ import (
 )
 
 func TestALoadEndsTheTrialAndRestartsTheApplication(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.html=1", atSites("a.test", "b.test"))
 		a, err := r.Open(r.Context(), "shop")
 		r.ok(err)

@@ -48,9 +48,6 @@ func chooseLoose(a *Application, s *spec.AppSpec, r *source.Request) error {
 		return nil
 	}
 	wasInPlace := s.InPlace
-	if a.Current == nil && (a.Level < feature.AppData || r.Checkout == nil) { // no .env can be deployed
-		s.AllVariables = true
-	}
 	if isOn(r.KeepDotEnv) && !s.DotEnv || isOff(r.AllVariables) {
 		s.AllVariables, s.InPlace = false, false
 	}
@@ -88,7 +85,7 @@ func checkAddedByHand(a *Application, r *source.Request) error {
 	if name := source.FindOverride(a.Dir()); name != "" && !has(r.Manifest, name) {
 		added = append(added, name)
 	}
-	if hasOwnEnvFile(a.Dir()) && !(isOn(r.KeepDotEnv) && checkout(r).HasDotEnv) {
+	if hasOwnEnvFile(a.Dir()) && !(isOn(r.KeepDotEnv) && r.Checkout.HasDotEnv) {
 		added = append(added, source.EnvFile)
 	}
 	if len(added) == 0 {

@@ -10,10 +10,17 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 )
 
-// inPlaceProject deploys as a colony of level 7 does, and upgrades that.
+// olderProject leaves a project as 0.7.0 has stored it: in its directory, and not disposable.
+func (r *rig) olderProject(files string) {
+	r.Level = feature.Conversion
+	r.project(files, source.Request{InPlace: new(true)})
+	r.editData(func(data *spec.DataRecord) { data.SetDisposable(false) })
+	r.Level = previousLevel
+}
+
+// inPlaceProject returns such a project after the upgrade.
 func inPlaceProject(r *rig) *Application {
-	r.Level = feature.Apps
-	r.project(".env=TAG=1", again)
+	r.olderProject(".env=TAG=1")
 	r.Level = feature.Conversion
 	return openShop(r)
 }

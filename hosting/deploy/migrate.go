@@ -76,10 +76,10 @@ func Deploy(ctx context.Context, a *Application, next *spec.ReleaseRecord, how c
 	}
 	order.Earlier = earlier
 	p := controller.NewProcedure(spec.MigrationKind, spec.AppDir(next.App), order)
-	if !p.CanBeStored(a.Level) {
+	if !p.CanBeStored() {
 		return Outcome{}, refusal("the application has too many host names for a migration; give fewer with --site")
 	}
-	err = a.Changes.Perform(ctx, a.Level, p, MigrateScript(m), a.Say)
+	err = a.Changes.Perform(ctx, p, MigrateScript(m), a.Say)
 	out := Outcome{Release: next, Change: p.Change, Migrated: &Migrated{}}
 	_ = json.Unmarshal(p.Notes, out.Migrated) // there are none before its first step
 	switch {
@@ -90,7 +90,8 @@ func Deploy(ctx context.Context, a *Application, next *spec.ReleaseRecord, how c
 	case err != nil || !controller.Works(out.Change):
 		return out, err
 	}
-	return out, a.conclude(ctx, next, dropped(a.Live, &next.Spec))
+	a.conclude(ctx, next, dropped(a.Live, &next.Spec))
+	return out, nil
 }
 
 func orderMigration(a *Application, next *spec.ReleaseRecord, how controller.Request) (o migrateOrder) {

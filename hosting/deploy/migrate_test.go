@@ -251,7 +251,6 @@ func TestAMigrationThatHangsIsUndone(t *testing.T) {
 
 func TestAFailedFirstMigrationRunsAgainWithNewVariables(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Migrations
 		m := &migrator{databases: databases{rig: r}, failure: "It exited."}
 		first := php
 		first.Migrate = migrating.Migrate
@@ -300,10 +299,7 @@ func TestTheWordsOfANoteDecideNothing(t *testing.T) {
 
 func TestAMigrationIsRefusedWhereItCannotRun(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Apps
 		r.deploy("index.php=1", php)
-		r.refuses("index.php=2", migrating, "upgrade --finish")
-		r.Level = feature.Migrations
 		r.refuses("index.php=2", source.Request{MigrateIn: "web"}, "add --migrate")
 		r.refuses("index.php=2", source.Request{Migrate: migrating.Migrate, MigrateIn: "web"}, "no containers")
 		r.refuses("index.html=2", source.Request{Name: "pages", Sites: []string{"a.test"}, Migrate: migrating.Migrate}, "no data")

@@ -29,7 +29,7 @@ func chooseName(r *source.Request, known []spec.App, live map[string]spec.LiveAp
 	var fromHere, notRemoved []string
 	var owner string // of one of the sites
 	clones := 0
-	name, origin := nameOf(r.Source), checkout(r).Git.Origin
+	name, origin := nameOf(r.Source), r.Checkout.Git.Origin
 	for _, a := range known {
 		if servesOneOf(live[a.Name], r.Sites) && (a.Source == r.Source || a.Name == name) {
 			return a.Name, nil

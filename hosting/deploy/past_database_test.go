@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func (d *databases) WithAllRows(_ context.Context, _ *spec.AppDatabase, snapshot string, take func() error) error {
@@ -53,7 +52,6 @@ func TestRowsThatComeAfterTheCheckLeaveNoRestoreStuck(t *testing.T) {
 
 func TestARollbackEmptiesTablesOnlyOnRequest(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Procedures
 		r.deployTwice(php)
 		way := Way{Before: 2, Data: true, Databases: &databases{rig: r, lacksRows: true}}
 		if _, err := r.rollback(way); err == nil || !strings.Contains(err.Error(), "lacks rows") || len(r.events) > 0 {

@@ -44,7 +44,6 @@ func (a *Application) Preview(next *spec.ReleaseRecord, r *source.Request) error
 // replaced. tree is nil for an application that has none yet.
 func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *spec.ReleaseRecord, r *source.Request) (_ *manifest.Manifest, replaced []string, _ error) {
 	g := a.gathering(before, &next.Spec, r)
-	g.knowsInherited = a.Level >= feature.AppData
 	m := g.gather()
 	if err := m.Check(); err != nil {
 		return nil, nil, refusal("with the files that stay from earlier releases, %w. To remove such a path, add --code PATH", err)
@@ -60,7 +59,7 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 		return nil, nil, err
 	}
 	if a.Level >= feature.ManifestOrigins {
-		m.IgnoredFrom, m.Excluded = a.ignoredFrom, checkout(r).Excluded
+		m.IgnoredFrom, m.Excluded = a.ignoredFrom, r.Checkout.Excluded
 	}
 	if page := path.Join(next.Spec.Public, "index.php"); next.Spec.Kind == spec.PHPApp && losesFrontPage(m, v, page) {
 		err = loss.Loss{What: r.Source + " has no " + page + ", so the site would lose its front page.", Named: g.code.Covers(page),
@@ -75,7 +74,7 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 	if err != nil {
 		return nil, nil, err
 	}
-	if tree != nil && before != nil && g.knowsInherited { // below that level, no path can be named
+	if tree != nil && before != nil {
 		if err := checkUploads(a, tree.Dir, before, m, v.Removed); err != nil {
 			return nil, nil, err
 		}
@@ -90,11 +89,11 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 	if replacing {
 		replaced = v.Conflicts
 	}
-	return a.settleData(m, before, v.Data, a.Level, next.Spec.Kind), replaced, nil
+	return a.settleData(m, before, v.Data, next.Spec.Kind), replaced, nil
 }
 
 func (c *choices) gathering(before *manifest.Manifest, s *spec.AppSpec, r *source.Request) *gathering {
-	g := &gathering{offered: c.offered, before: before, git: checkout(r).Git, excluded: c.excluded, code: spec.PathsOf(c.roles.Code)}
+	g := &gathering{offered: c.offered, before: before, git: r.Checkout.Git, excluded: c.excluded, code: spec.PathsOf(c.roles.Code)}
 	g.fresh, g.left = c.fresh, c.left
 	g.lacksDotEnv = s.DotEnv && c.dotEnv == nil
 	if c.dotEnv != nil {
@@ -145,15 +144,11 @@ func (c *choices) summary(g *gathering, m *manifest.Manifest, v *release.Preview
 }
 
 // settleData returns the manifest to store. It is the earlier one, if only data differ.
-func (c *choices) settleData(m, before *manifest.Manifest, data spec.Paths, level uint32, kind spec.AppKind) *manifest.Manifest {
+func (c *choices) settleData(m, before *manifest.Manifest, data spec.Paths, kind spec.AppKind) *manifest.Manifest {
 	leaveData(m, before, data)
 	if before != nil && slices.Equal(before.Entries, m.Entries) {
 		same := *before
 		return &same
-	}
-	if level < feature.AppData {
-		m.Ignored, m.Inherited = nil, nil
-		return m
 	}
 	if kind == spec.ComposeApp { // its images are built from the release
 		return m

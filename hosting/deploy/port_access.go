@@ -61,7 +61,7 @@ func (p ports) chooseOpening(s *spec.AppSpec, r *source.Request) error {
 	isNew := a.Current == nil || a.Current.Spec.Port == 0
 	hasPort := s.Kind == spec.CommandApp && s.Port != 0 || s.Kind == spec.ComposeApp && len(s.Sites) > 0
 	switch {
-	case r.OpenPort == nil && isNew && hasPort && a.Level >= feature.ClosedPorts:
+	case r.OpenPort == nil && isNew && hasPort:
 		s.PortAccess = cmp.Or(s.PortAccess, spec.PortClosed)
 	case r.OpenPort == nil:
 	case len(r.OpenPorts) > 0:
@@ -73,7 +73,6 @@ func (p ports) chooseOpening(s *spec.AppSpec, r *source.Request) error {
 		return a.needLevel(feature.NamedPorts, "--open-port with a list")
 	case *r.OpenPort:
 		s.PortAccess, s.OpenPorts = spec.PortOpened, nil
-		return a.needLevel(feature.ClosedPorts, "--open-port")
 	case s.Opening().Flag() != "":
 		s.PortAccess, s.OpenPorts = spec.PortClosed, nil
 	}

@@ -22,7 +22,6 @@ func (r *rig) hasAccess(want spec.PortAccess) {
 
 func TestANewPortIsClosedUntilAPersonOpensIt(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.ClosedPorts
 		r.refuses("index.php=1", source.Request{Sites: php.Sites, PHP: true, OpenPort: new(true)}, "--open-port and --allow-from are for")
 		r.deploy("api=1", served)
 		r.hasAccess(spec.PortClosed)

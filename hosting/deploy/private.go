@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/htaccess"
 	"github.com/honeyant/honeyant/internal/private"
 )
@@ -28,8 +27,7 @@ func (a *Application) choosePrivate(s *spec.AppSpec, r *source.Request) error {
 	case hasService(s.Kind):
 	case r.Private != "":
 		s.Private = r.Private
-		return a.needLevel(feature.PrivateFiles, "--private")
-	case a.Current == nil && a.Level >= feature.PrivateFiles: // a gateway of 0.8.0 hides only on request
+	case a.Current == nil: // a gateway of 0.8.0 hides only on request
 		s.Private = source.Hide
 	}
 	return nil

@@ -1,12 +1,12 @@
 package deploy
 
 import (
+	"errors"
 	"os"
 	"syscall"
 	"testing"
 
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/private"
 )
 
@@ -18,24 +18,24 @@ func (r *rig) hasPrivate(want string) {
 }
 
 func TestANewApplicationTellsOlderGatewaysToHide(t *testing.T) {
-	for level, want := range map[uint32]string{feature.PrivateFiles - 1: "", feature.PrivateFiles: source.Hide} {
-		play(t, func(r *rig) {
-			r.Level = level
-			r.deploy("index.php=1", php)
-			r.hasPrivate(want)
-			r.Level = feature.PrivateFiles - 1
-			r.refuses("index.php=1", source.Request{Private: source.Hide}, "format level")
-			r.Level = feature.PrivateFiles
-			r.deploy("index.php=2", again)
-			r.hasPrivate(want)
-		})
-	}
+	play(t, func(r *rig) {
+		r.deploy("index.php=1", php)
+		r.hasPrivate(source.Hide)
+		r.deploy("index.php=2", again)
+		r.hasPrivate(source.Hide)
+
+		a := openShop(r)
+		a.Current.Spec.Private = "" // as 0.7.0 has stored it
+		_, err := a.Restart(r.Context())
+		r.ok(errors.Join(err, a.store(r.Context(), a.Current)))
+		r.deploy("index.php=3", again)
+		r.hasPrivate("")
+	})
 }
 
 func TestARollbackPublishesNothingThatEitherReleaseHides(t *testing.T) {
 	for _, order := range [][2]string{{source.Hide, source.Publish}, {source.Publish, source.Hide}} {
 		play(t, func(r *rig) {
-			r.Level = feature.PrivateFiles
 			r.deploy("index.html=1 dump.sql=1", source.Request{Sites: php.Sites, Private: order[0]})
 			r.deploy("index.html=2", source.Request{Private: order[1]})
 			r.hasPrivate(order[1])

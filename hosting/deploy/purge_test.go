@@ -120,7 +120,7 @@ func TestARemovedCopyDemandsNoName(t *testing.T) {
 	known := []spec.App{{Name: "shop", Source: "/ci/shop", Origin: origin, Worked: 4}, {Name: "trial", Source: "/ci/shop", Origin: origin, Worked: 1}}
 	live := map[string]spec.LiveApp{"shop": {Release: spec.Release{Number: 4}}}
 	for _, dir := range []string{"/ci/shop", "/home/anna/shop"} {
-		r := &source.Request{Source: dir, Checkout: &source.Checkout{Git: source.Git{Origin: origin}}}
+		r := &source.Request{Source: dir, Checkout: source.Checkout{Git: source.Git{Origin: origin}}}
 		if name, err := chooseName(r, known, live); name != "shop" {
 			t.Errorf("%s: %q, %v", dir, name, err)
 		}

@@ -55,7 +55,7 @@ func remove(ctx context.Context, a *Application, purge *purgeOrder, databases Dr
 		order.Service, order.StopTimeout = true, s.StopTimeout
 	}
 	p := controller.NewProcedure(spec.RemoveKind, spec.AppDir(order.App), order)
-	err := a.Changes.PerformAnyhow(ctx, a.Level, p, RemoveScript(databases), a.Say)
+	err := a.Changes.PerformAnyhow(ctx, p, RemoveScript(databases), a.Say)
 	switch {
 	case err == nil, purge == nil:
 		return err

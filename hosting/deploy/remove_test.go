@@ -19,13 +19,11 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // sendRemoval is a command that dies once the colony has its removal.
 func (r *rig) sendRemoval(purge bool) {
-	r.Level = feature.Procedures
 	r.deployTwice(served)
 	heard, err := r.Belongings(r.Context(), "shop")
 	r.ok(err)
@@ -341,7 +339,6 @@ func TestASecondRemovalWaitsForTheFirst(t *testing.T) {
 
 func TestARemovalNeedsNoRoomInTheRegistry(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Procedures
 		r.deploy("api=1", served)
 		r.Changes.Warn = r.Say
 		r.Changes.Call = func(ctx context.Context, method string, params, result any) error {
@@ -360,7 +357,6 @@ func TestARemovalNeedsNoRoomInTheRegistry(t *testing.T) {
 
 func TestARollbackOfManyHostNamesHasARecord(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Procedures
 		many := source.Request{PHP: true}
 		for i := range 300 {
 			many.Sites = append(many.Sites, fmt.Sprintf("shop%d.example.org", i))

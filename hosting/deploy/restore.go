@@ -2,7 +2,6 @@
 //
 // Invariant: data are restored only while nothing of the application runs, and only after a
 // snapshot of the present ones. It starts again on all of the old data, or on all of the present.
-// Below format level 8 it has no record, and so restores only files, which takes one exchange.
 
 package deploy
 
@@ -20,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 const (
@@ -78,7 +76,7 @@ func (a wayBack) restore(ctx context.Context, next *spec.ReleaseRecord, order re
 		order.Pause.Pause = []string{a.Live.Service.Path}
 	}
 	p := controller.NewProcedure(RestoreKind, spec.AppDir(next.App), order)
-	if !p.CanBeStored(feature.Procedures) {
+	if !p.CanBeStored() {
 		return out, refusal("the application has too many host names for a rollback of its data; first remove some with: honeyant site rm")
 	}
 	if err := a.store(ctx, next); err != nil {
@@ -89,23 +87,18 @@ func (a wayBack) restore(ctx context.Context, next *spec.ReleaseRecord, order re
 			return out, err
 		}
 	}
-	err := a.Changes.Perform(ctx, a.Level, p, RestoreScript(databases), a.Say)
-	if !p.IsStored() { // the steps have outlasted Ctrl-C, and so must what belongs to them
-		ctx = context.WithoutCancel(ctx)
-	}
+	err := a.Changes.Perform(ctx, p, RestoreScript(databases), a.Say)
 	out = Outcome{Release: next, Change: p.Change}
 	switch {
-	case errors.Is(err, controller.ErrStuck) && p.IsStored():
-		return out, fmt.Errorf("%w\n%s", err, spec.StuckAdvice(next.App))
 	case errors.Is(err, controller.ErrStuck):
-		return out, fmt.Errorf("%w\nRelease %d starts again, perhaps with the earlier files. Repeat this command, or get the data of just now back: honeyant app rollback %s --before %d --data",
-			err, next.Previous, next.App, next.Number)
+		return out, fmt.Errorf("%w\n%s", err, spec.StuckAdvice(next.App))
 	case err != nil && p.Ended:
 		return out, fmt.Errorf("%w\nNothing was restored, and release %d stays live", err, next.Previous)
 	case err != nil || !controller.Works(out.Change):
 		return out, err
 	}
-	return out, a.conclude(ctx, next, nil)
+	a.conclude(ctx, next, nil)
+	return out, nil
 }
 
 // inodeOf returns 0 for a directory that is missing.

@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // databases notes its restores among the events.
@@ -50,7 +49,6 @@ func (r *rig) deployTwice(first source.Request) {
 
 // sendRestore is a command that dies once the colony has its rollback.
 func (r *rig) sendRestore() {
-	r.Level = feature.Procedures
 	r.deployTwice(php)
 	a, err := r.Open(r.Context(), "shop")
 	r.ok(err)
@@ -152,44 +150,12 @@ func TestFilesAndDatabaseDoNotGoBackWithoutARecord(t *testing.T) {
 		}
 		large.Sites = append(large.Sites, name)
 	}
-	for level, first := range map[uint32]source.Request{feature.Apps: php, feature.Procedures: large} {
-		play(t, func(r *rig) {
-			r.Level = level
-			r.deployTwice(first)
-			_, err := r.rollback(Way{Data: true, Databases: &server{rig: r}})
-			if !errors.Is(err, honeyant.Invalid) || len(r.events) > 0 {
-				t.Errorf("level %d: %v after %q", level, err, r.events)
-			}
-			r.runs(2, "index.php=2")
-		})
-	}
-}
-
-func TestARestoreThatOutlastsCtrlCIsConcluded(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level, r.Say = feature.Apps, func(string) {} // the notice of Ctrl-C has its own goroutine
-		r.deploy("index.php=1", php)
-		r.deploy("index.php=2", again)
-		ctx, interrupt := context.WithCancel(r.Context())
-		defer interrupt()
-		r.Call = func(ctx context.Context, method string, params, result any) error {
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			if method == "snapshot.restore" {
-				interrupt()
-			}
-			return r.answer(ctx, method, params, result)
+		r.deployTwice(large)
+		_, err := r.rollback(Way{Data: true, Databases: &server{rig: r}})
+		if !errors.Is(err, honeyant.Invalid) || len(r.events) > 0 {
+			t.Errorf("%v after %q", err, r.events)
 		}
-		r.Changes.Call = r.Call
-		a, err := r.Open(r.Context(), "shop")
-		r.ok(err)
-		defer a.Close()
-		_, err = a.Rollback(ctx, Way{Data: true, Confirm: agree}, controller.Request{})
-		r.ok(err)
-		app, err := spec.LoadApp(r.Context(), r.store, "shop")
-		if err != nil || app.Worked != 3 {
-			t.Errorf("release %d has worked last: %v", app.Worked, err)
-		}
+		r.runs(2, "index.php=2")
 	})
 }

@@ -25,13 +25,15 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 )
 
+// previousLevel is in force until the upgrade from the previous release is finished.
+const previousLevel = feature.Conversion - 1
+
 // rig plays the leader and the machines. It takes back a release that has a file "broken".
 type rig struct {
 	*testing.T
 	Colony
 	store     registry.Client
 	source    string
-	oldSender bool       // it is 0.7.0
 	answering sync.Mutex // a pause is renewed beside the other calls
 	change    spec.Change
 	proposed  controller.Request
@@ -51,7 +53,7 @@ func newRig(t *testing.T) *rig {
 		t.Skip("an application's files get their own user")
 	}
 	r := &rig{T: t, store: registrytest.New(), source: t.TempDir() + "/shop"}
-	r.Colony = Colony{Call: r.answer, Mount: t.TempDir(), Say: func(text string) { r.said += text + "\n" }}
+	r.Colony = Colony{Call: r.answer, Mount: t.TempDir(), Level: previousLevel, Say: func(text string) { r.said += text + "\n" }}
 	r.Changes = &controller.Client{Call: r.answer, Mount: r.Mount, Warn: func(text string) { t.Error(text) }}
 	return r
 }
@@ -142,10 +144,8 @@ func (r *rig) propose(change controller.Request) {
 		text, _ := json.Marshal(definition)
 		r.ok(r.store.Put(r.Context(), key, text))
 	}
-	if r.Level >= feature.Procedures {
-		app.Worked = named.Number
-		put(spec.AppKey(app.Name), app)
-	}
+	app.Worked = named.Number
+	put(spec.AppKey(app.Name), app)
 	for _, s := range change.Sites {
 		put(s.Key(), s)
 	}
@@ -174,10 +174,6 @@ func (r *rig) try(files string, request source.Request) (Outcome, error) {
 	r.write(r.source, files)
 	_, err := request.Pack(r.Context(), r.source)
 	r.ok(err)
-	if r.oldSender {
-		request.DotEnv, _ = request.Checkout.DotEnvVariables()
-		request.Checkout = nil
-	}
 	a, next, err := r.Begin(r.Context(), &request)
 	if err != nil {
 		return Outcome{}, err

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // Way is where a rollback leads. Without To, Before or At, it goes one step back.
@@ -38,11 +37,6 @@ type wayBack struct{ *Application }
 func (a *Application) Rollback(ctx context.Context, w Way, how controller.Request) (Outcome, error) {
 	if err := a.needLive(); err != nil {
 		return Outcome{}, err
-	}
-	if w.Data && a.App.Database != nil { // files and database change in two steps, which needs a record
-		if err := a.needLevel(feature.Procedures, "a rollback of files and database"); err != nil {
-			return Outcome{}, err
-		}
 	}
 	a.goesBack = true
 	releases, err := a.Releases(ctx)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func (r *rig) goesBack(w Way) Outcome {
@@ -139,7 +138,7 @@ func TestNewVariablesKeepTheWayBackFromTheLastDeploy(t *testing.T) {
 func TestPresentSecretsAndLoginsStayWhenDataReturn(t *testing.T) {
 	for _, w := range []Way{{Data: true, Before: 2}, {Data: true, At: &When{Name: "night"}}} {
 		play(t, func(r *rig) {
-			r.Level = feature.AppData
+			r.Level = previousLevel
 			first := php
 			first.KeepDotEnv, first.Env = new(true), map[string]string{"KEY": "leaked", "DEBUG": "1"}
 			r.deploy("index.php=1 .env=TOKEN=leaked", first)

@@ -19,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 var (
@@ -210,7 +209,6 @@ func TestDataGoBackOnlyAfterThePresentOnesAreSaved(t *testing.T) {
 		r.ok(err)
 		r.deploy("index.php=2 broken=", again)
 		r.deploy("index.php=3 broken=", again)
-		r.Level = feature.Procedures
 		way := Way{Before: 2, Data: true, Databases: &databases{rig: r}}
 		r.Call = func(ctx context.Context, method string, params, result any) error {
 			if method == "snapshot.restore" {

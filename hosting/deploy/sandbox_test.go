@@ -5,12 +5,10 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func TestAReleasedApplicationKeepsTheMachinesTmp(t *testing.T) {
 	r := newRig(t)
-	r.Level = feature.Envelopes
 	const released = `{"name":"old","uid":70001,"last":1,"source":"/home/anna/old","worked":1}` // as 0.7.0 stores it
 	r.ok(r.store.Put(t.Context(), spec.AppKey("old"), []byte(released)))
 	for name, want := range map[string]bool{"old": false, "new": true} {

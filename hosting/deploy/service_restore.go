@@ -63,7 +63,6 @@ type ServiceRestored struct {
 }
 
 // RestoreService returns when the services may start again, or stay stopped for missing files.
-// Errors: Unsupported during an upgrade from 0.6.0.
 func (c *Colony) RestoreService(ctx context.Context, order ServiceRestore, undelete Undelete) (out ServiceRestored, _ error) {
 	now, err := spec.LeaderTime(ctx, c.registry())
 	if err != nil {
@@ -75,10 +74,7 @@ func (c *Colony) RestoreService(ctx context.Context, order ServiceRestore, undel
 	}
 	p := controller.NewProcedure(ServiceRestoreKind, order.Services[0], order)
 	p.Advice = "See whether the service has the data that you want. If not, repeat the restore."
-	err = c.Changes.PerformAnyhow(ctx, c.Level, p, ServiceRestoreScript(undelete), c.Say)
-	if p.Stuck != "" && p.Notes == nil && p.Class == honeyant.Unsupported { // such a leader has no pause to end
-		return out, honeyant.Unsupported
-	}
+	err = c.Changes.PerformAnyhow(ctx, p, ServiceRestoreScript(undelete), c.Say)
 	if !p.Ended && !isIncomplete(p) {
 		return out, err
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -41,10 +40,6 @@ func (r *serviceRestoration) ifWhole(start func(context.Context) error) func(con
 
 // removeIncomplete is for a restore without a record, whose pause ends with its command.
 func (c *Colony) removeIncomplete(ctx context.Context, p *controller.Procedure, services []string) error {
-	if c.Level < feature.Procedures { // such a leader cannot remove them in the place of a pause
-		ended := c.Changes.EndPause(ctx, p.PauseID())
-		return errors.Join(fmt.Errorf("%s\nThe service starts with the files that are back", p.Stuck), ended)
-	}
 	var keys []string
 	for _, dir := range services {
 		keys = append(keys, spec.ServiceKey(dir))
@@ -61,7 +56,7 @@ var ErrRemoved = errors.New("the colony has no room to record that, so the servi
 // findIncomplete returns the incomplete restore that keeps a service stopped, or nil. It also
 // returns the paths of all services that it keeps stopped.
 func findIncomplete(ctx context.Context, call controller.Call, path string) (*controller.Procedure, []string) {
-	open, _ := controller.OpenProcedures(ctx, call) // a client may not ask, and an older leader has none
+	open, _ := controller.OpenProcedures(ctx, call) // a client may not ask
 	for _, p := range open {
 		var order ServiceRestore
 		if isIncomplete(&p) && json.Unmarshal(p.Order, &order) == nil && slices.Contains(order.Services, path) {

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 var lastSnapshot = ServiceRestore{Services: []string{"/db"}, Path: []byte("/db"), Name: "latest"}
@@ -41,7 +40,6 @@ func TestAServiceIsRestoredWhoeverDies(t *testing.T) {
 	for _, deleted := range []bool{false, true} {
 		for life, ended := 1, false; !ended; life++ {
 			play(t, func(r *rig) {
-				r.Level = feature.Procedures
 				typed, order := time.Now(), lastSnapshot
 				order.Before, order.Deleted = typed.Add(time.Hour), deleted
 				r.watchRestores(snapshot.Restored{Done: true}, func(w snapshot.Wanted) {
@@ -72,7 +70,6 @@ func TestAServiceIsRestoredWhoeverDies(t *testing.T) {
 
 func TestARestoreFromTheTrashTakesNoEarlierDeletions(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Procedures
 		order := lastSnapshot
 		order.Deleted = true
 		r.watchRestores(snapshot.Restored{}, nil)
@@ -99,7 +96,6 @@ func TestARestoreFromTheTrashTakesNoEarlierDeletions(t *testing.T) {
 
 func TestNothingIsReplacedUnderARestoreOfServices(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Procedures
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
 		_, _ = r.RestoreService(ctx, ServiceRestore{Services: []string{"/all/db", "/all/cache"}, Path: []byte("/all")}, nil) // it is interrupted
@@ -116,24 +112,20 @@ func TestAnIncompleteRestoreOfAServiceNamesWhatIsMissing(t *testing.T) {
 	for range result.Missing {
 		result.MissingFiles = append(result.MissingFiles, snapshot.MissingFile{Path: "/db/" + rand.Text()})
 	}
-	for level, named := range map[uint32]int{feature.Apps: 2000, feature.Procedures: 100} {
-		play(t, func(r *rig) {
-			r.Level = level
-			r.watchRestores(result, func(snapshot.Wanted) {})
-			out, err := r.RestoreService(r.Context(), lastSnapshot, nil)
-			if !strings.Contains(fmt.Sprint(err), "cannot be restored whole") || out.Snapshot == nil {
-				t.Fatalf("level %d: %+v, %v", level, out, err)
-			}
-			if s := out.Snapshot; s.Missing != 2000 || len(s.MissingFiles) < named || s.Before != "before" || slices.Contains(r.events, "resume") != (level == feature.Apps) {
-				t.Errorf("level %d: %d missing, %d named, after %q", level, s.Missing, len(s.MissingFiles), r.events)
-			}
-		})
-	}
+	play(t, func(r *rig) {
+		r.watchRestores(result, func(snapshot.Wanted) {})
+		out, err := r.RestoreService(r.Context(), lastSnapshot, nil)
+		if !strings.Contains(fmt.Sprint(err), "cannot be restored whole") || out.Snapshot == nil {
+			t.Fatalf("%+v, %v", out, err)
+		}
+		if s := out.Snapshot; s.Missing != 2000 || len(s.MissingFiles) < 100 || s.Before != "before" || slices.Contains(r.events, "resume") {
+			t.Errorf("%d missing, %d named, after %q", s.Missing, len(s.MissingFiles), r.events)
+		}
+	})
 }
 
 func TestOnlyAPersonStartsAServiceThatLacksFiles(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Procedures
 		r.watchRestores(snapshot.Restored{Done: true, Missing: 1}, func(snapshot.Wanted) {})
 		_, err := r.RestoreService(r.Context(), lastSnapshot, nil)
 		if !strings.Contains(fmt.Sprint(err), "honeyant service restart "+r.Mount+"/db") {
@@ -171,7 +163,6 @@ func TestOnlyAPersonStartsAServiceThatLacksFiles(t *testing.T) {
 
 func TestAServiceThatLacksFilesIsRemovedIfNoRecordCanKeepItStopped(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Procedures
 		r.watchRestores(snapshot.Restored{Done: true, Missing: 1}, func(snapshot.Wanted) {})
 		r.Changes.Call = func(ctx context.Context, method string, params, reply any) error {
 			if method == "registry.put" {

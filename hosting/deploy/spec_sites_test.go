@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // removeSites does what `site rm` does.
@@ -35,7 +34,7 @@ func (r *rig) hasSites(names, flags string) {
 func atSites(names ...string) source.Request { return source.Request{Name: "shop", Sites: names} }
 
 func TestADeployAddsNamesAndKeepsTheirFlags(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		first := atSites("a.test")
 		first.Internal, first.Options.Login = true, []string{"anna"}
 		r.deploy("index.html=1", first)
@@ -51,7 +50,7 @@ func TestADeployAddsNamesAndKeepsTheirFlags(t *testing.T) {
 }
 
 func TestARemovedNameReturnsOnlyWhenADeployNamesIt(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		both := atSites("a.test", "b.test")
 		r.deploy("index.html=1", both)
 		r.removeSites("b.test")
@@ -69,7 +68,7 @@ func TestARemovedNameReturnsOnlyWhenADeployNamesIt(t *testing.T) {
 }
 
 func TestARemovedNameStaysAwayAfterAStop(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.html=1", atSites("a.test", "b.test", "typo.test"))
 		r.removeSites("typo.test")
 		r.Changes.Warn = r.Say // the played gateway confirms no removal
@@ -83,7 +82,7 @@ func TestARemovedNameStaysAwayAfterAStop(t *testing.T) {
 }
 
 func TestANameThatIsNotLiveGivesWayButItsLoginStays(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		first := atSites("typo.test")
 		first.Options.Login = []string{"anna"}
 		r.deploy("index.html=1 broken=", first)
@@ -96,38 +95,35 @@ func TestANameThatIsNotLiveGivesWayButItsLoginStays(t *testing.T) {
 }
 
 func TestALoginNeedsASite(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.refuses("a=1", source.Request{Command: []string{"node"}, Options: spec.SiteOptions{Login: []string{"anna"}}}, "no site to adjust")
 	})
 }
 
 // A deploy of 0.7.0 that was cut off may have left a name that it was to remove.
 func TestALeftoverNameNeverGetsTheReleaseWithoutItsLogin(t *testing.T) {
-	for _, level := range []uint32{feature.Apps, feature.Procedures} {
-		play(t, func(r *rig) {
-			r.Level = level
-			r.deploy("index.html=1", atSites("a.test"))
-			leftover := r.live().Sites[0]
-			leftover.Name = "old.test"
-			text, err := json.Marshal(leftover)
-			r.ok(err)
-			r.ok(r.store.Put(r.Context(), leftover.Key(), text))
-			r.deploy("index.html=2", source.Request{Options: spec.SiteOptions{Login: []string{"anna"}}})
-			for _, s := range r.proposed.Sites {
-				if len(s.Login) == 0 {
-					t.Errorf("at level %d, %s is open during the trial", level, s.Name)
-				}
+	play(t, func(r *rig) {
+		r.deploy("index.html=1", atSites("a.test"))
+		leftover := r.live().Sites[0]
+		leftover.Name = "old.test"
+		text, err := json.Marshal(leftover)
+		r.ok(err)
+		r.ok(r.store.Put(r.Context(), leftover.Key(), text))
+		r.deploy("index.html=2", source.Request{Options: spec.SiteOptions{Login: []string{"anna"}}})
+		for _, s := range r.proposed.Sites {
+			if len(s.Login) == 0 {
+				t.Errorf("%s is open during the trial", s.Name)
 			}
-			if byLeader := len(r.proposed.Drop) > 0; byLeader != (level == feature.Procedures) {
-				t.Errorf("at level %d, the leader drops %q", level, r.proposed.Drop)
-			}
-			r.hasSites("a.test", "--login anna")
-		})
-	}
+		}
+		if len(r.proposed.Drop) == 0 {
+			t.Errorf("the leader drops %q", r.proposed.Drop)
+		}
+		r.hasSites("a.test", "--login anna")
+	})
 }
 
 func TestANewNameNeitherBreaksNorOpensTheOthers(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		first := atSites("a.test")
 		first.Options.Login = []string{"anna"}
 		r.deploy("index.html=1", first)
@@ -144,7 +140,7 @@ func TestANewNameNeitherBreaksNorOpensTheOthers(t *testing.T) {
 }
 
 func TestADeploySaysWhoIsLockedOutAndWhatItPublishesAgain(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		request := atSites("a.test")
 		request.Options.Login = []string{"anna", "otto"}
 		r.deploy("index.html=1", request)

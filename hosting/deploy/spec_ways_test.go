@@ -9,7 +9,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 const webProject = `compose.yaml={"services":{"web":{"image":"nginx","ports":["8080:80"]}}}`
@@ -31,7 +30,6 @@ func TestAFirstDeployWithTwoSignsNeedsAFlag(t *testing.T) {
 	} {
 		for i, flag := range strings.Split(want, "|") {
 			play(t, func(r *rig) {
-				r.Level = feature.Workers
 				request := source.Request{Sites: php.Sites}
 				_, err := r.try(files, request)
 				undecided, ok := errors.AsType[*source.Undecided](err)
@@ -58,7 +56,6 @@ func TestOneSignNeedsNoFlag(t *testing.T) {
 		webProject: spec.ComposeApp,
 	} {
 		play(t, func(r *rig) {
-			r.Level = feature.Workers
 			if got := r.deploy(files, source.Request{Sites: php.Sites}).Release.Spec.Kind; got != want {
 				t.Errorf("%s is %s", files, got)
 			}
@@ -68,7 +65,6 @@ func TestOneSignNeedsNoFlag(t *testing.T) {
 
 func TestStaticFilesBecomeTheProgramThatTheyAre(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Workers
 		const program = "index.html=1 Procfile=web:server"
 		r.deploy("index.html=1 old.css=1", source.Request{Sites: php.Sites, Options: spec.SiteOptions{SPA: true, Login: []string{"anna"}}})
 		r.deploy(program+" old.css=1", again)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // These keep a release's record small.
@@ -35,7 +34,7 @@ func readProcfile(a *Application, before *spec.AppSpec, r *source.Request) error
 		}
 		return nil
 	}
-	p, err := source.ParseProcfile(checkout(r).Procfile)
+	p, err := source.ParseProcfile(r.Checkout.Procfile)
 	switch {
 	case !present && a.excluded.Match(source.Procfile, false):
 		return refusal("--exclude or .honeyantignore leaves the Procfile out; add --include Procfile, or give the command after --")
@@ -43,8 +42,6 @@ func readProcfile(a *Application, before *spec.AppSpec, r *source.Request) error
 		return refusal("%s has no Procfile; write one, or give the command after --", r.Source)
 	case !present:
 		return refusal("%s has no Procfile any more; bring it back, or give the command after --", r.Source)
-	case r.Checkout == nil:
-		return refusal("your honeyant is too old to read a Procfile; upgrade it, or give the command after --")
 	case err != nil:
 		return refusal("Procfile: %w", err)
 	case p.Web == "":
@@ -54,7 +51,7 @@ func readProcfile(a *Application, before *spec.AppSpec, r *source.Request) error
 	}
 	before.Workers = nil
 	r.Command, r.Workers, r.Migrate = spec.LineCommand(p.Web), p.Workers, &p.Release
-	return a.needLevel(feature.Workers, "a Procfile")
+	return nil
 }
 
 func chooseWorkers(a *Application, s *spec.AppSpec, r *source.Request) error {
@@ -79,7 +76,7 @@ func chooseWorkers(a *Application, s *spec.AppSpec, r *source.Request) error {
 		}
 	}
 	s.Workers = all
-	return a.needLevel(feature.Workers, "a worker")
+	return nil
 }
 
 func checkWorker(name, line string, r *source.Request) error {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func (r *rig) hasProcesses(want string) {
@@ -33,10 +32,7 @@ func workers(name, line string) source.Request {
 
 func TestWorkersAreRememberedRemovedAndRolledBack(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Workers - 1
 		r.deploy("index.php=1", php)
-		r.refuses("index.php=1", workers("mail", "php mail.php"), "format level")
-		r.Level = feature.Workers
 		r.refuses("index.php=1", workers("mail", "./mail --all"), "has no ./mail")
 		r.refuses("index.php=1", workers("../x", "true"), "needs a name")
 		r.deploy("index.php=1", workers("mail", "php mail.php"))
@@ -62,7 +58,6 @@ func TestALaterProcfileChangesNoKind(t *testing.T) {
 		{"a=1", source.Request{Command: []string{"own"}}, "command[own] map[]"},
 	} {
 		play(t, func(r *rig) {
-			r.Level = feature.Workers
 			r.deploy(c.files+" Procfile=unreadable", c.request)
 			r.deploy(c.files+" Procfile=web:server", again)
 			r.hasProcesses(c.want)
@@ -72,7 +67,6 @@ func TestALaterProcfileChangesNoKind(t *testing.T) {
 
 func TestEachDeployReadsTheProcfileUntilACommandIsGiven(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Workers
 		r.refuses("Procfile=mail:send", again, "no line `web: COMMAND`")
 		r.deploy("Procfile=web:server", source.Request{Sites: php.Sites})
 		r.hasProcesses("command[server] map[]")

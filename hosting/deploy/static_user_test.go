@@ -26,7 +26,6 @@ func TestAStaticApplicationGetsAUserUnlessItsJobsHaveRoot(t *testing.T) {
 				}
 			}
 		}
-		r.Level = feature.Procedures
 		r.deploy("index.html=1 style.css=a", source.Request{Sites: []string{"shop.example.org"}})
 		has(0)
 		job := spec.JobID{App: "shop", Name: "feed"}

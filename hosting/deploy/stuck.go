@@ -108,7 +108,7 @@ func (c *Colony) abandonPurge(ctx context.Context, p *controller.Procedure, name
 // CheckAtRest refuses to replace a path while a procedure works in or around it. The services there
 // are stopped then, so no owner refuses that, and the procedure would replace the result.
 func CheckAtRest(ctx context.Context, call controller.Call, mount, path string) error {
-	open, _ := controller.OpenProcedures(ctx, call) // a client may not ask, and an older leader has none
+	open, _ := controller.OpenProcedures(ctx, call) // a client may not ask
 	for _, p := range open {
 		var order ServiceRestore
 		if p.Kind == ServiceRestoreKind {

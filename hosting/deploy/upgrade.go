@@ -123,7 +123,7 @@ func (c *Colony) checkNoRestores(ctx context.Context, server string) error {
 // Upgrade returns when the server may start again.
 func (c *Colony) Upgrade(ctx context.Context, dir string, u *Upgrade, on OnMachine) error {
 	p := controller.NewProcedure(UpgradeKind, dir, u)
-	err := c.Changes.Perform(ctx, c.Level, p, UpgradeScript(on), c.Say)
+	err := c.Changes.Perform(ctx, p, UpgradeScript(on), c.Say)
 	switch {
 	case errors.Is(err, controller.ErrStuck):
 		return fmt.Errorf("%w\nThe server stays stopped, and the colony keeps trying. Its data are in the snapshot %s", err, u.Snapshot)

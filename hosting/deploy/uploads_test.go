@@ -8,7 +8,7 @@ import (
 
 func TestUploadsThatAreDeletedLocallyNeedADecision(t *testing.T) {
 	const first = "index.php=1 up/2025/01/a.jpg=a notes/seed.json=1 notes/old.php=1 img/a.png=a img/b.png=b"
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy(first, php)
 		r.write(r.Mount+"/apps/shop", "up/2025/02/b.jpg=b notes/page=1 img/__pycache__/a=1 own.log=1")
 
@@ -23,7 +23,7 @@ func TestUploadsThatAreDeletedLocallyNeedADecision(t *testing.T) {
 }
 
 func TestCachesAndLogsStopNoDeploy(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("index.php=1 img/a.png=a img/b.png=b var/cache/seed.json=1 up/.keep=1", php)
 		r.write(r.Mount+"/apps/shop", "img/cache/a.png=small img/error_log=1 img/resize.LOG=1 var/cache/page=1 up/c.jpg=c")
 

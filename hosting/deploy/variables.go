@@ -75,9 +75,6 @@ func (v *variables) given(r *source.Request, hasNone bool) (map[string]string, e
 	if r.Env != nil || v.spec.Kind != spec.ComposeApp || !v.spec.AllVariables || v.spec.DotEnv || !hasNone {
 		return r.Env, nil
 	}
-	if r.Checkout == nil {
-		return r.DotEnv, nil
-	}
 	env, err := r.Checkout.DotEnvVariables()
 	if err != nil {
 		return nil, refusal("%w", err)

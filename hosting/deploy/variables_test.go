@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
@@ -34,7 +33,7 @@ func envOf(t *testing.T, text string) map[string]string {
 }
 
 func TestAProjectsEnvFileIsItsOwn(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		const first = `.env=BASE=80;PORT=${BASE}82;HASH=$$2y;BARE;OTHER=${UNSET}`
 		if got := r.project(first, again); got.Spec.Port != 8082 || len(got.Env) > 0 || got.Spec.AllVariables {
 			t.Errorf("%+v", got)
@@ -55,7 +54,7 @@ func TestAProjectsEnvFileIsItsOwn(t *testing.T) {
 }
 
 func TestAnotherFileOfVariablesKeepsTheEnvFileOut(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.project(".env=MODE=test", source.Request{Env: envOf(t, "MODE=live")})
 		r.says("Left out: .env")
 		r.project(".env=MODE=test code=1", again)
@@ -64,7 +63,7 @@ func TestAnotherFileOfVariablesKeepsTheEnvFileOut(t *testing.T) {
 }
 
 func TestADeployNamesTheVariablesThatNoContainerGets(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.project("code=1", source.Request{Database: "postgres", Env: envOf(t, "PORT=8082;ADMIN_PASSWORD=chosen;MODE=live")})
 		r.says("No container gets ADMIN_PASSWORD and MODE in", "!chosen")
 		r.project(`compose.override.yaml={"services":{"web":{"env_file":".env"}}}`, including(again, "compose.override.yaml"))
@@ -73,7 +72,7 @@ func TestADeployNamesTheVariablesThatNoContainerGets(t *testing.T) {
 }
 
 func TestAVariableThatTheApplicationHasIsNotCalledMissing(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		first := php
 		first.Env = envOf(t, "APP_KEY=live")
 		r.deploy("index.php=1 .env=APP_KEY=laptop", first)
@@ -86,9 +85,7 @@ func TestAVariableThatTheApplicationHasIsNotCalledMissing(t *testing.T) {
 
 func TestAnOlderProjectKeepsItsVariablesAndHearsOfAnEdit(t *testing.T) {
 	play(t, func(r *rig) {
-		r.Level = feature.Apps
-		r.project(".env=TAG=1", again)
-		r.Level = feature.AppData
+		r.olderProject(".env=TAG=1")
 		r.project(".env=TAG=1 code=1", again)
 		r.says("!.env")
 		if got := r.project(".env=TAG=2 code=2", again); got.Env["TAG"] != "1" || !got.Spec.AllVariables {
@@ -102,9 +99,7 @@ func TestAnOlderProjectLosesNoFileThatAPersonHasAdded(t *testing.T) {
 	play(t, func(r *rig) {
 		const override = `compose.override.yaml={"services":{}}`
 		yes := true
-		r.Level = feature.Apps
-		r.project("code=1", again)
-		r.Level = feature.AppData
+		r.olderProject("code=1")
 		r.write(r.Mount+"/apps/shop", override+" .env=KEY=a")
 		r.refuses(project+"code=1", source.Request{Name: "shop", KeepDotEnv: &yes}, "would miss compose.override.yaml and .env")
 		if got := r.project(override+" .env=KEY=a", source.Request{KeepDotEnv: &yes}); got.Spec.AllVariables {
@@ -114,7 +109,7 @@ func TestAnOlderProjectLosesNoFileThatAPersonHasAdded(t *testing.T) {
 }
 
 func TestAProgramGetsItsEnvFileOnRequest(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		yes, no := true, false
 		r.deploy("index.php=1 .env=A=1", php)
 		r.says("Left out: .env", "--dotenv")
@@ -131,7 +126,7 @@ func TestAProgramGetsItsEnvFileOnRequest(t *testing.T) {
 }
 
 func TestAFileOfVariablesBeatsNoFlag(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		first := source.Request{Command: []string{"node"}, Port: 8080, Env: envOf(t, "PORT=3000;DATABASE_URL=sqlite;DB_DATABASE=a${DB_NAME}")}
 		r.refuses("api=1", first, "DB_DATABASE names a variable of the database")
 		first.Database = "postgres"
@@ -154,7 +149,7 @@ func TestAFileOfVariablesBeatsNoFlag(t *testing.T) {
 }
 
 func TestVariablesThatWonBeforeStillDo(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy("api=1", source.Request{Command: []string{"node"}, Env: envOf(t, "DATABASE_URL=elsewhere;PORT=3000")})
 		r.refuses("api=2", source.Request{Port: 8080}, "--unset PORT")
 		if got := r.deploy("api=2", source.Request{Database: "postgres", Env: envOf(t, "DATABASE_URL=moved")}); got.Release.Env["DATABASE_URL"] != "moved" {
@@ -165,14 +160,14 @@ func TestVariablesThatWonBeforeStillDo(t *testing.T) {
 }
 
 func TestAComposeFileThatBeatsTheDatabaseIsNamed(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.deploy(`compose.yaml={"services":{"a":{"environment":["DB_HOST=db","DB_USER=${DB_USER}","DB_NAME"]}}}`, source.Request{Database: "postgres"})
 		r.says("The Compose file sets DB_HOST itself")
 	})
 }
 
 func TestABuildStillSeesNamedData(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.project("content/a=1", source.Request{Data: []string{"content"}})
 		next := r.project("content/a=2 code=1", again)
 		tree, err := release.Open(r.Mount, "shop", 0)

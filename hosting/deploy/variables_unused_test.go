@@ -8,7 +8,7 @@ import (
 )
 
 func TestAChangeOfVariablesNamesThoseThatNoContainerGets(t *testing.T) {
-	playNew(t, func(r *rig) {
+	play(t, func(r *rig) {
 		r.project("code=1", source.Request{Env: envOf(t, "OLD=1")})
 		a, err := r.Open(r.Context(), "shop")
 		r.ok(err)

@@ -76,8 +76,7 @@ type Request struct {
 	// Compose has the files of such a project by their names, which are needed before all others.
 	Compose map[string][]byte `json:"compose,omitempty"`
 
-	Env    map[string]string `json:"env,omitempty"`
-	DotEnv map[string]string `json:"dot_env,omitempty"` // of a Compose project, between programs that lack Checkout
+	Env map[string]string `json:"env,omitempty"`
 	// EnvFile is where Env comes from. Pack makes that a path of the manifest, or "".
 	EnvFile string `json:"env_file,omitempty"`
 
@@ -106,7 +105,7 @@ type Request struct {
 	WantsEntrances bool `json:"wants_entrances,omitempty"`
 
 	Manifest *manifest.Manifest `json:"manifest"`
-	Checkout *Checkout          `json:"checkout,omitempty"` // nil from 0.7.0
+	Checkout Checkout           `json:"checkout"`
 
 	// Warn gets what the sender itself has to say. It may be nil.
 	Warn func(string) `json:"-"`

@@ -1,7 +1,5 @@
 // The colony remembers the flags, so the sender cannot know what an application wants of a
 // directory. It tells all that could matter, unasked.
-//
-// Invariant: a receiver of 0.7.0 gets none of that, and no flag is dropped for it.
 
 package source
 
@@ -19,7 +17,7 @@ import (
 	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
 
-// ErrOldReceiver means that the member runs 0.7.0, which can delete a database or uploads.
+// ErrOldReceiver means that the member runs a release before 0.8.0.
 var ErrOldReceiver = errors.New("the colony's honeyant is too old, and its deploys can delete a database or uploads; run: honeyant upgrade")
 
 // Checkout is what the sender has seen in the directory, beside the manifest.

@@ -97,11 +97,8 @@ func (r *Request) checkIncluded() error {
 // omitIgnored fits a request to an older receiver, which sends all that is not excluded.
 func (r *Request) omitIgnored() error {
 	named, _ := ParsePatterns(".", r.PatternLines()...) // Pack has checked them
-	local := spec.Paths{}
-	if c := r.Checkout; c != nil {
-		named = slices.Concat(c.Excluded, named)
-		local = c.Git.LocalSettings(r.Manifest.Entries)
-	}
+	named = slices.Concat(r.Checkout.Excluded, named)
+	local := r.Checkout.Git.LocalSettings(r.Manifest.Entries)
 	if r.EnvFile != "" {
 		local[r.EnvFile] = true
 	}

@@ -44,8 +44,8 @@ func (r *Request) Pack(ctx context.Context, dir string) (left []string, err erro
 }
 
 func (r *Request) scan(ctx context.Context) (left []string, _ error) {
-	c := &Checkout{}
-	r.Checkout = c
+	r.Checkout = Checkout{}
+	c := &r.Checkout
 	if err := c.readIgnoreFile(r.Source); err != nil {
 		return nil, err
 	}

@@ -35,13 +35,21 @@ func Receive(from io.Reader, to io.Writer) (*Receiver, error) {
 	r := &Receiver{from: bufio.NewReader(unpacked), to: to}
 	d := json.NewDecoder(io.LimitReader(r.from, maxRequest))
 	d.DisallowUnknownFields() // a later version's flag must not be dropped
-	if err := d.Decode(&r.Request); err != nil {
+	sent := struct {
+		*Request
+		Checkout *Checkout `json:"checkout"` // a release before 0.8.0 sends none
+	}{Request: &r.Request}
+	if err := d.Decode(&sent); err != nil {
 		return nil, fmt.Errorf("the deploy cannot be read; if your honeyant is newer than the colony's, run honeyant upgrade: %w", err)
 	}
 	r.from = bufio.NewReader(io.MultiReader(d.Buffered(), r.from))
 	if end, _ := r.from.ReadByte(); end != '\n' || r.Request.Manifest == nil {
 		return nil, errors.New("the deploy has not arrived whole; try again")
 	}
+	if sent.Checkout == nil {
+		return nil, errors.New("your honeyant is too old for this colony; install the colony's release")
+	}
+	r.Request.Checkout = *sent.Checkout
 	return r, r.Request.Manifest.Check()
 }
 

@@ -109,6 +109,19 @@ func TestAScriptFromWindowsIsRefused(t *testing.T) {
 	}
 }
 
+// Without the checkout, the receiver would take what git ignores for deleted.
+func TestASenderWithoutACheckoutIsRefused(t *testing.T) {
+	for checkout, accepted := range map[string]bool{"": false, `,"checkout":{}`: true} {
+		var sent bytes.Buffer
+		w, _ := flate.NewWriter(&sent, flate.BestSpeed)
+		fmt.Fprintf(w, `{"source":"/shop","manifest":{}%s}`+"\n", checkout)
+		_ = w.Close()
+		if _, err := Receive(&sent, io.Discard); accepted && err != nil || !accepted && !strings.Contains(fmt.Sprint(err), "too old") {
+			t.Errorf("%q: %v", checkout, err)
+		}
+	}
+}
+
 func TestAnOldReceiverGetsNothing(t *testing.T) {
 	old := func(from io.Reader, to io.Writer) {
 		fmt.Fprintln(to, greeting)

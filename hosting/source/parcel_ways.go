@@ -31,8 +31,5 @@ func (s *Sender) takeWays(line string) bool {
 
 // omitWays leaves out what an older receiver would refuse, although no person has asked for it.
 func (r *Request) omitWays() {
-	r.MayChoose = false
-	if r.Checkout != nil {
-		r.Checkout.Start = ""
-	}
+	r.MayChoose, r.Checkout.Start = false, ""
 }

@@ -82,19 +82,15 @@ func (r *Request) offers(name string) bool {
 
 // programWay prefers a Procfile, since it has the workers too.
 func (r *Request) programWay() (_ Way, found bool) {
-	var seen Checkout
-	if r.Checkout != nil {
-		seen = *r.Checkout
-	}
-	p, _ := ParseProcfile(seen.Procfile) // a faulty one has no web line
+	p, _ := ParseProcfile(r.Checkout.Procfile) // a faulty one has no web line
 	if r.offers(Procfile) && p.Web != "" && !strings.Contains(p.Web, "heroku-php-") {
 		return Way{Sign: "a Procfile", Runs: "a program", Flag: ProcfileFlag}, true
 	}
-	words := strings.Fields(seen.Start)
+	words := strings.Fields(r.Checkout.Start)
 	switch {
 	case len(words) == 0 || !r.offers(private.PackageFile):
 		return commandWay("a "+private.ServerScript, "node", private.ServerScript), r.offers(private.ServerScript)
-	case words[0] == "node" && slices.Equal(spec.LineCommand(seen.Start), words):
+	case words[0] == "node" && slices.Equal(spec.LineCommand(r.Checkout.Start), words):
 		return commandWay("a start script", words...), true
 	}
 	return commandWay("a start script", "npm", "start"), true
