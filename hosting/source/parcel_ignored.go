@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/api/manifest"
-	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
