@@ -16,10 +16,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/crypto/bcrypt"
-	"golang.org/x/crypto/ssh"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/parse/sshkey"
 )
 
 // Words with a meaning in folders.
@@ -128,30 +126,4 @@ func Hash(password string) (string, error) {
 // NewS3Key makes a key for some buckets, or for all.
 func NewS3Key(buckets []string, readOnly bool) Key {
 	return Key{Kind: S3, ID: "HA" + rand.Text()[:18], Secret: strings.ToLower(rand.Text() + rand.Text())[:40], Buckets: buckets, ReadOnly: readOnly}
-}
-
-// KeyAlgoDSA is named only so that such keys can be refused, with ErrDSA.
-const KeyAlgoDSA = "ssh-dss"
-
-// ErrDSA refuses a DSA key.
-var ErrDSA = errors.New("a DSA key is too weak to log in; make another with: ssh-keygen -t ed25519")
-
-// SSHKey reads a public key as OpenSSH or PuTTY saves it.
-func SSHKey(text []byte) (Key, error) {
-	lines, err := sshkey.Lines(text)
-	if err != nil {
-		return Key{}, err
-	}
-	if strings.HasPrefix(lines[0], KeyAlgoDSA) { // the library does not even parse some
-		return Key{}, ErrDSA
-	}
-	public, _, options, _, err := ssh.ParseAuthorizedKey([]byte(lines[0]))
-	_, certificate := public.(*ssh.Certificate)
-	if err != nil || certificate || len(options) > 0 || len(lines) > 1 {
-		return Key{}, errors.New("give one public key without options, such as the file ~/.ssh/id_ed25519.pub")
-	}
-	if public.Type() == KeyAlgoDSA {
-		return Key{}, ErrDSA
-	}
-	return Key{Kind: SSH, ID: ssh.FingerprintSHA256(public), Public: strings.TrimSpace(string(ssh.MarshalAuthorizedKey(public)))}, nil
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/capacity/bench"
-	"github.com/honeyant/honeyant/internal/parse/sheet"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 // Pick finds the runs that a word of the command line means, among runs sorted by time:
@@ -128,7 +128,7 @@ func pickFile(path string) (Side, error) {
 
 // decodeRuns reads what honeyant bench --json printed: a run, or a list of them.
 func decodeRuns(text []byte) ([]*bench.Run, error) {
-	text, err := sheet.Text(text) // PowerShell saves UTF-16
+	text, err := saved.Decode(text) // PowerShell saves UTF-16
 	if err != nil {
 		return nil, honeyant.E("", honeyant.Invalid, "", err)
 	}

@@ -109,7 +109,7 @@ func (e *envFlags) read() (map[string]string, error) {
 
 func askValue(name string) (string, error) {
 	if !command.IsTerminal(os.Stdin) {
-		text, err := saved.Text(os.Stdin)
+		text, err := saved.Secret(os.Stdin)
 		return strings.TrimRight(text, "\r\n"), err
 	}
 	fmt.Fprintf(os.Stderr, "Value of %s: ", name)

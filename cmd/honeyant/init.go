@@ -109,7 +109,7 @@ func newJoin(o *options) *cobra.Command {
 				flags.capacity, flags.zone = "0", honeyant.LaptopZone
 			}
 			if token == "-" {
-				text, err := command.Input(func() (string, error) { return saved.Text(os.Stdin) })
+				text, err := command.Input(func() (string, error) { return saved.Secret(os.Stdin) })
 				if err != nil {
 					return err
 				}

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/diskkey"
 	"github.com/honeyant/honeyant/internal/host/diskspace"
-	"github.com/honeyant/honeyant/internal/parse/sheet"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 func keyCreate(o *options) *cobra.Command {
@@ -60,7 +60,7 @@ func readKey(path string) (string, error) {
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(f, 4096))
 	if err == nil {
-		text, err = sheet.Text(text)
+		text, err = saved.Decode(text)
 	}
 	if err == nil {
 		_, err = diskkey.Parse(string(text))

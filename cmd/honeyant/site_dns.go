@@ -98,7 +98,7 @@ func completeProvider(p *spec.DNSProvider) (err error) {
 	if command.IsTerminal(os.Stdin) {
 		text, err = promptHidden(what, "paste it, or give it on standard input")
 	} else {
-		text, err = command.Input(func() (string, error) { return saved.Text(os.Stdin) })
+		text, err = command.Input(func() (string, error) { return saved.Secret(os.Stdin) })
 	}
 	if err != nil {
 		return err

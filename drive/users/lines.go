@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/fsutil"
-	"github.com/honeyant/honeyant/internal/parse/sheet"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 // line is one of the file; those without a name, such as comments, stay as they are.
@@ -95,7 +95,7 @@ func (l *line) fault() string {
 }
 
 // ErrNotText refuses a whole file, such as one in UTF-16 without a byte-order mark.
-var ErrNotText = sheet.ErrNotText
+var ErrNotText = saved.ErrNotText
 
 // maxFile has room for 100,000 users.
 const maxFile = 8 << 20

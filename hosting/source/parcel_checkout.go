@@ -14,7 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
-	"github.com/honeyant/honeyant/internal/parse/sheet"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 // ErrOldReceiver means that the member runs a release before 0.8.0.
@@ -43,7 +43,7 @@ func (c *Checkout) readIgnoreFile(dir string) error {
 		return nil
 	}
 	if err == nil {
-		text, err = sheet.Text(text)
+		text, err = saved.Decode(text)
 	}
 	if err == nil {
 		c.Excluded, err = ParsePatterns(".", ignoreLines(string(text))...)

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/parse/sheet"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 	"github.com/honeyant/honeyant/internal/private"
 )
 
@@ -54,16 +54,16 @@ func readAtMost(name string, limit int64) []byte {
 }
 
 // ParseProcfile turns a name such as Mail_Queue into mail-queue.
-func ParseProcfile(text []byte) (p Processes, err error) {
-	if len(text) > maxProcfile {
+func ParseProcfile(file []byte) (p Processes, err error) {
+	if len(file) > maxProcfile {
 		return p, fmt.Errorf("it is larger than %d KiB; put long commands into scripts", maxProcfile>>10)
 	}
-	text, err = sheet.Text(text)
+	text, err := saved.Text(file)
 	if err != nil {
 		return p, err
 	}
 	lines := map[string]string{}
-	for i, line := range strings.Split(string(text), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue

@@ -49,7 +49,7 @@ func Secret(value string) (string, error) {
 	switch {
 	case errors.Is(err, io.EOF):
 		return "", Usagef("%s is empty", value)
-	case errors.Is(err, saved.ErrNotText):
+	case errors.Is(err, saved.ErrSecretNotText):
 		return "", Usagef("%s: %w", value, err)
 	case err != nil:
 		return "", err

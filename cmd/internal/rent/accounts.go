@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/internal/parse/saved"
-	"github.com/honeyant/honeyant/internal/parse/sheet"
 	"github.com/honeyant/honeyant/provision/cloud"
 )
 
@@ -85,12 +84,12 @@ func digitalOceanToken() (string, error) {
 		return "", nil
 	}
 	file := filepath.Join(dir, "doctl", "config.yaml")
-	text, _ := os.ReadFile(file) // few people have one
-	text, err = sheet.Text(text)
+	data, _ := os.ReadFile(file) // few people have one
+	text, err := saved.Text(data)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
-	return doctlToken(strings.ReplaceAll(string(text), "\r", "\n")), nil
+	return doctlToken(text), nil
 }
 
 // doctlToken returns the token that doctl uses: that of the context that `doctl auth switch` has

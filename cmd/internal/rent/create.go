@@ -16,11 +16,11 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	users "github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/parse/sshkey"
 	"github.com/honeyant/honeyant/provision/cloud"
 )
 
@@ -320,7 +320,7 @@ func publicKey(file string) (string, error) {
 			}
 			continue
 		}
-		keys, err := sshkey.Lines(raw)
+		keys, err := users.AuthorizedKeys(raw)
 		if err != nil {
 			return "", command.Usagef("%s: %v", name, err)
 		}

@@ -1,45 +1,41 @@
-// Compose reads a project's .env itself. But a deploy must know its ports and its files beforehand.
-//
-// Invariant: what is read here reaches no container.
+// This file reads a project's .env as Compose does, so that a deploy knows its ports and files
+// beforehand. What is read here reaches no container.
 
 package dotenv
 
 import (
+	"io"
 	"maps"
-	"os"
-	"regexp"
 	"strings"
+
+	"github.com/compose-spec/compose-go/v2/template"
+	"github.com/sirupsen/logrus"
 )
 
-var withDefault = regexp.MustCompile(`^(\w+)(:?)([-+?]?)(.*)$`)
+// The library logs each variable that is not set, and its option against that misses nested ones.
+func init() { logrus.SetOutput(io.Discard) }
 
-// Interpolate expands a text as Compose does. A default within a default is not understood.
+// Interpolate expands a text with Compose's own code. Compose reports the errors when it runs.
 func Interpolate(text string, env map[string]string) string {
-	return os.Expand(text, func(inner string) string {
-		m := withDefault.FindStringSubmatch(inner)
-		if m == nil {
-			return inner
-		}
-		value, set := env[m[1]]
-		set = set && (value != "" || m[2] == "")
-		if m[3] == "-" && !set || m[3] == "+" && set {
-			return m[4]
-		}
-		return value
+	expanded, _ := template.Substitute(text, func(name string) (string, bool) {
+		value, set := env[name]
+		return value, set
 	})
+	return expanded
 }
 
 // Skim returns the variables of a file as Compose sees them, beneath those of its environment. It
 // skips what it cannot read: to complain is Compose's part.
 func Skim(file []byte, environment map[string]string) map[string]string {
-	r := reader{rest: lineEnds.Replace(strings.TrimPrefix(string(file), "\ufeff")), env: map[string]string{}, skims: true}
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(string(file), "\ufeff"))
+	r := reader{rest: text, env: map[string]string{}, skims: true, fixed: environment}
+	maps.Copy(r.env, environment)
 	for r.skipComments(); r.rest != ""; r.skipComments() {
 		before := len(r.rest)
 		if r.variable() != nil && len(r.rest) == before {
 			r.line()
 		}
 	}
-	maps.Copy(r.env, environment)
 	return r.env
 }
 

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/honeyant/honeyant/internal/parse/sheet"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 // MaxBytes bounds a file, and the values that it expands to.
@@ -28,8 +28,7 @@ var (
 	reference  = regexp.MustCompile(`\$\{[^}\n]*\}`)
 	escaped    = regexp.MustCompile(`\\[nrt"\\$]|` + reference.String())
 
-	lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
-	escapes  = map[string]string{`\n`: "\n", `\r`: "\r", `\t`: "\t", `\"`: `"`, `\\`: `\`, `\$`: "$"}
+	escapes = map[string]string{`\n`: "\n", `\r`: "\r", `\t`: "\t", `\"`: `"`, `\\`: `\`, `\$`: "$"}
 
 	errLarge = fmt.Errorf("it is larger than %d KiB; put large values into files", MaxBytes>>10)
 )
@@ -47,11 +46,10 @@ func Read(from io.Reader, later ...string) (map[string]string, error) {
 	if len(data) > MaxBytes {
 		return nil, errLarge
 	}
-	data, err = sheet.Text(data)
+	text, err := saved.Text(data)
 	if err != nil {
 		return nil, err
 	}
-	text := lineEnds.Replace(string(data))
 	r := reader{rest: text, env: map[string]string{}, later: later}
 	for r.skipComments(); r.rest != ""; r.skipComments() {
 		read := len(text) - len(r.rest)
@@ -67,7 +65,8 @@ type reader struct {
 	env      map[string]string
 	expanded int
 	later    []string
-	skims    bool // see Skim
+	skims    bool              // see Skim
+	fixed    map[string]string // Compose's environment, which the file cannot override
 }
 
 func (r *reader) line() (line string) {
@@ -91,7 +90,9 @@ func (r *reader) variable() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", found[1], err)
 	}
-	r.env[found[1]] = value
+	if _, isFixed := r.fixed[found[1]]; !isFixed {
+		r.env[found[1]] = value
+	}
 	return nil
 }
 

@@ -1,13 +1,10 @@
-// Package saved reads credentials as editors and shells of any system save them.
+// Package saved reads text files and secrets as editors and shells of any system save them.
 package saved
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"strings"
-
-	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
 
 // Trim removes the byte-order mark and the line end that "$(cat FILE)" leaves around a value.
@@ -21,11 +18,11 @@ func Env(name string) string { return Trim(os.Getenv(name)) }
 // converted text goes through a pipe, since it holds secrets.
 func AsUTF8(path string) (name string, done func(), err error) {
 	saved, _ := os.ReadFile(path) // the SDK judges a file that cannot be read
-	text, err := sheet.Text(saved)
+	text, err := Text(saved)
 	if err != nil {
 		return "", nil, fmt.Errorf("%s: %w", path, err)
 	}
-	if text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n")); bytes.Equal(text, saved) {
+	if text == string(saved) {
 		return path, func() {}, nil
 	}
 	r, w, err := os.Pipe()
@@ -33,7 +30,7 @@ func AsUTF8(path string) (name string, done func(), err error) {
 		return "", nil, err
 	}
 	go func() {
-		_, _ = w.Write(text) // it fails if nobody reads
+		_, _ = w.WriteString(text) // it fails if nobody reads
 		w.Close()
 	}()
 	return fmt.Sprint("/dev/fd/", r.Fd()), func() { r.Close() }, nil

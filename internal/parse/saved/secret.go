@@ -1,13 +1,12 @@
-// Editors and shells save a secret as UTF-8, or as UTF-16 with a byte-order mark.
-//
-// Invariant: no error repeats the input, and a line is read without the next one, which may answer
-// a later question.
+// This file reads secrets. No error repeats one, and a line is read without the next, which may
+// answer a later question.
 
 package saved
 
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -16,23 +15,26 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
-
-	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
 
-// mostSecret bounds a line, and a key file.
-const mostSecret = 64 << 10
+// maxSecret bounds a line, and a key file.
+const maxSecret = 64 << 10
 
-// ErrNotText refuses a line that is no text.
-var ErrNotText = errors.New("the secret is not text in UTF-8, or in UTF-16 with a byte-order mark; save it as UTF-8")
+// ErrSecretNotText refuses a line that is no text.
+var ErrSecretNotText = errors.New("the secret is not text in UTF-8, or in UTF-16 with a byte-order mark; save it as UTF-8")
 
-// Text reads a whole key file or token.
-func Text(from io.Reader) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(from, mostSecret))
+var errLongSecret = fmt.Errorf("the secret is longer than %d KiB", maxSecret>>10)
+
+// Secret reads a whole value, key file or token, with its own line ends.
+func Secret(from io.Reader) (string, error) {
+	data, err := io.ReadAll(io.LimitReader(from, maxSecret+1))
 	if err != nil {
 		return "", err
 	}
-	text, err := sheet.Text(data)
+	if len(data) > maxSecret {
+		return "", errLongSecret
+	}
+	text, err := Decode(data)
 	return string(text), err
 }
 
@@ -56,7 +58,10 @@ func LinesOf(from io.Reader) Lines {
 func (l Lines) Next() (string, error) {
 	var line []byte
 	var one [1]byte
-	for one[0] != '\n' && len(line) < mostSecret {
+	for one[0] != '\n' {
+		if len(line) > maxSecret {
+			return "", errLongSecret
+		}
 		_, err := io.ReadFull(l.text, one[:])
 		if errors.Is(err, io.EOF) && len(line) > 0 {
 			break
@@ -65,12 +70,12 @@ func (l Lines) Next() (string, error) {
 			return "", err
 		}
 		if one[0] == 0 {
-			return "", ErrNotText
+			return "", ErrSecretNotText
 		}
 		line = append(line, one[0])
 	}
 	if bytes.ContainsRune(line, utf8.RuneError) { // an invalid byte, or what the decoder has put in its place
-		return "", ErrNotText
+		return "", ErrSecretNotText
 	}
 	return strings.TrimRight(string(line), "\r\n"), nil
 }

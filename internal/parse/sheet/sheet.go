@@ -1,7 +1,6 @@
 package sheet
 
 import (
-	"bytes"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/parse"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
 // Limits of a table: more is refused at once.
@@ -137,11 +137,11 @@ func Read(in io.Reader, columns Columns, fn func(*Row) error) error {
 	if len(data) > MaxBytes {
 		return honeyant.E(op, honeyant.TooLarge, "", fmt.Errorf("a table may have %d MiB at most", MaxBytes>>20))
 	}
-	if data, err = Text(data); err != nil {
+	text, err := saved.Text(data)
+	if err != nil {
 		return honeyant.E(op, honeyant.Invalid, "", err)
 	}
-	data = bytes.ReplaceAll(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
-	t, err := findTable(data, columns)
+	t, err := findTable(text, columns)
 	if err != nil {
 		return refuse(max(1, t.line), err)
 	}
@@ -171,11 +171,11 @@ type table struct {
 }
 
 // findTable takes the separator with which a row near the top has the most names of columns.
-func findTable(data []byte, columns Columns) (*table, error) {
+func findTable(text string, columns Columns) (*table, error) {
 	best, most := &table{}, 0
 	var fault error
 	for _, separator := range []rune{',', ';', '\t'} {
-		rows, lines, err := cut(data, separator)
+		rows, lines, err := cut(text, separator)
 		if err != nil {
 			return best, err
 		}
@@ -233,8 +233,8 @@ func columnName(cell string) string {
 	return strings.Join(words, "_")
 }
 
-func cut(data []byte, separator rune) (rows [][]string, lines []int, err error) {
-	r := csv.NewReader(bytes.NewReader(data))
+func cut(text string, separator rune) (rows [][]string, lines []int, err error) {
+	r := csv.NewReader(strings.NewReader(text))
 	r.Comma, r.Comment, r.TrimLeadingSpace, r.FieldsPerRecord, r.LazyQuotes = separator, '#', separator != '\t', -1, true
 	for {
 		cells, err := r.Read()

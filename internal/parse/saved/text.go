@@ -1,13 +1,12 @@
-// A guessed encoding can change a password without a word.
-//
-// Invariant: a text is read as it was written, or refused.
+// This file decodes text. It guesses no encoding, since that can change a password.
 
-package sheet
+package saved
 
 import (
 	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
@@ -17,9 +16,9 @@ import (
 // ErrNotText refuses what is neither UTF-8 nor UTF-16 with its byte-order mark.
 var ErrNotText = errors.New(`it is not text in UTF-8; save it with the encoding UTF-8, or from a spreadsheet as "CSV UTF-8"`)
 
-// Text returns a file in UTF-8, or in UTF-16 with its byte-order mark, as UTF-8 without a mark.
+// Decode returns a file in UTF-8, or in UTF-16 with its byte-order mark, as UTF-8 without a mark.
 // Its error names the line, and repeats nothing of the file.
-func Text(data []byte) ([]byte, error) {
+func Decode(data []byte) ([]byte, error) {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	if err != nil {
 		return nil, err
@@ -30,6 +29,13 @@ func Text(data []byte) ([]byte, error) {
 	if bad < 0 {
 		return text, nil
 	}
-	before := bytes.ReplaceAll(text[:bad], []byte("\r\n"), []byte("\n"))
-	return nil, fmt.Errorf("line %d: %w", 1+bytes.Count(before, []byte("\n"))+bytes.Count(before, []byte("\r")), ErrNotText)
+	return nil, fmt.Errorf("line %d: %w", 1+strings.Count(lineEnds.Replace(string(text[:bad])), "\n"), ErrNotText)
+}
+
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+// Text decodes a file of lines, and ends each with LF.
+func Text(data []byte) (string, error) {
+	text, err := Decode(data)
+	return lineEnds.Replace(string(text)), err
 }

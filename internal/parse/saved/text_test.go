@@ -1,4 +1,4 @@
-package sheet
+package saved
 
 import (
 	"errors"
@@ -11,7 +11,7 @@ func TestTextIsReadAsItWasWritten(t *testing.T) {
 		"": "", "a": "a", "grün": "grün", "\ufeffgrün": "grün", "\ufffd": "\ufffd",
 		"\xff\xfe\xfc\x00": "ü", "\xfe\xff\x00\xfc": "ü", "\xff\xfe\x3d\xd8\x1d\xdc": "🐝", "\xff\xfe": "",
 	} {
-		if got, err := Text([]byte(saved)); err != nil || string(got) != want {
+		if got, err := Decode([]byte(saved)); err != nil || string(got) != want {
 			t.Errorf("%q gives %q, %v; want %q", saved, got, err, want)
 		}
 	}
@@ -28,7 +28,7 @@ func TestAnotherEncodingIsRefusedWithItsLine(t *testing.T) {
 		"UTF-16 that is cut":    {"\xff\xfea\x00b", "line 1:"},
 		"UTF-32":                {"\xff\xfe\x00\x00a\x00\x00\x00", "line 1:"},
 	} {
-		got, err := Text([]byte(c[0]))
+		got, err := Decode([]byte(c[0]))
 		if !errors.Is(err, ErrNotText) || !strings.HasPrefix(err.Error(), c[1]) {
 			t.Errorf("%s gives %q, %v; want a refusal of %s", name, got, err, c[1])
 		}
