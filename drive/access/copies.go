@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -52,7 +53,7 @@ func CopyPermissions(to, from *os.File) error {
 
 // dropACL removes the ACL that a new file has got from its directory.
 func dropACL(f *os.File) error {
-	err := retry(func() error { return unix.Fremovexattr(int(f.Fd()), record.XattrAccess) })
+	err := fsutil.RetryEINTR(func() error { return unix.Fremovexattr(int(f.Fd()), record.XattrAccess) })
 	if err == nil || err == unix.ENODATA || err == unix.ENOTSUP {
 		return nil
 	}

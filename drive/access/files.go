@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -180,7 +181,7 @@ func (v *View) Mkdir(name string, perm fs.FileMode) error {
 // that is not nil, for each new one.
 func (v *View) MkdirAll(name string, made func(dir *os.File) error) error {
 	w := &walk{View: v, need: pass, create: func(p place) error {
-		err := retry(func() error { return unix.Mkdirat(p.dir, p.name, 0o777) })
+		err := fsutil.RetryEINTR(func() error { return unix.Mkdirat(p.dir, p.name, 0o777) })
 		if err == nil {
 			err = adopt(p)
 		}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -36,7 +37,7 @@ type dirState struct {
 // stateOf takes what the kernel knows of a descriptor, and does not ask the file system.
 func stateOf(fd int) (_ dirState, isDir bool, _ error) {
 	var st unix.Statx_t
-	err := retry(func() error {
+	err := fsutil.RetryEINTR(func() error {
 		return unix.Statx(fd, "", unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, unix.STATX_TYPE|unix.STATX_INO|unix.STATX_CTIME, &st)
 	})
 	return dirState{st.Ino, st.Ctime}, err == nil && st.Mode&unix.S_IFMT == unix.S_IFDIR, err

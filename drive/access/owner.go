@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -60,7 +61,7 @@ func (v *View) Adopt(name string) error { return v.at("chown", name, write, fals
 
 func adopt(p place) error {
 	var above unix.Stat_t
-	if err := retry(func() error { return unix.Fstat(p.dir, &above) }); err != nil {
+	if err := fsutil.RetryEINTR(func() error { return unix.Fstat(p.dir, &above) }); err != nil {
 		return err
 	}
 	return give(p, above.Uid, above.Gid)
@@ -71,7 +72,7 @@ func give(p place, uid, gid uint32) error {
 	if int(uid) == os.Geteuid() && int(gid) == os.Getegid() {
 		return nil
 	}
-	err := retry(func() error { return unix.Fchownat(p.dir, p.name, int(uid), int(gid), unix.AT_SYMLINK_NOFOLLOW) })
+	err := fsutil.RetryEINTR(func() error { return unix.Fchownat(p.dir, p.name, int(uid), int(gid), unix.AT_SYMLINK_NOFOLLOW) })
 	if errors.Is(err, fs.ErrPermission) {
 		return nil
 	}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/drive/users"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -215,7 +216,7 @@ type snapshotNote struct {
 
 func readNote(top *os.File) (note snapshotNote, err error) {
 	text, n := make([]byte, honeyant.MaxXattr), 0
-	err = retry(func() (err error) {
+	err = fsutil.RetryEINTR(func() (err error) {
 		n, err = unix.Fgetxattr(int(top.Fd()), record.XattrSnapshot, text)
 		return err
 	})

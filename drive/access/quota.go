@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // QuotaError is EDQUOT with the quota that refused.
@@ -51,7 +52,7 @@ func (v *View) Quota(name string) (dir string, ok bool) {
 }
 
 func statfs(dir string) (s unix.Statfs_t, err error) {
-	err = retry(func() error { return unix.Statfs(dir, &s) })
+	err = fsutil.RetryEINTR(func() error { return unix.Statfs(dir, &s) })
 	return s, err
 }
 

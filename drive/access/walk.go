@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // maxJumps bounds the symlinks and runs of ".." in one path, as the kernel bounds symlinks.
@@ -86,7 +88,7 @@ func (w *walk) next(do func(place) error) error {
 	case last && !w.reaches(p.path):
 		return ErrLeadsOut
 	case last && p.right >= w.need:
-		err = retry(func() error { return do(p) })
+		err = fsutil.RetryEINTR(func() error { return do(p) })
 	case last, p.right < pass:
 		err = w.refusal(p.right)
 	case name != ".":
@@ -171,7 +173,7 @@ func (w *walk) jump(target string) error {
 }
 
 func openat(p place, flags int, perm fs.FileMode) (fd int, err error) {
-	err = retry(func() error {
+	err = fsutil.RetryEINTR(func() error {
 		fd, err = unix.Openat(p.dir, p.name, flags|unix.O_NOFOLLOW|unix.O_CLOEXEC, uint32(perm.Perm()))
 		return err
 	})
@@ -180,19 +182,10 @@ func openat(p place, flags int, perm fs.FileMode) (fd int, err error) {
 
 func readlink(p place) (target string, err error) {
 	buf := make([]byte, unix.PathMax)
-	err = retry(func() error {
+	err = fsutil.RetryEINTR(func() error {
 		n, err := unix.Readlinkat(p.dir, p.name, buf)
 		target = string(buf[:max(n, 0)])
 		return err
 	})
 	return target, err
-}
-
-// retry repeats a system call that a signal interrupts, which FUSE allows.
-func retry(call func() error) error {
-	for {
-		if err := call(); err != unix.EINTR {
-			return err
-		}
-	}
 }

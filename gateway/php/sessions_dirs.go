@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 )
 
@@ -28,7 +29,7 @@ var errForeign = errors.New("the gateway cannot have a directory at the colony's
 // hasOwn reports whether a site has a directory for sessions in it.
 func hasOwn(top *os.File) (bool, error) {
 	var stat unix.Stat_t
-	err := uninterrupted(func() error {
+	err := fsutil.RetryEINTR(func() error {
 		return unix.Fstatat(int(top.Fd()), stateDir+"/"+inSiteDir, &stat, unix.AT_SYMLINK_NOFOLLOW)
 	})
 	if err == unix.ENOENT || err == unix.ENOTDIR || err == unix.ELOOP {
@@ -69,7 +70,7 @@ func openOwn(in int, name string) (int, error) {
 	case int(stat.Uid) != os.Geteuid() || stat.Mode&0o022 != 0:
 		err = errForeign
 	case stat.Mode&passMode != passMode:
-		err = uninterrupted(func() error { return unix.Fchmod(fd, stat.Mode|passMode) })
+		err = fsutil.RetryEINTR(func() error { return unix.Fchmod(fd, stat.Mode|passMode) })
 	}
 	if err != nil {
 		unix.Close(fd)
@@ -80,12 +81,12 @@ func openOwn(in int, name string) (int, error) {
 // keepQuestion needs no sync: the next request replaces what a crash has cut short.
 func keepQuestion(dir int) error {
 	var stat unix.Stat_t
-	err := uninterrupted(func() error { return unix.Fstatat(dir, questionName, &stat, unix.AT_SYMLINK_NOFOLLOW) })
+	err := fsutil.RetryEINTR(func() error { return unix.Fstatat(dir, questionName, &stat, unix.AT_SYMLINK_NOFOLLOW) })
 	if err == nil && stat.Mode == unix.S_IFREG|0o444 && stat.Size == int64(len(question)) && int(stat.Uid) == os.Geteuid() {
 		return nil
 	}
 	next, fd := questionName+rand.Text(), 0
-	err = uninterrupted(func() (err error) {
+	err = fsutil.RetryEINTR(func() (err error) {
 		fd, err = unix.Openat(dir, next, unix.O_WRONLY|unix.O_CREAT|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o444)
 		return err
 	})
@@ -96,7 +97,7 @@ func keepQuestion(dir int) error {
 	_, err = f.WriteString(question)
 	err = errors.Join(err, f.Chmod(0o444), f.Close())
 	if err == nil {
-		err = uninterrupted(func() error { return unix.Renameat(dir, next, dir, questionName) })
+		err = fsutil.RetryEINTR(func() error { return unix.Renameat(dir, next, dir, questionName) })
 	}
 	if err != nil {
 		_ = unix.Unlinkat(dir, next, 0) // the first error counts
@@ -111,7 +112,7 @@ func userOf(top *os.File, fpm string) (user unix.Stat_t, err error) {
 		return unix.Stat_t{Uid: id, Gid: id}, nil
 	}
 	if unix.Stat(fpm, &user) != nil || user.Uid == 0 {
-		err = uninterrupted(func() error { return unix.Fstat(int(top.Fd()), &user) })
+		err = fsutil.RetryEINTR(func() error { return unix.Fstat(int(top.Fd()), &user) })
 	}
 	return user, err
 }
@@ -152,7 +153,7 @@ func makeApart(all int, name string, top *os.File, fpm string) error {
 		return nil
 	}
 	var site unix.Stat_t
-	err = uninterrupted(func() error { return unix.Fstat(int(top.Fd()), &site) })
+	err = fsutil.RetryEINTR(func() error { return unix.Fstat(int(top.Fd()), &site) })
 	if err != nil || own == 0 && spec.IsOwnUser(stat.Uid) && site.Uid == stat.Uid { // another FPM gets nothing of a closed site
 		return err
 	}
@@ -168,12 +169,12 @@ func makeApart(all int, name string, top *os.File, fpm string) error {
 
 func give(dir int, user unix.Stat_t, mode uint32) error {
 	if os.Geteuid() == 0 {
-		err := uninterrupted(func() error { return unix.Fchown(dir, int(user.Uid), int(user.Gid)) })
+		err := fsutil.RetryEINTR(func() error { return unix.Fchown(dir, int(user.Uid), int(user.Gid)) })
 		if err != nil {
 			return err
 		}
 	}
-	return uninterrupted(func() error { return unix.Fchmod(dir, mode) })
+	return fsutil.RetryEINTR(func() error { return unix.Fchmod(dir, mode) })
 }
 
 // giveSessions leaves out what others have put there, and what has a name elsewhere.
@@ -190,7 +191,7 @@ func giveSessions(dir int, from uint32, to unix.Stat_t) error {
 			return nil
 		}
 		for i := 0; i < len(names) && err == nil; i++ {
-			err = uninterrupted(func() error { return giveSession(dir, names[i], from, to) })
+			err = fsutil.RetryEINTR(func() error { return giveSession(dir, names[i], from, to) })
 		}
 		if err != nil {
 			return err
@@ -221,29 +222,20 @@ func openOrMake(in int, name string, perm uint32) (fd int, stat unix.Stat_t, err
 		fd, err = unix.Openat(in, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 		return err
 	}
-	err = uninterrupted(open)
+	err = fsutil.RetryEINTR(open)
 	if err == unix.ENOENT {
-		err = uninterrupted(func() error { return unix.Mkdirat(in, name, perm) })
+		err = fsutil.RetryEINTR(func() error { return unix.Mkdirat(in, name, perm) })
 		if err == nil || err == unix.EEXIST {
-			err = uninterrupted(open)
+			err = fsutil.RetryEINTR(open)
 		}
 	}
 	if err != nil {
 		return 0, stat, err
 	}
-	if err := uninterrupted(func() error { return unix.Fstat(fd, &stat) }); err != nil {
+	if err := fsutil.RetryEINTR(func() error { return unix.Fstat(fd, &stat) }); err != nil {
 		unix.Close(fd)
 		return 0, stat, err
 	}
 	stat.Mode &^= unix.S_IFMT | unix.S_ISGID
 	return fd, stat, nil
-}
-
-// uninterrupted repeats a system call that a signal interrupts, which FUSE allows.
-func uninterrupted(call func() error) error {
-	for {
-		if err := call(); err != unix.EINTR {
-			return err
-		}
-	}
 }

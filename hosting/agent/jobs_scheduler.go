@@ -124,12 +124,7 @@ func (r *round) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	states := map[string]registry.Entry{}
-	for _, e := range entries {
-		states[e.Key] = e
-		err = errors.Join(err, r.watchClaim(ctx, e))
-	}
-	maps.DeleteFunc(r.claims, func(key string, seen sighting) bool { return states[key].Version != seen.version })
+	states, err := r.watchClaims(ctx, entries)
 	earlier := r.turns
 	r.turns = map[spec.JobID]nextStart{}
 	for _, e := range defined {
@@ -154,6 +149,17 @@ func (r *round) forget(ctx context.Context, state registry.Entry) error {
 		return err
 	}
 	return r.Colony.Swap(ctx, state.Key, state.Version, nil)
+}
+
+// watchClaims returns the entries by their keys, and forgets the claims that have changed.
+func (r *round) watchClaims(ctx context.Context, entries []registry.Entry) (states map[string]registry.Entry, err error) {
+	states = map[string]registry.Entry{}
+	for _, e := range entries {
+		states[e.Key] = e
+		err = errors.Join(err, r.watchClaim(ctx, e))
+	}
+	maps.DeleteFunc(r.claims, func(key string, seen sighting) bool { return states[key].Version != seen.version })
+	return states, err
 }
 
 // watchClaim ends a claim that its runner has stopped renewing.

@@ -8,7 +8,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"maps"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -158,12 +157,7 @@ func (k *Workers) look(ctx context.Context, r *round, crews []crew) error {
 	if err != nil {
 		return err
 	}
-	states := map[string]registry.Entry{}
-	for _, e := range entries {
-		states[e.Key] = e
-		err = errors.Join(err, r.watchClaim(ctx, e))
-	}
-	maps.DeleteFunc(k.claims, func(key string, seen sighting) bool { return states[key].Version != seen.version })
+	states, err := r.watchClaims(ctx, entries)
 	earlier := k.waits
 	k.waits, k.turns = map[spec.JobID]workerWait{}, map[spec.JobID]nextStart{}
 	for _, c := range crews {

@@ -184,7 +184,7 @@ func (c *Client) Resume(ctx context.Context, dir string, scripts map[string]Scri
 	if p == nil {
 		return err
 	}
-	unlock, err := awaitLock(ctx, p.File(c.Mount), lockPace)
+	unlock, err := fsutil.PollLock(ctx, p.File(c.Mount), lockPace)
 	if err != nil {
 		return err
 	}
@@ -197,20 +197,6 @@ func (c *Client) Resume(ctx context.Context, dir string, scripts map[string]Scri
 		return fmt.Errorf("this machine does not know the procedure %q; upgrade it", now.Kind)
 	}
 	return c.carryOut(ctx, now, scripts[now.Kind])
-}
-
-func awaitLock(ctx context.Context, file string, pace time.Duration) (unlock func(), _ error) {
-	once, cancel := context.WithCancel(ctx)
-	cancel()
-	for {
-		unlock, err := fsutil.TakeLock(once, file)
-		if !errors.Is(err, context.Canceled) {
-			return unlock, err
-		}
-		if err := wait.For(ctx, pace); err != nil {
-			return nil, err
-		}
-	}
 }
 
 func (c *Client) carryOut(ctx context.Context, p *Procedure, script Script) error {

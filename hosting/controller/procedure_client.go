@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -184,7 +185,7 @@ func (c *Client) Withdraw(ctx context.Context, p *Procedure, until int) (*Proced
 func (c *Client) Abandon(ctx context.Context, p *Procedure, keys []string, disarm func(context.Context) error) (bool, error) {
 	patience, cancel := context.WithTimeout(ctx, abandonPatience)
 	defer cancel()
-	unlock, err := awaitLock(patience, p.File(c.Mount), lockPace/10) // to get ahead of the members
+	unlock, err := fsutil.PollLock(patience, p.File(c.Mount), lockPace/10) // to get ahead of the members
 	if errors.Is(err, context.DeadlineExceeded) {
 		return false, refusal("a machine is still working on the change of %s, so nothing was removed; try again later", p.Dir)
 	}

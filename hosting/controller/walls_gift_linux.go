@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 type owner struct{ UID, GID uint32 }
@@ -39,7 +40,7 @@ type former struct {
 // NewGift changes nothing yet.
 func NewGift(top *os.File, id uint32) (*Gift, error) {
 	var st unix.Stat_t
-	err := again(func() error { return unix.Fstat(int(top.Fd()), &st) })
+	err := fsutil.RetryEINTR(func() error { return unix.Fstat(int(top.Fd()), &st) })
 	was := former{Top: owner{st.Uid, st.Gid}, Mode: st.Mode & 0o7777, Owners: map[uint64]owner{}}
 	return &Gift{top: top, id: id, device: uint64(st.Dev), was: was}, err
 }
@@ -118,9 +119,9 @@ func (g *Gift) Undo(ctx context.Context) error {
 
 func (g *Gift) setMode(mode uint32) error {
 	var now unix.Stat_t
-	err := again(func() error { return unix.Fstat(int(g.top.Fd()), &now) })
+	err := fsutil.RetryEINTR(func() error { return unix.Fstat(int(g.top.Fd()), &now) })
 	if err == nil && now.Mode&0o7777 != mode {
-		err = again(func() error { return unix.Fchmod(int(g.top.Fd()), mode) })
+		err = fsutil.RetryEINTR(func() error { return unix.Fchmod(int(g.top.Fd()), mode) })
 	}
 	return errors.Join(err, g.top.Sync())
 }
@@ -139,7 +140,7 @@ func (g *Gift) walk(ctx context.Context, parent *os.File, name string, choose fu
 	}
 	defer f.Close()
 	var st unix.Stat_t
-	err = again(func() error { return unix.Fstat(int(f.Fd()), &st) })
+	err = fsutil.RetryEINTR(func() error { return unix.Fstat(int(f.Fd()), &st) })
 	if err != nil || uint64(st.Dev) != g.device {
 		return unlessGone(f, err)
 	}
@@ -156,7 +157,7 @@ func (g *Gift) walk(ctx context.Context, parent *os.File, name string, choose fu
 	if to == (owner{st.Uid, st.Gid}) || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return unlessGone(f, again(func() error { return unix.Fchownat(int(f.Fd()), "", int(to.UID), int(to.GID), unix.AT_EMPTY_PATH) }))
+	return unlessGone(f, fsutil.RetryEINTR(func() error { return unix.Fchownat(int(f.Fd()), "", int(to.UID), int(to.GID), unix.AT_EMPTY_PATH) }))
 }
 
 func unlessGone(f *os.File, err error) error {
@@ -177,7 +178,7 @@ func namesIn(dir *os.File) ([]string, error) {
 
 func openAt(parent *os.File, name string, flags int) (*os.File, error) {
 	var fd int
-	err := again(func() (err error) {
+	err := fsutil.RetryEINTR(func() (err error) {
 		fd, err = unix.Openat(int(parent.Fd()), name, flags|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 		return err
 	})
@@ -186,13 +187,4 @@ func openAt(parent *os.File, name string, flags int) (*os.File, error) {
 		return nil, &os.PathError{Op: "open", Path: path, Err: err}
 	}
 	return os.NewFile(uintptr(fd), path), nil
-}
-
-// again repeats a system call that a signal interrupts, which FUSE allows.
-func again(call func() error) error {
-	for {
-		if err := call(); err != unix.EINTR {
-			return err
-		}
-	}
 }

@@ -13,6 +13,8 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // CloseKind names the procedure of CloseScript.
@@ -71,5 +73,5 @@ func (c *Client) setTop(dir string, order Top, open Opener) error {
 	if err := top.Chown(int(order.Owner), -1); err != nil {
 		return err
 	}
-	return errors.Join(again(func() error { return syscall.Fchmod(int(top.Fd()), cmp.Or(order.Mode, WallMode)) }), top.Sync())
+	return errors.Join(fsutil.RetryEINTR(func() error { return syscall.Fchmod(int(top.Fd()), cmp.Or(order.Mode, WallMode)) }), top.Sync())
 }

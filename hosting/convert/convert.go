@@ -19,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/internal/fsutil"
-	"github.com/honeyant/honeyant/internal/wait"
 )
 
 const (
@@ -66,7 +65,7 @@ func List(ctx context.Context, c Colony, steps []Step) (all []Item, failures err
 
 // Run tries each task that is left, once no other process does. It returns nil if all are done.
 func Run(ctx context.Context, c Colony, steps []Step) error {
-	unlock, err := awaitLock(ctx, c.Mount+lockName)
+	unlock, err := fsutil.PollLock(ctx, c.Mount+lockName, lockPace)
 	if err != nil {
 		return err
 	}
@@ -100,20 +99,6 @@ func Run(ctx context.Context, c Colony, steps []Step) error {
 		return failures
 	}
 	return spec.Conversion{Done: true}.Save(ctx, c.Registry())
-}
-
-func awaitLock(ctx context.Context, file string) (unlock func(), _ error) {
-	once, cancel := context.WithCancel(ctx)
-	cancel()
-	for {
-		unlock, err := fsutil.TakeLock(once, file)
-		if !errors.Is(err, context.Canceled) {
-			return unlock, err
-		}
-		if err := wait.For(ctx, lockPace); err != nil {
-			return nil, err
-		}
-	}
 }
 
 func plan(ctx context.Context, c Colony, step Step) error {

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 const (
@@ -27,8 +27,6 @@ const (
 	unfinished = ".new"
 	// mostRead bounds the files that are read whole.
 	mostRead = 1 << 20
-	// concurrentSyncs share their round trips. A new PostgreSQL has over a thousand files.
-	concurrentSyncs = 32
 )
 
 // state is the content of stateFile. It lies beside the data, so a snapshot restores both.
@@ -150,31 +148,11 @@ func replace(path, text string) error {
 
 // publish gives a file or a tree its final name, once all of it is durable.
 func publish(path string) error {
-	if err := syncTree(path + unfinished); err != nil {
+	if err := fsutil.SyncTree(path + unfinished); err != nil {
 		return err
 	}
 	if err := os.Rename(path+unfinished, path); err != nil {
 		return err
 	}
-	return syncFile(filepath.Dir(path))
-}
-
-func syncTree(top string) error {
-	var syncs errgroup.Group
-	syncs.SetLimit(concurrentSyncs)
-	err := filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
-		if err == nil && (d.IsDir() || d.Type().IsRegular()) {
-			syncs.Go(func() error { return syncFile(path) })
-		}
-		return err
-	})
-	return errors.Join(err, syncs.Wait())
-}
-
-func syncFile(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return fsutil.Sync(os.Open(filepath.Dir(path)))
 }

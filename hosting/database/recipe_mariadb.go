@@ -13,6 +13,8 @@ import (
 	"os"
 	"regexp"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 var mariaDB = &Recipe{
@@ -86,7 +88,7 @@ func (e mariaDBEngine) admit(ctx context.Context, s *Server) error {
 	if err != nil {
 		return err
 	}
-	return syncTree(s.path(dataDir)) // it does not sync all of its tables of accounts
+	return fsutil.SyncTree(s.path(dataDir)) // it does not sync all of its tables of accounts
 }
 
 // Without name resolution, a connection from 127.0.0.1 is not root@localhost, and failed logins

@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // syncfsVersion is the first with recovery_init_sync_method.
@@ -23,7 +25,7 @@ var syncedArguments = []string{"-c", "recovery_init_sync_method=syncfs", "-c", "
 func (e postgresEngine) syncAfterCrash(s *Server) bool {
 	version, _ := strconv.Atoi(s.has) // it has only digits
 	data := e.data(s)
-	return version >= syncfsVersion && crashed(data) && selfContained(data) && syncTree(data) == nil
+	return version >= syncfsVersion && crashed(data) && selfContained(data) && fsutil.SyncTree(data) == nil
 }
 
 // crashed reads the state in the control file. A wrong answer would cost only time.

@@ -15,6 +15,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 // The steps of an upgrade. Of Request.Database they need only the recipe.
@@ -129,13 +131,13 @@ func (u *upgrade) setAside(name string) error {
 
 // rename makes a file or a tree durable, and then its new name.
 func (u *upgrade) rename(from, to string) error {
-	if err := syncTree(filepath.Join(u.dir, from)); err != nil {
+	if err := fsutil.SyncTree(filepath.Join(u.dir, from)); err != nil {
 		return err
 	}
 	if err := u.root.Rename(from, to); err != nil {
 		return err
 	}
-	return syncFile(u.dir)
+	return fsutil.Sync(os.Open(u.dir))
 }
 
 func (u *upgrade) write(name, text string) error {

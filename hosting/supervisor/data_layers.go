@@ -17,6 +17,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
 const (
@@ -152,7 +153,7 @@ func copyLayers(ctx context.Context, s *Service, p compose.Project) (items []spe
 			items = append(items, item)
 		}
 	}
-	if err := errors.Join(syncTree(into), syncFile(s.NodeDir)); err != nil {
+	if err := errors.Join(fsutil.SyncTree(into), fsutil.Sync(os.Open(s.NodeDir))); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(into))
 	}
 	return items, nil

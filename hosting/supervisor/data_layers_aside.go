@@ -86,7 +86,7 @@ func (l *launch) keepLayers(ctx context.Context, root *os.Root, layers []compose
 		return errors.Join(failure, err, os.RemoveAll(into))
 	}
 	l.Say(fmt.Sprintf("%s%s on %s. The colony has not taken it: %v", said, into, l.Self.Name, failure))
-	if err := syncFile(l.NodeDir); err != nil {
+	if err := fsutil.Sync(os.Open(l.NodeDir)); err != nil {
 		return err
 	}
 	if disk, err := os.OpenRoot(l.NodeDir); err == nil { // else they stay
@@ -146,5 +146,5 @@ func exportLayers(ctx context.Context, layers []compose.Layer, into string) erro
 			return err
 		}
 	}
-	return syncTree(into)
+	return fsutil.SyncTree(into)
 }

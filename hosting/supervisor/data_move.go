@@ -18,8 +18,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/internal/fsutil"
@@ -165,7 +163,7 @@ func (s *Service) copyIn(ctx context.Context, root *os.Root, item spec.DataItem)
 	if err := compose.Run(cp); err != nil {
 		return err
 	}
-	if err := syncTree(proc.Self.FD(int(staging.Fd())) + "/copy"); err != nil {
+	if err := fsutil.SyncTree(proc.Self.FD(int(staging.Fd())) + "/copy"); err != nil {
 		return err
 	}
 	if s.holds(item.Key()) {
@@ -200,25 +198,4 @@ func sizeOf(path string) (size int64) {
 		return nil
 	})
 	return size
-}
-
-// syncTree syncs each file, since syncfs does not reach a FUSE daemon.
-func syncTree(top string) error {
-	var all errgroup.Group
-	all.SetLimit(16)
-	err := filepath.WalkDir(top, func(path string, e fs.DirEntry, err error) error {
-		if err == nil && (e.IsDir() || e.Type().IsRegular()) {
-			all.Go(func() error { return syncFile(path) })
-		}
-		return err
-	})
-	return errors.Join(err, all.Wait())
-}
-
-func syncFile(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -22,6 +22,11 @@ const pause = 10 * time.Millisecond
 // TakeLock waits until no other process is changing the file at path. If ctx ends first, it returns
 // the error of ctx.
 func TakeLock(ctx context.Context, path string) (release func(), err error) {
+	return PollLock(ctx, path, pause)
+}
+
+// PollLock is TakeLock with another pause between tries. On a mount, each try asks the leader.
+func PollLock(ctx context.Context, path string, pause time.Duration) (release func(), err error) {
 	path += LockSuffix
 	for {
 		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)

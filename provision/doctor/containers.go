@@ -148,7 +148,7 @@ func (h *host) checkPropagation() []Finding {
 		above = filepath.Dir(mounts[0].Path)
 	}
 	table, _ := proc.Process(filepath.Join(h.root, string(proc.Self))).Mounts() // then nothing is known
-	top := mountAt(table, above)
+	top := proc.MountAt(table, above)
 	if diskspace.Kubelet(h.root).Home() == "" || top.Point == "" || top.Shared {
 		return nil
 	}

@@ -34,7 +34,7 @@ type rights struct {
 // empty. held means that the holder has another container. It asks no daemon.
 func Container(dir, mount string, held bool) []Finding {
 	table, _ := proc.Self.Mounts() // then nothing is granted
-	state, above := mountAt(table, dir), mountAt(table, filepath.Dir(mount))
+	state, above := proc.MountAt(table, dir), proc.MountAt(table, filepath.Dir(mount))
 	var sets [2]unix.CapUserData
 	_ = unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]) // likewise
 	profile, _ := os.ReadFile(string(proc.Self) + "/attr/current")                           // missing without a security module
@@ -47,16 +47,6 @@ func Container(dir, mount string, held bool) []Finding {
 		apparmor: strings.Contains(string(profile), "(enforce)"), shared: above.Shared,
 		alone: proc.Of(1).Name() == "honeyant", processes: proc.SeesAllProcesses(), sys: unix.Access("/sys/class", unix.W_OK) == nil,
 	}.check(dir, mount, held)
-}
-
-// mountAt returns the mount that path lies on, if any.
-func mountAt(table []proc.Mount, path string) (top proc.Mount) {
-	for _, m := range table {
-		if strings.HasPrefix(path+"/", strings.TrimSuffix(m.Point, "/")+"/") && len(m.Point) >= len(top.Point) {
-			top = m
-		}
-	}
-	return top
 }
 
 func (r rights) check(dir, mount string, held bool) (all []Finding) {

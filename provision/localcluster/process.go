@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 const (
@@ -93,21 +95,10 @@ func stat(pid int) (s procStat) {
 	return s
 }
 
-// numbered lists the processes or threads in a directory of /proc.
-func numbered(dir string) (ids []int) {
-	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		if id, err := strconv.Atoi(e.Name()); err == nil {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
-
 // Pids lists what runs on the machine: all in its namespace, or else the groups of Spawn and the
 // holder of the mounts.
 func (m *Machine) Pids() []int {
-	all := numbered("/proc")
+	all, _ := proc.All() // empty after an error
 	if m.Colony.options.Namespaces {
 		ours, err := os.Stat(m.namespaceFile())
 		return slices.DeleteFunc(all, func(pid int) bool {
@@ -224,7 +215,7 @@ func (m *Machine) Starve(daemon bool) (feed func()) {
 
 // schedule ignores errors: threads come and go.
 func schedule(pid, nice int, cpus *unix.CPUSet) {
-	for _, thread := range numbered(fmt.Sprintf("/proc/%d/task", pid)) {
+	for _, thread := range proc.Of(pid).Threads() {
 		_ = unix.SchedSetaffinity(thread, cpus)
 		_ = unix.Setpriority(unix.PRIO_PROCESS, thread, nice)
 	}

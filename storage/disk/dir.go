@@ -123,7 +123,7 @@ func (d *Dir) SyncDir() error { return wrap("disk.SyncDir", d.path, fsutil.Sync(
 // Space implements FS. Free is what an unprivileged process may still take.
 func (d *Dir) Space() (Space, error) {
 	var st unix.Statfs_t
-	if err := retry(func() error { return unix.Statfs(d.path, &st) }); err != nil {
+	if err := fsutil.RetryEINTR(func() error { return unix.Statfs(d.path, &st) }); err != nil {
 		return Space{}, wrap("disk.Space", d.path, err)
 	}
 	return Space{Total: int64(st.Blocks) * st.Bsize, Free: int64(st.Bavail) * st.Bsize}, nil
@@ -133,7 +133,7 @@ func (d *Dir) Space() (Space, error) {
 // in use, and writes nothing in place: btrfs.
 func (d *Dir) CopiesOnWrite() bool {
 	var st unix.Statfs_t
-	return retry(func() error { return unix.Statfs(d.path, &st) }) == nil && int64(st.Type) == unix.BTRFS_SUPER_MAGIC
+	return fsutil.RetryEINTR(func() error { return unix.Statfs(d.path, &st) }) == nil && int64(st.Type) == unix.BTRFS_SUPER_MAGIC
 }
 
 // Lock implements FS with flock(2): it ends with the process whatever happens to it.
@@ -145,7 +145,7 @@ func (d *Dir) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, wrap("disk.Lock", name, err)
 	}
-	err = retry(func() error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) })
+	err = fsutil.RetryEINTR(func() error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) })
 	if err != nil {
 		_ = f.Close() // nothing was written
 		if errors.Is(err, unix.EWOULDBLOCK) {
@@ -188,19 +188,19 @@ func (f *osFile) WriteAt(p []byte, off int64) (int, error) {
 // Sync implements File. EINTR is no verdict on the data, so repeating then is not the retry that
 // [K2] forbids.
 func (f *osFile) Sync() error {
-	return wrap("disk.Sync", f.name, retry(func() error { return unix.Fdatasync(f.fd) }))
+	return wrap("disk.Sync", f.name, fsutil.RetryEINTR(func() error { return unix.Fdatasync(f.fd) }))
 }
 
 // Reserve implements File.
 func (f *osFile) Reserve(off, n int64) error {
-	return wrap("disk.Reserve", f.name, retry(func() error {
+	return wrap("disk.Reserve", f.name, fsutil.RetryEINTR(func() error {
 		return unix.Fallocate(f.fd, unix.FALLOC_FL_KEEP_SIZE, off, n)
 	}))
 }
 
 // Punch implements File.
 func (f *osFile) Punch(off, n int64) error {
-	return wrap("disk.Punch", f.name, retry(func() error {
+	return wrap("disk.Punch", f.name, fsutil.RetryEINTR(func() error {
 		return unix.Fallocate(f.fd, unix.FALLOC_FL_KEEP_SIZE|unix.FALLOC_FL_PUNCH_HOLE, off, n)
 	}))
 }
@@ -239,15 +239,6 @@ func (f *osFile) Truncate(size int64) error {
 
 // Close implements File.
 func (f *osFile) Close() error { return wrap("disk.Close", f.name, f.f.Close()) }
-
-// retry repeats a call that a signal interrupted before it did anything.
-func retry(call func() error) error {
-	for {
-		if err := call(); !errors.Is(err, unix.EINTR) {
-			return err
-		}
-	}
-}
 
 // wrap gives err its kind; nil stays nil.
 func wrap(op, object string, err error) error {

@@ -30,7 +30,7 @@ func refuse(table []proc.Mount, path string) error {
 	if err != nil {
 		return err
 	}
-	if lasts(mountOf(table, resolved)) {
+	if lasts(proc.MountAt(table, resolved)) {
 		return nil
 	}
 	return fmt.Errorf("%s is inside the container, and would vanish with it. Name a path on a volume, such as one in the host's /srv, or add a volume for it", path)
@@ -69,15 +69,6 @@ func resolve(path string) (string, error) {
 		rest = target + "/" + rest
 	}
 	return done, nil
-}
-
-func mountOf(table []proc.Mount, path string) (top proc.Mount) {
-	for _, m := range table {
-		if strings.HasPrefix(path+"/", strings.TrimSuffix(m.Point, "/")+"/") && len(m.Point) >= len(top.Point) {
-			top = m
-		}
-	}
-	return top
 }
 
 // lasts is false for the container's root, a tmpfs of its own such as /dev/shm, and a pod's

@@ -3,6 +3,7 @@ package proc
 import (
 	"fmt"
 	"os"
+	"strings"
 )
 
 // MountTable is the file that Mounts reads. poll(2) on it reports changes.
@@ -26,6 +27,16 @@ type Mount struct {
 
 // Device returns the device as sysfs names it, such as 254:0.
 func (m Mount) Device() string { return fmt.Sprintf("%d:%d", m.Major, m.Minor) }
+
+// MountAt returns the mount that path lies on, if any.
+func MountAt(table []Mount, path string) (top Mount) {
+	for _, m := range table {
+		if strings.HasPrefix(path+"/", strings.TrimSuffix(m.Point, "/")+"/") && len(m.Point) >= len(top.Point) {
+			top = m
+		}
+	}
+	return top
+}
 
 // Mounts lists what is mounted, in the order of mounting. Its error names the file.
 func Mounts() ([]Mount, error) { return Self.Mounts() }
