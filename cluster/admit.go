@@ -121,8 +121,6 @@ func told(err error) error {
 // NATLevel is the level from which all members can reach a machine behind NAT.
 const NATLevel = feature.NAT
 
-var errNoNAT = errors.New("a machine behind NAT needs format level 3; upgrade all machines, and run honeyant upgrade --finish (see honeyant help older-releases)")
-
 // opJoin marks what the leader says of a request for the one who made it.
 const opJoin = "cluster.Join"
 
@@ -150,11 +148,7 @@ func (t *Tracker) admit(ctx context.Context, raw []byte) ([]byte, error) {
 	if copy(token.Secret[:], req.Secret) != len(token.Secret) {
 		return nil, honeyant.E(op, honeyant.Invalid, "token", nil)
 	}
-	if req.Member.Address == honeyant.NAT {
-		if s, ok := t.levels(time.Now()); ok && s.Level < NATLevel {
-			return nil, honeyant.E(op, honeyant.Conflict, req.Member.Name, errNoNAT)
-		}
-	} else if host, _, err := net.SplitHostPort(req.Member.Address); err != nil || host == "" {
+	if host, _, err := net.SplitHostPort(req.Member.Address); req.Member.Address != honeyant.NAT && (err != nil || host == "") {
 		return nil, honeyant.E(op, honeyant.Invalid, req.Member.Address, errors.New("the node's address must be host:port"))
 	}
 	pub, err := x509.MarshalPKIXPublicKey(csr.PublicKey)

@@ -88,7 +88,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	a := &Agent{o: o, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), dirty: make(chan struct{}, 1)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.address.Store(&o.Self.Address)
-	a.methods = Methods{MethodBeat: a.onBeat, MethodMap: a.onPush, MethodJoin: a.onJoin, MethodRenew: a.onRenew, MethodVault: a.onVault}
+	a.methods = Methods{MethodBeat: a.onBeat, MethodMap: a.onPush, MethodJoin: a.onJoin, MethodRenew: a.onRenew, MethodVault: a.onVault, MethodStage: a.onStage}
 	for m, h := range o.Methods {
 		if m < MethodFree || h == nil {
 			return nil, honeyant.E(op, honeyant.Invalid, fmt.Sprintf("method %d", m), errors.New("methods of others begin at MethodFree"))

@@ -17,6 +17,7 @@ const (
 	MethodJoin                        // member to leader: a machine that joins there
 	MethodRenew                       // node to leader: another certificate for the same node
 	MethodVault                       // node to leader: the key of the Vault
+	MethodStage                       // node to node: how far each is with the upgrade of an older colony
 
 	MethodFree rpc.Method = 64
 )

@@ -23,7 +23,7 @@ var clientProtocols = []rpc.Proto{
 
 // clientControls are the control calls that a client may make.
 var clientControls = []rpc.Method{
-	cluster.MethodBeat, cluster.MethodRenew, methodPeers, methodExam, methodDistance, methodDay,
+	cluster.MethodBeat, cluster.MethodRenew, cluster.MethodStage, methodPeers, methodExam, methodDistance, methodDay,
 	handlers.MethodAdmin, handlers.MethodFacts, handlers.MethodUse, handlers.MethodAudit,
 }
 

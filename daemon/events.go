@@ -76,6 +76,7 @@ func (n events) superseded(incarnation uint32) {
 
 // mapChanged follows the map: removed nodes are cut off, stores follow incarnation and level.
 func (n events) mapChanged(old, now *honeyant.Map) {
+	n.leaveOlderColony()
 	n.absences.mapChanged(n.identity.Self(), old, now)
 	n.net.Recheck()
 	n.hub.MapChanged()

@@ -62,6 +62,9 @@ type Options struct {
 	StandIn func(ctx context.Context, dir string) error
 	// Findings returns what the program around the node adds to this machine's status; may be nil.
 	Findings func() []alerts.Finding
+	// Waiting is told each second why Open waits for the upgrade of an older colony. An error ends
+	// Open. It may be nil.
+	Waiting func(why error) error
 }
 
 // Node is one machine's part of a colony, open. Safe for concurrent use.
@@ -96,6 +99,8 @@ type lifetime struct {
 	stop  context.CancelCauseFunc
 	jobs  sync.WaitGroup // goroutines of the node itself
 	fault faultBox
+
+	serving atomic.Bool // the colony has reached a level that the node serves
 }
 
 // localDisks are this machine's disks.
@@ -247,7 +252,8 @@ func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 		return nil
 	}
 	b := builder{n, o}
-	for _, step := range []func(context.Context) error{b.openDir, b.openMounts, b.openExports, limit, guard, findAddress, b.openNetwork, b.openMetadata, b.openMembership, b.openCache, b.openLinked, b.raise, b.serveProtocols, b.found} {
+	for _, step := range []func(context.Context) error{b.openDir, b.openMounts, b.openExports, limit, guard, findAddress, b.openNetwork, b.awaitUpgrade,
+		b.openMetadata, b.openMembership, b.openCache, b.openLinked, b.raise, b.serveControl, b.found, b.awaitLevel, b.serveProtocols} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}

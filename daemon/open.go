@@ -80,26 +80,34 @@ func (n *Node) sessionOptions(name string) metaclient.Options {
 		Node: n.identity.Self(), Name: name, Deadline: n.cfg.CallDeadline, Log: n.log, Level: n.level, Clock: n.parts.Clock, Watch: audit{n}.watch}
 }
 
+// serveCalls answers the calls of one protocol until the node closes.
+func (n builder) serveCalls(p rpc.Proto, h rpc.Handler) {
+	n.start(func(ctx context.Context) {
+		if err := rpc.Serve(ctx, n.net.Listen(p), h, rpc.Options{Log: n.log}); err != nil && ctx.Err() == nil {
+			n.fault.set(fmt.Errorf("%s: %w", p, err))
+		}
+	})
+}
+
+// serveControl begins what the node needs to get a map.
+func (n builder) serveControl(context.Context) error {
+	n.serveCalls(rpc.ProtoControl, confineControls(n.agent.Map, n.agent.Handle))
+	n.start(n.hub.Run)
+	n.agent.Start()
+	return nil
+}
+
 // serveProtocols begins to answer the other nodes.
 func (n builder) serveProtocols(context.Context) error {
-	serve := func(p rpc.Proto, h rpc.Handler) {
-		n.start(func(ctx context.Context) {
-			if err := rpc.Serve(ctx, n.net.Listen(p), h, rpc.Options{Log: n.log}); err != nil && ctx.Err() == nil {
-				n.fault.set(fmt.Errorf("%s: %w", p, err))
-			}
-		})
-	}
-	serve(rpc.ProtoMeta, n.agent.Guard(n.trust.compared(metaclient.NewServer(metaclient.ServerOptions{Map: n.agent.Map, Watch: audit{n.Node}.watch, Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level}))))
-	serve(rpc.ProtoControl, confineControls(n.agent.Map, n.agent.Handle))
+	n.serving.Store(true)
+	n.serveCalls(rpc.ProtoMeta, n.agent.Guard(n.trust.compared(metaclient.NewServer(metaclient.ServerOptions{Map: n.agent.Map, Watch: audit{n.Node}.watch, Leader: n.locator.localLeader, Hint: n.locator.leaderHint, Level: n.level}))))
 	n.start(func(ctx context.Context) { n.agent.ServeJoin(ctx, n.net.Listen(rpc.ProtoJoin)) })
 	n.start(func(ctx context.Context) {
 		replica.NewServer(n.chunks).Serve(ctx, n.net.Listen(rpc.ProtoChunk))
 	})
-	n.start(n.hub.Run)
 	n.start(n.forwarder.Run)
 	n.start(n.measurer.serve)
 	n.start(n.archive.loadLinks)
-	n.agent.Start()
 	return nil
 }
 
@@ -125,7 +133,7 @@ func (n builder) found(ctx context.Context) error {
 	}
 	n.tracker.Refresh()
 	n.agent.Wake()
-	return nil
+	return n.awaitRaise(ctx)
 }
 
 // waitLeading waits until this node leads.

@@ -266,6 +266,9 @@ func (n builder) raise(ctx context.Context) error {
 		}
 	}
 	n.tracker.Refresh()
+	if err := n.saveRaisedMap(ctx); err != nil {
+		return err
+	}
 	n.log.Warn("this node was promoted: the colony has a new incarnation", "incarnation", to)
 	return n.home.unmark(promotedFile)
 }

@@ -72,7 +72,7 @@ func (n builder) wireColony() {
 	n.measurer = &measurer{self: self, name: n.cfg.Name, path: n.path, log: n.log, nodeCtx: n.ctx, net: n.net,
 		known: n.colony.Map, archive: n.archive}
 	n.leadership = &leadership{ctx: worker.WithDefects(n.ctx, worker.NewDefects(n.log)), log: n.log, leader: n.leader, tracker: n.tracker, quorum: n.quorum,
-		prepare: n.trust.skipNumbers, hire: n.hire,
+		prepare: n.prepareEpoch, hire: n.hireAtLevel,
 		vet: func(ctx context.Context) { n.replica.Vet(ctx, n.quorum) },
 		exams: examinerNeeds{self: self, nodeCtx: n.ctx, logger: n.log, downAfter: n.cfg.DownAfter, tracker: n.tracker,
 			quorum: n.quorum, known: n.colony.Map, control: n.colony, examine: n.exams.examine}}

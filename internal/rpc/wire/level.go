@@ -23,6 +23,9 @@ const (
 	Eighth  Level = 8 // what release 0.8.0 reads and writes
 	Ninth   Level = 9 // open: no release has it yet
 
+	// Oldest is the lowest level that this program serves. It raises a lower one first.
+	Oldest = Eighth
+
 	// Newest is the highest level that this program knows.
 	Newest = Ninth
 )
