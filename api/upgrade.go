@@ -21,7 +21,23 @@ type UpgradeReply struct {
 	InSeconds float64          `json:"in_seconds"` // until next comes into force
 	Waits     []UpgradeWaiting `json:"waits"`
 	Off       []string         `json:"laptops_off,omitempty"` // nothing waits for these
-	Note      string           `json:"note,omitempty"`        // what the new formats change by themselves
+	Note      string           `json:"note,omitempty"`
+}
+
+// StoredColony is what a machine's directory says of its colony, also while no daemon runs.
+type StoredColony struct {
+	Self    string         `json:"self"`
+	Level   uint32         `json:"level"` // 0: the machine has no map
+	Members []StoredMember `json:"members"`
+	// Age is the map's incarnation, epoch and version, by which newer maps sort later.
+	Age []uint64 `json:"age"`
+}
+
+// StoredMember is a machine in a stored map.
+type StoredMember struct {
+	Node string `json:"node"`
+	Name string `json:"name"`
+	Off  bool   `json:"off"` // it is a laptop or a client, and was not up
 }
 
 // UpgradeWaiting is a machine that does not support the next level yet.
@@ -40,7 +56,7 @@ func (w *UpgradeWaiting) String() string {
 
 // Text describes the state and the possible next steps.
 func (r *UpgradeReply) Text() string {
-	text := strings.TrimSpace(r.state() + "\n" + r.Note)
+	text := r.state()
 	if len(r.Off) == 0 {
 		return text
 	}

@@ -21,8 +21,10 @@ func newUpgrade(o *options) *cobra.Command {
 		Long: "With machines as arguments, copies this program to them over ssh, as " + "`honeyant up`" + " does, and restarts one daemon at a time. It waits until the colony can spare each machine. " +
 			"If a machine fails to start, it is rolled back and the upgrade stops. --back restores the " +
 			"previous version on all of them. Installed gateways get the honeyant-gateway that lies beside this program.\n\n" +
-			"Old and new versions can run together. New data formats stay disabled until you run " +
+			"This version and 0.8.0 can run together. New data formats stay disabled until you run " +
 			"--finish. After that, no machine can be rolled back.\n\n" +
+			"A colony with the formats of an older release cannot be upgraded one by one. The command asks, stops all its machines, installs this version and starts them. " +
+			"There is no way back from that. A script must say --yes.\n\n" +
 			"An upgrade also closes the files, ports and directories that older releases have left open. The command lists them first, each with the command that keeps it open, " +
 			"and asks if it has a terminal. --finish waits until they are closed.\n\n" +
 			"Without arguments, shows the progress of a manual upgrade. In a manual upgrade, new formats " +
@@ -33,7 +35,7 @@ func newUpgrade(o *options) *cobra.Command {
 				return command.Usagef("use only one of --hold, --finish and --back")
 			}
 			if len(args) > 0 {
-				return upgradeFleet(cmd.Context(), &flags, args, fleet.Change{Back: back, Finish: finish, Agree: agreeToCloses(yes)})
+				return upgradeFleet(cmd.Context(), &flags, args, fleet.Change{Back: back, Finish: finish, Agree: agreeToCloses(yes), AgreeToStop: agreeToStop(yes)})
 			}
 			if back {
 				return command.Usagef("name the machines to roll back: honeyant upgrade --back USER@HOST...")
@@ -44,9 +46,11 @@ func newUpgrade(o *options) *cobra.Command {
 	c.Flags().BoolVar(&hold, "hold", false, "keep new formats disabled, so that machines can be rolled back")
 	c.Flags().BoolVar(&finish, "finish", false, "enable new formats once all machines support them")
 	c.Flags().BoolVar(&back, "back", false, "roll the machines back to their previous version")
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask after the list of what will close")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask before closing what is open, or before stopping an older colony")
 	c.Flags().Bool(fleet.ListFlag, false, "only list what the upgrade will close")
 	c.Flags().Lookup(fleet.ListFlag).Hidden = true
+	c.Flags().Bool(fleet.StoredFlag, false, "only print what this machine has stored about its colony")
+	c.Flags().Lookup(fleet.StoredFlag).Hidden = true
 	flags.add(c.Flags())
 	return c
 }
@@ -61,6 +65,17 @@ func agreeToCloses(yes bool) func(list string) error {
 			return nil
 		}
 		return command.Usagef("nothing was changed")
+	}
+}
+
+// agreeToStop is agreeToCloses, but a script must have said --yes.
+func agreeToStop(yes bool) func(notice string) error {
+	return func(notice string) error {
+		err := agreeToCloses(yes)(notice)
+		if err == nil && !yes && !command.IsTerminal(os.Stdin) {
+			return command.Usagef("nothing was changed; to stop all machines without a question, add --yes")
+		}
+		return err
 	}
 }
 

@@ -56,6 +56,9 @@ type upgradeReport struct {
 
 func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) {
 	ctx, call := cmd.Context(), o.client().Call
+	if stored, _ := cmd.Flags().GetBool(fleet.StoredFlag); stored {
+		return printStoredColony(o.dir)
+	}
 	var r upgradeReport
 	if only, _ := cmd.Flags().GetBool(fleet.ListFlag); only { // upgrade.go defines it
 		if level, err := formatLevel(ctx, call); err == nil && level < feature.Conversion {
@@ -95,9 +98,7 @@ func awaitConversion(ctx context.Context, call daemonCall, r *api.UpgradeReply) 
 	}
 	p, err := convert.Await(ctx, call)
 	if err == nil && r.Level < r.Next {
-		note := r.Note
 		err = api.UpgradeMethod.Call(ctx, call, api.UpgradeRequest{}, r)
-		r.Note = note
 	}
 	return &p, err
 }

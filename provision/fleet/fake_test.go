@@ -129,6 +129,8 @@ const (
 	ousted      = "ousted"     // the others have removed it
 	loginScript = "bashrc"     // its shell runs this before each command
 	hangsUp     = "hangs-up"   // the connection breaks after a command with this word
+	older       = "older"      // its colony has the formats of 0.7.0
+	finished    = "finished"   // its colony has the newest formats
 	draining    = "var/lib/honeyant/draining"
 	setAside    = "var/lib/honeyant/removed-1/colony"
 )
@@ -136,6 +138,18 @@ const (
 func (m fakeMachine) runs() bool {
 	pid, err := strconv.Atoi(m.read(pidFile))
 	return err == nil && m.read(readyFile) == m.read(pidFile) && syscall.Kill(pid, 0) == nil
+}
+
+func (m fakeMachine) runsOld() bool { return m.runs() && !isNew("/proc/"+m.read(pidFile)+"/exe") }
+
+func (m fakeMachine) level() uint32 {
+	switch {
+	case m.has(older):
+		return 7
+	case m.has(finished):
+		return 9
+	}
+	return 8
 }
 
 // Files that describe a machine's network. Without them the others reach it by its name.
@@ -309,18 +323,28 @@ func actHoneyant(args []string) int {
 	case "node deny":
 		m.write("denied", m.read(mounted))
 		return 0
-	case "seal":
-		m.write("sealed", args[1])
-		return 0
 	case "serve":
 		if m.has("fails/serve-new") && isNew(own) {
 			return refuse(1, m.read("fails/serve-new"))
 		}
 		ended := make(chan os.Signal, 1)
 		signal.Notify(ended, syscall.SIGTERM, syscall.SIGHUP)
+		if isNew(own) && m.has(older) {
+			if slices.ContainsFunc(m.fleetOf(), fakeMachine.runsOld) {
+				return refuse(1, "an older honeyant still runs")
+			}
+			os.Remove(m.at(older))
+		}
 		m.write(readyFile, strconv.Itoa(os.Getpid()))
 		<-ended
 		return 0
+	}
+	if slices.Contains(args, "--"+StoredFlag) {
+		stored := api.StoredColony{Self: m.name(), Level: m.level()}
+		for _, one := range m.fleetOf() {
+			stored.Members = append(stored.Members, api.StoredMember{Node: one.name()})
+		}
+		return print(stored)
 	}
 	if !m.runs() {
 		return refuse(3, "no daemon answers")
@@ -339,14 +363,11 @@ func actHoneyant(args []string) int {
 	case "umount":
 		return fail(os.Remove(m.at(mounted)))
 	case "upgrade":
-		if m.has("first version") && !isNew(own) {
-			return refuse(2, "unknown command")
-		}
 		if slices.Contains(args, "--"+ListFlag) {
 			fmt.Print(m.read("closes"))
 			return 0
 		}
-		return print(map[string]any{"level": 1 + len(m.read("level")), "next": 2})
+		return print(map[string]any{"level": m.level(), "next": 9})
 	case "node allow":
 		return m.actAllow(args[2:])
 	case "node show":

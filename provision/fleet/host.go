@@ -48,16 +48,17 @@ type host struct {
 	ssh   *ssh   // nil for this machine itself
 	say   func(text string)
 	facts
-	staged    bool       // a new program waits there beside the present one
-	joined    bool       // in this run
-	client    bool       // it has joined as one in this run
-	advertise string     // the address that the user or findNAT has chosen for it, or ""
-	node      string     // which it is in the colony
-	batch     bool       // ssh must not ask for a password
-	brief     bool       // look leaves out the program's sum and package
-	woken     bool       // its daemon was started in this run
-	view      api.Status // what it said at the beginning
-	err       error      // why nothing more is done there
+	staged    bool             // a new program waits there beside the present one
+	joined    bool             // in this run
+	client    bool             // it has joined as one in this run
+	advertise string           // the address that the user or findNAT has chosen for it, or ""
+	node      string           // which it is in the colony
+	batch     bool             // ssh must not ask for a password
+	brief     bool             // look leaves out the program's sum and package
+	woken     bool             // its daemon was started in this run
+	view      api.Status       // what it said at the beginning
+	stored    api.StoredColony // what its directory says, for Upgrade
+	err       error            // why nothing more is done there
 
 	gateway bool     // it is to have one
 	allow   []string // what it is to allow

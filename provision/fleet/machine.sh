@@ -209,7 +209,7 @@ why() {
   esac
 }
 
-# keep LEVEL FIRST: remembers the present program for `back`. FIRST is true if it is version 0.1.0.
+# keep LEVEL: remembers the present program for `back`.
 keep() {
   rm -rf "$before" "$before.new"
   if ! mkdir -m 700 "$before.new" || ! cp -p "$(program)" "$before.new/honeyant"; then
@@ -218,7 +218,6 @@ keep() {
   file=$(unit)
   [ -n "$file" ] && [ -z "$(owner "$file")" ] && cp -p "$file" "$before.new/unit"
   echo "$1" >"$before.new/level"
-  [ "$2" = false ] || touch "$before.new/first"
   mv "$before.new" "$before"
 }
 
@@ -226,10 +225,6 @@ keep() {
 back() {
   [ -e "$before/honeyant" ] || fail "there is no older program here"
   to=$(program)
-  if [ -e "$before/first" ]; then # it cannot take mounts over
-    stop
-    "$to" seal --release
-  fi
   [ -e "$before/unit" ] && cp -p "$before/unit" "$(unit)"
   cp -p "$before/honeyant" "$to.new" && mv -f "$to.new" "$to" && rm -r "$before"
 }

@@ -22,6 +22,8 @@ type Change struct {
 	// Agree gets the list of what the upgrade will close, before a machine changes. An error stops
 	// the upgrade. The text is untrusted. It may be nil.
 	Agree func(list string) error
+	// AgreeToStop is Agree for an older colony, whose machines all stop. Nil refuses that.
+	AgreeToStop func(notice string) error
 }
 
 // ListFlag makes `honeyant upgrade` print only that list.
@@ -33,12 +35,10 @@ const conversionTime = 3 * time.Hour
 // wholeTime bounds the wait until the colony can spare a machine, which may include healing.
 const wholeTime = 15 * time.Minute
 
-// levelOfFirst is the level of formats of programs that do not know of levels.
-const levelOfFirst = "1"
-
 // Upgrade installs this program, or the previous one, on one machine at a time, and only while the
 // colony is healthy. If a machine fails to start, it gets its old program back and the upgrade
-// stops. New formats are held back until Finish. It returns the final output of `honeyant upgrade`.
+// stops. A colony below wire.Oldest is stopped as a whole instead. New formats are held back until
+// Finish. It returns the final output of `honeyant upgrade`.
 // Errors: NotPermitted if nothing was changed.
 func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	f, err := newFleet(o)
@@ -46,38 +46,31 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		return "", err
 	}
 	defer f.close()
-	if err := f.look(ctx); err != nil {
+	defer f.unstage(context.WithoutCancel(ctx))
+	if err := f.lookAtMembers(ctx); err != nil {
 		return "", err
 	}
-	for _, h := range f.hosts {
-		if !h.member || h.removed {
-			h.err = errNoMember
+	if !change.Back {
+		if err := f.stageAll(ctx); err != nil {
+			return "", err
 		}
-	}
-	if err := f.refused(); err != nil {
-		return "", err
+		if err := f.upgradeOlder(ctx, change); err != nil {
+			return "", err
+		}
 	}
 	if _, err := f.colony(ctx); err != nil {
 		return "", err
 	}
-	for _, h := range f.hosts {
-		if h.removed { // without knowing it
-			h.err = errNoMember
-		}
-	}
-	if err := f.provide(ctx, func(*host) bool { return !change.Back }); err != nil {
+	f.each(func(h *host) error { return f.prepare(ctx, h, change) })
+	if err := f.refused(); err != nil {
 		return "", err
 	}
 	left := slices.DeleteFunc(slices.Clone(f.hosts), func(h *host) bool { return !change.Back && f.isNew(h) })
-	f.each(func(h *host) error { return f.prepare(ctx, h, change) })
-	if err := f.refused(); err != nil {
-		f.unstage(ctx)
-		return "", err
-	}
 	isListed := len(left) > 0
-	if err := tellOfCloses(ctx, left, change); err != nil {
-		f.unstage(ctx)
-		return "", err
+	if list := listCloses(ctx, left, change); list != "" && change.Agree != nil {
+		if err := change.Agree(list); err != nil {
+			return "", err
+		}
 	}
 	if change.Back { // first: the daemon's way back deletes the older programs
 		if err := f.replaceGateways(ctx, true); err != nil {
@@ -85,57 +78,95 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		}
 	}
 	one := administrator(ctx, f.hosts, f.hosts[0])
-	before, known := one.formats(ctx, "--hold")
+	var before formats
+	if !one.isClient() { // which may not hold them
+		if before, err = one.formats(ctx, "--hold"); err != nil {
+			return "", fmt.Errorf("%s: the new formats could not be held back: %w", one.name, err)
+		}
+	}
 	for len(left) > 0 {
 		one = f.next(ctx, left)
 		left = slices.DeleteFunc(left, func(h *host) bool { return h == one })
 		if err := f.replace(ctx, one, change.Back); err != nil {
-			f.unstage(context.WithoutCancel(ctx))
 			rest := ""
 			if len(left) > 0 {
 				rest = "\nLeft as they were: " + names(left) + ". Run the command again to resume"
 			}
 			return "", fmt.Errorf("%s: %w%s", one.name, err, rest)
 		}
-		if !known && !change.Back { // the first version has no such command
-			before, known = one.formats(ctx, "--hold")
-		}
 	}
-	if !change.Back {
-		err = f.replaceGateways(ctx, false)
+	if change.Back {
+		return "", nil
 	}
-	if !known || change.Back || err != nil {
+	one = administrator(ctx, f.hosts, one)
+	if err := f.replaceGateways(ctx, false); err != nil || one.isClient() {
 		return "", err
 	}
-	text, err := conclude(ctx, administrator(ctx, f.hosts, one), change, before, isListed)
+	text, err := conclude(ctx, one, change, before, isListed)
 	return nameMachine(text, o), err
 }
 
-// tellOfCloses asks the new program, which waits beside the old one. A client cannot tell.
-func tellOfCloses(ctx context.Context, staged []*host, change Change) error {
-	if change.Back || change.Agree == nil || len(staged) == 0 {
+func (f *fleet) lookAtMembers(ctx context.Context) error {
+	if err := f.look(ctx); err != nil {
+		return err
+	}
+	for _, h := range f.hosts {
+		if !h.member || h.removed {
+			h.err = errNoMember
+		}
+	}
+	return f.refused()
+}
+
+// stageAll puts the new program beside the old one on each machine.
+func (f *fleet) stageAll(ctx context.Context) error {
+	if err := f.provide(ctx, func(*host) bool { return true }); err != nil {
+		return err
+	}
+	f.each(func(h *host) error {
+		if f.isNew(h) {
+			f.say(h, "has this version")
+			return nil
+		}
+		f.say(h, "copying honeyant there")
+		if err := f.stage(ctx, h); err != nil {
+			return err
+		}
+		if _, err := h.do(ctx, call{words: []string{"staged", "--version"}}); err != nil {
+			return fmt.Errorf("the new program does not run there: %w", err)
+		}
 		return nil
+	})
+	return f.refused()
+}
+
+// listCloses asks the new program, which waits beside the old one. A client cannot tell.
+func listCloses(ctx context.Context, staged []*host, change Change) string {
+	if change.Back || len(staged) == 0 {
+		return ""
 	}
 	h := administrator(ctx, staged, staged[0])
 	list, err := h.do(ctx, call{words: []string{"staged", "upgrade", "--" + ListFlag}, limit: wholeTime})
-	if err != nil {
-		list = "What the upgrade closes could not be listed: " + honeyant.Plain(err)
+	if err != nil && ctx.Err() == nil {
+		return "What the upgrade closes could not be listed: " + honeyant.Plain(err)
 	}
-	if strings.TrimSpace(list) == "" || ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return change.Agree(list)
+	return strings.TrimSpace(list)
 }
 
 // conclude finishes the upgrade if that is wanted, and returns what the colony says then.
 func conclude(ctx context.Context, one *host, change Change, before formats, isListed bool) (text string, err error) {
-	now, _ := one.formats(ctx, "")
+	now, err := one.formats(ctx, "")
+	if err != nil {
+		return "", err
+	}
 	last := call{words: []string{"present", "upgrade"}, limit: wholeTime}
 	switch {
 	case change.Finish:
 		last = call{words: []string{"present", "upgrade", "--finish"}, limit: conversionTime}
 	case !before.Held && len(now.Waits) == 0 && now.Next == now.Level: // there is nothing to hold back
-		one.formats(ctx, "--finish")
+		if _, err := one.formats(ctx, "--finish"); err != nil {
+			return "", err
+		}
 	case isListed && now.Held: // this flag changes nothing then, and leaves the list out
 		last.words = append(last.words, "--hold")
 	}
@@ -146,9 +177,6 @@ func conclude(ctx context.Context, one *host, change Change, before formats, isL
 		}
 		return err
 	})
-	if !strings.Contains(text, now.Note) { // the level has risen meanwhile
-		text = strings.TrimSpace(text) + "\n" + now.Note
-	}
 	return text, err
 }
 
@@ -178,61 +206,38 @@ func (f *fleet) isNew(h *host) bool { p := f.programs[h.arch]; return p != nil &
 type formats struct {
 	Level, Next int
 	Held        bool
-	Note        string
 	Waits       []struct{ Node string }
 }
 
 // formats queries the colony's format level, optionally holding or releasing it, and returns the
-// earlier state. known is false if the remote program predates levels.
-func (h *host) formats(ctx context.Context, flag string) (before formats, known bool) {
+// earlier state.
+func (h *host) formats(ctx context.Context, flag string) (before formats, err error) {
 	ask := func(r *formats, words ...string) error {
 		return h.until(ctx, joinTime, func() error {
-			err := h.ask(ctx, r, call{words: append([]string{"present", "upgrade", "--json"}, words...)})
-			if exit := new(exitError); errors.As(err, &exit) && exit.code == refused {
-				known, err = false, nil
-			}
-			return err
+			return h.ask(ctx, r, call{words: append([]string{"present", "upgrade", "--json"}, words...)})
 		})
 	}
-	known = true
-	if err := ask(&before); err != nil || !known || flag == "" {
-		return before, known && err == nil
+	if err := ask(&before); err != nil || flag == "" {
+		return before, err
 	}
-	err := ask(&formats{}, flag)
-	return before, known && err == nil
+	return before, ask(&formats{}, flag)
 }
 
-// prepare stages the new program on a machine, or checks that it can roll back.
+// prepare checks that a machine whose daemon runs can take the change.
 func (f *fleet) prepare(ctx context.Context, h *host, change Change) error {
-	if change.Back {
-		switch h.before {
-		case "":
-			return errors.New("there is no older program: it was not upgraded by this command")
-		case h.level(ctx):
-			return nil
-		}
+	switch {
+	case h.removed: // without knowing it
+		return errNoMember
+	case !change.Back:
+		return nil
+	case h.before == "":
+		return errors.New("there is no older program: it was not upgraded one by one by this command")
+	}
+	now, err := h.formats(ctx, "")
+	if err == nil && strconv.Itoa(now.Level) != h.before {
 		return errors.New("it cannot go back: the colony uses formats that its older program does not know")
 	}
-	if f.isNew(h) {
-		f.say(h, "has this version")
-		return nil
-	}
-	f.say(h, "copying honeyant there")
-	if err := f.stage(ctx, h); err != nil {
-		return err
-	}
-	if _, err := h.do(ctx, call{words: []string{"staged", "--version"}}); err != nil {
-		return fmt.Errorf("the new program does not run there: %w", err)
-	}
-	return nil
-}
-
-// level returns the level of formats that the colony uses.
-func (h *host) level(ctx context.Context) string {
-	if now, known := h.formats(ctx, ""); known {
-		return fmt.Sprint(now.Level)
-	}
-	return levelOfFirst
+	return err
 }
 
 // next returns the next machine to upgrade. The leader is last, since each election pauses all
@@ -258,7 +263,7 @@ func (f *fleet) replace(ctx context.Context, h *host, back bool) error {
 	if back {
 		_, err = h.do(ctx, call{words: []string{"back"}})
 	} else {
-		err = f.exchange(ctx, h, &before)
+		err = f.exchange(ctx, h)
 	}
 	if err != nil {
 		return err
@@ -281,12 +286,16 @@ func (f *fleet) replace(ctx context.Context, h *host, back bool) error {
 	return fmt.Errorf("it runs the old version again, since the new one did not work: %w", err)
 }
 
-// exchange puts the new program and its unit in place, and keeps the old ones.
-func (f *fleet) exchange(ctx context.Context, h *host, now *api.Status) error {
-	_, known := h.formats(ctx, "")
-	if _, err := h.do(ctx, call{words: []string{"keep", h.level(ctx), strconv.FormatBool(!known)}}); err != nil {
+// exchange is installStaged, but keeps the old program and its unit.
+func (f *fleet) exchange(ctx context.Context, h *host) error {
+	if _, err := h.do(ctx, call{words: []string{"keep", fmt.Sprint(h.stored.Level)}}); err != nil {
 		return err
 	}
+	return f.installStaged(ctx, h)
+}
+
+// installStaged puts the new program and its unit in place.
+func (f *fleet) installStaged(ctx context.Context, h *host) error {
 	if _, err := h.do(ctx, call{words: []string{"install"}}); err != nil {
 		return err
 	}
@@ -294,23 +303,11 @@ func (f *fleet) exchange(ctx context.Context, h *host, now *api.Status) error {
 	if h.owner != "" {
 		f.say(h, "the program belongs to the package %s; install the new version of that package when you can", h.owner)
 	}
-	// Before the restart, which older units pass on to the services on the mounts.
 	if _, err := h.do(ctx, call{words: []string{"present", "refresh-service"}}); err != nil {
 		f.say(h, "the files of the service could not be updated: %s", honeyant.Plain(err))
 	}
 	if h.unit == "" {
-		if err := h.service(ctx); err != nil {
-			return err
-		}
-	}
-	if known {
-		return nil
-	}
-	// Version 0.1.0 unmounts when it stops. This comes last, because programs wait from here on.
-	for _, m := range now.Mounts {
-		if _, err := h.do(ctx, call{words: []string{"present", "seal", m.Path}}); err != nil {
-			f.say(h, "programs may see the empty directory under %s while the daemon restarts: %s", m.Path, honeyant.Plain(err))
-		}
+		return h.service(ctx)
 	}
 	return nil
 }
@@ -402,7 +399,7 @@ func lacks(s *api.Status) error {
 	return nil
 }
 
-// isLaptop goes by the zone, since the daemons before an upgrade may not know of laptops.
+// isLaptop goes by the zone, since the daemons of an older colony may not know of laptops.
 func isLaptop(n api.NodeStatus) bool {
 	return strings.EqualFold(n.Zone, honeyant.LaptopZone) && n.CapacityBytes == 0 && n.Role == honeyant.RoleNone.String()
 }

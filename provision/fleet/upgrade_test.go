@@ -49,9 +49,6 @@ func TestUpgrade(t *testing.T) {
 	if _, err := Up(t.Context(), o, Plan{Mount: "/srv/colony"}); err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range machines {
-		m.write("first version", "")
-	}
 	said := []string{}
 	now := o
 	now.Program = newerProgram(t, o)
@@ -82,17 +79,11 @@ func TestUpgrade(t *testing.T) {
 		t.Errorf("they run %s, in the order %s", got, said)
 	}
 
-	for _, m := range machines {
-		if !m.has("sealed") {
-			t.Errorf("while the first version ends on %s, programs write below its mount", m.name())
-		}
-	}
-
-	machines[1].write("level", "1")
+	machines[1].write(finished, "")
 	if _, err := Upgrade(t.Context(), now, Change{Back: true}); !errors.Is(err, honeyant.NotPermitted) {
 		t.Errorf("back from formats that the old version does not know: %v", err)
 	}
-	if err := os.Remove(machines[1].at("level")); err != nil {
+	if err := os.Remove(machines[1].at(finished)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Upgrade(t.Context(), now, Change{Back: true}); err != nil {

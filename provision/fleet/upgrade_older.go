@@ -1,0 +1,231 @@
+// This file upgrades a colony below wire.Oldest: all machines stop, get the program, and start.
+
+package fleet
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
+)
+
+// StoredFlag makes `honeyant upgrade` print only an api.StoredColony.
+const StoredFlag = "stored-colony"
+
+//go:embed units.sh
+var unitsSource string
+
+var unitsScript = shorten(unitsSource)
+
+const (
+	// stopTime bounds the stop of a daemon, which first waits for the services on its mounts.
+	stopTime = 8 * time.Minute
+	// flushTime bounds the wait for unstored writes. A daemon that stops stores the rest.
+	flushTime = time.Minute
+)
+
+// upgradeOlder upgrades the machines whose stored level is below wire.Oldest. It goes by their
+// disks, so it also resumes when daemons are stopped or wait for each other.
+func (f *fleet) upgradeOlder(ctx context.Context, change Change) error {
+	f.each(func(h *host) error { return h.readStored(ctx) })
+	if err := f.refused(); err != nil {
+		return err
+	}
+	older := &fleet{o: f.o, ssh: f.ssh, programs: f.programs}
+	newest := &f.hosts[0].stored
+	for _, h := range f.hosts {
+		if h.stored.Level != 0 && wire.Level(h.stored.Level) < wire.Oldest {
+			older.hosts = append(older.hosts, h)
+		}
+		if slices.Compare(h.stored.Age, newest.Age) > 0 {
+			newest = &h.stored
+		}
+	}
+	if len(older.hosts) == 0 {
+		return nil
+	}
+	if err := f.checkOlder(ctx); err != nil {
+		return err
+	}
+	if wire.Level(newest.Level) < wire.Oldest { // otherwise only stragglers are left, which cannot serve
+		if err := f.askToStop(ctx, newest, change); err != nil {
+			return err
+		}
+	}
+	return older.stopAndUpgrade(ctx)
+}
+
+func (h *host) readStored(ctx context.Context) error {
+	program := "present"
+	if h.staged {
+		program = "staged"
+	}
+	return h.ask(ctx, &h.stored, call{words: []string{program, "upgrade", "--" + StoredFlag}})
+}
+
+// checkOlder finds what would lose writes in the stop, or fail in the start.
+func (f *fleet) checkOlder(ctx context.Context) error {
+	f.each(func(h *host) error {
+		h.view, _ = h.status(ctx) // its daemon need not run
+		switch {
+		case h.colonyID != f.hosts[0].colonyID:
+			return fmt.Errorf("it is not in the colony of %s", f.hosts[0].name)
+		case h.encrypted() && !h.has(ctx, h.keyFile):
+			return errors.New("its disks are encrypted, and it could not start again without " + h.keyFile)
+		case h.manager != "none" && h.unit == "" && h.view.Self != "":
+			return errors.New("its daemon is no service, so this command cannot stop it. Upgrade by hand: honeyant help upgrade")
+		case h.view.Leader == "" && hasUnstored(&h.view):
+			return errors.New("it has writes that the colony cannot store without a leader. Run the older version on a majority of the voters first")
+		}
+		return nil
+	})
+	return f.refused()
+}
+
+func hasUnstored(s *api.Status) bool {
+	return slices.ContainsFunc(s.Mounts, func(m api.MountStatus) bool { return m.DirtyBytes > 0 || m.JournalRecords > 0 })
+}
+
+// askToStop refuses unless all members are named and the user agrees.
+func (f *fleet) askToStop(ctx context.Context, colony *api.StoredColony, change Change) error {
+	var missing, off []string
+	for _, m := range colony.Members {
+		switch {
+		case slices.ContainsFunc(f.hosts, func(h *host) bool { return h.stored.Self == m.Node }):
+		case m.Off:
+			off = append(off, human.Machine(m.Node, m.Name))
+		default:
+			missing = append(missing, human.Machine(m.Node, m.Name))
+		}
+	}
+	switch {
+	case len(missing) > 0:
+		return honeyant.E("fleet", honeyant.NotPermitted, "", fmt.Errorf("nothing was changed: the colony has formats from before 0.8.0, "+
+			"so all its machines must stop together, and you have not named %s. Name each, shut it down if it is a laptop or a client, "+
+			"or take it out with honeyant node remove", strings.Join(missing, ", ")))
+	case change.AgreeToStop == nil:
+		return honeyant.E("fleet", honeyant.NotPermitted, "", errors.New("nothing was changed: all machines would have to stop"))
+	}
+	staged := slices.DeleteFunc(slices.Clone(f.hosts), func(h *host) bool { return !h.staged })
+	return change.AgreeToStop(strings.TrimSpace(listCloses(ctx, staged, change) + "\n" + stopNotice(wire.Level(colony.Level), off)))
+}
+
+func stopNotice(level wire.Level, off []string) string {
+	lines := []string{
+		fmt.Sprintf("The colony has the formats of release 0.%d.0. Only one with those of 0.8.0 can be upgraded one by one.", level),
+		"* All machines stop together. Sites and services are down until they have started again.",
+		"* The mounts end, and programs lose their open files. What they have written until then is stored.",
+		"* The formats are migrated at the start. There is no way back to the older version.",
+	}
+	if len(off) > 0 {
+		lines = append(lines, "* These machines are off, and are refused until they have this version: "+strings.Join(off, ", "))
+	}
+	if level < wire.Seventh {
+		lines = append(lines, "* Containers lose what they have outside their volumes, and some policies change. Read first: honeyant help older-releases")
+	}
+	return strings.Join(lines, "\n")
+}
+
+// stopAndUpgrade takes each step on all machines before the next. Each step can be repeated.
+func (f *fleet) stopAndUpgrade(ctx context.Context) error {
+	for _, step := range []func(context.Context, *host) error{f.pause, f.stopDaemon, f.installOnce, f.resume, f.checkResumed} {
+		f.each(func(h *host) error { return step(ctx, h) })
+		if bad := f.failed(); len(bad) > 0 {
+			return fmt.Errorf("the upgrade has failed on %s, and the colony may be stopped. Fix the problem, and run the command again", strings.Join(bad, ", "))
+		}
+	}
+	return nil
+}
+
+// pause lets services save their work while the colony still has a quorum.
+func (f *fleet) pause(ctx context.Context, h *host) error {
+	f.say(h, "stopping the services on the mounts")
+	if _, err := h.do(ctx, call{script: unitsScript, words: []string{"pause"}, limit: stopTime}); err != nil {
+		return err
+	}
+	_ = h.until(ctx, flushTime, func() error { // other programs may go on writing
+		if s, err := h.status(ctx); err == nil && hasUnstored(&s) {
+			return errors.New("it has writes that are not stored yet")
+		}
+		return nil
+	})
+	return ctx.Err()
+}
+
+// stopDaemon also ends the holder of the mounts and the runners of services.
+func (f *fleet) stopDaemon(ctx context.Context, h *host) error {
+	if h.manager != "none" && h.unit == "" {
+		return nil
+	}
+	f.say(h, "stopping")
+	if _, err := h.do(ctx, call{words: []string{"stop"}, limit: stopTime}); err != nil || h.manager != "systemd" || h.view.Self == "" {
+		return err
+	}
+	if failed, _ := h.do(ctx, call{words: []string{"rests"}}); failed != "" {
+		f.say(h, "WARNING: its daemon has stopped with an error, so writes that were not synced may be lost. See: journalctl -u honeyant")
+	}
+	return nil
+}
+
+func (f *fleet) installOnce(ctx context.Context, h *host) error {
+	if !h.staged {
+		return nil
+	}
+	h.sum = f.programs[h.arch].sum
+	return f.installStaged(ctx, h)
+}
+
+func (f *fleet) resume(ctx context.Context, h *host) error {
+	f.say(h, "starting the new version")
+	if err := h.doAll(ctx, []call{{words: []string{"start"}}, {script: unitsScript, words: []string{"resume"}}}); err != nil {
+		return err
+	}
+	_, err := h.start(ctx, "start")
+	return err
+}
+
+// checkResumed holds the next formats back at once, since they would come by themselves.
+func (f *fleet) checkResumed(ctx context.Context, h *host) error {
+	if s, err := h.status(ctx); err == nil && !fromClient(&s) {
+		if _, err := h.formats(ctx, "--hold"); err != nil {
+			return err
+		}
+	}
+	err := h.until(ctx, startTime, func() error {
+		s, err := h.status(ctx)
+		if err != nil {
+			return err
+		}
+		return unmounted(&s, h.view.Mounts)
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := f.awaitWhole(ctx, h); err != nil {
+		return err
+	}
+	f.say(h, "runs the new version")
+	return nil
+}
+
+// checkLevel keeps Up from adding a machine that would only wait for an upgrade.
+func (f *fleet) checkLevel(ctx context.Context, first *host) error {
+	if first == nil || !slices.ContainsFunc(f.hosts, func(h *host) bool { return !h.member }) {
+		return nil
+	}
+	var now formats
+	err := first.ask(ctx, &now, call{words: []string{"present", "upgrade", "--json"}})
+	exit := new(exitError)
+	if err == nil && wire.Level(now.Level) < wire.Oldest || errors.As(err, &exit) && exit.code == refused && !first.isClient() {
+		return errors.New("nothing was changed: the colony has formats from before 0.8.0, which this version does not serve. Run honeyant upgrade first")
+	}
+	return nil // joining reports any other trouble
+}

@@ -1,0 +1,77 @@
+// This file tests the upgrade of a colony whose machines must all stop.
+
+package fleet
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/honeyant/honeyant"
+)
+
+func TestAnOlderColonyStopsAsAWhole(t *testing.T) {
+	_, machines := newMachines(t, "one", "two", "three")
+	o := options(t, machines)
+	o.Hosts = o.Hosts[:2]
+	if _, err := Up(t.Context(), o, Plan{Mount: "/srv/colony"}); err != nil {
+		t.Fatal(err)
+	}
+	newcomer, machines := machines[2], machines[:2]
+	for _, m := range machines {
+		m.write(older, "")
+	}
+	o.Program = newerProgram(t, o)
+	with := func(hosts ...string) Options {
+		other := o
+		other.Hosts = hosts
+		return other
+	}
+	if _, err := Up(t.Context(), with("one", "three"), Plan{}); !errors.Is(err, honeyant.NotPermitted) || newcomer.has(member) {
+		t.Errorf("a machine of this version joins: %v", err)
+	}
+
+	agree := Change{AgreeToStop: func(string) error { return nil }}
+	decline := Change{AgreeToStop: func(notice string) error { return errors.New(notice) }}
+	daemon := machines[0].read(pidFile)
+	for _, c := range []struct {
+		o      Options
+		change Change
+		want   string
+	}{
+		{with("one"), agree, "you have not named two"},
+		{with("one", "two", "gone"), agree, "nothing was changed"},
+		{o, decline, "no way back"},
+		{o, Change{}, "would have to stop"},
+	} {
+		if _, err := Upgrade(t.Context(), c.o, c.change); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("want %q, got %v", c.want, err)
+		}
+		if got := versions(t, machines); got != "old old " || machines[0].read(pidFile) != daemon || machines[0].has("usr/local/bin/honeyant.new") {
+			t.Fatalf("after %q they run %s, or one was touched", c.want, got)
+		}
+	}
+
+	for _, step := range []string{"honeyant stop", "honeyant install"} {
+		machines[1].write(hangsUp, step)
+		if _, err := Upgrade(t.Context(), o, agree); err == nil || !strings.Contains(err.Error(), "run the command again") {
+			t.Errorf("interrupted after %q: %v", step, err)
+		}
+		if machines[0].runs() || machines[1].runs() {
+			t.Errorf("interrupted after %q, a daemon runs", step)
+		}
+	}
+	if err := os.Remove(machines[1].at(hangsUp)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Upgrade(t.Context(), o, agree); err != nil {
+		t.Fatal(err)
+	}
+	if got := versions(t, machines); got != "new new " {
+		t.Errorf("they run %s", got)
+	}
+	if _, err := Upgrade(t.Context(), o, Change{Back: true}); !errors.Is(err, honeyant.NotPermitted) {
+		t.Errorf("back to the older version: %v", err)
+	}
+}
