@@ -1,20 +1,12 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"os"
-	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/docker"
-	"github.com/honeyant/honeyant/daemon/mounts"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/meta"
 )
 
 // dockerEnv turns the Docker driver off like the setting, if it is "off". Tests and the demo set
@@ -24,8 +16,7 @@ const dockerEnv = "HONEYANT_DOCKER"
 // startDocker offers the volume driver. It needs only the node's directory and its saved mounts.
 func startDocker(n *Node, standIn func(ctx context.Context, dir string) error) {
 	o := docker.Options{Dir: n.path, Daemon: api.NewClient(n.path), Mount: n.mounts.Preferred, Devices: n.mounts.Devices, Log: n.log}
-	saved, _ := cluster.LoadMap(n.dir.MapFile()) // without it, the level is known a little later
-	h := docker.Host{Holder: forDocker{n.mounts, n.colony, saved}, Left: n.mounts.Kept(), StandIn: standIn, Unheard: func() time.Duration {
+	h := docker.Host{Holder: n.mounts, Left: n.mounts.Kept(), StandIn: standIn, Unheard: func() time.Duration {
 		if n.colony.joined() && !n.colony.heard().IsZero() {
 			return time.Since(n.colony.heard())
 		}
@@ -39,24 +30,6 @@ func startDocker(n *Node, standIn func(ctx context.Context, dir string) error) {
 	}
 	n.docker = docker.Start(o, h)
 }
-
-// forDocker is the holder as the driver sees it.
-type forDocker struct {
-	*mounts.Table
-	colony *membership
-	saved  *honeyant.Map // counts until the node has opened
-}
-
-// Keep waits for level 4: until then the next daemon may be one that never answers what is kept.
-func (f forDocker) Keep(name string, c syscall.Conn) error {
-	if err := meta.NeedLevel(wire.LevelOf(cmp.Or(f.colony.Map(), f.saved)), feature.HeldDockerSocket); err != nil {
-		return err
-	}
-	return f.Table.Keep(name, c)
-}
-
-// Away implements docker.Holder.
-func (f forDocker) Away() { mounts.Away(f.Table) }
 
 type mountHandler = func(context.Context, MountRequest) (api.None, error)
 

@@ -14,7 +14,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/host/socket"
 )
@@ -98,7 +97,7 @@ func TestMetricsOnTheSocket(t *testing.T) {
 	}
 }
 
-// Each mount says by which way its file calls come.
+// Each mount shows in the status and in the metrics.
 func TestMountsTellTheirTransport(t *testing.T) {
 	if testing.Short() {
 		t.Skip("mounts are left out of short runs")
@@ -109,7 +108,7 @@ func TestMountsTellTheirTransport(t *testing.T) {
 	n, dir := founded(t)
 	paths := []string{t.TempDir(), t.TempDir()}
 	for _, path := range paths {
-		if err := n.Command(t.Context(), "mount", MountRequest{Path: path, Once: true, FUSETransport: string(fuse.TransportDev)}, nil); err != nil {
+		if err := n.Command(t.Context(), "mount", MountRequest{Path: path, Once: true}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -119,8 +118,8 @@ func TestMountsTellTheirTransport(t *testing.T) {
 	}
 	seen := scrape(t, dir)
 	for _, m := range s.Mounts {
-		if m.Transport != "dev" || seen[`honeyant_fuse_transport{path="`+m.Path+`",transport="dev"}`] != 1 {
-			t.Errorf("%s comes over %q", m.Path, m.Transport)
+		if _, counted := seen[`honeyant_fuse_kept_given_total{path="`+m.Path+`"}`]; m.Transport != "dev" || !counted {
+			t.Errorf("%s comes over %q, and has metrics: %v", m.Path, m.Transport, counted)
 		}
 	}
 	var r api.WhyReport

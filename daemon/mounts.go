@@ -63,12 +63,3 @@ func (n *Node) AwaitReady(ctx context.Context, tell func(string)) {
 // ForgetMount removes path from the saved mounts while no daemon runs in dir. It reports whether
 // the mount was saved.
 func ForgetMount(dir, path string) (remembered bool, err error) { return mounts.Forget(dir, path) }
-
-// CoverMount prepares a mount of a version 0.1.0 daemon in dir for its upgrade. hold is
-// Options.Hold.
-func CoverMount(ctx context.Context, dir, path string, hold func(context.Context, string) error) error {
-	return mounts.Cover(ctx, dir, path, hold)
-}
-
-// ReleaseMounts ends all mounts that wait for a daemon in dir. Version 0.1.0 cannot resume them.
-func ReleaseMounts(dir string) error { return mounts.Release(dir) }

@@ -13,7 +13,7 @@ import (
 
 // A bound file without a name outlives a restart and a crash of the daemon.
 func TestMountOfAFileOutlivesTheDaemon(t *testing.T) {
-	p := overTransport(t, 1, "dev")[0]
+	p := newProcesses(t, 1, nil)[0]
 	must := func(errs ...error) {
 		t.Helper()
 		if err := errors.Join(errs...); err != nil {

@@ -11,7 +11,7 @@ import (
 // A container keeps a mount that the host has unmounted. Its notifications must not go to the next
 // mount at that path.
 func TestDetachedMountSeesChangesBesideItsSuccessor(t *testing.T) {
-	all := overTransport(t, 2, "dev")
+	all := newProcesses(t, 2, nil)
 	p, other := all[1], all[0].path
 	overwrite(t, other+"/f", 'a')
 	file, err := open(p.path+"/f", unix.O_RDONLY)
@@ -39,24 +39,20 @@ func TestDetachedMountSeesChangesBesideItsSuccessor(t *testing.T) {
 }
 
 func TestMountsOutliveARestartBesideADetachedOne(t *testing.T) {
-	for _, transport := range []string{"dev", "uring-direct"} {
-		t.Run(transport, func(t *testing.T) {
-			p := overTransport(t, 1, transport)[0]
-			file, err := open(p.path+"/f", unix.O_CREAT|unix.O_WRONLY)
-			must(t, err)
-			defer file.Close()
-			must(t, unix.Unmount(p.path, unix.MNT_DETACH))
-			p.m.OK("mount", p.path)
-			u := p.use()
-			u.write("not synced")
-			_, err = file.WriteString("detached")
-			must(t, err)
-			p.end(syscall.SIGHUP)
-			p.start()
-			u.check("the restart")
-			if got, err := os.ReadFile(p.path + "/f"); string(got) != "detached" {
-				t.Errorf("the detached mount's file has %q, %v", got, err)
-			}
-		})
+	p := newProcesses(t, 1, nil)[0]
+	file, err := open(p.path+"/f", unix.O_CREAT|unix.O_WRONLY)
+	must(t, err)
+	defer file.Close()
+	must(t, unix.Unmount(p.path, unix.MNT_DETACH))
+	p.m.OK("mount", p.path)
+	u := p.use()
+	u.write("not synced")
+	_, err = file.WriteString("detached")
+	must(t, err)
+	p.end(syscall.SIGHUP)
+	p.start()
+	u.check("the restart")
+	if got, err := os.ReadFile(p.path + "/f"); string(got) != "detached" {
+		t.Errorf("the detached mount's file has %q, %v", got, err)
 	}
 }

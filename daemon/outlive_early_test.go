@@ -12,11 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/daemon/mounts"
-	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/filesystem/fuse/holder"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // A holder may come before the first mount: for Docker's driver, or in a container of its own.
@@ -30,7 +26,7 @@ func must(t *testing.T, errs ...error) {
 
 // A mount made with --once stands for any writer that the holder does not know.
 func TestAHolderWithoutAMountKeepsUnsyncedWrites(t *testing.T) {
-	p := overTransport(t, 1, "dev")[0]
+	p := newProcesses(t, 1, nil)[0]
 	colony := p.m.Colony
 	p.m.OK("umount", p.path)
 	p.end(syscall.SIGTERM)
@@ -57,7 +53,7 @@ func TestAHolderThatHasGivenUpKeepsANewMount(t *testing.T) {
 	p := newPoint(t)
 	must(t, p.n.Close())
 	aborted := make(chan uint32, 9)
-	go holder.Serve(t.Context(), p.dir, holder.Options{Plug: fuse.Plug, Patience: time.Second, Log: slog.New(slog.DiscardHandler),
+	go holder.Serve(t.Context(), p.dir, holder.Options{Patience: time.Second, Log: slog.New(slog.DiscardHandler),
 		Abort: func(connection uint32) error { aborted <- connection; return nil }})
 	last, err := holder.Start(t.Context(), p.dir, func(context.Context) error { return nil })
 	must(t, err)
@@ -119,16 +115,4 @@ func TestAHolderThatIsGoneKeepsNoMountAway(t *testing.T) {
 	must(t, p.n.mounts.Keep("socket", os.Stdin))
 	must(t, l.Close(), (<-accepted).Close(), p.command("mount"))
 	p.back("the holder's end")
-}
-
-// Opening the metadata may take long, and the daemon may die in it.
-func TestTheSavedLevelLetsDockersSocketReachTheHolder(t *testing.T) {
-	for level, want := range map[uint32]bool{feature.HeldDockerSocket - 1: false, feature.HeldDockerSocket: true} {
-		started := false
-		table := mounts.New(t.Context(), mounts.Options{Log: slog.New(slog.DiscardHandler),
-			Hold: func(context.Context, string) error { started = true; return errors.New("this test has none") }})
-		if err := (forDocker{table, newMembership(), &honeyant.Map{FeatureLevel: level}}).Keep("socket", os.Stdin); err == nil || started != want {
-			t.Errorf("at level %d: a holder was started: %v; %v", level, started, err)
-		}
-	}
 }

@@ -245,12 +245,7 @@ func (p *process) work(jobs ...job) (finish func(dir string)) {
 // Programs wait while the daemon is killed, even during its recovery. None gets an error, and
 // another machine finds all they wrote, synced or not. `make kills` adds PostgreSQL.
 func TestMountsOutliveKills(t *testing.T) {
-	for _, transport := range []string{"dev", "uring"} {
-		t.Run(transport, func(t *testing.T) { outliveKills(t, overTransport(t, 3, transport)) })
-	}
-}
-
-func outliveKills(t *testing.T, all []*process) {
+	all := newProcesses(t, 3, nil)
 	p, other := all[0], all[1].path
 	u, release := p.use(), p.waitForLock()
 	jobs := []job{copies(), logs(), files(), editor(), sharedLog(t, p.path, other)}
@@ -273,47 +268,4 @@ func outliveKills(t *testing.T, all []*process) {
 	u.check("the kills")
 	release()
 	finish(other)
-}
-
-// A mount ends with the process that runs its rings. Programs get an error and do not hang, their
-// acknowledged bytes are stored, their locks end, and the mount comes back.
-func TestMountsOverRingsEndWithAKill(t *testing.T) {
-	p := overTransport(t, 1, "uring-direct")[0]
-	u := p.use()
-	failed := make(chan error)
-	const callers = 16
-	fd := int(u.dir.Fd())
-	for range callers {
-		go func() {
-			var err error
-			for err == nil {
-				err = unix.Fstatfs(fd, new(unix.Statfs_t))
-			}
-			failed <- err
-		}()
-	}
-	for range 100 {
-		u.write("not synced\n")
-	}
-	p.end(syscall.SIGKILL)
-	p.start()
-	errs := map[error]int{}
-	for range callers {
-		errs[<-failed]++
-	}
-	t.Log(errs) // ECANCELED is the kernel's own doing, at the moment of the kill
-	f, err := open(p.path+"/log", unix.O_RDWR)
-	for pace, began := time.Tick(20*time.Millisecond), time.Now(); err != nil && time.Since(began) < time.Minute; <-pace {
-		f, err = open(p.path+"/log", unix.O_RDWR)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	if got, err := io.ReadAll(f); string(got) != u.written.String() {
-		t.Errorf("%d of %d bytes are there: %v", len(got), u.written.Len(), err)
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		t.Fatalf("the lock of the ended mount: %v", err)
-	}
 }

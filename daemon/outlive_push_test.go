@@ -136,7 +136,7 @@ func (s *stalledPush) killDaemon() {
 // No signal ends the wait of a push. The daemon must exit all the same, and the next one must not
 // serve the old bytes that the push carries.
 func TestMountsOutliveAKillDuringAPush(t *testing.T) {
-	all := overTransport(t, 3, "dev")
+	all := newProcesses(t, 3, nil)
 	s := stallPush(t, all[2], all[0].path)
 	s.killDaemon()
 	overwrite(t, all[0].path+"/f", 'b')
@@ -147,7 +147,7 @@ func TestMountsOutliveAKillDuringAPush(t *testing.T) {
 
 // A holder that is killed in that wait keeps the connection open, and nobody can answer on it.
 func TestMountReturnsAfterItsHolderIsKilledDuringAPush(t *testing.T) {
-	all := overTransport(t, 3, "dev")
+	all := newProcesses(t, 3, nil)
 	s := stallPush(t, all[2], all[0].path)
 	programs := s.m.Programs()
 	holders := slices.DeleteFunc(s.m.Pids(), func(pid int) bool { return pid == s.m.Daemon().Pid() || slices.Contains(programs, pid) })

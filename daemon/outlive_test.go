@@ -14,8 +14,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/filesystem/fuse"
-	"github.com/honeyant/honeyant/filesystem/fuse/uring"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/provision/localcluster"
 )
@@ -37,7 +35,9 @@ func newProcesses(t *testing.T, n int, configure func(*config.Config)) (all []*p
 	t.Helper()
 	needMounts(t)
 	c := localcluster.Start(t, localcluster.Options{Machines: n, Capacity: "8GiB", Prepare: func(m *localcluster.Machine) {
-		m.Configure(configure)
+		if configure != nil {
+			m.Configure(configure)
+		}
 		m.Colony.Must(localcluster.Run("cp", m.Program, m.Dir+"-program"))
 		m.Program = m.Dir + "-program"
 	}})
@@ -47,14 +47,6 @@ func newProcesses(t *testing.T, n int, configure func(*config.Config)) (all []*p
 		all = append(all, p)
 	}
 	return all
-}
-
-// overTransport starts a colony of n, or skips the test if the kernel lacks the transport.
-func overTransport(t *testing.T, n int, transport string) []*process {
-	if s := uring.Look(); fuse.Transport(transport) == fuse.TransportURingDirect && (!s.Kernel || s.Rings != nil) {
-		t.Skip("no FUSE over io_uring")
-	}
-	return newProcesses(t, n, func(c *config.Config) { c.FUSETransport = transport })
 }
 
 // start returns when the mount is served.
@@ -161,10 +153,11 @@ func (u *use) check(after string) {
 // A daemon that leaves its mounts to the next one takes nothing from its programs: they wait, and
 // go on.
 func TestMountsOutliveARestart(t *testing.T) {
-	for _, transport := range []string{"dev", "uring", "uring-direct"} {
-		t.Run(transport, func(t *testing.T) { outliveRestarts(t, overTransport(t, 1, transport)[0], syscall.SIGHUP) })
-	}
-	t.Run("killed", func(t *testing.T) { outliveRestarts(t, overTransport(t, 1, "dev")[0], syscall.SIGKILL) })
+	t.Run("left", func(t *testing.T) { outliveRestarts(t, newProcesses(t, 1, nil)[0], syscall.SIGHUP) })
+	t.Run("killed", func(t *testing.T) {
+		withoutEffect := func(c *config.Config) { c.FUSETransport = "uring-direct" }
+		outliveRestarts(t, newProcesses(t, 1, withoutEffect)[0], syscall.SIGKILL)
+	})
 }
 
 // waitForLock starts a program that waits for a lock. The result releases the lock and checks that

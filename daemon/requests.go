@@ -7,8 +7,6 @@ type MountRequest struct {
 	Volume string `json:"volume,omitempty"`
 	Path   string `json:"path"`
 	Once   bool   `json:"once,omitempty"` // not again when the daemon restarts
-	// FUSETransport is how requests come: auto, uring, uring-direct or dev; empty: as configured.
-	FUSETransport string `json:"fuse_transport,omitempty"`
 	fuse.Allow
 }
 

@@ -6,31 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/cmd/internal/lifecycle"
-	"github.com/honeyant/honeyant/daemon"
 )
-
-// newSeal bridges an upgrade from, or a rollback to, version 0.1.0, whose mounts end with it.
-func newSeal(o *options) *cobra.Command {
-	release := false
-	c := &cobra.Command{
-		Use: "seal [PATH...]", Short: "Make programs wait for the next daemon; honeyant upgrade runs this", Hidden: true,
-		Example: "  honeyant seal /srv/colony",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if release {
-				return daemon.ReleaseMounts(o.dir)
-			}
-			for _, path := range args {
-				if err := daemon.CoverMount(cmd.Context(), o.dir, path, lifecycle.StartHolder); err != nil {
-					return err
-				}
-			}
-			return nil
-		},
-	}
-	c.Flags().BoolVar(&release, "release", false, "end the mounts that wait for a daemon")
-	return c
-}
 
 // onDesk says that this program cannot run a node.
 const onDesk = false
@@ -50,7 +26,7 @@ func addCommands(root *cobra.Command, o *options) {
 		command.Group{Title: "Measure and pay", Commands: []*cobra.Command{bench, newPrice(o), newPlan(o), newVM(o)}},
 		command.Group{Title: "More", Commands: []*cobra.Command{newDemo(o), command.NewVersion("honeyant", "honeyant", &o.json)}},
 	)
-	root.AddCommand(newHold(o), newContainer(o), newStandIn(o), newEcho(), newInstallRelease(o), newResumeChange(o), newConvert(o), newGuard(), newStartRecipe(), newRunJob(o), newInEnvelope(), newDatabaseStep(), newStartService(), explainOutage(newReceive(o)), newSeal(o), newProbe(), newPackages(o), newRefresh())
+	root.AddCommand(newHold(o), newContainer(o), newStandIn(o), newEcho(), newInstallRelease(o), newResumeChange(o), newConvert(o), newGuard(), newStartRecipe(), newRunJob(o), newInEnvelope(), newDatabaseStep(), newStartService(), explainOutage(newReceive(o)), newProbe(), newPackages(o), newRefresh())
 	price, _, _ := root.Find([]string{"price"})
 	price.AddCommand(priceSet(o))
 	complete(root, o)

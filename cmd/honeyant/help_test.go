@@ -101,11 +101,10 @@ func TestHelpFindsEachErrnoOfTheMounts(t *testing.T) {
 	for e := unix.EPERM; e <= unix.EHWPOISON; e++ {
 		texts[unix.ErrnoName(e)] = e.Error()
 	}
-	// The patterns are valid.
+	// The pattern is valid.
 	paths, _ := filepath.Glob("../../filesystem/fuse/*.go")
-	uring, _ := filepath.Glob("../../filesystem/fuse/uring/*.go")
 	names := map[string]bool{}
-	for _, path := range append(paths, uring...) {
+	for _, path := range paths {
 		// Only the daemon's own calls get the answers of an echo.
 		if strings.HasSuffix(path, "_test.go") || strings.HasPrefix(filepath.Base(path), "echo") {
 			continue

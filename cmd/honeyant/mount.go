@@ -24,7 +24,6 @@ import (
 
 func newMount(o *options) *cobra.Command {
 	var once, wait bool
-	var transport string
 	var allow fuse.Allow
 	c := &cobra.Command{
 		Use: "mount [VOLUME] PATH", Short: "Mount the colony's files at a directory", Args: cobra.MaximumNArgs(2),
@@ -34,7 +33,7 @@ func newMount(o *options) *cobra.Command {
 			"--wait mounts nothing: it returns once PATH, or every configured mount, is ready. To make a " +
 			"systemd unit wait for /srv/colony, set Requires= and After= to " +
 			"honeyant-mount@srv-colony.service.",
-		Example: "  honeyant mount /srv/colony\n  honeyant mount --fuse-transport dev /srv/colony\n  honeyant mount --wait /srv/colony && start-the-program",
+		Example: "  honeyant mount /srv/colony\n  honeyant mount --wait /srv/colony && start-the-program",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 && !wait {
 				return command.Usagef("a directory is required: honeyant mount PATH")
@@ -52,17 +51,14 @@ func newMount(o *options) *cobra.Command {
 			if wait {
 				return awaitMount(cmd.Context(), o.client(), path)
 			}
-			if _, err := fuse.ParseTransport(transport); err != nil {
-				return command.Usagef("--fuse-transport: %q is not a transport; use auto, uring, uring-direct or dev", transport)
-			}
 			if text := fuse.OldKernel(); text != "" {
 				fmt.Fprintln(os.Stderr, "WARNING: "+text)
 			}
-			return daemon.MountMethod.Call(cmd.Context(), o.client().Call, daemon.MountRequest{Volume: volume, Path: path, Once: once, FUSETransport: transport, Allow: allow}, nil)
+			return daemon.MountMethod.Call(cmd.Context(), o.client().Call, daemon.MountRequest{Volume: volume, Path: path, Once: once, Allow: allow}, nil)
 		},
 	}
-	c.Flags().StringVar(&transport, "fuse-transport", "", "dev (/dev/fuse), uring-direct (io_uring, Linux 6.14; faster, but does not survive a daemon "+
-		"crash), auto or its alias uring (default: fuse_transport in honeyant.toml)")
+	c.Flags().String("fuse-transport", "", "has no effect")
+	c.Flags().Lookup("fuse-transport").Hidden = true
 	c.Flags().BoolVar(&once, "once", false, "do not restore or guard the mount after the daemon stops")
 	c.Flags().BoolVar(&allow.SetUID, "suid", false, "honour setuid bits, for chroots; use only if all members are trusted")
 	c.Flags().BoolVar(&allow.Devices, "dev", false, "allow device files; use only if all members are trusted")

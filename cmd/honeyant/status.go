@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/cmd/internal/status"
-	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/internal/human"
 )
 
@@ -91,8 +90,8 @@ func showStatus(w io.Writer, s *api.Status) {
 	}
 	status.Encryption(w, s.Nodes)
 	for _, m := range s.Mounts {
-		console.Line(w, "mount", "%s at %s over %s: %d files open, %s unwritten, %s read ahead",
-			m.Volume, m.Path, fuse.Transport(m.Transport).Text(), m.OpenFiles, human.Size(m.DirtyBytes), human.Size(m.ReadCacheBytes))
+		console.Line(w, "mount", "%s at %s: %d files open, %s unwritten, %s read ahead",
+			m.Volume, m.Path, m.OpenFiles, human.Size(m.DirtyBytes), human.Size(m.ReadCacheBytes))
 	}
 	if len(s.Mounts) > 0 {
 		status.Leases(w, &s.Mounts[0]) // the same for all: they share the node's session

@@ -21,8 +21,8 @@ func TestStatusText(t *testing.T) {
 		Chunks: api.ChunkStatus{Total: 1280}, Bytes: api.ByteStatus{Capacity: 20 << 30, Used: 5 << 30, Available: 15 << 30},
 		Backup: &api.BackupStatus{AgeSeconds: 600, Copies: 2, Bytes: 1 << 20},
 		Mounts: []api.MountStatus{
-			{Volume: "main", Path: "/srv/colony", Transport: "uring", OpenFiles: 3, HeldInodes: 5, SharedInodes: 120},
-			{Volume: "main", Path: "/mnt", Transport: "dev", HeldInodes: 5, SharedInodes: 120},
+			{Volume: "main", Path: "/srv/colony", OpenFiles: 3, HeldInodes: 5, SharedInodes: 120},
+			{Volume: "main", Path: "/mnt", HeldInodes: 5, SharedInodes: 120},
 		},
 		Memory: api.MemoryStatus{RSSBytes: 90 << 20, CapBytes: 96 << 20},
 	}
@@ -44,8 +44,8 @@ n2    bob   10.0.0.2:7268  up     voter     5.0 GiB  15 GiB     20 GiB
 space   5.0 GiB used, 15 GiB available of 20 GiB
 chunks  1280, 0 short of copies, 0 unreadable now
 backup  metadata saved 10m0s ago on 2 stores, 1.0 MiB
-mount   main at /srv/colony over io_uring: 3 files open, 0 B unwritten, 0 B read ahead
-mount   main at /mnt over /dev/fuse: 0 files open, 0 B unwritten, 0 B read ahead
+mount   main at /srv/colony: 3 files open, 0 B unwritten, 0 B read ahead
+mount   main at /mnt: 0 files open, 0 B unwritten, 0 B read ahead
 leases  5 files and directories for this node alone, 120 shared; 0 recalled so far
 journal empty
 memory  90 MiB resident, cap 96 MiB
@@ -68,7 +68,7 @@ n2    bob   10.0.0.2:7268  up, silent for 3s  voter     5.0 GiB  15 GiB     20 G
 space   5.0 GiB used, 15 GiB available of 20 GiB
 chunks  1280, 0 short of copies, 0 unreadable now
 backup  metadata saved 10m0s ago on 2 stores, 1.0 MiB
-mount   main at /srv/colony over io_uring: 3 files open, 0 B unwritten, 0 B read ahead
+mount   main at /srv/colony: 3 files open, 0 B unwritten, 0 B read ahead
 leases  5 files and directories for this node alone, 120 shared; 7 recalled so far
 journal 12 changes (3.2 KiB) not yet sent to the leader, the oldest 1.2s old; slowest flush so far 149ms
         2 local changes were lost to conflicts during a disconnection or could not be committed; see the log

@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/fuse"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 const (
@@ -25,10 +24,7 @@ func (m *Table) echo(path string) *fuse.Echo {
 		return nil
 	}
 	// Even if it is switched off, the helper of the last daemon must be recognised.
-	e := &fuse.Echo{Command: m.o.Echo, Limit: int(m.o.Pools.Names / watchedBytes), Enabled: func() bool {
-		// Below level 3 a daemon may follow that would take an echo for a program's call.
-		return m.o.Config.Inotify && m.o.Node.Level() >= feature.Echoes
-	}}
+	e := &fuse.Echo{Command: m.o.Echo, Limit: int(m.o.Pools.Names / watchedBytes), Enabled: func() bool { return m.o.Config.Inotify }}
 	o := &m.outliving
 	if l := o.ledger.Load(); l != nil {
 		e.Shared = l.File()

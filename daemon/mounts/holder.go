@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 
@@ -15,12 +16,26 @@ const (
 	ledgerName = "ledger"
 	bytesName  = "bytes"
 	requestsOf = "requests:" // followed by the path of a mount
-	coverOf    = "cover:"    // likewise; see Cover
 )
 
 func (o *outliving) beginHolder(ctx context.Context) error { return o.begin(ctx, o.dir) }
 
 func (o *outliving) client() *holder.Client { return o.holder.Load() }
+
+// meetOldHolder is for a holder of 0.3.0 or older. It still keeps the mounts, so they go on. The
+// helper that daemons up to 0.8.0 started beside it is ended, since it would answer for Docker.
+func (o *outliving) meetOldHolder() {
+	o.log.Warn("the process that holds the mounts is from version 0.3.0 or older, so a restart can hold up Docker, and a killed daemon may not exit; " +
+		"to replace it, stop the programs that use the mounts, and run: honeyant daemon stop && honeyant daemon start")
+	helper, found, err := holder.Connect(filepath.Join(o.dir, "holder.2"))
+	if err != nil {
+		return
+	}
+	for _, h := range found.Held {
+		_ = h.File.Close() // nothing is buffered
+	}
+	_ = helper.End() // otherwise it ends after holder.Patience
+}
 
 // hold gives a connection to the holder, and starts one if none answers.
 func (o *outliving) hold(ctx context.Context, path string, connection uint32, fd int, requests *os.File) error {
@@ -31,7 +46,7 @@ func (o *outliving) hold(ctx context.Context, path string, connection uint32, fd
 	f := os.NewFile(uintptr(fd), path)
 	defer f.Close()
 	handOver := func(c *holder.Client) error {
-		return errors.Join(o.share(c), c.Drop(coverOf+path), c.Hold(requestsOf+path, 0, requests), c.Hold(path, connection, f))
+		return errors.Join(o.share(c), c.Hold(requestsOf+path, 0, requests), c.Hold(path, connection, f))
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -92,7 +107,7 @@ func (o *outliving) share(c *holder.Client) error {
 
 // release makes the holder close a mount's descriptors. o.mu is held.
 func (o *outliving) release(path string) error {
-	return errors.Join(o.client().Drop(path), o.client().Drop(requestsOf+path), o.client().Drop(coverOf+path))
+	return errors.Join(o.client().Drop(path), o.client().Drop(requestsOf+path))
 }
 
 // expectNext tells the holder that another daemon will follow.

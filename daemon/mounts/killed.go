@@ -2,7 +2,6 @@ package mounts
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/internal/host/proc"
@@ -11,8 +10,7 @@ import (
 // abortOrphans ends the connections at the wanted paths if their holder was killed but cannot exit.
 // It waits for a request that no daemon can answer any more, and so do the programs.
 func abortOrphans(m *Table, wanted map[string]*wantedMount) error {
-	killed := slices.ContainsFunc(m.holders(), func(o *outliving) bool { return o.killed })
-	if !killed {
+	if !m.outliving.killed {
 		return nil
 	}
 	m.o.Log.Warn("the holder was killed and cannot exit; ending its mounts", "see", "honeyant help troubleshooting#a-killed-daemon-does-not-exit")

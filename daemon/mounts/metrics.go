@@ -59,9 +59,6 @@ func (m *Table) Metrics(w io.Writer, gauge func(string, uint64)) {
 // adjacent.
 func fuseMetrics(w io.Writer, list map[string]*mounted) {
 	paths := slices.Sorted(maps.Keys(list))
-	for _, path := range paths {
-		metrics.WriteGaugeUint64(w, fmt.Sprintf("honeyant_fuse_transport{path=%q,transport=%q}", path, list[path].fuse.Transport()), 1)
-	}
 	kept := func(name string, count func(fuse.KeptStats) uint64) {
 		for _, path := range paths {
 			metrics.WriteCounterUint64(w, fmt.Sprintf("honeyant_fuse_kept_%s_total{path=%q}", name, path), count(list[path].fs.Kept()))

@@ -43,9 +43,8 @@ type Node interface {
 
 // Request asks for a mount.
 type Request struct {
-	Volume        string
-	Path          string
-	Once          bool   // not again when the daemon restarts
-	FUSETransport string // empty: as configured
+	Volume string
+	Path   string
+	Once   bool // not again when the daemon restarts
 	fuse.Allow
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -39,7 +38,6 @@ type outliving struct {
 	takeover takeover
 	holder   atomic.Pointer[holder.Client] // changed under mu, which a takeover holds for long
 	kept     map[string]*os.File           // see Kept
-	mute     bool                          // the holder that was found cannot answer what it keeps
 	crashed  bool                          // the earlier daemon did not say that another follows
 	killed   bool                          // the holder that was found is dead, but cannot exit
 	early    sync.Once                     // see started
@@ -71,7 +69,10 @@ func (m *Table) findLeft() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.holder.Store(client)
-	o.left, o.kept, o.mute = map[string]*fuse.Held{}, map[string]*os.File{}, !found.Answers
+	o.left, o.kept = map[string]*fuse.Held{}, map[string]*os.File{}
+	if !found.Answers {
+		o.meetOldHolder()
+	}
 	client.KeepAlive(o.beginHolder, m.o.Log)
 	if o.served, o.crashed = time.Now().Add(-found.Away), !found.Orderly; o.crashed {
 		o.leasesEnd = time.Now().Add(LeasesLast - found.Away)
@@ -98,10 +99,6 @@ func (m *Table) findLeft() {
 		}
 	}
 	for _, h := range found.Held {
-		if h.Connection == 0 && filepath.IsAbs(h.Name) { // the second holder's copy of a connection
-			_ = h.File.Close()      // nothing is buffered
-			_ = client.Drop(h.Name) // a holder that does not answer is replaced
-		}
 		if h.Connection == 0 {
 			continue
 		}
@@ -133,10 +130,6 @@ func (o *outliving) find(h holder.Held, requests *os.File) error {
 	fd, err := unix.FcntlInt(h.File.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 	if err := errors.Join(err, h.File.Close()); err != nil {
 		return err
-	}
-	if path, ok := strings.CutPrefix(h.Name, coverOf); ok {
-		o.left[path] = fuse.Covered(path, h.Connection, fd)
-		return nil
 	}
 	left, err := fuse.FindHeld(o.ledger.Load(), h.Connection, fd, requests)
 	if err == nil {
@@ -179,13 +172,9 @@ func (m *Table) outlive(ctx context.Context) *fuse.Outlive {
 	if l == nil {
 		return nil
 	}
-	with := &fuse.Outlive{Ledger: l, Holder: o.client, Hold: func(path string, connection uint32, fd int, requests *os.File) error {
+	return &fuse.Outlive{Ledger: l, Holder: o.client, Hold: func(path string, connection uint32, fd int, requests *os.File) error {
 		return o.hold(ctx, path, connection, fd, requests)
 	}}
-	if m.second != nil {
-		with.Second = func() *holder.Client { return m.second.started(m.life) }
-	}
-	return with
 }
 
 // keep creates the ledger and shared write buffers if mounts can outlive the daemon. opening is

@@ -1,7 +1,6 @@
 package mounts
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant/daemon/fileserver"
 	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/host/memlimit"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
@@ -65,7 +63,6 @@ type Table struct {
 	files *fileserver.Server // for other processes of this machine; nil if there is no socket
 
 	outliving outliving
-	second    *outliving // see findSecond; usually nil
 }
 
 // New returns a table without mounts. life ends when the node closes.
@@ -114,7 +111,6 @@ func (m *Table) enter(ctx context.Context) error {
 type mounted struct {
 	volume string
 	once   bool
-	asked  string // the transport asked for, empty: as configured
 	allow  fuse.Allow
 	fuse   *fuse.Mount
 	fs     *fuse.FS
@@ -336,13 +332,6 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 	if !filepath.IsAbs(req.Path) {
 		return honeyant.E(op, honeyant.Invalid, req.Path, errors.New("the path must be absolute"))
 	}
-	transport, err := fuse.ParseTransport(cmp.Or(req.FUSETransport, m.o.Config.FUSETransport))
-	if err != nil {
-		return err
-	}
-	if transport == fuse.TransportURing { // it promises to survive crashes, which takes /dev/fuse
-		transport = fuse.TransportAuto
-	}
 	ctx, cancel := context.WithTimeout(ctx, mountDeadline)
 	defer cancel()
 	if err := m.enter(ctx); err != nil {
@@ -371,9 +360,7 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 	wanted, before := m.want(path)
 	made := os.Mkdir(path, 0o755) == nil // what else is the matter with it, NewMount tells
 	fs := fuse.New(v, fuse.Options{Incarnation: m.incarnation(), Deadline: m.o.Config.CallDeadline, KernelCache: m.o.Config.KernelCache, LazyMtime: m.o.Config.LazyMtime, Echo: m.echo(path), Log: m.o.Log})
-	fs.EnableTmpfile(func() bool { return m.o.Node.Level() >= feature.Tmpfiles })
-	with := fuse.MountOptions{MaxInflight: int(m.o.Pools.FUSE), Transport: transport, Allow: req.Allow, Log: m.o.Log, Guard: !req.Once, Force: before}
-	with.IDMap = m.o.Node.Level() >= feature.IDMaps // before that, version 0.2.0 may have to resume it
+	with := fuse.MountOptions{MaxInflight: int(m.o.Pools.FUSE), Allow: req.Allow, Log: m.o.Log, Guard: !req.Once, Force: before}
 	if !req.Once {
 		with.Outlive = m.outlive(ctx)
 	}
@@ -390,7 +377,7 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 		}
 		return err
 	}
-	one := &mounted{volume: "main", once: req.Once, asked: req.FUSETransport, allow: req.Allow, fuse: mount, fs: fs}
+	one := &mounted{volume: "main", once: req.Once, allow: req.Allow, fuse: mount, fs: fs}
 	if before {
 		one.beneath = m.tellBeneath(path)
 	}
@@ -399,7 +386,7 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 	delete(m.wanted, path)
 	m.mu.Unlock()
 	go m.watch(path, one)
-	m.o.Log.Info("mounted", "volume", one.volume, "path", path, "transport", mount.Transport())
+	m.o.Log.Info("mounted", "volume", one.volume, "path", path)
 	return m.remember()
 }
 
@@ -476,7 +463,7 @@ func (m *Table) status() []api.MountStatus {
 	for _, path := range slices.Sorted(maps.Keys(m.list)) {
 		one := m.list[path]
 		files, _, _ := one.fs.InUse()
-		list = append(list, api.MountStatus{Volume: one.volume, Path: path, Transport: string(one.fuse.Transport()), Session: uint64(st.Session), OpenFiles: files,
+		list = append(list, api.MountStatus{Volume: one.volume, Path: path, Transport: "dev", Session: uint64(st.Session), OpenFiles: files,
 			Inodes: st.Inodes, DirtyBytes: st.DirtyBytes + st.FlyingBytes, ReadCacheBytes: st.ReadCacheBytes,
 			HeldInodes: st.Journal.Held, SharedInodes: st.Names.Inodes, RecalledInodes: st.Journal.Recalls + st.Names.Recalls, JournalRecords: st.Journal.Records, JournalBytes: st.Journal.Bytes,
 			JournalAgeSeconds: st.Journal.Age.Seconds(), SlowestFlush: st.Journal.Slowest.Seconds(), LostChanges: st.Journal.Lost, Hidden: one.beneath})
@@ -575,8 +562,5 @@ func (m *Table) Close(ctx context.Context) error {
 			m.o.Log.Info("cannot close this node's session at the leader", "error", err)
 		}
 	}
-	for _, o := range m.holders() {
-		faults = append(faults, o.end())
-	}
-	return errors.Join(faults...)
+	return errors.Join(append(faults, m.outliving.end())...)
 }

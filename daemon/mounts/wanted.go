@@ -28,9 +28,8 @@ const (
 
 // rememberedMount is a line of mountsFile.
 type rememberedMount struct {
-	Volume        string `json:"volume"`
-	Path          string `json:"path"`
-	FUSETransport string `json:"fuse_transport,omitempty"`
+	Volume string `json:"volume"`
+	Path   string `json:"path"`
 	fuse.Allow
 }
 
@@ -56,7 +55,6 @@ func (w *wantedMount) reason() string {
 // Expect loads the configured mounts and guards their directories until they are mounted.
 func (m *Table) Expect(ctx context.Context) {
 	m.findLeft()
-	m.second = findSecond(m)
 	m.recallWanted()
 	m.mu.Lock()
 	for _, c := range m.o.Config.Mounts {
@@ -125,7 +123,7 @@ func (m *Table) bringBack(ctx context.Context) (missing bool) {
 		if w := wanted[path]; w.taken || !m.stillWanted(path) || ctx.Err() != nil {
 			continue
 		}
-		if err := m.Add(ctx, Request{Path: path, FUSETransport: wanted[path].FUSETransport, Allow: wanted[path].Allow}); err != nil && m.failed(path, err) {
+		if err := m.Add(ctx, Request{Path: path, Allow: wanted[path].Allow}); err != nil && m.failed(path, err) {
 			missing = true
 		}
 	}
@@ -177,7 +175,7 @@ func (m *Table) miss(path string, one *mounted, taken bool) {
 	if one.once || m.closed {
 		return
 	}
-	w := &wantedMount{rememberedMount: rememberedMount{one.volume, path, one.asked, one.allow}, taken: taken, since: time.Now()}
+	w := &wantedMount{rememberedMount: rememberedMount{one.volume, path, one.allow}, taken: taken, since: time.Now()}
 	m.wanted[path] = w
 	if taken {
 		m.o.Log.Warn("the colony was unmounted; run `honeyant mount` to restore it, or `honeyant umount` to remove it permanently", "path", path)
@@ -200,7 +198,7 @@ func (m *Table) remember() error {
 	for path, one := range m.list {
 		delete(all, path)
 		if !one.once {
-			all[path] = rememberedMount{one.volume, path, one.asked, one.allow}
+			all[path] = rememberedMount{one.volume, path, one.allow}
 		}
 	}
 	m.mu.Unlock()

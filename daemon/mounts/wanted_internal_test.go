@@ -20,7 +20,7 @@ func TestMountsNotYetBackAreRemembered(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := &Table{o: Options{Dir: dir, Log: slog.New(slog.DiscardHandler)}, opening: syncx.New(1),
-		list: map[string]*mounted{"/c": {volume: "main", asked: "dev", allow: fuse.Allow{SetUID: true}}, "/d": {volume: "main", once: true}}}
+		list: map[string]*mounted{"/c": {volume: "main", allow: fuse.Allow{SetUID: true}}, "/d": {volume: "main", once: true}}}
 	want := func(what string, paths ...string) {
 		t.Helper()
 		if err := m.remember(); err != nil {
@@ -48,7 +48,7 @@ func TestMountsNotYetBackAreRemembered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, how := range []string{`"uring"`, `"dev": true`, `"dev"`, `"suid": true`} { // that of /b, which is not back yet, and of /c
+	for _, how := range []string{`"dev": true`, `"suid": true`} { // that of /b, which is not back yet, and of /c
 		if !strings.Contains(string(raw), how) {
 			t.Errorf("%s is not remembered: %s", how, raw)
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fuse/kernelcache"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	periodic "github.com/honeyant/honeyant/internal/worker"
@@ -201,7 +200,7 @@ func (b *boundFiles) pinLocked(ino honeyant.Ino) {
 
 // note tells the next daemon of a pin. b.mu is held.
 func (b *boundFiles) note(ino honeyant.Ino) {
-	if f := b.pins[ino]; !f.noted && b.fs.notes != nil && vfs.HandoverOf(b.fs.volume).Level() >= feature.BoundFiles {
+	if f := b.pins[ino]; !f.noted && b.fs.notes != nil {
 		b.fs.notes.Bound(ino, true)
 		f.noted = true
 	}

@@ -112,7 +112,7 @@ func (c *call) interruptible() (stop func()) {
 
 // Sweep cancels the requests of programs that are being killed. Otherwise kill -9 of a program that
 // waits for an unreachable cluster would take until the volume's deadline. Mount calls it every
-// second; another transport must do the same.
+// second.
 func (fs *FS) Sweep() {
 	fs.names.sweep()
 	fs.failedReads.sweep()

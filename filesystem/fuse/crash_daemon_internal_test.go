@@ -221,7 +221,6 @@ func (d *simDaemon) start() error {
 		Ledger: d.ledger, Left: left, Arena: d.arena, OnLocks: handover.To(d.ledger).Locks,
 	}))
 	d.fs = New(v, Options{})
-	d.fs.EnableTmpfile(func() bool { return true })
 	reopened, err := v.Resume(ctx, left)
 	if err != nil {
 		return err

@@ -20,7 +20,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -28,8 +27,8 @@ import (
 // A program makes random calls. For each record that the daemon writes meanwhile, the calls are
 // made once more, and the daemon crashes after that record: at once with even seeds, and just
 // before the next record with odd ones. Its successor resumes from a copy of the shared memory, and
-// the program must notice nothing. Every third successor crashes too. Half of the seeds run at
-// format level 2, where the ledger says less. At the others, a file has a sync log.
+// the program must notice nothing. Every third successor crashes too. With half of the seeds, a file
+// has a sync log.
 func TestCrashAfterEveryRecord(t *testing.T) {
 	seeds := 2
 	if n, err := strconv.Atoi(os.Getenv("HONEYANT_CRASH_SEEDS")); err == nil {
@@ -40,9 +39,9 @@ func TestCrashAfterEveryRecord(t *testing.T) {
 			var replays int64
 			records := crashAfterEveryRecord(t, seed, func(p *program) error {
 				defer func() { replays += vfstest.SyncLogsOf(p.m.c).Replays.Load() }()
-				return p.run()
+				return p.run(withSyncLog(seed))
 			})
-			if levelOf(seed) >= feature.SyncLogs && replays == 0 {
+			if withSyncLog(seed) && replays == 0 {
 				t.Error("no crash has left a sync log to replay")
 			}
 			if t.Logf("%d records", records); records < programSteps/2 && !t.Failed() {
@@ -148,11 +147,11 @@ func TestCrashWhileJournalsPassALog(t *testing.T) {
 	}
 }
 
-func levelOf(seed uint64) wire.Level { return []wire.Level{wire.Newest, 2, 2, wire.Newest}[seed%4] }
+func withSyncLog(seed uint64) bool { return seed%4 == 0 || seed%4 == 3 }
 
 // crashAfterEveryRecord returns the number of records that the calls of run write.
 func crashAfterEveryRecord(t *testing.T, seed uint64, run func(*program) error) (records int) {
-	late, level := seed%2 == 1, levelOf(seed)
+	late := seed%2 == 1
 	for crashed := true; crashed && !t.Failed(); {
 		records++
 		crashes := []crashPoint{{records, late}}
@@ -160,7 +159,7 @@ func crashAfterEveryRecord(t *testing.T, seed uint64, run func(*program) error) 
 			crashes = append(crashes, crashPoint{1 + records/3%12, late})
 		}
 		synctest.Test(t, func(t *testing.T) {
-			p := newProgram(newSimMachineWith(t, &simSetup{writeMemory: 1 << 20, level: level}, crashes...), seed)
+			p := newProgram(newSimMachineWith(t, &simSetup{writeMemory: 1 << 20, level: wire.Newest}, crashes...), seed)
 			if err := run(p); err != nil {
 				t.Errorf("crashes at %+v: %v\nthe calls: %q", crashes, err, p.calls)
 			}
@@ -226,9 +225,9 @@ func (p *program) commit(f *modelHandle, n int) (err error) {
 }
 
 // run makes calls until the daemon has crashed, and compares with the model.
-func (p *program) run() error {
+func (p *program) run(syncLog bool) error {
 	begin := p.makeHome
-	if p.m.level >= feature.SyncLogs {
+	if syncLog {
 		begin = p.makeDatabase
 	}
 	if err := begin(); err != nil {

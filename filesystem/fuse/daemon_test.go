@@ -2,7 +2,6 @@ package fuse_test
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -42,8 +41,6 @@ const (
 	calmEnv     = "HONEYANT_FUSE_CALM"
 	allowEnv    = "HONEYANT_FUSE_ALLOW"    // setuid programs and devices
 	inflightEnv = "HONEYANT_FUSE_INFLIGHT" // MountOptions.MaxInflight
-	// transportEnv says over which transport the tests run: uring or dev; default dev.
-	transportEnv = "HONEYANT_FUSE_TRANSPORT"
 )
 
 const (
@@ -77,11 +74,6 @@ func TestMain(m *testing.M) {
 	}
 	_ = inside.Wait() // it has said why it failed
 	os.Exit(inside.ProcessState.ExitCode())
-}
-
-// transport is what the tests mount with: never auto, so that it is known what was tested.
-func transport() fuse.Transport {
-	return fuse.Transport(cmp.Or(os.Getenv(transportEnv), string(fuse.TransportDev)))
 }
 
 // TestServe is no test: the process that runs it is the daemon of the others, with one volume
@@ -130,8 +122,7 @@ func TestServe(t *testing.T) {
 			v = cluster.Open(t, change)
 		}
 		fs := fuse.New(v, fuse.Options{Incarnation: 1, Deadline: 10 * time.Second, Log: log, KernelCache: leased && os.Getenv(uncachedEnv) == "", LazyMtime: os.Getenv(lazyMtimeEnv) != "", Calm: calm})
-		fs.EnableTmpfile(func() bool { return leased })
-		m, err := fuse.NewMount(t.Context(), fs, path, fuse.MountOptions{Transport: transport(), Allow: allow, IDMap: true, MaxInflight: inflight, Log: log, Debug: os.Getenv("HONEYANT_FUSE_DEBUG") != ""})
+		m, err := fuse.NewMount(t.Context(), fs, path, fuse.MountOptions{Allow: allow, MaxInflight: inflight, Log: log, Debug: os.Getenv("HONEYANT_FUSE_DEBUG") != ""})
 		if err != nil {
 			fmt.Println("FAILED", err)
 			t.Fatal(err)

@@ -31,6 +31,23 @@ type device struct {
 	pushes    *notifierPool
 }
 
+// Allow is what programs may do on a mount besides reading and writing files. Only root can allow
+// it.
+type Allow struct {
+	SetUID  bool `json:"suid,omitempty"` // setuid, setgid and file capabilities apply
+	Devices bool `json:"dev,omitempty"`  // device files can be opened
+}
+
+func (a Allow) mountFlags() (flags uintptr) {
+	if !a.SetUID {
+		flags |= unix.MS_NOSUID
+	}
+	if !a.Devices {
+		flags |= unix.MS_NODEV
+	}
+	return flags
+}
+
 // mountDevice mounts on the directory path, as go-fuse does for root, and returns the connection to
 // serve. It does not access path, where a guard would fail every call.
 func mountDevice(path string, o *gofuse.MountOptions, allow Allow) (fd int, err error) {

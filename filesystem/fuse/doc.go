@@ -1,8 +1,7 @@
 // Package fuse lets the kernel mount a volume. FS answers FUSE requests from a vfs.Volume, and
 // Mount connects it to the kernel at a path.
 //
-// FS is a gofuse.RawFileSystem and is independent of the transport, so gofuse.NewProtocolServer can
-// also drive it over io_uring. A node ID is an inode number, or briefly a stand-in for one
+// FS is a gofuse.RawFileSystem. A node ID is an inode number, or briefly a stand-in for one
 // (moved.go). So apart from bounded caches, only open or bound files, open directories and requests
 // in progress need state. The kernel enforces permissions and ACLs (default_permissions,
 // POSIX_ACL), from the attributes and ACLs that it has cached or requests.
@@ -51,8 +50,7 @@
 //
 // # Transport
 //
-// Requests come over /dev/fuse, or over io_uring with fuse_transport = "uring-direct" (package
-// uring). Over /dev/fuse, most of a small call's time goes into waking another CPU. So one
+// Requests come over /dev/fuse. Most of a small call's time goes into waking another CPU. So one
 // goroutine reads and answers the requests. Another takes over when a request waits, carries more
 // than 128 KiB, or has stalled for 2 to 4 ms. After an fsync the reader polls briefly (poller.go),
 // which costs a sixth more processor time for such commits. Polling at other times speeds nothing
@@ -63,11 +61,6 @@
 // The kernel ties a request to the open device, which the holder keeps, so any process may answer
 // it. The daemon reads requests straight into shared memory. Its successor asks the kernel which of
 // them are still unanswered, and filesystem/handover tells it which had already taken effect.
-//
-// An idle io_uring entry cannot be withdrawn. So at a restart the daemon stops answering, and the
-// holder sends harmless requests until every entry holds one. The next daemon maps the entries at
-// the same address. A crash ends such a mount: if the daemon's thread is dying,
-// fuse_uring_send_in_task skips the copy, and no successor can learn what the request was.
 //
 // A notification can wait for a page that an unanswered request has locked, and no signal ends that
 // wait. So the holder writes such notifications. If the holder is killed too, it cannot exit. The

@@ -23,8 +23,7 @@ import (
 // Echo lets a mount raise inotify events for changes made elsewhere (package inotify). It takes
 // effect for root in the initial PID namespace.
 type Echo struct {
-	// Enabled reports whether watches are followed now. No daemon that does not know echoes may be
-	// able to take over the mount then.
+	// Enabled reports whether watches are followed now.
 	Enabled func() bool
 	// Command returns the process that runs inotify.Serve.
 	Command func() *exec.Cmd

@@ -167,9 +167,6 @@ func (fs *FS) Create(cancel <-chan struct{}, in *gofuse.CreateIn, name string, o
 func (fs *FS) Tmpfile(cancel <-chan struct{}, in *gofuse.CreateIn, out *gofuse.CreateOut) gofuse.Status {
 	c := fs.begin(cancel, &in.InHeader)
 	defer c.done()
-	if fs.tmpfile == nil || !fs.tmpfile() {
-		return gofuse.Status(syscall.EOPNOTSUPP) // after ENOSYS the kernel would never ask again
-	}
 	if h, ok := fs.openedBefore(c, &out.OpenOut); ok {
 		return fs.madeBefore(c, h.Ino(), &out.EntryOut)
 	}

@@ -44,7 +44,6 @@ type FS struct {
 	volume  *vfs.Volume
 	options Options
 	blocked func(request uint64) // tells the transport that a request may block; may be nil
-	tmpfile func() bool          // see EnableTmpfile
 	root    context.Context      // parent of all requests; canceled by stop
 	stopAll context.CancelFunc
 
@@ -103,19 +102,8 @@ func New(v *vfs.Volume, o Options) *FS {
 	return fs
 }
 
-// EnableTmpfile allows O_TMPFILE while supported reports that all members support unnamed files.
-// Call it before mounting.
-func (fs *FS) EnableTmpfile(supported func() bool) { fs.tmpfile = supported }
-
 // String names the file system.
 func (fs *FS) String() string { return "honeyant" }
-
-// Init is called by go-fuse's server before the first request.
-func (fs *FS) Init(server *gofuse.Server) {
-	fs.offered(server.KernelSettings().Flags64())
-	fs.cache.kernel = pageNotices{server: server}
-	fs.cache.Connect()
-}
 
 // OnUnmount is called by the transport after the last request. It closes the files that the kernel
 // could not release because the connection was aborted.

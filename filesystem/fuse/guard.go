@@ -47,21 +47,6 @@ func Guard(ctx context.Context, path string, log *slog.Logger) error {
 	return err
 }
 
-// Seal makes the bare directory below the volume at path immutable until Unmount. It is for a mount
-// whose daemon did not do so, since the next daemon may be slow to start.
-func Seal(path string) error {
-	path, err := pointOf(path)
-	if err != nil {
-		return err
-	}
-	dir, err := beneath(path)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return seize(dir)
-}
-
 // unguard restores the bare directory, and reports whether it was guarded.
 func unguard(ctx context.Context, path string) (guarded bool, err error) {
 	e, mounted, err := topmost(path)

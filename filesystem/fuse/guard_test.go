@@ -63,7 +63,6 @@ func TestGuardedMountPoint(t *testing.T) {
 	}
 	mount := func(o fuse.MountOptions) *fuse.Mount {
 		t.Helper()
-		o.Transport = transport()
 		m, err := fuse.NewMount(t.Context(), fuse.New(volume, fuse.Options{KernelCache: o.Force}), dir, o)
 		if err != nil {
 			t.Fatal(err)
@@ -74,7 +73,12 @@ func TestGuardedMountPoint(t *testing.T) {
 		return m
 	}
 	within(t, 60*time.Second, "mounting and unmounting", func() {
-		if _, err := fuse.NewMount(t.Context(), fuse.New(volume, fuse.Options{}), empty, fuse.MountOptions{Guard: true, Transport: fuse.TransportURing, MaxInflight: 1}); err == nil {
+		var limit unix.Rlimit
+		succeed(t, unix.Getrlimit(unix.RLIMIT_FSIZE, &limit))
+		succeed(t, unix.Setrlimit(unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: 256 << 20, Max: limit.Max})) // less than an inbox
+		_, err := fuse.NewMount(t.Context(), fuse.New(volume, fuse.Options{}), empty, fuse.MountOptions{Guard: true})
+		succeed(t, unix.Setrlimit(unix.RLIMIT_FSIZE, &limit))
+		if err == nil {
 			t.Error("it is mounted without memory for requests")
 		}
 		if mounted(t, empty) || flagsOf(t, empty) != before {
@@ -87,7 +91,7 @@ func TestGuardedMountPoint(t *testing.T) {
 		if _, err := os.ReadDir(dir); !errors.Is(err, unix.ENOTCONN) {
 			t.Errorf("the bare directory is listed: %v", err)
 		}
-		if _, err := fuse.NewMount(t.Context(), fuse.New(volume, fuse.Options{}), dir, fuse.MountOptions{Guard: true, Transport: transport()}); !errors.Is(err, honeyant.NotEmpty) {
+		if _, err := fuse.NewMount(t.Context(), fuse.New(volume, fuse.Options{}), dir, fuse.MountOptions{Guard: true}); !errors.Is(err, honeyant.NotEmpty) {
 			t.Errorf("mounted over old files unasked: %v", err)
 		}
 		for _, when := range []string{"after the first mount", "after the second"} {
@@ -189,34 +193,5 @@ func TestGuardKeepsOthersFlags(t *testing.T) {
 	}
 	if flags := flagsOf(t, dir); flags != before|immutable {
 		t.Errorf("flags %x, want %x", flags, before|immutable)
-	}
-}
-
-// The first version leaves the bare directory open when its daemon ends: before that it is sealed,
-// and Unmount opens it again.
-func TestSealBelowAMount(t *testing.T) {
-	needFuse(t)
-	volume := vfstest.NewCluster(t, 1, 1<<30).Open(t, nil)
-	dir := t.TempDir()
-	before := flagsOf(t, dir)
-	t.Cleanup(func() { _ = fuse.Unmount(context.Background(), dir) }) // normally gone
-	m, err := fuse.NewMount(t.Context(), fuse.New(volume, fuse.Options{}), dir, fuse.MountOptions{Transport: transport()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := fuse.Seal(dir); err != nil {
-		t.Error(err)
-	}
-	if err := m.Close(); err != nil {
-		t.Error(err)
-	}
-	if err := touch(filepath.Join(dir, "f")); !errors.Is(err, unix.EPERM) {
-		t.Errorf("after the daemon's end a file is made: %v", err)
-	}
-	if err := fuse.Unmount(t.Context(), dir); err != nil && !errors.Is(err, honeyant.NotExist) {
-		t.Error(err)
-	}
-	if after := flagsOf(t, dir); after != before {
-		t.Errorf("the directory's flags were %x and are %x", before, after)
 	}
 }

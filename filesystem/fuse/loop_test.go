@@ -12,24 +12,21 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/filesystem/fuse"
-	"github.com/honeyant/honeyant/filesystem/fuse/uring"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 )
 
-// A mount that ends with its daemon has the request loop of all others, and leaves the kernel's
-// parameter alone.
+// A mount that ends with its daemon has the request loop of all others.
 func TestMountWithoutHolderHasTheSameLoop(t *testing.T) {
 	needFuse(t)
-	before, _ := os.ReadFile(uring.Parameter) // an older kernel has none
 	v := vfstest.NewCluster(t, 3, 1<<30).Open(t, func(*vfs.Options) {})
 	m, err := fuse.NewMount(t.Context(), fuse.New(v, fuse.Options{}), t.TempDir(), fuse.MountOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer m.Close()
-	if after, _ := os.ReadFile(uring.Parameter); m.Transport() != fuse.TransportDev || m.CanLeave() || !bytes.Equal(before, after) {
-		t.Fatalf("transport %s, can leave: %v; the parameter was %q, and is %q", m.Transport(), m.CanLeave(), before, after)
+	if m.CanLeave() {
+		t.Fatal("it can be left to another daemon")
 	}
 	until(t, "the daemon's own loop runs", ownLoopRuns)
 }
@@ -62,7 +59,7 @@ func TestMountWithoutRootHasTheSameLoop(t *testing.T) {
 	for _, path := range d.paths {
 		succeed(t, os.Mkdir(path, 0o755), os.Chown(path, nobody, nobody))
 	}
-	d.start("TMPDIR="+top, transportEnv+"=dev")
+	d.start("TMPDIR=" + top)
 	t.Cleanup(d.stop)
 	there := openFor(t, filepath.Join(d.paths[1], "f"), os.O_RDWR|os.O_CREATE)
 	here := openFor(t, filepath.Join(d.paths[0], "f"), os.O_RDONLY)

@@ -36,25 +36,20 @@ type MountOptions struct {
 	ReadAheadKB int // how far the kernel reads ahead, KiB; default 1024; needs root to take effect
 	// MaxInflight bounds the buffers of requests in progress, in bytes; default 8 MiB (rule 37).
 	MaxInflight int
-	// Transport is how requests arrive. The default is auto.
-	Transport Transport
 	// Outlive lets a mount made by root continue under the next daemon. If it is nil, the mount
 	// ends with this one.
 	Outlive *Outlive
 	Allow   Allow
-	// IDMap allows ID-mapped mounts of it, from Linux 6.12 on. Version 0.2.0 cannot resume it then.
-	IDMap bool
-	Debug bool // log each request
-	Log   *slog.Logger
+	Debug   bool // log each request
+	Log     *slog.Logger
 
-	cover *Held // the connection, if it is already mounted
-	plus  bool  // use READDIRPLUS (F8); useless unless the kernel caches names
+	plainIDs bool // refuse ID-mapped mounts, as a resumed connection may have done
+	plus     bool // use READDIRPLUS (F8); useless unless the kernel caches names
 }
 
 func (o *MountOptions) setDefaults() {
 	o.ReadAheadKB = cmp.Or(o.ReadAheadKB, 1024)
 	o.MaxInflight = cmp.Or(o.MaxInflight, 8<<20)
-	o.Transport = cmp.Or(o.Transport, TransportAuto)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if os.Geteuid() != 0 {
 		o.Guard, o.Outlive = false, nil
@@ -74,8 +69,7 @@ func (o *MountOptions) setDefaults() {
 const capabilities = gofuse.CAP_DONT_MASK | gofuse.CAP_HANDLE_KILLPRIV_V2 | gofuse.CAP_ATOMIC_O_TRUNC |
 	gofuse.CAP_SETXATTR_EXT | gofuse.CAP_DIRECT_IO_ALLOW_MMAP | gofuse.CAP_EXPORT_SUPPORT | gofuse.CAP_ASYNC_DIO
 
-// ServerOptions returns the options that any transport must negotiate for this file system. Mount
-// uses them for /dev/fuse, and gofuse.NewProtocolServer accepts them for others. They never include
+// ServerOptions returns the options that INIT negotiates for this file system. They never include
 // CAP_WRITEBACK_CACHE (F4).
 func ServerOptions(o MountOptions) *gofuse.MountOptions {
 	o.setDefaults()
@@ -90,7 +84,7 @@ func ServerOptions(o MountOptions) *gofuse.MountOptions {
 		FsName:               "honeyant",
 		Name:                 "honeyant",
 		EnableLocks:          true,
-		IDMappedMount:        o.IDMap,
+		IDMappedMount:        !o.plainIDs,
 		EnableAcl:            true,
 		DirectMountStrict:    os.Geteuid() == 0,
 		ExtraCapabilities:    capabilities,
@@ -123,7 +117,8 @@ type Mount struct {
 	path   string
 	minor  uint32
 	fs     *FS
-	server *Connection
+	server *server
+	held   bool // the holder has the connection
 	log    *slog.Logger
 	done   chan struct{} // closed when the last request has been answered
 
@@ -159,7 +154,7 @@ func NewMount(ctx context.Context, fs *FS, path string, o MountOptions) (*Mount,
 	if text := OldKernel(); text != "" {
 		o.Log.Warn("fuse: " + text)
 	}
-	server, stopKeeping, err := connect(fs, path, o)
+	m, err := connect(fs, path, o)
 	if err != nil {
 		if fresh && !o.Force { // a failed first mount leaves the directory as it was
 			_, undo := unguard(ctx, path)
@@ -167,7 +162,6 @@ func NewMount(ctx context.Context, fs *FS, path string, o MountOptions) (*Mount,
 		}
 		return nil, honeyant.E(op, mountKind(err), path, fmt.Errorf("%w%s", err, mountHint(err)))
 	}
-	m := &Mount{path: path, fs: fs, server: server, log: o.Log, done: make(chan struct{}), stopKeeping: stopKeeping}
 	go m.serve()
 	if err := m.settle(o); err != nil {
 		return nil, errors.Join(err, m.Close())
@@ -190,28 +184,23 @@ func noDirectory(path string) error {
 }
 
 // connect mounts fs, and enables the kernel's caching if it is configured.
-func connect(fs *FS, path string, o MountOptions) (c *Connection, stop func(), err error) {
-	forget := hearRecalls(fs) // before the first request, which may be served before Connect returns
+func connect(fs *FS, path string, o MountOptions) (*Mount, error) {
+	forget := hearRecalls(fs) // before the first request
 	o.plus = fs.options.KernelCache
-	with := ConnectOptions{Transport: o.Transport, Allow: o.Allow, Offered: fs.offered, Gone: fs.interruptAll, Outlive: o.Outlive, Log: o.Log, cover: o.cover}
-	if o.Outlive != nil || !o.Transport.URing() {
-		c, err = connectFS(fs, path, *ServerOptions(o), with)
-	} else {
-		c, err = Connect(served(fs), path, ServerOptions(o), with)
-	}
+	s, held, err := mountAndHold(fs, path, o)
 	if err != nil {
 		forget()
-		return nil, nil, err
+		return nil, err
 	}
-	if c.leave == nil {
+	if !held {
 		o.Outlive = nil
 	}
-	stop, err = fs.keep(c.device, path, o.Outlive, forget)
+	stop, err := fs.keep(s.fd, path, o.Outlive, forget)
 	if err != nil {
 		forget()
-		return nil, nil, takeBack(path, err)
+		return nil, takeBack(path, err)
 	}
-	return c, stop, nil
+	return &Mount{path: path, fs: fs, server: s, held: held, log: o.Log, done: make(chan struct{}), stopKeeping: stop}, nil
 }
 
 // hearRecalls makes the volume tell fs before it gives up a lease or a lock, until forget.
@@ -252,7 +241,7 @@ func (m *Mount) serve() {
 			}
 		}
 	}()
-	m.server.Serve()
+	m.server.serve()
 	m.fs.stopAll() // no request may free a lock once the volume cannot reach these pages
 	close(stop)
 	<-swept
@@ -274,9 +263,6 @@ func (m *Mount) settle(o MountOptions) error {
 	}
 	return nil
 }
-
-// Transport returns how requests arrive: uring, uring-direct or dev.
-func (m *Mount) Transport() Transport { return m.server.Transport }
 
 // Path returns where it is mounted.
 func (m *Mount) Path() string { return m.path }
@@ -432,8 +418,7 @@ func answers(ctx context.Context, path string) error {
 	}()
 	select {
 	case err := <-result:
-		// ECANCELED: the daemon was just killed, and the kernel is still tearing down its rings.
-		if errors.Is(err, unix.ENOTCONN) || errors.Is(err, unix.ECONNABORTED) || errors.Is(err, unix.ECANCELED) {
+		if errors.Is(err, unix.ENOTCONN) || errors.Is(err, unix.ECONNABORTED) {
 			return unix.ENOTCONN
 		}
 		return nil

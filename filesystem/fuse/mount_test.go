@@ -51,10 +51,10 @@ func within(t *testing.T, limit time.Duration, what string, fn func()) {
 func TestDeadMountIsTakenAway(t *testing.T) {
 	d := serve(t, 1)
 	d.kill()
-	// Over io_uring the kernel goes on taking rings apart after the process is gone.
+	// The kernel may still be ending the connection after the process is gone.
 	within(t, 10*time.Second, "the end of the connection", func() {
 		_, err := os.Stat(d.paths[0])
-		for ; errors.Is(err, unix.ECONNABORTED) || errors.Is(err, unix.ECANCELED); _, err = os.Stat(d.paths[0]) {
+		for ; errors.Is(err, unix.ECONNABORTED); _, err = os.Stat(d.paths[0]) {
 		}
 		if !errors.Is(err, unix.ENOTCONN) {
 			t.Errorf("stat of a dead mount: %v, want ENOTCONN", err)
@@ -166,9 +166,6 @@ func TestUnmountOfAHungDaemon(t *testing.T) {
 	if mounted(t, d.paths[0]) {
 		t.Error("still mounted")
 	}
-	if transport() == fuse.TransportURing {
-		proceed() // until then a request is with the kernel's half of the stopped thread, out of reach of an abort
-	}
 	within(t, 10*time.Second, "the call that hung", func() {
 		if err := <-hung; err == nil {
 			t.Error("the call that hung succeeds")
@@ -196,7 +193,7 @@ func TestMountRefuses(t *testing.T) {
 		{"a file", filepath.Join(full, "precious"), honeyant.NotDir, ""},
 		{"the root", "/", honeyant.Invalid, "root"},
 	} {
-		_, err := fuse.NewMount(t.Context(), fs, c.path, fuse.MountOptions{Transport: transport()})
+		_, err := fuse.NewMount(t.Context(), fs, c.path, fuse.MountOptions{})
 		if honeyant.KindOf(err) != c.kind || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("mount over %s: %v, want %v with %q", c.name, err, c.kind, c.says)
 		}
@@ -217,7 +214,7 @@ func mountInThisProcess(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "hidden"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	m, err := fuse.NewMount(t.Context(), fs, dir, fuse.MountOptions{Transport: transport(), Force: true, ReadAheadKB: 2048})
+	m, err := fuse.NewMount(t.Context(), fs, dir, fuse.MountOptions{Force: true, ReadAheadKB: 2048})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -271,7 +268,7 @@ func TestMountWithoutQuorum(t *testing.T) {
 	fs := fuse.New(cluster.Open(t, nil), fuse.Options{Deadline: 5 * time.Second})
 	cluster.CutQuorum(true)
 	within(t, 15*time.Second, "mount and unmount", func() {
-		m, err := fuse.NewMount(t.Context(), fs, t.TempDir(), fuse.MountOptions{Transport: transport()})
+		m, err := fuse.NewMount(t.Context(), fs, t.TempDir(), fuse.MountOptions{})
 		if err != nil {
 			t.Error(err)
 			return
@@ -300,7 +297,7 @@ func TestUnmountBesideAHungRequestReleasesLocks(t *testing.T) {
 	v := cluster.Open(t, func(o *vfs.Options) { o.Meta = session })
 	mountAndLock := func() (*fuse.Mount, error) {
 		fs := fuse.New(v, fuse.Options{Deadline: 3 * time.Second})
-		m, err := fuse.NewMount(t.Context(), fs, t.TempDir(), fuse.MountOptions{Transport: transport()})
+		m, err := fuse.NewMount(t.Context(), fs, t.TempDir(), fuse.MountOptions{})
 		succeed(t, err)
 		t.Cleanup(func() { m.Close() })
 		fd, err := unix.Open(filepath.Join(m.Path(), "f"), unix.O_RDWR|unix.O_CREAT|unix.O_CLOEXEC, 0o644)
@@ -335,7 +332,7 @@ func TestUnreachableCluster(t *testing.T) {
 	}
 	d.ask("cut")
 	within(t, 5*time.Second, "mounting over it", func() {
-		_, err := fuse.NewMount(t.Context(), fuse.New(nil, fuse.Options{}), d.paths[0], fuse.MountOptions{Transport: transport()})
+		_, err := fuse.NewMount(t.Context(), fuse.New(nil, fuse.Options{}), d.paths[0], fuse.MountOptions{})
 		if honeyant.KindOf(err) != honeyant.Exist || strings.Contains(err.Error(), "not answer") {
 			t.Errorf("mounting over a live mount without a quorum: %v", err)
 		}

@@ -13,7 +13,7 @@ import (
 // a kill, and its service manager would start no other.
 //
 // A holder knows a connection by its path. So it gets a copy under another name once a newer mount
-// has that path. The holder of version 0.2.0 has no notifiers, so a second holder gets a copy.
+// has that path.
 type notifiers struct {
 	held   *Outlive
 	path   string
@@ -65,19 +65,15 @@ func claimCopyName(path string) string {
 func (n *notifiers) open() (*holder.Notifier, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	first := n.held.Holder()
-	if first == nil || n.closed {
+	client := n.held.Holder()
+	if client == nil || n.closed {
 		return nil, os.ErrClosed
 	}
-	// Never go back from a copy: the device knows only one process as its nudger.
-	if n.keeper == nil && !n.superseded {
-		notifier, refused := first.Notifier(n.path)
-		if refused == nil || n.held.Second == nil {
-			return notifier, refused
-		}
+	if !n.superseded {
+		return client.Notifier(n.path)
 	}
 	if n.keeper == nil {
-		if err := n.share(first); err != nil {
+		if err := n.share(client); err != nil {
 			return nil, err
 		}
 	}
@@ -88,36 +84,24 @@ func (n *notifiers) open() (*holder.Notifier, error) {
 func (n *notifiers) openPusher() (*holder.Notifier, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	first := n.held.Holder()
-	if first == nil || n.closed || n.superseded {
+	client := n.held.Holder()
+	if client == nil || n.closed || n.superseded {
 		return nil, os.ErrClosed
 	}
-	return first.Pusher(n.path)
+	return client.Pusher(n.path)
 }
 
-// share gives a copy to the second holder if there is one, and otherwise to the first.
-// n.mu is held.
-func (n *notifiers) share(first *holder.Client) error {
-	keeper := first
-	if n.held.Second != nil {
-		keeper = n.held.Second()
-	}
-	if keeper == nil {
-		return os.ErrClosed
-	}
+// share gives the holder a copy. n.mu is held.
+func (n *notifiers) share(keeper *holder.Client) error {
 	fd, err := unix.FcntlInt(uintptr(n.fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
 	device := os.NewFile(uintptr(fd), n.path)
 	defer device.Close()
-	// A copy with a number is aborted after this daemon. No other can resume a superseded mount.
-	var number uint32
-	if n.superseded {
-		number = n.number
-	}
+	// The next daemon aborts the copy by its number, since it cannot resume a superseded mount.
 	name := claimCopyName(n.path)
-	if err := keeper.Hold(name, number, device); err != nil {
+	if err := keeper.Hold(name, n.number, device); err != nil {
 		copyNames.Delete(name)
 		return err
 	}

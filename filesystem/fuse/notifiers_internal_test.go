@@ -28,10 +28,10 @@ func connectToNewHolder(t *testing.T) *holder.Client {
 	return client
 }
 
-// The first holder refuses, since it does not have the mounts. Pipes stand in for their devices.
+// Both mounts are superseded. Pipes stand in for their devices.
 func TestMountsAtOnePathKeepTheirCopiesApart(t *testing.T) {
-	first, second := connectToNewHolder(t), connectToNewHolder(t)
-	held := &Outlive{Holder: func() *holder.Client { return first }, Second: func() *holder.Client { return second }}
+	client := connectToNewHolder(t)
+	held := &Outlive{Holder: func() *holder.Client { return client }}
 	notice := binary.NativeEndian.AppendUint32(nil, 4)
 	mount := func() (n *notifiers, kernel, device *os.File) {
 		kernel, device, err := os.Pipe()
@@ -40,7 +40,7 @@ func TestMountsAtOnePathKeepTheirCopiesApart(t *testing.T) {
 		}
 		t.Cleanup(func() { kernel.Close(); device.Close() })
 		kernel.SetReadDeadline(time.Now().Add(time.Minute))
-		return &notifiers{held: held, path: "/srv/colony", fd: int(device.Fd())}, kernel, device
+		return &notifiers{held: held, path: "/srv/colony", fd: int(device.Fd()), superseded: true}, kernel, device
 	}
 	notify := func(n *notifiers, kernel *os.File) {
 		t.Helper()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"unsafe"
@@ -18,8 +19,8 @@ import (
 
 // A connection ends when its last descriptor is closed, and programs on the mount then get
 // ENOTCONN. So another process, the holder, keeps the descriptor open until the next daemon starts,
-// and calls wait meanwhile. The ledger records the open files. Unanswered requests are in shared
-// memory: in an inbox over /dev/fuse, and in the ring entries over io_uring (decision 0030).
+// and calls wait meanwhile. The ledger records the open files. Unanswered requests are in an inbox
+// in shared memory (decision 0030).
 
 // Outlive is what a mount needs to continue under the next daemon.
 type Outlive struct {
@@ -28,68 +29,57 @@ type Outlive struct {
 	Hold func(path string, connection uint32, fd int, requests *os.File) error
 	// Holder returns the holder, once it has a connection.
 	Holder func() *holder.Client
-	// Second, if set, returns a holder that stands in where the first is too old, or nil.
-	Second func() *holder.Client
 }
 
-// connectFS mounts at path, and gives the connection to the holder if o.Outlive is set.
-func connectFS(fs *FS, path string, with gofuse.MountOptions, o ConnectOptions) (*Connection, error) {
-	note := handover.Mount{Path: path, Generation: fs.options.Incarnation, Salt: rand.Uint64() | 1}
-	if o.Transport == TransportURingDirect {
-		layout, err := rings(&with, o.Log)
-		if err != nil {
-			return nil, err
-		}
-		note.Rings, with.MaxWrite = handover.Rings(layout), layout.Payload
+// mountAndHold mounts at path, and gives the connection to the holder if o.Outlive is set.
+func mountAndHold(fs *FS, path string, o MountOptions) (s *server, held bool, err error) {
+	with := ServerOptions(o)
+	note := handover.Mount{Path: path, Generation: fs.options.Incarnation, Salt: rand.Uint64() | 1, MaxWrite: uint32(with.MaxWrite)}
+	var fd int
+	if with.DirectMountStrict {
+		fd, err = mountDevice(path, with, o.Allow)
+	} else {
+		fd, err = mountAsUser(path, with)
 	}
-	note.MaxWrite = uint32(with.MaxWrite)
-	fd, err := o.device(path, &with)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	minor, err := deviceOf(path)
 	if err != nil {
-		return nil, errors.Join(takeBack(path, err), unix.Close(fd))
+		return nil, false, errors.Join(takeBack(path, err), unix.Close(fd))
 	}
 	if o.Outlive != nil {
 		fs.notes = &notes{MountWriter: handover.ToMount(o.Outlive.Ledger, minor), of: minor, salt: note.Salt}
 		fs.notes.Clear()
 	}
-	open := openDevice
-	if o.Transport == TransportURingDirect {
-		open = openRings
-	}
-	c, requests, err := open(fs, fd, &with, &note, o)
-	if err != nil {
-		return nil, takeBack(path, err)
+	if s, err = openDevice(fs, fd, with, &note, o.Log); err != nil {
+		return nil, false, takeBack(path, err)
 	}
 	if o.Outlive == nil {
-		c.leave = nil
-		return c, nil
+		return s, false, nil
 	}
 	supersede(path)
-	if err := o.Outlive.Hold(path, minor, fd, requests); err != nil {
+	if err := o.Outlive.Hold(path, minor, fd, s.inbox.File()); err != nil {
 		o.Log.Warn("fuse: the mount will end with the daemon", "path", path, "error", err)
-		c.leave = nil
-		return c, nil
+		return s, false, nil
 	}
 	fs.notes.Mount(&note) // last: it lets the next daemon resume the mount
-	return c, nil
+	return s, true, nil
 }
 
-// openDevice answers INIT over /dev/fuse and completes note. It owns fd.
-func openDevice(fs *FS, fd int, with *gofuse.MountOptions, note *handover.Mount, o ConnectOptions) (*Connection, *os.File, error) {
+// openDevice answers INIT and completes note. It owns fd.
+func openDevice(fs *FS, fd int, with *gofuse.MountOptions, note *handover.Mount, log *slog.Logger) (*server, error) {
 	box, err := handover.NewInbox(largeRequest(with.MaxWrite))
 	if err != nil {
-		return nil, nil, errors.Join(err, unix.Close(fd))
+		return nil, errors.Join(err, unix.Close(fd))
 	}
-	s := newServer(fd, fs, with, box, o.Log)
+	s := newServer(fd, fs, with, box, log)
 	if note.Init, err = s.greet(); err != nil {
-		return nil, nil, errors.Join(err, box.Close(), unix.Close(fd))
+		return nil, errors.Join(err, box.Close(), unix.Close(fd))
 	}
 	note.Capabilities = s.settled
 	fs.offered(offeredAt(note))
-	return &Connection{Transport: TransportDev, device: fd, serve: s.serve, leave: s.leave}, box.File(), nil
+	return s, nil
 }
 
 // offeredAt returns the capabilities that the kernel offered for a mount.
@@ -106,7 +96,6 @@ type Held struct {
 	fd         int
 	requests   *os.File
 	note       handover.Mount
-	cover      bool // made by Cover: it has no notes and no requests
 }
 
 // FindHeld looks up a held connection in the ledger. On success the Held owns fd and requests.
@@ -116,8 +105,8 @@ func FindHeld(l *handover.Ledger, connection uint32, fd int, requests *os.File) 
 		return nil, errors.New("the last daemon left no record of it")
 	}
 	h := &Held{connection: connection, fd: fd, requests: requests, note: *left.Mount}
-	if h.overRings() && !relayed(&h.note) && !left.Parked {
-		return nil, errors.New(`with fuse_transport = "uring-direct" a mount cannot survive a crash of the daemon`)
+	if h.note.Capabilities&gofuse.CAP_OVER_IO_URING != 0 {
+		return nil, errors.New("it uses io_uring, and this version serves only /dev/fuse")
 	}
 	h.Path = h.note.Path
 	if e, mounted, err := topmost(h.Path); err != nil || !mounted || !ours(e) || e.Minor != connection {
@@ -125,8 +114,6 @@ func FindHeld(l *handover.Ledger, connection uint32, fd int, requests *os.File) 
 	}
 	return h, nil
 }
-
-func (h *Held) overRings() bool { return h.note.Rings.Depth > 0 }
 
 // Drop ends the connection. Its programs get ENOTCONN.
 func (h *Held) Drop() error {
@@ -147,14 +134,11 @@ func (h *Held) Open(l *handover.Ledger) []honeyant.Ino {
 func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func()) (*Mount, error) {
 	const op = "fuse.Resume"
 	o.setDefaults()
-	if h.cover {
-		return serveCover(fs, h, o)
-	}
 	o.plus = h.note.Capabilities&gofuse.CAP_READDIRPLUS != 0
-	o.IDMap = h.note.Capabilities&gofuse.CAP_ALLOW_IDMAP != 0
+	o.plainIDs = h.note.Capabilities&gofuse.CAP_ALLOW_IDMAP == 0
 	with := ServerOptions(o)
 	with.MaxWrite = int(h.note.MaxWrite)
-	with.ExtraCapabilities = (with.ExtraCapabilities | gofuse.CAP_OVER_IO_URING) & h.note.Capabilities
+	with.ExtraCapabilities &= h.note.Capabilities
 	with.DisabledCapabilities |= ^h.note.Capabilities
 	s := newServer(h.fd, fs, with, nil, o.Log)
 	if _, err := s.meet(h.note.Init); err != nil {
@@ -176,36 +160,30 @@ func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func())
 		fs.stop()
 		return nil, honeyant.E(op, honeyant.Unavailable, h.Path, err)
 	}
-	var c *Connection
-	if h.overRings() {
-		c, err = h.resumeRings(fs, with, o)
-	} else {
-		c, err = h.resumeDevice(fs, s)
-	}
-	if err != nil {
+	if err := h.inheritRequests(fs, s); err != nil {
 		stop()
 		fs.stop()
 		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, err)
 	}
-	m := &Mount{path: h.Path, minor: h.connection, fs: fs, server: c, log: o.Log, done: make(chan struct{}), stopKeeping: stop}
+	m := &Mount{path: h.Path, minor: h.connection, fs: fs, server: s, held: true, log: o.Log, done: make(chan struct{}), stopKeeping: stop}
 	fs.echo.start(m)
 	go m.serve()
 	fs.unmapFenced()
 	return m, nil
 }
 
-func (h *Held) resumeDevice(fs *FS, s *server) (c *Connection, err error) {
+func (h *Held) inheritRequests(fs *FS, s *server) (err error) {
 	defer h.requests.Close()
 	if s.inbox, err = handover.OpenInbox(h.requests, largeRequest(int(h.note.MaxWrite))); err != nil {
-		return nil, err
+		return err
 	}
 	if s.inherited, err = s.inbox.Unanswered(h.fd); err != nil {
-		return nil, errors.Join(err, s.inbox.Close())
+		return errors.Join(err, s.inbox.Close())
 	}
 	for _, r := range s.inherited {
 		fs.notes.inherited[r.Unique] = true
 	}
-	return &Connection{Transport: TransportDev, device: h.fd, serve: s.serve, leave: s.leave}, nil
+	return nil
 }
 
 // keepAgain enables the kernel's caching on a resumed mount, as connect does on a new one.
@@ -221,7 +199,7 @@ func (fs *FS) keepAgain(fd int, path string, o MountOptions) (stop func(), err e
 // another daemon can continue. It invalidates the kernel's caches and unmounts nothing. It fails if
 // requests remain in progress or no holder has the connection.
 func (m *Mount) Leave(ctx context.Context) error {
-	if m.server.leave == nil {
+	if !m.held {
 		return honeyant.E("fuse.Leave", honeyant.Unsupported, m.path, errors.New("nobody holds its connection"))
 	}
 	_ = m.fs.cache.run(ctx, m.fs.cache.EndNames()) // it serves on meanwhile; if ctx ends, leave fails
@@ -238,4 +216,4 @@ func (m *Mount) Leave(ctx context.Context) error {
 }
 
 // CanLeave reports whether the holder has the connection.
-func (m *Mount) CanLeave() bool { return m.server.leave != nil }
+func (m *Mount) CanLeave() bool { return m.held }

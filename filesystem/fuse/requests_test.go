@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/honeyant/honeyant/filesystem/fuse"
 )
 
 // step is something that programs do.
@@ -30,7 +28,7 @@ type step struct {
 func steps(dir string, fd int) []step {
 	at := func(name string) string { return filepath.Join(dir, name) }
 	readAll := func(name string) error { _, err := os.ReadFile(at(name)); return err }
-	large := 8 << 20 / largest()
+	const large = 8 // a READ or WRITE carries up to 1 MiB
 	return []step{
 		{"stat", 7, 0, func() error { var st unix.Stat_t; return unix.Stat(at("a/b/small"), &st) }},
 		{"stat of what is not there", 6, 0, func() error {
@@ -82,15 +80,6 @@ func steps(dir string, fd int) []step {
 		{"pwrite of 4 KiB", 1, 1, func() error { _, err := unix.Pwrite(fd, make([]byte, 4096), 4096); return err }},
 		{"fsync", 1, 1, func() error { return unix.Fsync(fd) }},
 	}
-}
-
-// largest is what one READ or WRITE carries at most, in bytes: over io_uring the memory for
-// requests is shared out among the CPUs.
-func largest() int {
-	if transport() == fuse.TransportURing {
-		return 64 << 10
-	}
-	return 1 << 20
 }
 
 func prepare(t testing.TB, dir string) {

@@ -156,7 +156,7 @@ func TestScaleRestartWithOpenFiles(t *testing.T) {
 		name    string
 		level   wire.Level
 		orderly bool
-	}{{"upgrade", 3, true}, {"crash", wire.Newest, false}} {
+	}{{"upgrade", wire.Newest - 1, true}, {"crash", wire.Newest, false}} {
 		t.Run(how.name, func(t *testing.T) {
 			scaletest.Flat(t, crowdSizes, func(t *testing.T, files int) (costs scaletest.Costs) {
 				synctest.Test(t, func(t *testing.T) {

@@ -36,7 +36,7 @@ func TestDirectoryLivesWhenItsRemovalIsLeftOut(t *testing.T) {
 		})
 	})
 	top := t.TempDir()
-	m, err := fuse.NewMount(t.Context(), fuse.New(v, fuse.Options{}), top, fuse.MountOptions{Transport: transport()})
+	m, err := fuse.NewMount(t.Context(), fuse.New(v, fuse.Options{}), top, fuse.MountOptions{})
 	ok(err)
 	defer func() { ok(m.Close()) }()
 	runtime.LockOSThread() // bulk work is that of one thread

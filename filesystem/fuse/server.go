@@ -14,7 +14,6 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/filesystem/fuse/uring"
 	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/internal/syncx"
 )
@@ -47,7 +46,7 @@ type server struct {
 	endOnce  sync.Once
 	loops    sync.WaitGroup
 	requests sync.WaitGroup // in progress, except waits for locks
-	locks    uring.LockGate
+	locks    lockGate
 
 	mu      sync.RWMutex // held while an answer is written
 	leaving bool         // no new request is started
@@ -81,9 +80,12 @@ const (
 	opGetXattr    = 22
 	opListXattr   = 23
 	opRemoveXattr = 24
+	opFlush       = 25
 	opInit        = 26
 	opReadDir     = 28
 	opReleaseDir  = 29
+	opGetLk       = 31
+	opSetLk       = 32
 	opSetLkW      = 33
 	opBatchForget = 42
 	opReadDirPlus = 44

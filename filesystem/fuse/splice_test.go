@@ -32,7 +32,7 @@ func TestLargeReadsLogNothing(t *testing.T) {
 	cluster := vfstest.NewCluster(t, 1, 1<<30)
 	fs := fuse.New(cluster.Open(t, nil), fuse.Options{})
 	var lines lockedBuffer
-	m, err := fuse.NewMount(t.Context(), fs, t.TempDir(), fuse.MountOptions{Transport: transport(), Log: slog.New(slog.NewTextHandler(&lines, nil)), ReadAheadKB: 4096})
+	m, err := fuse.NewMount(t.Context(), fs, t.TempDir(), fuse.MountOptions{Log: slog.New(slog.NewTextHandler(&lines, nil)), ReadAheadKB: 4096})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -206,12 +206,11 @@ func loadMarked(l *Ledger, kind uint16) (all []honeyant.Ino) {
 
 // MountState is what the kernel knows of a mount, besides inode numbers.
 type MountState struct {
-	Mount  *Mount // nil if the mount cannot be resumed
-	Parked bool
-	Files  map[uint64]*File        // by handle
-	Dirs   map[uint64]honeyant.Ino // by handle
-	Bound  []honeyant.Ino          // roots of bind mounts
-	Err    error                   // Files or Dirs is incomplete
+	Mount *Mount                  // nil if the mount cannot be resumed
+	Files map[uint64]*File        // by handle
+	Dirs  map[uint64]honeyant.Ino // by handle
+	Bound []honeyant.Ino          // roots of bind mounts
+	Err   error                   // Files or Dirs is incomplete
 }
 
 // PeekMount is LoadMount without the open files and directories.
@@ -220,7 +219,6 @@ func PeekMount(l *Ledger, connection uint32) *MountState {
 	if value, ok := l.Get(LedgerKey{Kind: kindMount, Of: connection}); !ok || wire.Receive(value, m.Mount.fields) != nil {
 		m.Mount = nil
 	}
-	_, m.Parked = l.Get(LedgerKey{Kind: kindParked, Of: connection})
 	return m
 }
 

@@ -40,8 +40,7 @@ func TestACallIsDoneWithItsChange(t *testing.T) {
 func TestRecordsKeepTheirBytes(t *testing.T) {
 	l := newLedger(t)
 	w, m := handover.To(l), handover.ToMount(l, 3)
-	mount := handover.Mount{Path: "/m", Init: []byte{9}, Capabilities: 1, MaxWrite: 2, Generation: 3, Salt: 5,
-		Rings: handover.Rings{Payload: 1, Depth: 2, Possible: 3, Online: []int{0, 1}}, Address: 6}
+	mount := handover.Mount{Path: "/m", Init: []byte{9}, Capabilities: 1, MaxWrite: 2, Generation: 3, Salt: 5}
 	file := handover.File{Ino: 7, Flags: handover.FileRead | handover.FileUsers, Owners: []uint64{5}, Request: 9, Opener: 1, Locker: 2}
 	locks := meta.Locks{{Kind: meta.LockPosix, Write: true, Session: 2, Owner: 3, PID: 4, Start: 5, End: 6}}
 	flush := handover.Flush{First: 2, Changes: 1, Sent: metaclient.Sent{Slot: 3, Seq: 4}}
@@ -49,7 +48,6 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	m.Mount(&mount)
 	m.File(1, &file)
 	m.Dir(1, 8)
-	m.Parked(true)
 	l.Set(handover.LedgerKey{Kind: 16}, []byte{2, 1, 3})
 	w.Locks(7, locks)
 	w.Change(&handover.Change{Seq: 2, Request: 9, JournalRecord: meta.JournalRecord{Ino: 7, Closed: true}})
@@ -60,10 +58,9 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	w.Content(7, handover.Content{Size: 5})
 	w.Loss(7, true)
 	for key, want := range map[handover.LedgerKey]string{
-		{Kind: 1, Of: 3}:        "\x02/m\x01\x09\x01\x02\x03\x05\x02\x04\x06\x02\x00\x02\x06",
+		{Kind: 1, Of: 3}:        "\x02/m\x01\x09\x01\x02\x03\x05\x00\x00\x00\x00\x00",
 		{Kind: 2, Of: 3, ID: 1}: "\x07\x81\x04\x01\x05\x09\x01\x02",
 		{Kind: 3, Of: 3, ID: 1}: "\x08",
-		{Kind: 4, Of: 3}:        "",
 		{Kind: 17, ID: 7}:       "\x01\x01\x01\x02\x03\x04\x05\x06",
 		{Kind: 18, ID: 2}:       "\x00\x00\x07\x01\x00\x00\x09",
 		{Kind: 19, ID: 7}:       "\x04",
@@ -79,7 +76,7 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	}
 	s := handover.Load(l, nil, 3)
 	for _, pair := range [][2]any{
-		{s.Mounts[3], &handover.MountState{Mount: &mount, Parked: true, Files: map[uint64]*handover.File{1: &file}, Dirs: map[uint64]honeyant.Ino{1: 8}}},
+		{s.Mounts[3], &handover.MountState{Mount: &mount, Files: map[uint64]*handover.File{1: &file}, Dirs: map[uint64]honeyant.Ino{1: 8}}},
 		{s.Session, metaclient.Saved{ID: 2, Incarnation: 1, Generation: 3}},
 		{s.Locks.ByFile[7], locks},
 		{s.Journal.Done, uint64(1)},

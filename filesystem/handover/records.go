@@ -11,11 +11,11 @@ import (
 
 // The kinds of records, each with its ID and its value. The first five belong to a mount.
 const (
-	kindMount  = 1 // 0: Mount
-	kindFile   = 2 // file handle: File
-	kindDir    = 3 // file handle: the directory's inode
-	kindParked = 4 // 0: empty; every ring entry holds a request for the next daemon
-	kindBound  = 5 // inode: empty; it is the root of a bind mount (from level 4 on)
+	kindMount = 1 // 0: Mount
+	kindFile  = 2 // file handle: File
+	kindDir   = 3 // file handle: the directory's inode
+	// Kind 4 was for io_uring.
+	kindBound = 5 // inode: empty; it is the root of a bind mount
 
 	kindSession = 16 // 0: metaclient.Saved
 	kindLocks   = 17 // inode: the programs' locks
@@ -42,15 +42,6 @@ type Mount struct {
 	MaxWrite     uint32
 	Generation   uint32 // of all inodes; the kernel drops an inode whose generation changes
 	Salt         uint64 // odd; added to request IDs, which restart on each mount
-	Rings        Rings  // zero over /dev/fuse
-	Address      uint64 // of the ring entries; 0 if a holder of version 0.2.0 relays them
-}
-
-// Rings is a uring.Layout.
-type Rings struct {
-	Payload, Depth int
-	Online         []int
-	Possible       int
 }
 
 func (m *Mount) fields(c *wire.Codec) {
@@ -60,11 +51,9 @@ func (m *Mount) fields(c *wire.Codec) {
 	wire.Uint(c, &m.MaxWrite)
 	wire.Uint(c, &m.Generation)
 	wire.Uint(c, &m.Salt)
-	wire.Int(c, &m.Rings.Payload)
-	wire.Int(c, &m.Rings.Depth)
-	wire.Int(c, &m.Rings.Possible)
-	wire.Slice(c, &m.Rings.Online, unbounded, wire.Int[int])
-	wire.Uint(c, &m.Address)
+	for range 5 { // 0.8.0 reads the layout of io_uring here, which is zero over /dev/fuse
+		wire.Uint(c, new(uint64))
+	}
 }
 
 // File is a file that the kernel has open.

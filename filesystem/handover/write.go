@@ -170,6 +170,3 @@ func (m MountWriter) DropDir(handle uint64) { m.w.drop(kindDir, handle) }
 
 // Bound records whether a file is the root of a bind mount. It needs format level 4.
 func (m MountWriter) Bound(ino honeyant.Ino, on bool) { m.w.mark(kindBound, uint64(ino), on) }
-
-// Parked records whether every ring entry holds a request for the next daemon.
-func (m MountWriter) Parked(on bool) { m.w.mark(kindParked, 0, on) }

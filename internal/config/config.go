@@ -45,7 +45,7 @@ type Config struct {
 	LazyMtime     bool          // stat may show an earlier mtime of a file that is being read and written
 	Docker        bool          // offer the volume driver to the Docker engine
 	Inotify       bool          // changes made on other machines raise inotify events
-	FUSETransport string        // how mounts get their requests: auto, uring, uring-direct, dev
+	FUSETransport string        // has no effect
 	LogLevel      string        // debug, info, warn, error
 	Metrics       string        // host:port where Prometheus asks; empty: nowhere but on the command socket
 }

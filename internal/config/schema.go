@@ -41,7 +41,7 @@ func fields() []field[Config] {
 		flag("kernel_cache", "Let the kernel cache names and attributes, so that a repeated stat\nneeds no request. Needs root. See `honeyant help posix`.", func(c *Config) *bool { return &c.KernelCache }),
 		flag("lazy_mtime", "Speed up databases. In return, stat on this machine may show an earlier mtime of a file\nthat is being read and written. See `honeyant help posix`.", func(c *Config) *bool { return &c.LazyMtime }),
 		flag("inotify", "Tell programs that watch files on this machine about changes made on others. Needs root.\nSee `honeyant help inotify`.", func(c *Config) *bool { return &c.Inotify }),
-		text("fuse_transport", "How file calls reach the daemon: \"dev\" (/dev/fuse) or \"uring-direct\" (io_uring, Linux 6.14).\nThe latter has the fastest calls, but programs lose their open files if the daemon crashes.\n\"auto\" and \"uring\" mean \"dev\".", func(c *Config) *string { return &c.FUSETransport }),
+		text("fuse_transport", "Has no effect: file calls reach the daemon over /dev/fuse.", func(c *Config) *string { return &c.FUSETransport }),
 		flag("docker", "Offer the volume driver \"honeyant\" to Docker on this machine. Needs root and a mount.\nSee `honeyant help docker`.", func(c *Config) *bool { return &c.Docker }),
 		text("metrics", "Serve Prometheus metrics at /metrics on this address, such as \"10.0.0.1:9168\". Anyone who\ncan reach it can read them. Empty: only on the command socket.", func(c *Config) *string { return &c.Metrics }),
 		text("log", "The lowest level that is logged: debug, info, warn or error.", func(c *Config) *string { return &c.LogLevel }),

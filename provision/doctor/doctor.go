@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -19,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster/health"
 	"github.com/honeyant/honeyant/filesystem/fuse"
-	"github.com/honeyant/honeyant/filesystem/fuse/uring"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/host/howto"
 	"github.com/honeyant/honeyant/internal/host/packages"
@@ -62,7 +60,6 @@ func Look(ctx context.Context, dir string) []Finding {
 	all := append([]Finding{
 		checkSystem(distro, fuse.OldKernel()),
 		checkFUSE(distro),
-		checkTransport(uring.Look(), os.Geteuid() == 0, fuse.Transport(cfg.FUSETransport), now.status.Mounts),
 		checkUser(),
 		checkPort(cfg.Listen, now),
 		checkDisk(dir),
@@ -113,57 +110,6 @@ func checkRequests(f Finding, sysctl func(string) string) Finding {
 			f.Level, f.Mend = Note, "sysctl fs.fuse."+name+"=0"
 			f.Text = fmt.Sprintf("/dev/fuse is there, but the kernel ends a mount when a program has waited for a lock for %s s", limit)
 		}
-	}
-	return f
-}
-
-// checkTransport describes the FUSE transport of new and existing mounts. Only a configured
-// io_uring that is unavailable is a fault.
-func checkTransport(s uring.State, root bool, want fuse.Transport, mounts []api.MountStatus) Finding {
-	f := transportOfNew(s, root)
-	switch {
-	case want != fuse.TransportURingDirect:
-		f.Text = "file calls come over /dev/fuse, so programs keep their open files when a daemon that runs as root restarts or crashes"
-		if want == fuse.TransportURing {
-			f.Text = `fuse_transport = "uring" means "auto": ` + f.Text
-		}
-		f.Mend = ""
-		if f.Level == Good {
-			f.Mend = `fuse_transport = "uring-direct" makes small files quicker, but programs lose their open files if the daemon crashes`
-		}
-		f.Level = Good
-	case f.Level != Good:
-		f.Text = strings.Replace(f.Text, "file calls come over /dev/fuse", `nothing can be mounted, since fuse_transport in honeyant.toml is "`+string(want)+`"`, 1)
-		if !s.Kernel || s.Rings != nil {
-			f.Level = Bad
-		}
-		if f.Mend == "" {
-			f.Mend = `fuse_transport = "auto" takes /dev/fuse then`
-		}
-	}
-	for _, m := range mounts {
-		f.Text += fmt.Sprintf("; %s is mounted over %s", m.Path, fuse.Transport(m.Transport).Text())
-	}
-	return f
-}
-
-// transportOfNew describes the best transport that the machine supports. Good means io_uring.
-func transportOfNew(s uring.State, root bool) Finding {
-	f := Finding{Subject: "transport", Level: Note}
-	switch {
-	case !s.Kernel:
-		f.Text = "file calls come over /dev/fuse: this kernel has no FUSE over io_uring (Linux 6.14 with CONFIG_FUSE_IO_URING), which makes small files quicker"
-	case s.Rings != nil:
-		f.Text = "file calls come over /dev/fuse: " + s.Rings.Error()
-		f.Mend = "sysctl kernel.io_uring_disabled=0   (in a container: a seccomp profile that allows io_uring)"
-	case !root && !s.Switch:
-		f.Text = "file calls come over /dev/fuse, unless the daemon runs as root: FUSE over io_uring is off"
-		f.Mend = "run the daemon as root; it turns " + uring.Parameter + " on"
-	case !s.Switch:
-		f.Level, f.Text = Good, "file calls come over io_uring; the first mount turns that on for this machine: "+uring.Parameter
-		f.Mend = "to turn it on at each start of the machine: echo options fuse enable_uring=Y > /etc/modprobe.d/fuse.conf"
-	default:
-		f.Level, f.Text = Good, "file calls come over io_uring"
 	}
 	return f
 }

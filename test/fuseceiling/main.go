@@ -1,9 +1,8 @@
-// Fuseceiling mounts a file system that lives in memory, over /dev/fuse or over io_uring, on the
-// transports that Honeyant uses. There is nothing behind it: no disk, no network, no locks to speak
-// of. What a program can do on it is what FUSE allows on this machine, the ceiling for any file
-// system in user space.
+// Fuseceiling mounts a file system that lives in memory. There is nothing behind it: no disk, no
+// network, no locks to speak of. What a program can do on it is what FUSE allows on this machine,
+// the ceiling for any file system in user space.
 //
-//	fuseceiling -transport uring /mnt/x &
+//	fuseceiling /mnt/x &
 //	...
 //	umount /mnt/x
 package main
@@ -12,7 +11,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/signal"
 	"runtime"
@@ -24,14 +22,11 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/filesystem/fuse"
-	"github.com/honeyant/honeyant/filesystem/fuse/uring"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/test/internal/floor"
 )
 
 func main() {
-	transport := flag.String("transport", "auto", "auto, uring or dev")
 	timeout := flag.Duration("timeout", time.Minute, "how long the kernel may keep names and attributes")
 	memory := flag.Int("memory", 8<<20, "bytes for requests under way")
 	profile := flag.String("cpuprofile", "", "write a CPU profile to this file")
@@ -42,7 +37,7 @@ func main() {
 		os.Exit(2)
 	}
 	if os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(uring.Processors()) // as the daemon
+		runtime.GOMAXPROCS(2 * runtime.GOMAXPROCS(0)) // as the daemon
 	}
 	_ = worker.RelaxTimers() // likewise
 	var fs gofuse.RawFileSystem = newMemory(*timeout)
@@ -50,15 +45,14 @@ func main() {
 	if *servers != "" {
 		fs, options.EnableLocks = newSynced(fs, floor.Dial(strings.Split(*servers, ","))), true
 	}
-	if err := run(fs, flag.Arg(0), *transport, *profile, options); err != nil {
+	if err := run(fs, flag.Arg(0), *profile, options); err != nil {
 		fmt.Fprintln(os.Stderr, "fuseceiling:", err)
 		os.Exit(1)
 	}
 }
 
 // run mounts and returns when the mount has ended. SIGTERM and SIGINT end it.
-func run(fs gofuse.RawFileSystem, path, transport, profile string, options *gofuse.MountOptions) (err error) {
-	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
+func run(fs gofuse.RawFileSystem, path, profile string, options *gofuse.MountOptions) (err error) {
 	if profile != "" {
 		f, err := os.Create(profile)
 		if err != nil {
@@ -72,7 +66,7 @@ func run(fs gofuse.RawFileSystem, path, transport, profile string, options *gofu
 			_ = f.Close() // a profile that could not be written whole says so when it is read
 		}()
 	}
-	server, err := fuse.Connect(fs, path, options, fuse.ConnectOptions{Transport: fuse.Transport(transport), Log: log})
+	server, err := gofuse.NewServer(fs, path, options)
 	if err != nil {
 		return err
 	}

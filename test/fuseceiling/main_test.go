@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,22 +13,21 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/test/fsx"
 )
 
-// serveEnv makes TestServe mount, "transport:path".
+// serveEnv makes TestServe mount at the path that it holds.
 const serveEnv = "FUSECEILING_SERVE"
 
 // TestServe is no test: the process that runs it serves the mount of the other, because a mount
 // must not be used from the process that serves it.
 func TestServe(t *testing.T) {
-	transport, path, ok := strings.Cut(os.Getenv(serveEnv), ":")
-	if !ok {
+	path := os.Getenv(serveEnv)
+	if path == "" {
 		t.Skip("run by the other test")
 	}
-	server, err := fuse.Connect(newMemory(time.Minute), path, mountOptions(8<<20), fuse.ConnectOptions{Transport: fuse.Transport(transport), Log: slog.New(slog.DiscardHandler)})
+	server, err := gofuse.NewServer(newMemory(time.Minute), path, mountOptions(8<<20))
 	if err != nil {
 		fmt.Println("FAILED", err)
 		return
@@ -46,37 +44,33 @@ func TestMemory(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root to mount")
 	}
-	for _, transport := range []fuse.Transport{fuse.TransportDev, fuse.TransportURing} {
-		t.Run(string(transport), func(t *testing.T) {
-			path := t.TempDir()
-			serve := exec.Command(os.Args[0], "-test.run=^TestServe$", "-test.timeout=5m")
-			serve.Env = append(os.Environ(), serveEnv+"="+string(transport)+":"+path)
-			out, err := serve.StdoutPipe()
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := serve.Start(); err != nil {
-				t.Fatal(err)
-			}
-			lines := bufio.NewScanner(out)
-			for lines.Scan() && lines.Text() != "READY" {
-				if why, failed := strings.CutPrefix(lines.Text(), "FAILED"); failed {
-					_ = serve.Wait()
-					t.Skip("no such transport here:", why)
-				}
-			}
-			t.Cleanup(func() {
-				if err := unix.Unmount(path, unix.MNT_DETACH); err != nil {
-					t.Error(err)
-				}
-				if err := serve.Wait(); err != nil {
-					t.Error(err)
-				}
-			})
-			names(t, path)
-			fsx.Run(t, []string{path}, fsx.Options{Seed: seedtest.One(t), Ops: 300})
-		})
+	path := t.TempDir()
+	serve := exec.Command(os.Args[0], "-test.run=^TestServe$", "-test.timeout=5m")
+	serve.Env = append(os.Environ(), serveEnv+"="+path)
+	out, err := serve.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
 	}
+	if err := serve.Start(); err != nil {
+		t.Fatal(err)
+	}
+	lines := bufio.NewScanner(out)
+	for lines.Scan() && lines.Text() != "READY" {
+		if why, failed := strings.CutPrefix(lines.Text(), "FAILED"); failed {
+			_ = serve.Wait()
+			t.Skip("cannot mount here:", why)
+		}
+	}
+	t.Cleanup(func() {
+		if err := unix.Unmount(path, unix.MNT_DETACH); err != nil {
+			t.Error(err)
+		}
+		if err := serve.Wait(); err != nil {
+			t.Error(err)
+		}
+	})
+	names(t, path)
+	fsx.Run(t, []string{path}, fsx.Options{Seed: seedtest.One(t), Ops: 300})
 }
 
 func names(t *testing.T, dir string) {

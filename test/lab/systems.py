@@ -53,7 +53,7 @@ class System:
 
 class Honeyant(System):
     name, programs, install = 'Honeyant', [BIN / 'honeyant'], 'make bin/honeyant'
-    transport, fewer = 'auto', 1
+    fewer = 1
 
     def version(self):
         return sh([self.programs[0], '--version']).split()[1]
@@ -74,7 +74,7 @@ class Honeyant(System):
         until('three voters', lambda: sum(n['voter'] for n in self.nodes()) == 3)
 
     def mount(self, node):
-        self.cli(node, 'mount', '--fuse-transport', self.transport, self.m.mount_point(node))
+        self.cli(node, 'mount', self.m.mount_point(node))
 
     def restart_client(self, node):
         self.cli(node, 'umount', self.m.mount_point(node))
@@ -89,10 +89,6 @@ class Honeyant(System):
 class HoneyantSmall(Honeyant):
     """The default cap on a machine of 512 MB."""
     name, memory = 'Honeyant-96MiB', '96MiB'
-
-
-class HoneyantURing(Honeyant):
-    name, transport = 'Honeyant-uring', 'uring-direct'
 
 
 class HoneyantOther(Honeyant):
@@ -202,15 +198,10 @@ class Local(System):
 class Ceiling(Local):
     """A file system in memory: the cost of FUSE's requests alone."""
     name, programs, install = 'ceiling', ['uname', BIN / 'fuseceiling'], 'make bench-peers'
-    transport = 'dev'
     mount = System.mount
 
     def client(self, node, path):
-        return [self.programs[1], '-transport', self.transport, path]
-
-
-class CeilingURing(Ceiling):
-    name, transport = 'ceiling-uring', 'uring'
+        return [self.programs[1], path]
 
 
 class CeilingSync(Ceiling):
@@ -221,8 +212,8 @@ class CeilingSync(Ceiling):
         self.servers = self.m.enter_context(commits.floor_servers(self.m))
 
     def client(self, node: str, path: str) -> list:
-        return [self.programs[1], '-transport', self.transport, '-floor', ','.join(self.servers), path]
+        return [self.programs[1], '-floor', ','.join(self.servers), path]
 
 
-ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantURing, HoneyantOther,
-                                   MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingURing, CeilingSync)}
+ALL = {s.name.lower(): s for s in (Honeyant, HoneyantSmall, HoneyantOther,
+                                   MooseFS, MooseFSSync, GlusterFS, SeaweedFS, Local, Ceiling, CeilingSync)}

@@ -7,8 +7,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/honeyant/honeyant/filesystem/fuse/uring"
-	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
@@ -139,26 +137,8 @@ func TestRestartWhileAnUnlockWritesPagesBack(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short")
 	}
-	for _, transport := range []string{"dev", "uring-direct"} {
-		t.Run(transport, func(t *testing.T) {
-			if s := uring.Look(); transport != "dev" && (!s.Kernel || s.Rings != nil) {
-				t.Skip("no FUSE over io_uring")
-			}
-			t.Parallel()
-			restartAmidUnlocks(t, transport)
-		})
-	}
-}
-
-func restartAmidUnlocks(t *testing.T, transport string) {
 	const programs = 8
 	m := localcluster.Start(t, localcluster.Options{Machines: 1}).Machines[0]
-	if transport != "dev" {
-		m.Stop()
-		m.Configure(func(c *config.Config) { c.FUSETransport = transport })
-		m.Start()
-		m.AwaitMount()
-	}
 	var all []*program
 	for n := range programs {
 		p := leaveDirtyPage(t, m, fmt.Sprint("counter", n))

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/daemon/docker"
-	"github.com/honeyant/honeyant/daemon/mounts"
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/filesystem/fuse/holder"
@@ -34,15 +33,15 @@ func Hold(ctx context.Context, dir string) error {
 	ctx = context.WithoutCancel(ctx)
 	orphaned := false // the engine is left without its driver
 	interim := func(ctx context.Context, kept map[string]*os.File) {
-		if !docker.ServeWithoutDaemon(ctx, mounts.NodeDir(dir), kept) {
+		if !docker.ServeWithoutDaemon(ctx, dir, kept) {
 			<-ctx.Done()
 		}
 		orphaned = context.Cause(ctx) == holder.ErrLetGo
 	}
 	err := holder.Serve(ctx, dir,
-		holder.Options{Abort: fuse.Abort, Plug: fuse.Plug, Meanwhile: interim, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+		holder.Options{Abort: fuse.Abort, Meanwhile: interim, Quit: quit, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if orphaned {
-		err = errors.Join(err, startStandIn(ctx, mounts.NodeDir(dir)))
+		err = errors.Join(err, startStandIn(ctx, dir))
 	}
 	return err
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/filesystem/fuse/uring"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/host/memlimit"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -31,7 +30,7 @@ import (
 func Serve(ctx context.Context, dir string, log *slog.Logger, held bool, findings func() []alerts.Finding) error {
 	if os.Getenv("GOMAXPROCS") == "" {
 		// A thread that waits for /dev/fuse or a disk keeps its processor too.
-		runtime.GOMAXPROCS(uring.Processors())
+		runtime.GOMAXPROCS(2 * runtime.GOMAXPROCS(0))
 	}
 	_ = worker.RelaxTimers() // only saves time
 	go func() {              // the start need not wait until a slow disk has read it all

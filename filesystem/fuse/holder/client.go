@@ -10,9 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
-	"github.com/honeyant/honeyant/filesystem/fuse/uring"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -124,49 +121,6 @@ func (c *Client) Drop(name string) error {
 func (c *Client) Serve(outlive bool) error {
 	_, err := c.ask(message{Do: doServe, Outlive: outlive}, nil, nil)
 	return err
-}
-
-// Plug makes the holder call Options.Plug.
-func (c *Client) Plug(path string, cpus []int, depth int) error {
-	_, err := c.ask(message{Do: doPlug, Name: path, CPUs: cpus, Depth: depth}, nil, nil)
-	return err
-}
-
-// Relay returns errors.ErrUnsupported.
-//
-// Deprecated: serve a connection over /dev/fuse if it must survive a crash.
-func (c *Client) Relay(string, *os.File, uring.Layout) error { return errors.ErrUnsupported }
-
-// Wait returns nil once the holder's process has ended, or an error if ctx ends first. It needs
-// Linux 6.5, and continues after Close.
-func (c *Client) Wait(ctx context.Context) error {
-	c.mu.Lock()
-	raw, err := c.conn.SyscallConn()
-	c.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	var pidfd int
-	if err := raw.Control(func(fd uintptr) { pidfd, err = unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PEERPIDFD) }); err != nil {
-		return err
-	}
-	if err == unix.ESRCH || err == unix.EINVAL { // it was reaped already
-		return nil
-	}
-	if err != nil {
-		return os.NewSyscallError("getsockopt", err)
-	}
-	_ = unix.SetNonblock(pidfd, true) // if this fails, so does Read
-	process := os.NewFile(uintptr(pidfd), "holder")
-	defer process.Close()
-	defer context.AfterFunc(ctx, func() { _ = process.Close() })()
-	if raw, err = process.SyscallConn(); err != nil {
-		return err
-	}
-	return raw.Read(func(fd uintptr) bool {
-		n, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
-		return n > 0
-	})
 }
 
 // Away starts Options.Meanwhile before this daemon has exited.

@@ -41,8 +41,6 @@ type message struct {
 	Left       bool   `json:"left,omitempty"`       // the last daemon sent doLeave
 	Answers    bool   `json:"answers,omitempty"`    // the holder has Options.Meanwhile
 	Outlive    bool   `json:"outlive,omitempty"`    // the mounts survive a crash
-	CPUs       []int  `json:"cpus,omitempty"`       // of plug
-	Depth      int    `json:"depth,omitempty"`
 	Error      string `json:"error,omitempty"`
 }
 
@@ -52,7 +50,6 @@ const (
 	doHold   = "hold"   // hold the attached descriptor
 	doDrop   = "drop"   // close one descriptor
 	doServe  = "serve"  // a daemon serves the mounts
-	doPlug   = "plug"   // fill the ring entries of a mount
 	doNotify = "notify" // write the notifications that arrive on the attached socket
 	doPush   = "push"   // likewise, for those that store pages
 	doAway   = "away"   // the daemon has stopped serving the kept descriptors
@@ -72,8 +69,6 @@ const (
 type Options struct {
 	// Abort ends a mount's connection. It is called while the descriptor is still open.
 	Abort func(connection uint32) error
-	// Plug sends depth requests to a mount from each CPU, without waiting for the answers.
-	Plug func(path string, cpus []int, depth int)
 	// Meanwhile is the interim server, which runs between two daemons. It gets the descriptors
 	// under KeptPrefix, without that prefix, and may add to them. It must return when ctx ends: the
 	// cause is ErrLetGo if no daemon takes over. May be nil.
@@ -234,8 +229,6 @@ func (c *custody) take(e event) {
 		c.drop(e.Name)
 	case doServe:
 		c.since, c.outlive = time.Time{}, e.Outlive
-	case doPlug:
-		c.o.Plug(e.Name, e.CPUs, e.Depth)
 	case doNotify:
 		if err := c.notify(e); err != nil {
 			answer.Error = err.Error()

@@ -22,8 +22,8 @@ import (
 // version 0.4.0 or earlier cuts it off after 64 bytes, and the kernel then refuses it.
 const mostNotice = 320
 
-// Unreadable returns memory that cannot be read, see WriteNotice.
-var Unreadable = sync.OnceValues(func() ([]byte, error) {
+// unreadable returns memory that cannot be read, see WriteNotice.
+var unreadable = sync.OnceValues(func() ([]byte, error) {
 	return unix.Mmap(-1, 0, mostNotice, unix.PROT_NONE, unix.MAP_PRIVATE|unix.MAP_ANON)
 })
 
@@ -36,7 +36,7 @@ func WriteNotice(fd int, notice []byte) error {
 	}
 	parts := [][]byte{notice}
 	if missing := int(binary.NativeEndian.Uint32(notice)) - len(notice); missing > 0 {
-		rest, err := Unreadable()
+		rest, err := unreadable()
 		if err != nil {
 			return err
 		}

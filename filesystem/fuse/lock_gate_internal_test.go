@@ -1,4 +1,4 @@
-package uring
+package fuse
 
 import (
 	"context"
@@ -8,9 +8,8 @@ import (
 )
 
 func TestAClosedGateAdmitsTheWritesOfAnUnlock(t *testing.T) {
-	const opWrite = 16
 	synctest.Test(t, func(t *testing.T) {
-		var g LockGate
+		var g lockGate
 		if !g.Enter(opSetLk) || !g.Enter(opSetLkW) {
 			t.Fatal("an open gate refuses")
 		}

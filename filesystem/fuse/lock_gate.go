@@ -1,10 +1,10 @@
-// This file lets a transport finish its lock requests before it stops taking others.
+// This file lets the server finish its lock requests before it stops taking others.
 //
-// A request that frees a lock waits for the WRITEs of the file's mapped pages. If a transport that
+// A request that frees a lock waits for the WRITEs of the file's mapped pages. If a server that
 // leaves stopped taking all requests at once, that one would never end. So it first closes the
 // gate, and leaves only the new lock requests to the next daemon.
 
-package uring
+package fuse
 
 import (
 	"context"
@@ -12,28 +12,22 @@ import (
 	"sync"
 )
 
-// The opcodes that take or free locks.
-const (
-	opRelease = 18
-	opFlush   = 25
-	opGetLk   = 31
-	opSetLk   = 32 // opSetLkW is not waited for: it may last for ever, and the next daemon repeats it
-)
-
+// awaited reports whether a request takes or frees a lock. SETLKW is not awaited: it may last for
+// ever, and the next daemon repeats it.
 func awaited(op uint32) bool {
 	return op == opRelease || op == opFlush || op == opGetLk || op == opSetLk
 }
 
-// LockGate counts the lock requests in progress. The zero Gate is open. It is safe for concurrent
+// lockGate counts the lock requests in progress. Its zero value is open. It is safe for concurrent
 // use.
-type LockGate struct {
+type lockGate struct {
 	mu       sync.RWMutex // guards closed
 	closed   bool
 	requests sync.WaitGroup
 }
 
 // Enter reports whether a request may start. If so, call Exit at its end.
-func (g *LockGate) Enter(op uint32) bool {
+func (g *lockGate) Enter(op uint32) bool {
 	if !awaited(op) && op != opSetLkW {
 		return true
 	}
@@ -46,14 +40,14 @@ func (g *LockGate) Enter(op uint32) bool {
 }
 
 // Exit ends a request that has entered.
-func (g *LockGate) Exit(op uint32) {
+func (g *lockGate) Exit(op uint32) {
 	if awaited(op) {
 		g.requests.Done()
 	}
 }
 
 // Close admits no more lock requests, and waits for those in progress.
-func (g *LockGate) Close(ctx context.Context) error {
+func (g *lockGate) Close(ctx context.Context) error {
 	g.mu.Lock()
 	g.closed = true
 	g.mu.Unlock()
