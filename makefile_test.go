@@ -3,6 +3,7 @@ package honeyant_test
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,10 +11,22 @@ import (
 )
 
 var (
-	makeRule  = regexp.MustCompile(`(?m)^([a-z][\w-]*):`)
-	helpLine  = regexp.MustCompile(`^  (\S+) +(?:seconds|minutes|hours|\d+ (?:s|min|h))  \S`)
-	innerMake = regexp.MustCompile(`(?m)^(?:\w+=\S+ )*make (.*)`)
+	makeRule   = regexp.MustCompile(`(?m)^([a-z][a-z-]*):`)
+	tableEntry = regexp.MustCompile(`(?m)^([a-z][\w-]*):`)
+	tableLine  = regexp.MustCompile(`^(|#.*|[a-z][\w-]*:( .+)?|  needs .+|  \$ .+|    +\S.*)$`)
+	usedEntry  = regexp.MustCompile(` @([\w-]+)|(?m:^  \$ .* suite ([\w-]+)$)`)
+
+	// citedTarget needs a sign of a command before it, since "make" is also a verb.
+	citedTarget = regexp.MustCompile("(?m)(?:`|^|&& |[rR]un by |[rR]un:? )(?:sudo )?make ([a-z][a-z-]*)(?:[`\"']|$| [A-Z_]+=| +#| &&)")
+	citedSuites = regexp.MustCompile(`\bmake (?:suite|help) NAME=(?:'([a-z0-9 -]+)'|([a-z][\w-]*))`)
 )
+
+func firstGroups(pattern *regexp.Regexp, text string) (found []string) {
+	for _, m := range pattern.FindAllStringSubmatch(text, -1) {
+		found = append(found, strings.Fields(strings.Join(m[1:], " "))...)
+	}
+	return found
+}
 
 // tryMake runs make without the flags and variables of a make that runs this test.
 func tryMake(t *testing.T, args ...string) (string, error) {
@@ -21,125 +34,156 @@ func tryMake(t *testing.T, args ...string) (string, error) {
 	if _, err := exec.LookPath("make"); err != nil {
 		t.Skip("needs make")
 	}
-	if _, err := os.Stat("Makefile"); err != nil { // also tells Go's cache of results to watch it
-		t.Fatal(err)
-	}
 	cmd := exec.Command("make", append(args, "--no-print-directory", "VERSION=0", "COMMIT=0")...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
 
-func runMake(t *testing.T, args ...string) string {
+// trySuite runs make suite on a table of its own, and returns the lines that its commands printed
+// with "echo did", and all output.
+func trySuite(t *testing.T, table string, args ...string) (did []string, out string, err error) {
 	t.Helper()
-	out, err := tryMake(t, args...)
-	if err != nil {
-		t.Fatalf("make %v: %v\n%s", args, err, out)
-	}
-	return out
-}
-
-// helpGroups returns the title of the group of each target that make help lists with a time.
-func helpGroups(t *testing.T) map[string]string {
-	t.Helper()
-	groups, title := map[string]string{}, ""
-	for line := range strings.Lines(runMake(t, "help")) {
-		if m := helpLine.FindStringSubmatch(line); m != nil {
-			groups[m[1]] = title
-		} else if !strings.HasPrefix(line, " ") {
-			title = strings.TrimSpace(line)
-		}
-	}
-	return groups
-}
-
-func TestMakeHelpListsEveryTargetAndFits(t *testing.T) {
-	text, err := os.ReadFile("Makefile")
-	if err != nil {
+	path := filepath.Join(t.TempDir(), "suites.txt")
+	if err := os.WriteFile(path, []byte(table), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	groups, pages := helpGroups(t), []string{"help"}
-	for _, m := range makeRule.FindAllStringSubmatch(string(text), -1) {
-		if groups[m[1]] == "" {
-			t.Errorf("make help lists %s in no group: end its rule with ## TIME | TEXT", m[1])
-		} else {
-			pages = append(pages, "help-"+m[1])
+	out, err = tryMake(t, append(args, "suite", "SUITE_TABLE="+path)...)
+	for line := range strings.Lines(out) {
+		if rest, ok := strings.CutPrefix(line, "did "); ok {
+			did = append(did, strings.TrimSpace(rest))
 		}
 	}
-	for line := range strings.Lines(runMake(t, pages...)) {
-		if line = strings.TrimSuffix(line, "\n"); len(line) > maxComment {
-			t.Errorf("a line of help is wider than %d columns: %s", maxComment, line)
-		}
-	}
+	return did, out, err
 }
 
-// needsOf returns the needs and packages that make help-TARGET prints.
-func needsOf(t *testing.T, target string) []string {
-	t.Helper()
-	page := runMake(t, "help-"+target)
-	if at := regexp.MustCompile(`(?m)^(Needs|Packages): `).FindStringIndex(page); at != nil {
-		return strings.Fields(page[at[0]:])
-	}
-	return nil
-}
-
-func TestMakeTestAllRunsEveryTest(t *testing.T) {
-	reached := []string{"test-all", "ci"} // ci has no test of its own
-	for _, m := range innerMake.FindAllStringSubmatch(runMake(t, "-n", "test-all"), -1) {
-		reached = append(reached, strings.Fields(m[1])...)
-	}
-	for _, variant := range []string{"NAT=2", "FAR=true"} {
-		if !slices.Contains(reached, variant) {
-			t.Errorf("make test-all runs no torture with %s", variant)
+func TestMakeListsEveryTargetAndSuite(t *testing.T) {
+	files := textFiles(t)
+	_, suites, _ := strings.Cut(files["test/suites.txt"], "\n## Tests")
+	for target, names := range map[string][]string{
+		"help":  firstGroups(makeRule, files["Makefile"]),
+		"suite": firstGroups(tableEntry, suites),
+	} {
+		out, err := tryMake(t, target)
+		if err != nil || len(names) == 0 {
+			t.Fatalf("make %s, for %d names: %v\n%s", target, len(names), err, out)
 		}
-	}
-	noTests := []string{"Begin here", "Benchmarks", "Generated files", "Releasing and installing"}
-	checked := needsOf(t, "test-all")
-	for target, group := range helpGroups(t) {
-		if slices.Contains(noTests, group) {
-			continue
+		for _, name := range names {
+			if !regexp.MustCompile(`(?m)^ *` + name + ` +\S`).MatchString(out) {
+				t.Errorf("make %s does not describe %s", target, name)
+			}
 		}
-		if !slices.Contains(reached, target) {
-			t.Errorf("make test-all does not run %s: add it to all-tests", target)
-		}
-		for _, need := range needsOf(t, target) {
-			if !slices.Contains(checked, need) {
-				t.Errorf("make test-all does not check for %s, which %s needs", need, target)
+		for line := range strings.SplitSeq(out, "\n") {
+			if len(line) > maxComment {
+				t.Errorf("a line of make %s is wider than %d columns: %s", target, maxComment, line)
 			}
 		}
 	}
 }
 
-// A suite that nothing runs soon stops working.
-func TestEachSuiteRunsInCIOrAtNight(t *testing.T) {
-	find := func(pattern, file string) (words []string) {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
+// The runner passes over a line that it does not know, so a slip would drop a command silently.
+func TestTheTableOfSuitesIsWellFormed(t *testing.T) {
+	table := textFiles(t)["test/suites.txt"]
+	for line := range strings.SplitSeq(table, "\n") {
+		if !tableLine.MatchString(line) {
+			t.Errorf("this line is no name, need or command: %s", line)
 		}
-		for _, m := range regexp.MustCompile(pattern).FindAllSubmatch(text, -1) {
-			words = append(words, regexp.MustCompile(`[\w-]+`).FindAllString(string(m[1]), -1)...)
+	}
+	_, table, _ = strings.Cut(table, "\n## ")
+	names := firstGroups(tableEntry, table)
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
+			t.Errorf("%s has two entries", name)
 		}
-		return words
 	}
-	running := slices.Concat(find(`(?m)^[^#\n]*\brun ([a-z-]+)`, ".ci/run"), find(`(?s)target: \[(.*?)\]`, ".github/workflows/night.yml"))
-	suites := find(`(?s)\nall-tests = (.*?[^\\])\n`, "Makefile")
-	if len(suites) == 0 {
-		t.Fatal("the Makefile lists no suites")
+	for _, name := range firstGroups(usedEntry, table) {
+		if !slices.Contains(names, name) {
+			t.Errorf("an entry uses %s, which does not exist", name)
+		}
 	}
-	for _, suite := range suites {
-		if !slices.Contains(running, suite) {
-			t.Errorf("nothing runs make %s: add it to .ci/run or to .github/workflows/night.yml", suite)
+	table = strings.ReplaceAll(table, "\n    ", " ")
+	for _, m := range regexp.MustCompile(`(?m)^  \$ (.*)`).FindAllStringSubmatch(table, -1) {
+		if out, err := exec.Command("bash", "-nc", m[1]).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v: %s", m[1], err, out)
+		}
+	}
+	for _, path := range firstGroups(regexp.MustCompile(`[ '"=](?:\./([\w/-]+\w)[ \n/]|(test/[\w/-]+\.(?:sh|py)))`), table) {
+		if _, err := os.Stat(path); err != nil {
+			t.Errorf("an entry uses %s, which does not exist", path)
 		}
 	}
 }
 
-func TestMakeTestAllBeginsOnlyWithAllThatItNeeds(t *testing.T) {
-	const began = "a-suite-began"
-	dir := t.TempDir()
-	out, err := tryMake(t, "test-all", "MAKE=echo "+began, "PJDFSTEST="+dir, "test-all.packages=no-such-package")
-	if err == nil || strings.Contains(out, began) || !strings.Contains(out, dir+"/pjdfstest") || !strings.Contains(out, " no-such-package") {
-		t.Errorf("without pjdfstest and a package: %v\n%s", err, out)
+func TestCitedTargetsAndSuitesExist(t *testing.T) {
+	files := textFiles(t)
+	targets := firstGroups(makeRule, files["Makefile"])
+	suites := append(firstGroups(tableEntry, files["test/suites.txt"]), "all", "nightly")
+	for path, text := range files {
+		if path == "CHANGELOG.md" || strings.HasPrefix(path, "changelog/") {
+			continue
+		}
+		for _, name := range firstGroups(citedTarget, text) {
+			if !slices.Contains(targets, name) {
+				t.Errorf("%s cites make %s, which does not exist; is it make suite NAME=%[2]s?", path, name)
+			}
+		}
+		for _, name := range firstGroups(citedSuites, text) {
+			if !slices.Contains(suites, name) {
+				t.Errorf("%s cites the suite %s, which test/suites.txt lacks", path, name)
+			}
+		}
 	}
-	runMake(t, "needs-test-all", "test-all.needs=make /dev/null", "test-all.packages=make")
+}
+
+func TestASuiteBeginsOnlyWithAllThatItNeeds(t *testing.T) {
+	const table = `## Shared needs
+base:
+  needs /no/such/file make
+## Tests
+first: has all
+  needs /dev/null
+  $ echo did first
+second: has not
+  needs @base no-such-package +no-such-program
+  $ echo did second
+`
+	did, out, err := trySuite(t, table, "NAME=all")
+	const lacks = "  /no/such/file\n  the program no-such-program\n  apt-get install no-such-package\n"
+	if err == nil || len(did) > 0 || !strings.Contains(out, lacks) {
+		t.Errorf("without what the second needs: %v\n%s", err, out)
+	}
+	if did, out, err := trySuite(t, table, "NAME=second", "ANYWAY=yes"); err != nil || len(did) != 1 {
+		t.Errorf("with ANYWAY: %v\n%s", err, out)
+	}
+	for _, name := range []string{"base", "first third"} {
+		if did, out, err := trySuite(t, table, "NAME="+name); err == nil || len(did) > 0 {
+			t.Errorf("%s: %v\n%s", name, err, out)
+		}
+	}
+}
+
+func TestAllSuitesRunAndAreSummedUp(t *testing.T) {
+	const table = `## Tests
+bad: fails in a loop
+  $ for code in 1 0; do (exit $code); done
+  $ echo did rest
+good: passes
+  $ TEST='echo did' gotest -run="$ROUNDS"
+      $(flags duration=3m steps=12 seed faults)
+## Before a release
+slow: passes
+  $ echo did slow $HONEYANT_SEED
+## Benchmarks
+speed: is no test
+  $ echo did speed
+`
+	did, out, err := trySuite(t, table, "NAME=all", "ROUNDS=a|b", "DURATION=1h", "SEED=7", "TESTFLAGS=-short")
+	want := []string{"-count=1 -run=a|b -duration=1h -steps=12 -seed=7 -short", "slow 7"}
+	summary := regexp.MustCompile(`FAILED +\d+ s  bad\npassed +\d+ s  good\npassed +\d+ s  slow\n`)
+	if err == nil || !slices.Equal(did, want) || !summary.MatchString(out) {
+		t.Errorf("%v\n%s", err, out)
+	}
+	if did, out, err := trySuite(t, table, "NAME=bad", "KEEP_GOING=1"); err == nil || !slices.Equal(did, []string{"rest"}) {
+		t.Errorf("with KEEP_GOING: %v\n%s", err, out)
+	}
 }

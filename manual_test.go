@@ -64,7 +64,7 @@ func textFiles(t *testing.T) map[string]string {
 }
 
 var (
-	textName = regexp.MustCompile(`\.(go|md|sh|py|m?js|html|toml|yaml|service)$|^Makefile$|^\.ci/\w+$`)
+	textName = regexp.MustCompile(`\.(go|md|sh|py|m?js|html|toml|yaml|service)$|^Makefile$|^test/suites\.txt$|^\.ci/\w+$`)
 	docPath  = regexp.MustCompile(`\bdoc/[\w/-]+\.md\b(#[\w-]+)?`)
 	link     = regexp.MustCompile(`\]\(([^):\s]+)\)`)
 	fenced   = regexp.MustCompile("(?ms)^```.*?^```")
@@ -106,7 +106,7 @@ func TestLinksAndMentionedPagesExist(t *testing.T) {
 	}
 }
 
-func TestTheTableOfPromisesNamesRealTestsAndTargets(t *testing.T) {
+func TestTheTableOfPromisesNamesRealTestsAndSuites(t *testing.T) {
 	files := textFiles(t)
 	page := files["doc/internals/testing.md"]
 	var tests strings.Builder
@@ -120,9 +120,12 @@ func TestTheTableOfPromisesNamesRealTestsAndTargets(t *testing.T) {
 			t.Errorf("testing.md names %s, which does not exist", m[1])
 		}
 	}
-	for _, m := range regexp.MustCompile("`make ([\\w-]+)").FindAllStringSubmatch(page, -1) {
-		if !strings.Contains(files["Makefile"], "\n"+m[1]+":") {
-			t.Errorf("testing.md names make %s, which does not exist", m[1])
+	suites := firstGroups(tableEntry, files["test/suites.txt"])
+	for _, row := range regexp.MustCompile(`(?m)^\|.*Test.*\|(.*\|.*)\|$`).FindAllStringSubmatch(page, -1) {
+		for _, name := range firstGroups(regexp.MustCompile("`([\\w-]+)"), row[1]) {
+			if !slices.Contains(suites, name) {
+				t.Errorf("testing.md names the suite %s, which does not exist", name)
+			}
 		}
 	}
 	promises := regexp.MustCompile(`(?m)^(\d+)\. \*\*`).FindAllStringSubmatch(files["doc/reference/guarantees.md"], -1)

@@ -243,7 +243,7 @@ func (p *process) work(jobs ...job) (finish func(dir string)) {
 }
 
 // Programs wait while the daemon is killed, even during its recovery. None gets an error, and
-// another machine finds all they wrote, synced or not. `make kills` adds PostgreSQL.
+// another machine finds all they wrote, synced or not. `make suite NAME=kills` adds PostgreSQL.
 func TestMountsOutliveKills(t *testing.T) {
 	all := newProcesses(t, 3, nil)
 	p, other := all[0], all[1].path

@@ -42,7 +42,7 @@ func photoPath(i int) string { return fmt.Sprintf("/photos/IMG_%04d.jpg", i) }
 // newGallery has small photos, but with so much noise that their thumbnails have the usual size.
 func newGallery(t testing.TB, photos int) gallery {
 	if testing.Short() {
-		t.Skip("needs a colony: make mounts")
+		t.Skip("needs a colony: make suite NAME=mounts")
 	}
 	g := gallery{TB: t, Colony: localcluster.Start(t, localcluster.Options{})}
 	noise, random := image.NewGray(image.Rect(0, 0, 480, 360)), rand.New(rand.NewPCG(1, 2))

@@ -27,7 +27,7 @@ type office struct {
 
 func TestTheDoorsOnAMount(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs a colony: make mounts")
+		t.Skip("needs a colony: make suite NAME=mounts")
 	}
 	m := localcluster.Start(t, localcluster.Options{Machines: 1}).Machines[0]
 	h := &house{top: m.Mount + "/files", users: t.TempDir() + "/users", drive: free(t), sftp: free(t)}

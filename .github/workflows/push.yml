@@ -3,6 +3,7 @@ on:
   push:
     branches: ['**']
   pull_request:
+  workflow_call:
 permissions:
   contents: read
 jobs:
@@ -14,6 +15,8 @@ jobs:
       options: --privileged --init --cgroupns=host --volume /dev:/dev # the tests mount, and make namespaces, loop devices and cgroups
     steps:
       - uses: actions/checkout@v5
-        with: {fetch-depth: 0, persist-credentials: false} # the tests build old releases
+        with: {fetch-depth: 0, persist-credentials: false} # the tests build the previous release
       - run: git config --system --add safe.directory "$PWD"
-      - run: make ci
+      - uses: mamba-org/setup-micromamba@v2
+        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
+      - run: .ci/run

@@ -19,8 +19,8 @@ jobs:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false}
       - run: git config --system --add safe.directory "$PWD"
-      - run: apt-get update && make packages-publish | xargs apt-get install -y --no-install-recommends
-      - run: make vulncheck
+      - run: apt-get update && apt-get install -y --no-install-recommends gh skopeo
+      - run: make suite NAME=vulncheck
       - name: Build and sign
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}

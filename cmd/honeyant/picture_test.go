@@ -73,7 +73,7 @@ func withFewColors(full image.Image) image.Image {
 	return few
 }
 
-// make picture saves the result as the README's picture.
+// make suite NAME=picture saves the result as the README's picture.
 func TestPictureInABrowser(t *testing.T) {
 	server := httptest.NewServer(board(sampleColony()).Handler())
 	defer server.Close()

@@ -8,7 +8,7 @@ version=$1 commit=$(git rev-parse HEAD) list=test/internal/released/released.go
 level=$(sed -n "s/^| \([0-9]*\) | what release $version reads and writes.*/\1/p" doc/format/README.md)
 if [ -n "$level" ]; then
   grep -qF "$commit" $list || sed -i "/^var All = /,/^}/ s/^}/\t{\"$version\", $level, \"$commit\"},\n}/" $list
-  make --no-print-directory stored STORED="$level=$commit"
+  make --no-print-directory suite NAME=stored STORED="$level=$commit"
 fi
 git add test/upgrade/testdata test/systemd/testdata $list
 git diff --cached --quiet || git commit -qm "test: hold later versions to release $version"

@@ -28,7 +28,7 @@ type pair struct {
 
 func TestOnTwoMounts(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs a colony: make mounts")
+		t.Skip("needs a colony: make suite NAME=mounts")
 	}
 	colony := localcluster.Start(t, localcluster.Options{Machines: 2})
 	for name, test := range map[string]func(*testing.T, pair){

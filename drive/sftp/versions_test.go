@@ -25,7 +25,7 @@ type keeper struct {
 
 func TestVersionsOnAMount(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs a colony: make mounts")
+		t.Skip("needs a colony: make suite NAME=mounts")
 	}
 	m := localcluster.Start(t, localcluster.Options{Machines: 1}).Machines[0]
 	k := &keeper{T: t, machine: m, top: m.Mount + "/files"}

@@ -26,7 +26,7 @@ type colonyUser struct {
 
 func TestVersionsOnAMount(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs a colony: make mounts")
+		t.Skip("needs a colony: make suite NAME=mounts")
 	}
 	m := localcluster.Start(t, localcluster.Options{Machines: 1}).Machines[0]
 	defer func(was int) { snapshotsAtOnce = was }(snapshotsAtOnce)

@@ -166,7 +166,7 @@ func TestMariaDBSharesAndLoads(t *testing.T) {
 
 func TestPostGISIsLoadedAndRestored(t *testing.T) {
 	if found, _ := filepath.Glob("/usr/share/postgresql/*/extension/postgis.control"); len(found) == 0 {
-		t.Skip("needs PostGIS: run make databases")
+		t.Skip("needs PostGIS: run make suite NAME=databases")
 	}
 	r := newRig(t, "postgres", "psql")
 	if r == nil {

@@ -1,6 +1,6 @@
 // Package scaletest measures a cost at two sizes a factor of ten apart, and fails the test if it
-// grows too fast. Such tests are named TestScale...: make test runs them at small sizes, and
-// make bench-scale at full size.
+// grows too fast. Such tests are named TestScale...: the short tests have small sizes, and
+// make suite NAME=bench-scale the full ones.
 package scaletest
 
 import (
@@ -15,7 +15,7 @@ import (
 // Sizes holds the smaller size of a measurement. The larger one is ten times that.
 type Sizes struct {
 	Unit        string // such as "files"
-	Short, Full int    // in make test, and in make bench-scale
+	Short, Full int    // in the short tests, and in the suite bench-scale
 	Synthesised string // what the test makes up instead of writing it
 }
 

@@ -23,7 +23,7 @@ import (
 func TestSanity(t *testing.T) {
 	program := os.Getenv("HONEYANT_CSI_SANITY")
 	if program == "" {
-		t.Skip("make csi-sanity runs this")
+		t.Skip("make suite NAME=csi-sanity runs this")
 	}
 	m := startMachines(t, 1)[0]
 	out, err := exec.Command(program, "--ginkgo.no-color", "--csi.endpoint", m.socket, "--csi.mountdir", m.at("target"), "--csi.stagingdir", m.at("staging")).CombinedOutput()

@@ -40,7 +40,7 @@ type machine struct {
 
 func startMachines(t *testing.T, count int) (all []*machine) {
 	if testing.Short() {
-		t.Skip("make mounts runs this")
+		t.Skip("make suite NAME=mounts runs this")
 	}
 	for _, m := range localcluster.Start(t, localcluster.Options{Machines: count}).Machines {
 		d := New(m.Name, m.Mount, api.NewClient(m.Dir))

@@ -34,7 +34,7 @@ var applications = []application{dokuWiki, wordPress, wordPressInBlog, wordPress
 
 func TestApplications(t *testing.T) {
 	if os.Getenv("HONEYANT_APPLICATIONS") == "" {
-		t.Skip("run by make applications")
+		t.Skip("run by make suite NAME=applications")
 	}
 	pattern, err := regexp.Compile(*selected)
 	if err != nil {

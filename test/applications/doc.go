@@ -1,6 +1,6 @@
 // Package applications takes Debian's web applications through their daily life twice: behind
 // Apache on a local disk, and as a site of a colony. The answers must agree, or the difference must
-// be listed with its reason. `make applications` runs it.
+// be listed with its reason. `make suite NAME=applications` runs it.
 //
 // The applications and Apache are not installed. with-packages.sh unpacks them into
 // bin/applications, and lays them under the machine's directories for the test alone. Remove that

@@ -135,7 +135,7 @@ func (r *ratios) line(c check) string {
 
 func TestAgainstOtherTools(t *testing.T) {
 	if os.Getenv("HONEYANT_BENCH_CHECK") == "" {
-		t.Skip("make bench-check")
+		t.Skip("make suite NAME=bench-check")
 	}
 	dir := t.TempDir()
 	if named := os.Getenv("HONEYANT_BENCH_DIR"); named != "" {

@@ -16,7 +16,7 @@ func colony(t *testing.T) string {
 	t.Helper()
 	dir := os.Getenv("COLONY")
 	if dir == "" {
-		t.Skip("make bench-colony")
+		t.Skip("make suite NAME=bench-colony")
 	}
 	return dir
 }

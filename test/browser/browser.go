@@ -32,7 +32,7 @@ func Open(t testing.TB, url string, flags ...string) (dom string, console []stri
 func chromium(t testing.TB, flags ...string) *exec.Cmd {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("starts a browser: make browser")
+		t.Skip("starts a browser: make suite NAME=browser")
 	}
 	if _, err := exec.LookPath("chromium"); err != nil {
 		t.Skip("chromium is not installed: honeyant doctor --pkg chromium, or apt-get install chromium")

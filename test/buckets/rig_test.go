@@ -1,4 +1,4 @@
-// These tests run the program against real S3 servers on loopback. See `make buckets`.
+// These tests run the program against real S3 servers on loopback. See `make suite NAME=buckets`.
 package buckets_test
 
 import (

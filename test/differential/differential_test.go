@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 
 func TestAgainstExt4(t *testing.T) {
 	if testing.Short() {
-		t.Skip("make differential runs it")
+		t.Skip("make suite NAME=differential runs it")
 	}
 	c := newColony(t) // first: it skips the test without root
 	b := newBench(newExt4(t), c, *lateLimit)

@@ -32,9 +32,9 @@
 // no FIFOs, devices or `O_DIRECT`.
 //
 // CI runs the programs in `testdata/` and two fixed seeds. They have no crash, which takes long,
-// and no `exec`: a machine that stalls does not count as running its programs. `make kernels` runs
-// fewer on Linux 6.1. That kernel is slow, so one daemon serves all three mounts there
-// (`-one_daemon`), and no leader changes.
+// and no `exec`: a machine that stalls does not count as running its programs.
+// `make suite NAME=kernels` runs fewer on Linux 6.1. That kernel is slow, so one daemon serves all
+// three mounts there (`-one_daemon`), and no leader changes.
 //
 // All other differences need an entry in `excuses_test.go`. Each quotes posix.md, and a test looks
 // for its words there. The summary counts how often each applied. Where that page allows a second,

@@ -24,7 +24,7 @@ const contractProject = `services:
 // TestDockersContract takes a project from the rules of 0.7.0 to Docker's, under both Composes.
 func TestDockersContract(t *testing.T) {
 	if !everyCommand {
-		t.Skip("takes minutes: run make compose")
+		t.Skip("takes minutes: run make suite NAME=compose")
 	}
 	s := newSite(t)
 	d := s.newDeployedApp()

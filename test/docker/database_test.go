@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// everyCommand asks for the whole tour of the database, which takes minutes: make compose.
+// everyCommand asks for the whole tour of the database, which takes minutes:
+// make suite NAME=compose.
 var everyCommand = os.Getenv("HONEYANT_DOCKER_TOUR") != ""
 
 // sqlite adds the host's SQLite to an image. /commit keeps one connection open, commits row after

@@ -14,7 +14,7 @@ import (
 func TestImageServesTheColonysSites(t *testing.T) {
 	built := os.Getenv("HONEYANT_TEST_IMAGE")
 	if built == "" {
-		t.Skip("runs the image: run make container")
+		t.Skip("runs the image: run make suite NAME=container")
 	}
 	root, group := engine.Root(t, "container"), engine.Group(t)
 	c := localcluster.New(t, localcluster.Options{Machines: 1, Namespaces: true})

@@ -43,7 +43,7 @@ type composed struct {
 func TestLifetime(t *testing.T) {
 	built := os.Getenv("HONEYANT_TEST_IMAGE")
 	if built == "" || composePlugin == "" {
-		t.Skip("runs the image: run make container-lifetime")
+		t.Skip("runs the image: run make suite NAME=container-lifetime")
 	}
 	c := &composed{t: t, whole: t, root: engine.Root(t, "container-lifetime"), group: engine.Group(t), releases: map[lifetime.Release]string{lifetime.Current: built}}
 	c.colony = localcluster.New(t, localcluster.Options{Machines: lifetime.Machines, Namespaces: true})

@@ -28,7 +28,7 @@ func (s *site) driverPage() {
 func TestImageFollowsItsPage(t *testing.T) {
 	built := os.Getenv("HONEYANT_TEST_IMAGE")
 	if built == "" || composePlugin == "" {
-		t.Skip("runs the image with docker compose: run make container")
+		t.Skip("runs the image with docker compose: run make suite NAME=container")
 	}
 	root, group := engine.Root(t, "container"), engine.Group(t)
 	c := localcluster.New(t, localcluster.Options{Machines: 1, Namespaces: true})

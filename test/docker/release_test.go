@@ -13,7 +13,7 @@ import (
 func TestRelease(t *testing.T) {
 	published := os.Getenv("HONEYANT_TEST_RELEASE")
 	if published == "" {
-		t.Skip("pulls a published image: run make release-check")
+		t.Skip("pulls a published image: run make suite NAME=release-check")
 	}
 	root, group := engine.Root(t, "release-check"), engine.Group(t)
 	c := localcluster.New(t, localcluster.Options{Machines: 1, Namespaces: true})

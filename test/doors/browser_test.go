@@ -12,7 +12,7 @@ import (
 func TestOneLoginInABrowser(t *testing.T) {
 	host := os.Getenv("HONEYANT_DRIVE")
 	if host == "" {
-		t.Skip("needs a running gateway: make doors")
+		t.Skip("needs a running gateway: make suite NAME=doors")
 	}
 	tab := browser.NewTab(t)
 	shows := func(text string) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What S3 and SFTP clients do with a colony; `make doors` runs it. Results are read on another node.
+# What S3 and SFTP clients do with a colony; `make suite NAME=doors` runs it. Results are read on another node.
 # A client gets an address, a key and the certificate's authority. Other settings only add cases.
 # Needs: aws boto3 rclone restic s3cmd sftp scp sshfs git curl chromium.
 . "$(dirname "$0")/common.sh"

@@ -61,7 +61,7 @@ func newGroup(b *testing.B) string {
 func startCapped(b *testing.B, top string) *capped {
 	program := os.Getenv("HONEYANT_GATEWAY_BIN")
 	if program == "" {
-		b.Skip("needs the built gateway: make doors-limits")
+		b.Skip("needs the built gateway: make suite NAME=doors-limits")
 	}
 	dir, g := b.TempDir(), &capped{web: socket.FreeAddressFor(b, "127.0.0.1"), static: socket.FreeAddressFor(b, "127.0.0.1"), sftp: socket.FreeAddressFor(b, "127.0.0.1")}
 	var err error

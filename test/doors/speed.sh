@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares S3 with versitygw and SFTP with OpenSSH; `make doors-speed` runs it. Prints the medians of
+# Compares S3 with versitygw and SFTP with OpenSSH; `make suite NAME=doors-speed` runs it. Prints the medians of
 # three interleaved rounds: seconds, and processor seconds of the servers.
 # Needs: rclone versitygw sftp sshd.
 . "$(dirname "$0")/common.sh"

@@ -1,5 +1,5 @@
-// A picture that is taken by hand shows an old page before long. make picture takes the manual's
-// from the real drive.
+// A picture that is taken by hand shows an old page before long. make suite NAME=picture takes the
+// manual's from the real drive.
 
 package drive
 

@@ -40,7 +40,7 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	if os.Getenv(localcluster.ProgramEnv) == "" || testing.Short() {
-		t.Skip("starts a colony and browsers: make drive")
+		t.Skip("starts a colony and browsers: make suite NAME=drive")
 	}
 	c := localcluster.Start(t, localcluster.Options{Machines: 4, Later: 1, Namespaces: true})
 	r := &rig{Colony: c, t: t, keeper: c.Machines[0], gateways: c.Machines[1:3], home: c.Machines[3]}

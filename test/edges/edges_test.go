@@ -27,7 +27,7 @@ var (
 func TestEdges(t *testing.T) {
 	program := os.Getenv(localcluster.ProgramEnv)
 	if testing.Short() || program == "" {
-		t.Skip("it needs the built programs: make edges")
+		t.Skip("it needs the built programs: make suite NAME=edges")
 	}
 	seed := cmp.Or(*seedFlag, seedtest.Fixed)
 	if *long {

@@ -17,7 +17,7 @@ import (
 
 func TestAServiceIsChangedRestartedAndRestored(t *testing.T) {
 	if testing.Short() {
-		t.Skip("run by make mounts")
+		t.Skip("run by make suite NAME=mounts")
 	}
 	c := localcluster.Start(t, localcluster.Options{Machines: 1})
 	m := c.Machines[0]

@@ -22,7 +22,7 @@ import (
 // These machines have no journals of their own: test/systemd has the logs.
 func TestACommandReachesAServiceBehindNAT(t *testing.T) {
 	if testing.Short() {
-		t.Skip("run by make mounts")
+		t.Skip("run by make suite NAME=mounts")
 	}
 	c := localcluster.Start(t, localcluster.Options{Machines: 2, NAT: 1, Clients: 1, Later: 1, Namespaces: true})
 	asker, hidden, client := c.Machines[0], c.Machines[1], c.Machines[2]

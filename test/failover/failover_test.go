@@ -30,7 +30,7 @@ while :; do wait; done`
 
 func TestRun(t *testing.T) {
 	if testing.Short() {
-		t.Skip("run by make mounts")
+		t.Skip("run by make suite NAME=mounts")
 	}
 	c := localcluster.Start(t, localcluster.Options{})
 	a, b := c.Machines[1], c.Machines[2]

@@ -54,7 +54,7 @@ host all app all trust
 func TestPostgreSQLTakesNoForwardedConnectionForLocal(t *testing.T) {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
 	if testing.Short() || len(found) == 0 {
-		t.Skip("run by make mounts, with PostgreSQL")
+		t.Skip("run by make suite NAME=mounts, with PostgreSQL")
 	}
 	c := localcluster.Start(t, localcluster.Options{Namespaces: true, NAT: 1})
 	bin, data, open, hidden := found[len(found)-1], c.Dir+"/data", c.Machines[1], c.Machines[2]

@@ -90,7 +90,7 @@ func (s *shop) says(code int, want string, args ...string) {
 
 func TestScheduledJobs(t *testing.T) {
 	if testing.Short() {
-		t.Skip("run by make mounts")
+		t.Skip("run by make suite NAME=mounts")
 	}
 	s := startShop(t, localcluster.Options{})
 	due := s.addDue("due", `echo "$TOKEN" >>runs`)

@@ -14,7 +14,7 @@ import (
 // The command needs a file beside its machine's mount.
 func TestARehearsalFindsWhatAStandbyLacks(t *testing.T) {
 	if testing.Short() {
-		t.Skip("run by make mounts")
+		t.Skip("run by make suite NAME=mounts")
 	}
 	c := localcluster.Start(t, localcluster.Options{})
 	a, b := c.Machines[1], c.Machines[2]

@@ -39,7 +39,7 @@ func TestServe(t *testing.T) {
 // TestMemory checks that the ceiling is that of a file system: what it answers fast must be right.
 func TestMemory(t *testing.T) {
 	if testing.Short() {
-		t.Skip("mounts are left out of short runs: make fuse runs them")
+		t.Skip("mounts are left out of short runs: make suite NAME=fuse runs them")
 	}
 	if os.Geteuid() != 0 {
 		t.Skip("needs root to mount")

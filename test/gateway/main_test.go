@@ -1,5 +1,5 @@
 // Package gateway_test runs the gateway's program as its users do: with loads, reloads, swaps and
-// kills. The long runs are those of `make gateway`.
+// kills. The long runs are those of `make suite NAME=gateway`.
 package gateway_test
 
 import (

@@ -151,7 +151,7 @@ var rudes = []rude{
 func TestSoak(t *testing.T) {
 	span, err := time.ParseDuration(os.Getenv(soakVariable))
 	if err != nil {
-		t.Skipf("%s says how long, such as 5m (make gateway-soak)", soakVariable)
+		t.Skipf("%s says how long, such as 5m (make suite NAME=gateway-soak)", soakVariable)
 	}
 	site := "\tdeadlines {\n\t\torigin_body_idle 1s\n\t\tclient_send_idle 1s\n\t\tclient_body_idle 1s\n\t}\n\treverse_proxy " + stalling(t) + " {\n\t\ttransport honeyant {\n\t\t\tquirks {\n\t\t\t\tidle 1s\n\t\t\t}\n\t\t}\n\t}\n\tlog {\n\t\toutput discard\n\t}"
 	short := strings.Replace(globals, "{\n", "{\n\tlog {\n\t\tlevel ERROR\n\t}\n", 1)

@@ -16,7 +16,7 @@ import (
 func tool(t *testing.T, programs ...string) {
 	t.Helper()
 	if os.Getenv("HONEYANT_GATEWAY_TOOLS") == "" {
-		t.Skip("part of make gateway-tools")
+		t.Skip("part of make suite NAME=gateway-tools")
 	}
 	need(t, programs...)
 }

@@ -112,7 +112,7 @@ func fill(t *testing.T, dir string) (big string, sums map[string]string) {
 // resumed to the same bytes.
 func TestAPageOnAVolumeInABrowser(t *testing.T) {
 	if !long() {
-		t.Skip("part of make gateway: a colony, 1 GiB and a browser take half a minute")
+		t.Skip("part of make suite NAME=gateway: a colony, 1 GiB and a browser take half a minute")
 	}
 	need(t, "chromium", "curl")
 	c := localcluster.Start(t, localcluster.Options{Machines: 1, MountFlags: []string{"--once"}}).Machines[0]

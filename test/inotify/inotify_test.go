@@ -30,7 +30,7 @@ type pair struct {
 
 func TestInotify(t *testing.T) {
 	if _, err := exec.LookPath("inotifywait"); err != nil || testing.Short() {
-		t.Skip("needs inotifywait (apt-get install inotify-tools); make mounts runs it")
+		t.Skip("needs inotifywait (apt-get install inotify-tools); make suite NAME=mounts runs it")
 	}
 	c := localcluster.Start(t, localcluster.Options{Machines: 1, Clients: 2})
 	type test struct {
@@ -43,7 +43,7 @@ func TestInotify(t *testing.T) {
 		{"trees as on a local disk", trees}, {"the manual's inbox", inbox}, {"mounts of others", mountsOfOthers},
 		{"the manual's run", manualsRun}, {"a helper outlives its daemon", helperOutlives},
 	}
-	if os.Getenv("HONEYANT_INOTIFY_LONG") != "" { // make fuse
+	if os.Getenv("HONEYANT_INOTIFY_LONG") != "" { // make suite NAME=fuse
 		tests = append(tests, test{"too many files", tooMany}, test{"a helper hangs", helperHangs}, test{"crashes and umount in a flood", flood}, test{"switched off", switchedOff})
 	}
 	for i, test := range tests {

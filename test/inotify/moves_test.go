@@ -104,7 +104,7 @@ const manualsInbox = "/srv/colony/inbox"
 // manual returns the page on inotify, and its script for the pair's directory.
 func (p *pair) manual() (text, script string) {
 	page, err := os.ReadFile("../../doc/guides/inotify.md")
-	if os.IsNotExist(err) { // make inotify-kernel
+	if os.IsNotExist(err) { // make suite NAME=inotify-kernel
 		page, err = os.ReadFile("doc/guides/inotify.md")
 	}
 	p.must(err)

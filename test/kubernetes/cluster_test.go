@@ -54,11 +54,11 @@ type cluster struct {
 // newCluster makes machines that run nothing.
 func newCluster(t *testing.T, machines int, needs ...string) *cluster {
 	if os.Getenv("HONEYANT_BOX") == "" {
-		t.Skip("make kubernetes runs this: outside box.sh, a kubelet would change this machine's settings")
+		t.Skip("make suite NAME=kubernetes runs this: outside box.sh, a kubelet would change this machine's settings")
 	}
 	for _, program := range append(needs, "containerd", "ctr", "runc", "busybox", "etcd", "kubelet", "ociimage") {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("%v; make help-kubernetes says what it needs", err)
+			t.Fatalf("%v; make help NAME=kubernetes says what it needs", err)
 		}
 	}
 	k := &cluster{holders: map[*localcluster.Machine]int{}, kubelets: map[*localcluster.Machine]*localcluster.Process{}}

@@ -41,7 +41,7 @@ type managed struct {
 
 func TestAProviderUpdatesWithoutForce(t *testing.T) {
 	if _, err := exec.LookPath("kube-apiserver"); err != nil {
-		t.Skip("make kubernetes runs this")
+		t.Skip("make suite NAME=kubernetes runs this")
 	}
 	k := &managed{cluster: &cluster{Colony: localcluster.Start(t, localcluster.Options{NoMounts: true})}}
 	k.n1 = k.Machines[0]

@@ -9,7 +9,7 @@ import (
 func TestRelease(t *testing.T) {
 	published := os.Getenv("HONEYANT_TEST_RELEASE")
 	if published == "" {
-		t.Skip("pulls published images: run make release-check")
+		t.Skip("pulls published images: run make suite NAME=release-check")
 	}
 	k := newCluster(t, 3, "docker-registry")
 	for _, m := range k.Machines {

@@ -1,4 +1,4 @@
-"""Measures what a colony costs when idle and as it grows. Run it with `make bench-costs`."""
+"""Measures what a colony costs when idle and as it grows. Run it with `make suite NAME=bench-costs`."""
 
 import argparse
 import glob

@@ -296,7 +296,7 @@ def main() -> int | None:
         p.error('use at least 50 files, 1 to 4096 MiB, and times and passes above 0')
     if os.geteuid():
         p.error('namespaces and mounts need root; run it with sudo')
-    needs = [(['ip', 'ss', 'mkfs.ext4'], 'apt-get install iproute2 e2fsprogs'), (['go', BIN / 'labload', BIN / 'labfloor', BIN / 'sharing'], 'make bench-peers')]
+    needs = [(['ip', 'ss', 'mkfs.ext4'], 'apt-get install iproute2 e2fsprogs'), (['go', BIN / 'labload', BIN / 'labfloor', BIN / 'sharing'], 'make suite NAME=bench-peers')]
     needs += [distance.NEEDS[group] for group in args.groups if group in distance.NEEDS and 'distance' in args.tables]
     for programs, install in needs + [(systems.ALL[name].programs, systems.ALL[name].install) for name in args.systems]:
         for program in programs:

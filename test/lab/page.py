@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Renews the measured tables of the manual and the README. Run it with `make bench-page`.
+"""Renews the measured tables of the manual and the README. Run it with `make suite NAME=bench-page`.
 
 Each part replaces the text between its two markers. One that fails leaves its old table.
 """
@@ -106,7 +106,7 @@ def stamp(part: Part) -> str:
     # The program's own version, since the checkout may have moved on: 0.2.0+910.31d6d01, or 0.3.0.
     built = re.match(r'honeyant (?:\S+\+\d+\.)?(\S+?)(\.dirty)? ', shell('bin/honeyant --version'))
     if not built:
-        raise Failed('bin/honeyant is missing: make bench-programs')
+        raise Failed('bin/honeyant is missing: make suite NAME=bench-programs')
     commit, changed = built[1], ' with local changes' if built[2] else ''
     cpu = re.search(r'model name\s*: (.*)', Path('/proc/cpuinfo').read_text())
     machine = f'{os.cpu_count()} x {cpu[1] if cpu else os.uname().machine}, Linux {os.uname().release.split("-")[0]}'

@@ -1,4 +1,4 @@
-"""Prints what warm paths cost, also in a container's volume. Run `make bench-programs` first.
+"""Prints what warm paths cost, also in a container's volume. Run `make suite NAME=bench-programs` first.
 
 Linux 6.1 runs as a process here, so only its requests count.
 """

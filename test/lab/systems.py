@@ -197,7 +197,7 @@ class Local(System):
 
 class Ceiling(Local):
     """A file system in memory: the cost of FUSE's requests alone."""
-    name, programs, install = 'ceiling', ['uname', BIN / 'fuseceiling'], 'make bench-peers'
+    name, programs, install = 'ceiling', ['uname', BIN / 'fuseceiling'], 'make suite NAME=bench-peers'
     mount = System.mount
 
     def client(self, node, path):

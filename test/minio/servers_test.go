@@ -35,7 +35,7 @@ func must[T any](v T, err error) T {
 func start(t *testing.T) pair {
 	gateway := os.Getenv("HONEYANT_GATEWAY_BIN")
 	if gateway == "" || testing.Short() {
-		t.Skip("needs MinIO and the built gateway: make minio")
+		t.Skip("needs MinIO and the built gateway: make suite NAME=minio")
 	}
 	colony := localcluster.Start(t, localcluster.Options{Machines: 1})
 	machine := colony.Machines[0]

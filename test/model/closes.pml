@@ -1,5 +1,5 @@
 /*
- * The slow writer pays. `make model` checks it.
+ * The slow writer pays. `make suite NAME=model` checks it.
  *
  * Two programs write blocks, close their files, and may write on. A marker of any program must
  * follow all blocks whose close has returned, and must never wait for more than WINDOW blocks.

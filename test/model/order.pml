@@ -1,5 +1,5 @@
 /*
- * Names and locks carry the bytes that they stand for. `make model` checks it.
+ * Names and locks carry the bytes that they stand for. `make suite NAME=model` checks it.
  *
  * Machine W hands files over by markers, and then shares one page with machine R under locks. It
  * may fall silent between any two steps, and others then go on with what the leader has. So each

@@ -1,5 +1,5 @@
 /*
- * The protocol of directory owners, with leases and changes of leader. `make model` checks it.
+ * The protocol of directory owners, with leases and changes of leader. `make suite NAME=model` checks it.
  *
  * Machine A is modelled in full. B stands for all other machines. There is no clock: any step may
  * be delayed for ever, which covers a cut, a pause and a slow link, and the leader may take A for

@@ -1,5 +1,5 @@
 /*
- * Recalls that carry a change, and exclusive leases that become shared. `make model` checks it.
+ * Recalls that carry a change, and exclusive leases that become shared. `make suite NAME=model` checks it.
  *
  * Machine H caches a directory's attributes and one of its names. Each change raises the version,
  * and may change the name. Any message may be delayed for ever, repeated or lost. H may give the

@@ -1,5 +1,5 @@
 /*
- * Reads without a leadership check, with changes of leader. `make model` checks it.
+ * Reads without a leadership check, with changes of leader. `make suite NAME=model` checks it.
  *
  * One inode has a value that only rises. R reads it, W changes it under an exclusive lease, and
  * other machines change it at the leader. Each epoch has a leader, which goes on answering after

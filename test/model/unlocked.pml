@@ -1,5 +1,5 @@
 /*
- * The lease that says that a file has no lock. `make model` checks it.
+ * The lease that says that a file has no lock. `make suite NAME=model` checks it.
  *
  * Machine H tests for a lock again and again, while another machine locks and unlocks the file. H
  * must never answer "no lock" from its cache while the other has been told that it has the lock.

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// entriesEnv says how many names the large directory has; make entries sets a million.
+// entriesEnv says how many names the large directory has; make suite NAME=entries sets a million.
 const entriesEnv = "HONEYANT_ENTRIES"
 
 // TestManyEntries: a directory of very many names, made on one machine, is listed whole on another

@@ -122,7 +122,7 @@ type lab struct {
 
 func newLab(t *testing.T) *lab {
 	if os.Getenv("HONEYANT_NFS") == "" {
-		t.Skip("run by make nfs")
+		t.Skip("run by make suite NAME=nfs")
 	}
 	self, err := os.Executable()
 	must(t, err)

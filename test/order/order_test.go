@@ -154,7 +154,7 @@ func (s *schedule) take() (name string, p plan, ok bool) {
 func TestOrder(t *testing.T) {
 	options := localcluster.Options{Namespaces: true, Program: os.Getenv(localcluster.ProgramEnv)}
 	if testing.Short() {
-		t.Skip("run by make order")
+		t.Skip("run by make suite NAME=order")
 	}
 	_, err := exec.LookPath("sqlite3")
 	err = cmp.Or(options.Check(), err)
@@ -196,7 +196,7 @@ func (s *schedule) play(t *testing.T, options localcluster.Options, name string,
 	c := localcluster.Start(t, options)
 	defer func() {
 		if t.Failed() {
-			t.Logf("to repeat it: make order SEED=%d ROUNDS=^%s; HONEYANT_KEEP=yes keeps %s", s.seed, name, c.Dir)
+			t.Logf("to repeat it: make suite NAME=order SEED=%d ROUNDS=^%s; HONEYANT_KEEP=yes keeps %s", s.seed, name, c.Dir)
 		}
 	}()
 	r := &round{plan: p, t: t, colony: c, clock: &s.clock, work: filepath.Join(c.Dir, "work")}

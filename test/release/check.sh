@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # check.sh WAY...: tags a copy of this checkout, publishes it under another name to a web server and a registry of its own,
-# and follows the ways in that the copy's README then gives. Run it by make release-check.
+# and follows the ways in that the copy's README then gives. Run it by make suite NAME=release-check.
 # HONEYANT_KEEP=yes keeps the directory, and HONEYANT_TEST_RELEASE=DIRECTORY tries ways on one that was kept.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -10,7 +10,7 @@ arch=$(go env GOHOSTARCH)
 unset MAKEFLAGS VERSION COMMIT # the copy is named by its own tag
 
 for way in "$@"; do
-  [[ $way =~ ^(packages|machines|docker|kubernetes|upgrade)$ ]] || { echo "There is no way $way: see make help-release-check" >&2 && exit 1; }
+  [[ $way =~ ^(packages|machines|docker|kubernetes|upgrade)$ ]] || { echo "There is no way $way: see make help NAME=release-check" >&2 && exit 1; }
 done
 
 # The copy has the history, for the old releases, and the changes that are not committed yet.
@@ -111,7 +111,7 @@ for way in "$@"; do
   docker)
     commands 2 docker
     test/docker/unpack.sh "$PWD/bin/docker"
-    make --no-print-directory bin/compose
+    test/tools/provide.sh bin/compose
     HONEYANT_TEST_DOCKER=$PWD/bin/docker HONEYANT_TEST_COMPOSE=$PWD/bin/compose/bin/docker-compose HONEYANT_BIN=$files/honeyant-linux-$arch \
       go test -count=1 -v -timeout 15m -run TestRelease ./test/docker
     ;;
@@ -119,7 +119,7 @@ for way in "$@"; do
     commands 3 kubernetes
     # The test's cluster has no pod network.
     grep -q hostNetwork "$files/example.yaml" || sed -i 's/^      containers:/      hostNetwork: true\n&/' "$files/example.yaml"
-    make --no-print-directory bin/kubernetes
+    test/tools/provide.sh bin/kubernetes
     go build -o bin/ ./dist/tools/ociimage
     go test -c -o bin/ ./test/kubernetes
     PATH=$PWD/bin:$PATH:$PWD/bin/kubernetes/bin HONEYANT_BIN=$files/honeyant-linux-$arch \

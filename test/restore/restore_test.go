@@ -19,7 +19,7 @@ import (
 
 func notShort(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it runs real daemons: make mounts")
+		t.Skip("it runs real daemons: make suite NAME=mounts")
 	}
 }
 

@@ -30,13 +30,14 @@
 //
 // The work must then be done within 15 simulated minutes under the same leader; a drill has 80. No
 // intent may be left, and `fsck` must pass. By default each story cancels its first intents and
-// fails up to three calls that the seed picks. `make jobs` fails each call in each way, in a colony
-// of its own. The jobs `alerts`, `voters`, `seat`, `losses` and `patience` are not covered.
+// fails up to three calls that the seed picks. `make suite NAME=jobs` fails each call in each way,
+// in a colony of its own. The jobs `alerts`, `voters`, `seat`, `losses` and `patience` are not
+// covered.
 //
 // # Pauses
 //
 // `Cluster.Pause` stops a node at a chosen step: a read or write on a connection, or a sync of its
 // log. Until the pause ends, the node receives nothing, nothing that it sends arrives, and its
-// syncs wait. Its timers go on, because a bubble has only one clock. `make hiccups` silences real
-// daemons.
+// syncs wait. Its timers go on, because a bubble has only one clock. `make suite NAME=hiccups`
+// silences real daemons.
 package sim

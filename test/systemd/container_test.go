@@ -51,11 +51,12 @@ const (
 	haltDeadline = 80 * time.Second
 )
 
-// needContainers skips the test unless make systemd runs it, and then fails if it cannot run.
+// needContainers skips the test unless make suite NAME=systemd runs it, and then fails if it cannot
+// run.
 func needContainers(t *testing.T) {
 	t.Helper()
 	if os.Getenv("HONEYANT_SYSTEMD") == "" {
-		t.Skip("boots systemd in a container: run make systemd")
+		t.Skip("boots systemd in a container: run make suite NAME=systemd")
 	}
 	if os.Geteuid() != 0 {
 		t.Fatal("needs root")

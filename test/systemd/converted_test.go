@@ -30,7 +30,7 @@ const asReleased = `cd /srv/colony
 
 func TestStoredApplicationsAreConverted(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "week" || !strings.Contains(*survivalRounds, "converted") {
-		t.Skip("upgrades from the last two releases: run make week ROUNDS=converted")
+		t.Skip("upgrades from the last two releases: run make suite NAME=week ROUNDS=converted")
 	}
 	for _, r := range released.All[len(released.All)-2:] {
 		t.Run(r.Version, func(t *testing.T) {

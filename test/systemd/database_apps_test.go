@@ -15,7 +15,7 @@ import (
 // returns one of them to it. box1 runs everything, and box3 gets the commands.
 func TestDatabasesOfApplications(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "databases" {
-		t.Skip("runs database servers in containers: run make databases")
+		t.Skip("runs database servers in containers: run make suite NAME=databases")
 	}
 	s := &site{fleet: newFleet(t, 3)}
 	for i := range 3 {

@@ -18,7 +18,7 @@ type pastColony struct {
 // removes it for good. Its neighbour keeps all rows.
 func TestDatabasesGoBackAlone(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "databases" {
-		t.Skip("runs database servers in containers: run make databases")
+		t.Skip("runs database servers in containers: run make suite NAME=databases")
 	}
 	for _, kind := range []string{"postgres", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {

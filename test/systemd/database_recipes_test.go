@@ -40,7 +40,7 @@ func TestTheRecipesPageFitsItsTest(t *testing.T) { readRecipes(t) }
 // allows no services. box2 first runs Debian's own Redis.
 func TestDatabasesByRecipe(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "databases" {
-		t.Skip("installs database servers in containers: run make databases")
+		t.Skip("installs database servers in containers: run make suite NAME=databases")
 	}
 	s := readRecipes(t)
 	s.bootForRecipes(t)

@@ -17,7 +17,7 @@ type nextVersion struct {
 func TestDatabasesTakeTheNextVersion(t *testing.T) {
 	root := os.Getenv("HONEYANT_TEST_NEXT_DEBIAN")
 	if os.Getenv("HONEYANT_SYSTEMD") != "databases" || root == "" {
-		t.Skip("runs two distributions in containers: run make databases")
+		t.Skip("runs two distributions in containers: run make suite NAME=databases")
 	}
 	n := &nextVersion{site: &site{fleet: newFleet(t, 3)}}
 	for _, lower := range []string{"/", root, root} {

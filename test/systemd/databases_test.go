@@ -99,7 +99,7 @@ func TestTheDatabasePageFitsItsTest(t *testing.T) { readDatabasePage(t) }
 // the end, the recipes of `service add` take the directories over.
 func TestDatabases(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "databases" {
-		t.Skip("installs database servers in containers: run make databases")
+		t.Skip("installs database servers in containers: run make suite NAME=databases")
 	}
 	s := readDatabasePage(t)
 	s.boot(t)

@@ -54,7 +54,7 @@ func djangoRecipe(t *testing.T) (install, settings, procfile string, deploy []sh
 
 func TestDeploysOfDjango(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "deploys" {
-		t.Skip("installs Django on a machine: run make deploys")
+		t.Skip("installs Django on a machine: run make suite NAME=deploys")
 	}
 	install, settings, procfile, deploy := djangoRecipe(t)
 	packages := repository(t, strings.Fields(install)[2:]...)

@@ -73,7 +73,7 @@ func (c deployCost) String() string {
 
 func TestSpeedOfDeploys(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "bench-deploy" {
-		t.Skip("measures deploys: run make bench-deploy")
+		t.Skip("measures deploys: run make suite NAME=bench-deploy")
 	}
 	d := newDeploys(t, nil)
 	d.shell(`nft 'add table ip sent; add chain ip sent out { type filter hook output priority 0; }; add rule ip sent out tcp dport 22 counter'`)

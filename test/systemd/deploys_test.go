@@ -35,7 +35,7 @@ type deploys struct {
 
 func TestDeploys(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "deploys" {
-		t.Skip("deploys real programs to machines that fail: run make deploys")
+		t.Skip("deploys real programs to machines that fail: run make suite NAME=deploys")
 	}
 	apps, rounds := regexp.MustCompile(*survivalApps), regexp.MustCompile(*survivalRounds)
 	chosen := slices.DeleteFunc(slices.Clone(deployables), func(p program) bool { return !apps.MatchString(p.name) })

@@ -21,7 +21,7 @@ while :; do echo "$version $WORD $(hostname) $(id -un)" >>"$1"; sync "$1"; sleep
 
 func TestDeploysWithWorkers(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "deploys" {
-		t.Skip("boots three machines: run make deploys")
+		t.Skip("boots three machines: run make suite NAME=deploys")
 	}
 	s := &site{fleet: newFleet(t, 3)}
 	for range 3 {

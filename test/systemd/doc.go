@@ -3,9 +3,9 @@
 //
 // # Survival
 //
-// `make survival` acts on what `status` says. Three machines with systemd run the three recipes, a
-// plain command, a deployed one, and a Compose project with a bridge, a published port and two
-// kinds of volume. Each is behind a site, with BIND and Pebble, and has a visitor who keeps
+// `make suite NAME=survival` acts on what `status` says. Three machines with systemd run the three
+// recipes, a plain command, a deployed one, and a Compose project with a bridge, a published port
+// and two kinds of volume. Each is behind a site, with BIND and Pebble, and has a visitor who keeps
 // writing.
 //
 //   - When `status` promises survival, the test cuts a machine's power. Each visitor must be served
@@ -30,8 +30,8 @@
 //
 // # A developer's week
 //
-// `make week` types a developer's commands over ssh, on a colony of three with systemd. A visitor
-// judges the result. `PROGRAM` may name a released program.
+// `make suite NAME=week` types a developer's commands over ssh, on a colony of three with systemd.
+// A visitor judges the result. `PROGRAM` may name a released program.
 //
 // ROUNDS chooses among these:
 //
@@ -57,9 +57,9 @@
 //
 // # Deploys
 //
-// `make deploys` puts programs live on three machines with systemd, Docker, BIND and Pebble. The
-// commands are typed on a fourth, which reaches them only by ssh: `up`, `site dns`, and one
-// `deploy` for each program. `test/systemd/programs.sh` fetches the programs once into
+// `make suite NAME=deploys` puts programs live on three machines with systemd, Docker, BIND and
+// Pebble. The commands are typed on a fourth, which reaches them only by ssh: `up`, `site dns`, and
+// one `deploy` for each program. `test/systemd/programs.sh` fetches the programs once into
 // `bin/deploys`, and installs nothing. `TestDeploysOfDjango` types the recipe for Django on a
 // machine of its own.
 //

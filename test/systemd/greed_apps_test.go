@@ -41,7 +41,7 @@ done
 
 func TestGreedOfApplications(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "greed" {
-		t.Skip("fills a machine with systemd: run make greed")
+		t.Skip("fills a machine with systemd: run make suite NAME=greed")
 	}
 	wanted := regexp.MustCompile(*survivalRounds)
 	var g *greed

@@ -18,7 +18,7 @@ type greedyTenant struct {
 // same server.
 func TestGreedOfDatabases(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "greed" {
-		t.Skip("fills machines with systemd: run make greed")
+		t.Skip("fills machines with systemd: run make suite NAME=greed")
 	}
 	for _, tenant := range []greedyTenant{
 		{"postgres", `psql -XAtq "$DATABASE_URL" -c "$1"`, "select pg_sleep(200)",

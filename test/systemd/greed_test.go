@@ -35,7 +35,7 @@ const (
 
 func TestGreed(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "greed" {
-		t.Skip("fills machines with systemd: run make greed")
+		t.Skip("fills machines with systemd: run make suite NAME=greed")
 	}
 	wanted := regexp.MustCompile(*survivalRounds)
 	var g *greed

@@ -10,7 +10,7 @@ import (
 // which those of TestGuideRuns lack.
 func TestGuideToCompose(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "guides" {
-		t.Skip("boots systemd in containers: run make guides")
+		t.Skip("boots systemd in containers: run make suite NAME=guides")
 	}
 	s, dir := newSurvival(t, ""), t.TempDir()
 	s.machines[0].awaitSpareMachine()

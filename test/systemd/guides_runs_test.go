@@ -167,7 +167,7 @@ func (f *fleet) typeRun(dir string, r shownRun) string {
 // TestGuideRuns gives all pages one colony, so each must use names of its own.
 func TestGuideRuns(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "guides" {
-		t.Skip("boots systemd in containers: run make guides")
+		t.Skip("boots systemd in containers: run make suite NAME=guides")
 	}
 	f := newFleet(t, 3)
 	w := newWorld(f)
@@ -198,7 +198,7 @@ func TestGuideRuns(t *testing.T) {
 // TestGuideInTheReadme types the README's first block on rented machines that lack all packages.
 func TestGuideInTheReadme(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "guides" {
-		t.Skip("boots systemd in containers: run make guides")
+		t.Skip("boots systemd in containers: run make suite NAME=guides")
 	}
 	h := &hosting{fleet: newFleet(t, 3), packages: blogPackages(t)}
 	h.world = newRentedWorld(h.fleet)

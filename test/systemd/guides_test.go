@@ -61,7 +61,7 @@ func TestTheGuidesFitTheirTests(t *testing.T) {
 func bareMachines(t *testing.T) *fleet {
 	t.Helper()
 	if os.Getenv("HONEYANT_SYSTEMD") != "guides" {
-		t.Skip("boots systemd in containers: run make guides")
+		t.Skip("boots systemd in containers: run make suite NAME=guides")
 	}
 	f := newFleet(t, 4)
 	for range 4 {

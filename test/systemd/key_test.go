@@ -10,7 +10,7 @@ import (
 
 func TestEncryptedFleet(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") == "" {
-		t.Skip("boots systemd in containers: run make systemd")
+		t.Skip("boots systemd in containers: run make suite NAME=systemd")
 	}
 	program, err := filepath.Abs("../../bin/honeyant")
 	check(t, err)

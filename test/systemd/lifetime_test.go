@@ -22,7 +22,7 @@ import (
 // TestLifetime runs the scenario on machines with systemd, which a person looks after over ssh.
 func TestLifetime(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "lifetime" {
-		t.Skip("takes a colony through its life: run make lifetime")
+		t.Skip("takes a colony through its life: run make suite NAME=lifetime")
 	}
 	program, err := filepath.Abs("../../bin/honeyant")
 	check(t, err)

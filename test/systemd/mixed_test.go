@@ -65,7 +65,7 @@ func TestOpenRC(t *testing.T) {
 // TestMixedFleet has Debian with systemd, BusyBox with OpenRC, and an emulated arm64 machine.
 func TestMixedFleet(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "mixed" {
-		t.Skip("run by make mixed")
+		t.Skip("run by make suite NAME=mixed")
 	}
 	if _, err := os.Stat("/proc/sys/fs/binfmt_misc/qemu-aarch64"); err != nil {
 		t.Skip("cannot run arm64 programs (apt-get install qemu-user-static)")

@@ -54,11 +54,11 @@ func TestTheManualHasEveryRecipe(t *testing.T) {
 func needRecipes(t *testing.T, tools ...string) {
 	t.Helper()
 	if os.Getenv("HONEYANT_SYSTEMD") != "recipes" {
-		t.Skip("needs other systems: run make recipes")
+		t.Skip("needs other systems: run make suite NAME=recipes")
 	}
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Fatalf("needs %s; the Makefile names the packages", tool)
+			t.Fatalf("needs %s; test/suites.txt names the packages", tool)
 		}
 	}
 }

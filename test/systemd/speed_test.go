@@ -73,7 +73,7 @@ type contender struct {
 
 func TestSiteSpeed(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "speed" {
-		t.Skip("measures WordPress in containers: run make bench-site")
+		t.Skip("measures WordPress in containers: run make suite NAME=bench-site")
 	}
 	plain, owner, other := startContenders(t)
 	all := []*contender{plain, owner, other}

@@ -61,7 +61,7 @@ func (s *survival) serves(address, want string) {
 // from the colony. It then deploys again, and takes the data back to a stored release.
 func TestStoredApplications(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "week" || !regexp.MustCompile(*survivalRounds).MatchString("stored") {
-		t.Skip("runs stored applications under systemd: run make week ROUNDS=stored")
+		t.Skip("runs stored applications under systemd: run make suite NAME=week ROUNDS=stored")
 	}
 	archives, err := filepath.Glob("testdata/applications-*.tar.gz")
 	if err != nil || len(archives) == 0 {
@@ -99,7 +99,7 @@ func checkStoredApplications(s *survival) {
 func TestMakeStoredApplications(t *testing.T) {
 	level, commit, asked := strings.Cut(os.Getenv("HONEYANT_STORED"), "=")
 	if !asked || level < "8" {
-		t.Skip("make stored says what to make, from level 8 on")
+		t.Skip("make suite NAME=stored says what to make, from level 8 on")
 	}
 	programs := t.TempDir()
 	run(t, "cp", released.Program(t, commit), programs+"/honeyant")

@@ -40,7 +40,7 @@ var mendingStep = regexp.MustCompile(`: (honeyant (?:service (?:rehearse|handove
 
 func TestSurvival(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "survival" {
-		t.Skip("runs applications on machines that fail: run make survival")
+		t.Skip("runs applications on machines that fail: run make suite NAME=survival")
 	}
 	random := rand.New(rand.NewPCG(seedtest.One(t), 0))
 	wanted := regexp.MustCompile(*survivalRounds)

@@ -82,7 +82,7 @@ type hosting struct {
 // Then each of the first three machines loses power and is replaced, while a visitor works.
 func TestTutorial(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "tutorial" {
-		t.Skip("installs WordPress in containers: run make tutorial")
+		t.Skip("installs WordPress in containers: run make suite NAME=tutorial")
 	}
 	page := readTutorial(t)
 	h := &hosting{fleet: newFleet(t, 6), packages: blogPackages(t)}

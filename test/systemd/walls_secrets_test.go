@@ -48,7 +48,7 @@ type planted struct {
 
 func TestWallsKeepEachSecret(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "walls" {
-		t.Skip("runs sites and services in containers: run make walls")
+		t.Skip("runs sites and services in containers: run make suite NAME=walls")
 	}
 	t.Run("new", func(t *testing.T) {
 		p := newPlanted(t, "honeyant")

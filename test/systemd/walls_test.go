@@ -42,7 +42,7 @@ type walled struct {
 
 func TestWalls(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "walls" {
-		t.Skip("runs sites and services in containers: run make walls")
+		t.Skip("runs sites and services in containers: run make suite NAME=walls")
 	}
 	table := readWallsTable(t)
 	w := newWalled(t)

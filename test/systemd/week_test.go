@@ -34,7 +34,7 @@ type week struct {
 
 func TestWeek(t *testing.T) {
 	if os.Getenv("HONEYANT_SYSTEMD") != "week" {
-		t.Skip("deploys to machines with systemd: run make week")
+		t.Skip("deploys to machines with systemd: run make suite NAME=week")
 	}
 	w := newWeek(t)
 	wanted := regexp.MustCompile(*survivalRounds)

@@ -110,14 +110,14 @@
 // counts nothing else.
 //
 // The workload uses no policy with a single copy on a machine. The bucket is a test server that
-// fails only for a machine whose cable is out. `make mix` runs a simulated colony against a similar
-// model.
+// fails only for a machine whose cable is out. `make suite NAME=mix` runs a simulated colony
+// against a similar model.
 //
 // # Fail-overs
 //
-// `make failover` runs SQLite in WAL mode and PostgreSQL under `honeyant run` on three machines.
-// Each round hands both over to the leader or a follower, and then cuts, pauses or kills that
-// machine.
+// `make suite NAME=failover` runs SQLite in WAL mode and PostgreSQL under `honeyant run` on three
+// machines. Each round hands both over to the leader or a follower, and then cuts, pauses or kills
+// that machine.
 //
 // The test checks:
 //
@@ -169,8 +169,8 @@
 //   - `silent`: A follower keeps its lock through `stall-disk`, `short-memory` and `long-queue`.
 //     This is not checked if the host itself stalled for 2 s of the round.
 //
-// The tour has a short form with six fixed rounds: `make tour STOPS=hiccups`. It does not check
-// `silent`, because its host is busy.
+// The tour has a short form with six fixed rounds: `make suite NAME=tour STOPS=hiccups`. It does
+// not check `silent`, because its host is busy.
 //
 // # Extending it
 //
@@ -182,11 +182,11 @@
 //     `test/on-colony.sh`.
 //
 // A test that keeps files open on a mount while it restarts the daemon uses `Machine.Standby`.
-// `make refill` empties or damages a disk in the middle of an upgrade from 0.2.0.
+// `make suite NAME=refill` empties or damages a disk in the middle of an upgrade from 0.2.0.
 //
-// `make docker` gives each machine an engine, with its own /run and /etc. It unpacks Debian's
-// packages into `bin/docker`, so nothing is installed or started on the host. All other daemons of
-// `localcluster` run with `HONEYANT_DOCKER=off`.
+// `make suite NAME=docker` gives each machine an engine, with its own /run and /etc. It unpacks
+// Debian's packages into `bin/docker`, so nothing is installed or started on the host. All other
+// daemons of `localcluster` run with `HONEYANT_DOCKER=off`.
 //
 // Every test with real daemons uses `localcluster`, and so do the lab and `honeyant demo`.
 // `test/systemd` takes only its machines from there: systemd and `honeyant up` start the daemons,

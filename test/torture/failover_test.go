@@ -105,7 +105,7 @@ func (y *tally) String() string {
 // TestFailOver strikes the machine that runs SQLite and PostgreSQL under honeyant run.
 func TestFailOver(t *testing.T) {
 	if *failOvers == 0 {
-		t.Skip("run by make failover")
+		t.Skip("run by make suite NAME=failover")
 	}
 	*seed = cmp.Or(*seed, 1+rand.Uint64N(1e9))
 	name := func(f fault) string { return f.name }
@@ -117,7 +117,7 @@ func TestFailOver(t *testing.T) {
 		}
 	}
 	r := newRun(t, chosen, databases)
-	r.again = strings.Replace(r.again, "make torture", "make failover", 1)
+	r.again = strings.Replace(r.again, "make suite NAME=torture", "make suite NAME=failover", 1)
 	fmt.Println(r.again)
 	y := &tally{kinds: map[string]int{}}
 	var colonies sync.WaitGroup

@@ -154,7 +154,7 @@ func (d *hiccupDealer) deal() hiccupPlan {
 
 func TestHiccups(t *testing.T) {
 	if *duration == 0 {
-		t.Skip("run by make hiccups")
+		t.Skip("run by make suite NAME=hiccups")
 	}
 	*seed = cmp.Or(*seed, 1+rand.Uint64N(1e9))
 	dealer := newHiccupDealer(t)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// hiccupStop is the short form of make hiccups. Its rounds share a colony.
+// hiccupStop is the short form of make suite NAME=hiccups. Its rounds share a colony.
 var hiccupStop = stop{fault: "hiccups"}
 
 var hiccupTour = []hiccupPlan{

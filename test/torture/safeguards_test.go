@@ -58,7 +58,7 @@ func (g safeguard) takeOut(t *testing.T) (path, text string) {
 	}
 	source, err := os.ReadFile(path)
 	if n := strings.Count(string(source), g.text); err != nil || n != 1 {
-		t.Fatalf("%s has %q %d times (%v): change the safeguard %s, and run make safeguards SAFEGUARDS=%[5]s", g.file, g.text, n, err, g.name)
+		t.Fatalf("%s has %q %d times (%v): change the safeguard %s, and run make suite NAME=safeguards SAFEGUARDS=%[5]s", g.file, g.text, n, err, g.name)
 	}
 	return path, strings.Replace(string(source), g.text, g.instead, 1)
 }
@@ -98,7 +98,7 @@ var findingText = regexp.MustCompile(`(?s)FINDING: (.*?)logs and history`)
 // TestWithoutSafeguards checks the tour.
 func TestWithoutSafeguards(t *testing.T) {
 	if *onlySafeguards == "" {
-		t.Skip("run by make safeguards")
+		t.Skip("run by make suite NAME=safeguards")
 	}
 	chosen := safeguards
 	if *onlySafeguards != "all" {

@@ -66,7 +66,7 @@ type run struct {
 
 func TestTorture(t *testing.T) {
 	if *duration == 0 {
-		t.Skip("run by make torture")
+		t.Skip("run by make suite NAME=torture")
 	}
 	*seed = cmp.Or(*seed, 1+rand.Uint64N(1e9))
 	chance := rand.New(rand.NewPCG(*seed, 0))
@@ -135,7 +135,7 @@ func newRun(t *testing.T, faults []fault, work []workload) *run {
 		os.Setenv(farEnv, "1")
 	}
 	r := &run{dir: dir, program: os.Getenv(localcluster.ProgramEnv), clock: &fairclock.Clock{}, grace: slack + 50**delay} // promise 4
-	r.again = fmt.Sprint("make torture SEED=", *seed)
+	r.again = fmt.Sprint("make suite NAME=torture SEED=", *seed)
 	flag.Visit(func(f *flag.Flag) {
 		if f.Name != "seed" && !strings.HasPrefix(f.Name, "test.") {
 			r.again += fmt.Sprintf(" %s=%s", strings.ToUpper(f.Name), f.Value)

@@ -90,7 +90,7 @@ func (s stop) plan(t *testing.T) plan {
 
 func TestTour(t *testing.T) {
 	if *onlyStops == "" {
-		t.Skip("run by make tour")
+		t.Skip("run by make suite NAME=tour")
 	}
 	stops := append([]stop{hiccupStop}, tour...)
 	if *onlyStops != "all" {
@@ -100,7 +100,7 @@ func TestTour(t *testing.T) {
 	shared.grace, shared.thrifty, shared.quiet = tourGrace, true, len(stops) > 1
 	sideBySide(t, stops, stop.name, func(t *testing.T, s stop) {
 		r := *shared
-		r.again = "make tour STOPS=" + s.name()
+		r.again = "make suite NAME=tour STOPS=" + s.name()
 		if s == hiccupStop {
 			tourHiccups(t, &r)
 			return

@@ -18,7 +18,7 @@ import (
 // upgrade it gets those of the directory.
 func TestRollingUpgradeMakesMissingCopies(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it builds the released program: make upgrade")
+		t.Skip("it builds the released program: make suite NAME=upgrade")
 	}
 	c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, released.Level2)})
 	one := c.Machines[0]

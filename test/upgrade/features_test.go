@@ -147,7 +147,7 @@ func (m featured) describe() string {
 // application with paths of data and of code, an exclusion and a .env file.
 func TestStoredFeatures(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it builds the program: make upgrade")
+		t.Skip("it builds the program: make suite NAME=upgrade")
 	}
 	archives, err := filepath.Glob("testdata/features-*.tar.gz")
 	if err != nil || len(archives) == 0 {
@@ -271,11 +271,12 @@ func withoutConverted(description string) string {
 	return description
 }
 
-// TestMakeStoredFeatures writes an archive with the program of a released commit: make stored.
+// TestMakeStoredFeatures writes an archive with the program of a released commit:
+// make suite NAME=stored.
 func TestMakeStoredFeatures(t *testing.T) {
 	name, commit, asked := strings.Cut(os.Getenv("HONEYANT_STORED"), "=")
 	if !asked || name == "1" {
-		t.Skip("make stored says what to make, from level 2 on")
+		t.Skip("make suite NAME=stored says what to make, from level 2 on")
 	}
 	m := newFeatured(t, released.Program(t, commit), 1)
 	c, key := m.Colony, filepath.Join(t.TempDir(), "key")

@@ -60,7 +60,7 @@ func (d deepFile) throughTrash(m *machine) {
 // Release 0.4.0 commits an entry that it cannot read when it indexes a long path in the trash.
 func TestAColonyThatTheOldProgramHaltedGoesOn(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it builds a released program: make upgrade")
+		t.Skip("it builds a released program: make suite NAME=upgrade")
 	}
 	old, now := released.Program(t, released.Level4), present(t)
 	c := localcluster.Start(t, localcluster.Options{Program: old})

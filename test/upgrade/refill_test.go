@@ -16,7 +16,7 @@ import (
 // the other version. Then the leader fails, so that the colony needs the refilled one.
 func TestRefillAmongVersions(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it takes minutes: make refill")
+		t.Skip("it takes minutes: make suite NAME=refill")
 	}
 	emptyStore := func(m *machine) { m.Erase("store") }
 	emptyMetadata := func(m *machine) { m.Erase("raft", "meta") }

@@ -34,7 +34,7 @@ func chosen(t *testing.T, all []released.Release) []released.Release {
 // Then the colony's formats follow.
 func TestRollingUpgrade(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it takes minutes: make upgrade")
+		t.Skip("it takes minutes: make suite NAME=upgrade")
 	}
 	t.Run("0.1.0", func(t *testing.T) { // its mounts end with it
 		c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, released.Level1), NoMounts: true})
@@ -114,7 +114,7 @@ func roll(c *localcluster.Colony, program string, end, started func(*machine)) {
 // to do.
 func TestOldProgramIsRefused(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it builds the released programs: make upgrade")
+		t.Skip("it builds the released programs: make suite NAME=upgrade")
 	}
 	older := chosen(t, released.All[:wire.Newest-1])
 	c := localcluster.Start(t, localcluster.Options{Program: present(t), Machines: 3 + len(older), Later: len(older), NoMounts: true})

@@ -149,11 +149,12 @@ func move(t *testing.T, dir string) {
 	}
 }
 
-// TestMakeStored writes testdata anew with the program of a released commit: make stored.
+// TestMakeStored writes testdata anew with the program of a released commit:
+// make suite NAME=stored.
 func TestMakeStored(t *testing.T) {
 	name := os.Getenv("HONEYANT_STORED")
 	if name == "" {
-		t.Skip("make stored says what to make")
+		t.Skip("make suite NAME=stored says what to make")
 	}
 	name, commit, _ := strings.Cut(name, "=")
 	m := localcluster.Start(t, localcluster.Options{Program: released.Program(t, commit), Machines: 1, NoMounts: true}).Machines[0]

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh: what WebDAV clients do with the files of a colony. test/on-colony.sh runs it, `make webdav` both.
+# run.sh: what WebDAV clients do with the files of a colony. test/on-colony.sh runs it, `make suite NAME=webdav` both.
 # Needs: litmus rclone restic cadaver davfs2 curl python3.
 set -euo pipefail
 trap 'echo "FAILED: line $LINENO" >&2' ERR

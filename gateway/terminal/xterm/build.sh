@@ -19,7 +19,7 @@ for file in LICENSE xterm.min.js xterm.css; do
   if [ "${1:-}" != --check ]; then
     cp "$file" "$here/"
   elif ! cmp "$file" "$here/$file"; then
-    echo "$file differs from npm's; run: make xterm" >&2
+    echo "$file differs from npm's; run: make suite NAME=xterm" >&2
     exit 1
   fi
 done

@@ -8,5 +8,6 @@
 //	colony  carries a plan out in a sim.Cluster
 //	trial   takes status at its word
 //
-// A failure prints its seed and what was done. `make promises COLONIES=1000` runs at length.
+// A failure prints its seed and what was done. `make suite NAME=promises COLONIES=1000` runs at
+// length.
 package promises

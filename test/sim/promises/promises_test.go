@@ -20,7 +20,7 @@ func TestStatusKeepsItsPromises(t *testing.T) {
 	byDefault(t, "rapid.checks", "60") // a fifth of that under -short
 	byDefault(t, "rapid.nofailfile", "true")
 	if testing.Short() {
-		byDefault(t, "rapid.seed", "20000") // CI looks whether the known stays; `make promises` finds the new
+		byDefault(t, "rapid.seed", "20000") // CI looks whether the known stays; `make suite NAME=promises` finds the new
 	}
 	failpointtest.MustReach(t)
 	var first sync.Once // goroutines run as they like: the same plan may go well the next time

@@ -1,5 +1,6 @@
 // Package years runs a small business on a simulated colony for years, and demands that no cost
-// grows with the colony's age. make test runs a few short years, and make years ten whole ones.
+// grows with the colony's age. make test runs a few short years, and make suite NAME=years ten
+// whole ones.
 //
 // A working day takes seconds of simulated time, and the trash keeps files for a few of these days.
 // The rest of each calendar year passes while all machines are off.
