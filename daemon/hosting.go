@@ -15,9 +15,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/agent"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/meta"
 )
 
 const (
@@ -112,9 +110,6 @@ func machineEntry(allowed spec.Consent, addresses []string) string {
 func (n *Node) publish(ctx context.Context, entry string) error {
 	if n.isClient() {
 		return nil
-	}
-	if err := meta.NeedLevel(n.level(), feature.Registry); err != nil {
-		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, publishDeadline)
 	defer cancel()

@@ -50,11 +50,9 @@ func (s Store) Convert(ctx context.Context) error {
 			return err
 		}
 	}
-	err = s.needLevel(ctx, feature.Conversion)
-	if errors.Is(err, honeyant.Unsupported) {
-		return nil
-	}
-	if err != nil {
+	var state upgradeState
+	err = upgradeStateMethod.Call(ctx, s.Registry.Call, upgradeRequest{}, &state)
+	if err != nil || state.Level < feature.Conversion {
 		return err
 	}
 	return s.Registry.Put(ctx, grantedKey, []byte("true"))

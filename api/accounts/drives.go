@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // Nowhere stands in Account.Only for no drive, since older releases take an empty list for all
@@ -26,9 +24,6 @@ func (a Account) Drives() []string {
 
 // SetDrives gives a user these directories, and takes all others.
 func (s Store) SetDrives(ctx context.Context, name string, dirs []string) error {
-	if err := s.needLevel(ctx, feature.SiteUsers); err != nil {
-		return err
-	}
 	if err := s.Convert(ctx); err != nil { // a drive that they have already keeps its past
 		return err
 	}

@@ -36,6 +36,6 @@ type Overview struct {
 	Shown []AppOverview `json:"shown"`
 	More  int           `json:"more,omitempty"`
 
-	// Verdicts has all of them, by name. An older leader sends none.
+	// Verdicts has all of them, by name.
 	Verdicts map[string]*Verdict `json:"verdicts,omitempty"`
 }

@@ -209,7 +209,7 @@ func (m *Machine) gateway(r *spec.SiteReport) Gateway {
 	case !m.Heard, m.Report.Gateway == nil && m.Report.GatewayProblem == nil && m.Unsure():
 		g.State = Unknown
 	case m.Report.Gateway == nil && !m.Report.Allowed.Sites && !m.Report.GatewayLost:
-		g.State = Unknown // an older gateway does not report, nor one that is not root
+		g.State = Unknown // a gateway that is not root does not report
 	case m.Report.Gateway == nil:
 		g.State, g.Problem = Stopped, m.Report.GatewayProblem
 	case r == nil:

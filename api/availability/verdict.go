@@ -26,7 +26,7 @@ type Verdict struct {
 	Marks map[string]string `json:"standby_marks,omitempty"`
 }
 
-// Unjudged stands in for the verdict of a leader that is older, or does not answer.
+// Unjudged stands in for the verdict of a leader that does not answer.
 func Unjudged() *Verdict {
 	return part{state: Unknown, why: "the leader has not checked it"}.verdict()
 }

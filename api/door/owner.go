@@ -31,7 +31,7 @@ func ServiceAddress(dir, port, socket string) func(context.Context) (string, err
 		number, _ := strconv.Atoi(port) // no service has the port 0
 		var address, host string
 		err := serviceAddressMethod.Call(ctx, daemon.Call, route{dir, number}, &address)
-		if address != "" || errors.Is(err, honeyant.Unavailable) { // an older daemon lacks the command
+		if address != "" || errors.Is(err, honeyant.Unavailable) {
 			return address, err
 		}
 		err = api.ServiceHostMethod.Call(ctx, daemon.Call, api.OwnerRequest{Path: dir}, &host)

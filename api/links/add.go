@@ -69,7 +69,7 @@ func (s Store) Add(ctx context.Context, r Request) (Link, error) {
 	if err := r.checkUnpublished(l); err != nil {
 		return Link{}, err
 	}
-	if err := s.anchor(ctx, &l, r.File); err != nil {
+	if err := anchor(&l, r.File); err != nil {
 		return Link{}, err
 	}
 	select {

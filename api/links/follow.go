@@ -6,7 +6,6 @@ package links
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -17,15 +16,8 @@ import (
 	"github.com/honeyant/honeyant/api/accounts"
 )
 
-// anchor ties a new link to its folder, if the colony's level allows that.
-func (s Store) anchor(ctx context.Context, l *Link, shared *os.File) error {
-	err := accounts.Store(s).CheckLastingLinks(ctx)
-	if errors.Is(err, honeyant.Unsupported) && !l.ByName {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
+// anchor ties a new link to its folder.
+func anchor(l *Link, shared *os.File) (err error) {
 	dir := shared
 	if l.Kind == File {
 		dir, err = openFolderOf(shared)

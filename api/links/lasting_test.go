@@ -2,12 +2,11 @@ package links
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,17 +15,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/accounts"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
-// atLevel gives the rig a leader, which knows the level and where directories are.
-func (r *rig) atLevel(level int) *rig {
+// withLeader gives the rig a leader, which knows where directories are.
+func (r *rig) withLeader() *rig {
 	next := r.Registry.Call
 	r.Registry.Call = func(ctx context.Context, method string, params, result any) error {
-		switch method {
-		case "upgrade.state":
-			return json.Unmarshal(fmt.Appendf(nil, `{"level":%d}`, level), result)
-		case "dir.paths":
+		if method == "dir.paths" {
 			paths := result.(*[][]byte)
 			for _, dir := range params.([]uint64) {
 				*paths = append(*paths, r.pathOf(dir))
@@ -70,7 +65,7 @@ func (r *rig) refusesChange(l Link, c Change, want honeyant.Kind) {
 }
 
 func TestALinkFollowsItsFolderWithinItsMakersRights(t *testing.T) {
-	r := newRig(t).atLevel(feature.LastingLinks)
+	r := newRig(t).withLeader()
 	r.add("drive/anna/\xff", Request{User: "anna"})
 	r.add("drive/anna", Request{Operator: true})
 	r.move("drive/anna", "drive/otto/\xfe")
@@ -82,7 +77,7 @@ func TestALinkFollowsItsFolderWithinItsMakersRights(t *testing.T) {
 }
 
 func TestOnlyALinkByNameTakesAnotherFileAndOnlyInItsFolder(t *testing.T) {
-	r := newRig(t).atLevel(feature.LastingLinks)
+	r := newRig(t).withLeader()
 	plain := r.add("drive/anna/a", Request{User: "anna"})
 	r.add("drive/anna/a", Request{User: "anna", ByName: true})
 	folder := r.add("drive/anna", Request{User: "anna"})
@@ -99,7 +94,7 @@ func TestOnlyALinkByNameTakesAnotherFileAndOnlyInItsFolder(t *testing.T) {
 
 func TestOnlyALivingLinkIsExtended(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t).atLevel(feature.LastingLinks)
+		r := newRig(t).withLeader()
 		l := r.add("drive", Request{User: "anna", Collect: true})
 		expired := r.add("drive", Request{User: "anna"})
 		longer := Change{Until: l.Expires.Add(time.Hour)}
@@ -118,7 +113,7 @@ func TestOnlyALivingLinkIsExtended(t *testing.T) {
 }
 
 func TestAUsersLinksAreTurnedOffAndOn(t *testing.T) {
-	r, ctx := newRig(t).atLevel(feature.LastingLinks), t.Context()
+	r, ctx := newRig(t).withLeader(), t.Context()
 	l := r.add("drive", Request{User: "anna"})
 	r.must(r.users.AllowLinks(ctx, "anna", false))
 	_, used := r.Confirm(ctx, l.ID())
@@ -132,24 +127,21 @@ func TestAUsersLinksAreTurnedOffAndOn(t *testing.T) {
 	r.expectAll(Working, Working)
 }
 
-func TestLinksOfTheLevelBeforeKeepTheirFieldsAndRules(t *testing.T) {
-	r, ctx := newRig(t).atLevel(feature.LastingLinks-1), t.Context()
+func TestLinksFromBelowLevel7KeepTheirRules(t *testing.T) {
+	r, ctx := newRig(t).withLeader(), t.Context()
 	file := r.add("drive/anna/a", Request{User: "anna"})
 	inbox := r.add("drive/anna", Request{User: "anna", Collect: true})
-	_, byName := r.try("drive/anna/a", Request{User: "anna", ByName: true})
-	off := r.users.AllowLinks(ctx, "anna", false)
-	if !errors.Is(byName, honeyant.Unsupported) || !errors.Is(off, honeyant.Unsupported) || !inbox.Latest().Equal(inbox.Expires) {
-		t.Error(byName, off, inbox.Latest())
+	for _, e := range r.entries() { // those have no folder's inode
+		r.must(r.Registry.Put(ctx, e.Key, regexp.MustCompile(`,"dir":\d+`).ReplaceAll(e.Value, nil)))
+	}
+	inbox, err := r.Confirm(ctx, inbox.ID())
+	if err != nil || inbox.Dir != 0 || !inbox.Latest().Equal(inbox.Expires) {
+		t.Errorf("%+v, %v", inbox, err)
 	}
 	longer := Change{Until: file.Expires.Add(time.Hour)}
-	_, err := r.Change(ctx, file.ID(), longer)
+	_, err = r.Change(ctx, file.ID(), longer)
 	r.must(err)
-	for _, e := range r.entries() {
-		if text := string(e.Value); strings.Contains(text, `"dir"`) || strings.Contains(text, `"by_name"`) {
-			t.Errorf("an older gateway would refuse %s", text)
-		}
-	}
-	r.atLevel(feature.LastingLinks).expectAll(Working, Working)
+	r.expectAll(Working, Working)
 	r.refusesChange(inbox, longer, honeyant.Invalid)
 	r.refusesChange(file, Change{ByName: true}, honeyant.Invalid)
 	r.move("drive/anna", "drive/hidden")

@@ -16,8 +16,6 @@ type ServiceReport struct {
 	Lacks   []Problem `json:"lacks,omitempty"`   // why the machine cannot run it
 	Answers bool      `json:"answers,omitempty"` // it runs here, and has finished its start
 
-	// A daemon of 0.6.0 refuses the keys below.
-
 	// Preparing is work before a start that ends by itself, such as fetching an image.
 	Preparing bool `json:"preparing,omitempty"`
 	// Idle means that it runs without an answer, and was seen to read and write next to nothing.
@@ -33,8 +31,6 @@ type ServiceReport struct {
 	// Watches is false for a runner of 0.6.0, which knows nothing of such data.
 	Watches bool `json:"watches,omitempty"`
 
-	// A daemon of 0.7.0 refuses the keys below, and its leader ignores them.
-
 	// Faults names the parts that fail while the command runs, such as a container.
 	Faults []Problem `json:"faults,omitempty"`
 	// Warming means that a part has not yet shown whether it works. A trial waits for that.
@@ -42,6 +38,9 @@ type ServiceReport struct {
 	// Refused has the applications that have used up their share of this database server.
 	Refused []Refusal `json:"refused,omitempty"`
 }
+
+// IsOutdated reports whether a runner of 0.6.0 has sent the report. A runner outlives upgrades.
+func (r *ServiceReport) IsOutdated() bool { return !r.Watches && len(r.Lacks) == 0 }
 
 // Refusal is what a database server refuses one application.
 type Refusal struct {

@@ -5,12 +5,9 @@ package spec
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/honeyant/honeyant"
 )
 
 // additionsFile ends the name under which a machine's setup has what `gateway add` has added.
@@ -21,9 +18,6 @@ const additionsFile = "Caddyfile.added"
 func MachinesSites(ctx context.Context, call func(context.Context, string, any, any) error, except string) (all []Site, _ error) {
 	var machines []setupMachine
 	if err := setupLsMethod.Query(ctx, call, &machines); err != nil {
-		if errors.Is(err, honeyant.Unsupported) {
-			return nil, nil
-		}
 		return nil, err
 	}
 	for _, machine := range machines {

@@ -28,7 +28,6 @@ import (
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/remote"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -193,7 +192,7 @@ func newDatabaseStep() *cobra.Command {
 // countTables follows `quota set`. It only warns, since the quota is set already.
 func countTables(ctx context.Context, call daemonCall, typed string) {
 	at, err := placeService(ctx, call, typed)
-	if err != nil || path.Dir(at.path) != path.Dir(spec.AppDir("any")) || needLevel(ctx, call, feature.DatabaseShares, "quotas for tables") != nil {
+	if err != nil || path.Dir(at.path) != path.Dir(spec.AppDir("any")) {
 		return
 	}
 	err = spec.CountTables(ctx, registry.Client{Call: call}, at.path)

@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func newReceive(o *options) *cobra.Command {
@@ -54,10 +53,7 @@ func openColony(ctx context.Context, o *options) (*deploy.Colony, error) {
 	c := &deploy.Colony{Call: call, Mount: mounts[0], Changes: changeClient(call, mounts[0]), Say: say, Print: compose.App.Print}
 	c.Rows = databaseLink{o, c.Mount}
 	c.Level, err = formatLevel(ctx, call)
-	if err != nil {
-		return nil, err
-	}
-	return c, checkLevel(c.Level, feature.Apps, "applications")
+	return c, err
 }
 
 func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error {
@@ -93,9 +89,7 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 		r.Database = a.App.Database.Recipe
 	}
 	if r.Database != "" {
-		databases := databaseLink{o, a.Mount}.client()
-		databases.Level = a.Level
-		db, err := databases.Ensure(ctx, a.App.Name, r.Database)
+		db, err := databaseLink{o, a.Mount}.client().Ensure(ctx, a.App.Name, r.Database)
 		if err != nil {
 			return err
 		}

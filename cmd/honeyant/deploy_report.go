@@ -37,7 +37,7 @@ type releaseReport struct {
 	Logins  []accounts.Login      `json:"logins,omitempty"`
 	Files   *deploy.Summary       `json:"files,omitempty"`
 
-	Verdict *availability.Verdict `json:"verdict,omitempty"` // nil under an older leader
+	Verdict *availability.Verdict `json:"verdict,omitempty"`
 
 	gateways []spec.Machine
 }

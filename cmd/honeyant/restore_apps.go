@@ -7,7 +7,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -49,7 +48,7 @@ func rollbackLine(apps []string, when string) string {
 // lossToApps says what it means to replace a path.
 func lossToApps(ctx context.Context, call daemonCall, at servicePlace, when string) (lines []string) {
 	all, err := registry.ListJSON[spec.App](ctx, registry.Client{Call: call}, registry.Apps)
-	if err != nil && !errors.Is(err, honeyant.Unsupported) { // a leader without a registry has none
+	if err != nil {
 		return []string{command.Clean("It is not known whether applications use this path: " + honeyant.Plain(err))}
 	}
 	t := appsTouchedBy(all, at.path)

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
@@ -33,22 +32,16 @@ func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order de
 	if !found {
 		return refused
 	}
-	level, err := formatLevel(ctx, call)
-	if err != nil {
-		return err
-	}
 	var names []string
 	for _, path := range order.Services {
 		names = append(names, mount+path)
 	}
-	colony := &deploy.Colony{Call: call, Mount: mount, Level: level, Changes: changeClient(call, mount), Say: sayProgress}
+	colony := &deploy.Colony{Call: call, Mount: mount, Changes: changeClient(call, mount), Say: sayProgress}
 	sayProgress("Stopping the service in " + listed(names) + "...")
 	again := addLines(ctx, call, mount, order.Services)
 	out, err := colony.RestoreService(ctx, order, o.undeleteForService)
 	stopped := err
 	switch {
-	case !out.Stopped && errors.Is(err, honeyant.Unsupported):
-		return command.Usagef("nothing was stopped: a restore can do that only once all machines are upgraded. Until then, run `honeyant service rm` for %s, restore it, and add it again", listed(names))
 	case !out.Stopped:
 		return err
 	case out.Snapshot != nil:

@@ -46,7 +46,7 @@ func serviceList(o *options) *cobra.Command {
 				err = v.AskMachines(cmd.Context(), o.client().Call)
 				v.AskVerdicts(cmd.Context(), o.client().Call)
 			}
-			// A client may not read the definitions, and an older leader has none.
+			// A client may not read the definitions.
 			if err != nil && exitCode(err) != command.Refused {
 				command.PrintText(os.Stderr, "Warning: ", "this list may be incomplete: "+honeyant.Plain(err))
 			}

@@ -50,12 +50,12 @@ func newServiceRig(t *testing.T) *serviceRig {
 		return func(context.Context, json.RawMessage) (any, error) { return v(), nil }
 	}
 	dir := alone(t)
-	leader := controller.NewCoordinator(controller.Options{Call: api.NewClient(dir).Call, Journal: registrytest.New(), Log: slog.New(slog.DiscardHandler)})
+	leader := controller.NewCoordinator(controller.Options{Call: api.NewClient(dir).Call, Log: slog.New(slog.DiscardHandler)})
 	methods := leader.Methods()
 	maps.Copy(methods, api.Methods{
 		"service.list":     answer(func() any { return r.leadersBoard() }),
 		"status":           answer(func() any { r.asked.Add(1); return r.status() }),
-		"upgrade.state":    answer(func() any { return map[string]int{"level": feature.OwnUsers} }), // the command takes the steps
+		"upgrade.state":    answer(func() any { return map[string]int{"level": feature.Conversion - 1} }),
 		"walls.list":       api.Typed(r.walls),
 		"mounts":           answer(func() any { return api.MountsStatus{Mounted: []string{mount}} }),
 		"service.find":     answer(func() any { return failover.Place{} }),

@@ -22,7 +22,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/supervisor"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func serviceData(o *options) *cobra.Command {
@@ -55,10 +54,7 @@ func serviceData(o *options) *cobra.Command {
 			case confirm:
 				err = s.Confirm(ctx)
 			case given("disposable"):
-				err = needLevel(ctx, s.Call, feature.Containers, "--disposable")
-				if err == nil {
-					err = s.SetDisposable(ctx, disposable)
-				}
+				err = s.SetDisposable(ctx, disposable)
 			case given("ignore"):
 				err = s.Ignore(ctx, filepath.Clean(ignore))
 			case given("abandon"):

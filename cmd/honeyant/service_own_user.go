@@ -62,9 +62,6 @@ func (a *serviceAddition) takeOwnUser(ctx context.Context, defined []spec.Servic
 	if err := a.checkFormerData(ctx); err != nil {
 		return err
 	}
-	if err := needOwnUsers(ctx, a.call); err != nil {
-		return err
-	}
 	if err := a.checkRecipePath(); err != nil {
 		return err
 	}

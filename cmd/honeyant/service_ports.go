@@ -25,9 +25,6 @@ func (a *serviceAddition) readAccess(ctx context.Context, dir string) error {
 	s.OpenPorts = a.openPort.Ports
 	if a.openPort.All {
 		s.PortAccess = spec.PortOpened
-		if err := needLevel(ctx, a.call, feature.ClosedPorts, "open ports"); err != nil {
-			return err
-		}
 	}
 	if len(s.OpenPorts)+len(s.AllowFrom) == 0 {
 		return nil

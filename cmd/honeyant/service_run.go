@@ -20,7 +20,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
@@ -90,11 +89,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 			wall.Describe(&r)
 			r.Refused = shares.Refused()
 			latest.Store(&r)
-			err := spec.HostingServiceMethod.Call(ctx, daemon.Call, r, nil)
-			if errors.Is(err, honeyant.Invalid) { // the daemon is still that of 0.6.0
-				return spec.HostingServiceMethod.Call(ctx, daemon.Call, spec.ServiceReport{Path: r.Path, Version: r.Version, Lacks: r.Lacks, Answers: r.Answers}, nil)
-			}
-			return err
+			return spec.HostingServiceMethod.Call(ctx, daemon.Call, r, nil)
 		}}
 	var served *spec.Service
 	err = s.Run(standing, func(able context.Context, def *spec.Service) error {

@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/remote"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -40,9 +39,6 @@ func serviceUpgrade(o *options) *cobra.Command {
 func upgradeServer(ctx context.Context, o *options, typed string, yes bool) error {
 	colony, err := openColony(ctx, o)
 	if err != nil {
-		return err
-	}
-	if err := checkLevel(colony.Level, feature.Procedures, "upgrades of a database"); err != nil {
 		return err
 	}
 	at, err := placeService(ctx, colony.Call, typed)

@@ -59,16 +59,6 @@ func (b siteBook) tryWith(ctx context.Context, r controller.Request, send func(c
 	if err := b.needGateway(ctx); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(r.Sites, spec.Site.IsAdjusted) {
-		if err := needLevel(ctx, b.call, feature.SiteOptions, "flags that adjust a site"); err != nil {
-			return nil, err
-		}
-	}
-	if slices.ContainsFunc(r.Sites, func(s spec.Site) bool { return s.Private != "" }) {
-		if err := needLevel(ctx, b.call, feature.PrivateFiles, "sites with --private"); err != nil {
-			return nil, err
-		}
-	}
 	if slices.ContainsFunc(r.Sites, func(s spec.Site) bool { return len(s.Publish) > 0 }) {
 		if err := needLevel(ctx, b.call, feature.Published, "sites with --publish"); err != nil {
 			return nil, err

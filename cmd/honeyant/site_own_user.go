@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/supervisor"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -104,15 +103,8 @@ func (b siteBook) homeOf(php, known, typed string) (home string, err error) {
 	return home, nil
 }
 
-func needOwnUsers(ctx context.Context, call daemonCall) error {
-	return needLevel(ctx, call, feature.OwnUsers, "own users")
-}
-
 // wallAround returns the wall behind which a directory would lie, and all walls.
 func wallAround(ctx context.Context, call daemonCall, dir string, q controller.WallQuery) (*controller.Wall, []controller.Wall, error) {
-	if err := needOwnUsers(ctx, call); err != nil {
-		return nil, nil, err
-	}
 	d, err := os.Open(q.Mount + dir)
 	if err != nil {
 		return nil, nil, err
@@ -131,9 +123,6 @@ func wallAround(ctx context.Context, call daemonCall, dir string, q controller.W
 }
 
 func ownID(ctx context.Context, call daemonCall, w *controller.Wall, all []controller.Wall) (uint32, error) {
-	if err := needOwnUsers(ctx, call); err != nil {
-		return 0, err
-	}
 	return spec.TakeID(ctx, registry.Client{Call: call}, w.KeptID(all))
 }
 

@@ -111,7 +111,7 @@ func wallsOpenSnapshots(o *options) *cobra.Command {
 	}
 }
 
-// glance has no answer for a client or an ordinary user, or from an older leader.
+// glance has no answer for a client or an ordinary user.
 func glance(ctx context.Context, call daemonCall, mount string) ([]controller.Wall, error) {
 	ctx, cancel := context.WithTimeout(ctx, glanceDeadline)
 	defer cancel()

@@ -1,13 +1,11 @@
 // The leader makes the changes of sites and services: see hosting/controller.
 //
-// Invariant: its manager calls only this node, so it ends with the leadership. It takes no change
-// while an older program, which would not go on with it, may become the leader.
+// Invariant: its manager calls only this node, so it ends with the leadership.
 
 package handlers
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -19,18 +17,10 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/meta"
 )
 
-type leaderChanges struct {
-	keeper *controller.Coordinator
-	level  func() wire.Level
-}
-
-func newLeaderChanges(n *Node, f *families) *leaderChanges {
+func newCoordinator(n *Node, f *families) *controller.Coordinator {
 	own := api.NewMethods(
 		api.Bind(registry.GetMethod, f.registry.Get),
 		api.Bind(registry.ListMethod, f.registry.List),
@@ -46,30 +36,14 @@ func newLeaderChanges(n *Node, f *families) *leaderChanges {
 		k, leads := n.Leading.Snapshots()
 		return leads && k.Restoring()
 	}
-	o := controller.Options{Call: call, Journal: registry.Client{Call: call}, Log: n.Log, Steady: controller.Steady, Restoring: restoring}
-	return &leaderChanges{keeper: controller.NewCoordinator(o), level: n.Level}
-}
-
-// bind passes a method on to the coordinator, once the format level allows it.
-func (lc *leaderChanges) bind(name string) api.Binding {
-	run := func(ctx context.Context, params json.RawMessage) (any, error) {
-		needed := wire.Level(feature.Trials)
-		var r controller.Request
-		if json.Unmarshal(params, &r) == nil && len(r.Drop) > 0 {
-			needed = feature.Procedures
-		}
-		if err := meta.NeedLevel(lc.level(), needed); err != nil {
-			return nil, err
-		}
-		return lc.keeper.Methods()[name](ctx, params)
-	}
-	return api.Binding{Name: name, Run: run}
+	o := controller.Options{Call: call, Log: n.Log, Steady: controller.Steady, Restoring: restoring}
+	return controller.NewCoordinator(o)
 }
 
 // ChangeJob stores and watches the changes of sites and services, on the leader.
 func (n *Node) ChangeJob() worker.Job {
 	return worker.Job{Name: "changes", Run: func(ctx context.Context, _ *worker.Pace) (bool, error) {
-		n.families().changes.keeper.Run(ctx)
+		n.families().changes.Run(ctx)
 		return false, nil
 	}}
 }

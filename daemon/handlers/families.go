@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/drill"
 	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/daemon/setup"
+	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta/timeouts"
 )
@@ -52,7 +53,7 @@ type families struct {
 	notices         *registryNotices
 	registry        *registrar.Store
 	hosting         *hostingReport
-	changes         *leaderChanges
+	changes         *controller.Coordinator
 	walls           *leaderWalls
 
 	relay     *relay
@@ -97,7 +98,7 @@ func (f *families) wireLeader(n *Node) {
 		losses: f.losses, encryption: n.encryption()}
 	f.watches = &registrar.Watcher{Ask: n.AskLeader}
 	f.notices = &registryNotices{self: self, known: n.Agent.Map, control: n.Control, own: f.watches, due: make(chan struct{}, 1)}
-	f.registry = &registrar.Store{Leader: direct, View: n.State.View, Level: n.Level, Changed: f.notices.send}
+	f.registry = &registrar.Store{Leader: direct, View: n.State.View, Changed: f.notices.send}
 	f.hosting = &hostingReport{known: n.Tracker.Map, facts: f.facts, store: f.registry}
 	f.nodes = &nodeCommands{self: self, direct: direct, tracker: n.Tracker, leading: n.Leading, roll: n.Roll, registry: f.registry,
 		fitness: n.Fitness, locked: n.Agent.Locked, handOver: n.HandOver, promote: n.Quorum.Promote, flush: n.Leader.FlushSessions, roster: f.roster, voters: f.voters}
@@ -130,7 +131,7 @@ func (f *families) wireLeader(n *Node) {
 		leaderTrash: f.leaderTrash}
 	f.contents = &contentsReport{state: n.State, level: n.Level, trash: f.leaderTrash}
 	f.folderReport = &folderReport{state: n.State, jobs: f.jobs, trash: f.leaderTrash, core: syncx.New(1)}
-	f.changes = newLeaderChanges(n, f)
+	f.changes = newCoordinator(n, f)
 	f.walls = newLeaderWalls(n, f)
 	f.events = &eventCommands{direct: direct, known: n.Agent.Map, leading: n.Leading}
 	f.alerts = &alertCommands{dir: n.Dir, leading: n.Leading, roster: f.roster}

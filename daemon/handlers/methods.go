@@ -23,7 +23,7 @@ import (
 
 // leaderMethods are the commands that the leader answers.
 func (f *families) leaderMethods() api.Methods {
-	return api.NewMethods(
+	all := api.NewMethods(
 		api.Bind(api.ColonyStatusMethod, f.leaderStatus.colonyStatus),
 		api.Bind(advice.ColonyDataMethod, f.data.measureData),
 		api.Bind(api.NodeShowMethod, f.nodes.showNode),
@@ -89,12 +89,6 @@ func (f *families) leaderMethods() api.Methods {
 		api.Bind(setup.OpenMethod, f.setups.Open),
 		api.Bind(setup.NamesMethod, f.setups.Names),
 
-		f.changes.bind(string(controller.ChangeCheckMethod)),
-		f.changes.bind(string(controller.ChangeProposeMethod)),
-		f.changes.bind(string(controller.ChangeAdmitMethod)),
-		f.changes.bind(string(controller.ChangeGetMethod)),
-		f.changes.bind(string(controller.ChangeResumeMethod)),
-
 		api.Bind(registry.GetMethod, f.registry.Get),
 		api.Bind(registry.ListMethod, f.registry.List),
 		api.Bind(registry.PutMethod, f.registry.Put),
@@ -132,6 +126,8 @@ func (f *families) leaderMethods() api.Methods {
 		api.Bind(trashCarryMethod, f.leaderTrash.carryDeletions),
 		api.Bind(trashStartMethod, (&trashJobs{trash: f.leaderTrash, jobs: f.jobs}).start),
 	)
+	maps.Copy(all, f.changes.Methods())
+	return all
 }
 
 // localMethods are all commands of the socket: this node's and the leader's.

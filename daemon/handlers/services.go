@@ -18,11 +18,9 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/forward"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/host/socket"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/rpc"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -256,12 +254,6 @@ func (sc *serviceCommands) relayReport(ctx context.Context, r failover.Report) (
 		sc.awaitChange(ctx, leader, held)
 	}()
 	r.Node = sc.self
-	if wire.LevelOf(sc.known()) < feature.Registry {
-		r.Listener = failover.Listener{}
-	}
-	if wire.LevelOf(sc.known()) < feature.Placement {
-		r.Standing = failover.MachineState{}
-	}
 	err = failover.ServiceAttendMethod.Call(ctx, sc.ask, r, &o)
 	switch {
 	case err == nil || ctx.Err() == nil:

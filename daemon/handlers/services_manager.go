@@ -24,7 +24,6 @@ import (
 	"github.com/honeyant/honeyant/cluster/health"
 	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/hosting/failover"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/wait"
@@ -110,7 +109,7 @@ type serviceManager struct {
 func (n *Node) KeepServices(ctx context.Context) {
 	f := n.families()
 	k := &serviceManager{leaderServices: f.leaderServices, log: n.Log, fitness: n.Fitness, owners: f.owners,
-		store: registrar.Store{Leader: n.Leader.Direct(), View: n.State.View, Level: n.Level, Changed: func() {}}}
+		store: registrar.Store{Leader: n.Leader.Direct(), View: n.State.View, Changed: func() {}}}
 	for last := (time.Time{}); ; {
 		select {
 		case <-ctx.Done():
@@ -137,9 +136,6 @@ func (k *serviceManager) round(ctx context.Context) error {
 		return err
 	}
 	defer k.examine(ctx, board)
-	if k.store.Level() < feature.Placement {
-		return nil
-	}
 	if board != k.kept {
 		err = k.load(ctx)
 		k.kept = board

@@ -23,9 +23,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/daemon/setup"
 	"github.com/honeyant/honeyant/hosting/failover"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -68,9 +66,6 @@ func (hs *hostingSource) addTo(ctx context.Context, p *picture) error {
 		return err
 	}
 	addRuns(p)
-	if wire.LevelOf(p.m) < feature.Registry {
-		return nil
-	}
 	if err := hs.addChanges(ctx, p); err != nil {
 		return err
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/honeyant/honeyant/daemon/registrar"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 type leaderWalls struct {
@@ -27,7 +26,7 @@ type leaderWalls struct {
 }
 
 func newLeaderWalls(n *Node, f *families) *leaderWalls {
-	return &leaderWalls{registry: f.changes.keeper.Journal, store: f.registry, reports: f.hosting, snapshots: leaderSnapshots{leading: n.Leading}}
+	return &leaderWalls{registry: registry.Client{Call: f.changes.Call}, store: f.registry, reports: f.hosting, snapshots: leaderSnapshots{leading: n.Leading}}
 }
 
 func (lw *leaderWalls) list(ctx context.Context, q controller.WallQuery) ([]controller.Wall, error) {
@@ -37,7 +36,6 @@ func (lw *leaderWalls) list(ctx context.Context, q controller.WallQuery) ([]cont
 		return nil, err
 	}
 	c := controller.WallSurvey{State: lw.store.View(), Root: uint32(os.Geteuid()), Sites: sites, Services: services}
-	c.OldFormat = lw.store.Level() < feature.OwnUsers
 	c.InPlace, err = controller.ProjectsReadInPlace(ctx, lw.registry, services)
 	if err != nil {
 		return nil, err

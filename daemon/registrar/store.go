@@ -17,9 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -42,8 +40,7 @@ type sealedEntry struct {
 type Store struct {
 	Leader  meta.Doer        // this node's own
 	View    func() kv.Reader // of the applied state
-	Level   func() wire.Level
-	Changed func() // is called after each change, and must not wait
+	Changed func()           // is called after each change, and must not wait
 }
 
 func (s *Store) vault(ctx context.Context) (*cluster.Vault, error) {
@@ -149,9 +146,6 @@ func (*Store) Clock(context.Context, struct{}) (time.Time, error) { return time.
 // Put answers registry.Client.Put and Swap.
 func (s *Store) Put(ctx context.Context, c registry.Change) (none struct{}, _ error) {
 	if err := c.Check(); err != nil {
-		return none, err
-	}
-	if err := meta.NeedLevel(s.Level(), feature.Registry); err != nil {
 		return none, err
 	}
 	name := registry.SettingPrefix + c.Key

@@ -2,23 +2,17 @@ package web
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"os"
 	"testing"
 
 	"github.com/honeyant/honeyant/api/accounts"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func TestALinkTellsItsMakerNoNameBeyondHisFolders(t *testing.T) {
 	g, now := newShareRig(t), "/drive/family/Trip"
 	next := g.colony.Registry.Call
 	g.colony.Registry.Call = func(ctx context.Context, method string, params, result any) error {
-		switch method {
-		case "upgrade.state":
-			return json.Unmarshal(fmt.Appendf(nil, `{"level":%d}`, feature.LastingLinks), result)
-		case "dir.paths":
+		if method == "dir.paths" {
 			*result.(*[][]byte) = [][]byte{[]byte(now)}
 			return nil
 		}

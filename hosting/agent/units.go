@@ -39,8 +39,7 @@ type Units struct {
 	systemd  *Systemd
 	mount    func() string
 	log      *slog.Logger
-	renewed  map[string]bool      // by path: its older runner was restarted
-	searched map[string]time.Time // by path: the home of its user
+	renewed  map[string]bool // by path: its older runner was restarted
 
 	wake  chan struct{}
 	mu    sync.Mutex
@@ -55,13 +54,12 @@ type heard struct {
 type definition struct {
 	spec.Service
 	version uint64
-	stored  time.Time
 }
 
 // NewUnits takes a nil systemd if something else supervises. mount returns "" if there is none.
 func NewUnits(reporter *spec.Reporter, systemd *Systemd, mount func() string, log *slog.Logger) *Units {
 	return &Units{reporter: reporter, systemd: systemd, mount: mount, log: log, wake: make(chan struct{}, 1), heard: map[string]heard{},
-		renewed: map[string]bool{}, searched: map[string]time.Time{}}
+		renewed: map[string]bool{}}
 }
 
 // Note takes a runner's report.
@@ -110,7 +108,7 @@ func (k *Units) follow(ctx context.Context, colony registry.Client, lists chan<-
 func listServices(ctx context.Context, colony registry.Client) (all []definition, _ error) {
 	entries, err := colony.List(ctx, registry.Services)
 	for _, e := range entries {
-		d := definition{version: e.Version, stored: e.Modified}
+		d := definition{version: e.Version}
 		err = errors.Join(err, json.Unmarshal(e.Value, &d.Service))
 		all = append(all, d)
 	}
@@ -161,7 +159,7 @@ func (k *Units) round(ctx context.Context, all []definition) (settled bool) {
 		k.log.Warn("cannot update the units of the colony's services", "error", err)
 	}
 	reports := k.reports(all, mount, failed)
-	k.mindOlder(ctx, all, mount, reports)
+	k.replaceOutdated(ctx, all, reports)
 	k.reporter.SetServices(reports)
 	return err == nil
 }

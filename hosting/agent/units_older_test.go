@@ -4,21 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"testing"
-	"testing/fstest"
-	"time"
 
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/spec"
 )
-
-func TestWhatAnOlderRunnersCommandHasSavedIsFound(t *testing.T) {
-	stored := time.Unix(1000, 0)
-	later := &fstest.MapFile{Data: []byte("7"), ModTime: stored.Add(time.Second)}
-	home := fstest.MapFS{".bashrc": {}, ".cache/x": later, ".node-red/a": later, ".node-red/b": later, "app.pid": later, "bin/app": {}, "uploads/1/a": later}
-	if got := spec.NameItems(savedAtHome(home, "/home/an-app", stored, spec.DataMachine{})); got != "/home/an-app/.node-red, /home/an-app/uploads" {
-		t.Error(got)
-	}
-}
 
 func TestAnOlderRunnerIsRestartedOnlyWhileItStandsBy(t *testing.T) {
 	for _, c := range []struct {
@@ -41,7 +30,7 @@ func TestAnOlderRunnerIsRestartedOnlyWhileItStandsBy(t *testing.T) {
 		}
 		for range 2 {
 			r := []spec.ServiceReport{{Path: "/app", Watches: c.watches}}
-			k.mindOlder(t.Context(), []definition{{Service: def}}, "/srv", r)
+			k.replaceOutdated(t.Context(), []definition{{Service: def}}, r)
 			if restarts != c.restarts || len(r[0].Doubts) != c.doubts || len(r[0].LocalData) != c.local {
 				t.Errorf("%+v: %d restarts, and %+v", c, restarts, r)
 			}

@@ -141,16 +141,10 @@ func (i *Image) Sum() string {
 	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%q %+v", i.RootFS.Layers, i.Config)))
 }
 
-// OlderSum is the Sum of 0.7.0, which leaves a part of the configuration out.
-func (i *Image) OlderSum() string {
-	if i == nil {
-		return ""
-	}
-	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, i.RootFS.Layers, i.Config.basics)))
+// Has reports whether a sum is the image's. A pin that 0.7.0 has stored covers only the basics.
+func (i *Image) Has(sum string) bool {
+	return sum == i.Sum() || i != nil && sum == fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, i.RootFS.Layers, i.Config.basics)))
 }
-
-// Has reports whether either kind of sum is the image's.
-func (i *Image) Has(sum string) bool { return sum == i.Sum() || sum == i.OlderSum() }
 
 // Tag gives the image one more name, which has no tag of its own.
 func (i *Image) Tag(ctx context.Context, name string) error {

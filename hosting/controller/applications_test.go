@@ -255,7 +255,7 @@ func TestADroppedSiteComesBackAfterTwoBadReleases(t *testing.T) {
 	})
 }
 
-// Below level 8, the command removes the old name while the leader still watches.
+// A person removes the old name while the leader still watches.
 func TestALateTakingBackLeavesARenamedApplicationItsSite(t *testing.T) {
 	play(t, func(c *colony) {
 		c.works(shop(1))

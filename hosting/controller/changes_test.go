@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 )
@@ -35,22 +34,16 @@ func TestABadServiceIsTakenBackInTime(t *testing.T) {
 		{"hangs-and-moves", "does not answer", ServiceTrial},
 		{"silent-and-busy", "does not answer", ServiceTrial + slowPatience},
 	} {
-		for _, half := range []bool{false, true} {
-			play(t, func(c *colony) {
-				c.set("half upgraded", half)
-				c.works(app("good"))
-				c.works(sites(follower))
-				began := time.Now()
-				c.ends(app(bad.command), spec.TakenBack, bad.why)
-				if took := time.Since(began); took < bad.after || took > bad.after+20*time.Second {
-					c.Errorf("%s: after %s", bad.command, took)
-				}
-				c.settles("good, app.org --follow /app:80")
-				if half && len(c.list("")) != 2 {
-					c.Error("an older colony has got new entries")
-				}
-			})
-		}
+		play(t, func(c *colony) {
+			c.works(app("good"))
+			c.works(sites(follower))
+			began := time.Now()
+			c.ends(app(bad.command), spec.TakenBack, bad.why)
+			if took := time.Since(began); took < bad.after || took > bad.after+20*time.Second {
+				c.Errorf("%s: after %s", bad.command, took)
+			}
+			c.settles("good, app.org --follow /app:80")
+		})
 	}
 }
 
@@ -293,10 +286,6 @@ func TestNoServiceStaysPaused(t *testing.T) {
 
 		c.set("stuck", true)
 		if err := c.client().Paused(c.Context(), paths, nil); !strings.Contains(fmt.Sprint(err), "has not stopped") {
-			c.Error(err)
-		}
-		c.set("half upgraded", true)
-		if err := c.client().Paused(c.Context(), paths, nil); !errors.Is(err, honeyant.Unsupported) {
 			c.Error(err)
 		}
 		c.settles("good")

@@ -38,27 +38,14 @@ type Client struct {
 // Check refuses what Try would refuse at once, and changes nothing.
 func (c *Client) Check(ctx context.Context, r Request) error {
 	r = c.complete(r)
-	_, err := c.send(ctx, c.Call, ChangeCheckMethod, r)
-	if errors.Is(err, honeyant.Unsupported) {
-		_, err = c.send(ctx, standIn(c.Call).call, ChangeCheckMethod, r)
-	}
+	_, err := c.send(ctx, ChangeCheckMethod, r)
 	return err
 }
 
 // Try returns a change once it works or has ended. After a refusal, it has no ID.
 func (c *Client) Try(ctx context.Context, r Request) (spec.Change, error) {
 	r = c.complete(r)
-	leader, rest := c.Call, "The colony goes on with the change"
-	reply, err := c.send(ctx, leader, ChangeProposeMethod, r)
-	if errors.Is(err, honeyant.Unsupported) {
-		k := standIn(c.Call)
-		defer k.start(ctx)()
-		leader, rest = k.call, "The change may be stored, and nobody watches it during an upgrade"
-		reply, err = c.send(ctx, leader, ChangeProposeMethod, r)
-		if len(reply.Warnings) > 0 {
-			reply.Warnings = append(reply.Warnings, "The upgrade is not finished. A gateway of 0.6.0 hides no drive or service below a site.")
-		}
-	}
+	reply, err := c.send(ctx, ChangeProposeMethod, r)
 	if mayPass(err) || errors.Is(err, context.Canceled) {
 		return spec.Change{ID: r.ID}, fmt.Errorf("the change may be stored: %w", err)
 	}
@@ -70,9 +57,9 @@ func (c *Client) Try(ctx context.Context, r Request) (spec.Change, error) {
 			c.Warn(text)
 		}
 	}
-	change, err := c.follow(ctx, leader, r.ID)
+	change, err := c.follow(ctx, r.ID)
 	if err != nil {
-		return spec.Change{ID: r.ID}, fmt.Errorf("%w. %s; see: honeyant status", err, rest)
+		return spec.Change{ID: r.ID}, fmt.Errorf("%w. The colony goes on with the change; see: honeyant status", err)
 	}
 	return change, nil
 }
@@ -88,10 +75,10 @@ func (c *Client) complete(r Request) Request {
 func newID() string { return rand.Text() }
 
 // send looks at the directories for which the leader asks.
-func (c *Client) send(ctx context.Context, leader Call, method endpoint.Method[Request, Reply], r Request) (Reply, error) {
+func (c *Client) send(ctx context.Context, method endpoint.Method[Request, Reply], r Request) (Reply, error) {
 	for {
 		var reply Reply
-		err := method.Call(ctx, Patient(leader), r, &reply)
+		err := method.Call(ctx, Patient(c.Call), r, &reply)
 		if err != nil || len(reply.Unresolved) == 0 {
 			return reply, err
 		}
@@ -117,11 +104,11 @@ func Actual(mount, dir string) string {
 	}
 }
 
-func (c *Client) follow(ctx context.Context, leader Call, id string) (spec.Change, error) {
+func (c *Client) follow(ctx context.Context, id string) (spec.Change, error) {
 	for began := time.Now(); ; {
 		_ = wait.For(ctx, min(quickPace/5+time.Since(began)/10, time.Second)) // see below
 		var change spec.Change
-		err := ChangeGetMethod.Call(ctx, Patient(leader), id, &change)
+		err := ChangeGetMethod.Call(ctx, Patient(c.Call), id, &change)
 		if ctx.Err() != nil {
 			return change, errors.New("interrupted")
 		}

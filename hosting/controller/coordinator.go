@@ -30,10 +30,9 @@ var validID = regexp.MustCompile(`^\w{1,64}$`)
 
 // Options are what a Coordinator needs.
 type Options struct {
-	Call    Call
-	Journal registry.Client
-	Log     *slog.Logger
-	Steady  time.Duration // see the constant
+	Call   Call
+	Log    *slog.Logger
+	Steady time.Duration // see the constant
 	// Restoring reports whether a restore is under way. No pause lapses meanwhile. It may be nil.
 	Restoring func() bool
 }
@@ -50,18 +49,19 @@ type Coordinator struct {
 
 // NewCoordinator returns one that stores and watches changes while Run runs.
 func NewCoordinator(o Options) *Coordinator {
-	return &Coordinator{Options: o, colony: registry.Client{Call: o.Call}, journal: journal{o.Journal}, turn: syncx.New(1), wake: make(chan struct{}, 1)}
+	colony := registry.Client{Call: o.Call}
+	return &Coordinator{Options: o, colony: colony, journal: journal{colony}, turn: syncx.New(1), wake: make(chan struct{}, 1)}
 }
 
 // Methods returns the commands that a Client calls.
 func (k *Coordinator) Methods() api.Methods {
-	return api.Methods{
-		"change.check":   api.Typed(k.check),
-		"change.propose": api.Typed(k.propose),
-		"change.admit":   api.Typed(k.admit),
-		"change.get":     api.Typed(k.get),
-		"change.resume":  api.Typed(k.resume),
-	}
+	return api.NewMethods(
+		api.Bind(ChangeCheckMethod, k.check),
+		api.Bind(ChangeProposeMethod, k.propose),
+		api.Bind(ChangeAdmitMethod, k.admit),
+		api.Bind(ChangeGetMethod, k.get),
+		api.Bind(ChangeResumeMethod, k.resume),
+	)
 }
 
 // with calls use for books in which no change is half done.
@@ -225,7 +225,7 @@ func (k *Coordinator) store(ctx context.Context, b *registryState, t *pendingCha
 			k.awaitDrain(ctx, b, t)
 		}
 		err := k.write(ctx, b, s.Key, s.After)
-		if errors.Is(err, honeyant.Invalid) || errors.Is(err, honeyant.Unsupported) { // it is full, or too old
+		if errors.Is(err, honeyant.Invalid) { // it is full
 			t.Why = []spec.Problem{{Text: "It cannot be stored: " + honeyant.Plain(err) + "."}}
 			return k.takeBack(ctx, b, t)
 		}

@@ -102,7 +102,7 @@ func (h *hearing) tellOfStuck(ctx context.Context, p *Procedure) error {
 }
 
 // WhileStopped returns the steps of a procedure that stops services, works on their files, and lets
-// them start again, also after a failure. The first fails with Unsupported during an upgrade.
+// them start again, also after a failure.
 func (c *Client) WhileStopped(p *Procedure, paths []string, work func(context.Context) error) []Step {
 	stop := func(ctx context.Context) error { return c.Pause(ctx, Request{ID: p.PauseID(), Pause: paths}) }
 	start := func(ctx context.Context) error { return c.EndPause(ctx, p.PauseID()) }
@@ -112,10 +112,10 @@ func (c *Client) WhileStopped(p *Procedure, paths []string, work func(context.Co
 // Pause returns once all has stopped. A change may take the pause's place: see Request.Ends.
 func (c *Client) Pause(ctx context.Context, r Request) error {
 	r = c.complete(r)
-	if _, err := c.send(ctx, c.Call, "change.propose", r); err != nil {
+	if _, err := c.send(ctx, ChangeProposeMethod, r); err != nil {
 		return err
 	}
-	pause, err := c.follow(ctx, c.Call, r.ID)
+	pause, err := c.follow(ctx, r.ID)
 	if err == nil && pause.State != spec.Working {
 		return errors.New(Explain(pause))
 	}

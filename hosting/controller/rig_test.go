@@ -73,7 +73,7 @@ func (c *colony) elect() {
 		return is
 	}
 	c.resign = resign
-	c.leader = NewCoordinator(Options{Call: call, Journal: registry.Client{Call: call}, Log: slog.New(slog.DiscardHandler), Steady: Steady, Restoring: restoring})
+	c.leader = NewCoordinator(Options{Call: call, Log: slog.New(slog.DiscardHandler), Steady: Steady, Restoring: restoring})
 	go c.leader.Run(term)
 }
 
@@ -213,13 +213,17 @@ func (c *colony) entry(key string) registry.Entry {
 func (c *colony) client() *Client {
 	call := func(ctx context.Context, method string, params, result any) error {
 		c.mu.Lock()
-		if c.facts["half upgraded"] || strings.HasPrefix(method, "registry.") {
+		if strings.HasPrefix(method, "registry.") {
 			defer c.mu.Unlock()
 			return c.answer(ctx, method, params, result)
 		}
 		leader := c.leader
 		c.mu.Unlock()
-		return leader.call(ctx, method, params, result)
+		answer, err := leader.Methods()[method](ctx, encode(params))
+		if err != nil || result == nil {
+			return err
+		}
+		return json.Unmarshal(encode(answer), result)
 	}
 	return &Client{Call: call, Mount: c.mount, Warn: func(text string) { c.warnings = append(c.warnings, text) }}
 }
@@ -294,9 +298,9 @@ func (c *colony) settles(want string) {
 	})
 }
 
-// Paused is a command of 0.7.0, which holds a pause without a procedure.
+// Paused holds a pause without a procedure.
 // It calls work while services are stopped, and then lets them start again. If ctx ends first,
-// the leader does that once no restore is under way. Errors: Unsupported during an upgrade.
+// the leader does that once no restore is under way.
 func (c *Client) Paused(ctx context.Context, paths []string, work func() error) error {
 	id := newID()
 	if err := c.Pause(ctx, Request{ID: id, Pause: paths}); err != nil {

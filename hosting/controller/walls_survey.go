@@ -35,7 +35,6 @@ type WallSurvey struct {
 	Machines  []spec.Machine // only needed if a service has a closed port
 	InPlace   []string       // see ProjectsReadInPlace
 	Snapshots []string       // the oldest first
-	OldFormat bool           // has no own users yet
 }
 
 type wallScan struct {
@@ -203,8 +202,6 @@ func (s *wallScan) obstacle(w *Wall) string {
 	case len(w.Sites) == 0 && len(w.Services) > 0 && w.Services[0].Path != w.Path,
 		len(w.Sites) > 0 && (len(w.Drives) > 0 || foreign), w.Applications() > 1 && own == 0:
 		return "Several sites or services share it. See: honeyant help walls#directories-that-are-shared"
-	case len(w.Sites) > 0 && s.OldFormat:
-		return "Upgrade all machines, and run honeyant upgrade --finish."
 	}
 	for _, site := range w.Sites {
 		if _, sure := s.home(site); !sure || !Within(s.stat(site.PHP).path, w.Path) {

@@ -137,14 +137,6 @@ func TestACopyDoesNotKeepTheUserOfItsOriginal(t *testing.T) {
 	}
 }
 
-func TestAnOwnUserIsNotOfferedDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cluster := vfstest.NewCluster(t, 1, 1<<30)
-		plant(t, cluster, "/a 33 755, /b 0 755")
-		wantSteps(t, WallSurvey{State: cluster.State(), Sites: []spec.Site{{PHP: "/a"}, {Dav: "/b"}}, OldFormat: true}, "/a by-hand, /b mode")
-	})
-}
-
 func TestASiteThatIsLockedOutIsNamedSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := vfstest.NewCluster(t, 1, 1<<30)

@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/shell"
@@ -200,7 +199,7 @@ func (k *Allocator) keep(ctx context.Context, app *spec.App, u Usage, r room) (r
 	overdraws := a.overdraws(u.Bytes, r)
 	full, err := k.overQuota(ctx, app, u.Bytes)
 	if overdraws && full == nil && err == nil {
-		full, err = k.inReserve(ctx, app, u.Bytes)
+		full = inReserve(app, u.Bytes)
 	}
 	hold := full != nil || err != nil && u.Held
 	if hold != u.Held || hold && grows || u.Limit == 0 {
@@ -219,15 +218,10 @@ func (k *Allocator) keep(ctx context.Context, app *spec.App, u Usage, r room) (r
 	return refused, err
 }
 
-// inReserve holds nobody while the server may go to a machine with 0.7.0, which would end no hold.
-func (k *Allocator) inReserve(ctx context.Context, app *spec.App, tables int64) (*spec.Problem, error) {
-	var formats api.UpgradeReply
-	err := api.UpgradeStateMethod.Call(ctx, k.Colony.Call, api.UpgradeRequest{}, &formats)
-	if err != nil || formats.Level < feature.DatabaseShares {
-		return nil, err
-	}
+// inReserve is the problem of tables that grow into the colony's reserve.
+func inReserve(app *spec.App, tables int64) *spec.Problem {
 	return &spec.Problem{Text: fmt.Sprintf("Its tables have grown to %s, and the colony is nearly full", human.Size(tables)),
-		Do: "Make room in the colony, or empty a table: honeyant app exec " + app.Name + " --db"}, nil
+		Do: "Make room in the colony, or empty a table: honeyant app exec " + app.Name + " --db"}
 }
 
 // overQuota heeds only the quota of the application's own directory.

@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/shell"
 )
@@ -32,7 +31,6 @@ const discardDeadline = 2 * time.Minute
 type Client struct {
 	Registry registry.Client
 	Mount    string
-	Level    uint32 // of the colony's formats
 	Say      func(text string)
 
 	// AddServer adds a recipe's service, and waits until it answers.
@@ -110,7 +108,7 @@ func (c *Client) record(ctx context.Context, app string, r *Recipe) (spec.App, e
 	c.Say(fmt.Sprintf("Creating its database in %s, at %s...", r.Title, c.Mount+server.Path))
 	return spec.UpdateApp(ctx, c.Registry, app, func(a *spec.App) {
 		a.Database = cmp.Or(a.Database, db)
-		a.TablesCount = c.Level >= feature.DatabaseShares
+		a.TablesCount = true
 	})
 }
 

@@ -1,14 +1,10 @@
 package database
 
 import (
-	"context"
-	"encoding/json"
-	"fmt"
 	"os"
 	"testing"
 
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func TestAPersonsNumberOfConnectionsIsNotHalved(t *testing.T) {
@@ -29,16 +25,11 @@ func TestAPersonsNumberOfConnectionsIsNotHalved(t *testing.T) {
 	}
 }
 
-func TestNobodyIsHeldWhileAMachineMayBeUnableToEndThat(t *testing.T) {
-	for level, holds := range map[uint32]int{feature.DatabaseShares - 1: 0, feature.DatabaseShares: 1} {
-		k := &Allocator{Program: "true", server: &spec.Service{Path: "/", UID: uint32(os.Geteuid())}, accounts: map[string]*account{"db": {}}}
-		k.Colony.Call = func(_ context.Context, _ string, _, state any) error {
-			return json.Unmarshal(fmt.Appendf(nil, `{"level": %d}`, level), state)
-		}
-		app := &spec.App{Name: "shop", Database: &spec.AppDatabase{Name: "db"}}
-		refusals, err := k.keep(t.Context(), app, Usage{Bytes: 1 << 30, Limit: 50}, room{reserve: 1 << 30})
-		if err != nil || len(refusals) != holds {
-			t.Errorf("level %d: %v, %v", level, refusals, err)
-		}
+func TestTablesThatGrowIntoTheReserveAreHeld(t *testing.T) {
+	k := &Allocator{Program: "true", server: &spec.Service{Path: "/", UID: uint32(os.Geteuid())}, accounts: map[string]*account{"db": {}}}
+	app := &spec.App{Name: "shop", Database: &spec.AppDatabase{Name: "db"}}
+	refusals, err := k.keep(t.Context(), app, Usage{Bytes: 1 << 30, Limit: 50}, room{reserve: 1 << 30})
+	if err != nil || len(refusals) != 1 {
+		t.Errorf("%v, %v", refusals, err)
 	}
 }

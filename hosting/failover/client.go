@@ -62,12 +62,7 @@ func (c Client) report(running bool) Report {
 // Report implements Colony.
 func (c Client) Report(ctx context.Context, running bool) (o Order, err error) {
 	ctx = socket.Regular(ctx)
-	r := c.report(running)
-	err = ServiceReportMethod.Call(ctx, c.Call, r, &o)
-	if c.Candidate != nil && errors.Is(err, honeyant.Invalid) { // the daemon is older than its program
-		r.Standing = MachineState{}
-		err = ServiceReportMethod.Call(ctx, c.Call, r, &o)
-	}
+	err = ServiceReportMethod.Call(ctx, c.Call, c.report(running), &o)
 	if c.Judged != nil && o.Start != "" {
 		c.Judged(o.Start)
 	}

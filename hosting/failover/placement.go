@@ -29,8 +29,7 @@ const (
 	longestPause = 30 * time.Second
 )
 
-// MachineState is what the runner of a stored service knows of its machine. Daemons and leaders
-// below feature.Placement refuse it.
+// MachineState is what the runner of a stored service knows of its machine.
 type MachineState struct {
 	Version uint64 `json:"version"`           // of the definition that it follows
 	Tried   bool   `json:"tried,omitempty"`   // see spec.ServiceReport

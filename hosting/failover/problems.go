@@ -45,8 +45,7 @@ const (
 	hangShownAfter = time.Minute
 )
 
-// End tells the board of a run that has ended badly. It is not a part of Report, since older
-// daemons refuse a report with more keys.
+// End tells the board of a run that has ended badly.
 type End struct {
 	Dir   honeyant.Ino    `json:"inode"`
 	Node  honeyant.NodeID `json:"node"` // its daemon fills that in

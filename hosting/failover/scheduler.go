@@ -49,8 +49,7 @@ type Report struct {
 	Stored   Stored       `json:"-"` // the leader fills that in
 }
 
-// Listener is the port of a command, if its runner knows one. Leaders below feature.Registry
-// refuse these keys.
+// Listener is the port of a command, if its runner knows one.
 type Listener struct {
 	Port    int  `json:"port,omitempty"`
 	Answers bool `json:"answers,omitempty"`
@@ -74,7 +73,7 @@ type Order struct {
 	Verb  Verb   `json:"verb"`
 	Epoch uint64 `json:"epoch,omitempty"`
 	Owner string `json:"owner,omitempty"` // its name, for messages
-	// Board is the Epoch of the board. It is 0 if the leader is too old to take an End.
+	// Board is the Epoch of the board.
 	Board uint64 `json:"board,omitempty"`
 	// Timeout follows from the colony's patience. For this report it replaces a shorter one of the
 	// runner. This board and all later ones wait at least that long.

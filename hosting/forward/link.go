@@ -46,7 +46,7 @@ type link struct {
 
 	fund  *fund
 	began time.Time
-	trip  atomic.Int64 // the shortest, in ns; 0 without an echo, as from 0.6.0, which takes no loan
+	trip  atomic.Int64 // the shortest, in ns; 0 before the first echo
 
 	sending chan struct{} // 1: lets the senders take turns in order
 

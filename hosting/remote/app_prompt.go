@@ -21,8 +21,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/isolation"
 )
 
-// DatabaseClient is one of an application's database. It follows the name in Command.Login, so a
-// machine with 0.7.0 finds no such application, and opens no prompt in a dump's place.
+// DatabaseClient is one of an application's database. It follows the name in Command.Login.
 type DatabaseClient string
 
 // The clients.
@@ -55,14 +54,6 @@ func (c *Command) AtDatabase(ctx context.Context, colony registry.Client, client
 	c.Login = c.App + string(client)
 	c.Target = Target{Path: a.Database.Server}
 	return nil
-}
-
-// explain replaces what a machine with 0.7.0 says to a dump or a load.
-func (c *Command) explain(err error) error {
-	if err != nil && strings.Contains(c.Login, " ") && strings.Contains(err.Error(), strconv.Quote(c.Login)) {
-		return failure(honeyant.Unsupported, "the machine that runs %s has an older Honeyant; run: honeyant upgrade", c.Path)
-	}
-	return err
 }
 
 func (e *entrance) logInAs(ctx context.Context, colony registry.Client, s *spec.Service, login string) error {

@@ -116,7 +116,7 @@ func (c *Client) Run(ctx context.Context, command Command, s Streams) (code int,
 			return code, cmp.Or(ctx.Err(), m.blame(err))
 		}
 		if !errors.Is(err, honeyant.Conflict) || time.Since(began) > ownerDeadline {
-			return 0, cmp.Or(ctx.Err(), command.explain(err))
+			return 0, cmp.Or(ctx.Err(), err)
 		}
 		if err := wait.For(ctx, retryPace); err != nil {
 			return 0, err

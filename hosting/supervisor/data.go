@@ -39,7 +39,6 @@ type Service struct {
 	NodeDir string
 
 	Self    spec.DataMachine
-	Level   uint32   // of the colony's formats, or a lower one
 	Version uint64   // of the definition
 	Command []string // empty for a recipe
 	User    *syscall.Credential

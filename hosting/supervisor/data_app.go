@@ -24,7 +24,6 @@ import (
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // localHost is where programs reach the colony's services. In a container, it is the container.
@@ -157,7 +156,7 @@ func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Confi
 	if err != nil {
 		return nil, nil, err
 	}
-	app.Logs, err = l.logs(ctx)
+	app.Logs, err = l.project().Logs(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -176,15 +175,6 @@ func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Confi
 	l.Program, l.UserEnv = l.Args[0], line.Env
 	l.files = p.files
 	return line, p.config, nil
-}
-
-// logs returns nil while the colony can go back to 0.7.0. That release would replace a container
-// with a limit, and lose what the container has written outside its volumes.
-func (l *launch) logs(ctx context.Context) (*compose.Logs, error) {
-	if l.Level < feature.Containers {
-		return nil, nil
-	}
-	return l.project().Logs(ctx)
 }
 
 // checkApp is checkProject for an application.

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/hosting/compose"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func TestAProjectInPlaceKeepsTheFilesThatAPersonHasAdded(t *testing.T) {
@@ -31,17 +30,5 @@ func TestAProjectInPlaceKeepsTheFilesThatAPersonHasAdded(t *testing.T) {
 				t.Errorf("the %s lacks %s:\n%s", reader, want, p.text)
 			}
 		}
-	}
-}
-
-func TestNoLogGetsALimitWhileTheColonyCanGoBack(t *testing.T) {
-	t.Setenv("DOCKER_HOST", "unix://"+t.TempDir()+"/none")
-	l := &launch{Service: Service{Level: feature.Containers - 1}}
-	if logs, err := l.logs(t.Context()); logs != nil || err != nil {
-		t.Errorf("%v, %v", logs, err)
-	}
-	l.Level = feature.Containers
-	if _, err := l.logs(t.Context()); err == nil {
-		t.Error("the engine was not asked")
 	}
 }

@@ -22,7 +22,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // imageDeadline bounds the transfer of an image.
@@ -50,16 +49,8 @@ func (s *Service) archiveOf(key string, pin spec.PinnedImage) string {
 	return fmt.Sprintf("%s/%s-%s.tar", imagesDir, filepath.Base(s.pinnedName(key)), pin.Sum)
 }
 
-// sumOf returns one that all machines of the colony understand.
-func (s *Service) sumOf(image *compose.Image) string {
-	if s.Level < feature.Containers {
-		return image.OlderSum()
-	}
-	return image.Sum()
-}
-
 func (s *Service) pinOf(image *compose.Image) spec.PinnedImage {
-	pin := spec.PinnedImage{Sum: s.sumOf(image), Tagged: s.sumOf(image), Arch: runtime.GOARCH, Built: image.Built()}
+	pin := spec.PinnedImage{Sum: image.Sum(), Tagged: image.Sum(), Arch: runtime.GOARCH, Built: image.Built()}
 	for _, digest := range image.RepoDigests {
 		if pin.Digest == "" && !strings.HasPrefix(digest, "honeyant.invalid/") {
 			pin.Digest = digest
@@ -190,7 +181,7 @@ func (s *Service) chooseImage(ctx context.Context, config *compose.Config, name 
 	replaced := tagged != nil && !tagged.Has(pin.Sum) &&
 		(here && !tagged.Has(pin.Tagged) || r.Version != s.Version && !r.Move && tagged.Built().After(pin.Built))
 	if pinned && !replaced {
-		pin.Tagged = s.sumOf(tagged)
+		pin.Tagged = tagged.Sum()
 		image, err := s.findPinned(ctx, key, service.Tag, pin)
 		if err == nil && image == nil {
 			err = errors.New("this machine lacks the one with which the service has run")

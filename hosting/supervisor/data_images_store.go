@@ -19,7 +19,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
@@ -166,7 +165,7 @@ func (s imageStore) saveImage(ctx context.Context, root *os.Root, key string, pi
 		return err
 	}
 	hash := sha256.New()
-	err = s.export(ctx, root, key, image, io.MultiWriter(archive, hash))
+	err = s.export(ctx, root, key, io.MultiWriter(archive, hash))
 	if err := errors.Join(err, archive.Sync(), archive.Close(), fsutil.Sync(root.Open(imagesDir))); err != nil {
 		return errors.Join(err, root.Remove(s.archiveOf(key, pin)))
 	}
@@ -174,16 +173,9 @@ func (s imageStore) saveImage(ctx context.Context, root *os.Root, key string, pi
 }
 
 // export leaves as much room as it takes: nobody has asked to fill the colony.
-func (s imageStore) export(ctx context.Context, root *os.Root, key string, image *compose.Image, archive io.Writer) error {
+func (s imageStore) export(ctx context.Context, root *os.Root, key string, archive io.Writer) error {
 	room := func(size int64) error { return s.checkRoom(2 * size) }
 	save := s.line().Command(ctx, "docker", "save", s.pinnedName(key)+":latest")
-	if s.Level < feature.Containers {
-		if err := room(image.Size); err != nil {
-			return err
-		}
-		save.Stdout = archive
-		return compose.Run(save)
-	}
 	from, to := io.Pipe()
 	defer from.Close()
 	save.Stdout = to

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -121,33 +120,17 @@ func (s *Service) MoveIn(ctx context.Context, paths []string) error {
 	if err != nil {
 		return err
 	}
-	var older, removes bool
 	for m, r := range reports {
-		if r.Watches || len(r.Lacks) > 0 {
-			continue
-		}
-		older = true
-		removes = removes || m.ID == owner.Node && s.line() != nil
-		if len(s.Command) > 0 && len(r.Doubts)+len(r.LocalData) == 0 { // a newer daemon adds one
-			return refuse("%s has an older Honeyant, which would start without the moved data. Run first: honeyant upgrade", m.Name)
+		if r.IsOutdated() {
+			return refuse("the runner on %s is from before the upgrade, and would start without the moved data. Restart it first; see: honeyant service ls", m.Name)
 		}
 	}
-	if removes && !owner.Mine {
-		return refuse("the runner from before the upgrade removes its containers, so their files must be copied first. Run this on %s", owner.Name)
-	}
-	r, err := s.update(ctx, func(r *spec.DataRecord) error {
+	_, err = s.update(ctx, func(r *spec.DataRecord) error {
 		if owner.Node != "" && !slices.Contains(r.Enrolled, owner.Node) {
 			r.Last = spec.DataMachine{ID: owner.Node, Name: owner.Name}
 		}
 		return s.request(r, paths, reports)
 	})
-	if err == nil && removes {
-		s.Self = r.Last
-		r, err = s.rescue(ctx, r)
-	}
-	if err == nil && older && r.Failure == "" {
-		err = s.restartRunners(ctx)
-	}
 	if err != nil {
 		return err
 	}
@@ -191,19 +174,6 @@ func (s *Service) request(r *spec.DataRecord, paths []string, reports map[spec.D
 	return refuse("only the machine that has run the service can move its data, and that cannot run it now; see: honeyant service ls")
 }
 
-// restartRunners gives the definition a new version, which those of 0.6.0 understand.
-func (s *Service) restartRunners(ctx context.Context) error {
-	colony := registry.Client{Call: s.call}
-	e, err := colony.Get(ctx, spec.ServiceKey(s.Path))
-	if err == nil {
-		err = colony.Swap(ctx, spec.ServiceKey(s.Path), e.Version, e.Value)
-	}
-	if errors.Is(err, honeyant.Conflict) { // it has one
-		return nil
-	}
-	return err
-}
-
 func (s *Service) awaitMove(ctx context.Context) error {
 	for busy := time.Now(); time.Since(busy) < idleDeadline; {
 		if wait.For(ctx, time.Second) != nil {
@@ -218,7 +188,7 @@ func (s *Service) awaitMove(ctx context.Context) error {
 		}
 		reports, _ := s.Reports(ctx) // they are asked again
 		for _, report := range reports {
-			if !r.Move && report.Answers && report.Watches {
+			if !r.Move && report.Answers {
 				return nil
 			}
 			if report.Preparing {

@@ -91,9 +91,6 @@ func (k *DataWatch) open(ctx context.Context, def *spec.Service) (err error) {
 			k.Self.Name = n.Name
 		}
 	}
-	var formats api.UpgradeReply
-	_ = api.UpgradeStateMethod.Call(ctx, k.Call, api.UpgradeRequest{}, &formats) // then it writes the older ones
-	k.Level = formats.Level
 	if err := k.introduce(ctx); err != nil {
 		return err
 	}

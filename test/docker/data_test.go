@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/engine"
-	"github.com/honeyant/honeyant/test/internal/released"
 )
 
 // Each start adds its machine to a log in each volume, and then copies the logs to the file "seen".
@@ -185,47 +184,29 @@ func (s *site) volumesMove() {
 	s.want("what was in the container", inside(s.two, "cat /app/state/file; stat -c%u /app/state/file"), "precious\n7")
 }
 
-// A runner of 0.6.0 has filled local volumes, and the stand-by has an older one.
-func (s *site) volumesOfARelease() {
+// A command that nobody has watched has filled local volumes, and the stand-by has an older one.
+func (s *site) unwatchedVolumes() {
 	s.importNotes(s.two, "new")
 	s.three.docker("run --rm -v stored_data:/d", "echo stale >/d/log")
-	a := s.newApp(spec.Service{Path: "/stored", Command: composeUp()}, `echo "$1" >compose.yaml; echo 'PLACES=/seed /declared /media' >.env
+	a := s.newApp(spec.Service{Path: "/stored", Command: composeUp()}, `echo "$1" >compose.yaml; echo 'PLACES=/seed /media' >.env
 		echo 'services: {web: {volumes: ["/opt/media:/media"]}}' >compose.override.yaml`)
-	older := a.run(s.two, released.Program(s.T, released.Level6))
-	a.sees("new seed n2,n2,n2,")
-	a.says(s.two, "since before the upgrade")
+	line := slices.Concat([]string{s.two.Program, "--dir", s.two.Dir, "run", "--one", a.dir(s.two), "--"}, composeUp())
+	older := s.two.Spawn(s.two.command(context.Background(), line...), s.two.Log)
+	a.sees("new seed n2,n2,")
 	a.run(s.three, s.three.Program)
-	a.says(s.three, "its data are on the disk of n2")
+	a.says(s.three, "its data on the disk of n2")
 	older.Signal(syscall.SIGTERM)
 	older.Exited(limit)
 	a.says(s.three, "Let it run on n2")
 	a.run(s.two, s.two.Program)
-	a.sees("new seed n2 n2,n2 n2,n2 n2,")
+	a.sees("new seed n2 n2,n2 n2,")
 	a.says(s.two, "the volume data (")
 	a.data("--move-in")
-	a.sees("new seed n2 n2 n2,n2 n2 n2,n2 n2 n2,")
+	a.sees("new seed n2 n2 n2,n2 n2 n2,")
 	a.says(s.two, "local []")
 	a.moveTo(s.three)
-	a.sees("new seed n2 n2 n2 n3,n2 n2 n2 n3,n2 n2 n2 n3,")
+	a.sees("new seed n2 n2 n2 n3,n2 n2 n2 n3,")
 	s.want("the original", s.two.docker("run --rm -v stored_data:/d", "cat /d/log"), "seed\nn2\nn2")
-}
-
-// A runner of 0.6.0 removes its containers when it ends.
-func (s *site) layerOfARelease() {
-	s.importNotes(s.two, "new")
-	a := s.newApp(spec.Service{Path: "/layer", Command: composeUp()}, `echo "$1" | sed 's,do hostname,do mkdir -p $$d; hostname,' >compose.yaml; echo 'PLACES=/seed /own' >.env`)
-	program := s.two.Dir + "/runner"
-	s.two.do("ln", "-s", released.Program(s.T, released.Level6), program)
-	a.run(s.two, program)
-	a.sees("new seed n2,n2,")
-	a.says(s.two, "since before the upgrade")
-	s.two.do("ln", "-sf", s.two.Program, program)
-	if out, _ := s.one.try(s.one.Program, "--dir", s.one.Dir, "service", "data", a.dir(s.one), "--move-in"); !strings.Contains(out, "copied") {
-		s.Fatalf("on another machine: %s", out)
-	}
-	s.two.do(s.two.Program, "--dir", s.two.Dir, "service", "data", a.dir(s.two), "--move-in")
-	a.sees("new seed n2 n2,n2 n2,")
-	a.says(s.two, "local []")
 }
 
 // A plain command saves in a directory and in a single file. It writes a third only as it stops.

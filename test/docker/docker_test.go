@@ -69,7 +69,7 @@ func TestDocker(t *testing.T) {
 	parts := []part{
 		{"unused", s.unused}, {"swarm", s.swarm}, // first: nobody may have used the driver of their engines
 		{"options", s.options}, {"page", s.driverPage}, {"mapping", s.mapping}, {"trash", s.trash}, {"compose", s.compose},
-		{"shared", s.shared}, {"service", s.service}, {"local writes", s.localWrites}, {"volumes move", s.volumesMove}, {"volumes of a release", s.volumesOfARelease},
+		{"shared", s.shared}, {"service", s.service}, {"local writes", s.localWrites}, {"volumes move", s.volumesMove}, {"unwatched volumes", s.unwatchedVolumes},
 		{"deployed", s.deployed}, {"tools", s.tools}, {"restore beside", s.restoreBeside}, {"backup", s.backup},
 		{"database", s.database}, {"one machine", s.oneMachine}, {"crash", s.crash}, {"cut", s.cut}, {"engine dies", s.engineDies},
 		{"restart", s.restart}, {"stopped", s.stopped}, {"engine first", s.engineFirst}, {"off", s.off}, {"released", s.released},
@@ -77,8 +77,8 @@ func TestDocker(t *testing.T) {
 	if everyCommand {
 		parts = []part{{"database", s.database}, {"database in Compose", s.databaseInCompose},
 			{"database in docker compose", s.databaseInComposePlugin}, {"seeding", s.seeding}, {"service", s.service},
-			{"volumes move", s.volumesMove}, {"volumes of a release", s.volumesOfARelease}, {"images follow", s.imagesFollow},
-			{"layer of a release", s.layerOfARelease}, {"rebuilds", s.rebuilds}, {"deployed", s.deployed},
+			{"volumes move", s.volumesMove}, {"unwatched volumes", s.unwatchedVolumes}, {"images follow", s.imagesFollow},
+			{"rebuilds", s.rebuilds}, {"deployed", s.deployed},
 			{"confined", s.confined}} // last: it leaves an engine dead
 	}
 	for _, part := range parts {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // New returns the client of an empty registry. Its copies share that registry.
@@ -41,6 +42,10 @@ func (m *memory) call(ctx context.Context, method string, params, result any) er
 		err = m.put(params.(registry.Change))
 	case "registry.watch":
 		answer, err = m.watch(ctx, params.(registry.Query))
+	case "upgrade.state": // the upgrade from the previous release is not finished
+		answer = map[string]int{"level": feature.Conversion - 1}
+	case "dir.paths": // it knows no directory, so links keep their paths
+		answer = make([][]byte, len(params.([]uint64)))
 	default:
 		err = honeyant.E("registrytest", honeyant.Unsupported, method, nil)
 	}
