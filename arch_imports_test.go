@@ -14,6 +14,7 @@ var common = []string{"", "internal", "dist", "doc"}
 
 var (
 	subjectRow = regexp.MustCompile("(?m)^\\| `(\\w+)` \\|.*\\|(.*)\\|$")
+	layerRow   = regexp.MustCompile(`(?m)^//\t(\w+(?:, \w+)*)  `)
 	quotedWord = regexp.MustCompile("`(\\w+)`")
 )
 
@@ -65,6 +66,37 @@ func TestImportsFollowTheTable(t *testing.T) {
 			to := topFolder(target)
 			if isOwn && to != from && !slices.Contains(common, to) && !slices.Contains(allowed, to) {
 				t.Errorf("%s imports %s, but %s may import only %v", f.path, target, from, allowed)
+			}
+		}
+	}
+}
+
+func TestHostingFollowsItsLayers(t *testing.T) {
+	doc, err := os.ReadFile("hosting/doc.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	layers := map[string]int{}
+	for i, row := range layerRow.FindAllStringSubmatch(string(doc), -1) {
+		for name := range strings.SplitSeq(row[1], ", ") {
+			layers[name] = i
+		}
+	}
+	for _, f := range goFiles(t) {
+		dir, isHosting := strings.CutPrefix(f.dir, "hosting/")
+		if !isHosting || isTest(f) || isTestPackage(f.dir) {
+			continue
+		}
+		from := topFolder(dir)
+		if _, listed := layers[from]; !listed {
+			t.Errorf("%s: the layers in hosting/doc.go lack %s", f.path, from)
+			continue
+		}
+		for _, imp := range f.ast.Imports {
+			path, _ := strconv.Unquote(imp.Path.Value)
+			target, isOwn := strings.CutPrefix(path, module+"/hosting/")
+			if to := topFolder(target); isOwn && to != from && layers[to] >= layers[from] {
+				t.Errorf("%s imports %s, which is not above %s in hosting/doc.go", f.path, to, from)
 			}
 		}
 	}

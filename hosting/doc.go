@@ -30,6 +30,19 @@
 // a removal or a change of user also touches files. Each is a controller.Procedure, whose steps a
 // member completes or undoes. After an upgrade, convert closes what older releases have left open.
 //
+// # Layers
+//
+// A package may import only those in the lines above its own. A test keeps that.
+//
+//	source, database, isolation   files, databases and users on one machine
+//	compose, release              what is built from the files
+//	failover, forward, remote     where a service runs, and how it is reached
+//	controller                    changes, on the leader
+//	agent                         each machine's reconciliation
+//	supervisor                    a service's unit
+//	deploy                        the commands
+//	convert                       the upgrade of older applications
+//
 // source is also part of the program for a Mac, so it must not need Linux or the daemon.
 // doc/internals/releases.md and doc/internals/failover.md have the exact rules.
 package hosting
