@@ -83,13 +83,13 @@ func yamlBlock(text string, index int) string {
 func (c *composed) files(r lifetime.Release) string {
 	if c.releases[r] == "" {
 		dir := c.whole.TempDir()
-		build := exec.Command("../../dist/container/build.sh", dir, runtime.GOARCH, released.Program(c.t, released.Level4))
-		build.Env = append(os.Environ(), "VERSION=0.4.0", "REGISTRY=localhost")
+		build := exec.Command("../../dist/container/build.sh", dir, runtime.GOARCH, released.Program(c.t, released.Previous().Commit))
+		build.Env = append(os.Environ(), "VERSION="+released.Previous().Version, "REGISTRY=localhost")
 		out, err := build.CombinedOutput()
 		if err != nil {
-			c.t.Fatalf("packing 0.4.0: %v: %s", err, out)
+			c.t.Fatalf("packing the last release: %v: %s", err, out)
 		}
-		c.colony.Must(os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte(yamlBlock(released.File(c.t, released.Level4, page), 0)), 0o644))
+		c.colony.Must(os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte(yamlBlock(released.File(c.t, released.Previous().Commit, page), 0)), 0o644))
 		c.releases[r] = dir
 	}
 	return c.releases[r]
@@ -135,7 +135,7 @@ func (c *composed) Add(number int) {
 	c.awaitMount(c.install(number, "JOIN="+reply.Join.Address+" TOKEN="+reply.Join.Token))
 }
 
-// Switch goes forth and back with the Compose file of 0.4.0, and then takes the new file. The
+// Switch goes forth and back with the older Compose file, and then takes the new file. The
 // database must not notice.
 func (c *composed) Switch(r lifetime.Release) {
 	const started = "inspect -f {{.State.StartedAt}} db-db-1"

@@ -34,18 +34,15 @@ type colony struct {
 	dirs           int    // that newDir has made
 }
 
-// 0.3.0 is the last release that a long path in its trash does not halt.
-const oldRelease, oldLevel = released.Level3, 3
-
 func startColony(t *testing.T, seed uint64) *colony {
-	c := &colony{t: t, level: oldLevel, chance: rand.New(rand.NewPCG(seed, 0))}
+	c := &colony{t: t, level: released.Previous().Level, chance: rand.New(rand.NewPCG(seed, 0))}
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("AWS_ACCESS_KEY_ID", buckettest.Credentials.AccessKey)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", buckettest.Credentials.SecretKey)
 	s3 := buckettest.New()
 	s3.Put("linked/object", []byte("x"))
 	c.endpoint = s3.Listen(t)
-	c.Colony = localcluster.Start(t, localcluster.Options{Program: released.Program(t, oldRelease)})
+	c.Colony = localcluster.Start(t, localcluster.Options{Program: released.Program(t, released.Previous().Commit)})
 	c.chooseRoles()
 	c.await("the trash", func() error { return c.do("policy", "set", c.at("/"), "trash=7d") })
 	return c

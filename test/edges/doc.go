@@ -4,8 +4,8 @@
 //
 // The stages are:
 //
-//   - the old release, the upgrade: 0.3.0 takes a snapshot of sample trees and deletes them. This
-//     program restores them both ways.
+//   - the old release, the upgrade: The last release takes a snapshot of sample trees and deletes
+//     them. This program restores them both ways.
 //   - samples, restores: The same with this program alone, under quotas and policies. `losses` must
 //     name what the trash leaves out.
 //   - commands: Long paths go to `owner`, `why`, `snapshot`, `restore` and `volume link`.

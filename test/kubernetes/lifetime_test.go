@@ -25,7 +25,7 @@ const (
 )
 
 // releases are the directories with the images and the manifest.
-var releases = map[lifetime.Release]string{lifetime.Previous: "bin/csi-0.4.0", lifetime.Current: "bin/csi"}
+var releases = map[lifetime.Release]string{lifetime.Previous: "bin/csi-0.8.0", lifetime.Current: "bin/csi"}
 
 const database = `
 apiVersion: v1
@@ -116,9 +116,6 @@ func (k *pool) Install(r lifetime.Release) {
 	k.release = r
 	for i := range 3 {
 		k.create(i)
-	}
-	if r == lifetime.Previous { // it has no quota, without which GKE admits none of its pods
-		k.apply(k.manifest(r) + "\n---\n" + regexp.MustCompile(`(?s)apiVersion: v1\nkind: ResourceQuota.*?\n---`).FindString(k.manifest(lifetime.Current)))
 	}
 	k.apply(k.manifest(r))
 	k.awaitRollout()

@@ -42,7 +42,7 @@ func TestStoredApplicationsAreConverted(t *testing.T) {
 			s.enter(asReleased)
 			deployStack(s)
 
-			list := s.shell("honeyant upgrade " + s.hosts[0])
+			list := s.shell("honeyant upgrade --yes " + s.hosts[0])
 			list, _, _ = strings.Cut(list, "runs the new version")
 			wantWords(t, list, "/srv/colony/files, a drive", "new user of blog.test", "/srv/colony/notes closes", ".snapshots closes")
 			s.enter("runuser -u nobody cat /srv/colony/files/file")

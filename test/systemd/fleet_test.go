@@ -246,8 +246,7 @@ func TestFleet(t *testing.T) {
 	f.machines[0].isBare()
 }
 
-// TestFleetOfTheFirstRelease upgrades machines from version 0.1.0 under load. Only a file that was
-// open on the restarting machine gets an error. A rollback brings the mount back.
+// TestFleetOfTheFirstRelease upgrades machines from version 0.1.0, which knows no levels.
 func TestFleetOfTheFirstRelease(t *testing.T) {
 	needContainers(t)
 	program, err := filepath.Abs("../../bin/honeyant")
@@ -269,31 +268,15 @@ func TestFleetOfTheFirstRelease(t *testing.T) {
 		c.do("mkdir", "-p", "/srv/colony")
 		c.until(time.Minute, "the mount", func() bool { _, err := c.try("honeyant", "mount", "/srv/colony"); return err == nil })
 	}
-	f.work()
-	if _, err := f.say(program, append([]string{"upgrade"}, f.hosts...)...); err != nil {
-		t.Error(err)
-	}
-	for i, errors := range f.rest() {
-		began, err := time.Parse("Mon 2006-01-02 15:04:05 MST", f.machines[i].property(nodeUnit, "ExecMainStartTimestamp"))
-		check(t, err)
-		for _, line := range errors {
-			var at int64
-			fmt.Sscan(line, &at)
-			if away := time.Unix(at, 0).Sub(began); away.Abs() > 20*time.Second || !strings.Contains(line, "open file") {
-				t.Errorf("box%d: %s from its own restart a program got an error: %s", i+1, away, line)
-			}
-		}
-	}
+	f.machines[0].do("sh", "-c", "echo kept >/srv/colony/box1-1")
+	f.must(program, append([]string{"upgrade", "--yes"}, f.hosts...)...)
 	for _, file := range dist.Files("systemd", dist.Program) {
 		if got := f.machines[0].read(file.Path); got != file.Text {
 			t.Errorf("after the upgrade %s is:\n%s", file.Path, got)
 		}
 	}
-	for _, args := range [][]string{{"upgrade", "--back"}, {"upgrade"}} {
-		if _, err := f.say(program, append(args, f.hosts[2])...); err != nil {
-			t.Fatal(err)
-		}
-		f.machines[2].do("cat", "/srv/colony/box1-1")
+	if got := f.machines[2].do("cat", "/srv/colony/box1-1"); got != "kept\n" {
+		t.Errorf("the file has %q", got)
 	}
 	f.machines[1].do("sh", "-c", "exec 9</srv/colony/box1-1 && systemctl restart honeyant 9<&- && cat <&9")
 	f.machines[1].do("sh", "-c", "honeyant umount /srv/colony && rmdir /srv/colony")

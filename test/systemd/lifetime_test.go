@@ -97,7 +97,7 @@ func (u *units) Install(r lifetime.Release) {
 	}
 	program := u.program
 	if r == lifetime.Previous {
-		program = released.Program(u.t, released.Level4)
+		program = released.Program(u.t, released.Previous().Commit)
 	}
 	u.up(program, u.members()...)
 }

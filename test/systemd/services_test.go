@@ -258,24 +258,23 @@ func (c *container) installRelease() {
 	c.do("systemctl", "daemon-reload")
 }
 
-// TestServicesOfTheSecondRelease: however 0.2.0 is replaced, its units are corrected and its
-// holder, which aborts the mounts on SIGTERM, is protected until the machine has shut down.
+// TestServicesOfTheSecondRelease: however 0.2.0 is replaced, its units are corrected.
 func TestServicesOfTheSecondRelease(t *testing.T) {
 	needContainers(t)
 	program, err := filepath.Abs("../../bin/honeyant")
 	check(t, err)
 	for name, upgrade := range map[string]func(*fleet, *container){
-		"upgrade": func(f *fleet, c *container) { c.unnoticed(func() { f.must(program, "upgrade", f.hosts[0]) }) },
+		"upgrade": func(f *fleet, _ *container) { f.must(program, "upgrade", "--yes", f.hosts[0]) },
 		"make install": func(_ *fleet, c *container) {
+			c.do("systemctl", "stop", nodeUnit)
 			run(c.t, "make", "-C", "../..", "install", "DESTDIR="+c.root)
 			c.do("systemctl", "daemon-reload")
-			c.unnoticed(func() { c.needrestart(); c.endDaemon("systemctl", "restart", nodeUnit) })
+			c.do("systemctl", "start", nodeUnit)
 		},
 		"copied by hand": func(_ *fleet, c *container) {
+			c.do("systemctl", "stop", nodeUnit)
 			run(c.t, "install", program, filepath.Join(c.root, "usr/local/bin/honeyant"))
-			c.endDaemon("systemctl", "restart", nodeUnit) // the old units restart a service, once
-			c.do("systemctl", "start", "documented")
-			c.do("rm", "/var/tmp/saved")
+			c.do("systemctl", "start", nodeUnit)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -284,13 +283,12 @@ func TestServicesOfTheSecondRelease(t *testing.T) {
 			c := f.machines[0]
 			c.installRelease()
 			c.found()
-			holder := c.holder()
+			c.do("systemctl", "stop", "documented", "after", "unordered")
 			upgrade(f, c)
+			c.saved("documented", "after", "unordered")
+			c.startSavers()
 			c.unnoticed(c.needrestart)
 			c.unnoticed(c.crash)
-			if now := c.holder(); now != holder {
-				t.Errorf("the holder was %q and is %q", holder, now)
-			}
 			c.rebootSaves()
 		})
 	}

@@ -75,7 +75,7 @@ func (p *planted) expectOlderLeaks() {
 
 func (p *planted) upgrade() {
 	p.enter("honeyant backup now") // the colony learns of the machine's own sites, as it does each minute
-	listed := p.shell("honeyant upgrade " + host(0))
+	listed := p.shell("honeyant upgrade --yes " + host(0))
 	for _, text := range []string{"--publish", "--open-port", "/srv/colony/site-php", "--site gateway-static.test"} {
 		if !strings.Contains(listed, text) {
 			p.t.Errorf("the upgrade's list lacks %s", text)

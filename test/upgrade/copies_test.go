@@ -16,10 +16,8 @@ import (
 
 // Version 0.2.0 leaves what cp and ln bring into a directory with the copies that it had. After the
 // upgrade it gets those of the directory.
-func TestRollingUpgradeMakesMissingCopies(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds the released program: make suite NAME=upgrade")
-	}
+func TestOlderColonyGetsItsMissingCopies(t *testing.T) {
+	needOlder(t)
 	c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, released.Level2)})
 	one := c.Machines[0]
 	whole(one)
@@ -50,7 +48,9 @@ func TestRollingUpgradeMakesMissingCopies(t *testing.T) {
 		}
 	}
 	until(one, "the files have two copies", have(2))
-	roll(c, present(t), hangUp, func(*machine) {})
+	stopAll(c.Machines...)
+	startAll(present(t), c.Machines...)
+	one.AwaitMount()
 	finish(one)
 	until(one, "the files have three copies", have(3))
 	one.OK("fsck")

@@ -136,7 +136,7 @@ func (m featured) describe() string {
 	return b.String()
 }
 
-// TestStoredFeatures serves what released programs have stored, at their level and then at the
+// TestStoredFeatures serves what released programs have stored, at level 8 and then at the
 // newest: an encrypted disk, compression, the trash, a quota, a copy-on-write snapshot, encrypted
 // and plain buckets, a linked one, the disk cache and a differential backup. Level 3 adds an owner,
 // durable names, a file with two policies, a database and a far copy. Level 4 adds the index of the
@@ -223,7 +223,7 @@ func checkFeatures(t *testing.T, m featured) {
 		}
 		m.OK("fsck")
 	}
-	same("at the old level", strings.Clone)
+	same("at level 8", strings.Clone)
 	if bytes.Contains(want, []byte("\n/apps ")) { // the conversion may make a release
 		playGateway(m)
 	}

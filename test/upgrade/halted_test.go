@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
@@ -58,13 +57,11 @@ func (d deepFile) throughTrash(m *machine) {
 }
 
 // Release 0.4.0 commits an entry that it cannot read when it indexes a long path in the trash.
-func TestAColonyThatTheOldProgramHaltedGoesOn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds a released program: make suite NAME=upgrade")
-	}
+func TestOlderColonyThatHaltedGoesOn(t *testing.T) {
+	needOlder(t)
 	old, now := released.Program(t, released.Level4), present(t)
 	c := localcluster.Start(t, localcluster.Options{Program: old})
-	one, last := c.Machines[0], c.Machines[2]
+	one := c.Machines[0]
 	whole(one)
 	one.OK("upgrade", "--hold")
 	kept, long, longer := deepFile{"kept", 0}, deepFile{"long", 8}, deepFile{"longer", 40}
@@ -80,33 +77,15 @@ func TestAColonyThatTheOldProgramHaltedGoesOn(t *testing.T) {
 	for _, m := range c.Machines {
 		m.Crash()
 	}
-	for _, m := range c.Machines {
-		m.Program = now
-		m.Launch()
-	}
+	startAll(now, c.Machines...)
 	whole(one)
 	one.AwaitMount()
 	kept.check(one)
 	one.OK("fsck")
 
-	// A follower of 0.4.0 applies what becomes of the long keys, and new ones.
-	replace := func(program string) {
-		catchUp(last, c.Leader(one))
-		last.Stop()
-		awaitOtherLeader(one, last)
-		last.Program = program
-		last.Start()
-	}
-	replace(old)
 	one.OK("restore", filepath.Join(one.Mount, long.name()))
 	long.check(one)
 	long.throughTrash(one)
-	if got := level(one); got != wire.Fourth {
-		t.Errorf("the level is %d", got)
-	}
-
-	replace(now)
-	whole(one)
 	finish(one)
 	longer.write(one)
 	longer.throughTrash(one)

@@ -30,30 +30,16 @@ func TestRefillAmongVersions(t *testing.T) {
 		}
 		m.Erase("raft") // or it would need nobody
 	}
-	old, now := released.Program(t, released.Level2), present(t)
-	// A leader of 0.2.0 never gives up on a store. The copies are made once a newer one leads.
-	replaceLeader := func(c *localcluster.Colony) {
-		for i, program := range []string{now, old} {
-			catchUp(c.Machines[2], c.Leader(c.Machines[2]))
-			m := c.Machines[i]
-			m.Stop()
-			awaitOtherLeader(c.Machines[2], m)
-			m.Program = program
-			m.Start()
-			catchUp(m, c.Machines[2])
-		}
-	}
-	nothing := func(*localcluster.Colony) {}
+	old, now := released.Program(t, released.Previous().Commit), present(t)
 	for _, c := range []struct {
 		name, others, victim string
 		harm                 func(*machine)
-		then                 func(*localcluster.Colony)
 	}{
-		{"new store", old, now, emptyStore, replaceLeader},
-		{"new metadata", old, now, emptyMetadata, nothing},
-		{"new damaged metadata", old, now, damageMetadata, nothing},
-		{"old store", now, old, emptyStore, nothing},
-		{"old metadata", now, old, emptyMetadata, nothing},
+		{"new store", old, now, emptyStore},
+		{"new metadata", old, now, emptyMetadata},
+		{"new damaged metadata", old, now, damageMetadata},
+		{"old store", now, old, emptyStore},
+		{"old metadata", now, old, emptyMetadata},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			colony := localcluster.Start(t, localcluster.Options{Program: old, NoMounts: true})
@@ -65,13 +51,13 @@ func TestRefillAmongVersions(t *testing.T) {
 					m.Start()
 				}
 			}
-			refill(t, colony, c.harm, c.then)
+			refill(t, colony, c.harm)
 		})
 	}
 }
 
 // refill harms the last machine.
-func refill(t *testing.T, c *localcluster.Colony, harm func(*machine), then func(*localcluster.Colony)) {
+func refill(t *testing.T, c *localcluster.Colony, harm func(*machine)) {
 	const enough = 60 // files
 	one, victim := c.Machines[0], c.Machines[2]
 	whole(one)
@@ -91,7 +77,6 @@ func refill(t *testing.T, c *localcluster.Colony, harm func(*machine), then func
 	victim.Start()
 	catchUp(victim, one)
 	l.end()
-	then(c)
 	until(one, "fsck finds all well", func() error {
 		var stores []api.StoreStatus
 		one.Ask(localcluster.CallLimit, &stores, "store", "ls")

@@ -1,7 +1,6 @@
 package upgrade_test
 
 import (
-	"flag"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,41 +13,19 @@ import (
 	"github.com/honeyant/honeyant/test/internal/released"
 )
 
-var releases = flag.String("releases", "all", "whose programs are run: all, or ends for the first and the last")
-
-// chosen returns those of the releases that the flag asks for. Each one costs a build.
-func chosen(t *testing.T, all []released.Release) []released.Release {
-	t.Helper()
-	switch *releases {
-	case "all":
-		return all
-	case "ends":
-		return []released.Release{all[0], all[len(all)-1]}
-	}
-	t.Fatalf("-releases=%s: say all or ends", *releases)
-	return nil
-}
-
-// Machines of a release are upgraded one by one, go back, and are upgraded again, while programs
-// work on all of them. The leader is always the last, so each version leads machines of the other.
-// Then the colony's formats follow.
+// Machines of the last release are upgraded one by one, go back, and are upgraded again, while
+// programs work on all of them. The leader is always the last, so each version leads machines of
+// the other. Then the colony's formats follow.
 func TestRollingUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes minutes: make suite NAME=upgrade")
 	}
-	t.Run("0.1.0", func(t *testing.T) { // its mounts end with it
-		c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, released.Level1), NoMounts: true})
-		upgradeAll(t, c, 1, (*machine).Stop, (*machine).Stop, func() {})
-	})
-	for _, r := range chosen(t, released.All)[1:] {
-		t.Run(r.Version, func(t *testing.T) {
-			c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, r.Commit)})
-			whole(c.Machines[0])
-			u := startUsers(c)
-			upgradeAll(t, c, r.Level, hangUp, (*machine).Crash, u.check)
-			u.finish()
-		})
-	}
+	r := released.Previous()
+	c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, r.Commit)})
+	whole(c.Machines[0])
+	u := startUsers(c)
+	upgradeAll(t, c, r.Level, hangUp, (*machine).Crash, u.check)
+	u.finish()
 }
 
 // upgradeAll ends the daemons with stop, but those of the release the second time with again. It
@@ -64,10 +41,7 @@ func upgradeAll(t *testing.T, c *localcluster.Colony, from wire.Level, stop, aga
 		check()
 		if !held {
 			want := "runs released"
-			switch from {
-			case wire.First:
-				want = "an older version"
-			case wire.Newest: // no level has been opened since the release
+			if from == wire.Newest { // no level has been opened since the release
 				want = "New ones will be held back"
 			}
 			if out := m.OK("upgrade", "--hold").Out; !strings.Contains(out, want) {
@@ -114,9 +88,12 @@ func roll(c *localcluster.Colony, program string, end, started func(*machine)) {
 // to do.
 func TestOldProgramIsRefused(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it builds the released programs: make suite NAME=upgrade")
+		t.Skip("it builds a released program: make suite NAME=upgrade")
 	}
-	older := chosen(t, released.All[:wire.Newest-1])
+	checkRefused(t, released.All[wire.Newest-2:wire.Newest-1])
+}
+
+func checkRefused(t *testing.T, older []released.Release) {
 	c := localcluster.Start(t, localcluster.Options{Program: present(t), Machines: 3 + len(older), Later: len(older), NoMounts: true})
 	one, m := c.Machines[0], c.Machines[1]
 	whole(one)

@@ -26,7 +26,9 @@ import (
 	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/host/socket"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/internal/released"
 )
@@ -56,16 +58,7 @@ func TestStoredDirectories(t *testing.T) {
 				t.Errorf("the raft log has no snapshot: %v, %v", found, err)
 			}
 			move(t, dir)
-			for range 2 { // what this program has written opens, too
-				n, err := daemon.Open(t.Context(), dir, daemon.Options{Log: slog.New(slog.DiscardHandler)})
-				if err != nil {
-					t.Fatal(err)
-				}
-				checkStored(t, dir)
-				if err := n.Close(); err != nil {
-					t.Error(err)
-				}
-			}
+			serveStored(t, dir, checkStored)
 			backups, err := daemon.FindBackups(daemon.Search{Dir: dir})
 			if err != nil || len(backups) == 0 || !backups[0].Verified {
 				t.Errorf("backups in the store: %+v, %v", backups, err)
@@ -88,15 +81,39 @@ func TestStoredBackups(t *testing.T) {
 			if _, err := daemon.Restore(daemon.Search{Dir: dir}); err != nil {
 				t.Fatal(err)
 			}
-			n, err := daemon.Open(t.Context(), dir, daemon.Options{Log: slog.New(slog.DiscardHandler)})
-			if err != nil {
+			serveStored(t, dir, checkStoredFiles)
+		})
+	}
+}
+
+// serveStored opens a directory three times. The second start finds the old map, as after a crash
+// right behind the raise of the level. The third finds only what this program has written.
+func serveStored(t *testing.T, dir string, check func(*testing.T, string)) {
+	t.Helper()
+	file := config.Layout(dir).MapFile()
+	oldMap, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for start := range 3 {
+		if start == 1 {
+			if err := os.WriteFile(file, oldMap, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			checkStoredFiles(t, dir)
-			if err := n.Close(); err != nil {
-				t.Error(err)
-			}
-		})
+		}
+		n, err := daemon.Open(t.Context(), dir, daemon.Options{Log: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		check(t, dir)
+		var r api.UpgradeReply
+		err = api.UpgradeMethod.Call(t.Context(), api.NewClient(dir).Call, api.UpgradeRequest{Hold: true}, &r)
+		if err != nil || wire.Level(r.Level) < wire.Oldest {
+			t.Errorf("it serves at level %d: %v", r.Level, err)
+		}
+		if err := n.Close(); err != nil {
+			t.Error(err)
+		}
 	}
 }
 

@@ -19,7 +19,7 @@ type Release int
 
 // The releases of an upgrade.
 const (
-	Previous Release = iota // 0.4.0
+	Previous Release = iota // the last release
 	Current                 // this tree
 )
 

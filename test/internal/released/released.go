@@ -45,6 +45,9 @@ var All = []Release{
 	{"0.8.0", 8, Level8},
 }
 
+// Previous returns the last release, from which machines upgrade one by one.
+func Previous() Release { return All[len(All)-1] }
+
 // ldflags name the version "released". Its package has had two paths.
 const ldflags = "-ldflags=-s -w" +
 	" -X github.com/honeyant/honeyant/internal/version.linked=released" +
