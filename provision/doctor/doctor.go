@@ -232,7 +232,7 @@ func checkDaemon(dir string, now daemonNow) Finding {
 	if now.err != nil && config.AwaitedKey(dir) != nil {
 		return Finding{Subject: "colony", Level: Bad, Text: "the daemon cannot start without its key; the service retries until that is there"}
 	}
-	if errors.Is(now.err, config.ErrClone) {
+	if errors.Is(now.err, config.ErrClone) || errors.Is(now.err, config.ErrOlderColony) {
 		return Finding{Subject: "colony", Level: Bad, Text: honeyant.Plain(now.err)}
 	}
 	if errors.Is(now.err, config.ErrRemoved) {

@@ -108,12 +108,26 @@ func StopOpenRC() error {
 // clonePause is the time between two attempts of a refused copy.
 const clonePause = 5 * time.Second
 
+var errRestart = errors.New("the daemon is to be restarted")
+
 // openUnlessClone is daemon.Open, repeated while the machine is refused as a clone. It returns
 // neither a node nor an error if it is told to stop meanwhile.
 func openUnlessClone(ctx context.Context, dir string, stop <-chan os.Signal, o daemon.Options) (*daemon.Node, error) {
-	for told := false; ; told = true {
+	told := false
+	o.Waiting = func(why error) error { // for the upgrade of an older colony
+		told = true
+		daemon.Notify("STATUS=" + honeyant.Plain(why))
+		daemon.NotifyReady() // neither the boot nor a package manager must wait too
+		select {
+		case <-stop:
+			return errRestart
+		default:
+			return nil
+		}
+	}
+	for ; ; told = true {
 		n, err := daemon.Open(ctx, dir, o)
-		if told && err != nil && ctx.Err() != nil {
+		if told && err != nil && ctx.Err() != nil || errors.Is(err, errRestart) {
 			return nil, nil
 		}
 		if !errors.Is(err, config.ErrClone) {
