@@ -102,20 +102,17 @@ func TestMessagesNameOnlyFlagsThatExist(t *testing.T) {
 	}
 }
 
-// releasedPages are the files of the manual in 0.7.0.
-const releasedPages = `access/browser access/collecting access/docker access/drive access/gateway access/kubernetes access/links access/minio access/nfs
-	access/php access/s3 access/sftp access/smb access/terminal access/users access/versions guides/alerts guides/alternatives
-	guides/app-containers guides/app-databases guides/backups guides/break-in guides/buckets guides/containers guides/databases
-	guides/deploy guides/disaster guides/disks guides/dns guides/failover guides/failures guides/far-copies guides/files
-	guides/inotify guides/install guides/jobs guides/layouts guides/linked-buckets guides/logs guides/mac guides/object-lock
-	guides/operations guides/policies guides/quotas guides/recipes guides/service-data guides/site-options guides/sites
-	guides/snapshots guides/trash guides/troubleshooting guides/tutorial guides/upgrade guides/walls guides/ways-back
-	reference/alerts-details reference/benchmarks reference/buckets-details reference/configuration reference/databases-by-hand
-	reference/errors reference/failover-details reference/failures-details reference/far-copies-details reference/glossary
-	reference/guarantees reference/hosting-changes reference/inotify-details reference/json reference/limits
-	reference/machines-details reference/older-releases reference/operations-details reference/order-details
-	reference/policies-details reference/posix reference/run-one reference/site-limits reference/sizes reference/snapshots-details
-	reference/spellings reference/trash-details tools/copying tools/dashboard tools/measuring tools/planning tools/vm`
+// releasedPages are the files of the manual in 0.8.0, and the former ones that its messages name.
+const releasedPages = `access/docker access/drive access/gateway access/kubernetes access/links access/nfs access/php access/s3 access/terminal
+	access/users guides/alerts guides/alternatives guides/app-containers guides/app-data guides/app-databases
+	guides/app-limits guides/break-in guides/buckets guides/colonies guides/concepts guides/containers guides/databases
+	guides/deploy guides/disaster guides/disks guides/distributions guides/dns guides/failed-deploy guides/failover
+	guides/failures guides/far-copies guides/files guides/frameworks guides/inotify guides/install guides/jobs
+	guides/layouts guides/logs guides/migrations guides/object-lock guides/operations guides/policies guides/site-options
+	guides/sites guides/trash guides/troubleshooting guides/tutorial guides/upgrade guides/walls guides/ways-back
+	guides/workers reference/benchmarks reference/configuration reference/errors reference/guarantees
+	reference/hosting-changes reference/json reference/limits reference/older-releases reference/posix reference/run-one
+	tools/copying tools/measuring`
 
 func TestReleasedPagesStillLeadSomewhere(t *testing.T) {
 	all, err := wholeManual()

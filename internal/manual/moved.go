@@ -1,6 +1,6 @@
 // Pages are merged and headings reworded, but scripts and older machines still use the old names.
 //
-// Invariant: a name that has once shown a page goes on showing the page that has its text.
+// Invariant: a name that the last release shows leads to the page that has its text.
 
 package manual
 
