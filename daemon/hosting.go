@@ -40,26 +40,26 @@ func (n builder) startHosting() {
 }
 
 // readConsent makes the file take effect, and returns it.
-func (n *Node) readConsent(context.Context, api.None) (spec.Consent, error) {
-	allowed, err := spec.LoadConsent(n.path)
+func (n *Node) readConsent(context.Context, api.None) (spec.AllowedRoles, error) {
+	allowed, err := spec.LoadAllowedRoles(n.path)
 	if err != nil {
 		return allowed, err
 	}
-	n.hosting.SetConsent(allowed)
+	n.hosting.SetAllowed(allowed)
 	return allowed, nil
 }
 
 // noteGateway tells the gateway in return whether it may follow the colony.
-func (n *Node) noteGateway(_ context.Context, g spec.GatewayReport) (spec.Consent, error) {
+func (n *Node) noteGateway(_ context.Context, g spec.GatewayReport) (spec.AllowedRoles, error) {
 	n.hosting.SetGateway(g)
-	allowed, _ := n.hosting.Consent()
+	allowed, _ := n.hosting.Allowed()
 	return allowed, nil
 }
 
 // hostingFacts is nil for a machine that has nothing to do with sites or services.
 func (n *Node) hostingFacts() *spec.Report {
 	r := n.hosting.Report()
-	if r.Allowed == (spec.Consent{}) && r.Gateway == nil && !r.GatewayLost && r.GatewayProblem == nil && len(r.Services)+len(r.Forwarding)+len(r.Unreached) == 0 {
+	if r.Allowed == (spec.AllowedRoles{}) && r.Gateway == nil && !r.GatewayLost && r.GatewayProblem == nil && len(r.Services)+len(r.Forwarding)+len(r.Unreached) == 0 {
 		return nil
 	}
 	n.commands.NoteWork(&r)
@@ -69,12 +69,12 @@ func (n *Node) hostingFacts() *spec.Report {
 // publishConsent stores what the others must know while this machine is down.
 func (n *Node) publishConsent(ctx context.Context) {
 	var published string
-	if _, err := os.Stat(filepath.Join(n.path, spec.ConsentFile)); err == nil {
+	if _, err := os.Stat(filepath.Join(n.path, spec.AllowedRolesFile)); err == nil {
 		published = "unknown" // the consent may have been withdrawn while no daemon ran
 	}
 	var addresses []string
 	for {
-		allowed, changed := n.hosting.Consent()
+		allowed, changed := n.hosting.Allowed()
 		if g := n.hosting.Report().Gateway; g != nil {
 			addresses = g.Addresses
 		}
@@ -95,8 +95,8 @@ func (n *Node) publishConsent(ctx context.Context) {
 	}
 }
 
-func machineEntry(allowed spec.Consent, addresses []string) string {
-	if allowed == (spec.Consent{}) {
+func machineEntry(allowed spec.AllowedRoles, addresses []string) string {
+	if allowed == (spec.AllowedRoles{}) {
 		return ""
 	}
 	stored := spec.Report{Allowed: allowed}

@@ -28,7 +28,7 @@ func (n builder) scheduleJobs() {
 	if systemd := agent.OwnSystemd(); systemd != nil {
 		launcher.Program = systemd.Program
 	}
-	scheduler := &agent.Scheduler{Colony: n.commands.Registry(), Self: self, Consent: n.hosting.Consent, Changed: n.commands.RegistryNotice,
+	scheduler := &agent.Scheduler{Colony: n.commands.Registry(), Self: self, Consent: n.hosting.Allowed, Changed: n.commands.RegistryNotice,
 		Launch: launcher.Launch, Log: n.log}
 	workers := &agent.Workers{Scheduler: *scheduler}
 	workers.Colony = registry.Client{Call: api.NewClient(n.path).Call}

@@ -11,7 +11,7 @@ import (
 
 func (n builder) remoteHost(systemd bool) remote.Host {
 	mounts := agent.Mounts{Preferred: n.mounts.Preferred, Mounted: func() []string { return n.mounts.List().Mounted }}
-	return remote.Host{Self: n.identity.Self(), Colony: n.commands.Registry(), Consent: n.hosting.Consent,
+	return remote.Host{Self: n.identity.Self(), Colony: n.commands.Registry(), Consent: n.hosting.Allowed,
 		Mount: func() string { return mounts.Follow()() }, Systemd: systemd}
 }
 

@@ -48,7 +48,7 @@ func (n builder) keepServices() {
 			_, err := children.Run(ctx, controller.Argument, "takes the steps of a change", dir)
 			return err
 		}
-		n.start((&controller.Member{Colony: colony, Consent: n.hosting.Consent, Resume: resume, Log: n.log}).Run)
+		n.start((&controller.Member{Colony: colony, Allowed: n.hosting.Allowed, Resume: resume, Log: n.log}).Run)
 		n.startConverter(colony, children)
 	}
 	if !n.options.Quiet {
@@ -63,5 +63,5 @@ func (n builder) startConverter(colony registry.Client, children agent.Children)
 		_, err := children.Run(ctx, controller.ConvertArgument, "closes what older releases have left open", struct{}{})
 		return err
 	}
-	n.start((&controller.Converter{Colony: colony, Consent: n.hosting.Consent, IsInForce: isInForce, IsMounted: isMounted, Convert: convert, Log: n.log}).Run)
+	n.start((&controller.Converter{Colony: colony, Allowed: n.hosting.Allowed, IsInForce: isInForce, IsMounted: isMounted, Convert: convert, Log: n.log}).Run)
 }

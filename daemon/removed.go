@@ -134,7 +134,7 @@ func setAside(path string, prepare func(*config.Config) error) (made []string, e
 	// The marker goes last: until then, a second call finishes the work.
 	for _, step := range [][]string{
 		{dir.Raft(), dir.Meta(), h.marker(promotedFile), h.marker(supersededFile), h.marker(damagedFile), h.marker("linked")},
-		{h.marker("docker.json"), h.marker("docker.names"), h.marker(spec.ConsentFile)},
+		{h.marker("docker.json"), h.marker("docker.names"), h.marker(spec.AllowedRolesFile)},
 		{dir.Identity()}, {dir.MapFile(), dir.PeersFile()}, {dir.RemovedFile(), dir.CloneFile()},
 	} {
 		if err := move(h.path, step...); err != nil {

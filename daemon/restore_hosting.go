@@ -32,7 +32,7 @@ func (c *restoreCheck) listHostingSteps(step func(what string, command ...string
 	if has(registry.Users) {
 		step("The users are those of the backup. Remove again each user, password and key that was taken away since.", "honeyant", "user", "ls")
 	}
-	kinds := spec.Consent{Sites: has(registry.Sites), Services: has(registry.Services)}.Words()
+	kinds := spec.AllowedRoles{Sites: has(registry.Sites), Services: has(registry.Services)}.Words()
 	if len(kinds) > 0 {
 		step("Sites and services run only on machines that allow them. Agree on each new one, or add --allow to honeyant up.",
 			append([]string{"honeyant", "node", "allow"}, kinds...)...)

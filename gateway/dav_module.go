@@ -67,7 +67,7 @@ func (m *davModule) Provision(ctx caddy.Context) error {
 	m.Users = usersFile(m.Users)
 	m.users = openUsers(m.Users)
 	m.dir = m.shared.checkedDir(ctx, m.Root)
-	access.Announce(ctx, access.Door{
+	access.Announce(ctx, access.FrontEnd{
 		Dir: m.Root, Visitor: access.Visitor{Users: m.users}, Logins: m.Logins,
 		Public: m.Anonymous != "", Writes: m.Anonymous == anonymousWrite,
 	})

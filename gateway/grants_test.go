@@ -47,7 +47,7 @@ func TestOnlyAGrantOpensADriveOrASite(t *testing.T) {
 
 	h.answers("200", otto, "POST", at+"/office/draft?drive=delete", "")
 	time.Sleep(2 * time.Millisecond) // the trash counts in milliseconds
-	_, err := store.Invite(ctx, "anna", accounts.Doors{Dav: true, Dirs: []string{"/office"}})
+	_, err := store.Invite(ctx, "anna", accounts.FrontEnds{Dav: true, Dirs: []string{"/office"}})
 	follow(err)
 	h.answers("200 terms", anna, "GET", at+"/office/contract", "")
 	h.answers("draft", otto, "POST", at+"/office/?drive=trash", "")

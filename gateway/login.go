@@ -35,7 +35,7 @@ func (m *loginModule) CaddyModule() caddy.ModuleInfo {
 // Provision tells the commands that this file is in use, by a door to no directory.
 func (m *loginModule) Provision(ctx caddy.Context) error {
 	m.users = openUsers(m.Users)
-	access.Announce(ctx, access.Door{Dir: os.DevNull, Visitor: access.Visitor{Users: m.users}})
+	access.Announce(ctx, access.FrontEnd{Dir: os.DevNull, Visitor: access.Visitor{Users: m.users}})
 	return nil
 }
 

@@ -47,7 +47,7 @@ func (m *s3Module) Provision(ctx caddy.Context) error {
 	m.log = ctx.Slogger()
 	who := users.Open(usersFile(m.Users))
 	access.ProtectUsers(who)
-	access.Announce(ctx, access.Door{Dir: m.Root, Visitor: access.Visitor{Users: who}, Buckets: true})
+	access.Announce(ctx, access.FrontEnd{Dir: m.Root, Visitor: access.Visitor{Users: who}, Buckets: true})
 	m.server = s3.New(m.shared.checkedDir(ctx, m.Root).Files(), who)
 	go m.server.Expire(ctx, m.log)
 	return nil

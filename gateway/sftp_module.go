@@ -58,7 +58,7 @@ func (m *sftpModule) CaddyModule() caddy.ModuleInfo {
 // Provision checks the configuration.
 func (m *sftpModule) Provision(ctx caddy.Context) (err error) {
 	m.ctx = ctx
-	access.Announce(ctx, access.Door{Dir: m.Root, Visitor: access.Visitor{Users: openUsers(m.Users)}})
+	access.Announce(ctx, access.FrontEnd{Dir: m.Root, Visitor: access.Visitor{Users: openUsers(m.Users)}})
 	m.address, err = caddy.ParseNetworkAddress(m.Listen)
 	if err != nil || m.address.StartPort == 0 || m.address.PortRangeSize() != 1 {
 		return errors.New("sftp: listen on one port, such as :2022 or 10.0.0.1:2022")

@@ -50,7 +50,7 @@ func (j *TrialJudge) Over() bool {
 func (j *TrialJudge) Old(failed bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.turn()
+	j.rotate()
 	j.old[0].add(failed)
 }
 
@@ -58,7 +58,7 @@ func (j *TrialJudge) Old(failed bool) {
 func (j *TrialJudge) New(failed bool) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.turn()
+	j.rotate()
 	j.new[0].add(failed)
 	now := j.new.sum()
 	if j.over || now.failed < errorsAtLeast || now.rate() <= j.old.sum().rate()+worse {
@@ -75,8 +75,8 @@ func (c *count) add(failed bool) {
 	}
 }
 
-// turn forgets what is older than two spans; the caller holds mu.
-func (j *TrialJudge) turn() {
+// rotate forgets what is older than two spans; the caller holds mu.
+func (j *TrialJudge) rotate() {
 	now := time.Now()
 	for range 2 {
 		if now.Sub(j.began) < span {

@@ -142,16 +142,16 @@ func TestADamagedEntryOpensNothingAndCanBeRemoved(t *testing.T) {
 func TestAnInvitationMakesOnlyWhatIsMissing(t *testing.T) {
 	ctx, s := t.Context(), Store{registrytest.New()}
 	for _, c := range []struct {
-		doors         Doors
+		doors         FrontEnds
 		password, key bool
-	}{{Doors{S3: true}, false, true}, {Doors{S3: true, Dav: true}, true, false}, {Doors{Dav: true, S3: true, SFTP: true}, false, false}} {
+	}{{FrontEnds{S3: true}, false, true}, {FrontEnds{S3: true, Dav: true}, true, false}, {FrontEnds{Dav: true, S3: true, SFTP: true}, false, false}} {
 		made, err := s.Invite(ctx, "anna", c.doors)
 		if err != nil || (made.Password != "") != c.password || (made.Key != nil) != c.key {
 			t.Errorf("%+v: %+v, %v", c, made, err)
 		}
 	}
 	must(t, s.Remove(ctx, "anna"))
-	if _, err := s.Invite(ctx, "anna", Doors{Dav: true}); !strings.Contains(fmt.Sprint(err), "was removed") {
+	if _, err := s.Invite(ctx, "anna", FrontEnds{Dav: true}); !strings.Contains(fmt.Sprint(err), "was removed") {
 		t.Error(err)
 	}
 }

@@ -154,8 +154,8 @@ func (s Store) keepLimits(ctx context.Context) error {
 	return s.Registry.Update(ctx, limitKey, func([]byte) ([]byte, error) { return []byte("true"), nil })
 }
 
-// Doors are the ways into a site.
-type Doors struct {
+// FrontEnds are the ways into a site.
+type FrontEnds struct {
 	Dav, S3, SFTP bool
 	Dirs          []string // that they serve
 	Visitor       bool     // the site only asks for a password, and gives no files
@@ -170,7 +170,7 @@ type Login struct {
 
 // Invite makes the user, the password and the S3 key that name lacks for the doors, and gives them
 // the directories. It does not bring back who was removed: an old script may still name them.
-func (s Store) Invite(ctx context.Context, name string, doors Doors) (made Login, err error) {
+func (s Store) Invite(ctx context.Context, name string, doors FrontEnds) (made Login, err error) {
 	if err := ValidUser(name); err != nil {
 		return made, err
 	}

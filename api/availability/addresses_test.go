@@ -10,7 +10,7 @@ import (
 
 func gatewayAt(name, address string) spec.Machine {
 	g := &spec.GatewayReport{Addresses: []string{address}}
-	return spec.Machine{Name: name, Up: true, Heard: true, Report: spec.Report{Allowed: spec.Consent{Sites: true}, Gateway: g}}
+	return spec.Machine{Name: name, Up: true, Heard: true, Report: spec.Report{Allowed: spec.AllowedRoles{Sites: true}, Gateway: g}}
 }
 
 func pointingOfName(name string, gateways []spec.Machine) Pointing {

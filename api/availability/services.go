@@ -37,21 +37,21 @@ type Service struct {
 	Run
 	State   State
 	CanLose int
-	Lacking []Lack
+	Lacking []UnmetRequirement
 
-	Doubted   []Lack // stand-bys whose trial has failed
-	LocalData []Lack
-	Faults    []Lack   // the parts that fail on its owner
-	Spares    []string // the stand-bys that are fit, and have shown that they can run it
-	Cramped   bool     // they may lack the memory
-	Unreached []Lack   // the machines that cannot connect to its owner
+	Doubted   []UnmetRequirement // stand-bys whose trial has failed
+	LocalData []UnmetRequirement
+	Faults    []UnmetRequirement // the parts that fail on its owner
+	Spares    []string           // the stand-bys that are fit, and have shown that they can run it
+	Cramped   bool               // they may lack the memory
+	Unreached []UnmetRequirement // the machines that cannot connect to its owner
 
 	runners []*Machine        // its owner and its stand-bys
 	marks   map[string]string // see Verdict
 }
 
-// Lack is why a machine that allows services cannot run one.
-type Lack struct {
+// UnmetRequirement is why a machine that allows services cannot run one.
+type UnmetRequirement struct {
 	Machine  *Machine
 	Problems []spec.Problem
 }
@@ -90,16 +90,16 @@ func (c *Colony) addReports(s *Service) {
 				continue
 			}
 			if len(r.Lacks) > 0 {
-				s.Lacking = append(s.Lacking, Lack{m, r.Lacks})
+				s.Lacking = append(s.Lacking, UnmetRequirement{m, r.Lacks})
 			}
 			if len(r.Doubts) > 0 && slices.Contains(s.Standby, m.ID) {
-				s.Doubted = append(s.Doubted, Lack{m, r.Doubts})
+				s.Doubted = append(s.Doubted, UnmetRequirement{m, r.Doubts})
 			}
 			if len(r.Faults) > 0 && m.ID == s.Owner && s.Running { // a stop ends its parts
-				s.Faults = append(s.Faults, Lack{m, r.Faults})
+				s.Faults = append(s.Faults, UnmetRequirement{m, r.Faults})
 			}
 			if len(r.LocalData) > 0 {
-				s.LocalData = append(s.LocalData, Lack{m, r.LocalData})
+				s.LocalData = append(s.LocalData, UnmetRequirement{m, r.LocalData})
 			}
 		}
 	}
@@ -111,7 +111,7 @@ func (c *Colony) addUnreached(s *Service) {
 		m := &c.Machines[i]
 		for _, u := range m.Report.Unreached {
 			if u.Path == s.Name && u.Owner == s.Owner {
-				s.Unreached = append(s.Unreached, Lack{m, []spec.Problem{{Text: u.Cause}}})
+				s.Unreached = append(s.Unreached, UnmetRequirement{m, []spec.Problem{{Text: u.Cause}}})
 			}
 		}
 	}
@@ -122,7 +122,7 @@ func (c *Colony) stateOf(s *Service) State {
 	var unsure bool
 	for i := range c.Machines {
 		m := &c.Machines[i]
-		lacks := slices.ContainsFunc(s.Lacking, func(l Lack) bool { return l.Machine == m })
+		lacks := slices.ContainsFunc(s.Lacking, func(l UnmetRequirement) bool { return l.Machine == m })
 		if m.Up && !lacks && (m.ID == s.Owner || s.Unit != "" && m.Report.Allowed.Services) {
 			possible, unsure = true, unsure || m.Unsure()
 		}

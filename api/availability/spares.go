@@ -42,7 +42,7 @@ func (r *Run) LacksMemory(machine string) bool {
 // mark adds what the leader knows of the machine itself.
 func (s *Service) mark(m *Machine) string {
 	switch {
-	case slices.ContainsFunc(s.Doubted, func(l Lack) bool { return l.Machine == m }):
+	case slices.ContainsFunc(s.Doubted, func(l UnmetRequirement) bool { return l.Machine == m }):
 		return Failed
 	case !m.Fit, s.cutOff(m):
 		return Unfit

@@ -200,7 +200,7 @@ func (s *Service) partFor(name string, callers []*Machine) part {
 	parts := []part{s.part(name)}
 	for _, m := range callers {
 		switch {
-		case slices.ContainsFunc(s.Unreached, func(l Lack) bool { return l.Machine == m }):
+		case slices.ContainsFunc(s.Unreached, func(l UnmetRequirement) bool { return l.Machine == m }):
 			parts = append(parts, part{state: Served, why: fmt.Sprintf("%s is cut off from %s", m, name)})
 		case s.cutOff(m):
 			parts = append(parts, part{state: Served, why: fmt.Sprintf("%s may not forward connections to %s", m, name)})

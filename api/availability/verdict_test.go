@@ -13,7 +13,7 @@ func shop() *Colony {
 	c := &Colony{Settled: true, Sites: []Definition{{Name: ":80", Age: time.Hour}}}
 	for _, id := range []string{"a", "b", "c"} {
 		m := Machine{ID: id, Up: true, Fit: true, Heard: true, Uptime: time.Hour}
-		m.Report.Allowed = spec.Consent{Sites: id != "c", Services: true}
+		m.Report.Allowed = spec.AllowedRoles{Sites: id != "c", Services: true}
 		m.Report.Gateway = &spec.GatewayReport{Sites: []spec.SiteReport{{Name: ":80", Served: true, Probed: true}}}
 		c.Machines = append(c.Machines, m)
 	}

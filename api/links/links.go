@@ -43,7 +43,7 @@ type Link struct {
 	Identity Identity `json:"identity"`
 
 	// Dir is the inode of the folder, or of the file's, whose moves Path follows. Links from before
-	// feature.LastingLinks have none: their makers may have moved a folder to end them.
+	// format level 7 have none: their makers may have moved a folder to end them.
 	Dir uint64 `json:"dir,omitempty"`
 	// MovedFrom is the path at its making, if Path is another now.
 	MovedFrom string `json:"-"`

@@ -16,17 +16,17 @@ import (
 	"github.com/honeyant/honeyant/internal/config"
 )
 
-// ConsentFile is in the node's directory. It has one word on each line.
-const ConsentFile = "allowed"
+// AllowedRolesFile is in the node's directory. It has one word on each line.
+const AllowedRolesFile = "allowed"
 
-// Consent is what a machine lets the colony do on it.
-type Consent struct {
+// AllowedRoles is what a machine lets the colony do on it.
+type AllowedRoles struct {
 	Sites    bool `json:"sites"`    // publish what its gateway can read or reach, and run PHP
 	Services bool `json:"services"` // run commands, also as root
 }
 
-// ParseConsent reads the words "sites" and "services".
-func ParseConsent(words []string) (c Consent, _ error) {
+// ParseAllowedRoles reads the words "sites" and "services".
+func ParseAllowedRoles(words []string) (c AllowedRoles, _ error) {
 	for _, word := range words {
 		switch word {
 		case "sites":
@@ -34,14 +34,14 @@ func ParseConsent(words []string) (c Consent, _ error) {
 		case "services":
 			c.Services = true
 		default:
-			return Consent{}, fmt.Errorf("%q is nothing that a machine can allow: write sites, services or both", word)
+			return AllowedRoles{}, fmt.Errorf("%q is nothing that a machine can allow: write sites, services or both", word)
 		}
 	}
 	return c, nil
 }
 
-// Words is the opposite of ParseConsent.
-func (c Consent) Words() (words []string) {
+// Words is the opposite of ParseAllowedRoles.
+func (c AllowedRoles) Words() (words []string) {
 	if c.Sites {
 		words = append(words, "sites")
 	}
@@ -51,18 +51,19 @@ func (c Consent) Words() (words []string) {
 	return words
 }
 
-// LoadConsent reads a node's consent. After an error, nothing is known to be allowed or withdrawn.
-func LoadConsent(nodeDir string) (Consent, error) {
-	text, err := os.ReadFile(filepath.Join(nodeDir, ConsentFile))
+// LoadAllowedRoles reads a node's consent. After an error, nothing is known to be allowed or
+// withdrawn.
+func LoadAllowedRoles(nodeDir string) (AllowedRoles, error) {
+	text, err := os.ReadFile(filepath.Join(nodeDir, AllowedRolesFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
 	words := strings.Fields(string(text))
-	return Consent{Sites: slices.Contains(words, "sites"), Services: slices.Contains(words, "services")}, err
+	return AllowedRoles{Sites: slices.Contains(words, "sites"), Services: slices.Contains(words, "services")}, err
 }
 
 // Save replaces a node's consent.
-func (c Consent) Save(nodeDir string) error {
+func (c AllowedRoles) Save(nodeDir string) error {
 	text := strings.Join(c.Words(), "\n") + "\n"
-	return config.WriteFile(filepath.Join(nodeDir, ConsentFile), []byte(text), 0o600)
+	return config.WriteFile(filepath.Join(nodeDir, AllowedRolesFile), []byte(text), 0o600)
 }

@@ -9,8 +9,8 @@ import (
 
 // Other releases call the methods by these names, so they never change.
 const (
-	HostingConsentMethod  endpoint.Method[endpoint.None, Consent]       = "hosting.consent"
-	HostingGatewayMethod  endpoint.Method[GatewayReport, Consent]       = "hosting.gateway"
+	HostingConsentMethod  endpoint.Method[endpoint.None, AllowedRoles]  = "hosting.consent"
+	HostingGatewayMethod  endpoint.Method[GatewayReport, AllowedRoles]  = "hosting.gateway"
 	HostingMachinesMethod endpoint.Method[endpoint.None, []Machine]     = "hosting.machines"
 	HostingServiceMethod  endpoint.Method[ServiceReport, endpoint.None] = "hosting.service"
 	ServiceOwnerMethod    endpoint.Method[string, honeyant.NodeID]      = "service.owner"

@@ -14,8 +14,8 @@ import (
 
 // Report is what one machine knows of the sites and services on it.
 type Report struct {
-	Allowed Consent   `json:"allowed"`
-	Started time.Time `json:"started"` // its daemon, which has heard nothing from before
+	Allowed AllowedRoles `json:"allowed"`
+	Started time.Time    `json:"started"` // its daemon, which has heard nothing from before
 
 	// Gateway is nil if no gateway has reported lately. GatewayProblem may then say why.
 	Gateway        *GatewayReport `json:"gateway,omitempty"`

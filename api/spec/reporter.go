@@ -37,15 +37,15 @@ func (r *Reporter) Report() Report {
 	return report
 }
 
-// Consent returns what the machine allows, and a channel that is closed when that changes.
-func (r *Reporter) Consent() (Consent, <-chan struct{}) {
+// Allowed returns what the machine allows, and a channel that is closed when that changes.
+func (r *Reporter) Allowed() (AllowedRoles, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.report.Allowed, r.allowed
 }
 
-// SetConsent takes what LoadConsent has read.
-func (r *Reporter) SetConsent(c Consent) {
+// SetAllowed takes what LoadAllowedRoles has read.
+func (r *Reporter) SetAllowed(c AllowedRoles) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c == r.report.Allowed {

@@ -36,14 +36,14 @@ type ServiceReport struct {
 	// Warming means that a part has not yet shown whether it works. A trial waits for that.
 	Warming bool `json:"warming,omitempty"`
 	// Refused has the applications that have used up their share of this database server.
-	Refused []Refusal `json:"refused,omitempty"`
+	Refused []ExceededLimit `json:"refused,omitempty"`
 }
 
 // IsOutdated reports whether a runner of 0.6.0 has sent the report. A runner outlives upgrades.
 func (r *ServiceReport) IsOutdated() bool { return !r.Watches && len(r.Lacks) == 0 }
 
-// Refusal is what a database server refuses one application.
-type Refusal struct {
+// ExceededLimit is what a database server refuses one application.
+type ExceededLimit struct {
 	App  string `json:"app"`
 	What string `json:"what"` // "writes" or "connections"
 	Problem

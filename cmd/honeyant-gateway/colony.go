@@ -136,6 +136,6 @@ func (c *change) whySilent(ctx context.Context) *spec.Problem {
 
 // servesColony reports whether the service is needed, whatever the machine serves for itself.
 func servesColony() bool {
-	consent, err := spec.LoadConsent(dist.NodeDir)
+	consent, err := spec.LoadAllowedRoles(dist.NodeDir)
 	return err == nil && consent.Sites
 }

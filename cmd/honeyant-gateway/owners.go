@@ -89,9 +89,9 @@ func checkAloneInFPM(stored, adds []server.Addition) error {
 // closeNewDirectories closes the empty directory of a new drive, and that of a new PHP site if it
 // is the web server's. Any other may be the machine's, or its users', unless it is in a colony.
 func closeNewDirectories(stored, adds []server.Addition) {
-	known := doors(stored)
+	known := writableDirs(stored)
 	for _, a := range adds {
-		for _, dir := range append(doors([]server.Addition{a}), privateRoot(a, stored)...) {
+		for _, dir := range append(writableDirs([]server.Addition{a}), privateRoot(a, stored)...) {
 			if slices.Contains(known, dir) {
 				continue
 			}

@@ -109,8 +109,9 @@ func (s service) install(ctx context.Context, all []server.Addition) error {
 	return err
 }
 
-// doors returns the real paths of the directories that clients write to, or that hold sessions.
-func doors(all []server.Addition) (dirs []string) {
+// writableDirs returns the real paths of the directories that clients write to, or that hold
+// sessions.
+func writableDirs(all []server.Addition) (dirs []string) {
 	for _, a := range all {
 		for _, dir := range []string{a.Dav, a.S3, a.SFTP, a.PHP} {
 			if dir != "" {
@@ -146,7 +147,7 @@ func writable(all []server.Addition, mounts []proc.Mount) (dirs []string) {
 			dirs = append(dirs, m.Point)
 		}
 	}
-	for _, dir := range doors(all) {
+	for _, dir := range writableDirs(all) {
 		if !within(dir, dirs...) {
 			dirs = append(dirs, dir)
 		}
@@ -178,7 +179,7 @@ func (s service) confines(pid int, adds []server.Addition) bool {
 	if s != "systemd" || !slices.ContainsFunc(p.Cgroups(), inUnit) {
 		return false
 	}
-	dirs := doors(adds)
+	dirs := writableDirs(adds)
 	has := p.Status().Number("CapBnd", 16) // a process that is gone has no rights
 	lacks := func(name string) bool { return has&(1<<capabilityBits[name]) == 0 }
 	readOnly := func(dir string) bool {

@@ -120,7 +120,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 	if err != nil {
 		return nil, nil, err
 	}
-	sites, err := siteBook{call: call}.list(ctx)
+	sites, err := siteClient{call: call}.list(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

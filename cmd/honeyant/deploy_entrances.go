@@ -17,7 +17,7 @@ import (
 
 // findEntrances returns none if the colony does not answer. The release is live in any case.
 func findEntrances(ctx context.Context, a *deploy.Application) []source.Entrance {
-	b := siteBook{call: a.Call, mounts: []string{a.Mount}}
+	b := siteClient{call: a.Call, mounts: []string{a.Mount}}
 	stored, _ := b.list(ctx)
 	gateways, _ := b.gateways(ctx)
 	var states []siteState

@@ -93,7 +93,7 @@ func tellOfStart(a *deploy.Application) func() error {
 
 // survey waits for the certificates and the stand-bys, and then asks for the verdict.
 func (r *releaseReport) survey(ctx context.Context, a *deploy.Application) error {
-	b := siteBook{call: a.Call, mounts: []string{a.Mount}}
+	b := siteClient{call: a.Call, mounts: []string{a.Mount}}
 	stored, err := b.list(ctx)
 	if err != nil {
 		return err

@@ -78,7 +78,7 @@ func nodeDeny(o *options) *cobra.Command {
 }
 
 func changeConsent(ctx context.Context, o *options, words []string, allow bool) error {
-	named, err := spec.ParseConsent(strings.Fields(strings.ReplaceAll(strings.Join(words, " "), ",", " ")))
+	named, err := spec.ParseAllowedRoles(strings.Fields(strings.ReplaceAll(strings.Join(words, " "), ",", " ")))
 	if err != nil {
 		return command.Usage(err)
 	}
@@ -88,7 +88,7 @@ func changeConsent(ctx context.Context, o *options, words []string, allow bool) 
 		}
 		return command.Usagef("this machine is in no colony. Run the command on a member, or run: honeyant up --allow sites,services USER@HOST")
 	}
-	allowed, err := spec.LoadConsent(o.dir)
+	allowed, err := spec.LoadAllowedRoles(o.dir)
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func (o *options) isClient(ctx context.Context) bool {
 }
 
 // saveConsent needs no daemon: one that starts reads the file.
-func saveConsent(ctx context.Context, o *options, allowed spec.Consent) error {
+func saveConsent(ctx context.Context, o *options, allowed spec.AllowedRoles) error {
 	if err := allowed.Save(o.dir); err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func saveConsent(ctx context.Context, o *options, allowed spec.Consent) error {
 	return nil
 }
 
-func describeConsent(allowed spec.Consent) string {
+func describeConsent(allowed spec.AllowedRoles) string {
 	sites := "This machine serves no site of the colony.\n"
 	if allowed.Sites {
 		sites = "This machine serves the colony's sites: any member can publish its files, and open a shell here.\n"

@@ -17,7 +17,7 @@ import (
 )
 
 // adjustFirewall returns sentences on what it has changed.
-func adjustFirewall(ctx context.Context, o *options, named spec.Consent, allow bool) ([]string, error) {
+func adjustFirewall(ctx context.Context, o *options, named spec.AllowedRoles, allow bool) ([]string, error) {
 	needs := firewall.Needs(named.Sites, named.Services)
 	if len(needs) == 0 || o.dir != serviceDir || os.Geteuid() != 0 {
 		return nil, nil

@@ -80,7 +80,7 @@ func closeToOthers(mount, dir string) {
 
 // closeNewDrives closes the directories that have just become drives, unless something else or
 // somebody else uses them. The caller then warns of those.
-func (b siteBook) closeNewDrives(ctx context.Context, earlier []storedSite, added []siteChange) {
+func (b siteClient) closeNewDrives(ctx context.Context, earlier []storedSite, added []siteChange) {
 	known := map[string]bool{"": true}
 	for _, s := range earlier {
 		for _, dir := range s.Writable() {
@@ -99,7 +99,7 @@ func (b siteBook) closeNewDrives(ctx context.Context, earlier []storedSite, adde
 }
 
 // closeNewStaticSites keeps the neighbours from the files that visitors do not get.
-func (b siteBook) closeNewStaticSites(ctx context.Context, earlier []storedSite, added []siteChange) {
+func (b siteClient) closeNewStaticSites(ctx context.Context, earlier []storedSite, added []siteChange) {
 	known := map[string]bool{"": true}
 	for _, s := range earlier {
 		known[s.Root] = true
@@ -120,7 +120,7 @@ func (b siteBook) closeNewStaticSites(ctx context.Context, earlier []storedSite,
 	}
 }
 
-func (b siteBook) isOnlyADrive(ctx context.Context, dir string) bool {
+func (b siteClient) isOnlyADrive(ctx context.Context, dir string) bool {
 	const othersWrite = 0o022
 	w, _, err := wallAround(ctx, b.call, dir, controller.WallQuery{Mount: b.mount()})
 	if err != nil || w.Path != dir || w.Mode&0o077 == 0 || w.Mode&othersWrite != 0 || len(w.Sites)+len(w.Services) > 0 {

@@ -29,15 +29,15 @@ func newPackages(o *options) *cobra.Command {
 		Use: "packages [NEED...]", Short: "Name or install missing packages; honeyant deploy and up start this", Hidden: true,
 		Example: "  honeyant packages php mariadb",
 		RunE: func(cmd *cobra.Command, needs []string) error {
-			given, err := spec.LoadConsent(o.dir)
+			given, err := spec.LoadAllowedRoles(o.dir)
 			if err != nil {
 				return err
 			}
-			allowed, err := spec.ParseConsent(append(allow, given.Words()...))
+			allowed, err := spec.ParseAllowedRoles(append(allow, given.Words()...))
 			if err != nil {
 				return command.Usage(err)
 			}
-			if len(needs) == 0 && allowed != (spec.Consent{}) {
+			if len(needs) == 0 && allowed != (spec.AllowedRoles{}) {
 				needs, err = supply.ColonyNeeds(cmd.Context(), registry.Client{Call: o.client().Call})
 			}
 			if err != nil {

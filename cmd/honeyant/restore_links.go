@@ -16,7 +16,7 @@ import (
 )
 
 // warnOfEndedLinks follows a restore that has succeeded, so it reports no failure of its own.
-func warnOfEndedLinks(ctx context.Context, b siteBook, restored string) {
+func warnOfEndedLinks(ctx context.Context, b siteClient, restored string) {
 	store := links.Store{Registry: b.registry()}
 	all, _ := store.List(ctx)
 	all = slices.DeleteFunc(all, func(l links.Link) bool { return !controller.Within(l.Path, restored) })

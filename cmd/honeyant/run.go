@@ -154,7 +154,7 @@ func (f *runFlags) run(ctx context.Context, o *options, spec failover.GuardSpec)
 		return 0, err
 	}
 	if f.stored {
-		spec.Dir, spec.Containers = dir, f.data.Mind(compose.Of(dir, spec.Args))
+		spec.Dir, spec.Containers = dir, f.data.Protect(compose.Of(dir, spec.Args))
 	}
 	if err := spec.Containers.End(); err != nil { // after a power cut, the engine starts them again
 		return 0, err

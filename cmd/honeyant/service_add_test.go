@@ -121,7 +121,7 @@ func (r *serviceRig) status() api.Status {
 
 func (r *serviceRig) state() (board []api.ServiceStatus, _ []spec.Machine) {
 	board = []api.ServiceStatus{{Path: r.mount + "/by-hand", State: "running", Node: "n1", Name: "a"}}
-	report := spec.Report{Allowed: spec.Consent{Services: !r.denied.Load()}}
+	report := spec.Report{Allowed: spec.AllowedRoles{Services: !r.denied.Load()}}
 	entries, _ := r.colony.List(context.Background(), registry.Services)
 	for _, e := range entries {
 		var s spec.Service

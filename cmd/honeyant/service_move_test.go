@@ -25,7 +25,7 @@ func TestServiceWithBadSettingsIsNotMovedFromAnOlderRunner(t *testing.T) {
 	def, _ := json.Marshal(spec.Service{Path: "/db", Recipe: "redis", UID: uint32(os.Geteuid())})
 	err := errors.Join(unknown, os.WriteFile(bin+"/redis-server", []byte(server), 0o755),
 		os.Mkdir(r.mount+"/db", 0o700), os.WriteFile(r.mount+"/db/redis.conf", nil, 0o600),
-		spec.Consent{Services: true}.Save(dir), r.colony.Put(t.Context(), spec.ServiceKey("/db"), def))
+		spec.AllowedRoles{Services: true}.Save(dir), r.colony.Put(t.Context(), spec.ServiceKey("/db"), def))
 	if err != nil {
 		t.Fatal(err)
 	}

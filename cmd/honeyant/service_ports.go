@@ -73,7 +73,7 @@ func (a *serviceAddition) checkLogins(ctx context.Context, dir string, old spec.
 }
 
 // checkNewLogins refuses a new login before a service that has a bare --open-port.
-func (b siteBook) checkNewLogins(ctx context.Context, sites []spec.Site, earlier []storedSite) error {
+func (b siteClient) checkNewLogins(ctx context.Context, sites []spec.Site, earlier []storedSite) error {
 	for _, typed := range sites {
 		s, _ := b.stored(typed) // the change reports that
 		hadIt := func(old storedSite) bool { return old.Follow == s.Follow && len(old.Login) > 0 }

@@ -80,7 +80,7 @@ func (o *options) restart(ctx context.Context, at servicePlace, stored registry.
 // checkRecipeSettings comes before a database stops: no earlier definition would mend its settings.
 // It runs the server's program on the colony's files, and so needs this machine's consent.
 func (o *options) checkRecipeSettings(ctx context.Context, at servicePlace, stored registry.Entry) error {
-	consent, _ := spec.LoadConsent(o.dir) // then there is none
+	consent, _ := spec.LoadAllowedRoles(o.dir) // then there is none
 	var def spec.Service
 	err := json.Unmarshal(stored.Value, &def)
 	if err != nil || !consent.Services || at.mount == "" {

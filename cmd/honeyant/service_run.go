@@ -126,7 +126,7 @@ func (o *options) clearRemains(ctx context.Context, data *supervisor.DataWatch, 
 	}
 	defer lock.Close()
 	if s.Recipe == "" {
-		_ = data.Mind(compose.Of(data.Dir, s.Command)).End()
+		_ = data.Protect(compose.Of(data.Dir, s.Command)).End()
 	}
 	if lock.Unclean {
 		failover.RunDown(failover.GuardSpec{Down: s.Down})

@@ -31,7 +31,7 @@ func newShare(o *options) *cobra.Command {
 	return c
 }
 
-func (b siteBook) links() links.Store { return links.Store{Registry: b.registry()} }
+func (b siteClient) links() links.Store { return links.Store{Registry: b.registry()} }
 
 // listedLink is a link without its password's hash.
 type listedLink struct {
@@ -78,7 +78,7 @@ func shareList(o *options) *cobra.Command {
 		Use: "ls", Short: "List all links, and say why one no longer works", Args: cobra.NoArgs,
 		Example: "  honeyant share ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			b, err := o.siteBook(cmd.Context())
+			b, err := o.siteClient(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -96,7 +96,7 @@ func shareList(o *options) *cobra.Command {
 	}
 }
 
-func (b siteBook) listLinks(ctx context.Context, mount string) ([]listedLink, error) {
+func (b siteClient) listLinks(ctx context.Context, mount string) ([]listedLink, error) {
 	all, err := b.links().List(ctx)
 	if err != nil {
 		return nil, err
@@ -147,7 +147,7 @@ func shareRemove(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := (siteBook{call: o.client().Call}).links().Remove(cmd.Context(), id); err != nil {
+			if err := (siteClient{call: o.client().Call}).links().Remove(cmd.Context(), id); err != nil {
 				return err
 			}
 			return o.done("Revoked the link. Its transfers end within seconds.")

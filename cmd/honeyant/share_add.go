@@ -101,7 +101,7 @@ func (f *shareFlags) check(cmd *cobra.Command) (err error) {
 }
 
 func (o *options) addLink(ctx context.Context, typed string, f *shareFlags) (none listedLink, _ error) {
-	b, err := o.siteBook(ctx)
+	b, err := o.siteClient(ctx)
 	if err != nil {
 		return none, err
 	}
@@ -142,7 +142,7 @@ func (o *options) addLink(ctx context.Context, typed string, f *shareFlags) (non
 }
 
 // openShared opens a path of the colony under its real name.
-func (b siteBook) openShared(typed string) (f *os.File, mount string, err error) {
+func (b siteClient) openShared(typed string) (f *os.File, mount string, err error) {
 	if len(b.mounts) == 0 {
 		return nil, "", command.Usagef("this machine has no mount of the colony; run this on another, or here: honeyant mount /srv/colony")
 	}
@@ -170,7 +170,7 @@ func (b siteBook) openShared(typed string) (f *os.File, mount string, err error)
 }
 
 // driveOf returns the drive that serves a real path. wanted is its name, or "".
-func (b siteBook) driveOf(ctx context.Context, name, mount, wanted string) (drive spec.Site, _ error) {
+func (b siteClient) driveOf(ctx context.Context, name, mount, wanted string) (drive spec.Site, _ error) {
 	all, err := b.list(ctx)
 	if err != nil {
 		return drive, err
@@ -197,7 +197,7 @@ func (b siteBook) driveOf(ctx context.Context, name, mount, wanted string) (driv
 }
 
 // addressOf returns where visitors reach a site. One that takes any host gets a gateway's address.
-func (b siteBook) addressOf(ctx context.Context, s spec.Site) string {
+func (b siteClient) addressOf(ctx context.Context, s spec.Site) string {
 	name := strings.Replace(s.Name, "*", "files", 1)
 	switch {
 	case s.TLS():

@@ -27,32 +27,32 @@ func newSite(o *options) *cobra.Command {
 	return c
 }
 
-// siteBook is what the commands need of a colony.
-type siteBook struct {
+// siteClient is what the commands need of a colony.
+type siteClient struct {
 	call   daemonCall
 	mounts []string // of this machine
 }
 
-func (o *options) siteBook(ctx context.Context) (b siteBook, err error) {
+func (o *options) siteClient(ctx context.Context) (b siteClient, err error) {
 	b.call = o.client().Call
 	b.mounts, err = mountPoints(ctx, b.call)
 	return b, err
 }
 
-func (b siteBook) registry() registry.Client { return registry.Client{Call: b.call} }
+func (b siteClient) registry() registry.Client { return registry.Client{Call: b.call} }
 
-func (b siteBook) machines(ctx context.Context) (all []spec.Machine, err error) {
+func (b siteClient) machines(ctx context.Context) (all []spec.Machine, err error) {
 	err = spec.HostingMachinesMethod.Query(ctx, b.call, &all)
 	return all, err
 }
 
 // gateways returns the machines that allow sites.
-func (b siteBook) gateways(ctx context.Context) ([]spec.Machine, error) {
+func (b siteClient) gateways(ctx context.Context) ([]spec.Machine, error) {
 	return controller.Gateways(ctx, b.call)
 }
 
 // flags returns a site's flags with this machine's paths.
-func (b siteBook) flags(s spec.Site) string {
+func (b siteClient) flags(s spec.Site) string {
 	if len(b.mounts) > 0 {
 		s = s.At(b.mounts[0])
 	}
@@ -65,7 +65,7 @@ func siteRemove(o *options) *cobra.Command {
 		Long:    "Files, users and certificates stay. A gateway that is down drops the site when it reaches the colony again.",
 		Example: "  honeyant site rm files.example.org\n  honeyant site rm sftp",
 		RunE: func(cmd *cobra.Command, names []string) error {
-			b, _ := o.siteBook(cmd.Context()) // a removal needs no mount
+			b, _ := o.siteClient(cmd.Context()) // a removal needs no mount
 			names, late, err := b.remove(cmd.Context(), names)
 			if err != nil {
 				return err
@@ -84,7 +84,7 @@ func siteRemove(o *options) *cobra.Command {
 }
 
 // remove returns the names as they were stored, and the machines that may still serve them.
-func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late []string, err error) {
+func (b siteClient) remove(ctx context.Context, typedNames []string) (names, late []string, err error) {
 	all, err := b.list(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -111,7 +111,7 @@ func (b siteBook) remove(ctx context.Context, typedNames []string) (names, late 
 }
 
 func siteNames(ctx context.Context, o *options) []string {
-	all, _ := siteBook{call: o.client().Call}.list(ctx) // then there is nothing to offer
+	all, _ := siteClient{call: o.client().Call}.list(ctx) // then there is nothing to offer
 	return namesOfSites(all)
 }
 

@@ -91,7 +91,7 @@ func (o *options) completeFollow(ctx context.Context, follow *string) error {
 	if *follow == "" || strings.Contains(*follow, ":") {
 		return nil
 	}
-	b, err := o.siteBook(ctx)
+	b, err := o.siteClient(ctx)
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func splitNames(flags spec.Site, names []string) (all []spec.Site, err error) {
 }
 
 func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []spec.Site) error {
-	b, err := o.siteBook(ctx)
+	b, err := o.siteClient(ctx)
 	if err != nil {
 		return err
 	}
@@ -244,7 +244,7 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []spec.S
 }
 
 // add takes sites with this machine's paths.
-func (b siteBook) add(ctx context.Context, r controller.Request, own ownUserFlags) (_ []siteChange, err error) {
+func (b siteClient) add(ctx context.Context, r controller.Request, own ownUserFlags) (_ []siteChange, err error) {
 	for i, site := range r.Sites {
 		r.Sites[i], err = b.stored(site)
 		if err != nil {

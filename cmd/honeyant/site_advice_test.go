@@ -69,7 +69,7 @@ func TestSiteAddTellsOfANameInNoZone(t *testing.T) {
 			m.Report.Gateway.DNS = &spec.DNSReport{Asked: true, Names: names}
 			return []spec.Machine{m}
 		}
-		b := siteBook{call: func(_ context.Context, _ string, _, result any) error {
+		b := siteClient{call: func(_ context.Context, _ string, _, result any) error {
 			*result.(*[]spec.Machine) = reporting(found)
 			return nil
 		}}

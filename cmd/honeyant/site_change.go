@@ -30,9 +30,9 @@ type siteChange struct {
 	old, version uint64
 }
 
-func (b siteBook) changes() *controller.Client { return changeClient(b.call, cmp.Or(b.mounts...)) }
+func (b siteClient) changes() *controller.Client { return changeClient(b.call, cmp.Or(b.mounts...)) }
 
-func (b siteBook) needGateway(ctx context.Context) error {
+func (b siteClient) needGateway(ctx context.Context) error {
 	gateways, err := b.gateways(ctx)
 	if err == nil && len(gateways) == 0 {
 		return errNoGateway
@@ -40,7 +40,7 @@ func (b siteBook) needGateway(ctx context.Context) error {
 	return err
 }
 
-func (b siteBook) versions(ctx context.Context) (map[string]uint64, error) {
+func (b siteClient) versions(ctx context.Context) (map[string]uint64, error) {
 	entries, err := b.registry().List(ctx, registry.Sites)
 	byKey := map[string]uint64{}
 	for _, e := range entries {
@@ -50,12 +50,12 @@ func (b siteBook) versions(ctx context.Context) (map[string]uint64, error) {
 }
 
 // try has the colony change sites. It returns them also beside an error, if they may be stored.
-func (b siteBook) try(ctx context.Context, r controller.Request) ([]siteChange, error) {
+func (b siteClient) try(ctx context.Context, r controller.Request) ([]siteChange, error) {
 	return b.tryWith(ctx, r, b.changes().Try)
 }
 
 // tryWith is try with another way to send the change.
-func (b siteBook) tryWith(ctx context.Context, r controller.Request, send func(context.Context, controller.Request) (spec.Change, error)) (sites []siteChange, _ error) {
+func (b siteClient) tryWith(ctx context.Context, r controller.Request, send func(context.Context, controller.Request) (spec.Change, error)) (sites []siteChange, _ error) {
 	if err := b.needGateway(ctx); err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (b siteBook) tryWith(ctx context.Context, r controller.Request, send func(c
 
 // checkMarks refuses new static files at the directory of a removed drive or service. The leader
 // judges those that exist.
-func (b siteBook) checkMarks(sites []spec.Site, stored []storedSite) error {
+func (b siteClient) checkMarks(sites []spec.Site, stored []storedSite) error {
 	for _, s := range sites {
 		isKnown := func(old storedSite) bool {
 			return old.Root == s.Root && old.Name == s.Name || slices.Contains(old.Writable(), s.Root)
@@ -137,6 +137,6 @@ func everySite(m spec.Machine, sites []siteChange, test siteTest) bool {
 }
 
 // await returns the gateways once all that can answer pass the test, or when patience ends.
-func (b siteBook) await(ctx context.Context, patience time.Duration, sites []siteChange, test siteTest) ([]spec.Machine, error) {
+func (b siteClient) await(ctx context.Context, patience time.Duration, sites []siteChange, test siteTest) ([]spec.Machine, error) {
 	return controller.AwaitGateways(ctx, b.call, patience, func(m spec.Machine) bool { return everySite(m, sites, test) })
 }

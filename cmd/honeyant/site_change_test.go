@@ -17,13 +17,13 @@ import (
 
 // playedGateways is a colony with a gateway that reports at once, one that never does, and one that
 // is down. The first calls judge for each site, and refuses it if that says so.
-func playedGateways(judge func(r registry.Client, s storedSite) (refuse bool)) siteBook {
+func playedGateways(judge func(r registry.Client, s storedSite) (refuse bool)) siteClient {
 	r := registrytest.New()
-	return siteBook{call: func(ctx context.Context, method string, params, result any) error {
+	return siteClient{call: func(ctx context.Context, method string, params, result any) error {
 		if method != "hosting.machines" {
 			return r.Call(ctx, method, params, result)
 		}
-		all, err := siteBook{call: r.Call}.list(ctx)
+		all, err := siteClient{call: r.Call}.list(ctx)
 		g := &spec.GatewayReport{}
 		for _, s := range all {
 			report := spec.SiteReport{Name: s.Name, Version: s.entry.Version, Refused: judge(r, s)}
@@ -32,7 +32,7 @@ func playedGateways(judge func(r registry.Client, s storedSite) (refuse bool)) s
 			}
 			g.Sites = append(g.Sites, report)
 		}
-		allowed := spec.Consent{Sites: true}
+		allowed := spec.AllowedRoles{Sites: true}
 		*result.(*[]spec.Machine) = []spec.Machine{
 			{Name: "a", Up: true, Heard: true, Report: spec.Report{Allowed: allowed, Gateway: g}},
 			{Name: "slow", Up: true, Report: spec.Report{Allowed: allowed}},
@@ -89,7 +89,7 @@ func TestEachNameIsASite(t *testing.T) {
 
 func TestAnImportMergesNoUsersFilesUnasked(t *testing.T) {
 	mount := t.TempDir()
-	b := siteBook{call: registrytest.New().Call, mounts: []string{mount}}
+	b := siteClient{call: registrytest.New().Call, mounts: []string{mount}}
 	drive := func(name, users string) addition {
 		return addition{Site: spec.Site{Dav: mount}, Names: []string{name}, Users: users}
 	}
@@ -105,7 +105,7 @@ func TestAnImportMergesNoUsersFilesUnasked(t *testing.T) {
 
 func TestAnImportTakesNoLoginAway(t *testing.T) {
 	mount := t.TempDir()
-	b := siteBook{call: registrytest.New().Call, mounts: []string{mount}}
+	b := siteClient{call: registrytest.New().Call, mounts: []string{mount}}
 	const closed = `{"name":"a.test","root":"/","private":"hide","internal":true,"login":["anna"],"caddy":["respond /x 403"]}`
 	if err := b.registry().Put(t.Context(), spec.SiteKey("a.test"), []byte(closed)); err != nil {
 		t.Fatal(err)
@@ -125,7 +125,7 @@ func TestAnImportTakesNoLoginAway(t *testing.T) {
 
 func TestAnImportChecksItsSitesAgainstEachOther(t *testing.T) {
 	mount := t.TempDir()
-	b := siteBook{call: registrytest.New().Call, mounts: []string{mount}}
+	b := siteClient{call: registrytest.New().Call, mounts: []string{mount}}
 	move := b.planMove(t.Context(), []addition{
 		{Site: spec.Site{PHP: mount}, Names: []string{"php.test"}},
 		{Site: spec.Site{Dav: mount}, Names: []string{"drive.test"}},
@@ -136,7 +136,7 @@ func TestAnImportChecksItsSitesAgainstEachOther(t *testing.T) {
 }
 
 func TestTheDirectoryOfARemovedDriveIsPublishedOnlyOnPurpose(t *testing.T) {
-	b := siteBook{mounts: []string{t.TempDir()}}
+	b := siteClient{mounts: []string{t.TempDir()}}
 	dir := b.mounts[0] + "/files"
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)

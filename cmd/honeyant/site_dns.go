@@ -30,14 +30,14 @@ func siteDNS(o *options) *cobra.Command {
 			"It never removes a name's last address, or a record that it did not make.\n\nWithout a subcommand, this shows the provider and the records.",
 		Example: "  honeyant site dns cloudflare < token\n  honeyant site dns rfc2136 --server ns1.example.org < colony.key\n  honeyant site dns",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return o.showDNS(cmd.Context(), siteBook{call: o.client().Call})
+			return o.showDNS(cmd.Context(), siteClient{call: o.client().Call})
 		},
 	}
 	c.AddCommand(siteDNSProvider(o, spec.Cloudflare), siteDNSProvider(o, spec.RFC2136), &cobra.Command{
 		Use: "off", Short: "Delete the provider's key, and leave the records as they are", Args: cobra.NoArgs,
 		Example: "  honeyant site dns off",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			b := siteBook{call: o.client().Call}
+			b := siteClient{call: o.client().Call}
 			if err := b.registry().Put(cmd.Context(), spec.DNSProviderKey, nil); err != nil {
 				return err
 			}
@@ -67,7 +67,7 @@ func siteDNSProvider(o *options, kind string) *cobra.Command {
 			if err := completeProvider(&p); err != nil {
 				return err
 			}
-			b := siteBook{call: o.client().Call}
+			b := siteClient{call: o.client().Call}
 			if err := b.setProvider(cmd.Context(), p); err != nil {
 				return err
 			}
@@ -110,7 +110,7 @@ func completeProvider(p *spec.DNSProvider) (err error) {
 }
 
 // setProvider has the colony try a provider.
-func (b siteBook) setProvider(ctx context.Context, p spec.DNSProvider) error {
+func (b siteClient) setProvider(ctx context.Context, p spec.DNSProvider) error {
 	if err := b.needGateway(ctx); err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (b siteBook) setProvider(ctx context.Context, p spec.DNSProvider) error {
 	return errTakenBack(change)
 }
 
-func (o *options) showDNS(ctx context.Context, b siteBook) error {
+func (o *options) showDNS(ctx context.Context, b siteClient) error {
 	p, version, err := spec.LoadDNSProvider(ctx, b.registry())
 	if err != nil {
 		return err

@@ -17,13 +17,13 @@ import (
 
 func gatewayAt(name, address string) spec.Machine {
 	g := &spec.GatewayReport{Addresses: []string{address}}
-	return spec.Machine{Name: name, Up: true, Heard: true, Report: spec.Report{Allowed: spec.Consent{Sites: true}, Gateway: g}}
+	return spec.Machine{Name: name, Up: true, Heard: true, Report: spec.Report{Allowed: spec.AllowedRoles{Sites: true}, Gateway: g}}
 }
 
 func TestARefusedKeyReplacesNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := registrytest.New()
-		b := siteBook{call: func(ctx context.Context, method string, params, result any) error {
+		b := siteClient{call: func(ctx context.Context, method string, params, result any) error {
 			if method != "hosting.machines" {
 				return store.Call(ctx, method, params, result)
 			}
@@ -46,7 +46,7 @@ func TestARefusedKeyReplacesNone(t *testing.T) {
 
 func TestNoSiteGivesAwayADatabaseOrRunsUploads(t *testing.T) {
 	store, mount := registrytest.New(), t.TempDir()
-	b := siteBook{call: store.Call, mounts: []string{mount}}
+	b := siteClient{call: store.Call, mounts: []string{mount}}
 	for key, value := range map[string]any{
 		spec.ServiceKey("/data/db"): spec.Service{Path: "/data/db", Recipe: "mariadb"}, spec.ServiceKey("/app"): spec.Service{Path: "/app"},
 		spec.SiteKey("php.test"): spec.Site{Name: "php.test", PHP: "/www"}, spec.SiteKey("dav.test"): spec.Site{Name: "dav.test", Dav: "/files"},

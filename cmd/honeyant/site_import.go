@@ -72,11 +72,11 @@ func siteImport(o *options) *cobra.Command {
 }
 
 func (o *options) importSites(ctx context.Context, config string, replace bool) error {
-	b, err := o.siteBook(ctx)
+	b, err := o.siteClient(ctx)
 	if err != nil {
 		return err
 	}
-	if consent, err := spec.LoadConsent(o.dir); err != nil || !consent.Sites {
+	if consent, err := spec.LoadAllowedRoles(o.dir); err != nil || !consent.Sites {
 		return command.Usagef("this machine would no longer serve its sites; first run, as root: honeyant node allow sites")
 	}
 	var added []addition
@@ -124,7 +124,7 @@ func (o *options) importSites(ctx context.Context, config string, replace bool) 
 	return nil
 }
 
-func (b siteBook) planMove(ctx context.Context, added []addition, replace bool) (move siteMove) {
+func (b siteClient) planMove(ctx context.Context, added []addition, replace bool) (move siteMove) {
 	colony := b.changes()
 	stored, _ := b.list(ctx) // the checks below report a failure
 	for _, a := range added {
@@ -166,7 +166,7 @@ func (b siteBook) planMove(ctx context.Context, added []addition, replace bool) 
 }
 
 // checkGuards keeps --replace from opening a site on all other gateways.
-func (b siteBook) checkGuards(ctx context.Context, site spec.Site) error {
+func (b siteClient) checkGuards(ctx context.Context, site spec.Site) error {
 	stored, err := b.list(ctx)
 	i := spec.FindSite(namesOfSites(stored), site.Name)
 	if err != nil || i < 0 {
@@ -179,7 +179,7 @@ func (b siteBook) checkGuards(ctx context.Context, site spec.Site) error {
 	return nil
 }
 
-func (b siteBook) named(site spec.Site, name string) (_ spec.Site, err error) {
+func (b siteClient) named(site spec.Site, name string) (_ spec.Site, err error) {
 	site.Name, err = spec.SiteName(name)
 	if err != nil {
 		return site, err

@@ -36,7 +36,7 @@ func readSite(e registry.Entry) storedSite {
 	return s
 }
 
-func (b siteBook) list(ctx context.Context) (all []storedSite, _ error) {
+func (b siteClient) list(ctx context.Context) (all []storedSite, _ error) {
 	entries, err := b.registry().List(ctx, registry.Sites)
 	for _, e := range entries {
 		all = append(all, readSite(e))
@@ -76,7 +76,7 @@ func siteList(o *options) *cobra.Command {
 		Long:    "For each site: its flags, how many gateways answer without errors, whether its name points to them, and its certificate. Problems follow, each with the next step.",
 		Example: "  honeyant site ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			b, err := o.siteBook(cmd.Context())
+			b, err := o.siteClient(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -103,7 +103,7 @@ func siteList(o *options) *cobra.Command {
 	}
 }
 
-func (b siteBook) showSites(states []siteState, gateways []spec.Machine) {
+func (b siteClient) showSites(states []siteState, gateways []spec.Machine) {
 	if len(states) == 0 {
 		fmt.Println("The colony has no site. To begin: honeyant site add example.org --root /srv/colony/www")
 		showSiteNotes(nil, gateways)

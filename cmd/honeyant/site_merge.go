@@ -16,7 +16,7 @@ import (
 )
 
 // merge takes and returns sites with this machine's paths.
-func (b siteBook) merge(ctx context.Context, flags *siteFlags, typed []spec.Site) ([]spec.Site, error) {
+func (b siteClient) merge(ctx context.Context, flags *siteFlags, typed []spec.Site) ([]spec.Site, error) {
 	stored, err := b.list(ctx)
 	if err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func usersOfSites(sites []spec.Site) (u siteUsers) {
 }
 
 // showKeptFlags prints all flags of each site that has more than were typed.
-func (b siteBook) showKeptFlags(typed, merged []spec.Site, added []siteChange) {
+func (b siteClient) showKeptFlags(typed, merged []spec.Site, added []siteChange) {
 	for i, s := range merged {
 		alone, _ := typed[i].Merge(spec.Site{}, nil) // it has no lines to lose
 		stored := slices.IndexFunc(added, func(c siteChange) bool { return spec.SiteID(c.site.Name) == spec.SiteID(s.Name) })

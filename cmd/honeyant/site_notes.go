@@ -47,7 +47,7 @@ func warnOfFiles(ctx context.Context, s spec.Site) {
 }
 
 // warnOfVisitors comes before the change, whose trial it may explain.
-func (b siteBook) warnOfVisitors(ctx context.Context, s spec.Site) {
+func (b siteClient) warnOfVisitors(ctx context.Context, s spec.Site) {
 	if len(s.Login) > 0 && !s.TLS() {
 		printWarning(s.Name + " is plain HTTP, so visitors cannot log in. Give it a host name, with --internal on a private network.")
 	}
@@ -67,7 +67,7 @@ func (b siteBook) warnOfVisitors(ctx context.Context, s spec.Site) {
 
 // tellWhomToTrust names the address from which an application gets its requests. Until it trusts
 // that, it takes all visitors for one, on plain HTTP.
-func (b siteBook) tellWhomToTrust(ctx context.Context, s spec.Site) {
+func (b siteClient) tellWhomToTrust(ctx context.Context, s spec.Site) {
 	if s.Follow == "" && len(s.To) == 0 {
 		return
 	}

@@ -27,7 +27,7 @@ const sharedAdvice = "See: honeyant help walls#directories-that-are-shared"
 
 // planOwnUser returns the wall that is to go to the user of some names of one PHP site, and all
 // walls. It changes nothing.
-func (b siteBook) planOwnUser(ctx context.Context, sites []spec.Site, f ownUserFlags) (*controller.Wall, []controller.Wall, error) {
+func (b siteClient) planOwnUser(ctx context.Context, sites []spec.Site, f ownUserFlags) (*controller.Wall, []controller.Wall, error) {
 	sites = slices.Clone(sites)
 	first := sites[0]
 	unable, err := b.withoutPools(ctx)
@@ -67,7 +67,7 @@ func (b siteBook) planOwnUser(ctx context.Context, sites []spec.Site, f ownUserF
 
 // homeInFPM returns the project of a site that leaves the machine's FPM, if all of that was given
 // to the web server. Otherwise it returns the refusal.
-func (b siteBook) homeInFPM(ctx context.Context, s spec.Site, refusal error) (string, error) {
+func (b siteClient) homeInFPM(ctx context.Context, s spec.Site, refusal error) (string, error) {
 	w, _, err := wallAround(ctx, b.call, s.PHP, controller.WallQuery{Mount: b.mount(), Sites: []spec.Site{s}})
 	if err != nil || w.Path != path.Dir(s.PHP) || !spec.IsWebUser(w.Owner) {
 		return "", refusal
@@ -82,7 +82,7 @@ func holdsOtherService(w *controller.Wall, f ownUserFlags) bool {
 }
 
 // homeOf guesses nothing: all files in the result are given away.
-func (b siteBook) homeOf(php, known, typed string) (home string, err error) {
+func (b siteClient) homeOf(php, known, typed string) (home string, err error) {
 	home = cmp.Or(known, php)
 	if typed != "" {
 		home, err = b.inVolume(typed)
@@ -127,7 +127,7 @@ func ownID(ctx context.Context, call daemonCall, w *controller.Wall, all []contr
 }
 
 // enclose gives one user to all PHP sites behind a wall. r has those that a person has named.
-func (b siteBook) enclose(ctx context.Context, w *controller.Wall, all []controller.Wall, r controller.Request) ([]siteChange, error) {
+func (b siteClient) enclose(ctx context.Context, w *controller.Wall, all []controller.Wall, r controller.Request) ([]siteChange, error) {
 	id, err := ownID(ctx, b.call, w, all)
 	if err != nil {
 		return nil, err
@@ -165,7 +165,7 @@ func giveToUser(ctx context.Context, colony *controller.Client, dir string, id u
 	return p.Change, nil
 }
 
-func (b siteBook) warnIfOpen(ctx context.Context, name string) {
+func (b siteClient) warnIfOpen(ctx context.Context, name string) {
 	warnOfGaps(ctx, b.call, b.mount(), func(w controller.Wall, _ controller.Gap) bool {
 		named := func(s spec.Site) bool { return spec.SiteID(s.Name) == spec.SiteID(name) }
 		return spec.FindSite(w.Drives, name) >= 0 || slices.ContainsFunc(w.Sites, named)

@@ -21,7 +21,7 @@ import (
 
 const orServeAlone = ", or serve it from this machine alone with `honeyant gateway add`"
 
-func (b siteBook) below(abs string) (inVolume string, ok bool) {
+func (b siteClient) below(abs string) (inVolume string, ok bool) {
 	for _, mount := range slices.Backward(b.mounts) { // an inner one first
 		parent, _ := filepath.EvalSymlinks(filepath.Dir(mount)) // it has a mount, so it exists
 		for _, point := range []string{mount, filepath.Join(parent, filepath.Base(mount))} {
@@ -35,7 +35,7 @@ func (b siteBook) below(abs string) (inVolume string, ok bool) {
 
 // inVolume returns the path of a directory from the volume's root. It keeps a symlink of the
 // colony, which people turn to publish a new version.
-func (b siteBook) inVolume(dir string) (string, error) {
+func (b siteClient) inVolume(dir string) (string, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return "", err
@@ -64,7 +64,7 @@ func (b siteBook) inVolume(dir string) (string, error) {
 }
 
 // stored returns a site with paths from the volume's root.
-func (b siteBook) stored(s spec.Site) (_ spec.Site, err error) {
+func (b siteClient) stored(s spec.Site) (_ spec.Site, err error) {
 	s = s.MapPaths(func(dir string) string {
 		found, bad := b.inVolume(dir)
 		if err == nil {
@@ -79,7 +79,7 @@ func (b siteBook) stored(s spec.Site) (_ spec.Site, err error) {
 }
 
 // makeDoors creates the missing directory of a drive, S3 or SFTP, which begin empty.
-func (b siteBook) makeDoors(s spec.Site) (made []string) {
+func (b siteClient) makeDoors(s spec.Site) (made []string) {
 	for _, dir := range []string{s.Dav, s.S3, s.SFTP} {
 		abs, err := filepath.Abs(dir)
 		if dir == "" || err != nil {

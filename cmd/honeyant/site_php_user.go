@@ -78,7 +78,7 @@ func withKnownUser(site spec.Site, stored []storedSite) (_ spec.Site, known bool
 }
 
 // tryPHP is try for sites of which some run PHP.
-func (b siteBook) tryPHP(ctx context.Context, r controller.Request, f ownUserFlags) ([]siteChange, error) {
+func (b siteClient) tryPHP(ctx context.Context, r controller.Request, f ownUserFlags) ([]siteChange, error) {
 	stored, err := b.list(ctx)
 	if err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func (b siteBook) tryPHP(ctx context.Context, r controller.Request, f ownUserFla
 }
 
 // withoutPools returns the gateways that cannot run PHP as an own user.
-func (b siteBook) withoutPools(ctx context.Context) (names []string, _ error) {
+func (b siteClient) withoutPools(ctx context.Context) (names []string, _ error) {
 	gateways, err := b.gateways(ctx)
 	for _, m := range gateways {
 		if m.Report.NoPools {
@@ -123,7 +123,7 @@ func (b siteBook) withoutPools(ctx context.Context) (names []string, _ error) {
 }
 
 // tryShared lets sites run in the machine's FPM. It changes no owner.
-func (b siteBook) tryShared(ctx context.Context, r controller.Request, user string, stored []storedSite) ([]siteChange, error) {
+func (b siteClient) tryShared(ctx context.Context, r controller.Request, user string, stored []storedSite) ([]siteChange, error) {
 	if err := needLevel(ctx, b.call, feature.ChosenUsers, "PHP sites with --user"); err != nil {
 		return nil, err
 	}
@@ -163,7 +163,7 @@ func namesOfWall(w controller.Wall) (names []string) {
 	return names
 }
 
-func (b siteBook) checkAloneInFPM(ctx context.Context, site spec.Site, w controller.Wall, stored []storedSite) error {
+func (b siteClient) checkAloneInFPM(ctx context.Context, site spec.Site, w controller.Wall, stored []storedSite) error {
 	if before, known := withKnownUser(site, stored); known && before.UID == 0 {
 		return nil
 	}
@@ -183,7 +183,7 @@ func (b siteBook) checkAloneInFPM(ctx context.Context, site spec.Site, w control
 
 // keepUsers gives the PHP sites of an import the user that they have now, so that they are served
 // throughout.
-func (b siteBook) keepUsers(ctx context.Context, sites []spec.Site) error {
+func (b siteClient) keepUsers(ctx context.Context, sites []spec.Site) error {
 	stored, err := b.list(ctx)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ var oneLine = strings.NewReplacer(".\n", ". ", "\n", ". ")
 
 // encloseImported then gives them their own users, and returns notes on those that have got none.
 // A machine that still serves its own site of that name would be locked out.
-func (b siteBook) encloseImported(ctx context.Context, moved []siteChange, gateways []spec.Machine) (notes []string) {
+func (b siteClient) encloseImported(ctx context.Context, moved []siteChange, gateways []spec.Machine) (notes []string) {
 	tried := map[string]bool{"": true}
 	for _, c := range moved {
 		s := c.site

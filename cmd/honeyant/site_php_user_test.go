@@ -53,10 +53,10 @@ func TestAPHPSiteTakesNoDirectoryFromOthers(t *testing.T) {
 	}
 	var wall controller.Wall
 	var noPools bool
-	b := siteBook{mounts: []string{mount}, call: func(_ context.Context, _ string, params, result any) error {
+	b := siteClient{mounts: []string{mount}, call: func(_ context.Context, _ string, params, result any) error {
 		switch result := result.(type) {
 		case *[]spec.Machine:
-			*result = []spec.Machine{{Name: "a", Report: spec.Report{Allowed: spec.Consent{Sites: true}, NoPools: noPools}}}
+			*result = []spec.Machine{{Name: "a", Report: spec.Report{Allowed: spec.AllowedRoles{Sites: true}, NoPools: noPools}}}
 		case *[]controller.Wall:
 			wall.Path = cmp.Or(params.(controller.WallQuery).Sites[0].Home, "/shop")
 			*result = []controller.Wall{wall}

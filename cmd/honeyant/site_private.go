@@ -35,7 +35,7 @@ func warnOfUnknownPaths(s spec.Site, mount string) {
 }
 
 // renewMarks keeps the directories of a site hidden from other sites after its removal.
-func (b siteBook) renewMarks(s spec.Site) {
+func (b siteClient) renewMarks(s spec.Site) {
 	if len(b.mounts) == 0 {
 		return
 	}

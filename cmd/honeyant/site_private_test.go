@@ -18,7 +18,7 @@ func TestARemovalMarksADriveThatHasLostItsMark(t *testing.T) {
 	if err := (spec.Claim{Dir: t.TempDir(), Use: spec.ForDrive}).Mark(); err != nil {
 		t.Skipf("the temporary directory takes no mark: %v", err)
 	}
-	b := siteBook{mounts: []string{mount}}
+	b := siteClient{mounts: []string{mount}}
 	for _, s := range []spec.Site{{Dav: "/files"}, {PHP: "/files"}, {Root: "/www"}, {Dav: "/turned"}, {Dav: "/gone"}} {
 		b.renewMarks(s)
 	}

@@ -22,7 +22,7 @@ import (
 const namePatience = 10 * time.Second
 
 // awaitNames returns the gateways once it is known whether the colony can keep the sites' records.
-func (b siteBook) awaitNames(ctx context.Context, changes []siteChange, gateways []spec.Machine) []spec.Machine {
+func (b siteClient) awaitNames(ctx context.Context, changes []siteChange, gateways []spec.Machine) []spec.Machine {
 	unknown := func(c siteChange) bool {
 		return c.site.DNSName() != "" && availability.AtProvider(c.site.DNSName(), gateways) == nil
 	}

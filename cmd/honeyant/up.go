@@ -94,7 +94,7 @@ func newUp(o *options) *cobra.Command {
 			if plan.Client && (plan.Capacity != "" || plan.Replace != "" || keyFile != "") {
 				return command.Usagef("a client stores nothing and gets no key of the colony; leave out --capacity, --replace and --key-file")
 			}
-			allowed, err := spec.ParseConsent(allow)
+			allowed, err := spec.ParseAllowedRoles(allow)
 			if err != nil {
 				return command.Usagef("--allow: %v", err)
 			}

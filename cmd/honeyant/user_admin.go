@@ -54,7 +54,7 @@ func (o *options) warnOfInvitation(ctx context.Context, name string) {
 // tellOfSiteNames says what the sites that have a new user's name in their flags do with them.
 func tellOfSiteNames(ctx context.Context, o *options, name string) {
 	o.warnOfSiteAdmin(ctx, name)
-	sites, _ := siteBook{call: o.client().Call}.list(ctx) // the change is made already
+	sites, _ := siteClient{call: o.client().Call}.list(ctx) // the change is made already
 	a, _ := o.accounts().Get(ctx, name)
 	for _, s := range sites {
 		flag, names := "--admin", s.Admins
@@ -87,7 +87,7 @@ func (o *options) nameAtSites(ctx context.Context, names, sites []string) error 
 
 // warnOfSiteAdmin names the sites whose --admin is name, with the command that takes it out.
 func (o *options) warnOfSiteAdmin(ctx context.Context, name string) {
-	sites, _ := siteBook{call: o.client().Call}.list(ctx) // the change is made already
+	sites, _ := siteClient{call: o.client().Call}.list(ctx) // the change is made already
 	a, _ := o.accounts().Get(ctx, name)
 	for _, s := range sites {
 		if !slices.Contains(s.Admins, name) || !a.IsMeantAt(spec.SiteID(s.Name)) || s.Dashboard != "" {

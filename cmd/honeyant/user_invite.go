@@ -46,7 +46,7 @@ func userInvite(o *options) *cobra.Command {
 }
 
 func (o *options) invite(ctx context.Context, name string) error {
-	book := siteBook{call: o.client().Call}
+	book := siteClient{call: o.client().Call}
 	sites, err := book.list(ctx)
 	if err != nil {
 		return err

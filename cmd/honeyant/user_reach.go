@@ -25,7 +25,7 @@ func (o *options) warnOfReach(ctx context.Context, mount string, before accounts
 	if err != nil {
 		return // the change is made already
 	}
-	sites, err := siteBook{call: o.client().Call}.list(ctx)
+	sites, err := siteClient{call: o.client().Call}.list(ctx)
 	if err != nil {
 		return
 	}

@@ -78,7 +78,7 @@ func (o *options) inviteSiteUsers(ctx context.Context, s siteUsers, added []site
 		return nil, nil
 	}
 	sites := asStored(added)
-	doors := accounts.Doors{Dav: s.Dav, S3: s.S3, SFTP: s.SFTP, Dirs: drivesOf(sites)}
+	doors := accounts.FrontEnds{Dav: s.Dav, S3: s.S3, SFTP: s.SFTP, Dirs: drivesOf(sites)}
 	if len(s.Names) > 0 {
 		sendDeletions(ctx, o, doors.Dirs)
 	}
@@ -114,7 +114,7 @@ func asStored(added []siteChange) (sites []storedSite) {
 // inviteVisitors makes the users and passwords that --login lacks. A new one reaches no files.
 func (o *options) inviteVisitors(ctx context.Context, names []string) (made []accounts.Login, _ error) {
 	for _, name := range names {
-		login, err := o.accounts().Invite(ctx, name, accounts.Doors{Visitor: true})
+		login, err := o.accounts().Invite(ctx, name, accounts.FrontEnds{Visitor: true})
 		if err != nil {
 			return made, fmt.Errorf("the site was added, but the user %s was not: %w", name, err)
 		}

@@ -42,7 +42,7 @@ func chooseDrives(ctx context.Context, o *options, name string, chosen []string,
 	if err := accounts.ValidUser(name); err != nil {
 		return err
 	}
-	sites, err := siteBook{call: o.client().Call}.list(ctx)
+	sites, err := siteClient{call: o.client().Call}.list(ctx)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func namedDrives(sites []storedSite, chosen []string) (dirs []string, _ error) {
 
 // drivesOfNewUser returns the chosen drives, or else the only one.
 func drivesOfNewUser(ctx context.Context, o *options, chosen []string) ([]string, error) {
-	sites, err := siteBook{call: o.client().Call}.list(ctx)
+	sites, err := siteClient{call: o.client().Call}.list(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func reachedSites(all accounts.All, name string, sites []storedSite) []string {
 
 // prepareDrives sees to it that the sites which are about to be added give nobody anything. made
 // has the directories that were created for them.
-func (b siteBook) prepareDrives(ctx context.Context, s siteUsers, made []string) error {
+func (b siteClient) prepareDrives(ctx context.Context, s siteUsers, made []string) error {
 	if !s.Dav && !s.S3 && !s.SFTP {
 		return nil
 	}

@@ -46,7 +46,7 @@ func TestAUserGetsTheOnlyDriveOrThoseNamed(t *testing.T) {
 	reaches("guest", "files.example.org and sftp")
 	reaches("guest", "no site", "")
 
-	b := siteBook{call: o.client().Call, mounts: []string{mount}}
+	b := siteClient{call: o.client().Call, mounts: []string{mount}}
 	if err := b.prepareDrives(t.Context(), siteUsers{Dav: true}, []string{mount + "/work", mount + "/files"}); err != nil {
 		t.Fatal(err)
 	}

@@ -42,13 +42,13 @@ func newWalls(o *options) *cobra.Command {
 	return c
 }
 
-func (b siteBook) mount() string { return cmp.Or(b.mounts...) }
+func (b siteClient) mount() string { return cmp.Or(b.mounts...) }
 
 func wallsList(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "ls", Short: "Show who can reach the directories of sites and services", Args: cobra.NoArgs, Example: "  honeyant walls ls",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			b, err := o.siteBook(cmd.Context())
+			b, err := o.siteClient(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -133,7 +133,7 @@ func warnOfGaps(ctx context.Context, call daemonCall, mount string, counts func(
 // mendRestored follows a restore, which brings the owners of its snapshot back. before is the
 // snapshot of what it has replaced, or "".
 func (o *options) mendRestored(ctx context.Context, mount, restored, before string) {
-	b := siteBook{call: o.client().Call, mounts: []string{mount}}
+	b := siteClient{call: o.client().Call, mounts: []string{mount}}
 	if _, err := glance(ctx, b.call, mount); err != nil { // as on a client
 		return
 	}
@@ -195,7 +195,7 @@ func (s openStatus) show(w io.Writer) {
 func (o *options) wallFindings(ctx context.Context) (found []doctor.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, glanceDeadline)
 	defer cancel()
-	b, err := o.siteBook(ctx)
+	b, err := o.siteClient(ctx)
 	if err != nil { // doctor has said what is wrong with the daemon
 		return nil
 	}

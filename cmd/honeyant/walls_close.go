@@ -58,13 +58,13 @@ func wallsOpen(o *options) *cobra.Command {
 }
 
 // wallColony also works below the level of applications.
-func wallColony(ctx context.Context, b siteBook) (convert.Colony, error) {
+func wallColony(ctx context.Context, b siteClient) (convert.Colony, error) {
 	level, err := formatLevel(ctx, b.call)
 	return convert.Colony{Colony: &deploy.Colony{Call: b.call, Mount: b.mount(), Level: level, Changes: b.changes(), Say: sayProgress}}, err
 }
 
 func (o *options) openWall(ctx context.Context, dir string, mode uint32) error {
-	b, err := o.siteBook(ctx)
+	b, err := o.siteClient(ctx)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (o *options) openWall(ctx context.Context, dir string, mode uint32) error {
 }
 
 func (o *options) closeWalls(ctx context.Context, dirs []string, yes bool) error {
-	b, err := o.siteBook(ctx)
+	b, err := o.siteClient(ctx)
 	if err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (o *options) closeWalls(ctx context.Context, dirs []string, yes bool) error
 	return err
 }
 
-func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen []controller.Wall, _ error) {
+func (b siteClient) chooseWalls(ctx context.Context, dirs []string) (all, chosen []controller.Wall, _ error) {
 	if b.mount() == "" {
 		return nil, nil, errNotMounted
 	}
@@ -142,7 +142,7 @@ func (b siteBook) chooseWalls(ctx context.Context, dirs []string) (all, chosen [
 	return all, chosen, nil
 }
 
-func (b siteBook) closingPlan(ctx context.Context, chosen, all []controller.Wall) string {
+func (b siteClient) closingPlan(ctx context.Context, chosen, all []controller.Wall) string {
 	var lines, last []string
 	for _, w := range chosen {
 		dir := command.Clean(fmt.Sprintf("%s (owner %d, mode %04o)", path.Join(b.mount(), w.Path), w.Owner, w.Mode))

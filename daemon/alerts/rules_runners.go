@@ -100,7 +100,7 @@ func (v *hostingView) obstacles(s *availability.Service) (cause, do string) {
 		meant := s.Unit != "" && m.Report.Allowed.Services
 		switch {
 		case m.ID == s.Owner && s.Present, slices.Contains(s.Standby, m.ID):
-		case slices.ContainsFunc(s.Lacking, func(l availability.Lack) bool { return l.Machine.ID == m.ID }):
+		case slices.ContainsFunc(s.Lacking, func(l availability.UnmetRequirement) bool { return l.Machine.ID == m.ID }):
 		case !m.Up && (meant || m.ID == s.Owner):
 			down = append(down, m.String())
 		case meant:
@@ -127,7 +127,7 @@ func (v *hostingView) obstacles(s *availability.Service) (cause, do string) {
 }
 
 // sayOnce returns the first texts of the machines' problems, each with all machines that have it.
-func sayOnce(lacking []availability.Lack, say func(spec.Problem) string) (texts []string) {
+func sayOnce(lacking []availability.UnmetRequirement, say func(spec.Problem) string) (texts []string) {
 	machines := map[string][]string{}
 	for i, l := range lacking {
 		for _, p := range l.Problems {

@@ -22,7 +22,7 @@ func addressOf(i int) string { return fmt.Sprint("192.0.2.", i+1) }
 
 func newHosts() hosts {
 	h := hosts{colony()}
-	both := spec.Consent{Sites: true, Services: true}
+	both := spec.AllowedRoles{Sites: true, Services: true}
 	h.Hosting = availability.Colony{Settled: true, Services: []availability.Run{{
 		Definition: availability.Definition{Name: "/db", Age: time.Hour}, Unit: "db.service",
 		Owner: "n1", Present: true, Running: true, Standby: []string{"n2", "n3"}}}}

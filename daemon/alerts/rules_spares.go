@@ -43,7 +43,7 @@ func (v *hostingView) spares() {
 }
 
 // quote returns what the machines have said.
-func quote(all []availability.Lack) (cause, do string) {
+func quote(all []availability.UnmetRequirement) (cause, do string) {
 	causes := sayOnce(all, func(p spec.Problem) string { return sentence(p.Text) })
 	steps := sayOnce(all, func(p spec.Problem) string { return strings.TrimSuffix(p.Do, ".") })
 	return strings.Join(causes, " "), strings.Join(steps, ". ")
@@ -75,12 +75,12 @@ func (v *hostingView) memoryOf(s *availability.Service) (cause, do string) {
 
 // unproven gives f a title if a stand-by has failed, or if all are untried.
 func (v *hostingView) unproven(s *availability.Service, f *Finding) {
-	var failed []availability.Lack
+	var failed []availability.UnmetRequirement
 	var untried []string
 	for i := range v.colony.Machines {
 		m := &v.colony.Machines[i]
 		if cause, has := s.Failed[m.ID]; has && slices.Contains(s.Standby, m.ID) {
-			failed = append(failed, availability.Lack{Machine: m, Problems: []spec.Problem{{Text: cause}}})
+			failed = append(failed, availability.UnmetRequirement{Machine: m, Problems: []spec.Problem{{Text: cause}}})
 		}
 		if slices.Contains(s.Untried, m.ID) {
 			untried = append(untried, m.String())

@@ -28,13 +28,13 @@ import (
 const (
 	// leaderLookPace is how often a report that waits for the leader looks for a new one.
 	leaderLookPace = 50 * time.Millisecond
-	// boardFillTime is how long the runners take to report to a new board.
+	// boardFillTime is how long the runners take to report to a new scheduler.
 	boardFillTime = time.Second
 	// resumeDeadline is how long after its start a daemon may lack the mount of a running service.
 	resumeDeadline = 30 * time.Second
 )
 
-// leaderServices keeps the board of `honeyant run`.
+// leaderServices keeps the scheduler of `honeyant run`.
 type leaderServices struct {
 	direct meta.Doer
 	state  State
@@ -45,12 +45,13 @@ type leaderServices struct {
 	ended  atomic.Bool   // a command has, since its last round
 	sought atomic.Bool   // a forwarder has asked for an owner since then
 
-	mu    sync.Mutex
-	board *failover.Scheduler
-	made  time.Time
+	mu        sync.Mutex
+	scheduler *failover.Scheduler
+	made      time.Time
 }
 
-// current returns a new board in each leadership: another leader may have heard runners meanwhile.
+// current returns a new scheduler in each leadership: another leader may have heard runners
+// meanwhile.
 func (ls *leaderServices) current() (*failover.Scheduler, error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -58,10 +59,10 @@ func (ls *leaderServices) current() (*failover.Scheduler, error) {
 	if !open {
 		return nil, errNewLeader("")
 	}
-	if ls.board == nil || ls.board.Epoch != epoch {
-		ls.board, ls.made = &failover.Scheduler{Epoch: epoch}, time.Now()
+	if ls.scheduler == nil || ls.scheduler.Epoch != epoch {
+		ls.scheduler, ls.made = &failover.Scheduler{Epoch: epoch}, time.Now()
 	}
-	return ls.board, nil
+	return ls.scheduler, nil
 }
 
 func (ls *leaderServices) name(id honeyant.NodeID) string {
@@ -90,7 +91,7 @@ func (ls *leaderServices) attend(ctx context.Context, r failover.Report) (failov
 	if err != nil {
 		return failover.Order{}, err
 	}
-	board, err := ls.current()
+	scheduler, err := ls.current()
 	if err != nil {
 		return failover.Order{}, err
 	}
@@ -103,43 +104,43 @@ func (ls *leaderServices) attend(ctx context.Context, r failover.Report) (failov
 	if o := found.Owner; o.Node != 0 && o.Dir == r.Dir {
 		owner = failover.Owner{Node: o.Node, Holder: o.Holder, Epoch: o.Epoch}
 	}
-	r.Stored, err = ls.stored(ctx, board, r.Place)
+	r.Stored, err = ls.stored(ctx, scheduler, r.Place)
 	if err != nil {
 		return failover.Order{}, err
 	}
-	verb, owner := board.Report(r, owner, asked)
+	verb, owner := scheduler.Report(r, owner, asked)
 	wait.Wake(ls.due)
-	board.Hold(ctx, r, owner)
-	order := failover.Order{Verb: verb, Epoch: owner.Epoch, Owner: ls.name(owner.Node), Board: board.Epoch, Timeout: patience.ServiceGrant()}
-	board.Advise(r, &order)
+	scheduler.Hold(ctx, r, owner)
+	order := failover.Order{Verb: verb, Epoch: owner.Epoch, Owner: ls.name(owner.Node), Board: scheduler.Epoch, Timeout: patience.ServiceGrant()}
+	scheduler.Advise(r, &order)
 	return order, nil
 }
 
 // filled is current for people, who must not hear from a new leader that nothing runs.
 func (ls *leaderServices) filled(ctx context.Context) (*failover.Scheduler, error) {
-	board, err := ls.current()
+	scheduler, err := ls.current()
 	ls.mu.Lock()
 	rest := boardFillTime - time.Since(ls.made)
 	ls.mu.Unlock()
 	if err == nil && rest > 0 {
 		err = wait.For(ctx, rest)
 	}
-	return board, err
+	return scheduler, err
 }
 
 func (ls *leaderServices) list(ctx context.Context, _ api.None) ([]api.ServiceStatus, error) {
-	board, err := ls.filled(ctx)
+	scheduler, err := ls.filled(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return ls.describe(board), nil
+	return ls.describe(scheduler), nil
 }
 
 // describe has paths from the volume's root.
-func (ls *leaderServices) describe(board *failover.Scheduler) []api.ServiceStatus {
-	ls.prune(context.Background(), board) // it waits for no other machine
+func (ls *leaderServices) describe(scheduler *failover.Scheduler) []api.ServiceStatus {
+	ls.prune(context.Background(), scheduler) // it waits for no other machine
 	all := []api.ServiceStatus{}
-	for _, s := range board.List() {
+	for _, s := range scheduler.List() {
 		one := api.ServiceStatus{Path: parse.UnescapePath(s.Path), Inode: uint64(s.Dir), State: s.State, Name: ls.name(s.Owner.Node), Epoch: s.Owner.Epoch, Standby: ls.names(s.Standby)}
 		if s.Owner.Node != 0 {
 			one.Node = s.Owner.Node.String()
@@ -168,14 +169,14 @@ func (ls *leaderServices) describeStarts(one *api.ServiceStatus, s *failover.Ser
 
 func (ls *leaderServices) handOver(ctx context.Context, req api.HandOverRequest) (none api.None, _ error) {
 	var to honeyant.Node
-	board, err := ls.filled(ctx)
+	scheduler, err := ls.filled(ctx)
 	if err == nil && req.To != "" {
 		to, _, err = ls.roster.find(req.To)
 	}
 	if err != nil {
 		return none, err
 	}
-	return none, board.HandOver(req.Dir, req.Epoch, to.ID)
+	return none, scheduler.HandOver(req.Dir, req.Epoch, to.ID)
 }
 
 // serviceCommands serve `honeyant run`, `honeyant service` and the gateway on any node.
@@ -218,7 +219,7 @@ func (sc *serviceCommands) stay(ctx context.Context, s failover.Stay) (none api.
 	sc.owners.stays.Begin(ctx, s, func(ctx context.Context) {
 		_, err := sc.owners.release(ctx, api.OwnerRequest{Path: s.Report.Path, InVolume: true, Epoch: s.Epoch})
 		if err == nil {
-			_, _ = sc.relayReport(ctx, s.Report) // else the board names this owner for a minute
+			_, _ = sc.relayReport(ctx, s.Report) // else the scheduler names this owner for a minute
 		}
 	})
 	return none, nil
@@ -245,7 +246,7 @@ func (sc *serviceCommands) relayReport(ctx context.Context, r failover.Report) (
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var held time.Duration
-	if !r.Running { // a ping or a look while the board holds the answer would wake the daemons
+	if !r.Running { // a ping or a look while the scheduler holds the answer would wake the daemons
 		ctx, held = rpc.WithoutPings(ctx), failover.LongestHold
 	}
 	leader := sc.leaderNow()

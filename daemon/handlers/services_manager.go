@@ -1,4 +1,4 @@
-// The board of fail-over lives in the leader's memory, and hears only from runners. The keeper
+// The scheduler of fail-over lives in the leader's memory, and hears only from runners. The manager
 // stores its records, tells it which machines cannot be reached, and clears up after a removal.
 //
 // Invariant: no report waits for a commit, and the keeper has no timer of its own. Reports wake it,
@@ -57,8 +57,8 @@ func (ls *leaderServices) records() *registrar.Store {
 }
 
 // stored takes a record that cannot be read for none. That must not stop a service.
-func (ls *leaderServices) stored(ctx context.Context, board *failover.Scheduler, p failover.Place) (s failover.Stored, err error) {
-	if !board.Knows(p.Dir) {
+func (ls *leaderServices) stored(ctx context.Context, scheduler *failover.Scheduler, p failover.Place) (s failover.Stored, err error) {
+	if !scheduler.Knows(p.Dir) {
 		e, _ := ls.records().Get(ctx, registry.Query{Key: startsKey(p.Dir)})
 		_ = json.Unmarshal(e.Value, &s.Record)
 	}
@@ -78,16 +78,16 @@ func (ls *leaderServices) locate(ctx context.Context, p failover.Place) (*meta.O
 	return &found.Owner, nil
 }
 
-// prune takes the problems of removed and replaced services off the board. No runner may be left to
-// bring that news.
-func (ls *leaderServices) prune(ctx context.Context, board *failover.Scheduler) {
-	for _, s := range board.List() {
+// prune takes the problems of removed and replaced services off the scheduler. No runner may be
+// left to bring that news.
+func (ls *leaderServices) prune(ctx context.Context, scheduler *failover.Scheduler) {
+	for _, s := range scheduler.List() {
 		asked := time.Now()
 		if version, err := ls.version(ctx, s.Path); err == nil {
-			board.Define(s.Dir, version, asked)
+			scheduler.Define(s.Dir, version, asked)
 		}
 		if found, err := ls.locate(ctx, s.Place); err == nil && found == nil {
-			board.Drop(s.Dir)
+			scheduler.Drop(s.Dir)
 		}
 	}
 	wait.Wake(ls.due)
@@ -102,7 +102,7 @@ type serviceManager struct {
 	owners  *ownerCommands
 
 	kept  *failover.Scheduler
-	saved map[honeyant.Ino][]byte // the registry's records, during that board's leadership
+	saved map[honeyant.Ino][]byte // the registry's records, during that scheduler's leadership
 }
 
 // KeepServices does the leader's work for the services, until ctx ends.
@@ -131,16 +131,16 @@ func (n *Node) KeepServices(ctx context.Context) {
 func (k *serviceManager) round(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, keepServicesDeadline)
 	defer cancel()
-	board, err := k.current()
+	scheduler, err := k.current()
 	if err != nil {
 		return err
 	}
-	defer k.examine(ctx, board)
-	if board != k.kept {
+	defer k.examine(ctx, scheduler)
+	if scheduler != k.kept {
 		err = k.load(ctx)
-		k.kept = board
+		k.kept = scheduler
 	}
-	records := board.Records()
+	records := scheduler.Records()
 	for dir, r := range records {
 		if r.Version != 0 || len(r.Starts) > 0 || k.saved[dir] != nil {
 			value, _ := json.Marshal(r) // it has only plain values
@@ -149,14 +149,14 @@ func (k *serviceManager) round(ctx context.Context) error {
 	}
 	for dir := range k.saved {
 		if _, live := records[dir]; !live {
-			err = errors.Join(err, k.retire(ctx, board, dir))
+			err = errors.Join(err, k.retire(ctx, scheduler, dir))
 		}
 	}
 	return err
 }
 
 // examine asks for new exams if a connection has missed its service. An idle colony makes few.
-func (k *serviceManager) examine(ctx context.Context, board *failover.Scheduler) {
+func (k *serviceManager) examine(ctx context.Context, scheduler *failover.Scheduler) {
 	var unreached []honeyant.NodeID
 	fresh := k.sought.Swap(false)
 	for id, v := range k.fitness(ctx, fresh) {
@@ -164,7 +164,7 @@ func (k *serviceManager) examine(ctx context.Context, board *failover.Scheduler)
 			unreached = append(unreached, id)
 		}
 	}
-	board.SetUnreached(unreached)
+	scheduler.SetUnreached(unreached)
 }
 
 // load may fail at a damaged record. The next save replaces that.
@@ -199,7 +199,7 @@ func (k *serviceManager) save(ctx context.Context, dir honeyant.Ino, value []byt
 }
 
 // retire deletes a record that is of no more use.
-func (k *serviceManager) retire(ctx context.Context, board *failover.Scheduler, dir honeyant.Ino) error {
+func (k *serviceManager) retire(ctx context.Context, scheduler *failover.Scheduler, dir honeyant.Ino) error {
 	var r failover.Record
 	_ = json.Unmarshal(k.saved[dir], &r) // then it has no directory
 	version, unread := k.version(ctx, r.Path)
@@ -209,7 +209,7 @@ func (k *serviceManager) retire(ctx context.Context, board *failover.Scheduler, 
 		return errors.Join(unread, unfound)
 	case owner == nil, r.Version == 0 && k.age() >= unusedAfter:
 		return k.save(ctx, dir, nil)
-	case version != 0, r.Version == 0, k.age() < abandonedAfter, !board.Quiet(dir, abandonedAfter):
+	case version != 0, r.Version == 0, k.age() < abandonedAfter, !scheduler.Quiet(dir, abandonedAfter):
 		return nil
 	}
 	if owner.Dir == dir && owner.Node != 0 && owner.Holder == failover.Holder {
@@ -218,7 +218,7 @@ func (k *serviceManager) retire(ctx context.Context, board *failover.Scheduler, 
 			return err
 		}
 	}
-	board.Drop(dir) // only now: service rm takes that for the end
+	scheduler.Drop(dir) // only now: service rm takes that for the end
 	return k.save(ctx, dir, nil)
 }
 

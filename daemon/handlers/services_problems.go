@@ -43,11 +43,11 @@ func (sc *serviceCommands) activity(context.Context, api.None) (failover.Activit
 }
 
 func (ls *leaderServices) note(_ context.Context, e failover.End) (exits int, _ error) {
-	board, err := ls.current()
+	scheduler, err := ls.current()
 	if err != nil {
 		return 0, err
 	}
-	exits = board.Ended(e)
+	exits = scheduler.Ended(e)
 	ls.ended.Store(true)
 	wait.Wake(ls.due)
 	return exits, nil
@@ -107,13 +107,13 @@ func (ls *leaderServices) problem(p failover.Problem, s *failover.Service) api.S
 	return one
 }
 
-// addTo does not wait for a new board to fill, since status must be quick.
+// addTo does not wait for a new scheduler to fill, since status must be quick.
 func (ls *leaderServices) addTo(p *picture) {
-	board, err := ls.current()
+	scheduler, err := ls.current()
 	if err != nil { // it has just begun to lead
 		return
 	}
-	p.services = ls.describe(board)
+	p.services = ls.describe(scheduler)
 	for _, s := range p.services {
 		for _, one := range s.Problems {
 			p.now.Services = append(p.now.Services, alerts.ServiceProblem{Path: s.Path, Kind: one.Kind, Cause: one.Text, Do: one.Do, At: one.At})

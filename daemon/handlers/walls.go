@@ -35,7 +35,7 @@ func (lw *leaderWalls) list(ctx context.Context, q controller.WallQuery) ([]cont
 	if err := errors.Join(unread, err); err != nil {
 		return nil, err
 	}
-	c := controller.WallSurvey{State: lw.store.View(), Root: uint32(os.Geteuid()), Sites: sites, Services: services}
+	c := controller.WallInput{State: lw.store.View(), Root: uint32(os.Geteuid()), Sites: sites, Services: services}
 	c.InPlace, err = controller.ProjectsReadInPlace(ctx, lw.registry, services)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (lw *leaderWalls) list(ctx context.Context, q controller.WallQuery) ([]cont
 			}
 		}
 	}
-	return c.Survey(ctx, q)
+	return c.Scan(ctx, q)
 }
 
 func (lw *leaderWalls) setSnapshots(closed bool) func(context.Context, api.None) (api.None, error) {

@@ -16,7 +16,7 @@ import (
 // With making, it is enough that the key could make one there.
 func BucketElsewhere(own string, key users.Key, bucket string, making bool) (bool, error) {
 	for door, life := range doors.Range {
-		d := door.(*Door)
+		d := door.(*FrontEnd)
 		if !d.Buckets || d.Dir == own || life.(context.Context).Err() != nil {
 			continue
 		}
@@ -35,7 +35,7 @@ func BucketElsewhere(own string, key users.Key, bucket string, making bool) (boo
 	return false, nil
 }
 
-func (d *Door) hasBucket(user, bucket string, making bool) (bool, error) {
+func (d *FrontEnd) hasBucket(user, bucket string, making bool) (bool, error) {
 	known, err := protected.current()
 	if err != nil {
 		return false, err

@@ -18,10 +18,10 @@ func (NeedsHTTPS) Error() string {
 	return "passwords are taken over HTTPS only, because others could read them on the way"
 }
 
-// Refusal is an error whose text is for the visitor.
-type Refusal string
+// VisitorError is an error whose text is for the visitor.
+type VisitorError string
 
-func (r Refusal) Error() string { return string(r) }
+func (r VisitorError) Error() string { return string(r) }
 
 // WriteError adds the reason to the EACCES of a change to name, if that lies in the visitor's
 // folders. Other errors pass. It goes by the name's text, so it tells nothing of what exists.
@@ -31,9 +31,9 @@ func (v *View) WriteError(name string, err error) error {
 	}
 	switch v.whole(path.Join(v.dir, name)) {
 	case read:
-		return fmt.Errorf("%w: %w", Refusal("this folder is read-only for you"), err)
+		return fmt.Errorf("%w: %w", VisitorError("this folder is read-only for you"), err)
 	case foreign, pass:
-		return fmt.Errorf("%w: %w", Refusal("you may write only in the folders that you were given"), err)
+		return fmt.Errorf("%w: %w", VisitorError("you may write only in the folders that you were given"), err)
 	}
 	return err
 }
@@ -63,7 +63,7 @@ func Cause(err error) string {
 	if e, ok := errors.AsType[NeedsHTTPS](err); ok {
 		return e.Error()
 	}
-	if e, ok := errors.AsType[Refusal](err); ok {
+	if e, ok := errors.AsType[VisitorError](err); ok {
 		return e.Error()
 	}
 	if e, ok := errors.AsType[Limit](err); ok {

@@ -57,7 +57,7 @@ func SetClaims(mount string, all []spec.Claim) {
 		last = old.known
 		old.mu.Unlock()
 	}
-	c.known = c.newSurvey(last.plotOf)
+	c.known = c.newScan(last.plotOf)
 	c.known.looked = last.looked
 	claimed.Store(c)
 }
@@ -80,7 +80,7 @@ type claimScan struct {
 	admitted sync.Map          // the real path that a turned site has passed with, by its claim
 }
 
-func (c *claims) newSurvey(find func(spec.Claim) plot) *claimScan {
+func (c *claims) newScan(find func(spec.Claim) plot) *claimScan {
 	s := &claimScan{mount: c.mount, plots: map[spec.Claim]plot{}, at: map[string][]plot{}}
 	for _, one := range c.all {
 		if _, done := s.plots[one]; done || one.Use == spec.ForPages {
@@ -146,7 +146,7 @@ func (c *claims) current() *claimScan {
 }
 
 func (c *claims) renew(last *claimScan) {
-	s := c.newSurvey(last.locate)
+	s := c.newScan(last.locate)
 	s.made, s.looked = time.Now(), true
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -110,7 +110,7 @@ func (r *rules) usesAt(p string) (uses []spec.Use) {
 // isOpenDrive reports whether a door of this gateway serves a directory without a login.
 func isOpenDrive(p string) bool {
 	for d, life := range doors.Range {
-		if door := d.(*Door); door.Public && life.(context.Context).Err() == nil && RealPath(door.Dir) == p {
+		if door := d.(*FrontEnd); door.Public && life.(context.Context).Err() == nil && RealPath(door.Dir) == p {
 			return true
 		}
 	}

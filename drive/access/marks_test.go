@@ -65,7 +65,7 @@ func TestWhatAMarkLeavesPublic(t *testing.T) {
 	if err := visit(t.Context(), top, "files/a.html", file); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("beside the folder of anonymous: %v", err)
 	}
-	Announce(t.Context(), Door{Dir: top + "/open", Public: true})
+	Announce(t.Context(), FrontEnd{Dir: top + "/open", Public: true})
 	must(t, visit(t.Context(), top, "open/a.html"))
 	must(t, visit(HidePHP(t.Context(), Application), top, "blog/a.html"))
 }

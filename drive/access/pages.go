@@ -24,7 +24,7 @@ type (
 )
 
 // errLeavesApp stands for ErrLeadsOut, whose advice an application cannot follow.
-const errLeavesApp = Refusal("a symlink leads out of the application's directory; keep those files inside the application")
+const errLeavesApp = VisitorError("a symlink leads out of the application's directory; keep those files inside the application")
 
 // Publish returns a context in which a Site also serves some paths, whatever they hold.
 func Publish(ctx context.Context, paths []string) context.Context {

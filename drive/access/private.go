@@ -10,8 +10,8 @@ import (
 	"github.com/honeyant/honeyant/drive/users"
 )
 
-// Door is a served directory, and who may come to it.
-type Door struct {
+// FrontEnd is a served directory, and who may come to it.
+type FrontEnd struct {
 	Dir     string
 	Visitor Visitor  // without a name
 	Public  bool     // no login is needed
@@ -24,7 +24,7 @@ type Door struct {
 var doors sync.Map
 
 // Announce makes a door known to OnlyWriter until ctx ends.
-func Announce(ctx context.Context, d Door) {
+func Announce(ctx context.Context, d FrontEnd) {
 	doors.Store(&d, ctx)
 	context.AfterFunc(ctx, func() { doors.Delete(&d) })
 }
@@ -33,7 +33,7 @@ func Announce(ctx context.Context, d Door) {
 func UsersFiles() []string {
 	files := []string{}
 	for d, life := range doors.Range {
-		if f := d.(*Door).Visitor.Users; f != nil && life.(context.Context).Err() == nil {
+		if f := d.(*FrontEnd).Visitor.Users; f != nil && life.(context.Context).Err() == nil {
 			abs, _ := filepath.Abs(f.Path()) // without a working directory it cannot be read either
 			files = append(files, abs)
 		}
@@ -63,10 +63,10 @@ func (v *View) OnlyWriter(name string, who Visitor) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	all := []*Door{{Dir: v.alias, Visitor: Visitor{Users: who.Users}, Public: limited, Writes: true}}
+	all := []*FrontEnd{{Dir: v.alias, Visitor: Visitor{Users: who.Users}, Public: limited, Writes: true}}
 	for d, life := range doors.Range {
 		if life.(context.Context).Err() == nil {
-			all = append(all, d.(*Door))
+			all = append(all, d.(*FrontEnd))
 		}
 	}
 	for _, d := range all {
@@ -85,7 +85,7 @@ type privacy struct {
 }
 
 // through reports whether somebody else may write through a door.
-func (q privacy) through(d *Door) (bool, error) {
+func (q privacy) through(d *FrontEnd) (bool, error) {
 	top := RealPath(d.Dir)
 	rest, inside := below(q.path, q.secrets.unmount(top))
 	if !inside && !within(q.secrets.unmount(top), q.path) {

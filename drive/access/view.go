@@ -176,7 +176,7 @@ func (v *View) MayRemove(name string) error {
 		return err
 	}
 	if has := v.whole(path.Join(w.reached, path.Join(w.todo...))); has < w.need {
-		return &fs.PathError{Op: "write", Path: name, Err: w.refusal(has)}
+		return &fs.PathError{Op: "write", Path: name, Err: w.permissionError(has)}
 	}
 	return nil
 }

@@ -90,7 +90,7 @@ func (w *walk) next(do func(place) error) error {
 	case last && p.right >= w.need:
 		err = fsutil.RetryEINTR(func() error { return do(p) })
 	case last, p.right < pass:
-		err = w.refusal(p.right)
+		err = w.permissionError(p.right)
 	case name != ".":
 		err = w.descend(p, literal)
 	}
@@ -114,8 +114,8 @@ func (w *walk) pop() {
 	w.literal = min(w.literal, len(w.todo))
 }
 
-// refusal does not depend on whether the name exists.
-func (w *walk) refusal(has right) error {
+// permissionError does not depend on whether the name exists.
+func (w *walk) permissionError(has right) error {
 	if has == hidden || has == foreign && w.need <= read && w.create == nil {
 		return unix.ENOENT
 	}

@@ -171,7 +171,7 @@ func (s *sweep) run(top *access.View, bucket string) (err error) {
 	}
 	s.own = plan{}
 	defer func() {
-		if isRefusal(err) {
+		if isPermanent(err) {
 			s.own = plan{hash, after(s.now, 0)}
 		}
 	}()
@@ -214,8 +214,8 @@ func (s *sweep) run(top *access.View, bucket string) (err error) {
 	return f.Sync()
 }
 
-// isRefusal tells the errors that another try within a day would meet again.
-func isRefusal(err error) bool {
+// isPermanent tells the errors that another try within a day would meet again.
+func isPermanent(err error) bool {
 	no, _ := errors.AsType[syscall.Errno](err)
 	return slices.Contains([]syscall.Errno{syscall.EACCES, syscall.EPERM, syscall.EROFS, syscall.EDQUOT, syscall.ENOSPC}, no)
 }

@@ -115,7 +115,7 @@ func TestALinkOfVersion2WorksOnlyWhereItMustBeMeant(t *testing.T) {
 	}
 	own, other := s.path(".."), t.TempDir()
 	for _, dir := range []string{own, other} {
-		access.Announce(t.Context(), access.Door{Dir: dir, Visitor: access.Visitor{Users: users.Open(s.users)}, Buckets: true})
+		access.Announce(t.Context(), access.FrontEnd{Dir: dir, Visitor: access.Visitor{Users: users.Open(s.users)}, Buckets: true})
 	}
 	s.same(try("GET", "/pot/a", "/pot/a"), "200 honey")
 	s.same(try("PUT", "/new", "/new/"), "InvalidRequest")

@@ -253,7 +253,7 @@ func TestPublicReadIsRefusedWhereOtherDoorsLetOthersWrite(t *testing.T) {
 	}
 	for writes, want := range map[bool]string{false: "200", true: "NotImplemented"} {
 		ctx, end := context.WithCancel(t.Context())
-		access.Announce(ctx, access.Door{Dir: s.path("part"), Public: true, Writes: writes})
+		access.Announce(ctx, access.FrontEnd{Dir: s.path("part"), Public: true, Writes: writes})
 		answers(want)
 		end()
 	}

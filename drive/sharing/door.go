@@ -54,7 +54,7 @@ type visit struct {
 }
 
 func refuse(status int, why string) error {
-	return &webdav.Failure{Status: status, Err: access.Refusal(why)}
+	return &webdav.Failure{Status: status, Err: access.VisitorError(why)}
 }
 
 func unavailable(err error) error {

@@ -129,7 +129,7 @@ func (c *checker) check(ctx context.Context, l links.Link, from Client, password
 	}
 	ctx, cancel := context.WithTimeout(ctx, hashDeadline)
 	defer cancel()
-	if err := takeTurn(ctx, c.turn); err != nil {
+	if err := acquireSlot(ctx, c.turn); err != nil {
 		return false, unavailable(err)
 	}
 	defer func() { <-c.turn }()

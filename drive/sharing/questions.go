@@ -41,14 +41,14 @@ type questionSlot struct {
 // enter waits for a turn. Call its leave.
 func (q *questionQueue) enter(ctx context.Context, from netip.Addr) (questionSlot, error) {
 	guess := users.NewGuessCounter(from, "", rand.Text()) // a token that is repeated costs a question too
-	if err := takeTurn(ctx, q.fast); err != nil {
+	if err := acquireSlot(ctx, q.fast); err != nil {
 		return questionSlot{}, err
 	}
 	if !q.exhausted(guess) { // only now, since guesses may come together
 		return questionSlot{missed: func() { q.count(guess) }, leave: func() { <-q.fast }}, nil
 	}
 	<-q.fast
-	if err := takeTurn(ctx, q.slow); err != nil {
+	if err := acquireSlot(ctx, q.slow); err != nil {
 		return questionSlot{}, err
 	}
 	// The visitor's leaving must not shorten the pause.
@@ -67,7 +67,7 @@ func (q *questionQueue) count(guess users.Guess) {
 	q.misses.Count(guess)
 }
 
-func takeTurn(ctx context.Context, turns chan struct{}) error {
+func acquireSlot(ctx context.Context, turns chan struct{}) error {
 	select {
 	case turns <- struct{}{}:
 		return nil

@@ -80,7 +80,7 @@ func (e *entry) convert(ctx context.Context, work Work, line []string, picture u
 		return nil, ErrFormat
 	}
 	work.Pause()
-	err := awaitTurn(ctx, helperTurn)
+	err := acquireSlot(ctx, helperTurn)
 	work.Resume()
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ func shrink(p pixels, orientation int) *image.RGBA {
 	for y := range to {
 		for x := range to {
 			area := image.Rect(x*from/to, y*from/to, (x+1)*from/to, (y+1)*from/to)
-			at := turn(x, y, image.Pt(to-1, to-1), orientation)
+			at := orient(x, y, image.Pt(to-1, to-1), orientation)
 			out.SetRGBA(at.X, at.Y, p.average(area.Add(corner)))
 		}
 	}
@@ -42,12 +42,12 @@ func shrink(p pixels, orientation int) *image.RGBA {
 func shrinkWhole(p pixels, orientation int) *image.RGBA {
 	by := divideUp(max(p.bounds.Dx(), p.bounds.Dy()), previewMost)
 	last := p.bounds.Size().Sub(image.Pt(1, 1)).Div(by)
-	corner := turn(0, 0, last, orientation).Add(turn(last.X, last.Y, last, orientation))
+	corner := orient(0, 0, last, orientation).Add(orient(last.X, last.Y, last, orientation))
 	out := image.NewRGBA(image.Rect(0, 0, corner.X+1, corner.Y+1))
 	for y := range last.Y + 1 {
 		for x := range last.X + 1 {
 			area := image.Rect(x*by, y*by, (x+1)*by, (y+1)*by).Add(p.bounds.Min)
-			at := turn(x, y, last, orientation)
+			at := orient(x, y, last, orientation)
 			out.SetRGBA(at.X, at.Y, p.average(area.Intersect(p.bounds)))
 		}
 	}
@@ -69,8 +69,8 @@ func (p pixels) average(area image.Rectangle) color.RGBA {
 	return color.RGBA{R: clamp(r / n), G: clamp(g / n), B: clamp(b / n), A: 0xff}
 }
 
-// turn returns where a stored pixel is shown. last is the stored picture's last pixel.
-func turn(x, y int, last image.Point, orientation int) image.Point {
+// orient returns where a stored pixel is shown. last is the stored picture's last pixel.
+func orient(x, y int, last image.Point, orientation int) image.Point {
 	switch orientation {
 	case 2:
 		return image.Pt(last.X-x, y)

@@ -91,7 +91,7 @@ func (s Store) Preview(ctx context.Context, work Work, f *os.File, info fs.FileI
 
 func (e *entry) get(ctx context.Context, work Work, f *os.File) ([]byte, error) {
 	defer e.close()
-	thumbnail, found, err := e.readInTurn(ctx)
+	thumbnail, found, err := e.readLimited(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -197,9 +197,9 @@ func (e *entry) read() (thumbnail []byte, found bool) {
 // previewReads lets only a few previews into memory at once. Serve bounds those that stay.
 var previewReads = semaphore.NewWeighted(4)
 
-func (e *entry) readInTurn(ctx context.Context) (thumbnail []byte, found bool, _ error) {
+func (e *entry) readLimited(ctx context.Context) (thumbnail []byte, found bool, _ error) {
 	if e.preview {
-		if err := awaitTurn(ctx, previewReads); err != nil {
+		if err := acquireSlot(ctx, previewReads); err != nil {
 			return nil, false, err
 		}
 		defer previewReads.Release(1)
@@ -208,7 +208,7 @@ func (e *entry) readInTurn(ctx context.Context) (thumbnail []byte, found bool, _
 	return thumbnail, found, nil
 }
 
-func awaitTurn(ctx context.Context, turns *semaphore.Weighted) error {
+func acquireSlot(ctx context.Context, turns *semaphore.Weighted) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, queueDeadline, ErrBusy)
 	defer cancel()
 	if turns.Acquire(ctx, 1) != nil {

@@ -18,7 +18,7 @@ func TestAUserOfOneSiteGetsNoOther(t *testing.T) {
 		}
 	}
 	invite := func(name, dir string) {
-		_, err := s.Invite(ctx, name, accounts.Doors{S3: true, Dirs: []string{dir}})
+		_, err := s.Invite(ctx, name, accounts.FrontEnds{S3: true, Dirs: []string{dir}})
 		ok(err)
 	}
 	reaches := func(name, want string) {

@@ -105,8 +105,8 @@ type attempt struct {
 	guess Guess
 }
 
-// verdict is what is known of an attempt.
-type verdict struct {
+// attemptResult is what is known of an attempt.
+type attemptResult struct {
 	over    bool // right and err say all
 	right   bool
 	err     error
@@ -115,14 +115,14 @@ type verdict struct {
 }
 
 // compare works out the hash, once it is this attempt's turn.
-func (f *File) compare(ctx context.Context, a attempt, r verdict, hash, password string) verdict {
+func (f *File) compare(ctx context.Context, a attempt, r attemptResult, hash, password string) attemptResult {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	select {
 	case f.turn <- struct{}{}:
 		defer func() { <-f.turn }()
 	case <-ctx.Done():
-		return verdict{err: fmt.Errorf("too many logins at once: %w", ctx.Err())}
+		return attemptResult{err: fmt.Errorf("too many logins at once: %w", ctx.Err())}
 	}
 	if !r.counted { // a client's first requests come together, and so do guesses
 		r = f.recall(a)
@@ -137,7 +137,7 @@ func (f *File) compare(ctx context.Context, a attempt, r verdict, hash, password
 	f.took = time.Since(began)
 	if right {
 		f.good[a.name] = a.said
-		return verdict{right: true}
+		return attemptResult{right: true}
 	}
 	if !r.counted {
 		f.guesses.Lock()
@@ -145,9 +145,9 @@ func (f *File) compare(ctx context.Context, a attempt, r verdict, hash, password
 		f.guesses.Unlock()
 	}
 	if r.crowded { // as for names that are not there
-		return verdict{err: ErrGuessing}
+		return attemptResult{err: ErrGuessing}
 	}
-	return verdict{}
+	return attemptResult{}
 }
 
 // pretend takes as long as a hash, so that nobody learns which names there are.
@@ -164,7 +164,7 @@ func (f *File) pretend(ctx context.Context) {
 // recall judges a password by the one that was right last, and by those that were wrong. One that
 // is not right is counted at once: many that come together must not all be tried here. Names in the
 // file keep their own guesses at a crowded address, so that nobody shuts out the others behind it.
-func (f *File) recall(a attempt) verdict {
+func (f *File) recall(a attempt) attemptResult {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.guesses.Lock()
@@ -174,18 +174,18 @@ func (f *File) recall(a attempt) verdict {
 	switch {
 	case f.guesses.Repeated(a.guess):
 		f.guesses.Count(a.guess)
-		return verdict{over: true}
+		return attemptResult{over: true}
 	case f.guesses.Exhausted(a.guess):
-		return verdict{over: true, err: ErrGuessing}
+		return attemptResult{over: true, err: ErrGuessing}
 	case crowded && !a.known:
-		return verdict{over: true, err: ErrGuessing, crowded: true}
+		return attemptResult{over: true, err: ErrGuessing, crowded: true}
 	case !loggedIn:
-		return verdict{crowded: crowded}
+		return attemptResult{crowded: crowded}
 	case subtle.ConstantTimeCompare(good[:], a.said[:]) == 1:
-		return verdict{over: true, right: true}
+		return attemptResult{over: true, right: true}
 	}
 	f.guesses.Count(a.guess)
-	return verdict{counted: true, crowded: crowded}
+	return attemptResult{counted: true, crowded: crowded}
 }
 
 // hash answers a user's, from the file as it is now. A name that is not there gets somebody else's,

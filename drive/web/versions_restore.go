@@ -67,8 +67,8 @@ const (
 	keptByPage
 )
 
-// keeperOf chooses a trash only if that is certain to take the present file and to show it.
-func (h *history) keeperOf(present fs.FileInfo) versionStore {
+// storeFor chooses a trash only if that is certain to take the present file and to show it.
+func (h *history) storeFor(present fs.FileInfo) versionStore {
 	if h.past.Folder == "" {
 		return keptByPage
 	}
@@ -118,11 +118,11 @@ func (h *history) restoreFile(v version) (r restored, err error) {
 	if err != nil {
 		return r, err
 	}
-	keeper, freed := keptBeside, fs.FileInfo(nil)
+	store, freed := keptBeside, fs.FileInfo(nil)
 	if present != nil {
-		keeper = h.keeperOf(present)
+		store = h.storeFor(present)
 	}
-	if keeper == keptByColony {
+	if store == keptByColony {
 		freed = present
 	}
 	f, err := served.CreateStaged(h.root, served.Beside(h.name, served.TempPrefix), 0o600)
@@ -146,7 +146,7 @@ func (h *history) restoreFile(v version) (r restored, err error) {
 		if present == nil {
 			r.Path, err = h.addAs(h.name, whole.Add)
 		} else {
-			r, err = h.replace(whole, present, keeper)
+			r, err = h.replace(whole, present, store)
 		}
 		return err
 	})
@@ -210,12 +210,12 @@ func (h *history) addAs(name string, add func(name string) error) (string, error
 
 // replace renames a copy over the present file, which gets a second name first unless the colony
 // keeps it. So the name is never missing, and links to the file stay.
-func (h *history) replace(whole served.StoreWhole, present fs.FileInfo, keeper versionStore) (r restored, err error) {
+func (h *history) replace(whole served.StoreWhole, present fs.FileInfo, store versionStore) (r restored, err error) {
 	beforeRestoreStep()
 	if now, err := h.root.Lstat(h.name); err != nil || !os.SameFile(present, now) {
 		return r, refuse(http.StatusServiceUnavailable, "somebody has just saved or deleted the file; try again")
 	}
-	switch keeper {
+	switch store {
 	case keptByPage:
 		_, err = h.toTrash(h.staging.Link)
 	case keptBeside:

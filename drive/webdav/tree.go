@@ -97,7 +97,7 @@ func (t *tree) stat(name string) (info, error) {
 // a directory by a part of itself.
 func (t *tree) allowed() error {
 	if t.name == "." && (t.r.Method == http.MethodDelete || t.r.Method == "MOVE") {
-		return &Failure{http.StatusForbidden, access.Refusal("the directory that is served stays")}
+		return &Failure{http.StatusForbidden, access.VisitorError("the directory that is served stays")}
 	}
 	if err := t.permitted(); err != nil {
 		return Explain(t.root.WriteError(t.name, err))
@@ -109,12 +109,12 @@ func (t *tree) allowed() error {
 		}
 	case http.MethodPut:
 		if t.r.Header.Get("Content-Range") != "" { // RFC 9110, 14.5: a piece is not the file
-			return &Failure{http.StatusBadRequest, access.Refusal("a file is uploaded whole, not in pieces")}
+			return &Failure{http.StatusBadRequest, access.VisitorError("a file is uploaded whole, not in pieces")}
 		}
 	case "PROPFIND":
 		if depth := t.r.Header.Get("Depth"); depth != "0" && depth != "1" {
 			if i, err := t.stat(t.name); err == nil && i.IsDir() {
-				return &Failure{http.StatusForbidden, access.Refusal("a list of all that is below a directory is too long; ask with Depth: 1")}
+				return &Failure{http.StatusForbidden, access.VisitorError("a list of all that is below a directory is too long; ask with Depth: 1")}
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func (t *tree) destination() error {
 		h.Set("Overwrite", "T") // RFC 4918, 10.6
 	}
 	if h.Get("Destination") == "" {
-		return &Failure{http.StatusBadRequest, access.Refusal("the request has no Destination")}
+		return &Failure{http.StatusBadRequest, access.VisitorError("the request has no Destination")}
 	}
 	to, err := t.r.URL.Parse(h.Get("Destination"))
 	if err != nil {
@@ -172,7 +172,7 @@ func (t *tree) destination() error {
 		within = err == nil && os.SameFile(src.FileInfo, at.FileInfo)
 	}
 	if within {
-		return &Failure{http.StatusForbidden, access.Refusal("nothing can be copied or moved onto itself, into itself, or over what holds it")}
+		return &Failure{http.StatusForbidden, access.VisitorError("nothing can be copied or moved onto itself, into itself, or over what holds it")}
 	}
 	t.to = dst
 	h.Set("Destination", (&url.URL{Path: t.prefix + "/" + dst}).EscapedPath())
@@ -219,7 +219,7 @@ func (t *tree) conditions() error {
 		})
 	}
 	if len(match) > 0 && !is(match) || len(none) > 0 && is(none) {
-		return &Failure{http.StatusPreconditionFailed, access.Refusal("the file is not the one that the client knows")}
+		return &Failure{http.StatusPreconditionFailed, access.VisitorError("the file is not the one that the client knows")}
 	}
 	return nil
 }

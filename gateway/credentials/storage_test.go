@@ -191,7 +191,7 @@ func TestAnOrderWaitsForTheOtherGateways(t *testing.T) {
 			if method != "hosting.machines" {
 				return r.Call(ctx, method, params, result)
 			}
-			late := spec.Report{Allowed: spec.Consent{Sites: true}}
+			late := spec.Report{Allowed: spec.AllowedRoles{Sites: true}}
 			machines := []spec.Machine{{Report: late}, {Up: true}, {Up: true, Report: late}}
 			if loaded.Load() {
 				machines[2].Report.Gateway = &spec.GatewayReport{Sites: []spec.SiteReport{{Name: "example.org:8443"}}, DNS: &spec.DNSReport{}}
@@ -238,7 +238,7 @@ func TestAnOrderWaitsForTheLoadOfOtherSites(t *testing.T) {
 			if time.Since(began) >= reload {
 				report.Sites = append(report.Sites, spec.SiteReport{Name: "example.com", Version: sites[0].Version, Refused: true})
 			}
-			*result.(*[]spec.Machine) = []spec.Machine{{Up: true, Report: spec.Report{Allowed: spec.Consent{Sites: true}, Gateway: report}}}
+			*result.(*[]spec.Machine) = []spec.Machine{{Up: true, Report: spec.Report{Allowed: spec.AllowedRoles{Sites: true}, Gateway: report}}}
 			return nil
 		}}, t.TempDir(), quiet)
 		must(t, s.Store(t.Context(), "acme/ca/challenge_tokens/example.org.json", []byte(`{"identifier":{"value":"example.org"}}`)))

@@ -47,11 +47,11 @@ type editor struct {
 	open     func() (provider, error)
 	log      *slog.Logger
 
-	names   map[string]*nameState
-	checked bool      // the provider has accepted the key
-	refusal error     // or why not
-	retry   time.Time // of that check
-	orphans time.Time // when the names of removed sites are next listed
+	names    map[string]*nameState
+	checked  bool      // the provider has accepted the key
+	keyError error     // or why not
+	retry    time.Time // of that check
+	orphans  time.Time // when the names of removed sites are next listed
 
 	lockSeen  uint64 // the version of another gateway's lock
 	lockSince time.Time
@@ -67,7 +67,7 @@ type nameState struct {
 }
 
 // pass does what is due. An error is the colony's, and the next pass tries again.
-func (e *editor) pass(ctx context.Context, verdicts map[string]verdict) error {
+func (e *editor) pass(ctx context.Context, verdicts map[string]recordPlan) error {
 	ctx, cancel := context.WithTimeout(ctx, passDeadline)
 	defer cancel()
 	if err := e.listOrphans(ctx, verdicts); err != nil {
@@ -81,7 +81,7 @@ func (e *editor) pass(ctx context.Context, verdicts map[string]verdict) error {
 	if err == nil && !e.checked {
 		err = p.check(ctx, due...)
 	}
-	e.checked, e.refusal = err == nil, err
+	e.checked, e.keyError = err == nil, err
 	if err != nil {
 		e.retry = time.Now().Add(retryPace)
 		return nil
@@ -110,11 +110,11 @@ func (e *editor) pass(ctx context.Context, verdicts map[string]verdict) error {
 }
 
 // listOrphans keeps names without a site only while the colony has records of them.
-func (e *editor) listOrphans(ctx context.Context, verdicts map[string]verdict) error {
+func (e *editor) listOrphans(ctx context.Context, verdicts map[string]recordPlan) error {
 	gone := false
 	for name, state := range e.names {
 		_, served := verdicts[name]
-		gone = gone || !served && state.verdict != fmt.Sprint(verdict{})
+		gone = gone || !served && state.verdict != fmt.Sprint(recordPlan{})
 	}
 	if !gone && time.Now().Before(e.orphans) {
 		return nil
@@ -130,7 +130,7 @@ func (e *editor) listOrphans(ctx context.Context, verdicts map[string]verdict) e
 	for _, entry := range entries {
 		name := strings.TrimPrefix(entry.Key, spec.DNSMadePrefix)
 		if _, served := verdicts[name]; !served {
-			e.names[name] = &nameState{verdict: fmt.Sprint(verdict{})}
+			e.names[name] = &nameState{verdict: fmt.Sprint(recordPlan{})}
 		}
 	}
 	e.orphans = time.Now().Add(auditPace)
@@ -138,7 +138,7 @@ func (e *editor) listOrphans(ctx context.Context, verdicts map[string]verdict) e
 }
 
 // dueNames puts changes before audits, and those that have waited longest first.
-func (e *editor) dueNames(verdicts map[string]verdict) (due []string) {
+func (e *editor) dueNames(verdicts map[string]recordPlan) (due []string) {
 	for name, v := range verdicts {
 		if e.names[name] == nil {
 			e.names[name] = &nameState{}
@@ -188,7 +188,7 @@ func (e *editor) lock(ctx context.Context) (unlock func(), _ error) {
 }
 
 // edit applies a verdict to one name. The zero verdict changes no record.
-func (e *editor) edit(ctx context.Context, p provider, name string, v verdict) (shown spec.DNSName, err error) {
+func (e *editor) edit(ctx context.Context, p provider, name string, v recordPlan) (shown spec.DNSName, err error) {
 	shown.Name, shown.Unused = name, len(v.gateways) == 0
 	made, err := e.made(ctx, name)
 	if err != nil {
@@ -265,7 +265,7 @@ func (c *change) remove(ctx context.Context, ips []netip.Addr) error {
 }
 
 // plan returns the records to make, and those that can be removed after that.
-func plan(v verdict, l listing, made []netip.Addr) (add, remove []netip.Addr) {
+func plan(v recordPlan, l listing, made []netip.Addr) (add, remove []netip.Addr) {
 	if l.alias || pointsElsewhere(v, l, made) || len(v.best) == 0 {
 		return nil, nil
 	}
@@ -282,7 +282,7 @@ func plan(v verdict, l listing, made []netip.Addr) (add, remove []netip.Addr) {
 
 // needless returns those of the unwanted addresses that a listed one replaces. Many visitors have
 // only one family. But an address that has left the colony may soon be a stranger's.
-func needless(v verdict, listed, unwanted []netip.Addr) (all []netip.Addr) {
+func needless(v recordPlan, listed, unwanted []netip.Addr) (all []netip.Addr) {
 	best := among(listed, v.best)
 	for _, ip := range unwanted {
 		replaced := slices.ContainsFunc(except(best, v.erring), func(other netip.Addr) bool { return other.Is4() == ip.Is4() })
@@ -295,11 +295,11 @@ func needless(v verdict, listed, unwanted []netip.Addr) (all []netip.Addr) {
 
 // pointsElsewhere is true of a site that has yet to move, or stands behind another proxy. More
 // records would split its visitors.
-func pointsElsewhere(v verdict, l listing, made []netip.Addr) bool {
+func pointsElsewhere(v recordPlan, l listing, made []netip.Addr) bool {
 	return len(l.addresses) > 0 && len(made) == 0 && len(among(l.addresses, v.gateways)) == 0
 }
 
-func noteOn(name string, v verdict, l listing, foreign []netip.Addr) *spec.Problem {
+func noteOn(name string, v recordPlan, l listing, foreign []netip.Addr) *spec.Problem {
 	list := strings.Join(texts(foreign), ", ")
 	switch {
 	case len(v.gateways) == 0 && len(foreign) < len(l.addresses):
@@ -365,8 +365,8 @@ func texts(ips []netip.Addr) []string {
 
 // report returns the editor's part of the gateway's report.
 func (e *editor) report(p spec.DNSProvider) (r spec.DNSReport) {
-	r.Asked, r.Refused = e.checked || e.refusal != nil, e.refusal != nil
-	err := e.refusal
+	r.Asked, r.Refused = e.checked || e.keyError != nil, e.keyError != nil
+	err := e.keyError
 	for _, name := range slices.Sorted(maps.Keys(e.names)) {
 		state := e.names[name]
 		if err == nil && state.err != nil {
@@ -382,7 +382,7 @@ func (e *editor) report(p spec.DNSProvider) (r spec.DNSReport) {
 			text = strings.ReplaceAll(text, p.Secret, "(the key)") // a provider may repeat it
 		}
 		r.Problem = &spec.Problem{Text: fmt.Sprintf("%.300s", text), Do: "Check the key and its rights, and give it again: honeyant site dns " + p.Kind + " --help"}
-		if e.refusal == nil {
+		if e.keyError == nil {
 			r.Problem.Do = "If the zone is full, make room. Otherwise: " + r.Problem.Do
 		}
 	}

@@ -45,9 +45,9 @@ func editAll(t *testing.T, open func() (provider, error)) {
 		"mixed.example.test": "192.0.2.1 " + ours, "old.example.test": "198.51.100.9", "alias.example.test": "", "other.test": "",
 	}
 	for _, best := range [][]netip.Addr{all, rest} {
-		verdicts := map[string]verdict{}
+		verdicts := map[string]recordPlan{}
 		for name := range want {
-			verdicts[name] = verdict{best: best, add: best, keep: best, gateways: slices.Concat(all[:2], best)}
+			verdicts[name] = recordPlan{best: best, add: best, keep: best, gateways: slices.Concat(all[:2], best)}
 		}
 		for len(e.dueNames(verdicts)) > 0 {
 			err := e.pass(t.Context(), verdicts)
@@ -260,7 +260,7 @@ func TestAFullZoneBehindCloudflaresProxy(t *testing.T) {
 	all := []netip.Addr{address(0), address(1), address(2), address(3)}
 	for dead, want := range []string{"[192.0.2.1 false 192.0.2.2 false]", "[192.0.2.2 true 192.0.2.3 true]"} {
 		best := all[dead:]
-		err := e.pass(t.Context(), map[string]verdict{site: {best: best, add: best, keep: best, gateways: all}})
+		err := e.pass(t.Context(), map[string]recordPlan{site: {best: best, add: best, keep: best, gateways: all}})
 		var got []any
 		for i, r := range mock.records[1:] {
 			got = append(got, r.Content, r.Proxied)

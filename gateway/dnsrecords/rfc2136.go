@@ -60,7 +60,7 @@ func (p *rfc2136) ask(ctx context.Context, name string, kind uint16) (*dns.Msg, 
 	return p.exchange(ctx, new(dns.Msg).SetQuestion(dns.Fqdn(name), kind))
 }
 
-func (p *rfc2136) refusal(answer *dns.Msg, what string) error {
+func (p *rfc2136) responseError(answer *dns.Msg, what string) error {
 	return fmt.Errorf("%s answers %s to %s", p.Server, dns.RcodeToString[answer.Rcode], what)
 }
 
@@ -85,7 +85,7 @@ func (p *rfc2136) zoneOf(ctx context.Context, name string) (string, error) {
 		case err != nil:
 			return "", err
 		case answer.Rcode == dns.RcodeServerFailure:
-			return "", p.refusal(answer, "a question for "+zone)
+			return "", p.responseError(answer, "a question for "+zone)
 		case !answer.Authoritative:
 			return "", nil
 		}
@@ -111,7 +111,7 @@ func (p *rfc2136) lookup(ctx context.Context, name string) (l listing, err error
 	case err != nil || answer.Rcode == dns.RcodeNameError:
 		return l, err
 	case answer.Rcode != dns.RcodeSuccess:
-		return l, p.refusal(answer, "an update of "+l.zone)
+		return l, p.responseError(answer, "an update of "+l.zone)
 	}
 	for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
 		answer, err := p.ask(ctx, name, kind)
@@ -122,7 +122,7 @@ func (p *rfc2136) lookup(ctx context.Context, name string) (l listing, err error
 			l.add(r, name)
 		}
 		if answer.Rcode != dns.RcodeSuccess && !l.alias {
-			return l, p.refusal(answer, "a question for "+name)
+			return l, p.responseError(answer, "a question for "+name)
 		}
 	}
 	return l, nil
@@ -174,7 +174,7 @@ func (p *rfc2136) update(ctx context.Context, zone string, records []libdns.Reco
 		return nil, err
 	}
 	if answer.Rcode != dns.RcodeSuccess {
-		return nil, p.refusal(answer, "an update of "+zone)
+		return nil, p.responseError(answer, "an update of "+zone)
 	}
 	return records, nil
 }

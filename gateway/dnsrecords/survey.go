@@ -38,7 +38,7 @@ type gatewayScan struct {
 	hosts     map[string][]spec.Site       // by their name in DNS
 }
 
-func newSurvey(machines []spec.Machine) *gatewayScan {
+func newGatewayScan(machines []spec.Machine) *gatewayScan {
 	s := &gatewayScan{hosts: map[string][]spec.Site{}}
 	s.gateways = slices.DeleteFunc(slices.Clone(machines), func(m spec.Machine) bool { return !m.Report.Allowed.Sites })
 	slices.SortFunc(s.gateways, func(a, b spec.Machine) int { return strings.Compare(a.ID, b.ID) })
@@ -186,8 +186,8 @@ func (s *gatewayScan) grade(i int, ip netip.Addr, sites []spec.Site, now time.Ti
 	return sum
 }
 
-// verdict is what should become of a name's records. Addresses are sorted.
-type verdict struct {
+// recordPlan is what should become of a name's records. Addresses are sorted.
+type recordPlan struct {
 	best     []netip.Addr // serve it best now
 	add      []netip.Addr // those of best that have done so for long enough
 	keep     []netip.Addr // best, and those that have not been worse for long enough
@@ -204,8 +204,8 @@ type gatewayState struct {
 }
 
 // judge returns the verdict for each name, and the next history.
-func (s *gatewayScan) judge(before history, now time.Time) (map[string]verdict, history) {
-	verdicts, after := map[string]verdict{}, history{}
+func (s *gatewayScan) judge(before history, now time.Time) (map[string]recordPlan, history) {
+	verdicts, after := map[string]recordPlan{}, history{}
 	unsure := slices.ContainsFunc(s.gateways, func(m spec.Machine) bool { return m.Report.Gateway == nil })
 	for name, sites := range s.hosts {
 		grades, top := s.grades(sites, now)
@@ -215,7 +215,7 @@ func (s *gatewayScan) judge(before history, now time.Time) (map[string]verdict, 
 			}
 		}
 		after[name] = map[netip.Addr]gatewayState{}
-		var v verdict
+		var v recordPlan
 		for _, ip := range slices.SortedFunc(maps.Keys(grades), netip.Addr.Compare) {
 			v.gateways = append(v.gateways, ip)
 			is := gatewayState{best: grades[ip] == top && top > dead}
@@ -263,7 +263,7 @@ func (s *gatewayScan) grades(sites []spec.Site, now time.Time) (grades map[netip
 	return grades, top
 }
 
-func (v *verdict) place(ip netip.Addr, best bool, grade int, lasted time.Duration) {
+func (v *recordPlan) place(ip netip.Addr, best bool, grade int, lasted time.Duration) {
 	if best {
 		v.best = append(v.best, ip)
 	}

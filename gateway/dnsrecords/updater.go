@@ -44,13 +44,13 @@ type Updater struct {
 
 // Start runs an Updater until ctx ends. The registry's Call must also reach hosting.machines.
 func Start(ctx context.Context, c registry.Client, log *slog.Logger) *Updater {
-	k := newKeeper(c, log)
+	k := newUpdater(c, log)
 	go k.names.run(ctx)
 	go k.run(ctx)
 	return k
 }
 
-func newKeeper(c registry.Client, log *slog.Logger) *Updater {
+func newUpdater(c registry.Client, log *slog.Logger) *Updater {
 	open := func(p spec.DNSProvider) (provider, error) { return newProvider(p, http.DefaultClient) }
 	return &Updater{registry: c, log: log, names: newResolver(), probe: probe, open: open, instance: rand.Text()}
 }
@@ -109,8 +109,8 @@ func (k *Updater) begin(ctx context.Context, p spec.DNSProvider, version uint64)
 	if version != 0 {
 		// Each takes only the latest, so that neither a dead gateway nor a slow provider holds up
 		// the surveys.
-		targets, verdicts := make(chan map[netip.AddrPort]spec.Site, 1), make(chan map[string]verdict, 1)
-		loops.Go(func() { k.surveyLoop(ctx, targets, verdicts) })
+		targets, verdicts := make(chan map[netip.AddrPort]spec.Site, 1), make(chan map[string]recordPlan, 1)
+		loops.Go(func() { k.scanLoop(ctx, targets, verdicts) })
 		loops.Go(func() { k.probeLoop(ctx, targets) })
 		loops.Go(func() { k.editLoop(ctx, p, verdicts) })
 	}
@@ -129,8 +129,8 @@ func offer[T any](c chan T, v T) {
 	c <- v
 }
 
-// surveyLoop sends nil for the verdicts while another gateway acts.
-func (k *Updater) surveyLoop(ctx context.Context, targets chan map[netip.AddrPort]spec.Site, verdicts chan map[string]verdict) {
+// scanLoop sends nil for the plans while another gateway acts.
+func (k *Updater) scanLoop(ctx context.Context, targets chan map[netip.AddrPort]spec.Site, verdicts chan map[string]recordPlan) {
 	defer close(targets)
 	defer close(verdicts)
 	var past history
@@ -140,7 +140,7 @@ func (k *Updater) surveyLoop(ctx context.Context, targets chan map[netip.AddrPor
 		err := spec.HostingMachinesMethod.Query(limited, k.registry.Call, &machines)
 		cancel()
 		pace = max(surveyPace, time.Duration(len(machines))*machinePace)
-		s := newSurvey(machines)
+		s := newGatewayScan(machines)
 		self := slices.IndexFunc(s.gateways, func(m spec.Machine) bool {
 			g := m.Report.Gateway
 			return g != nil && g.DNS != nil && g.DNS.Instance == k.instance
@@ -155,7 +155,7 @@ func (k *Updater) surveyLoop(ctx context.Context, targets chan map[netip.AddrPor
 		}
 		k.change(func() { k.steers = s.keepsAll(k.steers) })
 		offer(targets, s.targets(self))
-		var now map[string]verdict
+		var now map[string]recordPlan
 		now, past = s.judge(past, time.Now())
 		if !s.acts(self) {
 			now = nil
@@ -173,7 +173,7 @@ func (k *Updater) probeLoop(ctx context.Context, targets <-chan map[netip.AddrPo
 	}
 }
 
-func (k *Updater) editLoop(ctx context.Context, p spec.DNSProvider, verdicts <-chan map[string]verdict) {
+func (k *Updater) editLoop(ctx context.Context, p spec.DNSProvider, verdicts <-chan map[string]recordPlan) {
 	var e *editor
 	for now := range verdicts {
 		if now == nil || ctx.Err() != nil {

@@ -104,7 +104,7 @@ func (w *world) set(i int, f fault) {
 		g.keeper = nil
 	case !gone && g.keeper == nil:
 		ctx, stop := context.WithCancel(context.Background())
-		k := newKeeper(registry.Client{Call: func(limited context.Context, method string, params, result any) error {
+		k := newUpdater(registry.Client{Call: func(limited context.Context, method string, params, result any) error {
 			return w.call(ctx, limited, method, params, result)
 		}}, slog.New(slog.DiscardHandler))
 		k.open = func(spec.DNSProvider) (provider, error) { return &memoryZone{w, g}, nil }
@@ -375,7 +375,7 @@ func TestIPv6ReplacesNoRecordOfIPv4(t *testing.T) {
 		"[192.0.2.3 2001:db8::2]":           {six},
 		"[192.0.2.2 192.0.2.3 2001:db8::2]": {one, six},
 	} {
-		v := verdict{best: best, add: best, keep: best, gateways: []netip.Addr{one, two, six, deadSix}}
+		v := recordPlan{best: best, add: best, keep: best, gateways: []netip.Addr{one, two, six, deadSix}}
 		if _, remove := plan(v, listing{zone: "example.test", addresses: all}, all); fmt.Sprint(remove) != want {
 			t.Errorf("with %v it removes %v, want %s", best, remove, want)
 		}
@@ -432,7 +432,7 @@ func TestAddressesOfSeveralKinds(t *testing.T) {
 		}
 		reaches := map[string]bool{"192.0.2.1:443": true, "192.0.2.2:443": true, "10.0.0.3:443": true}
 		g := &spec.GatewayReport{Addresses: addresses, Sites: []spec.SiteReport{r}, DNS: &spec.DNSReport{Reaches: reaches}}
-		return spec.Machine{ID: id, Up: true, Heard: true, Report: spec.Report{Allowed: spec.Consent{Sites: true}, Gateway: g}}
+		return spec.Machine{ID: id, Up: true, Heard: true, Report: spec.Report{Allowed: spec.AllowedRoles{Sites: true}, Gateway: g}}
 	}
 	for want, machines := range map[string][]spec.Machine{
 		"[192.0.2.1 2001:db8::1]": {machine("a", true, "192.0.2.1", "2001:db8::1"), machine("c", true, "10.0.0.3")},
@@ -441,7 +441,7 @@ func TestAddressesOfSeveralKinds(t *testing.T) {
 		"[192.0.2.1 192.0.2.2]":   {machine("a", false, "192.0.2.1"), machine("b", false, "192.0.2.2")}, // or no authority could come
 		"[192.0.2.2]":             {machine("a", false, "192.0.2.1"), machine("b", true, "192.0.2.2")},
 	} {
-		verdicts, _ := newSurvey(machines).judge(nil, time.Now())
+		verdicts, _ := newGatewayScan(machines).judge(nil, time.Now())
 		if got := fmt.Sprint(verdicts["xn--bcher-kva.test"].best); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
@@ -465,7 +465,7 @@ func TestTheOnlyGatewayThatWorksStaysAlthoughItIsCalledDown(t *testing.T) {
 
 func TestIPv4ReplacesNoRecordOfIPv6(t *testing.T) {
 	all := []netip.Addr{address(0), netip.MustParseAddr("2001:db8::1")}
-	if _, remove := plan(verdict{best: all[:1], keep: all[:1], gateways: all}, listing{addresses: all}, all); remove != nil {
+	if _, remove := plan(recordPlan{best: all[:1], keep: all[:1], gateways: all}, listing{addresses: all}, all); remove != nil {
 		t.Error(remove)
 	}
 }
@@ -491,7 +491,7 @@ func TestASiteOnIPv6GetsNoFirstPrivateRecord(t *testing.T) {
 	one, two := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
 	six := netip.MustParseAddr("2001:db8::1")
 	all := []netip.Addr{one, two, six}
-	v := verdict{best: all, add: all, keep: all, gateways: all}
+	v := recordPlan{best: all, add: all, keep: all, gateways: all}
 	for want, listed := range map[string][]netip.Addr{"[2001:db8::1]": nil, "[]": {six}, "[10.0.0.2]": {one, six}} {
 		add, _ := plan(v, listing{addresses: listed}, listed)
 		if fmt.Sprint(add) != want {

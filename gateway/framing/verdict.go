@@ -2,19 +2,19 @@ package framing
 
 import "net/http"
 
-// Verdict is what the header of a request says of the length of its body.
-type Verdict uint8
+// BodyLength is what the header of a request says of the length of its body.
+type BodyLength uint8
 
 // The verdicts.
 const (
-	Unknown       Verdict = iota // the bytes were not seen, or not understood
-	Sound                        // one length, and net/http sees the same
-	Contradictory                // Content-Length beside Transfer-Encoding, or Transfer-Encoding in HTTP/1.0
+	Unknown       BodyLength = iota // the bytes were not seen, or not understood
+	Sound                           // one length, and net/http sees the same
+	Contradictory                   // Content-Length beside Transfer-Encoding, or Transfer-Encoding in HTTP/1.0
 )
 
 // Judge judges the request that a handler has, before its body is read and before its framing is
 // changed.
-func Judge(r *http.Request) Verdict {
+func Judge(r *http.Request) BodyLength {
 	c, ok := r.Context().Value(connKey{}).(*Conn)
 	if !ok || r.ProtoMajor != 1 {
 		return Unknown
@@ -23,7 +23,7 @@ func Judge(r *http.Request) Verdict {
 }
 
 // verdict judges the request that is handled, if net/http sees the same in it.
-func (c *Conn) verdict(r *http.Request) Verdict {
+func (c *Conn) verdict(r *http.Request) BodyLength {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h, modern := c.current, r.ProtoAtLeast(1, 1)

@@ -21,13 +21,13 @@ func appFaults() []Fault {
 		{Number: 35, Name: "app-headers", Title: "__Host- cookie, Link, Destination below a path", Want: "each mapped as browsers need it", port: routeApp, limit: atOnce, script: mirror, play: playPlaces},
 		{Number: 36, Name: "charset", Title: "Shift_JIS page without a type", Want: "not declared as UTF-8", port: portPlain, limit: atOnce,
 			script: untyped("<html><meta charset=shift_jis>" + strings.Repeat("\x8b\x61", 100)),
-			play: get(".html", func(t *trial, a answer) {
+			play: get(".html", func(t *faultRun, a answer) {
 				expect(t, "status", a.status, http.StatusOK)
 				expect(t, "declared as UTF-8", strings.Contains(a.header.Get("Content-Type"), "utf-8"), false)
 			})},
 		{Number: 37, Name: "binary", Title: "PDF named .php: GET, HEAD and range", Want: "application/pdf each time", port: portPlain, limit: atOnce,
 			script: untyped("%PDF-1.5\n" + strings.Repeat(" ", 900)),
-			play: func(ctx context.Context, t *trial) {
+			play: func(ctx context.Context, t *faultRun) {
 				for _, ask := range [][]string{{"GET"}, {"HEAD"}, {"GET", "Range", lateRange}} {
 					expect(t, fmt.Sprint(ask), t.do(ctx, ask[0], t.here(".php"), "", ask[1:]...).header.Get("Content-Type"), "application/pdf")
 				}
@@ -37,7 +37,7 @@ func appFaults() []Fault {
 				wait, _ := time.ParseDuration(req.Header.Get("X-Wait"))
 				return c.pause(wait) && answerPlainly(c, req)
 			},
-			play: func(ctx context.Context, t *trial) {
+			play: func(ctx context.Context, t *faultRun) {
 				wait := time.Minute
 				if t.limits.Header <= wait {
 					wait = t.limits.Header / 2
@@ -52,7 +52,7 @@ func appFaults() []Fault {
 			play: get("", whole(plainBody))},
 		{Number: 40, Name: "old-tls", Title: "origin with TLS 1.0 only", Want: "complete", port: routeOld, limit: atOnce, play: get("", whole(plainBody))},
 		{Number: 41, Name: "error-language", Title: "error in the visitor's language", Want: "502 in Japanese", port: portExpired, limit: atOnce,
-			play: func(ctx context.Context, t *trial) {
+			play: func(ctx context.Context, t *faultRun) {
 				a := t.do(ctx, http.MethodGet, t.here(""), "", "Accept-Language", "ja")
 				refused(t, a)
 				expect(t, "in Japanese", strings.ContainsFunc(a.body, func(r rune) bool { return unicode.Is(unicode.Hiragana, r) }), true)
@@ -66,7 +66,7 @@ func appFaults() []Fault {
 				c.say("HTTP/1.1 500 Broken\r\nContent-Length: 0\r\n\r\n")
 				return true
 			},
-			play: func(ctx context.Context, t *trial) {
+			play: func(ctx context.Context, t *faultRun) {
 				for range 10 {
 					whole(plainBody)(t, t.do(ctx, http.MethodGet, t.here(""), ""))
 				}
@@ -87,14 +87,14 @@ func mirror(c *originConn, req *http.Request) bool {
 }
 
 // mapped checks what arrives of a header that the application sends.
-func (t *trial) mapped(ctx context.Context, name, sent, want string) {
+func (t *faultRun) mapped(ctx context.Context, name, sent, want string) {
 	got := t.do(ctx, http.MethodGet, t.here(""), "", "X-Send", name+": "+sent).header.Get(name)
 	expect(t, name, strings.TrimPrefix(got, t.public()), want)
 }
 
-func (t *trial) public() string { return t.front.Scheme + "://" + t.front.Host }
+func (t *faultRun) public() string { return t.front.Scheme + "://" + t.front.Host }
 
-func playLogin(ctx context.Context, t *trial) {
+func playLogin(ctx context.Context, t *faultRun) {
 	for _, base := range []string{"", appPath, t.public(), "http://" + t.origin.Address(portPlain)} {
 		t.mapped(ctx, "Location", base+"/login", appPath+"/login")
 	}
@@ -105,7 +105,7 @@ func playLogin(ctx context.Context, t *trial) {
 	expect(t, "without the slash", strings.TrimPrefix(to, t.public()), appPath+"/")
 }
 
-func playPlaces(ctx context.Context, t *trial) {
+func playPlaces(ctx context.Context, t *faultRun) {
 	t.mapped(ctx, "Set-Cookie", "__Host-s=1; Secure; Path=/", "__Host-s=1; Secure; Path=/")
 	t.mapped(ctx, "Set-Cookie", "__Secure-s=1; Secure; Path=/", "__Secure-s=1; Secure; Path="+appPath+"/")
 	t.mapped(ctx, "Content-Location", "/a", appPath+"/a")
@@ -153,7 +153,7 @@ func sendLarge(c *originConn, _ *http.Request) bool {
 	return false
 }
 
-func playFinish(ctx context.Context, t *trial) {
+func playFinish(ctx context.Context, t *faultRun) {
 	client := http.Client{Transport: t.kept, Timeout: t.bound}
 	resp, err := client.Get(t.here(""))
 	if err != nil {

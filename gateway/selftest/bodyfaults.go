@@ -24,7 +24,7 @@ func bodyFaults() []Fault {
 				c.say("HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\na{color:red}")
 				return true
 			},
-			play: get(".css", func(t *trial, a answer) {
+			play: get(".css", func(t *faultRun, a answer) {
 				whole("a{color:red}")(t, a)
 				if got := a.header.Get("Content-Type"); !strings.HasPrefix(got, "text/css") {
 					t.wrong("Content-Type %q", got)
@@ -65,7 +65,7 @@ func bodyFaults() []Fault {
 				c.say("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nConnection: close\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\nb\r\nhello world\r\n0\r\n\r\n")
 				return false
 			},
-			play: get("", func(t *trial, a answer) {
+			play: get("", func(t *faultRun, a answer) {
 				if a.clean && a.status == http.StatusOK && a.body != "hello world" {
 					t.wrong("the body is %q", a.body)
 				}
@@ -97,7 +97,7 @@ func bodyWhereNone(c *originConn, req *http.Request) bool {
 	return true
 }
 
-func playBodyWhereNone(ctx context.Context, t *trial) {
+func playBodyWhereNone(ctx context.Context, t *faultRun) {
 	tr := t.transport(false)
 	defer tr.CloseIdleConnections()
 	address := t.url(t.port, t.Name, t.token)

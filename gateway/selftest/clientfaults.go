@@ -37,7 +37,7 @@ func clientFaults() []Fault {
 }
 
 // playReuse asks so often that kept-alive connections to the origin would be used again.
-func playReuse(ctx context.Context, t *trial) {
+func playReuse(ctx context.Context, t *faultRun) {
 	tr := t.transport(false)
 	defer tr.CloseIdleConnections()
 	for range 6 {
@@ -52,7 +52,7 @@ func playReuse(ctx context.Context, t *trial) {
 }
 
 // connect opens a connection to the proxy and sends a request for the fault.
-func (t *trial) connect(ctx context.Context, token string) (net.Conn, *net.TCPConn, error) {
+func (t *faultRun) connect(ctx context.Context, token string) (net.Conn, *net.TCPConn, error) {
 	raw, err := t.dial(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -72,7 +72,7 @@ func (t *trial) connect(ctx context.Context, token string) (net.Conn, *net.TCPCo
 	return c, tcp, nil
 }
 
-func playClientReset(ctx context.Context, t *trial) {
+func playClientReset(ctx context.Context, t *faultRun) {
 	h2 := t.front.Scheme == "https"
 	ended := make(chan string, 1)
 	if h2 {
@@ -102,7 +102,7 @@ func playClientReset(ctx context.Context, t *trial) {
 
 // cancelStream cancels a request over HTTP/2 and waits until the origin is let go; "" if it is in
 // time.
-func (t *trial) cancelStream(ctx context.Context) string {
+func (t *faultRun) cancelStream(ctx context.Context) string {
 	tr := t.transport(true)
 	defer tr.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(ctx, t.bound)
@@ -129,7 +129,7 @@ func (t *trial) cancelStream(ctx context.Context) string {
 	}
 }
 
-func playHalfClose(ctx context.Context, t *trial) {
+func playHalfClose(ctx context.Context, t *faultRun) {
 	c, _, err := t.connect(ctx, t.token)
 	if err != nil {
 		t.wrong("%v", err)
@@ -164,7 +164,7 @@ func playHalfClose(ctx context.Context, t *trial) {
 	}
 }
 
-func playZeroWindow(ctx context.Context, t *trial) {
+func playZeroWindow(ctx context.Context, t *faultRun) {
 	c, tcp, err := t.connect(ctx, t.token)
 	if err != nil {
 		t.wrong("%v", err)
@@ -186,7 +186,7 @@ func playZeroWindow(ctx context.Context, t *trial) {
 	}
 }
 
-func playSlowHello(ctx context.Context, t *trial) {
+func playSlowHello(ctx context.Context, t *faultRun) {
 	if t.front.Scheme != "https" {
 		t.skip("the proxy is tried over plain HTTP")
 		return

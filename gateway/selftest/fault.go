@@ -39,7 +39,7 @@ type Fault struct {
 	script script // how the origin behaves, nil for a plain answer
 	held   bool   // the origin holds the connection, and the proxy has to drop it
 	limit  func(Limits) time.Duration
-	play   func(ctx context.Context, t *trial) // fills in the row
+	play   func(ctx context.Context, t *faultRun) // fills in the row
 }
 
 // Verdict is how a fault ended.

@@ -21,12 +21,12 @@ func fileFaults() []Fault {
 	return []Fault{
 		{Number: 44, Name: "stale-gzip", Title: "precompressed copy of an older version", Want: "the new file", port: routeFiles, limit: atOnce, play: playStale},
 		{Number: 45, Name: "decomposed", Title: "file name in the other Unicode form", Want: "the file", port: routeFiles, limit: atOnce,
-			play: func(ctx context.Context, t *trial) {
+			play: func(ctx context.Context, t *faultRun) {
 				t.file(composed, plainBody)
 				whole(plainBody)(t, t.follow(ctx, t.here(decomposed)))
 			}},
 		{Number: 46, Name: "odd-directory", Title: "directory with ?, # and % in its name", Want: "the redirect leads there", port: routeFiles, limit: atOnce,
-			play: func(ctx context.Context, t *trial) {
+			play: func(ctx context.Context, t *faultRun) {
 				t.file("/a?b#c%41/index.html", plainBody)
 				whole(plainBody)(t, t.follow(ctx, t.here("/a?b#c%41")))
 			}},
@@ -34,7 +34,7 @@ func fileFaults() []Fault {
 		{Number: 48, Name: "drive-shares", Title: "drive: users hoard locks and fail logins", Want: "others can log in and lock", port: routeDrive, limit: many, play: playShares},
 		{Number: 49, Name: "drive-list", Title: "drive: list 2,000 files", Want: "complete", port: routeDrive, limit: many, play: playList},
 		{Number: 50, Name: "drive-full", Title: "drive: upload larger than the disk", Want: "507 at once", port: routeDrive, limit: atOnce,
-			play: func(ctx context.Context, t *trial) {
+			play: func(ctx context.Context, t *faultRun) {
 				t.file("/a", "")
 				// As the Finder uploads: in chunks, with the length in a header of its own.
 				a := t.saw(t.send(ctx, t.kept, http.MethodPut, t.here("/a"), io.MultiReader(strings.NewReader("x")),
@@ -45,7 +45,7 @@ func fileFaults() []Fault {
 }
 
 // file creates the file at t.here(name) and returns its path.
-func (t *trial) file(name, content string) string {
+func (t *faultRun) file(name, content string) string {
 	name = filepath.Join(t.Name, t.token+name)
 	if err := t.origin.site.write(name, content); err != nil {
 		t.skip("%v", err)
@@ -54,7 +54,7 @@ func (t *trial) file(name, content string) string {
 }
 
 // follow gets an address and follows one redirect within the proxy.
-func (t *trial) follow(ctx context.Context, address string) answer {
+func (t *faultRun) follow(ctx context.Context, address string) answer {
 	a := t.do(ctx, http.MethodGet, address, "")
 	if to := strings.TrimPrefix(a.header.Get("Location"), t.public()); strings.HasPrefix(to, "/") {
 		return t.do(ctx, http.MethodGet, t.public()+to, "")
@@ -62,7 +62,7 @@ func (t *trial) follow(ctx context.Context, address string) answer {
 	return a
 }
 
-func playStale(ctx context.Context, t *trial) {
+func playStale(ctx context.Context, t *faultRun) {
 	t.file(".txt", plainBody)
 	if err := os.Chtimes(t.file(".txt.gz", "old"), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
 		t.skip("%v", err)
@@ -73,7 +73,7 @@ func playStale(ctx context.Context, t *trial) {
 
 // playSave downloads compressed and saves under that tag, both by the decomposed name, and renames
 // with the port written differently.
-func playSave(ctx context.Context, t *trial) {
+func playSave(ctx context.Context, t *faultRun) {
 	path := t.file(composed, strings.Repeat(plainBody, 200))
 	tag := t.do(ctx, http.MethodGet, t.here(decomposed), "", "Accept-Encoding", "gzip").header.Get("ETag")
 	expect(t, "PUT", t.do(ctx, http.MethodPut, t.here(decomposed), "new", "If-Match", tag).status, http.StatusNoContent)
@@ -83,7 +83,7 @@ func playSave(ctx context.Context, t *trial) {
 	expect(t, "MOVE", t.do(ctx, "MOVE", t.here(composed), "", "Destination", to).status, http.StatusCreated)
 }
 
-func playShares(ctx context.Context, t *trial) {
+func playShares(ctx context.Context, t *faultRun) {
 	const lock = `<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>`
 	const mostLocks, guesses = 2500, 15
 	for i := range mostLocks {
@@ -101,7 +101,7 @@ func playShares(ctx context.Context, t *trial) {
 	expect(t, "LOCK", t.do(ctx, "LOCK", t.here("/own"), lock, "Timeout", "Second-60").status, http.StatusOK)
 }
 
-func playList(ctx context.Context, t *trial) {
+func playList(ctx context.Context, t *faultRun) {
 	const files = 2000
 	for i := range files {
 		t.file(fmt.Sprint("/", i), "")

@@ -27,7 +27,7 @@ func liveFaults() []Fault {
 				c.say("HTTP/1.1 413 Content Too Large\r\nContent-Type: text/plain\r\nConnection: close\r\nContent-Length: 10\r\n\r\n" + tooLarge)
 				return false
 			},
-			play: func(ctx context.Context, t *trial) {
+			play: func(ctx context.Context, t *faultRun) {
 				for i, header := range [][]string{nil, nil, {"Expect", "100-continue"}, {"Expect", "100-continue"}} {
 					h2 := i%2 == 1
 					tr := t.transport(h2)
@@ -54,7 +54,7 @@ func liveFaults() []Fault {
 			play: get("", whole(strings.Repeat(".", heartbeats)))},
 		{Number: 33, Name: "silent-error", Title: "origin closes without an answer", Want: "502 with a sentence on what happened", port: portPlain, limit: atOnce,
 			script: func(*originConn, *http.Request) bool { return false },
-			play: get("", func(t *trial, a answer) {
+			play: get("", func(t *faultRun, a answer) {
 				refused(t, a)
 				if a.size == 0 {
 					t.wrong("the error has no body")

@@ -21,8 +21,8 @@ import (
 // processFaults are the operating system's doing. They are tried with what the gateway has for
 // them, or with a gateway of their own; another proxy is not asked.
 func processFaults() []Fault {
-	own := func(play func(context.Context, *trial)) func(context.Context, *trial) {
-		return func(ctx context.Context, t *trial) {
+	own := func(play func(context.Context, *faultRun)) func(context.Context, *faultRun) {
+		return func(ctx context.Context, t *faultRun) {
 			if t.program == "" {
 				t.skip("applies to this gateway only")
 				return
@@ -36,13 +36,13 @@ func processFaults() []Fault {
 		{Number: 25, Name: "orphan-holds-port", Title: "port held by a dead parent's child", Want: "named, ended, port free", limit: generous, play: own(playOrphan)},
 		{Number: 26, Name: "log-full", Title: "the log's disk is full", Want: "serves on", limit: generous, play: own(playLogFull)},
 		{Number: 27, Name: "no-descriptors", Title: "no more file descriptors", Want: "recovers when descriptors are free", limit: generous, play: own(playNoDescriptors)},
-		{Number: 28, Name: "clock-jump", Title: "the clock jumps", Want: "no deadline fires early or late", limit: atOnce, play: func(_ context.Context, t *trial) {
+		{Number: 28, Name: "clock-jump", Title: "the clock jumps", Want: "no deadline fires early or late", limit: atOnce, play: func(_ context.Context, t *faultRun) {
 			t.skip("would set this machine's clock; deadlines count the monotonic clock, which does not jump")
 		}},
 	}
 }
 
-func playDeafChild(ctx context.Context, t *trial) {
+func playDeafChild(ctx context.Context, t *faultRun) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.wrong("%v", err)
@@ -72,7 +72,7 @@ func playDeafChild(ctx context.Context, t *trial) {
 
 // playOrphan lets a process inherit a listening socket and lose its parent, as happened after a
 // crash.
-func playOrphan(ctx context.Context, t *trial) {
+func playOrphan(ctx context.Context, t *faultRun) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.wrong("%v", err)
@@ -118,7 +118,7 @@ func playOrphan(ctx context.Context, t *trial) {
 }
 
 // own starts a gateway for one fault, through a shell line that ends in exec "$@".
-func (t *trial) own(ctx context.Context, shell string, play func(address string)) {
+func (t *faultRun) own(ctx context.Context, shell string, play func(address string)) {
 	dir, err := os.MkdirTemp("", "honeyant-selftest-")
 	if err != nil {
 		t.wrong("%v", err)
@@ -154,7 +154,7 @@ func (t *trial) own(ctx context.Context, shell string, play func(address string)
 }
 
 // serves asks until there is the right answer.
-func serves(ctx context.Context, t *trial, address string, limit time.Duration) bool {
+func serves(ctx context.Context, t *faultRun, address string, limit time.Duration) bool {
 	return until(ctx, limit, 50*time.Millisecond, func() bool {
 		a := t.ask(ctx, http.MethodGet, address)
 		return a.clean && a.body == plainBody
@@ -175,7 +175,7 @@ func until(ctx context.Context, limit, step time.Duration, ok func() bool) bool 
 	return false
 }
 
-func playLogFull(ctx context.Context, t *trial) {
+func playLogFull(ctx context.Context, t *faultRun) {
 	t.own(ctx, `exec "$@" >/dev/full 2>&1`, func(address string) {
 		for range 20 {
 			if a := t.ask(ctx, http.MethodGet, "http://"+address+"/index.txt"); !a.clean || a.body != plainBody {
@@ -188,7 +188,7 @@ func playLogFull(ctx context.Context, t *trial) {
 	})
 }
 
-func playNoDescriptors(ctx context.Context, t *trial) {
+func playNoDescriptors(ctx context.Context, t *faultRun) {
 	const limit, clients = 64, 200
 	t.own(ctx, fmt.Sprintf(`ulimit -n %d; exec "$@" 2>/dev/null`, limit), func(address string) {
 		var open []net.Conn

@@ -64,16 +64,16 @@ func basic(name, password string) string {
 
 // routed reports whether the proxy has the route of this fault. Without one, Caddy answers 200 and
 // nothing, HAProxy 503, and others 404.
-func (t *trial) routed(ctx context.Context) bool {
+func (t *faultRun) routed(ctx context.Context) bool {
 	a := t.do(ctx, http.MethodGet, t.url(t.port, "reach", "reach"), "")
 	return a.status != http.StatusNotFound && a.status != http.StatusServiceUnavailable && (a.status != http.StatusOK || a.body == plainBody)
 }
 
 // here returns the address of this fault, with more appended to its path.
-func (t *trial) here(more string) string { return t.url(t.port, t.Name, t.token+more) }
+func (t *faultRun) here(more string) string { return t.url(t.port, t.Name, t.token+more) }
 
 // do makes a request over the trial's kept connection. header holds names and values in turn.
-func (t *trial) do(ctx context.Context, method, address, body string, header ...string) answer {
+func (t *faultRun) do(ctx context.Context, method, address, body string, header ...string) answer {
 	if t.port == routeDrive {
 		header = append([]string{"Authorization", basic(user, t.origin.site.password)}, header...)
 	}
@@ -83,7 +83,7 @@ func (t *trial) do(ctx context.Context, method, address, body string, header ...
 }
 
 // expect marks the fault as wrong unless got is want.
-func expect[T comparable](t *trial, what string, got, want T) {
+func expect[T comparable](t *faultRun, what string, got, want T) {
 	if got != want {
 		t.wrong("%s: %v, want %v", what, got, want)
 	}

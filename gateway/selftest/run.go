@@ -41,7 +41,7 @@ func Run(ctx context.Context, o Options) ([]Row, error) {
 		if len(o.Only) > 0 && !slices.Contains(o.Only, f.Number) {
 			continue
 		}
-		t := &trial{Fault: f, front: o.Front, limits: o.Limits, origin: o.Origin, token: strings.ToLower(rand.Text()[:12]), program: o.Program}
+		t := &faultRun{Fault: f, front: o.Front, limits: o.Limits, origin: o.Origin, token: strings.ToLower(rand.Text()[:12]), program: o.Program}
 		all.Go(func() {
 			row := t.run(ctx)
 			if o.Code != nil && f.port != "" {
@@ -62,7 +62,7 @@ func Run(ctx context.Context, o Options) ([]Row, error) {
 
 // reach looks whether a sound request gets through to the origin and back.
 func reach(ctx context.Context, o Options) error {
-	t := &trial{front: o.Front, limits: o.Limits, origin: o.Origin, bound: 10 * time.Second}
+	t := &faultRun{front: o.Front, limits: o.Limits, origin: o.Origin, bound: 10 * time.Second}
 	for _, port := range []string{portPlain, portTLS} {
 		address := t.url(port, "reach", "reach-"+port)
 		a := t.ask(ctx, http.MethodGet, address)

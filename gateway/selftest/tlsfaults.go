@@ -72,7 +72,7 @@ func headFaults() []Fault {
 				c.say("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nX-Long: " + string(filler(longValue)) + "\r\nContent-Length: 12\r\n\r\n" + plainBody)
 				return true
 			},
-			play: get("", func(t *trial, a answer) {
+			play: get("", func(t *faultRun, a answer) {
 				if a.status == 0 || a.status < 500 && (!a.clean || len(a.header.Get("X-Long")) != longValue) {
 					t.wrong("neither the response nor an error")
 				}

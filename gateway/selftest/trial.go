@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// trial is one fault being played.
-type trial struct {
+// faultRun is one fault being played.
+type faultRun struct {
 	Fault
 	front   *url.URL // the proxy
 	limits  Limits
@@ -74,14 +74,14 @@ func shortError(err error) string {
 }
 
 // url returns the address of a fault at the proxy.
-func (t *trial) url(port, fault, token string) string {
+func (t *faultRun) url(port, fault, token string) string {
 	u := *t.front
 	u.Path = strings.Join([]string{Prefix, port, fault, token}, "/")
 	return u.String()
 }
 
 // transport makes the client's, for HTTP/1.1 or 2.
-func (t *trial) transport(h2 bool) *http.Transport {
+func (t *faultRun) transport(h2 bool) *http.Transport {
 	config := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12} // the proxy may have any certificate: not that is tried here
 	tr := &http.Transport{TLSClientConfig: config, DisableCompression: true, ForceAttemptHTTP2: h2, ExpectContinueTimeout: time.Second, MaxResponseHeaderBytes: 1 << 20}
 	if !h2 {
@@ -91,18 +91,18 @@ func (t *trial) transport(h2 bool) *http.Transport {
 }
 
 // ask makes one request, on a connection of its own.
-func (t *trial) ask(ctx context.Context, method, address string) answer {
+func (t *faultRun) ask(ctx context.Context, method, address string) answer {
 	tr := t.transport(false)
 	defer tr.CloseIdleConnections()
 	return t.askOver(ctx, tr, method, address)
 }
 
-func (t *trial) askOver(ctx context.Context, tr *http.Transport, method, address string) answer {
+func (t *faultRun) askOver(ctx context.Context, tr *http.Transport, method, address string) answer {
 	return t.send(ctx, tr, method, address, nil)
 }
 
 // send makes a request with a body, or without one if it is nil.
-func (t *trial) send(ctx context.Context, tr *http.Transport, method, address string, body io.Reader, header ...string) (a answer) {
+func (t *faultRun) send(ctx context.Context, tr *http.Transport, method, address string, body io.Reader, header ...string) (a answer) {
 	ctx, cancel := context.WithTimeout(ctx, t.bound)
 	defer cancel()
 	defer func() { a.late = errors.Is(ctx.Err(), context.DeadlineExceeded) }()
@@ -134,7 +134,7 @@ func (t *trial) send(ctx context.Context, tr *http.Transport, method, address st
 }
 
 // dial connects to the proxy without saying anything.
-func (t *trial) dial(ctx context.Context) (net.Conn, error) {
+func (t *faultRun) dial(ctx context.Context) (net.Conn, error) {
 	host := t.front.Host
 	if t.front.Port() == "" {
 		host = net.JoinHostPort(t.front.Hostname(), map[string]string{"http": "80", "https": "443"}[t.front.Scheme])
@@ -144,17 +144,17 @@ func (t *trial) dial(ctx context.Context) (net.Conn, error) {
 }
 
 // wrong says that it was over in time, but not as it should be.
-func (t *trial) wrong(format string, args ...any) {
+func (t *faultRun) wrong(format string, args ...any) {
 	t.row.Verdict = cmp.Or(t.row.Verdict, Wrong)
 	t.row.Note = strings.TrimPrefix(t.row.Note+"; "+fmt.Sprintf(format, args...), "; ")
 }
 
-func (t *trial) skip(format string, args ...any) {
+func (t *faultRun) skip(format string, args ...any) {
 	t.row.Verdict, t.row.Note = Skipped, fmt.Sprintf(format, args...)
 }
 
 // run plays the fault and judges it.
-func (t *trial) run(ctx context.Context) Row {
+func (t *faultRun) run(ctx context.Context) Row {
 	t.bound = t.limit(t.limits) + t.limits.Slack
 	t.row = Row{Fault: t.Fault, Limit: t.bound.Seconds()}
 	t.kept = t.transport(false)
@@ -203,7 +203,7 @@ func (t *trial) run(ctx context.Context) Row {
 }
 
 // saw notes the answer; a late one makes the fault hung.
-func (t *trial) saw(a answer) answer {
+func (t *faultRun) saw(a answer) answer {
 	t.row.Client = strings.TrimPrefix(t.row.Client+"; "+a.String(), "; ")
 	if a.late {
 		t.row.Verdict = Hung
@@ -212,8 +212,8 @@ func (t *trial) saw(a answer) answer {
 }
 
 // get asks once and lets judge look at the answer.
-func get(extension string, judge func(t *trial, a answer)) func(context.Context, *trial) {
-	return func(ctx context.Context, t *trial) {
+func get(extension string, judge func(t *faultRun, a answer)) func(context.Context, *faultRun) {
+	return func(ctx context.Context, t *faultRun) {
 		if a := t.saw(t.ask(ctx, http.MethodGet, t.url(t.port, t.Name, t.token+extension))); !a.late {
 			judge(t, a)
 		}
@@ -221,22 +221,22 @@ func get(extension string, judge func(t *trial, a answer)) func(context.Context,
 }
 
 // aborted: the client must be able to tell that this is not the whole.
-func aborted(t *trial, a answer) {
+func aborted(t *faultRun, a answer) {
 	if a.clean && a.status < 500 {
 		t.wrong("passed off as complete")
 	}
 }
 
 // refused: the client must be told that the origin failed.
-func refused(t *trial, a answer) {
+func refused(t *faultRun, a answer) {
 	if a.status < 500 && (a.clean || a.status != 0) {
 		t.wrong("not told that the origin failed")
 	}
 }
 
 // whole: the client must get all of it.
-func whole(body string) func(t *trial, a answer) {
-	return func(t *trial, a answer) {
+func whole(body string) func(t *faultRun, a answer) {
+	return func(t *faultRun, a answer) {
 		if !a.clean || a.status != http.StatusOK || a.body != body {
 			t.wrong("not the complete response")
 		}
@@ -244,4 +244,4 @@ func whole(body string) func(t *trial, a answer) {
 }
 
 // anyEnd: it is enough that there is one.
-func anyEnd(*trial, answer) {}
+func anyEnd(*faultRun, answer) {}

@@ -68,7 +68,7 @@ type follower struct {
 	endParts context.CancelFunc // also ends the watch
 	applied  *siteList          // nil if the sites must be looked at again
 	wanted   []colonySite
-	refused  map[string]refusal // by key
+	refused  map[string]rejectedSite // by key
 	stored   []byte
 	started  bool
 	closed   []int // ports; see refuse
@@ -111,7 +111,7 @@ func (f *follower) start(ctx context.Context) error {
 // allowed takes a consent that cannot be read for unchanged. A removed machine closes its ports, so
 // that browsers try the next address.
 func (f *follower) allowed() bool {
-	consent, err := spec.LoadConsent(f.d.Colony)
+	consent, err := spec.LoadAllowedRoles(f.d.Colony)
 	if err != nil {
 		return f.parts != nil
 	}
@@ -150,7 +150,7 @@ func (f *follower) deleteCopy() {
 // denied is false while the node's directory is missing or cannot be read.
 func (f *follower) denied() bool {
 	_, missing := os.Stat(config.Layout(f.d.Colony).Identity())
-	consent, err := spec.LoadConsent(f.d.Colony)
+	consent, err := spec.LoadAllowedRoles(f.d.Colony)
 	return missing == nil && err == nil && !consent.Sites || config.WasRemoved(f.d.Colony)
 }
 

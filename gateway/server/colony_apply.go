@@ -49,8 +49,8 @@ func (s colonySite) privateWildcard() bool {
 	return s.site.Internal && strings.HasPrefix(s.site.Name, "*.")
 }
 
-// refusal says why a wanted site is not loaded.
-type refusal struct {
+// rejectedSite says why a wanted site is not loaded.
+type rejectedSite struct {
 	site  colonySite
 	err   error
 	since time.Time
@@ -208,13 +208,13 @@ func (f *follower) apply(ctx context.Context, own *written, earlier []colonySite
 	if f.parts != nil {
 		f.wanted = f.resolve(*list)
 	}
-	refused, taken, was := map[string]refusal{}, claims(own), byKey(earlier)
+	refused, taken, was := map[string]rejectedSite{}, claims(own), byKey(earlier)
 	refuse := func(s colonySite, err error) {
 		pace := retryPace
 		if errors.As(err, new(loadError)) {
 			pace = reloadRetryPace
 		}
-		refused[s.entry.Key] = refusal{s, err, cmp.Or(f.refused[s.entry.Key].since, time.Now().UTC()), time.Now().Add(pace)}
+		refused[s.entry.Key] = rejectedSite{s, err, cmp.Or(f.refused[s.entry.Key].since, time.Now().UTC()), time.Now().Add(pace)}
 	}
 	var kept, changes []colonySite
 	for _, s := range f.wanted {
@@ -261,7 +261,7 @@ func (f *follower) apply(ctx context.Context, own *written, earlier []colonySite
 }
 
 // settle tells the log and the monitor what has come of a list.
-func (f *follower) settle(refused map[string]refusal) {
+func (f *follower) settle(refused map[string]rejectedSite) {
 	served := byKey(f.d.running.sites)
 	for _, s := range f.wanted {
 		key := s.entry.Key

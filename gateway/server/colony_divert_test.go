@@ -38,7 +38,7 @@ func TestAPortClosesOnlyIfVisitorsGainByIt(t *testing.T) {
 	}
 }
 
-// A refusal hides the probe's result, so all gateways would close for one another.
+// A rejectedSite hides the probe's result, so all gateways would close for one another.
 func TestNoVisitorIsSentToAGatewayThatRefusesTheSite(t *testing.T) {
 	g := &spec.GatewayReport{Sites: []spec.SiteReport{
 		{Name: "a.test", Served: true, Probed: true},

@@ -26,11 +26,11 @@ func needsFolders(served, wanted []colonySite) bool {
 		return true // the last drive may be gone
 	}
 	loaded := byKey(served)
-	for _, door := range wanted {
-		if loaded[door.entry.Key].same(door) {
+	for _, frontEnd := range wanted {
+		if loaded[frontEnd.entry.Key].same(frontEnd) {
 			continue
 		}
-		for _, dir := range []string{door.site.Dav, door.site.S3, door.site.SFTP} {
+		for _, dir := range []string{frontEnd.site.Dav, frontEnd.site.S3, frontEnd.site.SFTP} {
 			if slices.ContainsFunc(served, func(s colonySite) bool { return holds(s.site.Root, dir) || holds(dir, s.site.Root) }) {
 				return true
 			}

@@ -163,7 +163,7 @@ func (m *monitor) look(ctx context.Context, before map[string]*health, heard boo
 		}
 		known[id] = h
 		seen = append(seen, observed{target: t, health: h})
-		open := h.mindGate(t)
+		open := h.checkGate(t)
 		due := heard && time.Now().After(h.due) || doubt && !r.Local && t.needsColony() && time.Since(h.ended) >= monitorPace
 		if due && open && t.probed && h.began.IsZero() && running < maxProbes {
 			h.began = time.Now()

@@ -41,7 +41,7 @@ type target struct {
 
 // targetsOf returns the colony's sites, and then the machine's own. Those of its Caddyfile get no
 // requests: only their author knows what they should answer.
-func targetsOf(running *prepared, wanted []colonySite, refused map[string]refusal) (all []target) {
+func targetsOf(running *prepared, wanted []colonySite, refused map[string]rejectedSite) (all []target) {
 	sockets, served := socketsOf(running.config), byKey(running.sites)
 	for _, s := range wanted {
 		t := target{id: s.entry.Key, report: spec.SiteReport{Name: s.site.Name}}

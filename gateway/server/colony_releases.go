@@ -110,8 +110,8 @@ func (h *health) holdsVisitors() bool {
 	return !h.closed.IsZero() && time.Since(h.closed) < spec.GateHoldLimit
 }
 
-// mindGate reports whether the site may be probed now, and brings a probe forward if it is fresh.
-func (h *health) mindGate(t target) (open bool) {
+// checkGate reports whether the site may be probed now, and brings a probe forward if it is fresh.
+func (h *health) checkGate(t target) (open bool) {
 	if t.add.Gate == "" {
 		return true
 	}

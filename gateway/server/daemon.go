@@ -59,7 +59,7 @@ type Daemon struct {
 	self    graceful.Process
 	started time.Time
 	sockets *graceful.Sockets
-	gate    *gate
+	gate    *drainer
 	done    chan struct{} // closed after a hand-over
 	colony  *follower     // nil without Options.Colony
 
@@ -88,7 +88,7 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	d := &Daemon{Options: o, self: self, started: time.Now(), sockets: sockets, gate: &gate{}, done: make(chan struct{}), state: control.Serving}
+	d := &Daemon{Options: o, self: self, started: time.Now(), sockets: sockets, gate: &drainer{}, done: make(chan struct{}), state: control.Serving}
 	d.gate.used = sockets.Used
 	register(sockets, d.gate, d.Ledger)
 	guardNewAccounts()

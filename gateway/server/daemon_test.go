@@ -160,7 +160,7 @@ func TestLocateFindsTheLine(t *testing.T) {
 
 func TestTheGateWaitsForWhatRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := &gate{}
+		g := &drainer{}
 		g.enter()
 		g.enter()
 		go func() { time.Sleep(time.Second); g.leave(); time.Sleep(time.Second); g.leave() }()

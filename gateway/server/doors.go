@@ -12,8 +12,8 @@ import (
 	"github.com/honeyant/honeyant/gateway"
 )
 
-// validateDoors checks what the drive, S3 and SFTP need of this machine.
-func (s Source) validateDoors() error {
+// validateFrontEnds checks what the drive, S3 and SFTP need of this machine.
+func (s Source) validateFrontEnds() error {
 	if s.Dav+s.S3+s.SFTP == "" && len(s.Login) == 0 && s.Users != "" {
 		return errors.New("--user and --users are for --dav, --s3 and --sftp")
 	}
@@ -34,8 +34,8 @@ func systemUser(name string) error {
 	return nil
 }
 
-// door returns a directive with a directory and options, or "" without a directory.
-func (s Source) door(name, dir string, options ...string) string {
+// frontEnd returns a directive with a directory and options, or "" without a directory.
+func (s Source) frontEnd(name, dir string, options ...string) string {
 	if dir == "" {
 		return ""
 	}
@@ -81,10 +81,10 @@ func (s Source) siteIDs() (lines string) {
 	return lines
 }
 
-// siteDoors returns the directives of S3 and the drive, which can share a site.
-func (s Source) siteDoors() string {
+// siteFrontEnds returns the directives of S3 and the drive, which can share a site.
+func (s Source) siteFrontEnds() string {
 	if s.Dav == "" {
-		return s.door("s3", s.S3, s.domains())
+		return s.frontEnd("s3", s.S3, s.domains())
 	}
 	admins := ""
 	if len(s.Admins) > 0 {
@@ -96,7 +96,7 @@ func (s Source) siteDoors() string {
 	if admins != "" {
 		admins += s.siteIDs()
 	}
-	return s.door("s3", s.S3, s.domains(), "\t\tpass_unsigned\n") + s.door("dav", s.Dav, option("anonymous", s.Anonymous), option("dashboard", s.Dashboard), admins)
+	return s.frontEnd("s3", s.S3, s.domains(), "\t\tpass_unsigned\n") + s.frontEnd("dav", s.Dav, option("anonymous", s.Anonymous), option("dashboard", s.Dashboard), admins)
 }
 
 // finishSFTP lets SFTP listen on a socket that is handed on in an upgrade.

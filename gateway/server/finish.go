@@ -23,8 +23,8 @@ const network = "honeyant"
 const tunnelsOutliveReload = 24 * time.Hour
 
 // finish adds to an adapted configuration what makes it the gateway's, each only where the author
-// has said nothing: listening on sockets that are handed on, the gate before all routes, HTTP/1.1
-// and 2, upgraded connections that outlive a reload, a limit for old configurations, no
+// has said nothing: listening on sockets that are handed on, the drainer before all routes,
+// HTTP/1.1 and 2, upgraded connections that outlive a reload, a limit for old configurations, no
 // administration.
 func finish(config []byte, drain time.Duration) ([]byte, error) {
 	if string(bytes.TrimSpace(config)) == "null" {
@@ -99,7 +99,8 @@ func finishServer(server map[string]any) error {
 	}
 	gate := map[string]any{"handle": []any{map[string]any{"handler": gateHandler}}}
 	routes, _ := server["routes"].([]any)
-	// Behind the ledger, which gateway.Complete put first: so the gate knows which request it is.
+	// Behind the ledger, which gateway.Complete put first: so the drainer knows which request it
+	// is.
 	server["routes"] = refuseMisdirected(slices.Insert(routes, min(1, len(routes)), any(gate)))
 	return nil
 }

@@ -14,9 +14,9 @@ import (
 
 const gateHandler = "honeyant_gate"
 
-// gate stands between the ledger and all routes. It counts the requests that run, and while the
+// drainer stands between the ledger and all routes. It counts the requests that run, and while the
 // process is parting from its connections it tells every one of them with its next response.
-type gate struct {
+type drainer struct {
 	parting atomic.Int32        // how many reasons there are to part
 	used    func(remote string) // told of each request's connection; nil: nobody wants to know
 	monitor *monitor            // nil if the gateway reports to no colony
@@ -27,18 +27,18 @@ type gate struct {
 }
 
 // part lets responses say goodbye until the returned function is called.
-func (g *gate) part() (back func()) {
+func (g *drainer) part() (back func()) {
 	g.parting.Add(1)
 	return sync.OnceFunc(func() { g.parting.Add(-1) })
 }
 
-func (g *gate) enter() {
+func (g *drainer) enter() {
 	g.mu.Lock()
 	g.running++
 	g.mu.Unlock()
 }
 
-func (g *gate) leave() {
+func (g *drainer) leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.running--
@@ -49,7 +49,7 @@ func (g *gate) leave() {
 }
 
 // wait returns when no request runs or the context ends, with how many run then.
-func (g *gate) wait(ctx context.Context) int {
+func (g *drainer) wait(ctx context.Context) int {
 	g.mu.Lock()
 	if g.running == 0 {
 		g.mu.Unlock()
@@ -70,16 +70,16 @@ func (g *gate) wait(ctx context.Context) int {
 	return g.running
 }
 
-// gateModule is the gate as Caddy sees it.
-type gateModule struct{ gate *gate }
+// drainerModule is the drainer as Caddy sees it.
+type drainerModule struct{ gate *drainer }
 
-// CaddyModule tells Caddy how to make one: all share the gate of the process.
-func (m *gateModule) CaddyModule() caddy.ModuleInfo {
-	return caddy.ModuleInfo{ID: "http.handlers." + gateHandler, New: func() caddy.Module { return &gateModule{gate: m.gate} }}
+// CaddyModule tells Caddy how to make one: all share the drainer of the process.
+func (m *drainerModule) CaddyModule() caddy.ModuleInfo {
+	return caddy.ModuleInfo{ID: "http.handlers." + gateHandler, New: func() caddy.Module { return &drainerModule{gate: m.gate} }}
 }
 
 // Provision tells the monitor of this configuration's certificates.
-func (m *gateModule) Provision(ctx caddy.Context) error {
+func (m *drainerModule) Provision(ctx caddy.Context) error {
 	if m.gate.monitor == nil {
 		return nil
 	}
@@ -87,7 +87,7 @@ func (m *gateModule) Provision(ctx caddy.Context) error {
 }
 
 // ServeHTTP lets the request through.
-func (m *gateModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
+func (m *drainerModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
 	m.gate.enter()
 	defer m.gate.leave()
 	if m.gate.used != nil {
@@ -107,4 +107,4 @@ func (m *gateModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cadd
 	return next.ServeHTTP(w, r)
 }
 
-var _ caddyhttp.MiddlewareHandler = (*gateModule)(nil)
+var _ caddyhttp.MiddlewareHandler = (*drainerModule)(nil)

@@ -16,9 +16,9 @@ import (
 	"github.com/honeyant/honeyant/internal/inflight"
 )
 
-// register makes the network and the gate known to Caddy, once in the life of the process: Caddy
+// register makes the network and the drainer known to Caddy, once in the life of the process: Caddy
 // has no way back.
-func register(sockets *graceful.Sockets, g *gate, l *inflight.Ledger) {
+func register(sockets *graceful.Sockets, g *drainer, l *inflight.Ledger) {
 	gateway.Register(gateway.Parts{Ledger: l})
 	caddy.RegisterNetwork(network, func(ctx context.Context, _, host, portRange string, offset uint, config net.ListenConfig) (any, error) {
 		first, _, _ := strings.Cut(portRange, "-")
@@ -31,9 +31,9 @@ func register(sockets *graceful.Sockets, g *gate, l *inflight.Ledger) {
 	// Only for those whose configuration asks for HTTP/3: it gets sockets of its own, which are not
 	// handed on.
 	caddyhttp.RegisterNetworkHTTP3(network, "udp")
-	caddy.RegisterModule(&gateModule{gate: g})
+	caddy.RegisterModule(&drainerModule{gate: g})
 	caddy.RegisterModule(new(scripts))
 }
 
 // registerWithoutSockets is register for a process that serves nothing.
-var registerWithoutSockets = sync.OnceFunc(func() { register(nil, &gate{}, inflight.New(0)) })
+var registerWithoutSockets = sync.OnceFunc(func() { register(nil, &drainer{}, inflight.New(0)) })

@@ -14,9 +14,9 @@ import (
 var sizeOptions = []string{"max_size", "max_header_size", "max_response_header", "max_write_chunk", "write_max_chunk",
 	"read_buffer", "write_buffer", "request_buffers", "response_buffers", "roll_size"}
 
-// doubtfulSizes names the sizes in a Caddyfile that are probably slips. Caddy itself reads them,
+// sizeWarnings names the sizes in a Caddyfile that are probably slips. Caddy itself reads them,
 // so that a file means what Caddy's manual says.
-func doubtfulSizes(file string, text []byte) (warnings []string) {
+func sizeWarnings(file string, text []byte) (warnings []string) {
 	words, _ := caddyfile.Tokenize(text, file) // the adapter reports an error
 	for i := 1; i < len(words); i++ {
 		option, value := words[i-1], words[i]

@@ -67,7 +67,7 @@ func (s Source) Validate() error {
 			return err
 		}
 	}
-	return errors.Join(directory("--root", s.Root), directory("--php", s.PHP), s.validateDoors(), s.validateFollow(), s.validateExpose(), s.checkLines())
+	return errors.Join(directory("--root", s.Root), directory("--php", s.PHP), s.validateFrontEnds(), s.validateFollow(), s.validateExpose(), s.checkLines())
 }
 
 // asSite returns what one name serves, in the type that the colony's sites have.
@@ -145,7 +145,7 @@ func (s Source) Text() ([]byte, error) {
 	}
 	var b strings.Builder
 	if s.SFTP != "" {
-		b.WriteString("{\n" + s.door("sftp", s.SFTP, option("listen", s.SFTPListen), s.expose()) + "}\n")
+		b.WriteString("{\n" + s.frontEnd("sftp", s.SFTP, option("listen", s.SFTPListen), s.expose()) + "}\n")
 	}
 	if len(s.Site) == 0 {
 		return []byte(b.String()), nil
@@ -168,7 +168,7 @@ func (s Source) Text() ([]byte, error) {
 	case s.Root+s.PHP != "":
 		b.WriteString(s.fileRules() + s.files())
 	case s.Dav+s.S3 != "":
-		b.WriteString(s.siteDoors())
+		b.WriteString(s.siteFrontEnds())
 	case s.Follow != "":
 		b.WriteString(s.follow())
 	case s.Redirect != "":

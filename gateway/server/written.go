@@ -83,7 +83,7 @@ func (w *written) adapt(more []Addition) (config []byte, warnings []string, err 
 		warnings = append(warnings, fmt.Sprintf("%s:%d: %s", one.File, one.Line, one.Message))
 	}
 	if w.adapter == "caddyfile" {
-		warnings = append(warnings, doubtfulSizes(s.Name(), text)...)
+		warnings = append(warnings, sizeWarnings(s.Name(), text)...)
 	}
 	if err == nil {
 		config, err = mergeSFTP(s.File, config, added)

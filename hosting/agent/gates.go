@@ -64,10 +64,10 @@ func (k *Gates) Run(ctx context.Context) {
 	k.passages, k.reports = map[string]*passage{}, map[string]spec.GateReport{}
 	k.forgetEarlierBoot()
 	for ctx.Err() == nil {
-		consent, changed := k.Reporter.Consent()
+		allowed, changed := k.Reporter.Allowed()
 		period, cancel := context.WithCancel(ctx)
 		var follower sync.WaitGroup
-		if consent.Sites {
+		if allowed.Sites {
 			follower.Go(func() { k.follow(ctx, period) })
 		} else {
 			k.keep(ctx, nil)

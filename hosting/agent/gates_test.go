@@ -60,7 +60,7 @@ func (c *colony) locked(f func()) {
 
 func (m *gateMachine) start(dir string) {
 	k := &Gates{NodeDir: dir, Reporter: spec.NewReporter(), Colony: registry.Client{Call: m.c.call}, Pools: m, Install: m.c.install, Log: slog.New(slog.DiscardHandler)}
-	k.Reporter.SetConsent(spec.Consent{Sites: true})
+	k.Reporter.SetAllowed(spec.AllowedRoles{Sites: true})
 	m.c.locked(func() { m.Gates = k })
 	ctx, cancel := context.WithCancel(m.c.Context())
 	var running sync.WaitGroup

@@ -71,8 +71,8 @@ func NewGatewayUnit(dir string, reporter *spec.Reporter, mounts func() api.Mount
 func (k GatewayUnit) Keep(ctx context.Context) {
 	on := k.WasOn
 	for {
-		consent, changed := k.Reporter.Consent()
-		if consent.Sites {
+		allowed, changed := k.Reporter.Allowed()
+		if allowed.Sites {
 			k.keepOn(ctx, changed)
 			on = true
 		} else {

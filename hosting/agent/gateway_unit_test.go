@@ -41,14 +41,14 @@ func TestTheServiceFollowsTheConsent(t *testing.T) {
 		missing, stopped := &spec.Problem{Text: "missing"}, &spec.Problem{Text: "stopped"}
 		go k.Keep(t.Context())
 		after(missing, "", nil)
-		reporter.SetConsent(spec.Consent{Sites: true})
+		reporter.SetAllowed(spec.AllowedRoles{Sites: true})
 		after(nil, "on /srv/c, on /srv/c", missing)
 		reporter.SetGateway(spec.GatewayReport{})
 		after(stopped, "on /srv/c", nil)
 		after(nil, "why", stopped) // and no start
 		reporter.SetGateway(spec.GatewayReport{})
 		after(nil, "", nil)
-		reporter.SetConsent(spec.Consent{})
+		reporter.SetAllowed(spec.AllowedRoles{})
 		after(nil, "off", nil)
 		after(nil, "", nil)
 	})

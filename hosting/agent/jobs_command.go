@@ -61,7 +61,7 @@ func (m *JobMachine) Run(ctx context.Context, id spec.JobID, say func(string)) e
 	if ctx.Err() != nil {
 		return nil
 	}
-	r := JobRunner{Colony: m.Colony, Job: id, Self: m.Self, Machine: m.Name, Say: say, Allowed: m.allowed,
+	r := JobRunner{Colony: m.Colony, Job: id, Self: m.Self, Machine: m.Name, Say: say, Allowed: m.allowsServices,
 		Prepare: func(ctx context.Context, live spec.LiveApp, j *spec.Job) (StartJob, *spec.Problem) {
 			start, lack := m.prepare(ctx, live, j, lock)
 			if lack == nil {
@@ -72,13 +72,13 @@ func (m *JobMachine) Run(ctx context.Context, id spec.JobID, say func(string)) e
 	return r.Run(ctx)
 }
 
-func (m *JobMachine) consent() (spec.Consent, <-chan struct{}) {
-	c, _ := spec.LoadConsent(m.NodeDir) // then there is none
+func (m *JobMachine) allowed() (spec.AllowedRoles, <-chan struct{}) {
+	c, _ := spec.LoadAllowedRoles(m.NodeDir) // then there is none
 	return c, nil
 }
 
-func (m *JobMachine) allowed() bool {
-	c, _ := m.consent()
+func (m *JobMachine) allowsServices() bool {
+	c, _ := m.allowed()
 	return c.Services
 }
 
@@ -86,7 +86,7 @@ func (m *JobMachine) prepare(ctx context.Context, live spec.LiveApp, j *spec.Job
 	if lack := m.checkRelease(live.Release); lack != nil {
 		return nil, lack
 	}
-	host := &remote.Host{Self: m.Self, Colony: m.Colony, Consent: m.consent, Mount: func() string { return m.Mount }}
+	host := &remote.Host{Self: m.Self, Colony: m.Colony, Consent: m.allowed, Mount: func() string { return m.Mount }}
 	if live.Service == nil { // else no other machine would do better
 		if lack := checkProgram(ctx, host, j); lack != nil {
 			return nil, lack

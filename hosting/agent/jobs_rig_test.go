@@ -185,7 +185,7 @@ func (m *machine) boot() {
 		cancel()
 	})
 	s := &Scheduler{Colony: m.colony(power), Self: m.id, Log: slog.New(slog.DiscardHandler),
-		Consent: func() (spec.Consent, <-chan struct{}) { return spec.Consent{Services: m.allowed()}, nil },
+		Consent: func() (spec.AllowedRoles, <-chan struct{}) { return spec.AllowedRoles{Services: m.allowed()}, nil },
 		Changed: func() (c <-chan struct{}) {
 			m.with(func() { c = m.changed })
 			return c

@@ -40,7 +40,7 @@ const (
 type Scheduler struct {
 	Colony  registry.Client // its Call also reaches service.owner
 	Self    honeyant.NodeID
-	Consent func() (spec.Consent, <-chan struct{})
+	Consent func() (spec.AllowedRoles, <-chan struct{})
 	Changed func() <-chan struct{} // is closed at the next notice of a change in the registry
 	Launch  func(context.Context, spec.JobID) *spec.Problem
 	Log     *slog.Logger
@@ -68,10 +68,10 @@ type nextStart struct {
 func (s *Scheduler) Run(ctx context.Context) {
 	s.claims, s.turns, s.tidy = map[string]sighting{}, map[spec.JobID]nextStart{}, true
 	for ctx.Err() == nil {
-		consent, reconsidered := s.Consent()
+		allowed, reconsidered := s.Consent()
 		var changed <-chan struct{}
 		var again <-chan time.Time
-		if consent.Services {
+		if allowed.Services {
 			changed = s.Changed() // before the look, or a change could fall in between
 			again = s.look(ctx)
 		}

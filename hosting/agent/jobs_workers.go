@@ -48,18 +48,18 @@ type workerWait struct {
 func (k *Workers) Run(ctx context.Context) {
 	k.claims = map[string]sighting{}
 	for ctx.Err() == nil {
-		consent, reconsidered := k.Consent()
+		allowed, reconsidered := k.Consent()
 		period, cancel := context.WithCancel(ctx)
-		var keeper sync.WaitGroup
-		if consent.Services {
-			keeper.Go(func() { k.keep(period) })
+		var running sync.WaitGroup
+		if allowed.Services {
+			running.Go(func() { k.keep(period) })
 		}
 		select {
 		case <-reconsidered:
 		case <-ctx.Done():
 		}
 		cancel()
-		keeper.Wait()
+		running.Wait()
 	}
 }
 

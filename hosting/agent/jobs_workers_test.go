@@ -54,7 +54,7 @@ func (w *crewWorld) keepWorkers(m *machine) {
 	})
 	runner := w.runnerOn(m)
 	k := &Workers{Scheduler: Scheduler{Colony: runner.Colony, Self: m.id, Log: slog.New(slog.DiscardHandler),
-		Consent: func() (spec.Consent, <-chan struct{}) { return spec.Consent{Services: true}, nil },
+		Consent: func() (spec.AllowedRoles, <-chan struct{}) { return spec.AllowedRoles{Services: true}, nil },
 		Changed: func() (c <-chan struct{}) {
 			w.with(func() { c = w.changed })
 			return c

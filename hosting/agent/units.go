@@ -74,11 +74,11 @@ func (k *Units) Note(_ context.Context, r spec.ServiceReport) (none struct{}, _ 
 // Run returns when ctx ends, and leaves the units running.
 func (k *Units) Run(ctx context.Context, colony registry.Client) {
 	for ctx.Err() == nil {
-		consent, changed := k.reporter.Consent()
+		allowed, changed := k.reporter.Allowed()
 		period, cancel := context.WithCancel(ctx)
 		lists := make(chan []definition, 1)
 		var follower sync.WaitGroup
-		if consent.Services {
+		if allowed.Services {
 			follower.Go(func() { k.follow(period, colony, lists) })
 		} else {
 			lists <- nil

@@ -43,19 +43,19 @@ type MemoryWatch struct {
 
 	tenants  atomic.Pointer[[]isolation.Tenant]
 	ranked   time.Time
-	free     int64             // at that time
-	largest  isolation.Holding // as above
-	kills    uint64            // since the boot
+	free     int64           // at that time
+	largest  isolation.Usage // as above
+	kills    uint64          // since the boot
 	shortage *spec.Shortage
 }
 
 // Run returns when ctx ends. It rests while the machine runs no application.
 func (w *MemoryWatch) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		consent, changed := w.Reporter.Consent()
+		allowed, changed := w.Reporter.Allowed()
 		period, cancel := context.WithCancel(ctx)
 		var follower sync.WaitGroup
-		if consent.Sites || consent.Services {
+		if allowed.Sites || allowed.Services {
 			follower.Go(func() { w.follow(period) })
 		}
 		select {
@@ -130,7 +130,7 @@ func (w *MemoryWatch) watch(ctx context.Context) {
 }
 
 func (w *MemoryWatch) rank(total, free int64) {
-	w.ranked, w.free, w.largest = time.Now(), free, isolation.Holding{}
+	w.ranked, w.free, w.largest = time.Now(), free, isolation.Usage{}
 	for _, h := range isolation.Measure(*w.tenants.Load()) {
 		h.Rank(total)
 		if h.Bytes > w.largest.Bytes {

@@ -98,11 +98,11 @@ func NewPools(systemd *Systemd) *Pools {
 // Run returns when ctx ends, and leaves the pools running.
 func (p *Pools) Run(ctx context.Context, reporter *spec.Reporter, colony registry.Client, log *slog.Logger) {
 	for ctx.Err() == nil {
-		consent, changed := reporter.Consent()
+		allowed, changed := reporter.Allowed()
 		period, cancel := context.WithCancel(ctx)
 		lists := make(chan poolList, 1)
 		var follower sync.WaitGroup
-		if consent.Sites {
+		if allowed.Sites {
 			_ = os.MkdirAll(p.dir, 0o700) // keep reports what follows
 			read := func(ctx context.Context) error { return sendPools(ctx, colony, lists) }
 			follower.Go(func() { colony.Follow(period, registry.Sites, read, nil) })

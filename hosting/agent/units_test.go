@@ -44,9 +44,9 @@ func newRig(t *testing.T) *rig {
 }
 
 // start runs a daemon.
-func (r *rig) start(colony registry.Client, consent, systemd bool) (stop func()) {
+func (r *rig) start(colony registry.Client, allowed, systemd bool) (stop func()) {
 	r.reporter = spec.NewReporter()
-	r.reporter.SetConsent(spec.Consent{Services: consent})
+	r.reporter.SetAllowed(spec.AllowedRoles{Services: allowed})
 	var d *Systemd
 	if systemd {
 		d = &Systemd{Dir: r.dir, Program: "/bin/honeyant", Systemctl: r.systemctl}
@@ -113,7 +113,7 @@ func TestUnitsFollowTheDefinitionsAndTheConsent(t *testing.T) {
 		r := newRig(t)
 		stop := r.start(r.colony, false, true)
 		r.expect("", 0)
-		r.reporter.SetConsent(spec.Consent{Services: true})
+		r.reporter.SetAllowed(spec.AllowedRoles{Services: true})
 		r.expect("start db", 1)
 		r.define("/apps/wiki", true)
 		r.expect("start apps:wiki", 2)
@@ -132,7 +132,7 @@ func TestUnitsFollowTheDefinitionsAndTheConsent(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(r.dir, spec.UnitPrefix+"own.service"), []byte("[Unit]"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		r.reporter.SetConsent(spec.Consent{Sites: true})
+		r.reporter.SetAllowed(spec.AllowedRoles{Sites: true})
 		r.expect("stop db", 1)
 	})
 }

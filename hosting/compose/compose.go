@@ -133,7 +133,7 @@ func (p Project) list(ctx context.Context, engine *socket.Client) (ids []string,
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, refusal(resp)
+		return nil, responseError(resp)
 	}
 	var all []struct {
 		ID     string
@@ -173,10 +173,10 @@ func remove(ctx context.Context, engine *socket.Client, id string) error {
 	case http.StatusConflict: // somebody else is removing it
 		return wait.For(ctx, 100*time.Millisecond)
 	}
-	return refusal(resp)
+	return responseError(resp)
 }
 
-func refusal(resp *http.Response) error {
+func responseError(resp *http.Response) error {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10)) // the status will do
 	return fmt.Errorf("the engine answers %s: %s", resp.Status, strings.TrimSpace(string(text)))
 }

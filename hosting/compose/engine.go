@@ -47,7 +47,7 @@ func request(ctx context.Context, method, target string, body []byte) (*http.Res
 	if resp.StatusCode == http.StatusNotFound {
 		return nil, errAbsent
 	}
-	return nil, refusal(resp)
+	return nil, responseError(resp)
 }
 
 // ask decodes the answer into result, unless that is nil.

@@ -33,7 +33,7 @@ func (k *Coordinator) admit(ctx context.Context, r spec.Release) (admitted bool,
 		if !b.names(r) { // it was taken back, and the gate has yet to learn that
 			return nil
 		}
-		h := &hearing{Coordinator: k, books: b, now: now, trial: b.tries(r)}
+		h := &evaluation{Coordinator: k, state: b, now: now, trial: b.tries(r)}
 		if h.trial != nil && h.trial.reversible() && b.keepsOut(r) && h.shown() != shownAll {
 			return nil
 		}
@@ -74,7 +74,7 @@ const (
 
 // shown takes a site without any answer for one that works: it may be waiting at the gate for a
 // request of its own.
-func (h *hearing) shown() showing {
+func (h *evaluation) shown() showing {
 	least := shownAll
 	for _, s := range h.trial.Steps {
 		switch {
@@ -90,11 +90,11 @@ func (h *hearing) shown() showing {
 	return least
 }
 
-func (h *hearing) shownByService(s step) showing {
-	board := h.now.service(s.path())
-	c := h.now.crew(s.path(), h.books.entries[s.Key].Version, board.Node)
+func (h *evaluation) shownByService(s step) showing {
+	status := h.now.service(s.path())
+	c := h.now.crew(s.path(), h.state.entries[s.Key].Version, status.Node)
 	switch {
-	case !c.answers || board.State != failover.Running:
+	case !c.answers || status.State != failover.Running:
 		return shownNothing
 	case len(c.faults) > 0:
 		return shownFault
@@ -104,11 +104,11 @@ func (h *hearing) shownByService(s step) showing {
 	return shownAll
 }
 
-// mindVisitors keeps them from waiting long for a part of the service. It also clears the mark of a
-// release that works, since one without a site has no gate that would ask.
-func (h *hearing) mindVisitors(ctx context.Context, v checkResult) (checkResult, error) {
+// checkVisitors keeps them from waiting long for a part of the service. It also clears the mark of
+// a release that works, since one without a site has no gate that would ask.
+func (h *evaluation) checkVisitors(ctx context.Context, v checkResult) (checkResult, error) {
 	r := spec.Release{App: h.trial.App, Number: h.trial.Release}
-	if !h.books.keepsOut(r) {
+	if !h.state.keepsOut(r) {
 		return v, nil
 	}
 	c := h.clocks
@@ -121,7 +121,7 @@ func (h *hearing) mindVisitors(ctx context.Context, v checkResult) (checkResult,
 	}
 	switch {
 	case v.health == well, c.warming >= warmingHold:
-		return v, h.noteVisited(ctx, h.books, r)
+		return v, h.noteVisited(ctx, h.state, r)
 	case c.faulty >= faultHold:
 		v.health = broken
 		return v.and(because(broken, "Its visitors cannot wait any longer.", "If that part needs longer to start, add --trial 10m.")), nil

@@ -26,7 +26,7 @@ func (p *plan) deploys(app string) bool {
 }
 
 // noteWorked records the release from which an application goes on after its removal.
-func (h *hearing) noteWorked(ctx context.Context) error {
+func (h *evaluation) noteWorked(ctx context.Context) error {
 	var r spec.Release
 	for _, s := range h.steps {
 		r = cmp.Or(r, define(s.Key, s.After).release())
@@ -55,9 +55,9 @@ func (d *draft) checkApplications(r *Request) error {
 		switch {
 		case len(s.Before) == 0, len(s.After) == 0, before == after:
 		case before != "":
-			return refusal("%s belongs to the application %s. Change it with honeyant deploy, or first run: honeyant app rm %[2]s", name, before)
+			return invalid("%s belongs to the application %s. Change it with honeyant deploy, or first run: honeyant app rm %[2]s", name, before)
 		default:
-			return refusal("%s is there already, and is no part of %s. To replace it, first run: honeyant %s rm %s", name, after, kind, shell.Word(name))
+			return invalid("%s is there already, and is no part of %s. To replace it, first run: honeyant %s rm %s", name, after, kind, shell.Word(name))
 		}
 	}
 	return nil
@@ -78,7 +78,7 @@ func (b *registryState) oldNames(t *pendingChange, live []step) (gone []step) {
 }
 
 // mayServe reports whether a machine has yet to hold the requests of a paused site.
-func (h *hearing) mayServe(s step) bool {
+func (h *evaluation) mayServe(s step) bool {
 	return len(spec.Undrained(h.now.machines, decode[spec.Site](s.After).Release)) > 0
 }
 
@@ -87,7 +87,7 @@ func (d *draft) addHolds(b *registryState, r *Request) error {
 		key := spec.SiteKey(name)
 		site := decode[spec.Site](b.entries[key].Value)
 		if site.Release.App == "" {
-			return refusal("%s is no site of an application; see: honeyant app ls", name)
+			return invalid("%s is no site of an application; see: honeyant app ls", name)
 		}
 		site.Release.Paused = true
 		d.Steps = append(d.Steps, b.step(key, encode(site)))

@@ -102,6 +102,6 @@ func (r *Request) Keys() (keys []string) {
 
 func (r *Request) isPause() bool { return len(r.Pause)+len(r.Hold) > 0 }
 
-func refusal(format string, args ...any) error {
+func invalid(format string, args ...any) error {
 	return honeyant.E("", honeyant.Invalid, "", fmt.Errorf(format, args...))
 }

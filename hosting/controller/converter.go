@@ -29,7 +29,7 @@ const (
 // Converter is one machine's part in the conversion.
 type Converter struct {
 	Colony  registry.Client
-	Consent func() (_ spec.Consent, changed <-chan struct{})
+	Allowed func() (_ spec.AllowedRoles, changed <-chan struct{})
 	// IsInForce reports whether the colony has the level of the conversion.
 	IsInForce, IsMounted func() bool
 	// Convert has convert.Run called.
@@ -40,8 +40,8 @@ type Converter struct {
 // Run returns when the conversion is done, or ctx ends.
 func (c *Converter) Run(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; {
-		consent, changed := c.Consent()
-		if !consent.Sites && !consent.Services {
+		allowed, changed := c.Allowed()
+		if !allowed.Sites && !allowed.Services {
 			select {
 			case <-changed:
 			case <-ctx.Done():

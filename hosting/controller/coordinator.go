@@ -64,7 +64,7 @@ func (k *Coordinator) Methods() api.Methods {
 	)
 }
 
-// with calls use for books in which no change is half done.
+// with gives use a state in which no change is half done.
 func (k *Coordinator) with(ctx context.Context, use func(*registryState) error) error {
 	if err := k.turn.Take(ctx); err != nil {
 		return err
@@ -118,7 +118,7 @@ func (k *Coordinator) check(ctx context.Context, r Request) (reply Reply, err er
 // propose returns once the change is in the journal.
 func (k *Coordinator) propose(ctx context.Context, r Request) (reply Reply, _ error) {
 	if !validID.MatchString(r.ID) {
-		return reply, refusal("a change needs an ID of letters and digits")
+		return reply, invalid("a change needs an ID of letters and digits")
 	}
 	before, err := k.look(ctx)
 	if err != nil {

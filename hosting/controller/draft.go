@@ -31,29 +31,29 @@ func (r *Request) check() error {
 	keys := slices.Sorted(slices.Values(r.Keys()))
 	switch count := len(keys); {
 	case count == 0 || count > maxSteps:
-		return refusal("one change takes 1 to %d sites and services, not %d", maxSteps, count)
+		return invalid("one change takes 1 to %d sites and services, not %d", maxSteps, count)
 	case len(slices.Compact(keys)) < count:
-		return refusal("the change names one site or service twice")
+		return invalid("the change names one site or service twice")
 	case r.isPause() && (len(r.Pause)+len(r.Hold) < count || r.Keep):
-		return refusal("a pause cannot be a part of another change")
+		return invalid("a pause cannot be a part of another change")
 	case r.Trial < 0 || r.Trial > LongestTrial:
-		return refusal("--trial takes at most %s", human.About(LongestTrial))
+		return invalid("--trial takes at most %s", human.About(LongestTrial))
 	}
 	for _, s := range r.Sites {
 		if err := s.Check(); err != nil {
-			return refusal("%w", err)
+			return invalid("%w", err)
 		}
 	}
 	for _, s := range r.Services {
 		switch {
 		case s.Path == "/" || path.Clean("/"+s.Path) != s.Path:
-			return refusal("%q is no directory inside the colony", s.Path)
+			return invalid("%q is no directory inside the colony", s.Path)
 		case (s.Recipe == "") == (len(s.Command) == 0):
-			return refusal("the service in %s needs either a recipe or a command", s.Path)
+			return invalid("the service in %s needs either a recipe or a command", s.Path)
 		case s.Port < 0 || s.Port > spec.MaxServicePort:
-			return refusal("the port of a service is at most %d", spec.MaxServicePort)
+			return invalid("the port of a service is at most %d", spec.MaxServicePort)
 		case s.Release.Check() != nil, s.Release.App != "" && s.Path != spec.AppDir(s.Release.App):
-			return refusal("the service in %s names no release of its application", s.Path)
+			return invalid("the service in %s names no release of its application", s.Path)
 		}
 	}
 	return nil
@@ -85,7 +85,7 @@ func (b *registryState) draft(r *Request) (*draft, error) {
 		case t.Worked:
 			d.ends = append(d.ends, t)
 		default:
-			refused = cmp.Or(refused, refusal("a change of %s is on trial; wait for its end. If it is taken back: %s", t.Subject(), honeyant.Plain(err)))
+			refused = cmp.Or(refused, invalid("a change of %s is on trial; wait for its end. If it is taken back: %s", t.Subject(), honeyant.Plain(err)))
 		}
 	}
 	if len(rules.missing) > 0 {
@@ -108,7 +108,7 @@ func (b *registryState) draft(r *Request) (*draft, error) {
 func (b *registryState) checkPauses(r *Request) error {
 	for _, t := range b.open() {
 		if t.Pause && t.ID != r.Ends && slices.ContainsFunc(r.Keys(), t.has) {
-			return refusal("%s has stopped %s; wait for its end, and try again", t.Purpose(), t.Subject())
+			return invalid("%s has stopped %s; wait for its end, and try again", t.Purpose(), t.Subject())
 		}
 	}
 	return nil
@@ -120,7 +120,7 @@ func (b *registryState) checkNames(r *Request) error {
 	for _, site := range r.Sites {
 		stored := decode[spec.Site](b.entries[site.Key()].Value)
 		if err := site.CheckCertifiable(); err != nil && !r.Import && stored.CheckCertifiable() == nil {
-			return refusal("%w", err)
+			return invalid("%w", err)
 		}
 	}
 	return nil
@@ -143,7 +143,7 @@ func (d *draft) checkSpellings(b *registryState, r *Request) error {
 			switch {
 			case other == own:
 			case b.entries[site.Key()].Version == 0:
-				return refusal("%s is another spelling of the site %s; use that name", site.Name, other)
+				return invalid("%s is another spelling of the site %s; use that name", site.Name, other)
 			default:
 				d.Warnings = append(d.Warnings, fmt.Sprintf("%s and %s are one host, so visitors see only one of them. Remove the other with: honeyant site rm", site.Name, other))
 			}
@@ -171,7 +171,7 @@ func (d *draft) addSteps(b *registryState, r *Request) error {
 		s := b.step(site.Key(), encode(site))
 		if s.Write && s.From != 0 && !r.Replace {
 			there := decode[spec.Site](s.Before).At(r.Mount)
-			return refusal("%s is there already, with %s. Choose another name, or add --replace", cmp.Or(there.Name, site.Name), there.Flags())
+			return invalid("%s is there already, with %s. Choose another name, or add --replace", cmp.Or(there.Name, site.Name), there.Flags())
 		}
 		d.Steps = append(d.Steps, s)
 	}
@@ -182,7 +182,7 @@ func (d *draft) addSteps(b *registryState, r *Request) error {
 		key := spec.ServiceKey(dir)
 		s := b.step(key, b.entries[key].Value)
 		if s.From == 0 {
-			return refusal("%s is no service of the colony; see: honeyant service ls", r.Mount+dir)
+			return invalid("%s is no service of the colony; see: honeyant service ls", r.Mount+dir)
 		}
 		s.Write = !slices.Contains(r.Await, dir)
 		if len(r.Pause) > 0 {
@@ -193,7 +193,7 @@ func (d *draft) addSteps(b *registryState, r *Request) error {
 	for _, key := range r.Drop {
 		s := b.step(key, nil)
 		if !s.isSite() && !s.isService() {
-			return refusal("%q is the key of no site or service", key)
+			return invalid("%q is the key of no site or service", key)
 		}
 		d.Steps = append(d.Steps, s)
 	}

@@ -19,7 +19,7 @@ import (
 type look struct {
 	machines []spec.Machine
 	gateways []gateway // of the machines that are up and allow sites
-	board    []api.ServiceStatus
+	status   []api.ServiceStatus
 	// blamed has the failing sites for which a newer change answers.
 	blamed map[string]bool
 }
@@ -42,7 +42,7 @@ func (k *Coordinator) look(ctx context.Context) (*look, error) {
 	if !slices.ContainsFunc(l.machines, func(m spec.Machine) bool { return m.Report.Allowed.Services }) {
 		return l, nil
 	}
-	return l, api.ServiceListMethod.Query(ctx, k.Call, &l.board)
+	return l, api.ServiceListMethod.Query(ctx, k.Call, &l.status)
 }
 
 // report returns nil unless the gateway has tried that version of a site.
@@ -53,9 +53,9 @@ func (g gateway) report(e registry.Entry) *spec.SiteReport {
 	return nil
 }
 
-// service prefers the entry with runners. The board remembers a replaced directory for a while.
+// service prefers the entry with runners. The scheduler remembers a replaced directory for a while.
 func (l *look) service(path string) (s api.ServiceStatus) {
-	for _, found := range l.board {
+	for _, found := range l.status {
 		if found.Path == path && !hasRunner(&s) && len(s.Standby) == 0 {
 			s = found
 		}
@@ -68,7 +68,7 @@ func hasRunner(s *api.ServiceStatus) bool { return s.Node != "" && s.State != fa
 
 // noteWell enters into a plan what must go on working.
 func (l *look) noteWell(b *registryState, p *plan) {
-	for _, s := range l.board {
+	for _, s := range l.status {
 		if s.State == failover.Running && !p.has(spec.ServiceKey(s.Path)) {
 			p.Running = append(p.Running, s.Path)
 		}

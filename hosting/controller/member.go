@@ -25,7 +25,7 @@ const (
 // Member is one machine's part in the procedures.
 type Member struct {
 	Colony  registry.Client
-	Consent func() (_ spec.Consent, changed <-chan struct{})
+	Allowed func() (_ spec.AllowedRoles, changed <-chan struct{})
 	// Resume has Client.Resume called for a directory.
 	Resume func(ctx context.Context, dir string) error
 	Log    *slog.Logger
@@ -37,9 +37,9 @@ type Member struct {
 // Run returns when ctx ends.
 func (m *Member) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		consent, changed := m.Consent()
+		allowed, changed := m.Allowed()
 		period, cancel := context.WithCancel(ctx)
-		if consent.Sites || consent.Services {
+		if allowed.Sites || allowed.Services {
 			m.offers.Go(func() { m.Colony.Follow(period, procedurePrefix, m.read, nil) })
 		}
 		select {

@@ -26,7 +26,7 @@ const (
 	stopPatience = time.Minute
 )
 
-func (h *hearing) holdPause(ctx context.Context) error {
+func (h *evaluation) holdPause(ctx context.Context) error {
 	t, c := h.trial, h.clocks
 	c.unasked += c.tick
 	_, asked := h.asked.LoadAndDelete(t.ID)
@@ -45,7 +45,7 @@ func (h *hearing) holdPause(ctx context.Context) error {
 	}
 	if c.unasked >= pauseLease {
 		why := spec.Problem{Text: "The command that had stopped it has gone.", Do: "See whether it has the data that you want. If not, repeat that restore or rollback."}
-		return h.fail(ctx, h.books, t, []spec.Problem{why})
+		return h.fail(ctx, h.state, t, []spec.Problem{why})
 	}
 	if t.Worked {
 		return nil
@@ -66,7 +66,7 @@ func (h *hearing) holdPause(ctx context.Context) error {
 			return nil
 		default:
 			why := spec.Problem{Text: fmt.Sprintf("The service in %s has not stopped.", s.path()), Do: "See: honeyant service ls"}
-			return h.fail(ctx, h.books, t, []spec.Problem{why})
+			return h.fail(ctx, h.state, t, []spec.Problem{why})
 		}
 	}
 	t.Worked = true
@@ -85,7 +85,7 @@ func (k *Coordinator) holder(ctx context.Context, pause string) (*Procedure, err
 }
 
 // tellOfStuck lets status say why a pause does not end.
-func (h *hearing) tellOfStuck(ctx context.Context, p *Procedure) error {
+func (h *evaluation) tellOfStuck(ctx context.Context, p *Procedure) error {
 	var why []spec.Problem
 	if p.Stuck != "" {
 		do := "Mend that."

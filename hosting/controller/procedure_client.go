@@ -139,7 +139,7 @@ func (p *Procedure) begin(ctx context.Context, call Call) error {
 		return err
 	}
 	if earlier.isOpen() {
-		return refusal("another change of %s is under way; wait for its end, and try again", p.Dir)
+		return invalid("another change of %s is under way; wait for its end, and try again", p.Dir)
 	}
 	p.version = earlier.version
 	err = p.save(ctx, call)
@@ -187,7 +187,7 @@ func (c *Client) Abandon(ctx context.Context, p *Procedure, keys []string, disar
 	defer cancel()
 	unlock, err := fsutil.PollLock(patience, p.File(c.Mount), lockPace/10) // to get ahead of the members
 	if errors.Is(err, context.DeadlineExceeded) {
-		return false, refusal("a machine is still working on the change of %s, so nothing was removed; try again later", p.Dir)
+		return false, invalid("a machine is still working on the change of %s, so nothing was removed; try again later", p.Dir)
 	}
 	if err != nil {
 		return false, err

@@ -79,7 +79,7 @@ func (e *exchange) addMember() (kill func()) {
 	ctx, kill := context.WithCancel(e.Context())
 	m := &Member{Colony: e.store}
 	e.locked(func() { m.Log = e.leader.Log }) // an election may replace the leader
-	m.Consent = func() (spec.Consent, <-chan struct{}) { return spec.Consent{Sites: true}, nil }
+	m.Allowed = func() (spec.AllowedRoles, <-chan struct{}) { return spec.AllowedRoles{Sites: true}, nil }
 	m.Resume = func(ctx context.Context, dir string) error {
 		return e.client().Resume(ctx, dir, map[string]Script{"exchange": e.script})
 	}

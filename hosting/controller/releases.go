@@ -30,9 +30,9 @@ func (s step) isDeployed() bool {
 
 // deploys reports whether a site belongs to an application that the change deploys. It may be one
 // that the deploy is about to remove.
-func (h *hearing) deploys(key string) bool {
+func (h *evaluation) deploys(key string) bool {
 	app := func(site []byte) string { return decode[spec.Site](site).Release.App }
-	own := app(h.books.entries[key].Value)
+	own := app(h.state.entries[key].Value)
 	return own != "" && slices.ContainsFunc(h.steps, func(s step) bool { return s.isDeployed() && app(s.After) == own })
 }
 
@@ -43,10 +43,10 @@ type poll struct {
 	errors, uninstalled   spec.Notes
 }
 
-func (h *hearing) poll(s step) (p poll) {
+func (h *evaluation) poll(s step) (p poll) {
 	site := decode[spec.Site](s.After)
 	for _, g := range h.now.gateways {
-		gate, r := g.Report.Gate(site.Release.App), g.report(h.books.entries[s.Key])
+		gate, r := g.Report.Gate(site.Release.App), g.report(h.state.entries[s.Key])
 		switch {
 		case gate.Release != site.Release:
 			p.pending++
@@ -72,7 +72,7 @@ func (h *hearing) poll(s step) (p poll) {
 // releases judges the sites of applications, given the health of their service. Probes pass a gate
 // only after an answer. So their errors count also if the service fails again, as a container does
 // that its engine keeps restarting.
-func (h *hearing) releases(service health) (v checkResult) {
+func (h *evaluation) releases(service health) (v checkResult) {
 	for _, s := range h.steps {
 		switch {
 		case !s.isDeployed():
@@ -85,7 +85,7 @@ func (h *hearing) releases(service health) (v checkResult) {
 	return v
 }
 
-func (h *hearing) release(s step) checkResult {
+func (h *evaluation) release(s step) checkResult {
 	if h.clocks.releases[s.Key] == nil {
 		h.clocks.releases[s.Key] = &releaseClocks{}
 	}
@@ -137,5 +137,5 @@ func (r *rules) serviceAndApp(s *spec.Service, site *spec.Site) error {
 	if app == "" || s.Release.App != "" || !Within(s.Path, dir) && !Within(dir, s.Path) {
 		return nil
 	}
-	return refusal("the service %s would have files of the application %s; choose another directory or name", r.mount+s.Path, app)
+	return invalid("the service %s would have files of the application %s; choose another directory or name", r.mount+s.Path, app)
 }

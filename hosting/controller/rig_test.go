@@ -84,8 +84,8 @@ func (c *colony) answer(ctx context.Context, method string, params, result any) 
 		_, machines := c.reports()
 		return json.Unmarshal(encode(machines), result)
 	case "service.list":
-		board, _ := c.reports()
-		return json.Unmarshal(encode(board), result)
+		status, _ := c.reports()
+		return json.Unmarshal(encode(status), result)
 	case "service.owner":
 		if c.facts["stuck"] {
 			*result.(*honeyant.NodeID) = 1
@@ -93,7 +93,7 @@ func (c *colony) answer(ctx context.Context, method string, params, result any) 
 		return nil
 	case "registry.put":
 		if c.facts["no room for "+params.(registry.Change).Key] {
-			return refusal("it is full")
+			return invalid("it is full")
 		}
 		c.writes++
 		if c.afterWrite != nil {
@@ -106,14 +106,14 @@ func (c *colony) answer(ctx context.Context, method string, params, result any) 
 	return c.store.Call(ctx, method, params, result)
 }
 
-func (c *colony) reports() (board []api.ServiceStatus, _ []spec.Machine) {
-	r := spec.Report{Allowed: spec.Consent{Sites: true, Services: true}, Gateway: &spec.GatewayReport{}}
+func (c *colony) reports() (status []api.ServiceStatus, _ []spec.Machine) {
+	r := spec.Report{Allowed: spec.AllowedRoles{Sites: true, Services: true}, Gateway: &spec.GatewayReport{}}
 	serves := map[string]bool{}
 	for _, e := range c.list(registry.Services) {
 		def := c.acting(e)
 		e.Value = encode(def)
 		s := playService(e, &r)
-		board = append(board, s)
+		status = append(status, s)
 		serves[followed(def)] = s.State == failover.Running && def.Command[0] != "errors" && def.Verifier == ""
 	}
 	for _, e := range c.list(registry.Sites) {
@@ -138,7 +138,7 @@ func (c *colony) reports() (board []api.ServiceStatus, _ []spec.Machine) {
 	if c.facts["b is down"] {
 		b = spec.Machine{ID: "n2", Name: "b", Report: spec.Report{Allowed: r.Allowed}}
 	}
-	return board, []spec.Machine{{ID: "n1", Name: "a", Up: true, Heard: true, Report: r}, b}
+	return status, []spec.Machine{{ID: "n1", Name: "a", Up: true, Heard: true, Report: r}, b}
 }
 
 // acting returns a definition with the command that it behaves like. A recipe works.

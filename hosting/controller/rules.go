@@ -73,7 +73,7 @@ func (r *rules) conflict(fresh, other *definition) error {
 
 func redirects(s, other *spec.Site) error {
 	if s.RedirectsTo(other.Name) && other.RedirectsTo(s.Name) {
-		return refusal("%s and %s would redirect to each other; let one of them serve the site", s.Name, other.Name)
+		return invalid("%s and %s would redirect to each other; let one of them serve the site", s.Name, other.Name)
 	}
 	return nil
 }
@@ -83,11 +83,11 @@ func (r *rules) siteAndService(s *spec.Site, service *spec.Service) error {
 	for _, dir := range []string{s.Dav, s.S3, s.SFTP, s.Root, s.PHP} {
 		holds, inside := r.covers(dir, service.Path), r.covers(service.Path, dir)
 		if service.Recipe != "" && (holds || inside) || holds && s.HasLogins() {
-			return refusal("%s serves %s, and would give away the files of the service %s. Keep them in directories side by side, such as %[4]s/files and %[4]s/db",
+			return invalid("%s serves %s, and would give away the files of the service %s. Keep them in directories side by side, such as %[4]s/files and %[4]s/db",
 				s.Name, path.Join(r.mount, dir), r.mount+service.Path, r.mount)
 		}
 		if inside && isAllData(strings.TrimPrefix(r.resolve(dir), r.resolve(service.Path))) {
-			return refusal("%s serves %s, and would give away the data of the service. Name only what is public, such as %s/.service/volumes/media",
+			return invalid("%s serves %s, and would give away the data of the service. Name only what is public, such as %s/.service/volumes/media",
 				s.Name, path.Join(r.mount, dir), r.mount+service.Path)
 		}
 	}
@@ -118,7 +118,7 @@ func (r *rules) sameDirectory(s *spec.Site, other *definition) error {
 		if own.Deployed {
 			advice = "Choose another directory for " + whose
 		}
-		return refusal("%s would publish all files of %s in %s. %s", s.Name, whose, dir, advice)
+		return invalid("%s would publish all files of %s in %s. %s", s.Name, whose, dir, advice)
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func isAllData(dir string) bool { return dir == "/.service" || path.Dir(dir) == 
 func (r *rules) driveAndPHP(drive, php *spec.Site) error {
 	for _, dir := range drive.Writable() {
 		if r.covers(dir, php.PHP) || r.covers(php.PHP, dir) {
-			return refusal("the users of %s could put their own code into the PHP site %s, and all gateways would run it. Keep them in directories side by side, such as %[3]s/files and %[3]s/www",
+			return invalid("the users of %s could put their own code into the PHP site %s, and all gateways would run it. Keep them in directories side by side, such as %[3]s/files and %[3]s/www",
 				drive.Name, php.Name, r.mount)
 		}
 	}
@@ -139,9 +139,9 @@ func (r *rules) driveAndPHP(drive, php *spec.Site) error {
 func (r *rules) services(s, other *spec.Service) error {
 	switch {
 	case Within(s.Path, other.Path), Within(other.Path, s.Path):
-		return refusal("%s is a service, and one service cannot lie inside another; choose a directory beside it", r.mount+other.Path)
+		return invalid("%s is a service, and one service cannot lie inside another; choose a directory beside it", r.mount+other.Path)
 	case s.SharesPort(*other):
-		return refusal("--port %d: the service %s has the port %d, and the address %s; choose another", s.Port, r.mount+other.Path, other.Port, other.LocalAddress())
+		return invalid("--port %d: the service %s has the port %d, and the address %s; choose another", s.Port, r.mount+other.Path, other.Port, other.LocalAddress())
 	}
 	return nil
 }

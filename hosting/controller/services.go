@@ -83,45 +83,45 @@ func (l *look) crew(path string, version uint64, owner string) (c crew) {
 	return c
 }
 
-func (h *hearing) service(s step) checkResult {
+func (h *evaluation) service(s step) checkResult {
 	if h.clocks.services[s.Key] == nil {
 		h.clocks.services[s.Key] = &serviceClocks{}
 	}
 	seen := h.clocks.services[s.Key]
-	board := h.now.service(s.path())
-	version := h.books.entries[s.Key].Version
-	c := h.now.crew(s.path(), version, board.Node)
+	status := h.now.service(s.path())
+	version := h.state.entries[s.Key].Version
+	c := h.now.crew(s.path(), version, status.Node)
 	outage := h.trial.Worked && h.lostDatabase()
 	switch {
 	case outage:
 		seen.counting, seen.excused = false, true
-	case s.Write && board.Version == version && !seen.excused: // it has dropped the old exits itself
+	case s.Write && status.Version == version && !seen.excused: // it has dropped the old exits itself
 		seen.counting, seen.oldExits = true, 0
 	}
-	now := run{board.Epoch, version}
-	seen.broke = seen.broke || now == seen.run && board.State == failover.Starting
-	exits := seen.newExits(&board, &c)
+	now := run{status.Epoch, version}
+	seen.broke = seen.broke || now == seen.run && status.State == failover.Starting
+	exits := seen.newExits(&status, &c)
 	lacking := seen.lacking
 	seen.lacking = 0
 	def := decode[spec.Service](s.After)
 	switch {
-	case c.answers && board.State == failover.Running:
+	case c.answers && status.State == failover.Running:
 		seen.noteAnswer(now, h.clocks)
 		return h.parts(&c, outage)
 	case c.owner != nil && c.owner.Report.Stalled:
 		return checkResult{health: unknown}
-	case exits != nil && exits.Kind == failover.Exits: // the board's advice is for a definition that stays
+	case exits != nil && exits.Kind == failover.Exits: // the scheduler's advice is for a definition that stays
 		return because(broken, exits.Text, "Read its log there: "+spec.LogCommand(def.Release.App, def.Unit()))
 	case exits != nil:
 		return because(broken, exits.Text, exits.Do)
-	case c.owner == nil && hasRunner(&board):
+	case c.owner == nil && hasRunner(&status):
 		return checkResult{health: unknown}
-	case outage, board.State == failover.Stopping:
-		return silence(slow, &def, &board)
+	case outage, status.State == failover.Stopping:
+		return silence(slow, &def, &status)
 	case c.preparing, c.owner != nil && seen.works(c.owner) && !c.idle, c.able == 0 && c.pending > 0:
-		return silence(slow, &def, &board)
+		return silence(slow, &def, &status)
 	case c.able > 0:
-		return silence(failing, &def, &board)
+		return silence(failing, &def, &status)
 	case h.trial.Worked || len(c.lacks) == 0: // the machines have changed, not the definition
 		return checkResult{health: unknown}
 	}
@@ -137,7 +137,7 @@ func (h *hearing) service(s step) checkResult {
 }
 
 // parts judges a service that answers. A part may fail for a while because it waits for another.
-func (h *hearing) parts(c *crew, outage bool) (v checkResult) {
+func (h *evaluation) parts(c *crew, outage bool) (v checkResult) {
 	for _, p := range c.faults {
 		health := failing
 		if outage {
@@ -164,9 +164,9 @@ func (seen *serviceClocks) noteAnswer(now run, c *clocks) {
 
 // lostDatabase reports whether a recipe's server has stopped since the change. Applications exit
 // then. Any other service may have stopped because it needs the changed one.
-func (h *hearing) lostDatabase() bool {
+func (h *evaluation) lostDatabase() bool {
 	return slices.ContainsFunc(h.trial.Running, func(path string) bool {
-		def := decode[spec.Service](h.books.entries[spec.ServiceKey(path)].Value)
+		def := decode[spec.Service](h.state.entries[spec.ServiceKey(path)].Value)
 		return def.Recipe != "" && h.now.service(path).State != failover.Running
 	})
 }
@@ -178,9 +178,9 @@ func (l *look) neverRan(b *registryState, s step) bool {
 }
 
 // newExits returns the problem of a command that forks or keeps exiting under the new definition.
-func (seen *serviceClocks) newExits(board *api.ServiceStatus, c *crew) *api.ServiceProblem {
+func (seen *serviceClocks) newExits(status *api.ServiceStatus, c *crew) *api.ServiceProblem {
 	var p api.ServiceProblem
-	for _, one := range board.Problems {
+	for _, one := range status.Problems {
 		if one.Kind == failover.Exits || one.Kind == failover.Forked {
 			p = one
 		}
@@ -189,7 +189,7 @@ func (seen *serviceClocks) newExits(board *api.ServiceStatus, c *crew) *api.Serv
 	case !seen.counting:
 		seen.oldExits = p.Count
 		seen.counting = c.pending == 0 || c.owner != nil
-	case p.Count < seen.oldExits: // the board has begun a new row
+	case p.Count < seen.oldExits: // the scheduler has begun a new row
 		seen.oldExits = 0
 	}
 	if count := p.Count - seen.oldExits; count >= manyExits || count > 0 && p.Kind == failover.Forked {
@@ -207,13 +207,13 @@ func (seen *serviceClocks) works(m *spec.Machine) bool {
 	return seen.working
 }
 
-func silence(h health, def *spec.Service, board *api.ServiceStatus) checkResult {
+func silence(h health, def *spec.Service, status *api.ServiceStatus) checkResult {
 	log := "Read its log there: " + spec.LogCommand(def.Release.App, def.Unit())
 	switch {
-	case board.Name == "":
+	case status.Name == "":
 		return because(h, "It runs on no machine.", "Read its log on each: "+spec.LogCommand(def.Release.App, def.Unit()))
 	case def.Port == 0:
-		return because(h, "It does not keep running on "+board.Name+".", log)
+		return because(h, "It does not keep running on "+status.Name+".", log)
 	}
-	return because(h, fmt.Sprintf("It does not answer at %s on %s.", failover.Address(def.Port), board.Name), log)
+	return because(h, fmt.Sprintf("It does not answer at %s on %s.", failover.Address(def.Port), status.Name), log)
 }

@@ -61,7 +61,7 @@ func noted(h health, notes spec.Notes) (v checkResult) {
 
 // loading waits for the gateways to try the changed sites. One that comes later refuses for itself.
 // A dropped site needs no wait: each gate stays closed until its gateway has unloaded the site.
-func (h *hearing) loading() checkResult {
+func (h *evaluation) loading() checkResult {
 	var refusals spec.Notes
 	var pending bool
 	for _, s := range h.steps {
@@ -70,7 +70,7 @@ func (h *hearing) loading() checkResult {
 		}
 		_, wasServed := h.trial.Served[s.Key]
 		for _, g := range h.now.gateways {
-			switch r := g.report(h.books.entries[s.Key]); {
+			switch r := g.report(h.state.entries[s.Key]); {
 			case g.Report.Gateway == nil && g.Report.GatewayProblem != nil:
 			case r == nil, wasServed && !r.Refused && !r.Probed:
 				pending = true
@@ -87,13 +87,13 @@ func (h *hearing) loading() checkResult {
 
 // visitors judges the sites that were served before the change. Of several changes that may have
 // caused a failure, the newest answers for it.
-func (h *hearing) visitors() checkResult {
+func (h *evaluation) visitors() checkResult {
 	var notes spec.Notes
 	for _, key := range slices.Sorted(maps.Keys(h.trial.Served)) {
 		if h.deploys(key) {
 			continue
 		}
-		e := h.books.entries[key]
+		e := h.state.entries[key]
 		on, faults := h.now.site(e)
 		faults = slices.DeleteFunc(faults, func(f siteFault) bool { return !slices.Contains(h.trial.Served[key].On, f.machine.ID) })
 		if len(on) > 0 || len(faults) == 0 || h.now.blamed[key] || !h.mayCause(e, faults) {
@@ -107,7 +107,7 @@ func (h *hearing) visitors() checkResult {
 	return noted(failing, notes)
 }
 
-func (h *hearing) mayCause(e registry.Entry, faults []siteFault) bool {
+func (h *evaluation) mayCause(e registry.Entry, faults []siteFault) bool {
 	site := decode[spec.Site](e.Value)
 	f, before := faults[0], h.trial.Served[e.Key]
 	application := f.probed && (site.PHP != "" || site.Follow != "" || len(site.To) > 0)
@@ -143,10 +143,10 @@ func mayNeed(site spec.Site, s step) bool {
 
 // isFollowed reports whether a site that was served passes its requests to a service. One that
 // is deployed with it does not count: the gateways ask that every second.
-func (h *hearing) isFollowed(s step) bool {
+func (h *evaluation) isFollowed(s step) bool {
 	before, after := decode[spec.Service](s.Before), decode[spec.Service](s.After)
 	for key := range h.trial.Served {
-		if to := decode[spec.Site](h.books.entries[key].Value).Follow; !h.deploys(key) && (to == followed(before) || to == followed(after)) {
+		if to := decode[spec.Site](h.state.entries[key].Value).Follow; !h.deploys(key) && (to == followed(before) || to == followed(after)) {
 			return true
 		}
 	}
@@ -154,13 +154,13 @@ func (h *hearing) isFollowed(s step) bool {
 }
 
 // provider waits until one gateway has used the DNS provider, or all have failed to.
-func (h *hearing) provider() checkResult {
+func (h *evaluation) provider() checkResult {
 	var refused *spec.Problem
 	var pending bool
 	for _, m := range h.now.gateways {
 		switch g := m.Report.Gateway; {
 		case !m.Heard || g == nil:
-		case g.DNS == nil || g.DNS.Version != h.books.entries[spec.DNSProviderKey].Version || !g.DNS.Asked:
+		case g.DNS == nil || g.DNS.Version != h.state.entries[spec.DNSProviderKey].Version || !g.DNS.Asked:
 			pending = true
 		case g.DNS.Refused:
 			refused = g.DNS.Problem

@@ -10,11 +10,11 @@ import (
 func TestAPortCountsAsClosedOnlyIfEachMachineClosesIt(t *testing.T) {
 	c := vfstest.NewCluster(t, 1, 1<<30)
 	plant(t, c, "/a 70001 700")
-	survey := func(access spec.PortAccess, unwalled string) WallSurvey {
+	survey := func(access spec.PortAccess, unwalled string) WallInput {
 		def := spec.Service{Path: "/a", Port: 8080, PortAccess: access, Release: spec.Release{App: "a"}}
 		def.SetOwnUser(70001)
 		report := spec.Report{Services: []spec.ServiceReport{{Path: "/a", Unwalled: unwalled}}}
-		return WallSurvey{State: c.State(), Services: []spec.Service{def}, Machines: []spec.Machine{{Report: report}}}
+		return WallInput{State: c.State(), Services: []spec.Service{def}, Machines: []spec.Machine{{Report: report}}}
 	}
 	wantSteps(t, survey(spec.PortClosed, ""), "")
 	wantSteps(t, survey(spec.PortOpened, ""), "")
@@ -26,7 +26,7 @@ func TestAProjectThatIsReadInPlaceIsNotClosed(t *testing.T) {
 	c := vfstest.NewCluster(t, 1, 1<<30)
 	plant(t, c, "/a 0 700")
 	def := spec.Service{Path: "/a", Command: []string{"docker", "compose", "up"}, Release: spec.Release{App: "a"}}
-	survey := WallSurvey{State: c.State(), Services: []spec.Service{def}}
+	survey := WallInput{State: c.State(), Services: []spec.Service{def}}
 	wantSteps(t, survey, "")
 	survey.InPlace = []string{"/a"}
 	wantSteps(t, survey, "/a by-hand")

@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 )
 
-// ProjectsReadInPlace returns the paths of those services, for WallSurvey.InPlace.
+// ProjectsReadInPlace returns the paths of those services, for WallInput.InPlace.
 func ProjectsReadInPlace(ctx context.Context, colony registry.Client, services []spec.Service) (paths []string, _ error) {
 	for _, def := range services {
 		if def.Release.App == "" || len(def.Command) == 0 || !compose.Of(def.Path, def.Command).Docker {

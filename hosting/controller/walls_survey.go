@@ -26,8 +26,8 @@ var webServers = []uint32{33, 48}
 // runsPHP also counts an own user, which an interrupted command may have left.
 func runsPHP(id uint32) bool { return slices.Contains(webServers, id) || spec.IsOwnUser(id) }
 
-// WallSurvey is what the leader knows.
-type WallSurvey struct {
+// WallInput is what the leader knows.
+type WallInput struct {
 	State     kv.Reader
 	Root      uint32 // the daemon's user
 	Sites     []spec.Site
@@ -38,19 +38,19 @@ type WallSurvey struct {
 }
 
 type wallScan struct {
-	WallSurvey
+	WallInput
 	tree
 	walls []Wall
 }
 
-// Survey returns the walls by path. It leaves out a directory that is missing.
-func (c WallSurvey) Survey(ctx context.Context, q WallQuery) ([]Wall, error) {
+// Scan returns the walls by path. It leaves out a directory that is missing.
+func (c WallInput) Scan(ctx context.Context, q WallQuery) ([]Wall, error) {
 	if q.Snapshots > 0 {
 		c.Snapshots = c.Snapshots[:min(len(c.Snapshots), q.Snapshots)]
 	}
 	c.Sites = overlay(c.Sites, q.Sites, spec.Site.Key)
 	c.Services = overlay(c.Services, q.Services, func(s spec.Service) string { return s.Path })
-	s := &wallScan{WallSurvey: c, tree: tree{state: c.State, mount: q.Mount}, walls: []Wall{}}
+	s := &wallScan{WallInput: c, tree: tree{state: c.State, mount: q.Mount}, walls: []Wall{}}
 	s.gather()
 	for i := 0; i < len(s.walls) && ctx.Err() == nil; i++ {
 		s.judge(&s.walls[i])

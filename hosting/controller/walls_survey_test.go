@@ -40,9 +40,9 @@ func plant(t *testing.T, c *vfstest.Cluster, entries string) {
 	}
 }
 
-func wantSteps(t *testing.T, c WallSurvey, want string) {
+func wantSteps(t *testing.T, c WallInput, want string) {
 	t.Helper()
-	all, err := c.Survey(t.Context(), WallQuery{Mount: "/mnt"})
+	all, err := c.Scan(t.Context(), WallQuery{Mount: "/mnt"})
 	must(t, err)
 	var steps []string
 	for _, gap := range Gaps(all) {
@@ -102,7 +102,7 @@ func TestOnlyWhatIsClearIsLeftToTheCommand(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cluster := vfstest.NewCluster(t, 1, 1<<30)
 				plant(t, cluster, c.entries)
-				wantSteps(t, WallSurvey{State: cluster.State(), Sites: c.sites, Services: c.services}, c.want)
+				wantSteps(t, WallInput{State: cluster.State(), Sites: c.sites, Services: c.services}, c.want)
 			})
 		})
 	}
@@ -121,7 +121,7 @@ func TestAnEarlierSnapshotStaysOpenUntilAllAreClosed(t *testing.T) {
 		tree := tree{state: cluster.State()}
 		_, err = meta.Do(ctx, cluster.Leader.Direct(), &meta.SetAttr{Volume: honeyant.MainVolume, Ino: tree.lstat("/a").Ino, Valid: meta.SetMode, Mode: 0o700})
 		must(t, err)
-		c := WallSurvey{State: cluster.State(), Sites: []spec.Site{{Dav: "/a"}}, Snapshots: []string{"monday"}}
+		c := WallInput{State: cluster.State(), Sites: []spec.Site{{Dav: "/a"}}, Snapshots: []string{"monday"}}
 		wantSteps(t, c, "/a snapshots")
 		must(t, SetSnapshots(ctx, cluster.Leader.Direct(), true))
 		wantSteps(t, c, "")
@@ -141,9 +141,9 @@ func TestASiteThatIsLockedOutIsNamedSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := vfstest.NewCluster(t, 1, 1<<30)
 		plant(t, cluster, "/a 33 700, /b 70002 700")
-		c := WallSurvey{State: cluster.State(), Sites: []spec.Site{{PHP: "/a", Home: "/a", UID: 70001}, {PHP: "/b"}}}
+		c := WallInput{State: cluster.State(), Sites: []spec.Site{{PHP: "/a", Home: "/a", UID: 70001}, {PHP: "/b"}}}
 		wantSteps(t, c, "/a own-user, /b own-user")
-		all, err := c.Survey(t.Context(), WallQuery{})
+		all, err := c.Scan(t.Context(), WallQuery{})
 		if text := fmt.Sprint(Gaps(all)); err != nil || strings.Count(text, "PHP cannot enter") != 2 {
 			t.Errorf("%s, %v", text, err)
 		}

@@ -160,7 +160,7 @@ func (k *Coordinator) round(ctx context.Context, seen map[string]*clocks) (open 
 			if seen[t.ID] == nil {
 				seen[t.ID] = &clocks{last: time.Now(), services: map[string]*serviceClocks{}, releases: map[string]*releaseClocks{}}
 			}
-			h := &hearing{Coordinator: k, books: b, now: now, trial: t, clocks: seen[t.ID]}
+			h := &evaluation{Coordinator: k, state: b, now: now, trial: t, clocks: seen[t.ID]}
 			if err := h.hold(ctx); err != nil {
 				return err
 			}
@@ -169,18 +169,18 @@ func (k *Coordinator) round(ctx context.Context, seen map[string]*clocks) (open 
 	})
 }
 
-// hearing judges one change by one look.
-type hearing struct {
+// evaluation judges one change by one look.
+type evaluation struct {
 	*Coordinator
-	books  *registryState
+	state  *registryState
 	now    *look
 	trial  *pendingChange
 	clocks *clocks
 	steps  []step // that are in force
 }
 
-func (h *hearing) hold(ctx context.Context) error {
-	t, b := h.trial, h.books
+func (h *evaluation) hold(ctx context.Context) error {
+	t, b := h.trial, h.state
 	h.clocks.advance()
 	var waits bool
 	h.steps, waits = b.live(t)
@@ -201,7 +201,7 @@ func (h *hearing) hold(ctx context.Context) error {
 	if v.health == unknown && overdue > abandonAfter {
 		v = because(untried, "No machine has reported on it.", "See: honeyant status")
 	}
-	v, err := h.mindVisitors(ctx, v)
+	v, err := h.checkVisitors(ctx, v)
 	if err != nil {
 		return err
 	}
@@ -215,7 +215,7 @@ func (h *hearing) hold(ctx context.Context) error {
 	return h.decide(ctx, v)
 }
 
-func (h *hearing) judge() (v checkResult) {
+func (h *evaluation) judge() (v checkResult) {
 	for _, s := range h.steps {
 		switch {
 		case s.isService():
@@ -233,8 +233,8 @@ func (h *hearing) judge() (v checkResult) {
 	return v.and(visitors)
 }
 
-func (h *hearing) decide(ctx context.Context, v checkResult) error {
-	t, b, c := h.trial, h.books, h.clocks
+func (h *evaluation) decide(ctx context.Context, v checkResult) error {
+	t, b, c := h.trial, h.state, h.clocks
 	switch {
 	case v.health == untried:
 		t.Why = v.why
@@ -265,7 +265,7 @@ func (h *hearing) decide(ctx context.Context, v checkResult) error {
 }
 
 // steady is how long the change must work before its command may say so.
-func (h *hearing) steady() (d time.Duration) {
+func (h *evaluation) steady() (d time.Duration) {
 	for _, s := range h.steps {
 		switch {
 		case s.isDeployed():
@@ -281,7 +281,7 @@ func (h *hearing) steady() (d time.Duration) {
 }
 
 // needsWatch is false after an import, since the machine has then given its own sites up.
-func (h *hearing) needsWatch() bool {
+func (h *evaluation) needsWatch() bool {
 	t := h.trial
 	runs := func(s step) bool { return s.isService() || s.isDeployed() }
 	return t.reversible() && !t.Import && (len(t.Served) > 0 || slices.ContainsFunc(h.steps, runs))

@@ -14,7 +14,7 @@ import (
 )
 
 // workers judges those of the release that the change makes live.
-func (h *hearing) workers(ctx context.Context) (v checkResult, _ error) {
+func (h *evaluation) workers(ctx context.Context) (v checkResult, _ error) {
 	var live spec.Release
 	for _, s := range h.steps {
 		switch {
@@ -34,7 +34,7 @@ func (h *hearing) workers(ctx context.Context) (v checkResult, _ error) {
 	return v, err
 }
 
-func (h *hearing) worker(w *spec.WorkerStatus) checkResult {
+func (h *evaluation) worker(w *spec.WorkerStatus) checkResult {
 	if h.clocks.excused == nil {
 		h.clocks.excused = map[string]int{}
 	}

@@ -74,7 +74,7 @@ type appEngine interface {
 	drop(ctx context.Context) error
 	stage(ctx context.Context) error
 	seal(ctx context.Context) (tableSummary, error)
-	survey(ctx context.Context) (tableSummary, error)
+	summarize(ctx context.Context) (tableSummary, error)
 	save(ctx context.Context) error
 	usage(ctx context.Context) (map[string]Usage, error)
 	share(ctx context.Context) error
@@ -155,7 +155,7 @@ func Serve(ctx context.Context, dir string, r Request) (err error) {
 	case Measure:
 		return j.measure(ctx, e)
 	case Survey:
-		return j.print(e.survey(ctx))
+		return j.print(e.summarize(ctx))
 	case Save:
 		return e.save(ctx)
 	}

@@ -58,7 +58,7 @@ type Allocator struct {
 	accounts  map[string]*account // by database
 	hasQuotas bool                // the last look has found one that counts
 	failure   string
-	refused   atomic.Pointer[[]spec.Refusal]
+	refused   atomic.Pointer[[]spec.ExceededLimit]
 }
 
 // room is the colony's free space.
@@ -85,7 +85,7 @@ func (a *account) overdraws(size int64, r room) bool {
 }
 
 // Refused returns what the last look has found.
-func (k *Allocator) Refused() []spec.Refusal {
+func (k *Allocator) Refused() []spec.ExceededLimit {
 	found := k.refused.Load()
 	if found == nil {
 		return nil
@@ -163,7 +163,7 @@ func (k *Allocator) look(ctx context.Context, r room) error {
 	if err != nil {
 		return err
 	}
-	var refused []spec.Refusal
+	var refused []spec.ExceededLimit
 	var failures []error
 	k.hasQuotas = false
 	for _, app := range apps {
@@ -189,7 +189,7 @@ func (k *Allocator) apps(ctx context.Context) (own []spec.App, _ error) {
 }
 
 // keep holds or releases one application, and returns what the server refuses it.
-func (k *Allocator) keep(ctx context.Context, app *spec.App, u Usage, r room) (refused []spec.Refusal, _ error) {
+func (k *Allocator) keep(ctx context.Context, app *spec.App, u Usage, r room) (refused []spec.ExceededLimit, _ error) {
 	a := k.accounts[app.Database.Name]
 	if a == nil {
 		a = &account{size: u.Bytes}
@@ -208,10 +208,10 @@ func (k *Allocator) keep(ctx context.Context, app *spec.App, u Usage, r room) (r
 		err = errors.Join(err, k.send(ctx, share, nil))
 	}
 	if full != nil {
-		refused = append(refused, spec.Refusal{App: app.Name, What: "writes", Problem: *full})
+		refused = append(refused, spec.ExceededLimit{App: app.Name, What: "writes", Problem: *full})
 	}
 	if u.Limit > 0 && u.Connections >= u.Limit {
-		refused = append(refused, spec.Refusal{App: app.Name, What: "connections", Problem: spec.Problem{
+		refused = append(refused, spec.ExceededLimit{App: app.Name, What: "connections", Problem: spec.Problem{
 			Text: fmt.Sprintf("It has taken its whole share of %d", u.Limit),
 			Do:   "If it leaks them, run: honeyant app restart " + app.Name + ". For a larger share, see: honeyant help app-databases#shares"}})
 	}

@@ -60,19 +60,19 @@ func (c *Client) Load(ctx context.Context, app string, db *spec.AppDatabase, dum
 		return nil, err
 	}
 	r := &Restore{c, server, db, token()}
-	live, err := r.survey(ctx, Survey)
+	live, err := r.summarize(ctx, Survey)
 	if err != nil {
 		return nil, err
 	}
 	account := &dumpAccount{recipe: db.Recipe}
-	verdict := make(chan error, 1)
+	translated := make(chan error, 1)
 	sql := produce(ctx, func(out io.Writer) error {
-		verdict <- translateDump(ctx, out, dump, account, live)
+		translated <- translateDump(ctx, out, dump, account, live)
 		return nil // the client must not wait for more
 	})
 	err = r.stage(ctx, app, sql)
 	select {
-	case failure := <-verdict: // it explains what the client has made of half a statement
+	case failure := <-translated: // it explains what the client has made of half a statement
 		err = cmp.Or(failure, err)
 	default:
 		err = cmp.Or(err, errors.New("the client has ended before the dump"))
@@ -80,11 +80,11 @@ func (c *Client) Load(ctx context.Context, app string, db *spec.AppDatabase, dum
 	if err != nil {
 		return nil, err
 	}
-	staged, err := r.survey(ctx, Seal)
+	staged, err := r.summarize(ctx, Seal)
 	if err != nil {
 		return nil, err
 	}
-	return &Loaded{r, account.changes, doubts(account, live, staged)}, nil
+	return &Loaded{r, account.changes, loadWarnings(account, live, staged)}, nil
 }
 
 func translateDump(ctx context.Context, out io.Writer, dump io.Reader, account *dumpAccount, live tableSummary) error {
@@ -99,7 +99,7 @@ func translateDump(ctx context.Context, out io.Writer, dump io.Reader, account *
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return errCutShort
 	}
-	err = cmp.Or(err, account.verdict())
+	err = cmp.Or(err, account.checkComplete())
 	if err == nil && account.last == adminerPostgres {
 		account.note("Set each sequence past the numbers in its column, since Adminer starts them at 1.")
 		_, err = io.WriteString(out, advanceSequences)
@@ -126,7 +126,7 @@ func (r *Restore) stage(ctx context.Context, app string, sql io.Reader) error {
 	return r.client.Feed(ctx, app, buffered) // psql cannot be kept from the shell, so it runs as the application
 }
 
-func (r *Restore) survey(ctx context.Context, step Step) (s tableSummary, _ error) {
+func (r *Restore) summarize(ctx context.Context, step Step) (s tableSummary, _ error) {
 	var out bytes.Buffer
 	q := request(step, r.server, r.db, r.attempt)
 	q.Out = &out
@@ -136,7 +136,7 @@ func (r *Restore) survey(ctx context.Context, step Step) (s tableSummary, _ erro
 	return s, json.Unmarshal(out.Bytes(), &s)
 }
 
-func doubts(account *dumpAccount, live, staged tableSummary) (all []string) {
+func loadWarnings(account *dumpAccount, live, staged tableSummary) (all []string) {
 	if account.unmarked {
 		all = append(all, "The dump may be cut short: it does not begin and end with the lines of a known tool.")
 	}

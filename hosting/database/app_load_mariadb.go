@@ -43,7 +43,7 @@ func (m mariaDBApp) seal(ctx context.Context) (loaded tableSummary, _ error) {
 		return loaded, errNotPrepared
 	}
 	if err == nil {
-		loaded, err = m.trial().survey(ctx)
+		loaded, err = m.trial().summarize(ctx)
 	}
 	if err := errors.Join(err, m.dropTrial(ctx)); err != nil {
 		return loaded, err
@@ -51,9 +51,11 @@ func (m mariaDBApp) seal(ctx context.Context) (loaded tableSummary, _ error) {
 	return loaded, publish(m.spool())
 }
 
-func (m mariaDBApp) survey(ctx context.Context) (tableSummary, error) { return m.live().survey(ctx) }
+func (m mariaDBApp) summarize(ctx context.Context) (tableSummary, error) {
+	return m.live().summarize(ctx)
+}
 
-func (s mariaDBServer) survey(ctx context.Context) (tableSummary, error) {
+func (s mariaDBServer) summarize(ctx context.Context) (tableSummary, error) {
 	const query = "select version(); select table_name from information_schema.tables where table_schema = '{name}' and table_type <> 'VIEW' order by 1;"
 	answer, err := s.admin().with("--default-character-set=utf8mb4").ask(ctx, s.fill(query))
 	version, tables, _ := strings.Cut(answer, "\n")

@@ -85,7 +85,7 @@ func (p postgresApp) seal(ctx context.Context) (loaded tableSummary, _ error) {
 	return tableSummary{Tables: lines(tables)}, p.live().tell(ctx, settings+"\n"+p.fill(postgresSeal))
 }
 
-func (p postgresApp) survey(ctx context.Context) (tableSummary, error) {
+func (p postgresApp) summarize(ctx context.Context) (tableSummary, error) {
 	roles, err := p.live().ask(ctx, p.fill(postgresGuests))
 	if err != nil {
 		return tableSummary{}, err

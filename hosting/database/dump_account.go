@@ -55,7 +55,7 @@ func (a *dumpAccount) comment(line string) error {
 	case i >= 0 && makers[i].recipe != a.recipe:
 		return fmt.Errorf("%s has made this dump for --db %s, and the application has --db %s", makers[i].name, makers[i].recipe, a.recipe)
 	case i >= 0 && a.open != nil:
-		return a.verdict()
+		return a.checkComplete()
 	case i >= 0:
 		a.open, a.last = makers[i], makers[i]
 	case line == "-- PostgreSQL database cluster dump":
@@ -76,8 +76,8 @@ func (a *dumpAccount) statement(text []byte) {
 	}
 }
 
-// verdict fails for a dump that is known not to be whole.
-func (a *dumpAccount) verdict() error {
+// checkComplete fails for a dump that is known not to be whole.
+func (a *dumpAccount) checkComplete() error {
 	switch {
 	case a.open != nil:
 		return fmt.Errorf("%w: it lacks the line with which %s ends", errCutShort, a.open.name)

@@ -165,7 +165,7 @@ func (a *Application) checkMachines(ctx context.Context, appSpec *spec.AppSpec) 
 	if err := spec.HostingMachinesMethod.Query(ctx, a.Call, &machines); err != nil {
 		return err
 	}
-	lacking := spec.Consent{Sites: len(appSpec.Sites) > 0, Services: appSpec.Migration.Line != "" || hasService(appSpec.Kind) || len(appSpec.Workers) > 0}
+	lacking := spec.AllowedRoles{Sites: len(appSpec.Sites) > 0, Services: appSpec.Migration.Line != "" || hasService(appSpec.Kind) || len(appSpec.Workers) > 0}
 	for _, m := range machines {
 		lacking.Sites = lacking.Sites && !m.Report.Allowed.Sites
 		lacking.Services = lacking.Services && !m.Report.Allowed.Services

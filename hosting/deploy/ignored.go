@@ -55,7 +55,7 @@ func newSorter(c *choices, git source.Git, public string, words []string) *sorte
 		inGit: spec.Paths{}, needed: spec.Paths{}, scratch: spec.Paths{},
 	}
 	for _, e := range s.entries {
-		if !e.IsDir() && !s.ignored.Covers(e.Path) && !source.IsKeeper(e.Path) {
+		if !e.IsDir() && !s.ignored.Covers(e.Path) && !source.IsPlaceholder(e.Path) {
 			markParents(s.inGit, e.Path)
 		}
 	}

@@ -71,7 +71,7 @@ func newGrouping(entries []manifest.Entry, open spec.Paths) *grouping {
 			continue
 		case e.IsDir():
 			g.hasDirs[path.Dir(e.Path)] = g.hasDirs[path.Dir(e.Path)] || !hasOpen[e.Path]
-		case source.IsKeeper(e.Path):
+		case source.IsPlaceholder(e.Path):
 			g.hasKeeper[path.Dir(e.Path)] = true
 		default:
 			markParents(g.hasSent, e.Path)

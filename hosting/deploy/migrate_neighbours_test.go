@@ -31,7 +31,7 @@ func TestDataStayIfANeighbourHasAWayToThem(t *testing.T) {
 			m.exports = []api.Export{e}
 		}
 	}
-	machine := func(up bool, allowed spec.Consent) func(*migrator) {
+	machine := func(up bool, allowed spec.AllowedRoles) func(*migrator) {
 		return func(m *migrator) {
 			m.absent = []spec.Machine{{Name: "web2", Up: up, Report: spec.Report{Allowed: allowed}}}
 		}
@@ -56,9 +56,9 @@ func TestDataStayIfANeighbourHasAWayToThem(t *testing.T) {
 		{export(api.Export{Protocol: "smb", Path: "MOUNT"}), "the export"},
 		{export(api.Export{Protocol: "smb", Path: "/elsewhere/photos"}), "the export"},
 		{export(api.Export{Protocol: "smb", Path: "MOUNT/photos"}), ""},
-		{machine(false, spec.Consent{Services: true}), "web2 was out of touch"},
-		{machine(true, spec.Consent{Sites: true}), "web2 was out of touch"},
-		{machine(false, spec.Consent{}), ""},
+		{machine(false, spec.AllowedRoles{Services: true}), "web2 was out of touch"},
+		{machine(true, spec.AllowedRoles{Sites: true}), "web2 was out of touch"},
+		{machine(false, spec.AllowedRoles{}), ""},
 		{defined("jobs/report/damaged", "no job"), "cannot tell who else"},
 	} {
 		playMigration(t, func(m *migrator) {

@@ -72,7 +72,7 @@ func (m *migrator) call(ctx context.Context, method string, params, result any) 
 		return nil
 	case "hosting.machines":
 		gate := spec.GateReport{Release: m.live().Release, State: spec.GateClosed}
-		report := spec.Report{Allowed: spec.Consent{Sites: true, Services: true}, Gates: []spec.GateReport{gate}}
+		report := spec.Report{Allowed: spec.AllowedRoles{Sites: true, Services: true}, Gates: []spec.GateReport{gate}}
 		text, _ := json.Marshal(append(m.absent, spec.Machine{Up: true, Report: report}))
 		return json.Unmarshal(text, result)
 	case "snapshot.restore":

@@ -71,7 +71,7 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 	var reply any
 	switch method {
 	case "hosting.machines":
-		reply = []spec.Machine{{Report: spec.Report{Allowed: spec.Consent{Sites: true, Services: true}, Gateway: r.gateway}}}
+		reply = []spec.Machine{{Report: spec.Report{Allowed: spec.AllowedRoles{Sites: true, Services: true}, Gateway: r.gateway}}}
 	case "change.check", "change.resume", "service.ls", "mounts", "owner.get", "owner.rm", "snapshot.schedules":
 	case "change.propose":
 		r.propose(params.(controller.Request))

@@ -1,4 +1,4 @@
-// A runner is a process of its own, and reaches the board only through its machine's daemon.
+// A runner is a process of its own, and reaches the scheduler only through its machine's daemon.
 //
 // Invariant: a call names the directory from the volume's root, so it needs no mount.
 

@@ -67,7 +67,7 @@ func TestASlowStopIsNoHang(t *testing.T) {
 					signals <- syscall.SIGTERM
 				}
 			})
-			var meanwhile atomic.Bool // the board would count a minute without an answer as a hang
+			var meanwhile atomic.Bool // the scheduler would count a minute without an answer as a hang
 			time.AfterFunc(5*time.Minute, func() { meanwhile.Store(health.answers.Load()) })
 			_, err := (&tenure{Runner: r, epoch: 1}).serve(t.Context())
 			if err != nil || s.alarms.Load() != 0 || health.restarts != 1 || !meanwhile.Load() || health.answers.Load() {

@@ -1,4 +1,4 @@
-// Standbys that report four times a second would keep an idle colony awake. So the board holds
+// Standbys that report four times a second would keep an idle colony awake. So the scheduler holds
 // its answers to them.
 //
 // Invariant: a change of the owner ends each hold at once.

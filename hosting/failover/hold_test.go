@@ -10,7 +10,7 @@ import (
 
 var holdingOwner = Owner{Node: 1, Holder: Holder, Epoch: 1}
 
-// answerTime is how long a board takes to answer a report.
+// answerTime is how long a scheduler takes to answer a report.
 func answerTime(t *testing.T, b *Scheduler, r Report) time.Duration {
 	began := time.Now()
 	r.Timeout = DefaultTimeout

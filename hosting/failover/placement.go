@@ -43,7 +43,7 @@ type MachineState struct {
 	Flaw    spec.Problem `json:"flaw,omitzero"`     // why the service would not start again
 }
 
-// placed reports whether a runner leaves it to the board where the command starts.
+// placed reports whether a runner leaves it to the scheduler where the command starts.
 func (r Report) placed() bool { return r.Standing.Version != 0 }
 
 func (s *service) need() int64 { return cmp.Or(s.record.Memory, guessedMemory) }

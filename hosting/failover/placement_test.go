@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// fleet plays the runners of three machines, which do at once what the board says.
+// fleet plays the runners of three machines, which do at once what the scheduler says.
 type fleet struct {
 	Scheduler
 	owners []Owner // by directory

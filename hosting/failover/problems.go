@@ -1,7 +1,7 @@
 // A command that is killed, exits or hangs is started again, and nobody would learn of that. So
-// the runner tells the board of each bad end, and the board keeps the latest of each kind.
+// the runner tells the scheduler of each bad end, and the scheduler keeps the latest of each kind.
 //
-// Invariant: a kill is told again until a board has heard of it.
+// Invariant: a kill is told again until a scheduler has heard of it.
 
 package failover
 
@@ -45,7 +45,7 @@ const (
 	hangShownAfter = time.Minute
 )
 
-// End tells the board of a run that has ended badly.
+// End tells the scheduler of a run that has ended badly.
 type End struct {
 	Dir   honeyant.Ino    `json:"inode"`
 	Node  honeyant.NodeID `json:"node"` // its daemon fills that in
@@ -56,8 +56,8 @@ type End struct {
 	Ran   time.Duration   `json:"ran_nanoseconds"`
 }
 
-// account tells the log and the board what was wrong with a tenure's end. last is the report that
-// followed the end, if there was one.
+// account tells the log and the scheduler what was wrong with a tenure's end. last is the report
+// that followed the end, if there was one.
 func (t *tenure) account(ctx context.Context, out Outcome, ran time.Duration, last answer) {
 	e := End{Epoch: t.epoch, Kind: Killed, Cause: t.whyKilled(out), At: time.Now(), Ran: ran}
 	if e.Cause != "" {
@@ -101,7 +101,7 @@ func (t *tenure) whyKilled(out Outcome) string {
 	return ""
 }
 
-// tell sends an end to the board that gave an answer, and reports whether it has arrived.
+// tell sends an end to the scheduler that gave an answer, and reports whether it has arrived.
 func (r *Runner) tell(ctx context.Context, e End, a answer) (exits int, arrived bool) {
 	if a.err != nil || a.Board == 0 {
 		return 0, false
@@ -112,8 +112,8 @@ func (r *Runner) tell(ctx context.Context, e End, a answer) (exits int, arrived 
 	return exits, err == nil
 }
 
-// tellKill tells each board once. A kill often comes with a cut or a change of leader. Exits need
-// no such care, since they matter only if they repeat.
+// tellKill tells each scheduler once. A kill often comes with a cut or a change of leader. Exits
+// need no such care, since they matter only if they repeat.
 func (r *Runner) tellKill(ctx context.Context, a answer) {
 	if a.Board == r.toldTo || time.Since(r.kill.At) > killShownFor {
 		return
@@ -133,7 +133,7 @@ type Problem struct {
 	heard time.Time
 }
 
-// history is what the board remembers of a service's ends.
+// history is what the scheduler remembers of a service's ends.
 type history struct {
 	kill, exits, hang Problem
 	flaw              Problem   // in its settings

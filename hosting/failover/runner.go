@@ -1,4 +1,4 @@
-// A Runner stands by, takes the directory when the board says so, and runs the command.
+// A Runner stands by, takes the directory when the scheduler says so, and runs the command.
 //
 // Invariant: the command runs only for as long as an answered report permits.
 
@@ -85,7 +85,7 @@ type Runner struct {
 	said   string
 	claims bool   // the machine may own the directory through this runner
 	kill   End    // the latest
-	toldTo uint64 // the board that knows of it
+	toldTo uint64 // the scheduler that knows of it
 }
 
 // say does not repeat itself.
@@ -97,7 +97,7 @@ func (r *Runner) say(format string, args ...any) {
 }
 
 // Run stands by and runs the command in turns. It returns the exit code when the command ends by
-// itself or after a signal, and 0 if a signal stops it on standby. Where the board places the
+// itself or after a signal, and 0 if a signal stops it on standby. Where the scheduler places the
 // command, only a signal ends the runner.
 func (r *Runner) Run(ctx context.Context) (code int, err error) {
 	for {
@@ -204,7 +204,7 @@ func (r *Runner) standBy(ctx context.Context) (t *tenure, err error) {
 // starts.
 func (r *Runner) awaitTenure(ctx context.Context, epoch *uint64) (*tenure, error) {
 	for {
-		next := time.Now().Add(pace) // the board may use that time up
+		next := time.Now().Add(pace) // the scheduler may use that time up
 		a := r.report(ctx, false)
 		r.tellKill(ctx, a)
 		err := a.err
@@ -245,7 +245,7 @@ func (r *Runner) awaitTenure(ctx context.Context, epoch *uint64) (*tenure, error
 // take ends in time for the next report. The first take of a large tree needs several calls.
 func (r *Runner) take(ctx context.Context, force bool) (uint64, error) {
 	limit := r.Timeout / 2
-	if force { // the board waits that long for its successor
+	if force { // the scheduler waits that long for its successor
 		limit = r.Timeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -268,7 +268,7 @@ func (r *Runner) release(ctx context.Context, epoch uint64) {
 		return
 	}
 	r.claims = false
-	r.report(ctx, false) // if no other runner does, the board would go on naming this owner
+	r.report(ctx, false) // if no other runner does, the scheduler would go on naming this owner
 }
 
 // tenure is one run of the command.
@@ -304,7 +304,7 @@ func (t *tenure) serve(ctx context.Context) (out Outcome, err error) {
 	}
 	expired := out.Killed && !t.leaving
 	var last answer
-	if !expired && !t.lost { // the board must know of the end; the cause may have been the fence
+	if !expired && !t.lost { // the scheduler must know of the end; the cause may have been the fence
 		last = t.report(ctx, false)
 		t.lost = last.err == nil && !last.owns(t.epoch)
 	}

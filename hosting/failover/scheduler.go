@@ -17,7 +17,7 @@ const Holder = "run"
 const (
 	// presentFor is how long a runner counts as present after a report.
 	presentFor = 2 * time.Second
-	// forgetAfter is how long the board lists a service that no runner reports on.
+	// forgetAfter is how long the scheduler lists a service that no runner reports on.
 	forgetAfter = time.Minute
 )
 
@@ -73,10 +73,10 @@ type Order struct {
 	Verb  Verb   `json:"verb"`
 	Epoch uint64 `json:"epoch,omitempty"`
 	Owner string `json:"owner,omitempty"` // its name, for messages
-	// Board is the Epoch of the board.
+	// Board is the Epoch of the scheduler.
 	Board uint64 `json:"board,omitempty"`
 	// Timeout follows from the colony's patience. For this report it replaces a shorter one of the
-	// runner. This board and all later ones wait at least that long.
+	// runner. This scheduler and all later ones wait at least that long.
 	Timeout time.Duration `json:"timeout_nanoseconds,omitempty"`
 
 	// Placed means that the runner keeps the directory after an exit, until it is told to leave.
@@ -104,7 +104,7 @@ type Scheduler struct {
 type service struct {
 	board   *Scheduler
 	owner   Owner
-	learned time.Time // when the board first saw this owner
+	learned time.Time // when the scheduler first saw this owner
 	ousted  bool      // the last one lost the directory while its command ran
 	runners map[honeyant.NodeID]heard
 	last    heard         // the latest report
@@ -125,7 +125,7 @@ type service struct {
 
 	record  Record
 	removed bool      // the record's definition
-	defined time.Time // when the board learned of the last change of that
+	defined time.Time // when the scheduler learned of the last change of that
 	needed  time.Time // when it last used most of record.Memory
 	run     run
 	history
@@ -293,7 +293,7 @@ const (
 	Ended    = "ended"    // nor does a runner stand by
 )
 
-// Service is what the board knows of a directory.
+// Service is what the scheduler knows of a directory.
 type Service struct {
 	Place
 	State    string

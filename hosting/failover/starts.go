@@ -1,8 +1,8 @@
-// A machine that has a service's program may still be unable to run it. So the board notes how the
-// last start on each machine went, and the leader stores that for its successors.
+// A machine that has a service's program may still be unable to run it. So the scheduler notes how
+// the last start on each machine went, and the leader stores that for its successors.
 //
-// Invariant: all that the board says of a service is about its present definition. A runner that
-// follows another one proves nothing, and spoils nothing.
+// Invariant: all that the scheduler says of a service is about its present definition. A runner
+// that follows another one proves nothing, and spoils nothing.
 
 package failover
 
@@ -55,7 +55,7 @@ func (r Record) clone() Record {
 // Stored is what the leader has read of a service.
 type Stored struct {
 	Version uint64 // of the definition; 0: there is none
-	Record  Record // needed only if the board does not know the directory
+	Record  Record // needed only if the scheduler does not know the directory
 }
 
 // run is the owner's present or last run of the command.
@@ -176,7 +176,7 @@ func (s *service) noteMemory(used int64) {
 	}
 }
 
-// Knows reports whether the board has a directory's Record.
+// Knows reports whether the scheduler has a directory's Record.
 func (b *Scheduler) Knows(dir honeyant.Ino) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -196,7 +196,7 @@ func (b *Scheduler) Records() map[honeyant.Ino]Record {
 	return all
 }
 
-// Define tells the board of a definition without a report, as Stored does with one.
+// Define tells the scheduler of a definition without a report, as Stored does with one.
 func (b *Scheduler) Define(dir honeyant.Ino, version uint64, asked time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 
 // Stay tells a daemon that a runner's command has stopped, and that its machine remains the owner.
 type Stay struct {
-	Report Report        `json:"report"` // for the board, after a release
+	Report Report        `json:"report"` // for the scheduler, after a release
 	Epoch  uint64        `json:"epoch"`
 	For    time.Duration `json:"for_nanoseconds"`
 }

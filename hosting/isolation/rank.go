@@ -24,8 +24,8 @@ type Tenant struct {
 	Roots []int  // the first processes of its containers
 }
 
-// Holding is what an application has on a machine.
-type Holding struct {
+// Usage is what an application has on a machine.
+type Usage struct {
 	App       string
 	Bytes     int64
 	Processes []int
@@ -39,7 +39,7 @@ type process struct {
 }
 
 // Measure returns the holdings of applications, in their order.
-func Measure(tenants []Tenant) []Holding {
+func Measure(tenants []Tenant) []Usage {
 	pids, _ := proc.All() // then nobody holds anything
 	var all []process
 	for _, pid := range pids {
@@ -49,10 +49,10 @@ func Measure(tenants []Tenant) []Holding {
 		kib := int64(status.Number("RssAnon", 10) + status.Number("VmSwap", 10))
 		all = append(all, process{pid, int(status.Number("PPid", 10)), p.Owner(), kib << 10})
 	}
-	return holdings(tenants, all)
+	return sumUsage(tenants, all)
 }
 
-func holdings(tenants []Tenant, all []process) (held []Holding) {
+func sumUsage(tenants []Tenant, all []process) (held []Usage) {
 	children := map[int][]process{}
 	for _, p := range all {
 		children[p.parent] = append(children[p.parent], p)
@@ -68,7 +68,7 @@ func holdings(tenants []Tenant, all []process) (held []Holding) {
 			own = append(own, children[own[i].pid]...)
 			delete(children, own[i].pid)
 		}
-		h := Holding{App: t.App}
+		h := Usage{App: t.App}
 		for _, p := range own {
 			h.Bytes += p.bytes
 			h.Processes = append(h.Processes, p.pid)
@@ -80,7 +80,7 @@ func holdings(tenants []Tenant, all []process) (held []Holding) {
 
 // Rank gives the processes their score, which their children inherit. total is the machine's
 // memory. A process that a person has protected by a negative score keeps that.
-func (h *Holding) Rank(total int64) {
+func (h *Usage) Rank(total int64) {
 	score := int(min(Score+h.Bytes*mostScore/total, mostScore))
 	for _, pid := range h.Processes {
 		text, _ := os.ReadFile(proc.Of(pid).KillScore()) // then it has ended

@@ -38,7 +38,7 @@ func must(t *testing.T, err error) {
 
 func TestAnApplicationHoldsWhatItsUserOrItsContainersDo(t *testing.T) {
 	all := []process{{1, 0, 0, 1}, {2, 1, 70001, 10}, {3, 1, 70001, 20}, {4, 1, 0, 100}, {5, 4, 33, 200}, {6, 5, 0, 400}, {7, 1, 33, 1000}}
-	got := fmt.Sprint(holdings([]Tenant{{App: "php", UID: 70001}, {App: "compose", Roots: []int{4}}, {App: "static"}}, all))
+	got := fmt.Sprint(sumUsage([]Tenant{{App: "php", UID: 70001}, {App: "compose", Roots: []int{4}}, {App: "static"}}, all))
 	if want := "[{php 30 [2 3]} {compose 700 [4 5 6]} {static 0 []}]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

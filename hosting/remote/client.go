@@ -75,7 +75,7 @@ type machine struct {
 	id   honeyant.NodeID
 	name string
 	up   bool
-	spec.Consent
+	spec.AllowedRoles
 }
 
 func (m machine) blame(err error) error {

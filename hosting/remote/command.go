@@ -52,10 +52,10 @@ var (
 // Host is this machine, as far as commands and logs need it.
 type Host struct {
 	Self    honeyant.NodeID
-	Colony  registry.Client                        // its Call reaches all commands of the leader
-	Consent func() (spec.Consent, <-chan struct{}) // see spec.Reporter
-	Mount   func() string                          // "" if there is none
-	Systemd bool                                   // this process is honeyant.service
+	Colony  registry.Client                             // its Call reaches all commands of the leader
+	Consent func() (spec.AllowedRoles, <-chan struct{}) // see spec.Reporter
+	Mount   func() string                               // "" if there is none
+	Systemd bool                                        // this process is honeyant.service
 }
 
 // Command returns a command that has yet to get its streams. It has a session of its own, and its

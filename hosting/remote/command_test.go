@@ -103,7 +103,7 @@ func TestAnApplicationsEnvironmentStaysTextAndSecret(t *testing.T) {
 }
 
 func TestASiteRunsCommandsHereIfItMay(t *testing.T) {
-	r := newRig(t, services, spec.Consent{Sites: true}, services)
+	r := newRig(t, services, spec.AllowedRoles{Sites: true}, services)
 	release := r.deploy(0, nil)
 	if _, _, err := r.run(runShell(shop, "pwd")); !errors.Is(err, honeyant.NotExist) {
 		t.Errorf("without a live release: %v", err)
@@ -113,7 +113,7 @@ func TestASiteRunsCommandsHereIfItMay(t *testing.T) {
 		if said, _, err := r.run(runShell(shop, "pwd")); said != r.servers[at].Mount()+"/apps/shop\n" {
 			t.Errorf("want machine %d: %q, %v", at+1, said, err)
 		}
-		r.consents[at].SetConsent(spec.Consent{})
+		r.consents[at].SetAllowed(spec.AllowedRoles{})
 	}
 	if _, _, err := r.run(runShell(shop, "pwd")); !errors.Is(err, honeyant.NotPermitted) {
 		t.Errorf("without consent: %v", err)
@@ -129,7 +129,7 @@ func TestTheMachineThatAnswersDecides(t *testing.T) {
 		t.Errorf("a directory without a service: %v", err)
 	}
 	out, ended := r.start(t.Context(), runShell(db, "echo $$; exec sleep 9999"), Streams{})
-	r.consents[1].SetConsent(spec.Consent{Sites: true})
+	r.consents[1].SetAllowed(spec.AllowedRoles{Sites: true})
 	if err := <-ended; err == nil || !strings.Contains(err.Error(), "taken back") {
 		t.Errorf("after the consent has ended: %v", err)
 	}

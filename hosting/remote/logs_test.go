@@ -65,7 +65,7 @@ func (j *journal) serve(l *link) {
 
 // withJournals returns those of three machines, from index 1 on. A fourth allows nothing.
 func withJournals(t *testing.T) (*rig, *[4]journal) {
-	r, journals := newRig(t, services, services, services, spec.Consent{}), new([4]journal)
+	r, journals := newRig(t, services, services, services, spec.AllowedRoles{}), new([4]journal)
 	for _, s := range r.servers[:3] {
 		l := s.Network.Listen("test")
 		context.AfterFunc(t.Context(), func() { l.Close() })
@@ -150,7 +150,7 @@ func TestATailIsBounded(t *testing.T) {
 }
 
 func TestAMachineShowsOnlyWhatItAllows(t *testing.T) {
-	r := newRig(t, services, spec.Consent{Sites: true}, spec.Consent{})
+	r := newRig(t, services, spec.AllowedRoles{Sites: true}, spec.AllowedRoles{})
 	r.deploy(70001, nil)
 	for i, want := range []string{
 		"[SYSLOG_IDENTIFIER=honeyant-service-db] [SYSLOG_IDENTIFIER=honeyant-service-apps:shop SYSLOG_IDENTIFIER=honeyant-job-shop]",

@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	services = spec.Consent{Services: true}
+	services = spec.AllowedRoles{Services: true}
 	db       = Target{Path: "/db"}
 	shop     = Target{App: "shop"}
 )
@@ -39,7 +39,7 @@ type rig struct {
 	servers  []*Server
 }
 
-func newRig(t *testing.T, allowed ...spec.Consent) *rig {
+func newRig(t *testing.T, allowed ...spec.AllowedRoles) *rig {
 	r := &rig{T: t, world: memnet.New()}
 	r.owner.Store(2)
 	store := registrytest.New()
@@ -65,16 +65,16 @@ func newRig(t *testing.T, allowed ...spec.Consent) *rig {
 	return r
 }
 
-func (r *rig) addMachine(allowed spec.Consent) {
+func (r *rig) addMachine(allowed spec.AllowedRoles) {
 	id := honeyant.NodeID(len(r.servers) + 1)
 	consent := spec.NewReporter()
-	consent.SetConsent(allowed)
+	consent.SetAllowed(allowed)
 	mount, err := filepath.EvalSymlinks(r.TempDir())
 	r.must(err)
 	r.must(os.MkdirAll(mount+db.Path, 0o755))
 	r.must(os.MkdirAll(mount+spec.AppDir(shop.App), 0o755))
 	network := r.world.Node(id, id.String())
-	s := &Server{Host: Host{Self: id, Colony: r.Colony, Consent: consent.Consent, Mount: func() string { return mount }},
+	s := &Server{Host: Host{Self: id, Colony: r.Colony, Consent: consent.Allowed, Mount: func() string { return mount }},
 		Network: network, Resolve: func(id honeyant.NodeID) (string, bool) { return id.String(), true }, Log: slog.New(slog.DiscardHandler)}
 	var running sync.WaitGroup
 	running.Go(func() { s.Run(r.Context()) })

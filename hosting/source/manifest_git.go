@@ -26,8 +26,8 @@ import (
 // gitDeadline bounds each question to git.
 const gitDeadline = 30 * time.Second
 
-// IsKeeper reports whether a file only holds an ignored directory's place in a repository.
-func IsKeeper(name string) bool {
+// IsPlaceholder reports whether a file only holds an ignored directory's place in a repository.
+func IsPlaceholder(name string) bool {
 	return slices.Contains([]string{".gitignore", ".gitkeep", ".keep"}, path.Base(name))
 }
 
@@ -177,7 +177,7 @@ func (g Git) Ignored(entries []manifest.Entry) spec.Paths {
 		keep(name)
 	}
 	for _, e := range entries {
-		if g.Commit == "" && IsKeeper(e.Path) && !spec.IsPackagePath(e.Path) { // git cannot tell
+		if g.Commit == "" && IsPlaceholder(e.Path) && !spec.IsPackagePath(e.Path) { // git cannot tell
 			keep(e.Path)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 func (r *run) watchContainers(ctx context.Context) {
-	k := r.keeper
+	k := r.data
 	if k.line() != nil {
 		go r.serveImages(ctx)
 	}
@@ -53,7 +53,7 @@ func (k *DataWatch) noteMounts(ctx context.Context, r *spec.DataRecord) {
 
 // followTags pins an image that a person has pulled or built here, for the next start anywhere.
 func (r *run) followTags(ctx context.Context) {
-	k := r.keeper
+	k := r.data
 	for key, tag := range r.known().Tags {
 		image, _ := compose.FindImage(ctx, tag) // it is asked again
 		pin := k.record.Load().Images[key]
@@ -75,15 +75,15 @@ func (r *run) followTags(ctx context.Context) {
 func (r *run) serveImages(ctx context.Context) {
 	var served *spec.DataRecord
 	for pause := time.Second; wait.For(ctx, pause) == nil; {
-		if r.keeper.record.Load() == served {
+		if r.data.record.Load() == served {
 			continue
 		}
-		err := r.keeper.refresh(ctx) // a copy from before the last save would repeat that
+		err := r.data.refresh(ctx) // a copy from before the last save would repeat that
 		if err != nil {
 			continue
 		}
-		record := r.keeper.record.Load()
-		err = imageStore{&r.keeper.Service}.saveImages(ctx, record)
+		record := r.data.record.Load()
+		err = imageStore{&r.data.Service}.saveImages(ctx, record)
 		r.learn(func(f *facts) { f.unsaved = err })
 		pause = wait.Next(pause, checkPace, longestFetchPause)
 		if err == nil {
@@ -94,7 +94,7 @@ func (r *run) serveImages(ctx context.Context) {
 
 // restartForMove follows a person's request.
 func (r *run) restartForMove(ctx context.Context) {
-	k := r.keeper
+	k := r.data
 	defer r.moving.Store(false)
 	err := k.refresh(ctx)
 	if err != nil || !k.record.Load().Move {

@@ -116,7 +116,7 @@ func (k *DataWatch) noteOlderOwner(ctx context.Context) (ranBefore bool, _ error
 
 // enrol offers this machine's volumes and images, unless another has run the service since.
 func (k *DataWatch) enrol(ctx context.Context) error {
-	items, _, err := k.survey(ctx, k.engine.config, k.record.Load())
+	items, _, err := k.scanStores(ctx, k.engine.config, k.record.Load())
 	if err != nil {
 		return err
 	}

@@ -187,7 +187,7 @@ func (l *launch) prepareCommand(ctx context.Context, root *os.Root) error {
 			r.Local[i].Fixed = true
 		}
 	}
-	if err := l.enterEnvelope(ctx); err != nil {
+	if err := l.enterSandbox(ctx); err != nil {
 		return err
 	}
 	r, err = l.moveIn(ctx, root, r)

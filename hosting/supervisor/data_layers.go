@@ -30,17 +30,17 @@ const (
 	rescueDeadline = time.Hour
 )
 
-// Mind returns a project that keeps its containers while they have data.
-func (k *DataWatch) Mind(p compose.Project) compose.Project { return k.mind(p, k.record.Load()) }
+// Protect returns a project that keeps its containers while they have data.
+func (k *DataWatch) Protect(p compose.Project) compose.Project { return k.protect(p, k.record.Load()) }
 
-func (s *Service) mind(p compose.Project, r *spec.DataRecord) compose.Project {
+func (s *Service) protect(p compose.Project, r *spec.DataRecord) compose.Project {
 	p.Keeps = s.line() != nil || slices.ContainsFunc(r.On(s.Self), spec.DataItem.InLayer) // a change may be taken back
 	p.Ignored = r.Ignored
 	return p
 }
 
 func (s *Service) layerItems(ctx context.Context, r *spec.DataRecord) (items []spec.DataItem, _ error) {
-	layers, err := s.mind(s.project(), r).Layers(ctx)
+	layers, err := s.protect(s.project(), r).Layers(ctx)
 	for _, l := range layers {
 		for _, path := range l.Paths() {
 			items = append(items, spec.DataItem{On: s.Self, Path: path, Container: l.Container.Service(), Fixed: slices.Contains(l.Files, path)})
@@ -67,11 +67,11 @@ type layerWatch struct {
 }
 
 func (r *run) watchLayers(ctx context.Context, w *layerWatch) {
-	k := r.keeper
+	k := r.data
 	record, stamp := k.record.Load(), w.stamp
 	isBound := slices.ContainsFunc(record.On(k.Self), spec.DataItem.InLayer)
 	if !isBound && !record.Disposable() { // else it would change all the time, and tell nothing
-		stamp = k.Mind(k.project()).Stamp(ctx)
+		stamp = k.Protect(k.project()).Stamp(ctx)
 	}
 	began := time.Now()
 	if began.Before(w.due) && stamp == w.stamp && slices.Equal(w.ignored, record.Ignored) {
@@ -108,7 +108,7 @@ func (k *DataWatch) noteLayers(ctx context.Context) error {
 // rescue is the first step of a move. It copies the layers' data to the local disk, as volumes, and
 // removes the containers. If the copy fails, it calls the move off.
 func (s *Service) rescue(ctx context.Context, r *spec.DataRecord) (*spec.DataRecord, error) {
-	p := s.mind(s.project(), r)
+	p := s.protect(s.project(), r)
 	containers, failure := p.Containers(ctx)
 	for _, c := range containers {
 		if c.State == "running" {

@@ -54,7 +54,7 @@ func (l *launch) setAside(ctx context.Context, root *os.Root, r *spec.DataRecord
 	}
 	ctx, cancel := context.WithTimeout(ctx, rescueDeadline)
 	defer cancel()
-	layers, err := l.mind(l.project(), r).Layers(ctx)
+	layers, err := l.protect(l.project(), r).Layers(ctx)
 	if err == nil && len(layers) > 0 {
 		err = l.keepLayers(ctx, root, layers)
 	}

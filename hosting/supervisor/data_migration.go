@@ -112,7 +112,7 @@ func (l *launch) prepareMigration(ctx context.Context, root *os.Root) (*exec.Cmd
 	case spec.CommandApp:
 		err = l.prepareCommand(ctx, root)
 	default: // PHP runs on all machines, so no write may bind it to this one
-		err = l.enterEnvelope(ctx)
+		err = l.enterSandbox(ctx)
 	}
 	if err != nil {
 		return nil, err

@@ -19,8 +19,8 @@ func newPlainRig(t *testing.T) *dataRig {
 	return r
 }
 
-// keeper is that of a new runner.
-func (r *dataRig) keeper() *DataWatch {
+// watch is that of a new runner.
+func (r *dataRig) watch() *DataWatch {
 	k := &DataWatch{Service: r.Service}
 	check(r.t, k.introduce(r.t.Context()))
 	check(r.t, k.refresh(r.t.Context()))
@@ -37,13 +37,13 @@ func TestAnUnwatchedPastNeedsAPersonsWord(t *testing.T) {
 	for epoch, want := range []bool{false, true} {
 		r := newPlainRig(t)
 		r.owned.Epoch = uint64(epoch)
-		r.keeper()
+		r.watch()
 		r.owned.Epoch++
-		if got := localData(r.keeper()); strings.Contains(got, "--confirm") != want {
+		if got := localData(r.watch()); strings.Contains(got, "--confirm") != want {
 			t.Errorf("after %d older owners: %s", epoch, got)
 		}
 		check(t, r.Confirm(t.Context()))
-		if got := localData(r.keeper()); got != "[]" {
+		if got := localData(r.watch()); got != "[]" {
 			t.Error(got)
 		}
 	}
@@ -57,7 +57,7 @@ func TestAnotherServiceInheritsNoPromise(t *testing.T) {
 		{removed: true, otherCommand: true},
 	} {
 		r := newRig(t)
-		note := r.keeper().StartNote(spec.Service{})
+		note := r.watch().StartNote(spec.Service{})
 		check(t, r.Ignore(t.Context(), "/"))
 		if c.removed {
 			_, err := r.Retire(t.Context())
@@ -69,7 +69,7 @@ func TestAnotherServiceInheritsNoPromise(t *testing.T) {
 		if c.otherCommand {
 			r.Command = []string{"app"}
 		}
-		k := r.keeper()
+		k := r.watch()
 		if k.skips("/opt/app") != c.inherits || (k.StartNote(spec.Service{}) == note) != c.inherits {
 			t.Errorf("%+v: %+v", c, k.record.Load())
 		}
@@ -79,7 +79,7 @@ func TestAnotherServiceInheritsNoPromise(t *testing.T) {
 
 func TestOnlyDataBindAService(t *testing.T) {
 	t.Chdir(t.TempDir()) // an absolute path there would be scratch
-	k := newPlainRig(t).keeper()
+	k := newPlainRig(t).watch()
 	check(t, os.Mkdir("app", 0o700))
 	check(t, os.WriteFile("app/program", []byte("code"), 0o600))
 	since := time.Now().Add(time.Millisecond)
@@ -90,7 +90,7 @@ func TestOnlyDataBindAService(t *testing.T) {
 	check(t, syscall.Mknod("app/socket", syscall.S_IFSOCK, 0))
 	k.note(spec.DataItem{On: ada, Path: "app"})
 	k.save(t.Context())
-	r := &run{keeper: k, written: map[string]witness{"app": {"app/upload", since}}}
+	r := &run{data: k, written: map[string]witness{"app": {"app/upload", since}}}
 	want := func(when string, bound bool) {
 		r.forgetDeleted(t.Context())
 		if _, barred := k.record.Load().Bars(bob); barred != bound {

@@ -24,7 +24,7 @@ func (l *launch) published(ctx context.Context, named spec.Opening) (spec.Openin
 	}
 	ctx, cancel := context.WithTimeout(ctx, rescueDeadline)
 	defer cancel()
-	layers, err := l.mind(l.project(), r).Layers(ctx)
+	layers, err := l.protect(l.project(), r).Layers(ctx)
 	if err != nil || len(layers) == 0 {
 		return named, err
 	}

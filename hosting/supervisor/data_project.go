@@ -44,7 +44,7 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if err := l.implyVolumes(config, r); err != nil {
 		return err
 	}
-	items, foreign, err := l.survey(ctx, config, r)
+	items, foreign, err := l.scanStores(ctx, config, r)
 	if err != nil {
 		return err
 	}
@@ -125,9 +125,9 @@ func (s *Service) unsettled(config *compose.Config, r *spec.DataRecord) (all []c
 	return all
 }
 
-// survey returns what the project would use on this machine's disk, and the volumes that somebody
-// has made in another way, such as with a driver.
-func (s *Service) survey(ctx context.Context, config *compose.Config, r *spec.DataRecord) (items []spec.DataItem, foreign []compose.Store, _ error) {
+// scanStores returns what the project would use on this machine's disk, and the volumes that
+// somebody has made in another way, such as with a driver.
+func (s *Service) scanStores(ctx context.Context, config *compose.Config, r *spec.DataRecord) (items []spec.DataItem, foreign []compose.Store, _ error) {
 	for _, store := range s.unsettled(config, r) {
 		if store.Volume == "" {
 			items = append(items, spec.DataItem{On: s.Self, Path: store.Path, Fixed: s.shared(store.Path)})

@@ -56,7 +56,7 @@ func (l *launch) install(ctx context.Context) error {
 	return err
 }
 
-func (l *launch) enterEnvelope(ctx context.Context) error {
+func (l *launch) enterSandbox(ctx context.Context) error {
 	if !l.isApp() {
 		return nil
 	}

@@ -39,7 +39,7 @@ var engineClients = []string{"docker", "docker-compose", "podman", "nerdctl"}
 // run is one run of the command.
 type run struct {
 	*failover.Guard
-	keeper  *DataWatch
+	data    *DataWatch
 	uid     uint32 // of the command
 	started time.Time
 	ended   chan failover.Outcome
@@ -104,9 +104,9 @@ func (k *DataWatch) Start(version uint64, spec failover.GuardSpec, lock *failove
 	defer theirs.Close()
 	spec.Path, spec.Args = proc.Self.Program(), []string{os.Args[0], LaunchArgument}
 	spec.User, spec.UserEnv = nil, []string{launchVariable + "=" + string(text)}
-	spec.Containers = k.Mind(spec.Containers)
+	spec.Containers = k.Protect(spec.Containers)
 	spec.Pass(theirs)
-	r := &run{keeper: k, uid: l.uid(), ended: make(chan failover.Outcome, 1), socket: pair[0], written: map[string]witness{}, lastRead: time.Now()}
+	r := &run{data: k, uid: l.uid(), ended: make(chan failover.Outcome, 1), socket: pair[0], written: map[string]witness{}, lastRead: time.Now()}
 	r.started = r.lastRead
 	r.answered = make(chan struct{}, 1)
 	k.run.Store(r)
@@ -138,13 +138,13 @@ func (r *run) watch() {
 		select {
 		case <-reads:
 			r.read(ctx)
-			if r.known().began && r.keeper.record.Load().Move && !r.moving.Load() {
+			if r.known().began && r.data.record.Load().Move && !r.moving.Load() {
 				r.moving.Store(true)
 				go r.restartForMove(ctx)
 			}
 		case <-r.answered:
 			r.read(ctx) // until then, it counts as preparing
-			wait.Wake(r.keeper.Wake)
+			wait.Wake(r.data.Wake)
 		case <-checks:
 			r.read(ctx) // a file may only have been renamed
 			r.forgetDeleted(ctx)
@@ -156,7 +156,7 @@ func (r *run) watch() {
 				r.forgetDeleted(last)
 				r.followTags(last)
 				if f := r.known(); f.began && f.Failure == "" {
-					_ = r.keeper.noteLayers(last) // the containers are kept in any case
+					_ = r.data.noteLayers(last) // the containers are kept in any case
 				}
 			}
 			stop()
@@ -185,15 +185,15 @@ func (r *run) receive(ctx context.Context) (got bool) {
 	}
 	soon, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveDeadline)
 	defer cancel()
-	_ = r.keeper.refresh(soon) // Launch has changed it; at worst, follow brings that later
+	_ = r.data.refresh(soon) // Launch has changed it; at worst, follow brings that later
 	r.learn(func(f *facts) { f.launched, f.began = answer, true })
-	if answer.Failure == "" && len(r.keeper.Command) > 0 {
+	if answer.Failure == "" && len(r.data.Command) > 0 {
 		go r.watchContainers(ctx)
 	}
-	if answer.Failure == "" && r.keeper.isApp() {
-		go r.keeper.servePreparations(ctx, r.uid)
+	if answer.Failure == "" && r.data.isApp() {
+		go r.data.servePreparations(ctx, r.uid)
 	}
-	if answer.Failure == "" && r.keeper.isApp() && r.keeper.line() != nil {
+	if answer.Failure == "" && r.data.isApp() && r.data.line() != nil {
 		go r.watchHealth(ctx)
 	}
 	return true
@@ -203,7 +203,7 @@ func (r *run) read(ctx context.Context) {
 	for more := true; more; {
 		more = r.receive(ctx)
 	}
-	k := r.keeper
+	k := r.data
 	if r.watcher != nil {
 		since := r.lastRead.Add(-stampSlack)
 		r.lastRead = time.Now()
@@ -231,7 +231,7 @@ func (k *DataWatch) skips(file string) bool {
 
 // noteWrite lists the item of a file that is gone too: it may have been renamed.
 func (r *run) noteWrite(file string, since time.Time) {
-	k := r.keeper
+	k := r.data
 	if k.skips(file) || k.record.Load().Find(k.Self, file) != nil {
 		return
 	}
@@ -256,7 +256,7 @@ func (r *run) noteWrite(file string, since time.Time) {
 // forgetDeleted lets no temporary or ignored file bind the service. An earlier run's item stays:
 // its disk may just not be mounted.
 func (r *run) forgetDeleted(ctx context.Context) {
-	k := r.keeper
+	k := r.data
 	if len(k.noted()) > 0 { // they would come back
 		return
 	}
@@ -279,7 +279,7 @@ func (r *run) describe(report *spec.ServiceReport, record *spec.DataRecord) {
 	if r.over.Load() {
 		return
 	}
-	k, f := r.keeper, r.known()
+	k, f := r.data, r.known()
 	report.Preparing = !f.began || r.moving.Load()
 	describeHealth(report, k.Release.App, f.condition)
 	add := func(text, do string) {

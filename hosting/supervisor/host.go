@@ -61,7 +61,7 @@ type Host struct {
 
 // Allowed implements Machine.
 func (h *Host) Allowed() bool {
-	consent, err := spec.LoadConsent(h.NodeDir)
+	consent, err := spec.LoadAllowedRoles(h.NodeDir)
 	if err == nil { // a disk that fails withdraws nothing
 		h.allowed.Store(consent.Services)
 	}

@@ -80,7 +80,7 @@ func (s *Standby) Run(ctx context.Context, serve func(context.Context, *spec.Ser
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	go s.watchDefinition(ctx, def, version, stop)
-	go s.watchConsent(ctx, stop)
+	go s.watchAllowed(ctx, stop)
 	able, looked := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(looked)
@@ -149,8 +149,8 @@ func (s *Standby) watchDefinition(ctx context.Context, def *spec.Service, versio
 	}, nil)
 }
 
-// watchConsent is apart from look, which may wait for the mount.
-func (s *Standby) watchConsent(ctx context.Context, stop func(error)) {
+// watchAllowed is apart from look, which may wait for the mount.
+func (s *Standby) watchAllowed(ctx context.Context, stop func(error)) {
 	for wait.For(ctx, worker.Align(lookPace)) == nil {
 		if !s.Machine.Allowed() {
 			stop(errWithdrawn)

@@ -178,7 +178,7 @@ func (s *Settings) awaitSites(ctx context.Context) error {
 		return s.awaitMount(ctx)
 	}
 	await(ctx, func() bool {
-		consent, _ := spec.LoadConsent(s.place.Dir) // the daemon logs the error
+		consent, _ := spec.LoadAllowedRoles(s.place.Dir) // the daemon logs the error
 		return consent.Sites
 	})
 	return ctx.Err()

@@ -42,7 +42,7 @@ type Settings struct {
 	join    api.Join
 	mount   string
 	gateway gateway
-	allow   *spec.Consent
+	allow   *spec.AllowedRoles
 
 	capacity, memory *config.Size
 
@@ -218,12 +218,12 @@ func (f *faults) yes(setting, text string) bool {
 }
 
 // consent returns nil for no text. The image cannot run services.
-func (f *faults) consent(text string) *spec.Consent {
+func (f *faults) consent(text string) *spec.AllowedRoles {
 	switch text {
 	case "":
 		return nil
 	case "sites", "none":
-		return &spec.Consent{Sites: text == "sites"}
+		return &spec.AllowedRoles{Sites: text == "sites"}
 	}
 	f.add("allow", "%q is neither sites nor none; services need the daemon on the host", text)
 	return nil

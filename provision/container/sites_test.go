@@ -21,7 +21,7 @@ func TestOnlyTheVariableChangesTheConsent(t *testing.T) {
 		s, err := Read(dir, []string{"HONEYANT_ALLOW=" + step.value})
 		must(t, err)
 		must(t, s.Apply())
-		if got, err := spec.LoadConsent(dir); err != nil || got != (spec.Consent{Sites: step.want}) {
+		if got, err := spec.LoadAllowedRoles(dir); err != nil || got != (spec.AllowedRoles{Sites: step.want}) {
 			t.Errorf("after %q: %+v, %v", step.value, got, err)
 		}
 	}
@@ -40,7 +40,7 @@ func TestTheConsentStartsAGatewayWithoutFormerSites(t *testing.T) {
 	}
 	must(t, os.WriteFile(filepath.Join(bin, gatewayProgram), []byte("#!/bin/sh\necho \"$@\" >\"$0.args\"\n"), 0o755))
 	t.Setenv("PATH", bin)
-	must(t, spec.Consent{Sites: true}.Save(dir))
+	must(t, spec.AllowedRoles{Sites: true}.Save(dir))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	(&Settings{place: daemon.Place{Dir: dir}}).RunGateway(ctx, quiet)

@@ -14,7 +14,7 @@ import (
 )
 
 func checkFirewall(ctx context.Context, dir string) []Finding {
-	allowed, _ := spec.LoadConsent(dir) // what cannot be read allows nothing
+	allowed, _ := spec.LoadAllowedRoles(dir) // what cannot be read allows nothing
 	needs := firewall.Needs(allowed.Sites, allowed.Services)
 	if len(needs) == 0 || os.Geteuid() != 0 {
 		return nil

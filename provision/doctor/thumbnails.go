@@ -15,7 +15,7 @@ import (
 
 // checkThumbnails is for machines that may serve the colony's drives.
 func checkThumbnails(dir string, d packages.Distribution) []Finding {
-	allowed, _ := spec.LoadConsent(dir) // what cannot be read allows nothing
+	allowed, _ := spec.LoadAllowedRoles(dir) // what cannot be read allows nothing
 	if !allowed.Sites {
 		return nil
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	consentFile = nodeDir + "/" + spec.ConsentFile
+	consentFile = nodeDir + "/" + spec.AllowedRolesFile
 	// reportTime is how long machines get to say what they lack.
 	reportTime = 20 * time.Second
 	// serviceStopTime is twice what the recipes give a database, and some more.
@@ -84,7 +84,7 @@ func consentKey(cluster, node string) string { return cluster + "/" + node }
 
 // assign notes what each machine is to allow, and whether it gets a gateway.
 func (c *consent) assign(plan Plan) {
-	asked := spec.Consent{Sites: plan.AllowSites, Services: plan.AllowServices}.Words()
+	asked := spec.AllowedRoles{Sites: plan.AllowSites, Services: plan.AllowServices}.Words()
 	for _, h := range c.hosts {
 		h.allow = asked
 		h.gateway = plan.Gateway

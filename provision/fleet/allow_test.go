@@ -16,14 +16,14 @@ import (
 
 const missingPackage = "lacks" // the command that installs what a machine needs for a service
 
-func (m fakeMachine) consent() spec.Consent {
-	allowed, _ := spec.LoadConsent(m.at(nodeDir))
+func (m fakeMachine) consent() spec.AllowedRoles {
+	allowed, _ := spec.LoadAllowedRoles(m.at(nodeDir))
 	return allowed
 }
 
 func (m fakeMachine) actAllow(args []string) int {
 	if !slices.Contains(args, "--all") {
-		allowed, err := spec.ParseConsent(union(args, m.consent().Words()))
+		allowed, err := spec.ParseAllowedRoles(union(args, m.consent().Words()))
 		fmt.Println("allows", allowed.Words())
 		return fail(errors.Join(err, allowed.Save(m.at(nodeDir))))
 	}
@@ -60,7 +60,7 @@ func TestAReplacementInheritsOnlyWhatThePersonGave(t *testing.T) {
 	if _, err := Up(t.Context(), o, Plan{Replace: "two"}); err != nil {
 		t.Fatal(err)
 	}
-	if got := machines[2].consent(); got != (spec.Consent{Sites: true}) || !machines[2].has(gatewayFile) {
+	if got := machines[2].consent(); got != (spec.AllowedRoles{Sites: true}) || !machines[2].has(gatewayFile) {
 		t.Errorf("the new machine allows %v, and has a gateway: %v", got.Words(), machines[2].has(gatewayFile))
 	}
 	for _, want := range []string{"--allow services", "apt-get install server"} {

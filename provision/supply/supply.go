@@ -65,7 +65,7 @@ var items = map[string]item{
 
 // Machine is the one that this program runs on.
 type Machine struct {
-	Allowed spec.Consent
+	Allowed spec.AllowedRoles
 
 	root   string // of its files
 	hasApt bool
@@ -73,7 +73,7 @@ type Machine struct {
 }
 
 // Here returns this machine. What its package manager prints goes to log.
-func Here(allowed spec.Consent, log io.Writer) *Machine {
+func Here(allowed spec.AllowedRoles, log io.Writer) *Machine {
 	run := func(ctx context.Context, args ...string) (string, error) {
 		var said strings.Builder
 		c := exec.CommandContext(ctx, args[0], args[1:]...)

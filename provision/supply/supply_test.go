@@ -13,10 +13,10 @@ import (
 	"github.com/honeyant/honeyant/hosting/database"
 )
 
-var both = spec.Consent{Sites: true, Services: true}
+var both = spec.AllowedRoles{Sites: true, Services: true}
 
 // fake returns a machine with some files, and the commands that it has run.
-func fake(t *testing.T, allowed spec.Consent, failing string, files ...string) (*Machine, *[]string) {
+func fake(t *testing.T, allowed spec.AllowedRoles, failing string, files ...string) (*Machine, *[]string) {
 	m := &Machine{Allowed: allowed, root: t.TempDir()}
 	put := func(name string) {
 		path := filepath.Join(m.root, name)
@@ -50,7 +50,7 @@ func TestInstall(t *testing.T) {
 	const allOfPHP = "php-curl php-fpm php-gd php-mbstring php-xml php-zip"
 	blog := spec.AppNeeds(spec.PHPApp, nil, "mariadb")
 	for name, c := range map[string]struct {
-		allowed spec.Consent
+		allowed spec.AllowedRoles
 		files   []string
 		needs   []string
 		failing string
@@ -64,7 +64,7 @@ func TestInstall(t *testing.T) {
 		"a person's own servers stay on": {allowed: both, needs: blog, files: []string{"/usr/sbin/mariadbd", "/usr/sbin/php-fpm8.2"},
 			want: []string{"apt-get update", "apt-get install php-mysql"}},
 		"a machine that only stores": {needs: blog},
-		"a machine without sites": {allowed: spec.Consent{Services: true}, needs: blog,
+		"a machine without sites": {allowed: spec.AllowedRoles{Services: true}, needs: blog,
 			want: []string{"systemctl mask mariadb", "apt-get update", "apt-get install mariadb-server"}},
 		"a site in the shared FPM": {allowed: both, needs: []string{spec.NeedPHP, spec.NeedSharedPHP},
 			want: []string{"apt-get update", "apt-get install " + allOfPHP}},

@@ -35,7 +35,7 @@ func (s *site) service() {
 	s.one.do("sh", "-ec", `mkdir "$0"; cd "$0"; echo "$1" >docker-compose.yaml; echo welcome >index.html`, s.one.Mount+def.Path, serviceProject)
 	c.Must(store.Put(s.Context(), spec.ServiceKey(def.Path), value))
 	run := func(m *machine) *localcluster.Process {
-		c.Must(spec.Consent{Services: true}.Save(m.Dir))
+		c.Must(spec.AllowedRoles{Services: true}.Save(m.Dir))
 		return m.Spawn(m.command(context.Background(), m.Program, "--dir", m.Dir, "service", "run", m.Mount+def.Path), m.Log)
 	}
 	containers := func(m *machine) string { return m.docker("ps -aq --filter label=com.docker.compose.project=web") }

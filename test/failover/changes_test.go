@@ -25,7 +25,7 @@ func TestAServiceIsChangedRestartedAndRestored(t *testing.T) {
 	c.Must(os.Mkdir(dir, 0o755))
 	c.Must(os.WriteFile(dir+"/code", []byte("one"), 0o644))
 	m.OK("snapshot", "create", dir, "--name", "monday")
-	c.Must(spec.Consent{Services: true}.Save(m.Dir))
+	c.Must(spec.AllowedRoles{Services: true}.Save(m.Dir))
 	c.Must(api.NewClient(m.Dir).Call(t.Context(), "hosting.consent", nil, nil))
 	const supervisor = `while :; do "$@"; sleep 0.5; done`
 	m.Spawn(m.Command(context.Background(), "sh", "-c", supervisor, "sh", m.Program, "--dir", m.Dir, "service", "run", dir), m.Log)

@@ -34,7 +34,7 @@ func define(c *localcluster.Colony, s spec.Service) {
 
 // standBy returns when a machine runs the service, or stands by for it.
 func standBy(m *localcluster.Machine, dir string) {
-	m.Colony.Must(spec.Consent{Services: true}.Save(m.Dir))
+	m.Colony.Must(spec.AllowedRoles{Services: true}.Save(m.Dir))
 	m.Spawn(m.Command(context.Background(), m.Program, "--dir", m.Dir, "service", "run", m.Mount+dir), m.Log)
 	m.Colony.Until(deadline, "the runner of "+m.Name, func() bool {
 		var all []api.ServiceStatus

@@ -41,7 +41,7 @@ func startShop(t *testing.T, o localcluster.Options) *shop {
 	site := spec.Site{Name: "shop.example.org", Root: spec.AppDir("shop"), Release: shopRelease.Named()}
 	s.put(site.Key(), site)
 	for _, m := range c.Machines {
-		c.Must(spec.Consent{Services: true}.Save(m.Dir))
+		c.Must(spec.AllowedRoles{Services: true}.Save(m.Dir))
 		c.Must(api.NewClient(m.Dir).Call(t.Context(), "hosting.consent", nil, nil))
 	}
 	return s

@@ -53,7 +53,7 @@ func newFollower(t *testing.T, caddyfile string) *follower {
 	if caddyfile != "" {
 		check(t, os.WriteFile(f.config, []byte(caddyfile), 0o600))
 	}
-	check(t, spec.Consent{Sites: true}.Save(node))
+	check(t, spec.AllowedRoles{Sites: true}.Save(node))
 	methods := api.Methods{
 		"mounts": api.Typed(func(context.Context, api.None) (api.MountsStatus, error) {
 			return api.MountsStatus{Missing: []api.MissingMount{{Path: filepath.Join(f.dir, "colony")}}}, nil
@@ -206,7 +206,7 @@ func TestSitesNeedTheConsent(t *testing.T) {
 	if r := f.put(spec.Site{Name: own, To: origin(t, "other")}); !r.Refused || r.Served {
 		t.Errorf("the colony has taken a site of the machine: %+v", r)
 	}
-	check(t, spec.Consent{}.Save(f.node))
+	check(t, spec.AllowedRoles{}.Save(f.node))
 	f.until(name, func(r spec.SiteReport) bool { return r.Name == "" })
 	if ask(t.Context(), httpClient(false, false), http.MethodGet, url, "") == nil {
 		t.Error("it is served without the consent")
@@ -234,7 +234,7 @@ func TestWhatCannotBeUnloadedIsReportedAndLetsNobodyIn(t *testing.T) {
 	if r := f.until(name, func(spec.SiteReport) bool { return true }); !r.Served {
 		t.Errorf("the report hides a site that is still served: %+v", r)
 	}
-	check(t, spec.Consent{}.Save(f.node))
+	check(t, spec.AllowedRoles{}.Save(f.node))
 	eventually(t, "the end of the colony's logins", time.Minute, func() bool {
 		_, err := os.Stat(users)
 		return errors.Is(err, os.ErrNotExist)

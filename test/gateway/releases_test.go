@@ -197,7 +197,7 @@ func TestReleasesOfAColony(t *testing.T) {
 			}
 		}
 		first := deploy(1, 7001)
-		check(t, spec.Consent{Sites: true, Services: true}.Save(a.Dir))
+		check(t, spec.AllowedRoles{Sites: true, Services: true}.Save(a.Dir))
 		check(t, api.NewClient(a.Dir).Call(t.Context(), "hosting.consent", nil, nil))
 		const supervisor = `while :; do "$@"; sleep 0.5; done`
 		a.Spawn(a.Command(context.Background(), "sh", "-c", supervisor, "sh", a.Program, "--dir", a.Dir, "service", "run", a.Mount+"/apps/api"), a.Log+".api")

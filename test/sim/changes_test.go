@@ -21,7 +21,7 @@ func TestTheNextLeaderTakesAChangeBack(t *testing.T) {
 		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		ctx, leader, client := context.Background(), c.Leader(), c.JoinClient()
 		h := c.Host(leader.ID%3 + 1)
-		mustAll(c, spec.Consent{Sites: true}.Save(h.Dir()))
+		mustAll(c, spec.AllowedRoles{Sites: true}.Save(h.Dir()))
 		mustAll(c, h.Command("hosting.consent", nil, nil))
 		site := spec.Site{Name: ":8080", To: []string{"http://old"}}
 		defineInRegistry(c, site.Key(), site)

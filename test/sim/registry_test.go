@@ -105,7 +105,7 @@ func TestAClientGetsNothingOfTheRegistry(t *testing.T) {
 
 func TestTheConsentOfADeadMachineIsKnown(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 3}, func(c *sim.Cluster) {
-		allowed := spec.Consent{Services: true}
+		allowed := spec.AllowedRoles{Services: true}
 		c.Stop(3)
 		succeed(c, allowed.Save(c.Host(3).Dir()))
 		c.Start(3)
@@ -115,7 +115,7 @@ func TestTheConsentOfADeadMachineIsKnown(t *testing.T) {
 				if c.Host(2).Command("hosting.machines", nil, &all) != nil || len(all) != 3 {
 					return false
 				}
-				return all[2].Heard == heard && all[2].Report.Allowed == allowed && all[1].Report.Allowed == spec.Consent{}
+				return all[2].Heard == heard && all[2].Report.Allowed == allowed && all[1].Report.Allowed == spec.AllowedRoles{}
 			}
 		}
 		c.Eventually("its report", time.Minute, shows(true))
@@ -127,7 +127,7 @@ func TestTheConsentOfADeadMachineIsKnown(t *testing.T) {
 		c.Eventually("what it had stored", time.Minute, shows(false))
 
 		// A replacement must not inherit what was withdrawn while the daemon was off.
-		succeed(c, spec.Consent{}.Save(c.Host(3).Dir()))
+		succeed(c, spec.AllowedRoles{}.Save(c.Host(3).Dir()))
 		c.Start(3)
 		c.Eventually("the end of its entry", time.Minute, func() bool {
 			e, err := registryOn(c, 1).Get(c.TB.Context(), registry.Machines+"n3")

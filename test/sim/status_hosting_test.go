@@ -83,7 +83,7 @@ func TestSitesRaiseAlertsInTimeAndNoneAtARestart(t *testing.T) {
 	sim.Run(t, sim.Options{}, func(c *sim.Cluster) {
 		change(t, c, alerts.SetRequest{Set: []string{"webhook=" + box.URL}})
 		for _, h := range c.Hosts() {
-			mustAll(c, spec.Consent{Sites: true}.Save(h.Dir()))
+			mustAll(c, spec.AllowedRoles{Sites: true}.Save(h.Dir()))
 			mustAll(c, h.Command("hosting.consent", nil, nil))
 		}
 		gateways, stop := playGateways(c)
