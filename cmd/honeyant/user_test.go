@@ -46,7 +46,8 @@ func colonyOfUsersWith(t *testing.T, more api.Methods) (o *options, mount string
 	o = &options{dir: alone(t)}
 	methods := api.Methods{
 		"registry.get": passOn[registry.Query](r, "registry.get"), "registry.list": passOn[registry.Query](r, "registry.list"),
-		"registry.put": passOn[registry.Change](r, "registry.put"),
+		"registry.put":  passOn[registry.Change](r, "registry.put"),
+		"upgrade.state": passOn[api.UpgradeRequest](r, "upgrade.state"), "dir.paths": passOn[[]uint64](r, "dir.paths"),
 		"mounts": func(context.Context, json.RawMessage) (any, error) {
 			return api.MountsStatus{Mounted: []string{mount}}, nil
 		},

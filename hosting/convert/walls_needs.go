@@ -1,7 +1,7 @@
 // Nobody watches an upgrade that packages have made. So the conversion looks for the programs that
 // a closed directory would stop.
 //
-// Invariant: it only reads, and uses only calls that the previous release knows too.
+// Invariant: it only reads, and uses only calls that older daemons know too.
 
 package convert
 
@@ -20,6 +20,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
@@ -154,7 +155,7 @@ func unlessLate(search context.Context, err error) error {
 // exported asks the machines that answer.
 func exported(ctx context.Context, c Colony, w *controller.Wall) (string, error) {
 	var byMachine map[string][]api.ExportStatus
-	if err := api.ColonyExportsMethod.Query(ctx, c.Call, &byMachine); err != nil {
+	if err := api.ColonyExportsMethod.Query(ctx, c.Call, &byMachine); err != nil && !errors.Is(err, honeyant.Unsupported) {
 		return "", err
 	}
 	for _, e := range slices.Concat(slices.Collect(maps.Values(byMachine))...) {
