@@ -24,9 +24,6 @@ const (
 // whoever waits for bytes that are on their way has to wait for longer than that.
 const StoreTimeout = 10 * time.Second
 
-// StorePatience is StoreTimeout under its name of version 0.1.0.
-const StorePatience = StoreTimeout
-
 // Replica is one full copy of a chunk in a store.
 type Replica struct {
 	Store      StoreID

@@ -31,10 +31,10 @@ type Policy struct {
 	Tier   StoreID       `json:",omitempty"` // a bucket that holds the only copy of cold chunks; 0: none
 	After  time.Duration `json:",omitempty"` // without a read, until a chunk is cold
 
-	SyncNames bool `json:",omitempty"` // the leader makes every change of a name; from level 3 on
-	LazyNames bool `json:",omitempty"` // no change of a name waits for the leader; from level 6 on
+	SyncNames bool `json:",omitempty"` // the leader makes every change of a name
+	LazyNames bool `json:",omitempty"` // no change of a name waits for the leader
 
-	Far FarPlace `json:",omitzero"` // gets a further copy later; from level 3 on
+	Far FarPlace `json:",omitzero"` // gets a further copy later
 }
 
 // autoCopies is what a policy asks for that names no number.

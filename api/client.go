@@ -92,7 +92,7 @@ func (c *Client) Ping(ctx context.Context) error {
 	if err := PingMethod.Query(ctx, c.Call, nil); Unreachable(err) {
 		return err
 	}
-	return nil // an older one does not know the method
+	return nil // any answer shows that it runs
 }
 
 // Remote is an error that the daemon answered; its text is the daemon's.

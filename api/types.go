@@ -16,7 +16,7 @@ type Status struct {
 	Self      string         `json:"self"`
 	Leader    string         `json:"leader"` // "" while there is none
 	CanLose   int            `json:"can_lose_nodes"`
-	Doubt     []string       `json:"doubt,omitempty"` // what is not known; can_lose_nodes is then 0, unless older programs are the only reason
+	Doubt     []string       `json:"doubt,omitempty"` // what is not known; can_lose_nodes is then 0
 	Nodes     []NodeStatus   `json:"nodes"`
 	Chunks    ChunkStatus    `json:"chunks"`
 	Backup    *BackupStatus  `json:"backup,omitempty"` // the newest one
@@ -52,7 +52,7 @@ type Status struct {
 
 	Fenced []FencedProcess `json:"fenced_processes,omitempty"`
 
-	Patience *PatienceStatus `json:"patience,omitempty"` // from format level 5 on
+	Patience *PatienceStatus `json:"patience,omitempty"`
 
 	Services []ServiceStatus `json:"services,omitempty"` // with paths from the root of the volume
 
@@ -167,7 +167,7 @@ type ByteStatus struct {
 	Used      int64 `json:"used"`
 	Available int64 `json:"available"`
 	Trash     int64 `json:"trash,omitempty"`     // of Used
-	Files     int64 `json:"files,omitempty"`     // what files need, before compression; from format level 4 on
+	Files     int64 `json:"files,omitempty"`     // what files need, before compression
 	Snapshots int64 `json:"snapshots,omitempty"` // what only snapshots need; likewise
 	Waste     int64 `json:"waste,omitempty"`     // what is stored, and nothing needs; likewise
 }
@@ -290,7 +290,7 @@ type ProgramOffer struct {
 type TokenRequest struct {
 	TTLSeconds float64 `json:"ttl_seconds,omitempty"`
 	Uses       uint32  `json:"uses,omitempty"`
-	Client     bool    `json:"client,omitempty"` // an older leader refuses the unknown key
+	Client     bool    `json:"client,omitempty"`
 }
 
 // TokenStatus is a token in lists.

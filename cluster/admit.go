@@ -13,7 +13,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
@@ -117,9 +116,6 @@ func told(err error) error {
 	}
 	return honeyant.E(opJoin, honeyant.Unavailable, "", errors.New("the cluster cannot let anybody in just now: try again, and if it stays so look into a member's log"))
 }
-
-// NATLevel is the level from which all members can reach a machine behind NAT.
-const NATLevel = feature.NAT
 
 // opJoin marks what the leader says of a request for the one who made it.
 const opJoin = "cluster.Join"

@@ -89,7 +89,7 @@ func (b *backupPrep) sealAuthority(ctx context.Context) {
 	if err := b.sealForAll(ctx); err != nil {
 		b.log.Warn("the metadata backup lacks the authority's key; after restoring it, no machine could join", "error", err)
 	}
-	if err := sealAlerts(ctx, b.direct, b.tracked()); err != nil {
+	if err := sealAlerts(ctx, b.direct); err != nil {
 		b.log.Warn("the metadata backup lacks the addresses of alerts", "error", err)
 	}
 }

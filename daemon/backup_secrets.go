@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
 )
@@ -31,11 +28,8 @@ func recoveryVault(ctx context.Context, d meta.Doer) (*cluster.Vault, error) {
 	return cluster.NewVault(key[:])
 }
 
-// sealAlerts brings the copy up to date, from level 4 on.
-func sealAlerts(ctx context.Context, d meta.Doer, m *honeyant.Map) error {
-	if wire.LevelOf(m) < feature.Setups {
-		return nil
-	}
+// sealAlerts brings the copy up to date.
+func sealAlerts(ctx context.Context, d meta.Doer) error {
 	secret, err := meta.Do(ctx, d, &meta.GetSetting{Name: secretAlerts})
 	if err != nil || len(secret.Value) == 0 {
 		return err

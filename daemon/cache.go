@@ -16,10 +16,8 @@ import (
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/filesystem/bucketmount"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/internal/rpc"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/disk"
 	"github.com/honeyant/honeyant/storage/diskcache"
 	"github.com/honeyant/honeyant/storage/replica"
@@ -55,7 +53,6 @@ type diskCache struct {
 	auto    bool // its size is not configured
 	known   func() *honeyant.Map
 	fresh   func() error
-	level   func() wire.Level
 	linked  func(ctx context.Context, ref honeyant.ChunkRef, p []byte, off uint32) error
 	meter   *cacheMeter
 
@@ -68,7 +65,7 @@ type diskCache struct {
 // openCache starts the disk cache. The node works without one if its directory is unusable.
 func (n builder) openCache(context.Context) error {
 	c := &diskCache{Client: n.chunks, self: n.identity.Self(), cluster: n.identity.Cluster(), auto: n.cfg.Cache == 0,
-		known: n.agent.Map, fresh: n.agent.Fresh, level: n.agent.Level, meter: &n.cached,
+		known: n.agent.Map, fresh: n.agent.Fresh, meter: &n.cached,
 		about: api.CacheStatus{Path: cmp.Or(n.cfg.CacheDir, config.Default().CacheDir)}}
 	c.linked = func(ctx context.Context, ref honeyant.ChunkRef, p []byte, off uint32) error {
 		return n.linked.Read(ctx, ref, p, off) // opened after the cache, through which it reads
@@ -151,7 +148,7 @@ func (c *diskCache) Read(ctx context.Context, ref honeyant.ChunkRef, p []byte, o
 func (c *diskCache) read(ctx context.Context, ref honeyant.ChunkRef, d distance, origin bucketmount.ReadFunc, p []byte, off uint32) error {
 	s := diskcache.Source{Name: diskcache.NameOf(c.cluster, ref), Length: ref.Sum.Length}
 	s.Cheap = d == inZone && c.auto
-	if d > inZone && c.level() >= feature.SharedCache {
+	if d > inZone {
 		s.Neighbours = c.neighbours()
 	}
 	var fetched int

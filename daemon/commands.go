@@ -36,7 +36,7 @@ func (n builder) newCommands() *handlers.Node {
 func (n *Node) methods() api.Methods {
 	all := n.commands.Local()
 	mounts := mountCommands{n.mounts}
-	links := &linkCommands{locate: n.mounts.Locate, reachLevel: n.commands.ReachLevel, table: n.bucketLinks}
+	links := &linkCommands{locate: n.mounts.Locate, table: n.bucketLinks}
 	all.Add(
 		api.Bind(MountMethod, tellingDocker(n.docker, mounts.add)),
 		api.Bind(UmountMethod, tellingDocker(n.docker, mounts.remove)),

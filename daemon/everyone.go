@@ -14,7 +14,7 @@ import (
 const everyoneDeadline = 3 * time.Second
 
 // askEveryone calls a method that answers JSON on all machines of a map, and own on this one. It
-// returns the answers by ID, without those of machines that are down or older. It needs no leader.
+// returns the answers by ID, without those of machines that are down. It needs no leader.
 func askEveryone[T any](ctx context.Context, self honeyant.NodeID, m *honeyant.Map, control rpc.Caller, method rpc.Method, own rpc.Handler) map[string]T {
 	ctx, cancel := context.WithTimeout(ctx, everyoneDeadline)
 	defer cancel()

@@ -84,7 +84,7 @@ func (x *exams) connects(ctx context.Context, id honeyant.NodeID) bool {
 }
 
 // examine asks a node, which may be this one. It makes a new connection, since a firewall may spare
-// the old ones. Unsupported: its program is older.
+// the old ones.
 func (x *exams) examine(ctx context.Context, id honeyant.NodeID, connect []honeyant.NodeID) (examCall, error) {
 	if id == x.self {
 		return examCall{Report: x.selfReport(ctx)}, nil

@@ -81,7 +81,6 @@ type record struct {
 	round    time.Time     // when it was last asked in the ring
 	vouched  time.Time     // the last round in which another machine reached it
 	quickest time.Duration // of its exams, which take five round trips
-	older    bool
 	report   health.Report
 	full     time.Time                  // the first of its reports in a row with a full disk
 	misses   misses                     // of this node's connections to it
@@ -152,7 +151,7 @@ func (e *examiner) facts() []health.Facts {
 			continue
 		}
 		r := e.record(one.ID)
-		f := health.Facts{Node: one, Links: e.linksTo(one.ID), Examined: !r.answered.IsZero(), Age: time.Since(r.answered), Older: r.older, Report: r.report}
+		f := health.Facts{Node: one, Links: e.linksTo(one.ID), Examined: !r.answered.IsZero(), Age: time.Since(r.answered), Report: r.report}
 		f.Node.Role = honeyant.RoleNone
 		for _, member := range members {
 			if member.Node == one.ID {
@@ -292,16 +291,15 @@ func (e *examiner) start(id honeyant.NodeID, connect []honeyant.NodeID, index ui
 		}
 		answer, err := e.examine(e.ctx, id, connect)
 		asking.Wait()
-		older := errors.Is(err, honeyant.Unsupported)
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		r.misses.note(began, err == nil || older)
-		if err == nil || older {
-			r.take(&answer, older, connect, began)
+		r.misses.note(began, err == nil)
+		if err == nil {
+			r.take(&answer, connect, began)
 		} else if spareErr == nil {
-			r.take(&spare, false, connect, began)
+			r.take(&spare, connect, began)
 		}
-		if err == nil || older || spareErr == nil {
+		if err == nil || spareErr == nil {
 			r.proved, r.quickest = r.answered, min(cmp.Or(r.quickest, examWait), time.Since(began))
 		}
 		close(r.running)
@@ -314,14 +312,14 @@ func (e *examiner) start(id honeyant.NodeID, connect []honeyant.NodeID, index ui
 func (e *examiner) wakeUp() { wait.Wake(e.wake) }
 
 // take books the answer to an exam.
-func (r *record) take(answer *examCall, older bool, connect []honeyant.NodeID, began time.Time) {
+func (r *record) take(answer *examCall, connect []honeyant.NodeID, began time.Time) {
 	reach := map[honeyant.NodeID]misses{}
 	for i, id := range connect[:min(len(connect), len(answer.Reached))] {
 		m := r.reach[id]
 		m.note(began, answer.Reached[i])
 		reach[id] = m
 	}
-	r.answered, r.older, r.report, r.reach = time.Now(), older, answer.Report, reach
+	r.answered, r.report, r.reach = time.Now(), answer.Report, reach
 	if !slices.ContainsFunc(r.report.Disks, func(d health.Disk) bool { return d.Full }) {
 		r.full = time.Time{}
 	} else if r.full.IsZero() {
@@ -339,7 +337,7 @@ func (e *examiner) fresh(ctx context.Context) []health.Facts {
 		f := &all[i]
 		uptime, heard := uptimes[f.Node.ID]
 		old := f.Age >= examBusy || heard && f.Age > uptime // a daemon may come back without its metadata
-		if v := health.Judge(*f); f.Needed() && !v.Unfit() && (old || v.Doubt != "" && !v.Older) {
+		if v := health.Judge(*f); f.Needed() && !v.Unfit() && (old || v.Doubt != "") {
 			ends = append(ends, e.start(f.Node.ID, partners(f, all), index))
 			distance = max(distance, e.record(f.Node.ID).quickest)
 		}

@@ -17,7 +17,7 @@ import (
 func ringOf(all []health.Facts, troubled bool) (ring []*health.Facts) {
 	for i := 1; i < len(all); i++ {
 		f := &all[i]
-		if f.Needed() && f.Examined && !f.Older && !f.Node.BehindNAT() && !away(f) && !suspect(f) && (!troubled || f.Node.Role == honeyant.RoleNone) {
+		if f.Needed() && f.Examined && !f.Node.BehindNAT() && !away(f) && !suspect(f) && (!troubled || f.Node.Role == honeyant.RoleNone) {
 			ring = append(ring, f)
 		}
 	}
@@ -45,7 +45,7 @@ func (e *examiner) askRing(ring []*health.Facts, all []health.Facts) {
 			}
 			e.mu.Lock()
 			defer e.mu.Unlock()
-			r.take(&answer, false, voters, began)
+			r.take(&answer, voters, began)
 			for n, other := range connect[:min(len(connect), len(answer.Reached))] {
 				if answer.Reached[n] && began.After(e.record(other).vouched) {
 					e.record(other).vouched = began

@@ -10,13 +10,12 @@ import (
 	"github.com/honeyant/honeyant/daemon/exports"
 	"github.com/honeyant/honeyant/filesystem/nfs"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc"
 )
 
 func (n builder) openExports(context.Context) error {
 	n.exports = exports.Open(exports.Options{
-		Dir: n.path, Level: n.level, Log: n.log, Address: n.address.get, Locate: n.mounts.Locate, Volume: n.mounts.Use, Server: n.newNFSServer,
+		Dir: n.path, Log: n.log, Address: n.address.get, Locate: n.mounts.Locate, Volume: n.mounts.Use, Server: n.newNFSServer,
 	})
 	return nil
 }
@@ -32,7 +31,7 @@ func (n *Node) newNFSServer(ctx context.Context, v *vfs.Volume) (*nfs.Server, er
 	}
 	return nfs.New(ctx, nfs.Options{
 		Volume: v, Settings: n.doer, Cluster: n.identity.Cluster(), Node: n.identity.Self(),
-		Memory: n.pools.FUSE, Inherited: inherited, Log: n.log, KeepsLocks: func() bool { return n.level() >= feature.LockReclaim },
+		Memory: n.pools.FUSE, Inherited: inherited, Log: n.log,
 	})
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"log/slog"
 	"path"
 	"path/filepath"
@@ -15,10 +14,8 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/filesystem/bucketmount"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/parse"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // openLinked prepares the linked buckets. Nothing is read until a program looks into one.
@@ -53,9 +50,8 @@ func catalogDir(fs vfs.FS, home string, log *slog.Logger) string {
 
 // linkCommands link and unlink buckets.
 type linkCommands struct {
-	locate     func(path string) (rel string, err error)
-	reachLevel func(context.Context, wire.Level) bool
-	table      *buckets.LinkTable
+	locate func(path string) (rel string, err error)
+	table  *buckets.LinkTable
 }
 
 // linkPath returns the request's path from the volume's root.
@@ -69,9 +65,6 @@ func (lc *linkCommands) linkPath(req api.LinkRequest) (rel string, err error) {
 func (lc *linkCommands) link(ctx context.Context, req api.LinkRequest) (s api.LinkStatus, err error) {
 	if req.Path, err = lc.linkPath(req); err != nil {
 		return s, err
-	}
-	if !lc.reachLevel(ctx, feature.LinkedBuckets) {
-		return s, honeyant.E("node.Link", honeyant.Unsupported, "", errors.New("links need all machines on this version; `honeyant upgrade` shows what is missing"))
 	}
 	return lc.table.Link(ctx, req)
 }

@@ -3,7 +3,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -25,15 +24,12 @@ const (
 	levelPoll     = 20 * time.Millisecond
 )
 
-// oldest is the lowest level that the node serves. Only a simulated colony begins below it.
-func (p Parts) oldest() wire.Level { return min(cmp.Or(p.FirstLevel, wire.Oldest), wire.Oldest) }
-
 // awaitUpgrade comes before the metadata are opened, so a machine that waits here can get its older
 // program back. A machine that was promoted or restored needs nobody.
 func (n builder) awaitUpgrade(ctx context.Context) error {
 	unmark := func() error { return n.home.unmark(filepath.Base(n.dir.UpgradeFile())) }
 	stored := n.net.stored
-	if stored == nil || wire.LevelOf(stored) >= n.parts.oldest() || n.restoring() {
+	if stored == nil || wire.LevelOf(stored) >= wire.Oldest || n.restoring() {
 		return unmark()
 	}
 	told := ""
@@ -62,13 +58,13 @@ func (n builder) awaitUpgrade(ctx context.Context) error {
 // prepareEpoch comes before a leader publishes a map. It raises the level of an older colony,
 // whatever is held back and whoever is away. Higher levels wait for all members.
 func (n *Node) prepareEpoch(ctx context.Context) error {
-	for !n.identity.Founding() && n.database.Level() < n.parts.oldest() {
-		_, err := n.leader.Direct().Do(ctx, meta.RaiseLevel(n.parts.oldest()))
+	for !n.identity.Founding() && n.database.Level() < wire.Oldest {
+		_, err := n.leader.Direct().Do(ctx, meta.RaiseLevel(wire.Oldest))
 		if err == nil {
-			n.log.Info("the formats of an older release are migrated; older programs cannot come back", "level", n.parts.oldest())
+			n.log.Info("the formats of an older release are migrated; older programs cannot come back", "level", wire.Oldest)
 			break
 		}
-		n.log.Warn("level not raised", "level", n.parts.oldest(), "error", err)
+		n.log.Warn("level not raised", "level", wire.Oldest, "error", err)
 		if err := wait.For(ctx, time.Second); err != nil {
 			return err
 		}
@@ -78,7 +74,7 @@ func (n *Node) prepareEpoch(ctx context.Context) error {
 
 // hireAtLevel is hire once this node's own map has the level, by which its jobs encode.
 func (n *Node) hireAtLevel(ctx context.Context) (staff, error) {
-	for n.level() < n.parts.oldest() {
+	for n.level() < wire.Oldest {
 		if err := wait.For(ctx, levelPoll); err != nil {
 			return staff{}, err
 		}
@@ -88,7 +84,7 @@ func (n *Node) hireAtLevel(ctx context.Context) (staff, error) {
 
 // awaitLevel returns when the node may serve. After an error, the next start waits in awaitUpgrade.
 func (n builder) awaitLevel(ctx context.Context) error {
-	if n.agent.Map() == nil && (n.database.applied() == 0 || n.database.Level() >= n.parts.oldest()) {
+	if n.agent.Map() == nil && (n.database.applied() == 0 || n.database.Level() >= wire.Oldest) {
 		return nil // only a command can help it to a map, which leaveOlderColony then checks
 	}
 	return n.awaitRaise(ctx)
@@ -100,7 +96,7 @@ func (n builder) awaitRaise(ctx context.Context) error {
 	for began := time.Now(); ; {
 		heard, m := !n.agent.Heard().IsZero(), n.agent.Map()
 		switch {
-		case wire.LevelOf(m) >= n.parts.oldest():
+		case wire.LevelOf(m) >= wire.Oldest:
 			return nil
 		case n.Fault() != nil:
 			return n.Fault()
@@ -119,7 +115,7 @@ func (n builder) awaitRaise(ctx context.Context) error {
 // saveRaisedMap lets a promoted node start again without its former voters, whom the map of an
 // older colony would make it wait for.
 func (n builder) saveRaisedMap(ctx context.Context) error {
-	if wire.LevelOf(n.net.stored) >= n.parts.oldest() {
+	if wire.LevelOf(n.net.stored) >= wire.Oldest {
 		return nil
 	}
 	if err := n.awaitRaise(ctx); err != nil || n.agent.Map() == nil {
@@ -131,7 +127,7 @@ func (n builder) saveRaisedMap(ctx context.Context) error {
 // leaveOlderColony stops a node that serves when the level falls, as it does when an older program
 // restores a backup.
 func (n events) leaveOlderColony() {
-	if n.serving.Load() && n.level() < n.parts.oldest() {
+	if n.serving.Load() && n.level() < wire.Oldest {
 		n.fault.set(errOlderLeader)
 	}
 }

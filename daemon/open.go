@@ -41,7 +41,7 @@ func (n builder) openMembership(context.Context) (err error) {
 	n.calls.meta = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoMeta, rpc.Options{Self: self, Local: metaHandler, Log: n.log})
 	n.calls.leases = rpc.NewClient(n.net, n.colony.resolve, rpc.ProtoMeta, rpc.Options{Self: self, Local: metaHandler, Log: n.log})
 	n.doer = metaclient.NewAdmin(n.sessionOptions("daemon"))
-	n.losses = lossbook.Open(lossbook.Options{FS: n.parts.FS, Dir: n.path, Meta: n.doer, Level: n.level, Log: n.log})
+	n.losses = lossbook.Open(lossbook.Options{FS: n.parts.FS, Dir: n.path, Meta: n.doer, Log: n.log})
 	n.forwarder = n.newForwarder()
 	stamper := forward.NewStamper(n.database.applied, n.database.View)
 	n.start(stamper.Run)

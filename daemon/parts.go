@@ -30,7 +30,7 @@ import (
 // Parts are a node's replaceable dependencies. Nil means the real one; package sim supplies
 // in-memory networks and disks.
 type Parts struct {
-	// FirstLevel is the format level of a new colony; default: the newest.
+	// FirstLevel is the format level of a new colony, at least wire.Oldest; default: the newest.
 	FirstLevel wire.Level
 
 	// Listen opens the node's one port.

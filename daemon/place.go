@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -175,9 +174,6 @@ func Join(ctx context.Context, p Place, join api.Join) (JoinReply, error) {
 		Dir: layout.Identity(), Address: peer, Token: join.Token, Dial: p.Parts.DialJoin, DiskKey: p.Parts.key,
 		Member: cluster.Member{Name: c.Name, Address: address, Zone: c.Zone},
 	})
-	if address == honeyant.NAT && errors.Is(err, honeyant.Invalid) && strings.Contains(err.Error(), "must be host:port") {
-		return JoinReply{}, fmt.Errorf("%w\nThe colony's version cannot reach machines behind NAT: upgrade it first", err)
-	}
 	if err != nil {
 		return JoinReply{}, err
 	}

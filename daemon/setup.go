@@ -14,7 +14,7 @@ func (n builder) keepSetup(all api.Methods, daemon bool) api.Methods {
 	if daemon {
 		places = setup.PlacesOf(n.path)
 	}
-	k := setup.NewStore(setup.Options{Self: n.identity.Self(), Places: places, Meta: n.doer, Map: n.colony.Map, Vault: n.agent.Vault, Ask: n.commands.AskLeader, Log: n.log})
+	k := setup.NewStore(setup.Options{Self: n.identity.Self(), Places: places, Meta: n.doer, Ask: n.commands.AskLeader, Log: n.log})
 	all.Add(api.Bind(setup.LsMethod, k.List), api.Bind(setup.GetMethod, k.Get), api.Bind(setup.ForgetMethod, k.Forget))
 	all.Add(api.Bind(setup.SaveMethod, func(ctx context.Context, none api.None) (api.None, error) { return none, k.Save(ctx) }))
 	if daemon && !n.isClient() { // a client has no key to seal it with

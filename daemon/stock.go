@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -54,5 +53,5 @@ func (s *stock) stocked(ctx context.Context, since time.Time) bool {
 	defer cancel()
 	var reply handlers.StockReply
 	err := handlers.StockMethod.Call(ctx, s.ask, req, &reply)
-	return err == nil && !reply.Pending || errors.Is(err, honeyant.Unsupported) // an older leader looks when it is time
+	return err == nil && !reply.Pending
 }

@@ -14,20 +14,17 @@ import (
 
 func TestStockIsAskedForUntilItIsTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, answer := time.Now(), error(nil)
+		began := time.Now()
 		s := &stock{known: always(colonyOf("s", "sd")), usage: always([]cluster.StoreUsage{{ID: 1}})}
 		s.ask = func(_ context.Context, _ string, params, result any) error {
 			if req := params.(handlers.StockRequest); req.Age > time.Since(began) || !slices.Equal(req.Stores, []honeyant.StoreID{1}) {
 				t.Errorf("it asks for %+v", req)
 			}
 			result.(*handlers.StockReply).Pending = time.Since(began) < time.Minute
-			return answer
+			return nil
 		}
 		if !s.await(t.Context()) || time.Since(began) < time.Minute || time.Since(began) > time.Minute+2*stockMost {
 			t.Errorf("done after %v", time.Since(began))
-		}
-		if began, answer = time.Now(), honeyant.Unsupported; !s.await(t.Context()) || time.Since(began) != 0 {
-			t.Error("it waits for an older leader")
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()

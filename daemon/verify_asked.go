@@ -24,7 +24,7 @@ import (
 // methodVerify asks a node to verify its metadata now. The reply says what is wrong, if anything.
 //
 // A request that is not empty names a pass, which goes on between calls. While it runs, the reply
-// is a zero byte and the bytes read so far, as a varint. Older programs ignore the request.
+// is a zero byte and the bytes read so far, as a varint.
 const methodVerify = cluster.MethodFree + 9
 
 const (
@@ -143,7 +143,7 @@ func (v *verifier) verifyCopies(ctx context.Context) []string {
 		asking.Go(func() {
 			if text, err := v.verifyOn(ctx, one.ID, tell); len(text) > 0 {
 				faults[i] = fmt.Sprintf("%s: %s", nameOf(m, one.ID), text)
-			} else if err != nil && !errors.Is(err, honeyant.Unsupported) { // an older program cannot
+			} else if err != nil {
 				faults[i] = fmt.Sprintf("%s: its metadata was not verified: %s", nameOf(m, one.ID), honeyant.Plain(err))
 			}
 		})

@@ -117,7 +117,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	calls := n.parts.jobCalls(n.leader, n.chunks)
 	before := &backupPrep{log: n.log, direct: calls.Meta, tracked: n.tracker.Map, view: n.database.View,
 		owned: n.buckets.Owned, pause: n.leader.PauseSyncLogs, aside: n.database.aside}
-	referee := consistency.NewReferee(ctx, n.replica, n.quorum, n.leader.Direct(), n.database.Level)
+	referee := consistency.NewReferee(ctx, n.replica, n.quorum, n.leader.Direct())
 	past := retention.NewCatalog(calls.Meta, n.commands.State.View())
 	maker := backup.NewMaker(backup.Options{
 		Meta: calls.Meta, Chunks: calls.Chunks, Map: n.tracker.Map, Before: before.prepare, Every: n.cfg.BackupEvery, Log: n.log,
@@ -133,7 +133,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	service, err := maintenance.Start(ctx, maintenance.Options{
 		Meta: calls.Meta, Chunks: calls.Chunks, Data: calls.Chunks, Map: n.tracker.Map, Policies: n.commands.PolicyChanges, Volume: honeyant.MainVolume, Log: n.log,
 		Applied: n.database.applied, Unsure: n.trust.unsure, Buckets: n.buckets, OnStored: n.tracker.SetStored, Throttled: watcher.Throttled, Steer: n.commands.Steer,
-		Logs: n.leader, SyncLogs: calls.SyncLogs, Lost: n.losses.Record, State: n.database.View(),
+		Logs: n.leader, SyncLogs: calls.SyncLogs, State: n.database.View(),
 		Points: maker, Past: past, Changes: n.database.files.Load, FarEvery: n.cfg.FarEvery, Incarnation: incarnation,
 		NoteChange: func() { n.database.files.Add(1) }, Glance: n.buckets.Glance, Rewinds: n.buckets.Rewinds, Reserve: &n.reserved,
 		Unconfirmed: referee.Unconfirmed,

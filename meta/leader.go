@@ -48,7 +48,7 @@ type LeaderOptions struct {
 	// Default 64 Ki.
 	MaxLeases int
 	// RecallLimit is how long the leader waits for a recalled exclusive lease before it ends all
-	// leases of the holder. The default is 2.5 times honeyant.StorePatience, because the holder has
+	// leases of the holder. The default is 2.5 times honeyant.StoreTimeout, because the holder has
 	// to store its data first.
 	RecallLimit time.Duration
 	// Log gets a line whenever leadership is gained or lost, or the leader closes a session. If
@@ -79,7 +79,7 @@ func (o LeaderOptions) withDefaults() LeaderOptions {
 		o.LeaseTTL = time.Second
 	}
 	if o.RecallLimit <= 0 {
-		o.RecallLimit = honeyant.StorePatience * 5 / 2
+		o.RecallLimit = honeyant.StoreTimeout * 5 / 2
 	}
 	if o.MaxLeases <= 0 {
 		o.MaxLeases = 64 << 10

@@ -1,5 +1,5 @@
 // A gateway shows the trash of one path as that path's earlier versions. Only the daemon's user
-// can read them, so other gateways get fs.ErrPermission. An old daemon or leader gives ErrNoTrash.
+// can read them, so other gateways get fs.ErrPermission.
 
 package door
 

@@ -42,7 +42,7 @@ type Stat struct {
 	Modified int64  `json:"modified_ns"` // since 1970
 	Version  uint64 `json:"version"`     // changes with the file; not ordered
 	Ino      uint64 `json:"ino"`
-	Path     string `json:"path,omitempty"` // without symlinks; only from Stat, and not from version 0.2.0
+	Path     string `json:"path,omitempty"` // without symlinks; only from Stat
 }
 
 // Page is a part of a directory listing, in the volume's order.

@@ -2,11 +2,8 @@ package volumes
 
 import (
 	"context"
-	"errors"
 	"regexp"
 	"sync"
-
-	"github.com/honeyant/honeyant"
 )
 
 // Need is what a machine's use of a volume demands. A higher one includes the lower.
@@ -45,25 +42,15 @@ func UseBy(what string, writes bool) Use {
 }
 
 // Enter tells the colony that this machine uses a volume. One of the signs of Use must show that
-// already: then either a removal fails, or Enter does, with NotExist. Before format level 4 nothing
-// is recorded, so call it again later.
-func (c *Client) Enter(ctx context.Context, name string) (recorded bool, err error) {
-	err = EnterMethod.Call(ctx, c.daemon.Call, Request{Name: name}, &recorded)
-	return recorded, unlessOlder(err)
+// already: then either a removal fails, or Enter does, with NotExist.
+func (c *Client) Enter(ctx context.Context, name string) error {
+	return EnterMethod.Call(ctx, c.daemon.Call, Request{Name: name}, nil)
 }
 
 // Leave returns what still uses a volume on this machine. If nothing does, it undoes Enter.
 func (c *Client) Leave(ctx context.Context, name string) (left Use, err error) {
 	err = LeaveMethod.Call(ctx, c.daemon.Call, Request{Name: name}, &left)
-	return left, unlessOlder(err)
-}
-
-// unlessOlder lets the CSI driver work with a daemon of 0.3.0. Its own mounts decide then.
-func unlessOlder(err error) error {
-	if errors.Is(err, honeyant.Unsupported) {
-		return nil
-	}
-	return err
+	return left, err
 }
 
 // IsClaim reports whether a volume belongs to Kubernetes, which names it after the claim's UID.

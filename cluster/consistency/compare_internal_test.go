@@ -15,9 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/raft"
 )
@@ -152,7 +150,7 @@ func newColony(t *testing.T, count int) *colony {
 
 func (c *colony) elect(t *testing.T) {
 	c.replicas[0].Vet(t.Context(), c)
-	c.referee = NewReferee(t.Context(), c.replicas[0], c, c, func() wire.Level { return feature.Comparisons - 1 })
+	c.referee = NewReferee(t.Context(), c.replicas[0], c, c)
 }
 
 func (c *colony) step(t *testing.T) {
@@ -163,7 +161,14 @@ func (c *colony) step(t *testing.T) {
 	}
 }
 
-func (c *colony) Do(context.Context, meta.Op) (meta.Reply, error) { return &meta.SettingReply{}, nil }
+// Do is a leader that forgets what is stored.
+func (c *colony) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
+	if _, puts := op.(*meta.PutSetting); puts {
+		return &meta.Done{}, nil
+	}
+	return &meta.SettingReply{}, nil
+}
+
 func (c *colony) Members() ([]raft.Member, error)                 { return ballotOf("A A A").members, nil }
 func (c *colony) Nudge()                                          {}
 func (c *colony) HandOver(context.Context, honeyant.NodeID) error { return errors.ErrUnsupported }
@@ -244,7 +249,7 @@ func TestComparisonsAreDaily(t *testing.T) {
 	})
 }
 
-func TestOlderProgramsAreNotJudged(t *testing.T) {
+func TestMembersThatCannotCompareAreNotJudged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newColony(t, 1)
 		synctest.Wait()

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -59,7 +57,6 @@ type Referee struct {
 	replica *Replica
 	quorum  Quorum
 	direct  meta.Doer
-	level   func() wire.Level
 	began   time.Time
 
 	wanted  atomic.Bool
@@ -77,8 +74,8 @@ type Referee struct {
 }
 
 // NewReferee is for a leader that has just opened an epoch. direct is that leader.
-func NewReferee(ctx context.Context, r *Replica, q Quorum, direct meta.Doer, level func() wire.Level) *Referee {
-	f := &Referee{replica: r, quorum: q, direct: direct, level: level, began: time.Now(), turn: syncx.New(1)}
+func NewReferee(ctx context.Context, r *Replica, q Quorum, direct meta.Doer) *Referee {
+	f := &Referee{replica: r, quorum: q, direct: direct, began: time.Now(), turn: syncx.New(1)}
 	f.status.Record, _ = setting.LoadJSON[Record](ctx, direct, settingName) // the first round renews it
 	f.saved = f.status.Record
 	members, err := q.Members()
@@ -250,7 +247,7 @@ func (f *Referee) conclude(r *round) {
 		f.trustAfter = f.began
 	case slices.Contains(r.odd, r.leader):
 		f.trustAfter = time.Time{}
-	case len(r.absent) == 0: // the others run older programs, or are about to be refilled
+	case len(r.absent) == 0: // the others are about to be refilled
 		f.trustAfter = f.began
 	case f.trustAfter.IsZero():
 		f.trustAfter = f.began.Add(awayPatience)
@@ -282,7 +279,7 @@ func (r Record) equal(other Record) bool {
 // on a full disk.
 func (f *Referee) save(ctx context.Context) {
 	record := f.Status().Record
-	if f.level() < feature.Comparisons || record.equal(f.saved) {
+	if record.equal(f.saved) {
 		return
 	}
 	f.saved = record

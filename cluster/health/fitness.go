@@ -78,7 +78,6 @@ type Facts struct {
 	Links    []Link
 	Examined bool          // it has answered under this leader
 	Age      time.Duration // of that answer
-	Older    bool          // its program cannot report
 	FullFor  time.Duration // since its answers first told of a full disk; 0 if the last does not
 	Report   Report
 }
@@ -124,8 +123,6 @@ type Verdict struct {
 
 	// Doubt says what is not known, as the end of a sentence that starts with the machine's name.
 	Doubt string
-	// Older means that the doubt lasts until the machine is upgraded.
-	Older bool
 }
 
 // Unfit reports whether the colony cannot count on the machine. After the loss of a store it can:
@@ -164,7 +161,7 @@ func Judge(f Facts) Verdict {
 	_, takes := f.disk(func(d Disk) bool { return !d.Metadata && d.Refusal == "" })
 	v.NoStore = refuses && !takes
 	if !v.Unfit() {
-		v.Doubt, v.Older = f.doubt()
+		v.Doubt = f.doubt()
 	}
 	return v
 }
@@ -232,25 +229,23 @@ func unwritable(d Disk) Verdict {
 }
 
 // doubt says what keeps the machine from being known as fit.
-func (f *Facts) doubt() (text string, older bool) {
+func (f *Facts) doubt() string {
 	_, unproven := f.disk(func(d Disk) bool { return d.Age+f.Age >= FreshFor })
 	switch {
 	case !f.Heard:
-		return "has not reported to the new leader yet", false
+		return "has not reported to the new leader yet"
 	case !f.Examined || f.Age >= FreshFor:
-		return "has not answered the leader's check yet", false
+		return "has not answered the leader's check yet"
 	case f.Missed():
-		return "has just missed a connection", false
+		return "has just missed a connection"
 	case f.Pending:
-		return "has not reported all its stores yet", false
-	case f.Older:
-		return "runs an older honeyant, which cannot check its disks", true
+		return "has not reported all its stores yet"
 	case unproven:
-		return "has not finished a test write yet", false
+		return "has not finished a test write yet"
 	case f.Report.Unchecked:
-		return "has just started or returned, and its stores are being checked", false
+		return "has just started or returned, and its stores are being checked"
 	}
-	return "", false
+	return ""
 }
 
 // Excuse drops the links from a machine that nobody reaches to those that somebody does: the fault

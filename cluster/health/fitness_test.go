@@ -40,7 +40,6 @@ func tight(f *health.Facts)     { f.Report.Disks[0].Tight = true }
 func slow(f *health.Facts)      { f.Report.Disks[0].Slowest = 3 * time.Second }
 func readOnly(f *health.Facts)  { f.Report.Disks[0].Error = "read-only file system" }
 func behind(f *health.Facts)    { f.Behind = time.Minute }
-func older(f *health.Facts)     { f.Older, f.Report = true, health.Report{} }
 func stale(f *health.Facts)     { f.Age = time.Minute }
 func earlier(f *health.Facts)   { f.Age = 6 * time.Second }
 func noStores(f *health.Facts)  { f.Stores = false }
@@ -82,14 +81,13 @@ func TestJudge(t *testing.T) {
 		{"no recent write", []change{func(f *health.Facts) { f.Report.Disks[1].Age = time.Minute }}, "doubt", "", "test write"},
 		{"stores not listed", []change{func(f *health.Facts) { f.Pending = true }}, "doubt", "", "stores"},
 		{"stores not compared", []change{func(f *health.Facts) { f.Report.Unchecked = true }}, "doubt", "", "just started"},
-		{"older program", []change{older}, "doubt", "", "older honeyant"},
 	} {
 		v := health.Judge(voter(1, c.changes...))
 		if v.Word() != c.word || v.Fault != c.fault || !strings.Contains(v.Cause+v.Do+v.Doubt, c.says) {
 			t.Errorf("%s: %s, %+v", c.name, v.Word(), v)
 		}
 		if useless := c.fault == health.Unreachable || c.fault == health.DiskHung; useless != (v.Useless > 0) ||
-			v.Stalled != (c.name == "hung metadata") || v.Older != (c.name == "older program") {
+			v.Stalled != (c.name == "hung metadata") {
 			t.Errorf("%s: %+v", c.name, v)
 		}
 	}
@@ -119,9 +117,7 @@ func TestSuccessor(t *testing.T) {
 		{"full, and the others answered since", func(f *health.Facts) { full(f); f.FullFor = time.Minute }, [][]change{{earlier}, {earlier}}, 2},
 		{"all are full", full, [][]change{{full}, {full}}, 0},
 		{"the others are nearly full", full, [][]change{{tight}, {tight}}, 0},
-		{"a program that reports comes first", full, [][]change{{older}, {}}, 3},
-		{"older programs", hung, [][]change{{older}, {older}}, 2},
-		{"five voters", readOnly, [][]change{{past}, {lostStore}, {older}, {tight}}, 3},
+		{"five voters", readOnly, [][]change{{past}, {lostStore}, {tight}, {tight}}, 3},
 		{"five voters, two of them unfit", readOnly, [][]change{{past}, {behind}, {}, {}}, 0},
 		{"a fit leader stops", slow, [][]change{{hung}, {}}, 3},
 	} {

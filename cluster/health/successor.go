@@ -56,7 +56,7 @@ func Successor(leader Facts, others []Facts) honeyant.NodeID {
 		switch {
 		case f.fault().Unfit():
 			return 2
-		case tight, f.Older:
+		case tight:
 			return 1
 		}
 		return 0

@@ -56,7 +56,7 @@ type rig struct {
 func run(t *testing.T, third honeyant.NodeID, test func(*testing.T, *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{memnet.New(), must(rpctest.NewAuthority()), map[honeyant.NodeID]*Hub{}}
-		m := &honeyant.Map{FeatureLevel: cluster.NATLevel, Nodes: []honeyant.Node{{ID: 1, Address: "n1:1"}, {ID: 2, Address: honeyant.NAT}, {ID: 3, Address: honeyant.NAT}}}
+		m := &honeyant.Map{Nodes: []honeyant.Node{{ID: 1, Address: "n1:1"}, {ID: 2, Address: honeyant.NAT}, {ID: 3, Address: honeyant.NAT}}}
 		var all sync.WaitGroup
 		t.Cleanup(all.Wait)
 		for i, as := range []honeyant.NodeID{1, 2, third} {

@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/internal/rpc"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -112,7 +110,7 @@ func (h *Hub) MapChanged() { wait.Wake(h.wake) }
 func (h *Hub) hidden() bool {
 	m := h.o.Map()
 	self, ok := m.Node(h.o.Self)
-	return ok && wire.LevelOf(m) >= cluster.NATLevel && (h.o.NAT || self.BehindNAT())
+	return ok && (h.o.NAT || self.BehindNAT())
 }
 
 // wanted returns the members to which this node needs a line. The map may be wrong about who can be

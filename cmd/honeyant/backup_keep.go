@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strconv"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/recovery"
@@ -30,9 +28,6 @@ func backupKeep(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var s retention.Status
 			err := retention.BackupPastMethod.Call(cmd.Context(), o.client().Call, retention.ListRequest{Selectors: len(args) == 0}, &s)
-			if errors.Is(err, honeyant.Invalid) { // an older leader takes no parameters
-				err = retention.BackupPastMethod.Query(cmd.Context(), o.client().Call, &s)
-			}
 			before := s.Days
 			if err == nil && len(args) > 0 {
 				err = setRetention(cmd.Context(), o, &s, args[0], yes)

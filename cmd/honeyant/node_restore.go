@@ -16,7 +16,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/cmd/internal/console"
 	"github.com/honeyant/honeyant/daemon/setup"
@@ -71,11 +70,7 @@ func listSetups(ctx context.Context, o *options, all []setup.Machine) error {
 	list, rows := []row{}, [][]string{}
 	for _, m := range all {
 		var s setup.Setup
-		err := setup.NamesMethod.Call(ctx, o.client().Call, m, &s)
-		if errors.Is(err, honeyant.Unsupported) { // an older leader
-			err = setup.GetMethod.Call(ctx, o.client().Call, m, &s)
-		}
-		if err != nil {
+		if err := setup.NamesMethod.Call(ctx, o.client().Call, m, &s); err != nil {
 			return err
 		}
 		names := slices.Sorted(maps.Keys(s.Files))

@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -67,8 +66,6 @@ func (f *policyFlags) allow(ctx context.Context, o *options, req handlers.Policy
 	var cost api.PolicyCost
 	err := handlers.PolicyTryMethod.Call(ctx, o.client().Call, req, &cost)
 	switch {
-	case errors.Is(err, honeyant.Unsupported) && !f.dryRun: // an older daemon; any other cause comes again
-		return true, nil
 	case err != nil:
 		return false, err
 	case !f.dryRun && cost.Removes:
@@ -115,17 +112,13 @@ func policySet(o *options) *cobra.Command {
 			if _, err := handlers.ResolvePolicy(honeyant.Policy{}, args[1:], anyStore); err != nil {
 				return err
 			}
-			p, _ := handlers.ParsePolicy(args[1:]) // for older daemons; only the daemon knows the buckets
-			req := handlers.PolicyRequest{Path: path, Policy: p, Set: args[1:]}
+			req := handlers.PolicyRequest{Path: path, Set: args[1:]}
 			if ok, err := flags.allow(cmd.Context(), o, req); !ok {
 				return err
 			}
 			var now api.PolicyStatus
 			if err := handlers.PolicySetMethod.Call(cmd.Context(), o.client().Call, req, &now); err != nil {
 				return err
-			}
-			if now.Path == "" { // a daemon that is older than this program says nothing
-				return nil
 			}
 			return o.showPolicy(&now)
 		},

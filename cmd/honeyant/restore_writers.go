@@ -15,7 +15,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/wait"
@@ -47,9 +46,6 @@ func lossToWriters(ctx context.Context, call daemonCall, target string) ([]strin
 func writtenFiles(ctx context.Context, call daemonCall, target string) (lines []string, _ error) {
 	var writers []handlers.Writer
 	err := handlers.WritersLsMethod.Query(ctx, call, &writers)
-	if errors.Is(err, honeyant.Unsupported) { // the daemon is older than this program
-		return nil, nil
-	}
 	if err != nil || len(writers) == 0 {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func newWorker(o *options) *cobra.Command {
 			return printAnswer(cmd.Context(), o, api.WorkerLsMethod, api.None{}, func(workers []api.WorkerStatus) {
 				rows := [][]string{}
 				for _, w := range workers {
-					pace := "-" // an older leader does not report it
+					pace := "-"
 					if w.PacePercent > 0 {
 						pace = fmt.Sprintf("%.0f%%", w.PacePercent)
 					}

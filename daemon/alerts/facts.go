@@ -35,7 +35,7 @@ type Facts struct {
 
 	Inodes diskspace.Count `json:"inodes,omitzero"` // of its disk that uses the greatest share
 
-	Encryption string `json:"encryption,omitempty"` // on or off; an older program does not tell
+	Encryption string `json:"encryption,omitempty"` // on or off
 
 	CallDeadline time.Duration `json:"call_deadline_ns,omitempty"` // as configured there
 

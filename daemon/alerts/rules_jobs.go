@@ -3,8 +3,6 @@ package alerts
 import (
 	"fmt"
 	"time"
-
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // pauseRisks lists the jobs that are dangerous to forget.
@@ -37,10 +35,6 @@ func (v *view) heldFormats() {
 	if v.HeldLevel == 0 {
 		return
 	}
-	f := Finding{Key: "upgrade/held", Level: Notice, Shown: true, Title: "The upgrade is not finished: new formats are held back.",
-		Cause: "Each machine can still go back to its old version. The features that need the new formats are off.", Do: "honeyant upgrade --finish"}
-	if v.HeldLevel < feature.Trash {
-		f.Cause += " There is no trash: deleted files are gone at once."
-	}
-	v.add(f)
+	v.add(Finding{Key: "upgrade/held", Level: Notice, Shown: true, Title: "The upgrade is not finished: new formats are held back.",
+		Cause: "Each machine can still go back to its old version. The features that need the new formats are off.", Do: "honeyant upgrade --finish"})
 }

@@ -99,9 +99,6 @@ func (v *view) held(key string, m *Machine) {
 		f := Finding{Key: key, Level: Critical, Stage: bits.Len(uint(l.Count)), Effect: Lost, Do: do, // told again when it has doubled
 			Title: fmt.Sprintf("Data that programs had written on %s are lost.", m.displayName()),
 			Cause: fmt.Sprintf("It concerns %s, the newest is %s: %s.", count(uint64(l.Count), "file"), l.Newest, l.Reason)}
-		if all == nil { // an older program
-			f.Do = "Run honeyant status on that machine to see what is missing, and write it again. This alert lasts a day."
-		}
 		v.add(f)
 	case all != nil:
 		v.add(Finding{Key: key, Level: Warning, Hold: missedAfter, Title: m.displayName() + " has noted losses.", Do: do,

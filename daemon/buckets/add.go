@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -165,8 +164,6 @@ func (t *Table) noteMove(ctx context.Context, c *Config, s *secrets, to bucket.L
 	case c.Store == 0 || c.Location == to || !answers(c.Location, s.Credentials):
 	case c.Former != nil:
 		return fmt.Errorf("the store is still moving from %s; try again when honeyant status shows that it has finished", c.Former)
-	case t.o.Map().FeatureLevel < feature.BucketMoves:
-		return fmt.Errorf("older versions would go on writing to %s; upgrade all machines before you move it (honeyant upgrade)", c.Location)
 	default:
 		c.Former, s.Former = new(c.Location), s.Credentials
 		c.FormerGaps = c.Gaps

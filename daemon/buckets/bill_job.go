@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/storage/bucket"
@@ -42,7 +41,7 @@ func (t *Table) BillJob(state kv.Reader) worker.Job {
 
 func (a *accountant) step(ctx context.Context, p *worker.Pace) (more bool, last error) {
 	m := a.t.o.Map()
-	if m == nil || m.FeatureLevel < feature.Holdings {
+	if m == nil {
 		return false, nil
 	}
 	for _, id := range m.Buckets() {

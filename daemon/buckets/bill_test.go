@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta/setting"
 	"github.com/honeyant/honeyant/storage/bucket"
@@ -69,7 +68,6 @@ type billRig struct {
 
 func withBill(t *testing.T, locked bool, leastDays float64, test func(*billRig)) {
 	withLock(t, func(l *lockRig) {
-		l.level = feature.Holdings
 		if !locked {
 			l.s3 = buckettest.New()
 			l.direct = l.s3.Client("c/")
@@ -254,18 +252,11 @@ func TestHiddenVersionsAreCounted(t *testing.T) {
 
 func TestBillOutlivesOldDataAndAWrongClock(t *testing.T) {
 	withBill(t, true, 0, func(r *billRig) {
-		r.level = feature.ObjectLock
 		r.must(setting.UpdateJSON(r.Context(), r, "buckets", func(all *buckets.Configs) {
 			(*all)[0].Prices.Provider, (*all)[0].Prices.Plan = "wasabi", "hot" // without least_days
 		}))
 		r.upload()
 		r.hour()
-		ledger, err := buckets.LoadLedger(r.Context(), r)
-		r.must(err)
-		if b := r.status(); !b.Holdings.Listed.IsZero() || ledger[r.id].Uploaded != 0 || b.Cost == nil {
-			t.Errorf("at level 5: %+v", b)
-		}
-		r.level = feature.Holdings
 		future := holdings.Mark{At: time.Now().Add(3650 * day)}
 		r.must(holdings.Update(r.Context(), r, r.id, func(h *holdings.Record) { h.Listing.Mark, h.Hours = future, []holdings.Mark{future} }))
 		r.must(setting.UpdateJSON(r.Context(), r, "buckets.usage", func(l *buckets.Accounts) { (*l)[r.id] = buckets.Account{Month: "2099-01"} }))
@@ -273,7 +264,7 @@ func TestBillOutlivesOldDataAndAWrongClock(t *testing.T) {
 			r.upload()
 			r.hour()
 		}
-		ledger, err = buckets.LoadLedger(r.Context(), r)
+		ledger, err := buckets.LoadLedger(r.Context(), r)
 		r.must(err)
 		h := r.status().Holdings
 		if h.Listed.After(time.Now()) || h.ReplacedPerDay == 0 || h.BilledDays != 90 || ledger[r.id].Month != time.Now().UTC().Format("2006-01") {

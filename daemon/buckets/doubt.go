@@ -5,8 +5,6 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/objects"
@@ -16,7 +14,7 @@ var errDoubted = errors.New("it had lost " + markerKey + ", and is being checked
 
 // noteLostMarker records that a store's marker is gone, before a new one hides that.
 func (t *Table) noteLostMarker(ctx context.Context, leader meta.Doer, client *bucket.Client, c *Config) error {
-	if c.Store == 0 || wire.LevelOf(t.o.Map()) < feature.BucketPoints {
+	if c.Store == 0 {
 		return nil
 	}
 	if _, err := readMarker(ctx, client); !objects.Damaged(err) {

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -45,11 +43,9 @@ func newGuard(t *Table, e *entry, conn *connection) *guard {
 	return &guard{t: t, conn: conn, uploads: &e.uploads, looking: syncx.New(1)}
 }
 
-func (t *Table) keepsEvidence() bool { return wire.LevelOf(t.o.Map()) >= feature.BucketEvidence }
-
 // MayChange implements objects.Guard. A snapshot boots with a new process, so each looks once.
 func (g *guard) MayChange(ctx context.Context) error {
-	if g.passed.Load() || !g.t.keepsEvidence() {
+	if g.passed.Load() {
 		return nil
 	}
 	if err := g.look(ctx); err != nil {
@@ -81,8 +77,7 @@ func (g *guard) Spares(n objects.Name) bool { return g.conn.config.TakenBack.spa
 // announce raises a bucket's announced number.
 func (t *Table) announce(ctx context.Context, d meta.Doer, id honeyant.StoreID, number uint32) error {
 	all, err := setting.LoadJSON[announced](ctx, d, announcedSetting)
-	// Once the setting exists, it is kept up even if this node's map still has an older level.
-	if err != nil || all[id] >= number || all == nil && !t.keepsEvidence() {
+	if err != nil || all[id] >= number {
 		return err
 	}
 	return setting.UpdateJSON(ctx, d, announcedSetting, func(all *announced) {
@@ -111,7 +106,7 @@ func (g *guard) look(ctx context.Context) error {
 	switch {
 	case g.conn.config.Overtaken:
 		return errOvertaken
-	case g.fresh(), !g.t.keepsEvidence():
+	case g.fresh():
 		return nil
 	case g.t.o.Restoring != nil && g.t.o.Restoring():
 		return errors.New("the restore or promotion has not ended yet")

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/objects"
@@ -40,7 +39,7 @@ type Lock struct {
 	Since time.Time `json:"since,omitzero"` // all has been locked from then on
 	Until time.Time `json:"until,omitzero"` // no lock of a present object ends earlier
 
-	// From level 6 on, most passes look only at recent uploads. The other objects have these.
+	// Most passes look only at recent uploads. The other objects have these.
 	Checked  time.Time     `json:"checked,omitzero"`     // when the last pass without a failure began
 	Whole    time.Time     `json:"whole,omitzero"`       // the target of the last whole one
 	Earliest time.Time     `json:"earliest,omitzero"`    // the earliest end that was seen since that began
@@ -113,14 +112,14 @@ func (l *Lock) setUploads(r bucket.Retention, now time.Time) {
 }
 
 // reviewLock follows the bucket's default retention, which is how the owner asks for locks.
-func (c *Config) reviewLock(ctx context.Context, client *bucket.Client, keep int, level uint32) error {
+func (c *Config) reviewLock(ctx context.Context, client *bucket.Client, keep int) error {
 	l := &c.Lock
 	_, _ = client.Now(ctx) // so that the one refusal of a wrong clock is not taken for a missing right
 	_, asked, err := client.ObjectLock(ctx)
 	if err != nil && l.Uploads.Mode != "" {
 		return err
 	}
-	if level >= feature.ShortLocks && !errors.Is(err, honeyant.Unavailable) {
+	if !errors.Is(err, honeyant.Unavailable) {
 		l.Unasked = errors.Is(err, honeyant.Permission)
 	}
 	if asked.Mode == "" { // many keys may not ask, and many servers cannot answer
@@ -130,7 +129,7 @@ func (c *Config) reviewLock(ctx context.Context, client *bucket.Client, keep int
 		return nil
 	}
 	days := uploadDays
-	if level < feature.ShortLocks || c.Former != nil { // no daily pass would extend them
+	if c.Former != nil { // no daily pass would extend them
 		days = firstDays
 	}
 	asked.Days = max(asked.Days, keep+1+days)
@@ -213,9 +212,6 @@ func extended(old bucket.Lock, mode string, period time.Duration, now time.Time)
 
 // reviewAdded is reviewLock for Add, by which the owner also accepts that locking has ended.
 func (t *Table) reviewAdded(ctx context.Context, leader meta.Doer, client *bucket.Client, c *Config) error {
-	if t.o.Map().FeatureLevel < feature.ObjectLock {
-		return nil
-	}
 	keep, err := retention.Days(ctx, leader)
 	if err != nil {
 		return err
@@ -225,7 +221,7 @@ func (t *Table) reviewAdded(ctx context.Context, leader meta.Doer, client *bucke
 	if l.Last.Problem != "" {
 		l.Last = Pass{} // try again at once
 	}
-	if err := c.reviewLock(ctx, client, keep, t.o.Map().FeatureLevel); errors.Is(err, honeyant.Permission) {
+	if err := c.reviewLock(ctx, client, keep); errors.Is(err, honeyant.Permission) {
 		l.giveUp(err, client.LastClock())
 	} else if err != nil {
 		return err

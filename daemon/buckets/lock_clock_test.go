@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta/setting"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -16,15 +15,6 @@ import (
 )
 
 const reach = (retention.Default + 1) * day
-
-func atBothLevels(t *testing.T, test func(*lockRig)) {
-	for _, level := range []uint32{feature.ObjectLock, feature.ShortLocks} {
-		withLock(t, func(r *lockRig) {
-			r.level = level
-			test(r)
-		})
-	}
-}
 
 func (r *lockRig) serverTime() time.Time {
 	now, err := r.direct.Now(r.Context())
@@ -64,7 +54,7 @@ func (r *lockRig) wantPromise() {
 
 func TestLocksFollowTheServersClock(t *testing.T) {
 	for _, ahead := range []time.Duration{-3650 * day, -80 * day, 365 * day} {
-		atBothLevels(t, func(r *lockRig) {
+		withLock(t, func(r *lockRig) {
 			r.s3.ShiftClock(ahead)
 			r.add()
 			garbage := r.put()
@@ -97,7 +87,7 @@ func TestTimesInTheFutureAreDistrusted(t *testing.T) {
 		"a change of key": func(l *buckets.Lock, then time.Time) { l.Changed = then },
 	} {
 		t.Run(name, func(t *testing.T) {
-			atBothLevels(t, func(r *lockRig) {
+			withLock(t, func(r *lockRig) {
 				r.add()
 				r.put()
 				r.age(1)
@@ -123,7 +113,6 @@ func TestOnlyWhatLivesOnGetsALongLock(t *testing.T) {
 		r.add()
 		old := r.put()
 		r.age(1)
-		r.level = feature.ShortLocks // the colony is upgraded
 		r.age(2)
 		var brief []objects.Name
 		for range 20 {
@@ -181,7 +170,6 @@ func (f forgetful) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestStatusStatesOnlyLocksThatWereSeen(t *testing.T) {
 	for _, server := range []forgetful{{uploads: true}, {renewals: true}} {
 		withLock(t, func(r *lockRig) {
-			r.level = feature.ShortLocks
 			r.add()
 			r.age(1)
 			server.RoundTripper = r.s3
@@ -202,7 +190,6 @@ func TestStatusStatesOnlyLocksThatWereSeen(t *testing.T) {
 
 func TestKeyThatMayNotAskForLocks(t *testing.T) {
 	withLock(t, func(r *lockRig) {
-		r.level = feature.ShortLocks
 		r.transport = failing{r.s3, func(q *http.Request) bool { return q.URL.Query().Has("object-lock") }}
 		r.elect()
 		r.add()
@@ -221,7 +208,6 @@ func TestKeyThatMayNotAskForLocks(t *testing.T) {
 
 func TestUploadsDuringAMoveGetTheLongLock(t *testing.T) {
 	withLock(t, func(r *lockRig) {
-		r.level = feature.ShortLocks
 		r.add()
 		r.must(setting.UpdateJSON(r.Context(), r, "buckets", func(all *buckets.Configs) {
 			(*all)[0].Former = new(r.s3.Client("old/").Location())
@@ -236,7 +222,7 @@ func TestUploadsDuringAMoveGetTheLongLock(t *testing.T) {
 // Under a long default retention, more days change nothing for uploads.
 func TestMoreDaysAreLockedWithinMinutes(t *testing.T) {
 	for _, c := range []struct{ byDefault, age, keep int }{{1, 0, 14}, {1, 2, 14}, {30, 12, 25}} {
-		atBothLevels(t, func(r *lockRig) {
+		withLock(t, func(r *lockRig) {
 			r.s3.EnableLock(bucket.Retention{Mode: bucket.Compliance, Days: c.byDefault})
 			r.add()
 			r.put()

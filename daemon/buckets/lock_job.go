@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/retention"
@@ -43,7 +42,7 @@ func (t *Table) LockJob(a Auditor) worker.Job {
 
 func (k *lockRenewer) step(ctx context.Context, _ *worker.Pace) (more bool, last error) {
 	m := k.t.o.Map()
-	if m == nil || m.FeatureLevel < feature.ObjectLock {
+	if m == nil {
 		return false, nil
 	}
 	for _, id := range m.Buckets() {
@@ -127,7 +126,7 @@ func (k *lockRenewer) review(ctx context.Context, e *entry, conn *connection, c 
 		return nil
 	}
 	e.reviewed.Store(new(time.Now()))
-	return c.reviewLock(ctx, conn.client, keep, k.t.o.Map().FeatureLevel)
+	return c.reviewLock(ctx, conn.client, keep)
 }
 
 // passDue reports whether a pass should begin or go on.
@@ -149,8 +148,8 @@ func (c *Config) passDue(now time.Time) bool {
 func (l *Lock) due(end, now time.Time) bool { return end.Sub(now) <= l.ahead(dueDays) }
 
 // beginPass leaves out the objects that earlier passes have locked for long enough.
-func (l *Lock) beginPass(now time.Time, level uint32) {
-	l.Pass = Pass{Began: now, Target: now.Add(l.ahead(passDays)), Records: level >= feature.ShortLocks}
+func (l *Lock) beginPass(now time.Time) {
+	l.Pass = Pass{Began: now, Target: now.Add(l.ahead(passDays)), Records: true}
 	if l.Uploads.Mode != "" && !l.due(l.Whole, now) {
 		l.Pass.From = l.Checked.Add(-clockSlack)
 	}
@@ -170,7 +169,7 @@ func (k *lockRenewer) advance(ctx context.Context, conn *connection, c *Config) 
 	}
 	l := &c.Lock
 	if l.Pass.Began.IsZero() {
-		l.beginPass(conn.client.LastClock(), m.FeatureLevel)
+		l.beginPass(conn.client.LastClock())
 		complete, _ := k.auditor.Complete(ctx, m, c.Store) // renewals do not depend on it
 		l.Pass.Complete = complete && l.Pass.Began.After(c.TakenBack.Until) && time.Now().After(c.TakenBack.Until)
 	}

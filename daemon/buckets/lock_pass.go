@@ -34,7 +34,6 @@ type Pass struct {
 	Kept     bool      `json:"kept,omitempty"`     // the bucket has kept a version without a lock
 	Problem  string    `json:"problem,omitempty"`  // why a lock was not renewed
 
-	// From level 6 on.
 	Records  bool          `json:"records,omitempty"`    // it has the fields below
 	From     time.Time     `json:"from,omitzero"`        // older versions are left alone
 	Earliest time.Time     `json:"earliest,omitzero"`    // of the ends that the server has shown

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta/setting"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -28,7 +27,6 @@ func TestThiefCannotEraseWhatStatusCallsLocked(t *testing.T) {
 			withLock(t, func(r *lockRig) {
 				chance := rand.New(rand.NewPCG(seed, 0))
 				keep := []int{7, 0, 14, 40}[chance.IntN(4)]
-				r.level += uint32(chance.IntN(2))
 				r.s3.ShiftClock([]time.Duration{0, 20 * time.Minute, -80 * day, 365 * day, -3650 * day}[chance.IntN(5)])
 				r.must(retention.Set(r.Context(), r, keep))
 				r.add()
@@ -79,8 +77,6 @@ func (r *lockRig) liveAtRandom(chance *rand.Rand) (live []objects.Name) {
 				l.Last, l.Until = buckets.Pass{Began: then}, then.Add(16*day)
 			}))
 			r.work()
-		case n == 16:
-			r.level = feature.ShortLocks
 		}
 		<-time.After(time.Duration(chance.Int64N(int64(day))))
 		r.work()

@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
@@ -44,7 +43,6 @@ type lockRig struct {
 	ca     *cluster.CA
 	table  *buckets.Table
 	id     honeyant.StoreID
-	level  uint32
 	data   map[objects.Name][]byte
 
 	transport               http.RoundTripper // of the next leader
@@ -56,7 +54,7 @@ type lockRig struct {
 
 func withLock(t *testing.T, test func(*lockRig)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &lockRig{T: t, s3: buckettest.New(), bare: metatest.NewBare(t, nil), level: feature.ObjectLock, data: map[objects.Name][]byte{}}
+		r := &lockRig{T: t, s3: buckettest.New(), bare: metatest.NewBare(t, nil), data: map[objects.Name][]byte{}}
 		r.bare.Env.Level, r.bare.Env.Session = wire.Newest, 0
 		r.s3.EnableLock(oneDay)
 		r.direct, r.transport = r.s3.Client("c/"), r.s3
@@ -93,7 +91,6 @@ func (r *lockRig) Unconfirmed(context.Context, *honeyant.Map) (bool, error) {
 func (r *lockRig) theMap() *honeyant.Map {
 	reply, err := meta.Do(r.Context(), r, &meta.ListNodes{})
 	r.must(err)
-	reply.Map.FeatureLevel = r.level
 	return &reply.Map
 }
 
@@ -225,12 +222,9 @@ func TestLocksFollowTheDaysToKeep(t *testing.T) {
 
 func TestLocksOnlyWhenAsked(t *testing.T) {
 	withLock(t, func(r *lockRig) {
-		r.level--
+		r.s3.EnableLock(bucket.Retention{})
 		r.add()
 		r.put()
-		r.age(2)
-		r.level++
-		r.s3.EnableLock(bucket.Retention{})
 		r.age(2)
 		if l := r.config().Lock; r.s3.Renewals() > 0 || l != (buckets.Lock{}) {
 			t.Fatalf("%+v", l)

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -36,7 +34,7 @@ type Account struct {
 	Usage    bucket.Usage               `json:"usage"`
 	Problems map[honeyant.NodeID]string `json:"problems,omitempty"`
 	Pace     pace                       `json:"pace,omitzero"`
-	Uploaded int64                      `json:"uploaded,omitempty"` // bytes of all months, from level 6 on
+	Uploaded int64                      `json:"uploaded,omitempty"` // bytes of all months
 }
 
 // LoadLedger reads the ledger.
@@ -141,12 +139,8 @@ func (t *Table) report(ctx context.Context, e *entry) error {
 			a.Month = min(a.Month, now.Add(clockSlack).Format(monthFormat))
 		}
 		a.Usage = a.Usage.Plus(usage)
-		if wire.LevelOf(t.o.Map()) >= feature.BucketPacks {
-			a.Pace = a.Pace.plus(usage)
-		}
-		if wire.LevelOf(t.o.Map()) >= feature.Holdings {
-			a.Uploaded += usage.Uploaded
-		}
+		a.Pace = a.Pace.plus(usage)
+		a.Uploaded += usage.Uploaded
 		if delete(a.Problems, t.o.Self); problem != "" && len(a.Problems) < maxProblems {
 			a.Problems[t.o.Self] = problem
 		}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/bucket"
@@ -59,7 +58,7 @@ func (b TakenBack) withSpared(found []*backup.Found, s *backupStore) []*backup.F
 
 // takeBack prepares the metadata, the marker and the settings c for a bucket that changes hands.
 func (t *Table) takeBack(ctx context.Context, leader meta.Doer, client *bucket.Client, before Configs, c *Config) error {
-	if old := before.Of(c.Store); c.Owner == "" || old != nil && old.Owner == c.Owner || !t.keepsEvidence() {
+	if old := before.Of(c.Store); c.Owner == "" || old != nil && old.Owner == c.Owner {
 		return nil
 	}
 	var highest uint32
@@ -72,7 +71,7 @@ func (t *Table) takeBack(ctx context.Context, leader meta.Doer, client *bucket.C
 		}
 	}
 	c.TakenBack = TakenBack{Until: time.Now().Add(spareFor).UTC().Truncate(time.Second), Number: highest + numberGap}
-	if err := backup.SkipNumbers(ctx, leader, wire.LevelOf(t.o.Map()), c.TakenBack.Number); err != nil {
+	if err := backup.SkipNumbers(ctx, leader, c.TakenBack.Number); err != nil {
 		return err
 	}
 	if err := t.announce(ctx, leader, c.Store, c.TakenBack.Number); err != nil {

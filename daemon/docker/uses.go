@@ -44,11 +44,10 @@ func (d *driver) enter(ctx context.Context, c *volumes.Client, name string) erro
 
 // record keeps other machines from removing a volume, even while this one is silent.
 func (d *driver) record(ctx context.Context, c *volumes.Client, name string) error {
-	recorded, err := c.Enter(ctx, name)
-	if err != nil {
+	if err := c.Enter(ctx, name); err != nil {
 		return err
 	}
-	return d.notes.change(name, func(n *note) { n.Entered, n.recorded = true, recorded })
+	return d.notes.change(name, func(n *note) { n.Entered, n.recorded = true, true })
 }
 
 // count notes a Mount call that succeeds.
@@ -168,7 +167,7 @@ func (d *driver) sweep(ctx context.Context) {
 			if now.spare(k.Bound[name]) {
 				err = errors.Join(err, d.release(ctx, c, name))
 			}
-			if !now.recorded && (now.counts() || k.Bound[name].Need != volumes.Nothing) { // it began before format level 4, or before this daemon
+			if !now.recorded && (now.counts() || k.Bound[name].Need != volumes.Nothing) { // it began before this daemon
 				_ = d.record(ctx, c, name) // the next sweep tries again
 			}
 		}

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -29,7 +27,7 @@ const (
 	maxProblemText = 300
 )
 
-// settingName is where the metadata have the Record, from level 4 on (doc/format/backup.md).
+// settingName is where the metadata have the Record (doc/format/backup.md).
 const settingName = "drill"
 
 // Record is the schedule and the last outcome.
@@ -116,9 +114,6 @@ func (r *Record) end(report *api.VerifyReport) {
 }
 
 func (d *Drill) update(ctx context.Context, edit func(*Record)) error {
-	if wire.LevelOf(d.o.Map()) < feature.Drills {
-		return nil
-	}
 	return setting.Update(ctx, d.o.Leader, settingName, func(old []byte) ([]byte, error) {
 		r := decode(old)
 		edit(&r)
@@ -174,9 +169,6 @@ func (d *Drill) step(life context.Context, p *worker.Pace) (bool, error) {
 
 // due needs no quorum, and so wakes no idle colony.
 func (d *Drill) due(ctx context.Context) (bool, error) {
-	if wire.LevelOf(d.o.Map()) < feature.Drills {
-		return false, nil
-	}
 	r, err := Load(ctx, d.o.Applied)
 	if err != nil || !r.Next.IsZero() {
 		left := time.Until(r.Next)

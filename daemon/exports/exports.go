@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/smb"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -41,7 +40,6 @@ const (
 
 // Options are the parts of the node that exports need.
 type Options struct {
-	Level   func() wire.Level
 	Dir     string
 	Log     *slog.Logger
 	Address func() string                             // host:port at which other nodes reach this one

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/filesystem/nfs"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 type listener struct {
@@ -23,11 +22,8 @@ func (t *Table) prepare(ctx context.Context, e *entry) error {
 	if err != nil {
 		return refuse(e.Path, err)
 	}
-	switch {
-	case e.ShareModes && e.DelegateAll:
+	if e.ShareModes && e.DelegateAll {
 		return refuse("--share-modes", errors.New("it turns delegations off; leave out --delegate-all"))
-	case e.ShareModes && t.o.Level() < feature.LockReclaim:
-		return refuse("--share-modes", errors.New("it needs the new formats; upgrade all machines, then run: honeyant upgrade --finish"))
 	}
 	served := &nfs.Export{Path: e.Name, Root: e.Root, Listen: e.Listen, To: to,
 		ReadOnly: e.ReadOnly, NoRootSquash: e.NoRootSquash, AnyPort: e.AnyPort, LazyNames: e.LazyNames, DelegateAll: e.DelegateAll,

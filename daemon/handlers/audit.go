@@ -12,11 +12,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/rpc"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -53,7 +51,6 @@ type auditor struct {
 	control rpc.Caller
 	state   State
 	known   func() *honeyant.Map
-	level   func() wire.Level
 	events  *eventRecorder
 
 	pauseTold atomic.Int64 // when a pause of the alerts was last sent, in Unix seconds
@@ -124,10 +121,8 @@ func (a *auditor) alert(ctx context.Context, caller honeyant.NodeID, did *act, t
 	if succeeded && !did.weakens(short) {
 		return
 	}
-	if a.level() >= feature.Safeguards {
-		if err := alerts.AddRemoval(short, a.direct, caller.String()+" "+did.command, text); err != nil {
-			a.log.Warn("cannot queue an alert", "alert", text, "error", err)
-		}
+	if err := alerts.AddRemoval(short, a.direct, caller.String()+" "+did.command, text); err != nil {
+		a.log.Warn("cannot queue an alert", "alert", text, "error", err)
 	}
 	if did.farewell != nil {
 		if err := did.farewell.Send(ctx, text); err != nil {

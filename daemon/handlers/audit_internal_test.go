@@ -78,7 +78,7 @@ func TestEveryMethodIsClassifiedForTheAudit(t *testing.T) {
 // auditorOf returns the auditor of n1, and its log.
 func auditorOf(r *rig) (*auditor, *bytes.Buffer) {
 	log := new(bytes.Buffer)
-	return &auditor{self: 1, log: slog.New(slog.NewTextHandler(log, nil)), direct: r.direct, state: r, known: r.tracker.Map, level: r.levelNow}, log
+	return &auditor{self: 1, log: slog.New(slog.NewTextHandler(log, nil)), direct: r.direct, state: r, known: r.tracker.Map}, log
 }
 
 // takeRemovals empties the queue of alerts.

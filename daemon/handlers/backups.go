@@ -8,7 +8,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
 )
@@ -26,7 +25,6 @@ type backupCommands struct {
 	state        State
 	tracker      tracker
 	leading      Leading
-	level        func() wire.Level
 	bucketReport *bucketReport
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
 )
@@ -27,7 +26,6 @@ type bucketReport struct {
 	leading Leading
 	buckets *buckets.Table
 	known   func() *honeyant.Map // this node's newest map
-	level   func() wire.Level
 }
 
 // status describes the buckets, on the leader.
@@ -81,7 +79,7 @@ func (br *bucketReport) status(ctx context.Context, m *honeyant.Map) (list []api
 
 // faults says why buckets cannot restore the colony, and which do not answer.
 func (br *bucketReport) faults(ctx context.Context) (faults, unreached []string) {
-	all, _ := bucketConfigs(ctx, br.meta, br.level()) // without them, the stores' IDs serve as names
+	all, _ := buckets.Load(ctx, br.meta) // without them, the stores' IDs serve as names
 	for _, id := range br.known().Buckets() {
 		err := br.buckets.Restorable(ctx, br.direct, id)
 		if err == nil {
@@ -98,7 +96,7 @@ func (br *bucketReport) faults(ctx context.Context) (faults, unreached []string)
 
 // discount takes the buckets that cannot restore a new backup out of its count.
 func (br *bucketReport) discount(ctx context.Context, made *api.BackupStatus, k *backup.Kept) error {
-	all, err := bucketConfigs(ctx, br.meta, br.level())
+	all, err := buckets.Load(ctx, br.meta)
 	var warnings []string
 	for _, c := range all {
 		if !br.known().FarPlaceOf(c.Store).IsZero() {

@@ -12,8 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket"
 )
@@ -69,12 +67,6 @@ func (sc *storeCommands) auditIfTakenBack(ctx context.Context, old *buckets.Conf
 func locationText(l bucket.Location) string { return l.String() + " at " + l.Host() }
 
 func (sc *storeCommands) registerBucket(ctx context.Context, req api.BucketRequest) (honeyant.StoreID, error) {
-	if sc.level() < feature.Buckets {
-		sc.tracker.SkipCalm()
-	}
-	if !sc.roster.await(ctx, func(m *honeyant.Map) bool { return m.FeatureLevel >= feature.Buckets }) {
-		return 0, honeyant.E("node.AddBucket", honeyant.Unsupported, "", errors.New("buckets need all machines on this version; `honeyant upgrade` shows what is missing"))
-	}
 	ctx, cancel := context.WithTimeout(ctx, addTimeout)
 	defer cancel()
 	if err := sc.roll.Take(ctx); err != nil {
@@ -152,12 +144,4 @@ func (sc *storeCommands) recoveryKey(ctx context.Context, _ api.None) (string, e
 	}
 	key, err := ca.RecoveryKey()
 	return key.Text(), err
-}
-
-// bucketConfigs returns the buckets' settings on any node.
-func bucketConfigs(ctx context.Context, d meta.Doer, level wire.Level) (buckets.Configs, error) {
-	if level < feature.Buckets {
-		return nil, nil
-	}
-	return buckets.Load(ctx, d)
 }

@@ -52,7 +52,7 @@ func clientMay(client honeyant.NodeID, name string, params json.RawMessage) bool
 // bucketNames returns the buckets with their names at least. A client may not read their settings.
 func (pc *policyCommands) bucketNames(ctx context.Context) (names buckets.Configs, _ error) {
 	if !honeyant.IsClient(pc.known(), pc.self) {
-		return bucketConfigs(ctx, pc.meta, pc.level())
+		return buckets.Load(ctx, pc.meta)
 	}
 	var stores []api.StoreStatus
 	err := api.StoreLsMethod.Query(ctx, pc.ask.patiently, &stores)

@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/filesystem/trash"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -37,7 +36,6 @@ type TrashSummary struct {
 // recalls no lease, walks no tree and sends no request to a bucket.
 type contentsReport struct {
 	state State
-	level func() wire.Level
 	trash *leaderTrash
 }
 

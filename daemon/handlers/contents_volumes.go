@@ -34,7 +34,7 @@ type VolumeStatus struct {
 
 func (cr *contentsReport) volumes(ctx context.Context, _ api.None) (list VolumeList, _ error) {
 	state := applied{cr.state}
-	all, err := (&volumeCommands{meta: state, owners: &ownerCommands{level: cr.level}}).list(ctx, api.None{})
+	all, err := (&volumeCommands{meta: state}).list(ctx, api.None{})
 	if list.Shown = []VolumeStatus{}; err != nil || len(all) == 0 {
 		return list, err
 	}

@@ -43,7 +43,7 @@ func (d *departures) survey(ctx context.Context, req placement.RelianceRequest) 
 	fit := without(seen, func(id honeyant.NodeID) bool {
 		v, judged := found[id]
 		lags := func(one raft.Member) bool { return one.Node == id && !one.Healthy }
-		return !judged || v.Unfit() || v.Doubt != "" && !v.Older || slices.ContainsFunc(quorum, lags)
+		return !judged || v.Unfit() || v.Doubt != "" || slices.ContainsFunc(quorum, lags)
 	})
 	state := jobs.State()
 	s := placement.Reliance{Colony: m.Cluster, Counted: state.Current(m), Healing: state.Pending > 0 && state.Stuck == ""}

@@ -16,9 +16,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/webui"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -30,11 +28,10 @@ const eventDeadline = 2 * time.Second
 type eventRecorder struct {
 	log    *slog.Logger
 	direct meta.Doer
-	level  func() wire.Level
 }
 
 func (er *eventRecorder) add(ctx context.Context, list ...Event) {
-	if er == nil || len(list) == 0 || er.level() < feature.Registry { // it came with the same level
+	if er == nil || len(list) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, eventDeadline)
@@ -70,7 +67,7 @@ type eventCommands struct {
 	leading Leading
 }
 
-// list adds the last alerts, which are all that a colony below the record's level has.
+// list adds the last alerts, which the record may lack.
 func (ec *eventCommands) list(ctx context.Context, q webui.Question) (EventRecord, error) {
 	w, err := watcherOf(ec.leading)
 	if err != nil {

@@ -87,7 +87,7 @@ func (fs *factSource) gather(ctx context.Context, m *honeyant.Map) map[honeyant.
 				err = json.Unmarshal(answer, f)
 			}
 			if err != nil {
-				fs.log.Debug("cannot get a machine's health facts", "node", one.ID, "error", err) // an older one does not know the question
+				fs.log.Debug("cannot get a machine's health facts", "node", one.ID, "error", err)
 				return
 			}
 			mu.Lock()

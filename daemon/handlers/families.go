@@ -82,17 +82,17 @@ type families struct {
 func (f *families) wireLeader(n *Node) {
 	self, direct := n.Identity.Self(), n.Leader.Direct()
 	f.jobs = &jobCommands{table: n.Long}
-	f.recorder = &eventRecorder{log: n.Log, direct: direct, level: n.Level}
-	f.audit = &auditor{self: self, log: n.Log, direct: direct, control: n.Control, state: n.State, known: n.Agent.Map, level: n.Level,
+	f.recorder = &eventRecorder{log: n.Log, direct: direct}
+	f.audit = &auditor{self: self, log: n.Log, direct: direct, control: n.Control, state: n.State, known: n.Agent.Map,
 		events: f.recorder}
 	f.setups = &setup.Safe{Leader: direct, Map: n.Tracker.Map, Caller: callerOf}
 	f.roster = &roster{tracker: n.Tracker, known: n.Agent.Map}
 	f.voters = &voters{self: self, quorum: n.Quorum, fitness: n.Fitness}
 	f.trees = &treeReport{state: n.State, tracker: n.Tracker, retags: n.Leader.Retags}
 	f.bucketReport = &bucketReport{direct: direct, meta: n.Meta, state: n.State, leading: n.Leading, buckets: n.Buckets,
-		known: n.Agent.Map, level: n.Level}
+		known: n.Agent.Map}
 	f.inspector = &inspector{state: n.State, tracker: n.Tracker, leases: n.Leader, level: n.Level}
-	f.losses = &losses{self: self, log: n.Log, meta: n.Meta, level: n.Level, book: n.Losses,
+	f.losses = &losses{self: self, log: n.Log, meta: n.Meta, book: n.Losses,
 		holders: func(ctx context.Context) map[honeyant.NodeID]int { return f.facts.holders(ctx, n.Agent.Map()) }}
 	f.facts = &factSource{self: self, log: n.Log, mounts: n.Mounts, control: n.Control, machine: n.Facts,
 		losses: f.losses, encryption: n.encryption()}
@@ -106,9 +106,9 @@ func (f *families) wireLeader(n *Node) {
 	f.departures = &departures{nodes: f.nodes, trees: f.trees}
 	f.tokens = &tokenCommands{pin: n.Identity.Pin(), direct: direct, address: doorOf(n.Address, n.Agent.Map)}
 	f.stores = &storeCommands{log: n.Log, direct: direct, meta: n.Meta, state: n.State, tracker: n.Tracker,
-		leading: n.Leading, buckets: n.Buckets, roll: n.Roll, known: n.Agent.Map, level: n.Level, roster: f.roster,
+		leading: n.Leading, buckets: n.Buckets, roll: n.Roll, known: n.Agent.Map, roster: f.roster,
 		bucketReport: f.bucketReport}
-	f.backups = &backupCommands{tracker: n.Tracker, level: n.Level, began: n.Began, every: n.Config.BackupEvery, direct: direct, state: n.State,
+	f.backups = &backupCommands{tracker: n.Tracker, began: n.Began, every: n.Config.BackupEvery, direct: direct, state: n.State,
 		leading: n.Leading, bucketReport: f.bucketReport}
 	f.drill = n.Drill
 	f.workers = &workerCommands{log: n.Log, direct: direct, state: n.State, leading: n.Leading, jobs: f.jobs}
@@ -129,7 +129,7 @@ func (f *families) wireLeader(n *Node) {
 		workers: f.workers, health: f.health}
 	f.data = &dataCommands{tracker: n.Tracker, leading: n.Leading, trees: f.trees, facts: f.facts,
 		leaderTrash: f.leaderTrash}
-	f.contents = &contentsReport{state: n.State, level: n.Level, trash: f.leaderTrash}
+	f.contents = &contentsReport{state: n.State, trash: f.leaderTrash}
 	f.folderReport = &folderReport{state: n.State, jobs: f.jobs, trash: f.leaderTrash, core: syncx.New(1)}
 	f.changes = newCoordinator(n, f)
 	f.walls = newLeaderWalls(n, f)
@@ -146,9 +146,9 @@ func (f *families) wireLocal(n *Node) {
 	f.access = &access{meta: n.Meta, paths: f.paths}
 	f.files = &fileCommands{mounts: n.Mounts}
 	f.policies = &policyCommands{self: self, meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level, paths: f.paths}
-	f.quotas = &quotaCommands{meta: n.Meta, level: n.Level, paths: f.paths}
+	f.quotas = &quotaCommands{meta: n.Meta, paths: f.paths}
 	f.folders = &folderCommands{ask: f.relay.ask, paths: f.paths}
-	f.owners = &ownerCommands{self: self, meta: n.Meta, resumed: n.Resumed, level: n.Level, paths: f.paths}
+	f.owners = &ownerCommands{self: self, meta: n.Meta, resumed: n.Resumed, paths: f.paths}
 	f.volumes = &volumeCommands{meta: n.Meta, paths: f.paths, quotas: f.quotas, policies: f.policies, owners: f.owners}
 	f.volumes.uses = &volumeUses{self: self, counted: n.Counted, devices: n.Devices, control: n.Control, known: n.Agent.Map,
 		mounts: n.Mounts, owners: f.owners}
@@ -156,11 +156,11 @@ func (f *families) wireLocal(n *Node) {
 	f.services = &serviceCommands{self: self, began: n.Began, ask: f.relay.ask, leaderNow: n.LeaderNow, known: n.Agent.Map,
 		paths: f.paths, owners: f.owners, offer: n.Offer}
 	f.snapshots = &snapshotCommands{ask: f.relay.ask, paths: f.paths}
-	f.trash = &trashCommands{ask: f.relay.ask, level: n.Level, paths: f.paths, access: f.access}
+	f.trash = &trashCommands{ask: f.relay.ask, paths: f.paths, access: f.access}
 	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level,
 		leaderNow: n.LeaderNow, roster: f.roster}
-	f.patience = &patienceCommands{meta: n.Meta, known: n.Agent.Map, level: n.Level, facts: f.facts}
-	f.silences = &silenceReporter{self: self, log: n.Log, ask: f.relay.ask, level: n.Level, pauses: &f.pauses,
+	f.patience = &patienceCommands{meta: n.Meta, known: n.Agent.Map, facts: f.facts}
+	f.silences = &silenceReporter{self: self, log: n.Log, ask: f.relay.ask, pauses: &f.pauses,
 		queue: make(chan comeback, maxComebacks)}
 	f.outage = &outageReport{self: self, cluster: n.Identity.Cluster(), known: n.Agent.Map, heard: n.Agent.Heard,
 		examine: n.Examine, locked: n.Agent.Locked, roster: f.roster}

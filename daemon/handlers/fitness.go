@@ -41,19 +41,18 @@ func heard(m *honeyant.Map, reports []cluster.NodeReport, found verdicts) (seen 
 	return without(m, func(id honeyant.NodeID) bool { return unheard[id] || silent[id] > 0 }), silent
 }
 
-// doubts lists what the judge does not know. brief reports whether any of it passes by itself: an
-// upgrade must not wait for a doubt that only the upgrade ends.
-func doubts(m *honeyant.Map, found verdicts) (list []string, brief bool) {
+// doubts lists what the judge does not know.
+func doubts(m *honeyant.Map, found verdicts) (list []string) {
 	for _, one := range m.Nodes {
 		v, judged := found[one.ID]
 		if !judged && one.State != honeyant.NodeRemoved {
 			v.Doubt = "has not been checked yet"
 		}
 		if v.Doubt != "" {
-			list, brief = append(list, fmt.Sprintf("%s %s.", human.Machine(one.ID.String(), one.Name), v.Doubt)), brief || !v.Older
+			list = append(list, fmt.Sprintf("%s %s.", human.Machine(one.ID.String(), one.Name), v.Doubt))
 		}
 	}
-	return list, brief
+	return list
 }
 
 // voters tells which members of consensus can be relied on.

@@ -102,8 +102,8 @@ func (h *healthReporter) look(ctx context.Context, fresh bool) (*picture, error)
 	fit := without(seen, func(id honeyant.NodeID) bool { return p.found[id].Unfit() })
 	copied := h.trees.copies(&p.jobs, fit, p.counts.Short)
 	p.spare = alerts.Spare{Machines: mayLose(fit, trees, &copied), Counted: copied.counted, Checked: p.jobs.Current(p.m)}
-	list, brief := doubts(p.m, p.found)
-	if brief {
+	list := doubts(p.m, p.found)
+	if len(list) > 0 {
 		p.spare.Machines, copied.whole = 0, false
 	}
 	p.doubts, p.spare.Doubt = list, cmp.Or(list...)
@@ -265,18 +265,10 @@ func tell(s *api.Status, v alerts.Verdict) {
 	}
 }
 
-// told returns the reverse of tell. A leader of version 0.1.0 tells only sentences.
+// told returns the reverse of tell.
 func told(s *api.Status) (found []alerts.Finding) {
 	for _, f := range s.Findings {
 		found = append(found, alerts.Finding{Key: f.Key, Level: alerts.Level(f.Level), Effect: alerts.Effect(f.Effect), Title: f.Title, Cause: f.Cause, Do: f.Do, Away: f.Away, Since: f.Since})
-	}
-	if s.Headline != "" {
-		return found
-	}
-	effect := map[string]alerts.Effect{"degraded": alerts.Weaker, "critical": alerts.Unreadable}[s.Health]
-	for _, line := range s.Summary {
-		found = append(found, alerts.Finding{Level: alerts.Notice, Effect: effect, Title: line})
-		effect = alerts.None
 	}
 	return found
 }
@@ -307,10 +299,7 @@ func judgeHere(s *api.Status, facts *alerts.Facts, more ...alerts.Finding) {
 				m.Path, m.Hidden, SeeBeneath(m.Path)))
 		}
 	}
-	if s.Leader != "" && !slices.ContainsFunc(s.Nodes, func(one api.NodeStatus) bool { return one.Fitness != "" }) {
-		s.Doubt = []string{s.Leader + ", the leader, runs an older honeyant, which cannot check the machines."}
-	}
-	spare := alerts.Spare{Machines: s.CanLose, Counted: s.Heal.Counted || s.Headline == "", Checked: s.Heal.Current, Doubt: cmp.Or(s.Doubt...), Hosted: s.Availability}
+	spare := alerts.Spare{Machines: s.CanLose, Counted: s.Heal.Counted, Checked: s.Heal.Current, Doubt: cmp.Or(s.Doubt...), Hosted: s.Availability}
 	tell(s, alerts.Sum(append(here.Judge(told(s)), more...), spare))
 }
 

@@ -17,8 +17,6 @@ import (
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/lossbook"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -38,20 +36,16 @@ const (
 
 // losses lists and acknowledges the colony's record of losses, and those that this machine holds.
 type losses struct {
-	self  honeyant.NodeID
-	log   *slog.Logger
-	meta  meta.Doer // wherever the leader is
-	level func() wire.Level
-	book  *lossbook.Book
+	self honeyant.NodeID
+	log  *slog.Logger
+	meta meta.Doer // wherever the leader is
+	book *lossbook.Book
 	// holders counts the losses that each machine holds, of those that answer.
 	holders func(context.Context) map[honeyant.NodeID]int
 }
 
 // recorded reads a page of the colony's record.
 func (lo *losses) recorded(ctx context.Context, after []byte) (meta.LossesReply, error) {
-	if lo.level() < feature.Losses {
-		return meta.LossesReply{}, nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, recordDeadline)
 	defer cancel()
 	return lossbook.Read(ctx, lo.meta, after, lossPage, nil)
@@ -78,7 +72,7 @@ func (lo *losses) list(ctx context.Context, last api.LossMark) (api.LossList, er
 			}
 			break
 		}
-		moving := len(held) > 0 && lo.level() >= feature.Losses || slices.ContainsFunc(all, func(l meta.Loss) bool { return l.Unsought() })
+		moving := len(held) > 0 || slices.ContainsFunc(all, func(l meta.Loss) bool { return l.Unsought() })
 		if !moving || time.Since(began) > searchPatience || wait.For(ctx, searchPatience/10) != nil {
 			break
 		}
@@ -94,7 +88,7 @@ func (lo *losses) list(ctx context.Context, last api.LossMark) (api.LossList, er
 		}
 		list.Losses = append(list.Losses, one)
 	}
-	if list.Unreached == "" && lo.level() >= feature.Conflicts {
+	if list.Unreached == "" {
 		size, err := meta.ConflictBytes(ctx, lo.meta)
 		if err != nil {
 			lo.log.Warn("cannot read the size of /.conflicts", "error", err)
@@ -109,9 +103,6 @@ func (lo *losses) list(ctx context.Context, last api.LossMark) (api.LossList, er
 func (lo *losses) count(ctx context.Context) (n uint64, err error) {
 	for _, held := range lo.holders(ctx) {
 		n += uint64(held)
-	}
-	if lo.level() < feature.Losses {
-		return n, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordDeadline)
 	defer cancel()

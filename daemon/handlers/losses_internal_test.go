@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/lossbook"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
@@ -47,15 +46,6 @@ func TestWhatAMachineMissesIsCritical(t *testing.T) {
 	}
 }
 
-// A leader of version 0.1.0 tells sentences only.
-func TestSentencesOfAnOlderLeaderStay(t *testing.T) {
-	s := api.Status{Health: "degraded", Self: "n1", Summary: []string{"n2 (bob) is down.", "Something else."}}
-	judgeHere(&s, &alerts.Facts{})
-	if s.Health != "degraded" || len(s.Summary) != 2 || !strings.HasPrefix(s.Headline, "n2 (bob) is down. ") {
-		t.Errorf("%s, %q, %q", s.Health, s.Headline, s.Summary)
-	}
-}
-
 type bareMeta struct{ *metatest.Bare }
 
 func (b bareMeta) Do(_ context.Context, op meta.Op) (meta.Reply, error) { return b.Bare.Do(op) }
@@ -64,9 +54,9 @@ func (b bareMeta) Do(_ context.Context, op meta.Op) (meta.Reply, error) { return
 func TestThousandsOfLossesAreListedAndAcknowledgedByPages(t *testing.T) {
 	const n = lossPage + 500
 	colony := bareMeta{metatest.NewBare(t, nil)}
-	colony.Env.Level = feature.Losses
+	colony.Env.Level = wire.Newest
 	lo := noLosses()
-	lo.meta, lo.log, lo.level = colony, slog.New(slog.DiscardHandler), func() wire.Level { return feature.Losses }
+	lo.meta, lo.log = colony, slog.New(slog.DiscardHandler)
 	lo.holders = func(context.Context) map[honeyant.NodeID]int { return nil }
 	machine := noLosses().book
 	for i := range n {

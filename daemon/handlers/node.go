@@ -198,11 +198,6 @@ func (n *Node) NewSurvivor(own meta.Doer) *alerts.Survivor {
 		Look: n.families().outage.look, File: filepath.Join(n.Dir, "outage-told"), Log: n.Log}
 }
 
-// ReachLevel reports whether a format level is in force, or can be put in force at once.
-func (n *Node) ReachLevel(ctx context.Context, l wire.Level) bool {
-	return n.families().upgrade.reachLevel(ctx, l)
-}
-
 // Steer returns the pause and the pace that the operator has set for a job.
 func (n *Node) Steer(job worker.Job) (paused bool, pace float64) {
 	return n.families().workers.steer(job)

@@ -7,8 +7,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/maintenance"
@@ -118,21 +116,19 @@ func (tr *treeReport) offSiteDirs(ctx context.Context, m *honeyant.Map, tree []m
 		if covered {
 			s.Covered = append(s.Covered, at)
 		} else {
-			s.Uncovered = append(s.Uncovered, api.UncoveredDir{Path: at, Reason: whyUncovered(wire.LevelOf(m), &d, above)})
+			s.Uncovered = append(s.Uncovered, api.UncoveredDir{Path: at, Reason: whyUncovered(&d, above)})
 		}
 	}
 	return s, nil
 }
 
 // whyUncovered says why a directory lacks the copy that the policy above it has.
-func whyUncovered(level wire.Level, d *meta.PolicyDir, above honeyant.Policy) string {
+func whyUncovered(d *meta.PolicyDir, above honeyant.Policy) string {
 	named := d.Named.For(d.Policy)
 	switch {
 	case d.At <= honeyant.RootIno:
 		return "it has no far= or bucket="
 	case above.Far.IsZero() && above.Bucket == 0:
-	case level < feature.Inheritance:
-		return "its policy inherits far= and bucket= only from format level 4"
 	case !above.Far.IsZero() && named&meta.NamesFar != 0:
 		return "far=off"
 	case above.Bucket != 0 && named&meta.NamesBucket != 0:

@@ -107,7 +107,7 @@ func (or *outageReport) poll(ctx context.Context, m *honeyant.Map) (there map[ho
 		}
 		asked.Go(func() {
 			report, err := or.examine(ctx, one.ID)
-			if err != nil && !errors.Is(err, honeyant.Unsupported) {
+			if err != nil {
 				return
 			}
 			mu.Lock()

@@ -14,9 +14,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/hosting/failover"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/parse"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -26,7 +24,6 @@ type ownerCommands struct {
 	self    honeyant.NodeID
 	meta    meta.Doer // wherever the leader is
 	resumed func(context.Context) (*vfs.Volume, error)
-	level   func() wire.Level
 	paths   *paths
 	stays   failover.Stays
 }
@@ -44,7 +41,7 @@ func (oc *ownerCommands) find(ctx context.Context, req api.OwnerRequest) (f foun
 	if !req.InVolume {
 		f.root, rel, err = oc.paths.within(req.Path)
 	}
-	if err = cmp.Or(err, meta.NeedLevel(oc.level(), feature.Owners)); err != nil {
+	if err != nil {
 		return f, err
 	}
 	v, err := oc.resumed(ctx)
@@ -127,9 +124,6 @@ func (oc *ownerCommands) forget(ctx context.Context, req api.OwnerRequest) (none
 }
 
 func (oc *ownerCommands) get(ctx context.Context, req api.OwnerRequest) (api.Ownership, error) {
-	if oc.level() < feature.Owners {
-		return api.Ownership{}, nil
-	}
 	f, err := oc.find(ctx, req)
 	if err != nil {
 		return api.Ownership{}, err
@@ -139,9 +133,6 @@ func (oc *ownerCommands) get(ctx context.Context, req api.OwnerRequest) (api.Own
 
 func (oc *ownerCommands) list(ctx context.Context, _ api.None) ([]api.Ownership, error) {
 	list := []api.Ownership{}
-	if oc.level() < feature.Owners {
-		return list, nil
-	}
 	r, err := meta.Do(ctx, oc.meta, &meta.ListOwners{Volume: honeyant.MainVolume, Paths: true})
 	if err != nil {
 		return nil, err

@@ -8,7 +8,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
@@ -18,9 +17,6 @@ import (
 
 // past lists the kept recovery points.
 func (bc *backupCommands) past(ctx context.Context, req retention.ListRequest) (s retention.Status, err error) {
-	if err := meta.NeedLevel(bc.level(), feature.KeptPoints); err != nil {
-		return s, err
-	}
 	if s.Days, err = retention.Days(ctx, bc.direct); err != nil {
 		return s, err
 	}
@@ -104,9 +100,6 @@ func (fc *fsckCommands) checkPast(ctx context.Context, jobs *maintenance.Service
 
 // keep sets for how many days they are kept.
 func (bc *backupCommands) keep(ctx context.Context, req retention.Request) (none retention.Status, _ error) {
-	if err := meta.NeedLevel(bc.level(), feature.KeptPoints); err != nil {
-		return none, err
-	}
 	if err := retention.Set(ctx, bc.direct, req.Days); err != nil {
 		return none, err
 	}

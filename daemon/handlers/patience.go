@@ -8,9 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -21,14 +19,10 @@ import (
 type patienceCommands struct {
 	meta  meta.Doer            // wherever the leader is
 	known func() *honeyant.Map // this node's newest map
-	level func() wire.Level
 	facts *factSource
 }
 
 func (pc *patienceCommands) get(ctx context.Context, _ api.None) (*api.PatienceStatus, error) {
-	if err := meta.NeedLevel(pc.level(), feature.Patience); err != nil {
-		return nil, err
-	}
 	status, _, err := describePatience(ctx, pc.meta, pc.known())
 	return status, err
 }
@@ -36,10 +30,6 @@ func (pc *patienceCommands) get(ctx context.Context, _ api.None) (*api.PatienceS
 func (pc *patienceCommands) set(ctx context.Context, req api.PatienceRequest) (*api.PatienceStatus, error) {
 	if err := timeouts.Check(req.Wait); err != nil {
 		return nil, honeyant.E("", honeyant.Invalid, "", err)
-	}
-	// An older program could lead next, and would replace a service that still runs.
-	if err := meta.NeedLevel(pc.level(), feature.Patience); err != nil {
-		return nil, err
 	}
 	if err := pc.checkDeadlines(ctx, req.Wait); err != nil {
 		return nil, err
@@ -142,10 +132,8 @@ func describeSilence(s timeouts.Silence, m *honeyant.Map) *api.SilenceStatus {
 	return &api.SilenceStatus{Node: id.String(), Name: one.Name, Seconds: s.Length.Seconds(), Ended: s.Ended}
 }
 
-// addPatience leaves a colony out whose machines may not report their silences yet.
+// addPatience adds the patience in force, and the recent silences.
 func (p *picture) addPatience(ctx context.Context, d meta.Doer) (err error) {
-	if wire.LevelOf(p.m) >= feature.Patience {
-		p.patience, p.now.Patience, err = describePatience(ctx, d, p.m)
-	}
+	p.patience, p.now.Patience, err = describePatience(ctx, d, p.m)
 	return err
 }

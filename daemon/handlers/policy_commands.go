@@ -156,12 +156,8 @@ func (pc *policyCommands) applyWords(ctx context.Context, c *policyChange, words
 		if !pc.inherits(key, value, names) {
 			continue
 		}
-		var level wire.Level = feature.InheritedKeys
-		if isPlaceKey(key) {
-			level = feature.Inheritance
-		}
-		if pc.level() < level {
-			return was, honeyant.E("node.SetPolicy", honeyant.Unsupported, "", fmt.Errorf("%s needs format level %d; upgrade all machines, then run `honeyant upgrade --finish` (see `honeyant help older-releases`)", word, level))
+		if !isPlaceKey(key) && pc.level() < feature.InheritedKeys {
+			return was, honeyant.E("node.SetPolicy", honeyant.Unsupported, "", fmt.Errorf("%s needs format level %d; upgrade all machines, then run `honeyant upgrade --finish` (see `honeyant help older-releases`)", word, feature.InheritedKeys))
 		}
 		words[i], c.Named = defaultWord(key), c.Named&^bit // the leader fills it in
 	}
@@ -213,18 +209,6 @@ func (pc *policyCommands) hasPlace(key, value string, names buckets.Configs) boo
 func (pc *policyCommands) checkPolicy(p honeyant.Policy, was honeyant.FarPlace) error {
 	const op = "node.SetPolicy"
 	m := pc.known()
-	if (p.Bucket != 0 || p.Tier != 0 || p.After != 0) && pc.level() < feature.Buckets {
-		return honeyant.E(op, honeyant.Invalid, "", errors.New("the colony has no bucket; add one with honeyant store add s3://BUCKET"))
-	}
-	if p.SyncNames && pc.level() < feature.SyncNames {
-		return honeyant.E(op, honeyant.Unsupported, "", errors.New("names=sync needs format level 3; upgrade all machines, then run `honeyant upgrade --finish` (see `honeyant help older-releases`)"))
-	}
-	if p.LazyNames && pc.level() < feature.LazyNames {
-		return honeyant.E(op, honeyant.Unsupported, "", errors.New("names=lazy needs format level 6; upgrade all machines, then run `honeyant upgrade --finish` (see `honeyant help older-releases`)"))
-	}
-	if !p.Far.IsZero() && pc.level() < feature.FarCopies {
-		return honeyant.E(op, honeyant.Unsupported, "", errors.New("far needs format level 3; upgrade all machines, then run `honeyant upgrade --finish` (see `honeyant help older-releases`)"))
-	}
 	if far := p.Far; far.Zone != "" && far != was && m != nil {
 		if err := checkFarZone(m, far.Zone); err != nil {
 			return err
@@ -267,7 +251,7 @@ func (pc *policyCommands) setPolicy(ctx context.Context, req PolicyRequest) (api
 	if note != "" {
 		s.Notes = append(s.Notes, note)
 	}
-	pc.explain(ctx, &s, before, c, &r)
+	pc.explain(&s, before, c, &r)
 	return s, nil
 }
 
@@ -278,7 +262,7 @@ func (pc *policyCommands) setRetention(ctx context.Context, dir honeyant.Ino, re
 	at := slices.IndexFunc(req.Set, func(w string) bool { return strings.HasPrefix(w, "trash=") })
 	if at >= 0 {
 		op.Seconds, err = parseRetention(strings.TrimPrefix(req.Set[at], "trash="))
-	} else if !req.Remove || pc.level() < feature.Trash {
+	} else if !req.Remove {
 		return false, nil
 	}
 	if err == nil {
@@ -287,9 +271,9 @@ func (pc *policyCommands) setRetention(ctx context.Context, dir honeyant.Ino, re
 	return len(req.Set) == 1, err
 }
 
-// retention returns the trash key of the policy at a path; "" while the colony has no trash.
+// retention returns the trash key of the policy at a path; "" in a snapshot.
 func (pc *policyCommands) retention(ctx context.Context, at api.PathRequest, a honeyant.Attr) (_ string, err error) {
-	if pc.level() < feature.Trash || a.Ino.InSnapshot() {
+	if a.Ino.InSnapshot() {
 		return "", nil
 	}
 	if !a.IsDir() {

@@ -25,9 +25,6 @@ func TestPolicyChangesOnlyTheGivenKeys(t *testing.T) {
 		}
 		_, err = pc.setPolicy(r.ctx, PolicyRequest{Path: "/mnt/photos/a", Set: []string{"copies=1"}})
 		wantError(r.t, err, honeyant.NotDir, "only on a directory")
-		r.level = 2
-		_, err = pc.setPolicy(r.ctx, PolicyRequest{Path: "/mnt/photos", Set: []string{"names=sync"}})
-		wantError(r.t, err, honeyant.Unsupported, "level 3")
 	})
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/maintenance"
 )
@@ -15,8 +14,7 @@ import (
 // costDeadline is how long a person waits for the files to be counted.
 const costDeadline = 5 * time.Second
 
-// tryPolicy is setPolicy that changes nothing. It is a command of its own because an older daemon
-// would ignore a flag.
+// tryPolicy is setPolicy that changes nothing.
 func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cost api.PolicyCost, err error) {
 	c, err := pc.resolvePolicy(ctx, req)
 	if err != nil {
@@ -55,10 +53,8 @@ func (pc *policyCommands) tryPolicy(ctx context.Context, req PolicyRequest) (cos
 	if note != "" {
 		s.Notes = append(s.Notes, note)
 	}
-	if pc.level() >= feature.Inheritance {
-		noteNaming(s, p, c.Named)
-	}
-	pc.explain(ctx, s, before, c, &r)
+	noteNaming(s, p, c.Named)
+	pc.explain(s, before, c, &r)
 	return cost, err
 }
 

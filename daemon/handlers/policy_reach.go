@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -25,7 +24,7 @@ var inheritedKeys = map[string]meta.Naming{
 	"placement": meta.NamesPlacement, "tier": meta.NamesTier, "after": meta.NamesTier, "names": meta.NamesNames,
 }
 
-// isPlaceKey reports whether a key is one of the two that are inherited from level 4 on.
+// isPlaceKey reports whether a key is one of the two that are inherited below level 9 too.
 func isPlaceKey(key string) bool { return key == "far" || key == "bucket" }
 
 // policyChange is a checked request to set or remove a directory's policy.
@@ -67,7 +66,6 @@ type forecast struct {
 	own    honeyant.Policy  // of the directory, afterwards
 	below  []meta.PolicyDir // afterwards
 	places []honeyant.FarPlace
-	fourth bool // the level has inheritance
 }
 
 // forecast runs on the leader. Its work follows the number of policies.
@@ -88,7 +86,7 @@ func (tr *treeReport) forecast(c *policyChange) (f forecast, err error) {
 	under := map[honeyant.Ino][]meta.PolicyDir{}
 	for _, d := range after {
 		if d.At == c.Dir {
-			f.own, f.fourth = d.Policy, d.Named != 0
+			f.own = d.Policy
 		} else if !d.Deleted {
 			under[d.Above] = append(under[d.Above], d)
 		}
@@ -170,7 +168,7 @@ func (f *forecast) unreached(keys []string, d *meta.PolicyDir, names buckets.Con
 		switch {
 		case word == "", slices.Contains(u.Keeps, word), (isPlaceKey(key) || !named) && word == policyWord(key, f.own, names):
 			continue
-		case named && f.fourth && isPlaceKey(key):
+		case named && isPlaceKey(key):
 			u.Reason = fmt.Sprintf("it has named that; %s=auto there makes it inherit", key)
 		case named && d.Named&meta.NamingEach != 0:
 			u.Reason = cmp.Or(u.Reason, fmt.Sprintf("it has named that; %s=inherit there ends it", key))
@@ -250,16 +248,13 @@ func (pc *policyCommands) reach(ctx context.Context, before *honeyant.Map, c *po
 	if err = policyReachMethod.Call(ctx, pc.ask, *c, &r); err != nil {
 		r = policyReach{Policy: c.Policy, Places: append(before.FarPlaces(), c.Policy.Far)}
 		note = "Directories below that have a policy of their own keep it. They cannot be listed now: " + honeyant.Plain(err)
-		if honeyant.KindOf(err) == honeyant.Unsupported {
-			note, err = "Directories below that have a policy of their own keep it. The leader runs an older honeyant, which cannot list them.", nil
-		}
 	}
 	return r, note, err
 }
 
 // explain adds to the answer what a change leaves out, and what it ends. before is the map that it
 // began with.
-func (pc *policyCommands) explain(ctx context.Context, s *api.PolicyStatus, before *honeyant.Map, c *policyChange, r *policyReach) {
+func (pc *policyCommands) explain(s *api.PolicyStatus, before *honeyant.Map, c *policyChange, r *policyReach) {
 	for _, u := range r.Unreached {
 		u.Path = path.Join(s.Path, u.Path)
 		s.Unreached = append(s.Unreached, u)
@@ -267,9 +262,6 @@ func (pc *policyCommands) explain(ctx context.Context, s *api.PolicyStatus, befo
 	s.MoreUnreached = r.More
 	if c.namesOffSitePlace(before, r.Policy) {
 		s.Notes = append(s.Notes, "Data that only a snapshot or the trash has now may get no copy off site. honeyant status shows how much is left out.")
-	}
-	if pc.level() < feature.Inheritance {
-		s.Notes = append(s.Notes, pc.notesBelowFourth(ctx, c, r)...)
 	}
 	if before == nil {
 		return
@@ -282,19 +274,4 @@ func (pc *policyCommands) explain(ctx context.Context, s *api.PolicyStatus, befo
 	if holders := len(r.Policy.On(after).Holders); holders > 1 && r.Policy.Floor(holders) == holders && hasFailover(after) {
 		s.Notes = append(s.Notes, fmt.Sprintf("There is no fail-over for writes here: min_copies=%d needs all %d places that can hold a copy.", r.Policy.MinCopies, holders))
 	}
-}
-
-// notesBelowFourth tell what is different while nothing is inherited.
-func (pc *policyCommands) notesBelowFourth(ctx context.Context, c *policyChange, r *policyReach) (notes []string) {
-	if slices.ContainsFunc(c.Keys, isPlaceKey) && len(r.Unreached) > 0 {
-		notes = append(notes, "Until format level 4, far= and bucket= do not reach a directory that has a policy of its own. "+
-			"Set them there too, or upgrade all machines and run `honeyant upgrade --finish`.")
-	}
-	above, err := pc.inherited(ctx, c.Dir)
-	for _, key := range c.Keys {
-		if err == nil && (key == "far" && c.Policy.Far.IsZero() && !above.Far.IsZero() || key == "bucket" && c.Policy.Bucket == 0 && above.Bucket != 0) {
-			notes = append(notes, fmt.Sprintf("%[1]s=off lasts only until format level 4. Then this directory inherits %[1]s=, and you must set it again.", key))
-		}
-	}
-	return notes
 }

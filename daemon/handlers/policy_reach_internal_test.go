@@ -134,16 +134,6 @@ func TestDryRunCountsInheritingPolicies(t *testing.T) {
 	})
 }
 
-func TestOlderLeaderCannotListAndSaysSo(t *testing.T) {
-	withRig(t, func(r *rig) {
-		pc := r.policies()
-		pc.ask = askOf(nil)
-		if s, err := pc.setPolicy(r.ctx, PolicyRequest{Path: "/mnt", Set: []string{"copies=3"}}); err != nil || !noted(s, "older honeyant") {
-			t.Errorf("got %+v, %v", s, err)
-		}
-	})
-}
-
 func TestCommandsSayWhenTheyEndFailover(t *testing.T) {
 	const ends = "ends automatic fail-over"
 	withRig(t, func(r *rig) {

@@ -11,8 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -25,7 +23,6 @@ func setsLimit(req api.QuotaRequest) bool {
 // quotaCommands set and list the quotas of directories.
 type quotaCommands struct {
 	meta  meta.Doer // wherever the leader is
-	level func() wire.Level
 	paths *paths
 }
 
@@ -35,7 +32,7 @@ func (qc *quotaCommands) setQuota(ctx context.Context, req api.QuotaRequest) (no
 		err = honeyant.E("", honeyant.NotExist, "", fmt.Errorf("there is no directory %s. Check the name, or create it first: mkdir -p %s (add -m 700 for a user's private folder, which otherwise appears at their first login)",
 			req.Path, shell.Word(req.Path)))
 	}
-	if err = cmp.Or(err, meta.NeedLevel(qc.level(), feature.Quotas)); err != nil {
+	if err != nil {
 		return none, err
 	}
 	if !a.IsDir() {
@@ -59,7 +56,7 @@ func (qc *quotaCommands) setQuota(ctx context.Context, req api.QuotaRequest) (no
 // listQuotas lists the quotas that count a path, or all of them if it is empty.
 func (qc *quotaCommands) listQuotas(ctx context.Context, req api.PathRequest) ([]api.QuotaStatus, error) {
 	list, op := []api.QuotaStatus{}, &meta.GetQuotas{Volume: honeyant.MainVolume}
-	if err := qc.paths.flushLocal(ctx); err != nil || qc.level() < feature.Quotas {
+	if err := qc.paths.flushLocal(ctx); err != nil {
 		return list, err
 	}
 	if req.Path != "" {

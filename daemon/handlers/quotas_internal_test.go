@@ -8,7 +8,7 @@ import (
 )
 
 func (r *rig) quotas() *quotaCommands {
-	return &quotaCommands{meta: r.direct, level: r.levelNow, paths: r.paths}
+	return &quotaCommands{meta: r.direct, paths: r.paths}
 }
 
 func TestQuotaKeepsTheLimitThatIsNotGiven(t *testing.T) {

@@ -9,8 +9,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
 	"github.com/honeyant/honeyant/meta/timeouts"
@@ -40,7 +38,6 @@ type silenceReporter struct {
 	self   honeyant.NodeID
 	log    *slog.Logger
 	ask    askFunc
-	level  func() wire.Level
 	pauses *timeouts.Pauses
 	queue  chan comeback
 }
@@ -72,9 +69,6 @@ func (n *Node) ReportSilences(ctx context.Context) {
 
 // send tries twice, since a machine that is just back may first ask a former leader.
 func (sr *silenceReporter) send(ctx context.Context, c comeback) {
-	if sr.level() < feature.Patience {
-		return
-	}
 	var err error
 	for range 2 {
 		if err = silenceNoteMethod.Call(ctx, sr.ask.patiently, c, nil); err == nil {

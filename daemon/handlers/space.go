@@ -5,16 +5,11 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // divideSpace tells what the stored bytes are needed for. It reads counters only.
 func (h *healthReporter) divideSpace(ctx context.Context, p *picture, s *api.ByteStatus) error {
-	if wire.LevelOf(p.m) < feature.Uses {
-		return nil
-	}
 	r, err := meta.Do(ctx, h.direct, &meta.GetSpace{Volume: honeyant.MainVolume})
 	if err != nil {
 		return err

@@ -9,7 +9,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -37,7 +36,6 @@ type storeCommands struct {
 	buckets      *buckets.Table
 	roll         syncx.Turn           // see Node.Roll
 	known        func() *honeyant.Map // this node's newest map
-	level        func() wire.Level
 	roster       *roster
 	bucketReport *bucketReport
 }
@@ -91,7 +89,7 @@ func (sc *storeCommands) listStores(ctx context.Context, _ api.None) ([]api.Stor
 	if err != nil {
 		return nil, err
 	}
-	all, err := bucketConfigs(ctx, sc.meta, sc.level())
+	all, err := buckets.Load(ctx, sc.meta)
 	for i := range list {
 		id, _ := honeyant.ParseStoreID(list[i].ID)
 		list[i].DamagedCopies = damage[id].Total

@@ -11,7 +11,7 @@ import (
 func TestAMachinesStoreIsDrainedNotRemoved(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.tracker.reports = []cluster.NodeReport{{Node: 2, Report: cluster.Report{Stores: []cluster.StoreUsage{{ID: 2, Path: "/data"}}}}}
-		sc := &storeCommands{direct: r.direct, meta: r.direct, state: r, tracker: r.tracker, known: r.tracker.Map, level: r.levelNow, roster: r.roster()}
+		sc := &storeCommands{direct: r.direct, meta: r.direct, state: r, tracker: r.tracker, known: r.tracker.Map, roster: r.roster()}
 		list, err := sc.listStores(r.ctx, api.None{})
 		if err != nil || len(list) != 3 || list[1].Path != "/data" {
 			r.t.Errorf("got %+v, %v", list, err)

@@ -10,9 +10,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/endpoint"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/parse"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
@@ -93,26 +91,17 @@ func (lt *leaderTrash) undelete(ctx context.Context, req UndeleteRequest) (trash
 // trashCommands take this machine's paths, and ask the leader.
 type trashCommands struct {
 	ask    askFunc
-	level  func() wire.Level
 	paths  *paths
 	access *access
 }
 
 // continueRestore takes paths from the root of the volume, as Restored.Next has them.
 func (tc *trashCommands) continueRestore(ctx context.Context, w trash.Wanted) (r trash.Restored, err error) {
-	if err := cmp.Or(tc.trashLevel(ctx), tc.access.reach(ctx, w.Path), tc.access.reach(ctx, w.To)); err != nil {
+	if err := cmp.Or(tc.access.reach(ctx, w.Path), tc.access.reach(ctx, w.To)); err != nil {
 		return r, err
 	}
 	err = TrashUndeleteMethod.Call(ctx, tc.ask, UndeleteRequest{w, caller(ctx)}, &r)
 	return r, err
-}
-
-// trashLevel refuses a colony whose trash cannot serve the caller.
-func (tc *trashCommands) trashLevel(ctx context.Context) error {
-	if caller(ctx) != nil {
-		return meta.NeedLevel(tc.level(), feature.TrashOrigins)
-	}
-	return meta.NeedLevel(tc.level(), feature.Trash)
 }
 
 // onTrash makes a leader's command take local paths.
@@ -121,7 +110,7 @@ func (tc *trashCommands) onTrash(m endpoint.Method[trashRequest, trash.Listing])
 		if r.Root = tc.paths.anyMount(); req.Path != "" {
 			r.Root, req.Path, err = tc.paths.within(req.Path)
 		}
-		if err = cmp.Or(err, tc.trashLevel(ctx), tc.paths.flushLocal(ctx)); err == nil {
+		if err = cmp.Or(err, tc.paths.flushLocal(ctx)); err == nil {
 			err = mountedAt(r.Root, m.Call(ctx, tc.ask, trashRequest{req, caller(ctx)}, &r.Listing))
 		}
 		return r, err
@@ -139,7 +128,7 @@ func (tc *trashCommands) inVolume(w trash.Wanted) (root string, _ trash.Wanted, 
 
 func (tc *trashCommands) restoreDeleted(ctx context.Context, w trash.Wanted) (r UndeleteReply, err error) {
 	r.Root, w, err = tc.inVolume(w)
-	if err = cmp.Or(err, tc.trashLevel(ctx), tc.paths.flushLocal(ctx)); err == nil {
+	if err = cmp.Or(err, tc.paths.flushLocal(ctx)); err == nil {
 		r.Restored, err = tc.continueRestore(ctx, w)
 		err = mountedAt(r.Root, err)
 	}

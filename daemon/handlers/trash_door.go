@@ -11,8 +11,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/filesystem/trash"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 )
 
@@ -32,7 +30,7 @@ func (tc *trashCommands) forDoor(name string) api.Method {
 	return api.Typed(func(ctx context.Context, req door.Request) (reply json.RawMessage, err error) {
 		var root string
 		root, req.Dir, err = tc.paths.within(req.Dir)
-		if err = cmp.Or(err, tc.trashLevel(ctx), tc.paths.flushLocal(ctx), tc.access.reach(ctx, path.Join(req.Dir, path.Clean("/"+req.Name)))); err == nil {
+		if err = cmp.Or(err, tc.paths.flushLocal(ctx), tc.access.reach(ctx, path.Join(req.Dir, path.Clean("/"+req.Name)))); err == nil {
 			err = mountedAt(root, tc.ask(ctx, name, doorRequest{req, caller(ctx)}, &reply))
 		}
 		return reply, err
@@ -40,9 +38,6 @@ func (tc *trashCommands) forDoor(name string) api.Method {
 }
 
 func (tc *trashCommands) carry(ctx context.Context, params json.RawMessage) (any, error) {
-	if err := meta.NeedLevel(tc.level(), feature.TrashOrigins); err != nil {
-		return nil, err
-	}
 	return tc.forDoor(string(trashCarryMethod))(ctx, params)
 }
 

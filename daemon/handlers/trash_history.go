@@ -4,7 +4,6 @@
 package handlers
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"path"
@@ -22,7 +21,7 @@ func (tc *trashCommands) forHistory(name string) api.Method {
 		if err == nil && q.ID == 0 { // an entry with an ID has arrived
 			err = tc.paths.flushLocal(ctx)
 		}
-		if err = cmp.Or(err, tc.trashLevel(ctx)); err == nil {
+		if err == nil {
 			err = mountedAt(root, tc.ask(ctx, name, q, &reply))
 		}
 		return reply, err

@@ -4,11 +4,9 @@ import (
 	"context"
 	"testing"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/filesystem/trash"
-	"github.com/honeyant/honeyant/meta/acl"
 )
 
 func TestLeaderGetsPathsOfTheVolume(t *testing.T) {
@@ -25,7 +23,7 @@ func TestLeaderGetsPathsOfTheVolume(t *testing.T) {
 				return api.None{}, nil
 			}),
 		})
-		tc := &trashCommands{ask: ask, level: r.levelNow, paths: r.paths, access: &access{}}
+		tc := &trashCommands{ask: ask, paths: r.paths, access: &access{}}
 		got, err := tc.restoreDeleted(r.ctx, trash.Wanted{Path: "/mnt/a/../b", To: "/mnt/c"})
 		if err != nil || got.Root != "/mnt" || deleted.Path != "b" || deleted.To != "/c" {
 			r.t.Errorf("trash: got %+v, %v; the leader got %+v", got, err, deleted)
@@ -34,9 +32,5 @@ func TestLeaderGetsPathsOfTheVolume(t *testing.T) {
 		if err != nil || begun.Root != "/mnt" || kept.Path != "b" || kept.To != "/" {
 			r.t.Errorf("snapshot: got %+v, %v; the leader got %+v", begun, err, kept)
 		}
-		// A leader of level 2 would ignore who asks.
-		r.level = 2
-		_, err = tc.restoreDeleted(context.WithValue(r.ctx, callerKey{}, &acl.Caller{UID: 1000}), trash.Wanted{Path: "/mnt/b"})
-		wantError(r.t, err, honeyant.Unsupported, "")
 	})
 }

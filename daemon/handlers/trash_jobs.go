@@ -43,7 +43,7 @@ func (tc *trashCommands) startJob(command string) func(context.Context, TrashJob
 		if r.Root = tc.paths.anyMount(); req.Path != "" {
 			r.Root, req.Wanted, err = tc.inVolume(req.Wanted)
 		}
-		if err = cmp.Or(err, tc.trashLevel(ctx), tc.paths.flushLocal(ctx)); err == nil && command == "restore" {
+		if err = cmp.Or(err, tc.paths.flushLocal(ctx)); err == nil && command == "restore" {
 			err = cmp.Or(tc.access.reach(ctx, req.Path), tc.access.reach(ctx, req.To))
 		}
 		if err == nil {

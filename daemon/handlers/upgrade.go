@@ -103,17 +103,3 @@ func (lu *leaderUpgrade) upgradeState(ctx context.Context, req api.UpgradeReques
 	}
 	return r, nil
 }
-
-// reachLevel reports whether a format level is in force. If only the calm minute is missing, it
-// asks the leader to skip that.
-func (uc *upgradeCommands) reachLevel(ctx context.Context, l wire.Level) bool {
-	if uc.level() >= l {
-		return true
-	}
-	var r api.UpgradeReply
-	if api.UpgradeStateMethod.Call(ctx, uc.ask, api.UpgradeRequest{}, &r) != nil || r.Held || wire.Level(r.Next) < l {
-		return false
-	}
-	return api.UpgradeStateMethod.Call(ctx, uc.ask, api.UpgradeRequest{Finish: true}, &r) == nil &&
-		uc.roster.await(ctx, func(m *honeyant.Map) bool { return wire.LevelOf(m) >= l })
-}

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -138,11 +137,8 @@ func (vc *volumeCommands) get(ctx context.Context, req volumes.Request) (volumes
 
 // newMarker returns the marker of a volume that is made now.
 func (vc *volumeCommands) newMarker(o volumes.Options, origin string) volumeMarker {
-	m := volumeMarker{Copies: o.Copies, Shared: o.Shared, Created: time.Now().UTC().Truncate(time.Second)}
-	if vc.owners.level() >= feature.VolumeUsers {
-		m.Origin, m.SizeText = origin, o.SizeText
-	}
-	return m
+	return volumeMarker{Copies: o.Copies, Shared: o.Shared, Created: time.Now().UTC().Truncate(time.Second),
+		Origin: origin, SizeText: o.SizeText}
 }
 
 func (vc *volumeCommands) create(ctx context.Context, req volumes.Request) (volumes.Volume, error) {

@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -28,7 +26,7 @@ func (vc *volumeCommands) list(ctx context.Context, _ api.None) ([]volumes.Volum
 	}
 	index := map[honeyant.Ino]int{}
 	for op := (&meta.ReadDirXattr{Volume: honeyant.MainVolume, Dir: above.Attr.Ino, Name: volumes.Marker}); len(all) < mostVolumes; {
-		page, err := vc.markers(ctx, op)
+		page, err := meta.Do(ctx, vc.meta, op)
 		if err != nil {
 			return nil, err
 		}
@@ -46,7 +44,7 @@ func (vc *volumeCommands) list(ctx context.Context, _ api.None) ([]volumes.Volum
 			break
 		}
 	}
-	for op := (&meta.GetQuotas{Volume: honeyant.MainVolume}); len(all) > 0 && vc.owners.level() >= feature.Quotas; {
+	for op := (&meta.GetQuotas{Volume: honeyant.MainVolume}); len(all) > 0; {
 		page, err := meta.Do(ctx, vc.meta, op)
 		if err != nil {
 			return nil, err
@@ -63,37 +61,4 @@ func (vc *volumeCommands) list(ctx context.Context, _ api.None) ([]volumes.Volum
 	}
 	slices.SortFunc(all, func(a, b volumes.Volume) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
-}
-
-// markersAtOnce is how many calls markers has under way below level 4.
-const markersAtOnce = 128
-
-// markers runs op. A leader of an earlier level may lack it, and gets a call for each entry.
-func (vc *volumeCommands) markers(ctx context.Context, op *meta.ReadDirXattr) (*meta.DirXattrReply, error) {
-	if vc.owners.level() >= feature.VolumeUsers {
-		return meta.Do(ctx, vc.meta, op)
-	}
-	names, err := meta.Do(ctx, vc.meta, &meta.ReadDir{Volume: op.Volume, Dir: op.Dir, Cookie: op.Cookie, After: op.After})
-	if err != nil {
-		return nil, err
-	}
-	page := &meta.DirXattrReply{EOF: names.EOF}
-	for batch := range slices.Chunk(names.Entries, markersAtOnce) {
-		values, faults := make([]*meta.XattrReply, len(batch)), make([]error, len(batch))
-		var calls sync.WaitGroup
-		for i, e := range batch {
-			calls.Go(func() {
-				values[i], faults[i] = meta.Do(ctx, vc.meta, &meta.GetXattr{Volume: op.Volume, Ino: e.Ino, Name: op.Name})
-			})
-		}
-		calls.Wait()
-		for i, e := range batch {
-			if page.Cookie, page.After = e.Cookie, e.Name; faults[i] == nil {
-				page.Entries = append(page.Entries, meta.EntryXattr{Name: e.Name, Ino: e.Ino, Type: e.Type, Value: values[i].Value})
-			} else if !noVolume(faults[i]) {
-				return nil, faults[i]
-			}
-		}
-	}
-	return page, nil
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -32,9 +31,9 @@ func (d *distant) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 }
 
 func (r *rig) volumeCommands() *volumeCommands {
-	return &volumeCommands{meta: r.direct, paths: r.paths, owners: &ownerCommands{level: r.levelNow},
+	return &volumeCommands{meta: r.direct, paths: r.paths, owners: &ownerCommands{},
 		policies: &policyCommands{known: r.tracker.Map},
-		quotas:   &quotaCommands{meta: r.direct, level: r.levelNow, paths: r.paths}}
+		quotas:   &quotaCommands{meta: r.direct, paths: r.paths}}
 }
 
 func TestAListOfVolumesTakesAFewRoundTrips(t *testing.T) {
@@ -48,27 +47,26 @@ func TestAListOfVolumesTakesAFewRoundTrips(t *testing.T) {
 				want = append(want, v)
 			}
 		}
-		lists := func(level wire.Level, mostTrips int) {
+		lists := func(mostTrips int) {
 			t.Helper()
 			leader := &distant{Doer: r.direct}
 			far := *vc
-			far.meta, r.level = leader, level
+			far.meta = leader
 			began := time.Now()
 			got, err := far.list(r.ctx, api.None{})
 			trips := int(time.Since(began) / roundTrip)
-			if err != nil || !slices.Equal(got, want) || trips > mostTrips || level >= 4 && leader.calls.Load() > int64(mostTrips) {
-				t.Errorf("level %d: %d of %d volumes, %v, in %d round trips and %d calls", level, len(got), len(want), err, trips, leader.calls.Load())
+			if err != nil || !slices.Equal(got, want) || trips > mostTrips || leader.calls.Load() > int64(mostTrips) {
+				t.Errorf("%d of %d volumes, %v, in %d round trips and %d calls", len(got), len(want), err, trips, leader.calls.Load())
 			}
 		}
-		lists(wire.Fourth, 1)
+		lists(1)
 		create(1000)
 		r.put("volumes/own/file", nil)
 		r.put("volumes/v0001/file", []byte("counted"))
 		var err error
 		want[1], err = vc.get(r.ctx, volumes.Request{Name: "v0001"})
 		r.ok(nil, err)
-		lists(wire.Fourth, 3)
-		lists(wire.Third, 12)
+		lists(3)
 
 		// Large attributes end a page early. Neither files nor hidden names are volumes.
 		above, err := r.volume.Lookup(r.ctx, honeyant.RootIno, volumes.Dir)
@@ -83,19 +81,15 @@ func TestAListOfVolumesTakesAFewRoundTrips(t *testing.T) {
 			r.ok(nil, r.volume.SetXattr(r.ctx, &meta.SetXattr{Ino: made.Ino, Name: volumes.Marker, Value: []byte("{}" + strings.Repeat(" ", 60_000))}))
 		}
 		create(1030) // more than a page of names, and of quotas
-		lists(wire.Fourth, 6)
-		lists(wire.Third, 14)
+		lists(6)
 	})
 }
 
-func TestAVolumeKnowsItsOriginFromLevel4(t *testing.T) {
+func TestAVolumeKnowsItsOrigin(t *testing.T) {
 	withRig(t, func(r *rig) {
 		vc := r.volumeCommands()
-		for level, want := range map[wire.Level]string{wire.Third: "", wire.Fourth: volumes.MadeEmpty} {
-			r.level = level
-			if v, err := vc.create(r.ctx, volumes.Request{Name: fmt.Sprint("level", level)}); err != nil || v.Origin != want {
-				t.Errorf("level %d: %+v, %v", level, v, err)
-			}
+		if v, err := vc.create(r.ctx, volumes.Request{Name: "new"}); err != nil || v.Origin != volumes.MadeEmpty {
+			t.Errorf("%+v, %v", v, err)
 		}
 	})
 }

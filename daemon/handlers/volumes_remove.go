@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // removalHolder labels the ownership that keeps other machines out during a removal.
@@ -40,10 +39,7 @@ func (vc *volumeCommands) remove(ctx context.Context, req volumes.Request) (none
 	if err != nil {
 		return none, err
 	}
-	owned := vc.owners.level() >= feature.Owners
-	if owned {
-		_, err = vc.owners.take(ctx, tree)
-	}
+	_, err = vc.owners.take(ctx, tree)
 	began := err == nil
 	if began {
 		err = d.delete(ctx)
@@ -60,7 +56,7 @@ func (vc *volumeCommands) remove(ctx context.Context, req volumes.Request) (none
 		})
 	case !began:
 		_ = vc.changeUsers(ctx, d.name, func(u *volumeUsers) (bool, error) { u.Removing = 0; return u.Change == undo, nil })
-	case owned: // any machine may finish it
+	default: // any machine may finish it
 		_, _ = vc.owners.release(ctx, tree)
 	}
 	return none, err
@@ -76,10 +72,9 @@ func (vc *volumeCommands) unused(ctx context.Context, d *volumeDir, tree api.Own
 	if now.Node != "" && !now.Silent && !(now.Mine && removal) {
 		return errInUse(d.name, now.Name, strconv.Quote(now.Holder))
 	}
-	unrecorded := d.marker.Shared && vc.owners.level() < feature.VolumeUsers
 	return vc.uses.nowhere(ctx, d.name, func(id string) bool {
 		// A machine from which the volume was taken has lost it already.
-		return unrecorded || id == now.Node && !removal || slices.Contains(users, id) && !slices.Contains(now.KeptOut, id)
+		return id == now.Node && !removal || slices.Contains(users, id) && !slices.Contains(now.KeptOut, id)
 	})
 }
 

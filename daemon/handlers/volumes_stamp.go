@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -14,9 +13,6 @@ import (
 const settingStamp = "volumes_stamp"
 
 func (vc *volumeCommands) stamp(ctx context.Context, _ api.None) (string, error) {
-	if err := meta.NeedLevel(vc.owners.level(), feature.VolumeUsers); err != nil {
-		return "", err
-	}
 	r, err := meta.Do(ctx, vc.meta, &meta.GetSetting{Name: settingStamp})
 	if err != nil {
 		return "", err
@@ -28,7 +24,7 @@ func (vc *volumeCommands) stamp(ctx context.Context, _ api.None) (string, error)
 func (vc *volumeCommands) stamping(m api.Method) api.Method {
 	return func(ctx context.Context, params json.RawMessage) (any, error) {
 		result, err := m(ctx, params)
-		if err == nil && vc.owners.level() >= feature.VolumeUsers {
+		if err == nil {
 			// The command has had its effect, and readers also list now and then.
 			_, _ = vc.meta.Do(ctx, &meta.PutSetting{Name: settingStamp, Value: []byte(rand.Text())})
 		}

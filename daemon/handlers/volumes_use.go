@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -59,7 +58,7 @@ func (vu *volumeUses) here(ctx context.Context, name string, closing time.Durati
 	if use = use.Or(opened); use.Need == volumes.Ownership {
 		return use, nil
 	}
-	if unsure = cmp.Or(unsure, err); vu.mounts.Current() == nil || vu.owners.level() < feature.Owners {
+	if unsure = cmp.Or(unsure, err); vu.mounts.Current() == nil {
 		return use, unsure
 	}
 	// Mappings, exports and detached mounts have files open too. Only the daemon knows them.
@@ -133,8 +132,6 @@ func (vu *volumeUses) ask(ctx context.Context, n honeyant.Node, name string, mus
 		return errInUse(name, who, use.By)
 	case err == nil || !must:
 		return nil
-	case errors.Is(err, honeyant.Unsupported):
-		return volumeError(honeyant.Conflict, name, "it may be in use on %s, whose program is too old to tell; upgrade that, or %s", who, vu.byHand(name))
 	default:
 		return volumeError(honeyant.Conflict, name, "it may be in use on %s, which does not answer (%s); wait until `honeyant status` shows it up or out, or %s",
 			who, honeyant.Plain(err), vu.byHand(name))

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/volumes"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta/setting"
 )
 
@@ -24,12 +23,8 @@ type volumeUsers struct {
 }
 
 // changeUsers stores what change makes of a volume's users, and calls it again if they have changed
-// meanwhile. Before level 4 there are none, and nothing is stored.
+// meanwhile.
 func (vc *volumeCommands) changeUsers(ctx context.Context, name string, change func(*volumeUsers) (store bool, _ error)) error {
-	if vc.owners.level() < feature.VolumeUsers {
-		_, err := change(&volumeUsers{})
-		return err
-	}
 	key := fmt.Sprintf("users.%.16x", sha256.Sum256([]byte(name))) // a name may be too long
 	return setting.Update(ctx, vc.meta, key, func(old []byte) ([]byte, error) {
 		users, err := setting.Decode[volumeUsers](key, old)
@@ -46,9 +41,8 @@ func (vc *volumeCommands) changeUsers(ctx context.Context, name string, change f
 	})
 }
 
-// enter is volumes.Client.Enter.
+// enter is volumes.Client.Enter. A client of 0.8.0 calls again until the answer is true.
 func (vc *volumeCommands) enter(ctx context.Context, req volumes.Request) (recorded bool, _ error) {
-	recorded = vc.owners.level() >= feature.VolumeUsers
 	d, err := vc.find(ctx, req.Name)
 	if err != nil {
 		return false, err
@@ -71,7 +65,7 @@ func (vc *volumeCommands) enter(ctx context.Context, req volumes.Request) (recor
 	if err == nil && (now.attr.Ino != d.attr.Ino || now.marker.Removing == d.attr.Ino) {
 		err = removed
 	}
-	return recorded, err
+	return err == nil, err
 }
 
 // leave is volumes.Client.Leave.

@@ -1,11 +1,10 @@
 // Package lossbook takes a machine's losses to the colony's record of losses. It holds them in a
-// file while the leader is out of reach, and until the colony has format level 4.
+// file while the leader is out of reach.
 package lossbook
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -15,9 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/limit"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -32,11 +29,10 @@ const (
 
 // Options configure a Book. Save and Note need only the first two.
 type Options struct {
-	FS    vfs.FS // encrypts, if the node does: the file has paths
-	Dir   string // the node's directory
-	Meta  meta.Doer
-	Level func() wire.Level
-	Log   *slog.Logger // default: discards
+	FS   vfs.FS // encrypts, if the node does: the file has paths
+	Dir  string // the node's directory
+	Meta meta.Doer
+	Log  *slog.Logger // default: discards
 }
 
 // Book holds the losses that the colony's record lacks. It is safe for concurrent use.
@@ -102,20 +98,14 @@ func (b *Book) Record(ctx context.Context, losses ...meta.Loss) error {
 		for i := range batch {
 			batch[i].Complete(honeyant.TimeOf(time.Now()))
 		}
-		if err := b.send(ctx, batch); errors.Is(err, honeyant.Unsupported) {
-			b.Note(batch...)
-		} else if err != nil {
+		if err := b.send(ctx, batch); err != nil {
 			return err
 		}
 	}
-	_ = b.Save(ctx) // a full disk must not block the caller; Run tries again
 	return nil
 }
 
 func (b *Book) send(ctx context.Context, batch []meta.Loss) error {
-	if err := meta.NeedLevel(b.o.Level(), feature.Losses); err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, deliverDeadline)
 	defer cancel()
 	_, err := b.o.Meta.Do(ctx, &meta.NoteLosses{Losses: batch})
@@ -196,9 +186,6 @@ func repeat(ctx context.Context, due chan struct{}, step func(context.Context) e
 }
 
 func (b *Book) deliver(ctx context.Context) error {
-	if err := meta.NeedLevel(b.o.Level(), feature.Losses); err != nil {
-		return err
-	}
 	all, _ := b.Held()
 	for batch := range slices.Chunk(all, meta.MaxLossBatch) {
 		if err := b.send(ctx, batch); err != nil {

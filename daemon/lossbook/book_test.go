@@ -37,10 +37,10 @@ func (c *colony) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
 	return c.bare.Do(op)
 }
 
-func open(t *testing.T, fs vfs.FS, level wire.Level) (*Book, *colony) {
+func open(t *testing.T, fs vfs.FS) (*Book, *colony) {
 	c := &colony{bare: metatest.NewBare(t, nil)}
-	c.bare.Env.Level = level
-	b := Open(Options{FS: fs, Dir: "/", Meta: c, Level: func() wire.Level { return level }})
+	c.bare.Env.Level = wire.Newest
+	b := Open(Options{FS: fs, Dir: "/", Meta: c})
 	ctx, stop := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { b.Run(ctx) })
@@ -63,7 +63,7 @@ func afterPowerCut(fs *vfs.MemFS) *Book {
 func TestALossIsKeptUntilItIsDeliveredOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewCrashableMem()
-		b, c := open(t, fs, wire.Fourth)
+		b, c := open(t, fs)
 		c.away.Store(true)
 		b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/a", Bytes: 1})
 		if synctest.Wait(); paths(afterPowerCut(fs)) != "/a" {
@@ -98,9 +98,14 @@ func TestAFullDiskStopsNothing(t *testing.T) {
 			}
 			return nil
 		}))
-		old, _ := open(t, fs, wire.Third)
-		if err := old.Record(t.Context(), meta.Loss{Kind: meta.LossLog, Path: "/db"}); err != nil || paths(old) != "/db" {
-			t.Errorf("%q, %v", paths(old), err)
+		b, c := open(t, fs)
+		if err := b.Record(t.Context(), meta.Loss{Kind: meta.LossLog, Path: "/log"}); err != nil {
+			t.Error(err)
+		}
+		c.away.Store(true)
+		b.Note(meta.Loss{Kind: meta.LossLog, Path: "/db"})
+		if time.Sleep(time.Minute); paths(b) != "/db" {
+			t.Errorf("it holds %q", paths(b))
 		}
 		full.Store(false)
 		if time.Sleep(time.Minute); paths(afterPowerCut(mem)) != "/db" {

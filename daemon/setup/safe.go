@@ -8,12 +8,10 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
-// Safe is the leader's side of a Store from level 5 on. It encrypts with the recovery key, which
+// Safe is the leader's side of a Store. It encrypts with the recovery key, which
 // only machines that keep the metadata have: a users file has S3 secrets in clear.
 type Safe struct {
 	Leader meta.Doer            // this node's own
@@ -40,13 +38,6 @@ func (s *Safe) vaults(ctx context.Context) (voters, members *cluster.Vault, _ er
 
 // Seal stores the caller's packed Setup.
 func (s *Safe) Seal(ctx context.Context, packed []byte) (none struct{}, _ error) {
-	members, err := meta.Do(ctx, s.Leader, &meta.ListNodes{})
-	if err != nil {
-		return none, err
-	}
-	if err := meta.NeedLevel(wire.LevelOf(&members.Map), feature.SealedSetups); err != nil {
-		return none, err
-	}
 	vault, _, err := s.vaults(ctx)
 	if err != nil {
 		return none, err

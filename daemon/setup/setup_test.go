@@ -33,9 +33,25 @@ func (s *settings) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
 }
 
 func TestAMachinesFilesAreKept(t *testing.T) {
-	dir, leader, m := t.TempDir(), &settings{values: map[string][]byte{}}, &honeyant.Map{FeatureLevel: 3}
-	o := Options{Self: 1, Places: Places{dir, dir, dir}, Meta: leader, Map: func() *honeyant.Map { return m }, Log: slog.New(slog.DiscardHandler),
-		Vault: func(context.Context) (*cluster.Vault, error) { return cluster.NewVault(make([]byte, 32)) }}
+	dir, leader := t.TempDir(), &settings{values: map[string][]byte{}}
+	ca, err := cluster.CreateCA(cluster.NewClusterID())
+	if err == nil {
+		err = ca.Save(t.Context(), leader)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	leader.puts = 0
+	safe := &Safe{Leader: leader, Map: func() *honeyant.Map { return &honeyant.Map{} }, Caller: func(context.Context) honeyant.NodeID { return 1 }}
+	o := Options{Self: 1, Places: Places{dir, dir, dir}, Meta: leader, Log: slog.New(slog.DiscardHandler),
+		Ask: func(ctx context.Context, method string, params, result any) (err error) {
+			if method == string(SealMethod) {
+				_, err = safe.Seal(ctx, params.([]byte))
+			} else {
+				*result.(*Setup), err = safe.Open(ctx, params.(Machine))
+			}
+			return err
+		}}
 	write := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -55,8 +71,6 @@ func TestAMachinesFilesAreKept(t *testing.T) {
 	} {
 		write(name, text)
 	}
-	save(0)
-	m.FeatureLevel = 4
 	save(1)
 	save(1)
 	k := NewStore(o)

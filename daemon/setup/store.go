@@ -16,8 +16,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -31,9 +29,7 @@ func Setting(node honeyant.NodeID) string { return "setup." + node.String() }
 type Options struct {
 	Self   honeyant.NodeID
 	Places Places
-	Meta   meta.Doer // wherever the leader is
-	Map    func() *honeyant.Map
-	Vault  func(context.Context) (*cluster.Vault, error)
+	Meta   meta.Doer                                                          // wherever the leader is
 	Ask    func(ctx context.Context, method string, params, result any) error // runs a leader's command
 	Log    *slog.Logger
 }
@@ -43,7 +39,6 @@ type Store struct {
 	o      Options
 	saving syncx.Turn // guards the fields below
 	saved  *Setup
-	sealed bool // by the leader
 }
 
 // NewStore returns a Store. Run makes it follow the files.
@@ -65,11 +60,8 @@ func (k *Store) Run(ctx context.Context) {
 	}
 }
 
-// Save stores the Setup now. It does nothing below level 4.
+// Save stores the Setup now.
 func (k *Store) Save(ctx context.Context) error {
-	if wire.LevelOf(k.o.Map()) < feature.Setups {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, saveDeadline)
 	defer cancel()
 	if err := k.saving.Take(ctx); err != nil {
@@ -77,21 +69,17 @@ func (k *Store) Save(ctx context.Context) error {
 	}
 	defer k.saving.Give()
 	s := Gather(k.o.Places)
-	sealed := k.leaderSeals()
-	if reflect.DeepEqual(&s, k.saved) && sealed == k.sealed {
+	if reflect.DeepEqual(&s, k.saved) {
 		return nil
 	}
-	err := k.put(ctx, s, sealed)
+	err := k.put(ctx, s)
 	if err == nil {
-		k.saved, k.sealed = &s, sealed
+		k.saved = &s
 	}
 	return err
 }
 
-// leaderSeals reports whether Setups go through the leader's Safe.
-func (k *Store) leaderSeals() bool { return wire.LevelOf(k.o.Map()) >= feature.SealedSetups }
-
-func (k *Store) put(ctx context.Context, s Setup, sealed bool) error {
+func (k *Store) put(ctx context.Context, s Setup) error {
 	if s.empty() {
 		return setting.Update(ctx, k.o.Meta, Setting(k.o.Self), func([]byte) ([]byte, error) { return nil, nil })
 	}
@@ -99,14 +87,7 @@ func (k *Store) put(ctx context.Context, s Setup, sealed bool) error {
 	if len(omitted) > 0 {
 		k.o.Log.Warn("backups lack files of this machine that are too large or unreadable; keep a copy elsewhere", "files", omitted)
 	}
-	if sealed {
-		return SealMethod.Call(ctx, k.o.Ask, packed, nil)
-	}
-	vault, err := k.o.Vault(ctx)
-	if err != nil {
-		return err
-	}
-	return store(ctx, k.o.Meta, vault, k.o.Self, packed)
+	return SealMethod.Call(ctx, k.o.Ask, packed, nil)
 }
 
 // store writes a machine's packed Setup, unless it is there already.
@@ -163,20 +144,13 @@ func (k *Store) List(ctx context.Context, _ struct{}) ([]Machine, error) {
 			list = append(list, Machine{one.ID.String(), one.Name, one.State == honeyant.NodeRemoved})
 		}
 	}
-	return list, meta.NeedLevel(wire.LevelOf(&r.Map), feature.Setups)
+	return list, nil
 }
 
 // Get returns the stored Setup of a machine.
 func (k *Store) Get(ctx context.Context, m Machine) (s Setup, _ error) {
-	if k.leaderSeals() {
-		err := OpenMethod.Call(ctx, k.o.Ask, m, &s)
-		return s, err
-	}
-	vault, err := k.o.Vault(ctx)
-	if err != nil {
-		return s, err
-	}
-	return load(ctx, k.o.Meta, vault, m)
+	err := OpenMethod.Call(ctx, k.o.Ask, m, &s)
+	return s, err
 }
 
 func load(ctx context.Context, d meta.Doer, vault *cluster.Vault, m Machine) (s Setup, _ error) {

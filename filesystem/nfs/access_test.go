@@ -190,28 +190,21 @@ func TestOnlyATruncationNeedsItsStateID(t *testing.T) {
 	})
 }
 
-// An older leader would ignore the change that this machine has already shown.
-func TestOutsiderClearsSetgidFromLevel4(t *testing.T) {
-	for level, want := range map[uint32]uint32{3: 0o2666, 4: 0o666} {
-		run(t, func(r *rig, _ *testClient) {
-			m := r.colony.Map()
-			m.FeatureLevel = level
-			v, _ := r.colony.OpenLeased(r, func(o *vfs.Options) { o.Map = func() *honeyant.Map { return m } })
-			r.start(Options{Node: 1, Volume: v})
-			r.put("f", "x", 0o2666)
-			c := r.mount("a")
-			c.uid = 1000
-			c.at("f", 0, writeOp(anonymousID, v4.FILE_SYNC4, []byte("y")))
-			is(r, fmt.Sprint("the mode at level ", level), r.stat("f").Mode&0o7777, want)
-		})
-	}
+func TestOutsiderClearsSetgid(t *testing.T) {
+	run(t, func(r *rig, _ *testClient) {
+		v, _ := r.colony.OpenLeased(r, nil)
+		r.start(Options{Node: 1, Volume: v})
+		r.put("f", "x", 0o2666)
+		c := r.mount("a")
+		c.uid = 1000
+		c.at("f", 0, writeOp(anonymousID, v4.FILE_SYNC4, []byte("y")))
+		is(r, "the mode", r.stat("f").Mode&0o7777, 0o666)
+	})
 }
 
 func TestModeOfAnOutsidersTruncationKeepsNoSetgid(t *testing.T) {
 	run(t, func(r *rig, _ *testClient) {
-		m := r.colony.Map()
-		m.FeatureLevel = 4
-		v, _ := r.colony.OpenLeased(r, func(o *vfs.Options) { o.Map = func() *honeyant.Map { return m } })
+		v, _ := r.colony.OpenLeased(r, nil)
 		r.start(Options{Node: 1, Volume: v})
 		r.put("f", "x", 0o6666)
 		c := r.mount("a")

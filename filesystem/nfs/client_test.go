@@ -41,7 +41,7 @@ func (r *rig) start(o Options) {
 	if o.Volume == nil {
 		o.Volume, _ = r.colony.OpenLeased(r, nil)
 	}
-	o.Settings, o.KeepsLocks = r.colony.Leader.Direct(), func() bool { return true }
+	o.Settings = r.colony.Leader.Direct()
 	s, err := New(r.Context(), o)
 	r.ok(err)
 	r.Cleanup(s.Leave)

@@ -102,7 +102,7 @@ func (c *compound) mayHold(what holdings, reclaim bool) error {
 	refused := false
 	err := s.updateRecords(c.ctx, func(list []record) []record {
 		i := slices.IndexFunc(list, func(r record) bool { return r.name == cl.name })
-		switch refused = reclaim && i < 0 && (what != holdsLocks || !s.o.KeepsLocks()); {
+		switch refused = reclaim && i < 0 && what != holdsLocks; {
 		case i >= 0:
 			list[i] = record{cl.name, s.o.Node, list[i].holds | what}
 		case !refused:

@@ -34,9 +34,7 @@ type Options struct {
 	// Inherited are the locks that the volume took over from an earlier process. Those of NFS
 	// clients are released if they are not reclaimed in the grace period.
 	Inherited map[honeyant.Ino]meta.Locks
-	// KeepsLocks reports whether the leader keeps the locks of clients when their node fails.
-	KeepsLocks func() bool
-	Log        *slog.Logger // default: discards
+	Log       *slog.Logger // default: discards
 }
 
 const (

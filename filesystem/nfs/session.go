@@ -186,9 +186,7 @@ func (s *Server) lostLocks(find func() *client) *client {
 	defer s.mu.Unlock()
 	if cl := find(); cl != nil && cl.lockSession != 0 && cl.lockSession != now {
 		s.warn("NFS: clients must reclaim their locks, because this node was cut off or too slow", "client", cl.conn.peer.Addr())
-		if s.o.KeepsLocks() {
-			cl.recorded = 0 // so that its record stays
-		}
+		cl.recorded = 0 // so that its record stays
 		return cl
 	}
 	return nil

@@ -1,6 +1,7 @@
 // Package snapshot creates, expires and restores snapshots of directory trees. It runs on the
-// metadata leader. A snapshot is a copy-on-write view (see package history). Below format level 2
-// it is a tree of clones, which share their data with the originals and cost one inode each.
+// metadata leader. A snapshot is a copy-on-write view (see package history). Where no view is
+// possible, it is a tree of clones, which share their data with the originals and cost one inode
+// each.
 //
 // Snapshots live in honeyant.SnapshotDir in the volume's root, where NAME/photos/2026 holds what
 // /photos/2026 was. They are read like ordinary directories, but only this package can change them

@@ -33,7 +33,7 @@ type Options struct {
 	// MaxInodes is how many files and directories the volume may have, with all clones. By default
 	// only the disk of the metadata bounds them.
 	MaxInodes uint64
-	// State is the leader's applied state. With it, snapshots are copy-on-write from level 2 on.
+	// State is the leader's applied state. With it, snapshots are copy-on-write.
 	State kv.Reader
 	// Gone tells a restore which chunks are lost. It needs State, and may be nil.
 	Gone func(*meta.ChunkInfo) bool
@@ -206,7 +206,7 @@ func (k *Manager) Create(ctx context.Context, path, name string) (Snapshot, erro
 // begin durably records the request for a snapshot.
 func (k *Manager) begin(ctx context.Context, s Snapshot) (Snapshot, error) {
 	s.Began, s.State = k.o.Now(), Making
-	if err := checkRecordable(ctx, k.o.Meta, s.Path, 1); err != nil {
+	if err := checkRecordable(s.Path, 1); err != nil {
 		return s, err
 	}
 	home, err := k.home(ctx, true)

@@ -1,16 +1,11 @@
 package snapshot
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
-	"unicode/utf8"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/parse"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -41,18 +36,10 @@ func withPaths(list []Schedule, convert func(string) string) []Schedule {
 const maxRecordedPaths = honeyant.MaxXattr - maxSettingBytes - 4<<10
 
 // checkRecordable refuses a path that a snapshot's record cannot hold so many times.
-func checkRecordable(ctx context.Context, leader meta.Doer, path string, times int) error {
+func checkRecordable(path string, times int) error {
 	text, _ := json.Marshal(parse.EscapePath(path)) // a string cannot fail
 	if times*len(text) > maxRecordedPaths || len(split(path)) > record.MaxSteps {
 		return honeyant.E("", honeyant.Invalid, "", errors.New("the path is too long for a snapshot; name a directory above it"))
 	}
-	if utf8.ValidString(path) {
-		return nil
-	}
-	r, err := meta.Do(ctx, leader, &meta.ListNodes{})
-	if err == nil && wire.LevelOf(&r.Map) < feature.SnapshotPaths {
-		err = honeyant.E("", honeyant.Unsupported, path,
-			errors.New("a snapshot of a path that is not UTF-8 needs format level 5; name a directory above it, or see `honeyant upgrade`"))
-	}
-	return err
+	return nil
 }

@@ -1,16 +1,11 @@
 package snapshot_test
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/meta"
 )
 
 func TestOddNames(t *testing.T) {
@@ -27,37 +22,6 @@ func TestOddNames(t *testing.T) {
 				r.ok(snapshot.CheckName(got.Snapshot))
 			}
 			r.ok(r.keeper.RemoveSchedule(t.Context(), name, ""))
-		}
-	})
-}
-
-// olderColony tells the level before feature.SnapshotPaths.
-type olderColony struct{ meta.Doer }
-
-func (o olderColony) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
-	r, err := o.Doer.Do(ctx, op)
-	if nodes, ok := r.(*meta.MapReply); ok {
-		nodes.Map.FeatureLevel = feature.SnapshotPaths - 1
-	}
-	return r, err
-}
-
-func TestAnOlderColonyStoresNoEscapes(t *testing.T) {
-	runAs(t, false, func(t *testing.T, r *rig) {
-		const name = "men\xfc"
-		r.lead(olderColony{r.c.Leader.Direct()})
-		save(t, r.a, name, pattern(100, 1))
-		r.create("/", "all")
-		_, created := r.keeper.Create(t.Context(), name, "one")
-		_, replaced := r.restore(snapshot.Wanted{Path: name, Name: "all", Replace: true})
-		scheduled := r.keeper.SetSchedule(t.Context(), snapshot.Schedule{Path: name, Every: "daily", Keep: "1"})
-		for _, err := range []error{created, replaced, scheduled} {
-			if !errors.Is(err, honeyant.Unsupported) {
-				t.Errorf("got %v", err)
-			}
-		}
-		if got, err := r.restore(snapshot.Wanted{Path: name, Name: "all"}); err != nil || got.Error != "" {
-			t.Errorf("a restore beside it: %+v, %v", got, err)
 		}
 	})
 }

@@ -30,6 +30,6 @@ type RestoredRequest struct {
 type ScheduleRequest struct {
 	Schedule
 	Remove bool `json:"remove,omitempty"`
-	// KeepOmitted leaves an existing schedule's Keep alone. Older leaders take the default.
+	// KeepOmitted leaves an existing schedule's Keep alone.
 	KeepOmitted bool `json:"keep_omitted,omitempty"`
 }

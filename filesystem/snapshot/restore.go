@@ -27,7 +27,7 @@ type Wanted struct {
 	To     string    `json:"to,omitempty"` // destination; empty: Path, or beside it if it exists
 	// Replace replaces an existing destination, after saving it in a snapshot.
 	Replace bool `json:"replace,omitempty"`
-	// Exact takes To for the new name even if it is a directory. Leaders before level 3 refuse it.
+	// Exact takes To for the new name even if it is a directory.
 	Exact bool `json:"exact,omitempty"`
 }
 
@@ -197,7 +197,7 @@ func (k *Manager) target(ctx context.Context, w *Wanted, f *found) (string, erro
 	case to == "/" && w.Replace:
 		return "", errWholeVolume(at, f.Name)
 	case w.Replace: // the snapshot of what is replaced has the path in Path and in From
-		return to, checkRecordable(ctx, k.o.Meta, to, 2)
+		return to, checkRecordable(to, 2)
 	case w.To != "":
 		return "", honeyant.E("", honeyant.Exist, to, errors.New("it is there already; say another place, or --yes to replace it"))
 	}

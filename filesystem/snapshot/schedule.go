@@ -81,14 +81,14 @@ func ParseSchedule(path string, words []string) (Schedule, error) {
 		return s, honeyant.E("", honeyant.Invalid, "", err)
 	}
 	_, age, err := parseKeep(s.Keep)
-	if age > 0 && !releasedAge.MatchString(strings.ToLower(parse.Fold(s.Keep))) {
+	if age > 0 && !plainAge.MatchString(strings.ToLower(parse.Fold(s.Keep))) {
 		s.Keep = config.DurationText(age)
 	}
 	return s, err
 }
 
-// releasedAge is an age in units that a leader of 0.6.0 reads too.
-var releasedAge = regexp.MustCompile(`^(\PL+([smhdw]|(second|minute|hour|day|week)s?|sec|min))+$`)
+// plainAge matches an age that is stored as it was typed. Others are converted to these units.
+var plainAge = regexp.MustCompile(`^(\PL+([smhdw]|(second|minute|hour|day|week)s?|sec|min))+$`)
 
 // parseKeep parses Schedule.Keep as a count or an age.
 func parseKeep(text string) (count int, age time.Duration, err error) {
@@ -155,7 +155,7 @@ func (k *Manager) SetSchedule(ctx context.Context, s Schedule) error {
 	if _, err := k.walk(ctx, s.Path); err != nil {
 		return err
 	}
-	if err := checkRecordable(ctx, k.o.Meta, s.Path, 1); err != nil {
+	if err := checkRecordable(s.Path, 1); err != nil {
 		return err
 	}
 	err := k.change(ctx, func(list []Schedule) ([]Schedule, error) {

@@ -89,7 +89,7 @@ func (ad *admission) trashRoom(ctx context.Context, waited time.Duration) int64 
 	ctx, cancel := context.WithTimeout(ctx, creditPolicyWait)
 	defer cancel()
 	r, err := meta.Do(ctx, ad.leader, &meta.TrashRoom{Volume: ad.o.Volume, Given: waited >= 2*ad.o.SpaceWait})
-	if err != nil { // an older leader has no trash
+	if err != nil {
 		return 0
 	}
 	return r.Bytes

@@ -7,8 +7,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -27,11 +25,6 @@ func (v *Volume) SetAttr(ctx context.Context, op *meta.SetAttr) (honeyant.Attr, 
 	with.Volume = v.o.Volume
 	if with.Valid&meta.SetSize != 0 && with.Size > honeyant.MaxFileSize {
 		return honeyant.Attr{}, honeyant.E(name, honeyant.TooLarge, fmt.Sprintf("inode %d", op.Ino), nil)
-	}
-	if with.Valid&meta.KillSetgid != 0 && wire.LevelOf(v.o.Map()) < feature.SetID {
-		if with.Valid &^= meta.KillSetgid; with.Valid == 0 { // each write asks again, so flush nothing
-			return v.GetAttr(ctx, op.Ino)
-		}
 	}
 	if err := v.client.checkCaller(ctx); err != nil { // before dirty bytes are dropped
 		return honeyant.Attr{}, err

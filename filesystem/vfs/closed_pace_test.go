@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -211,7 +210,7 @@ func TestAMarkerFollowsASlowFile(t *testing.T) {
 // An application keeps its database open, and saves an upload whose store is away.
 func TestALockCarriesOnlyWhatWasWrittenWhileItWasHeld(t *testing.T) {
 	for _, held := range []bool{false, true} {
-		withWaiting(t, storeFaults[1], format.Newest, func(r *waitingRig) {
+		withWaiting(t, storeFaults[1], func(r *waitingRig) {
 			self := uint32(os.Getpid())
 			ctx, lock := asThread(self), posixLock(1, true)
 			lock.PID = self

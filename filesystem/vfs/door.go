@@ -10,8 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/placement"
@@ -72,8 +70,6 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 	case name == record.XattrVersion || name == record.XattrGrown:
 		value, err = v.version(ctx, ino, name)
 		return value, true, err
-	case name == record.XattrFirst && wire.LevelOf(v.o.Map()) < feature.FirstInodes:
-		return nil, true, honeyant.E("volume.GetXattr", honeyant.NoAttr, name, nil)
 	case name != record.XattrConfigured:
 		return nil, false, nil
 	}
@@ -99,7 +95,7 @@ func (v *Volume) version(ctx context.Context, ino honeyant.Ino, name string) ([]
 	if in != nil {
 		defer in.release()
 	}
-	if in == nil || meta.IsLinked(ino) || wire.LevelOf(v.o.Map()) < feature.GrowingFiles {
+	if in == nil || meta.IsLinked(ino) {
 		return nil, honeyant.E(op, honeyant.NoAttr, name, nil)
 	}
 	if name == record.XattrVersion {
@@ -124,8 +120,7 @@ func (in *inode) growthMark() uint64 {
 	return in.changes.growth
 }
 
-// configured reports whether a directory has a policy, a quota or a trash time of its own. It uses
-// only calls that older leaders know too.
+// configured reports whether a directory has a policy, a quota or a trash time of its own.
 func (v *Volume) configured(ctx context.Context, ino honeyant.Ino) (bool, error) {
 	const name = "volume.GetXattr"
 	a, err := v.GetAttr(ctx, ino)
@@ -146,9 +141,7 @@ func (v *Volume) configured(ctx context.Context, ino honeyant.Ino) (bool, error)
 		return err == nil, err
 	}
 	own, err := ask(ctx, v.client, name, &meta.GetRetention{Volume: v.o.Volume, Ino: ino})
-	if honeyant.KindOf(err) == honeyant.Unsupported { // the first release has no trash
-		return false, nil
-	} else if err != nil {
+	if err != nil {
 		return false, err
 	}
 	above, err := ask(ctx, v.client, name, &meta.GetRetention{Volume: v.o.Volume, Ino: up.Ino})

@@ -15,8 +15,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -50,8 +48,7 @@ func (e *expiry) begin() {
 func (e *expiry) carries() bool { return e.s.Expired() && e.v.o.late() }
 
 func (e *expiry) mayKeepLocks() bool {
-	o := e.v.o
-	return len(e.kept) > 0 && e.carries() && e.s.Exclusive && o.OnFenced != nil && wire.LevelOf(o.Map()) >= feature.KeptLocks
+	return len(e.kept) > 0 && e.carries() && e.s.Exclusive && e.v.o.OnFenced != nil
 }
 
 func (e *expiry) keptFiles() []honeyant.Ino { return slices.Sorted(maps.Keys(e.kept)) }

@@ -11,7 +11,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -128,15 +127,6 @@ func TestManyLocksAreDecidedOneByOne(t *testing.T) {
 				s.Errorf("lock %d: %v, want it lost: %v", n, f.Fenced(), lost)
 			}
 		}
-	})
-}
-
-func TestOlderLevelKeepsNoLock(t *testing.T) {
-	withSilenceAt(t, feature.KeptLocks-1, "", func(s *silence) {
-		own := s.hold(s.process(), "own", true)
-		s.loses(s.hold(s.process(), "wanted", true), 5*time.Second)
-		kindIs(s.T, own.Fenced(), honeyant.Unavailable)
-		s.ok(s.take(own))
 	})
 }
 

@@ -16,8 +16,7 @@ type NewNode struct {
 	Rdev   uint32 // of devices
 	Target string // of a symlink
 
-	// Unnamed makes Create omit the name; LinkUnnamed may add one later. It requires format level 2
-	// on all members.
+	// Unnamed makes Create omit the name; LinkUnnamed may add one later.
 	Unnamed bool
 	// Unchecked means that nobody checks the type or permissions of a file that Create finds.
 	// Unless UID owns it and may open it, Create then returns Stale: the caller must look it up.

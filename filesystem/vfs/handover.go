@@ -2,7 +2,6 @@ package vfs
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -102,8 +101,6 @@ func (h Handover) FenceForeign(ctx context.Context) error {
 	}
 	trees, err := ow.foreign(ctx)
 	switch {
-	case errors.Is(err, honeyant.Unsupported): // the leader is older than owners
-		return nil
 	case err != nil:
 		return honeyant.E("volume.Owner", honeyant.Unavailable, "", err)
 	case len(trees) == 0:

@@ -14,8 +14,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/extents"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
@@ -284,8 +282,7 @@ func (in *inode) touch(a *honeyant.Attr) {
 // dropsDate reports whether that commit will replace a date because it lies in the future. in.mu
 // is held.
 func (in *inode) dropsDate(date honeyant.Time) bool {
-	return in.lastWrite.Before(date) && record.MtimeInFuture(date, in.lastWrite, honeyant.TimeOf(time.Now())) &&
-		wire.LevelOf(in.t.o.Map()) >= feature.PresentMtime
+	return in.lastWrite.Before(date) && record.MtimeInFuture(date, in.lastWrite, honeyant.TimeOf(time.Now()))
 }
 
 // timesKept reports whether committing the uncommitted bytes leaves the times unchanged. in.mu is

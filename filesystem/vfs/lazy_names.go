@@ -2,8 +2,6 @@ package vfs
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -15,7 +13,7 @@ import (
 // lazyNames is metacache.Options.LazyNames.
 func (ps *policies) lazyNames(bg *background, dir honeyant.Ino) bool {
 	stamp := ps.stamp()
-	if stamp == 0 || wire.LevelOf(ps.o.Map()) < feature.LazyNames {
+	if stamp == 0 {
 		return false
 	}
 	ps.mu.Lock()

@@ -14,8 +14,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/locks"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -283,7 +281,7 @@ func (lc *lockCalls) newLocks() *locks.Table {
 			lc.waiters.Changed(ino, list)
 		},
 		Agreed: func(ino honeyant.Ino, list meta.Locks) {
-			if lc.o.OnLocks != nil && lc.o.Ledger != nil && wire.LevelOf(lc.o.Map()) >= feature.AgreedLocks {
+			if lc.o.OnLocks != nil && lc.o.Ledger != nil {
 				handover.To(lc.o.Ledger).AgreedLocks(ino, list)
 			}
 		},

@@ -8,8 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/internal/feature"
-	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -22,8 +20,8 @@ type keptRig struct {
 
 var keptLock = rangeLock(1, true, 100, 199)
 
-func withKeptLock(t *testing.T, level format.Level, test func(r *keptRig)) {
-	withLocks(t, level, 2, func(rig *lockRig) {
+func withKeptLock(t *testing.T, test func(r *keptRig)) {
+	withLocks(t, 2, func(rig *lockRig) {
 		r := &keptRig{lockRig: rig}
 		r.v[0].KeepPages(func(_ context.Context, _ honeyant.Ino, compare bool) error {
 			r.drops.Add(1)
@@ -58,7 +56,7 @@ func (r *keptRig) wantTwins(when string, want bool) {
 }
 
 func TestARestingLockKeepsItsPages(t *testing.T) {
-	withKeptLock(t, feature.KeptDelegations, func(r *keptRig) {
+	withKeptLock(t, func(r *keptRig) {
 		r.drops.Store(0)
 		for n := range int64(100) { // more extents than a lease carries
 			r.change((33 + n) << 20)
@@ -76,7 +74,7 @@ func TestARestingLockKeepsItsPages(t *testing.T) {
 }
 
 func TestARestingLockYieldsToOtherRecords(t *testing.T) {
-	withKeptLock(t, feature.KeptDelegations, func(r *keptRig) {
+	withKeptLock(t, func(r *keptRig) {
 		other := rangeLock(2, true, 200, 299)
 		for _, block := range []bool{false, true} {
 			r.wantTwins("alone", false)
@@ -96,14 +94,6 @@ func TestARestingLockYieldsToOtherRecords(t *testing.T) {
 		if err != nil || free || conflict.Start != keptLock.Start {
 			r.t.Errorf("F_GETLK finds %+v: %v", conflict, err)
 		}
-	})
-}
-
-// An older leader would never tell that the delegation is wanted.
-func TestARestingLockKeepsItsTwinsAtAnOlderLevel(t *testing.T) {
-	withKeptLock(t, feature.KeptDelegations-1, func(r *keptRig) {
-		r.change(33 << 20)
-		r.wantTwins("beside a reader", true)
 	})
 }
 
@@ -127,7 +117,7 @@ func TestARestingLockYieldsToChangesWithoutALock(t *testing.T) {
 			return err
 		},
 	} {
-		withKeptLock(t, feature.KeptDelegations, func(r *keptRig) {
+		withKeptLock(t, func(r *keptRig) {
 			for range 2 {
 				r.wantTwins("before the "+name, false)
 				began := time.Now()
@@ -143,7 +133,7 @@ func TestARestingLockYieldsToChangesWithoutALock(t *testing.T) {
 }
 
 func TestAKeeperThatHangsHoldsAWriterUpOnce(t *testing.T) {
-	withKeptLock(t, feature.KeptDelegations, func(r *keptRig) {
+	withKeptLock(t, func(r *keptRig) {
 		hang := func(ctx context.Context, _ honeyant.Ino, _ bool) error {
 			<-ctx.Done()
 			return ctx.Err()

@@ -11,8 +11,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/locks"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -94,13 +92,12 @@ func (lc *lockCalls) lockAtOnce(ctx context.Context, ino honeyant.Ino, lock meta
 
 func (lc *lockCalls) newWaiters() *locks.Waiters {
 	return locks.NewWaiters(locks.WaiterOptions{
-		Volume:       lc.o.Volume,
-		Session:      func() honeyant.SessionID { return lc.link.Current().Meta.ID() },
-		Owns:         func(ino honeyant.Ino, lock meta.FileLock) bool { return len(lc.locks.Own(ino, lock)) > 0 },
-		Exclusive:    lc.state.Holds,
-		LeaderQueues: func() bool { return wire.LevelOf(lc.o.Map()) >= feature.LockQueues },
-		Send:         lc.waitAtLeader,
-		Start:        func(run func(context.Context)) bool { return lc.bg.start(func() { run(lc.bg.ctx) }) },
+		Volume:    lc.o.Volume,
+		Session:   func() honeyant.SessionID { return lc.link.Current().Meta.ID() },
+		Owns:      func(ino honeyant.Ino, lock meta.FileLock) bool { return len(lc.locks.Own(ino, lock)) > 0 },
+		Exclusive: lc.state.Holds,
+		Send:      lc.waitAtLeader,
+		Start:     func(run func(context.Context)) bool { return lc.bg.start(func() { run(lc.bg.ctx) }) },
 	})
 }
 
@@ -112,9 +109,6 @@ func (lc *lockCalls) waitAtLeader(ctx context.Context, op *meta.AwaitLock) (*met
 
 // worthKeeping is locks.Options.WorthKeeping.
 func (lc *lockCalls) worthKeeping(ino honeyant.Ino) bool {
-	if wire.LevelOf(lc.o.Map()) < feature.KeptDelegations {
-		return false
-	}
 	in, done := lc.inodes.peekLocked(ino)
 	defer done()
 	return in != nil && !buffers.FitTwins(in.size())

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
@@ -35,18 +34,16 @@ type lockRig struct {
 	order    []uint64 // the owners, as they got their locks
 }
 
-const beforeQueues = format.Level(feature.LockQueues - 1)
-
-func withLocks(t *testing.T, level format.Level, machines int, test func(r *lockRig)) {
+func withLocks(t *testing.T, machines int, test func(r *lockRig)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &lockRig{t: t, c: vfstest.NewSyncLogClusterAt(t, 3, 1<<30, level)}
+		r := &lockRig{t: t, c: vfstest.NewSyncLogCluster(t, 3, 1<<30)}
 		server := metaclient.NewServer(metaclient.ServerOptions{Leader: func() (*meta.Leader, bool) { return r.c.Leader, true }})
 		for n := range machines {
 			road := rpctest.NewRoad(rpctest.Within(1, server), time.Hour, 1, 1, 1)
 			road.Most = time.Millisecond
 			s := r.c.NewLeased(t, func(o *metaclient.Options) {
 				o.Local, o.Caller, o.Candidates = nil, road, func() []honeyant.NodeID { return []honeyant.NodeID{1} }
-				o.Level = func() format.Level { return level }
+				o.Level = func() format.Level { return format.Newest }
 			})
 			v := r.c.Open(t, func(o *vfs.Options) { o.Meta = s })
 			time.Sleep(time.Second) // for its leases
@@ -113,21 +110,19 @@ func rangeLock(owner uint64, write bool, start, end uint64) meta.FileLock {
 }
 
 func TestWaitersOfOneMachineGoInOrder(t *testing.T) {
-	for _, level := range []format.Level{beforeQueues, format.Newest} {
-		for machines, idle := range map[int]time.Duration{1: 0, 2: 100 * time.Millisecond} { // with two, the leader grants the locks
-			t.Run(fmt.Sprintf("level %d, %d machines", level, machines), func(t *testing.T) {
-				withLocks(t, level, machines, func(r *lockRig) {
-					r.lock(0, posixLock(1, true))
-					for owner := range uint64(5) {
-						r.arrive(0, posixLock(2+owner, true))
-					}
-					freed := time.Now()
-					r.unlock(0, posixLock(1, true))
-					r.job(0, posixLock(1, true))
-					r.finish(freed, idle, 2, 3, 4, 5, 6, 1)
-				})
+	for machines, idle := range map[int]time.Duration{1: 0, 2: 100 * time.Millisecond} { // with two, the leader grants the locks
+		t.Run(fmt.Sprintf("%d machines", machines), func(t *testing.T) {
+			withLocks(t, machines, func(r *lockRig) {
+				r.lock(0, posixLock(1, true))
+				for owner := range uint64(5) {
+					r.arrive(0, posixLock(2+owner, true))
+				}
+				freed := time.Now()
+				r.unlock(0, posixLock(1, true))
+				r.job(0, posixLock(1, true))
+				r.finish(freed, idle, 2, 3, 4, 5, 6, 1)
 			})
-		}
+		})
 	}
 }
 
@@ -144,7 +139,7 @@ func TestWaitersOfManyMachinesGoInOrder(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withLocks(t, format.Newest, 3, func(r *lockRig) {
+			withLocks(t, 3, func(r *lockRig) {
 				r.lock(0, posixLock(1, true))
 				for n, machine := range []int{2, 1, 0, 2, 2, 1} {
 					r.arrive(machine, posixLock(uint64(2+n), true))
@@ -161,7 +156,7 @@ func TestWaitersOfManyMachinesGoInOrder(t *testing.T) {
 }
 
 func TestResumedWaitersKeepTheirOrder(t *testing.T) {
-	withLocks(t, format.Newest, 1, func(r *lockRig) {
+	withLocks(t, 1, func(r *lockRig) {
 		r.lock(0, posixLock(1, true))
 		r.arrive(0, posixLock(5, true))
 		for _, rank := range []uint64{4, 2, 3} {
@@ -180,7 +175,7 @@ func TestResumedWaitersKeepTheirOrder(t *testing.T) {
 }
 
 func TestWaitersAskLittle(t *testing.T) {
-	withLocks(t, format.Newest, 2, func(r *lockRig) {
+	withLocks(t, 2, func(r *lockRig) {
 		r.lock(0, posixLock(1, true))
 		for owner := range uint64(100) {
 			r.programs.Go(func() { r.job(1, posixLock(2+owner, true)) })
@@ -197,7 +192,7 @@ func TestWaitersAskLittle(t *testing.T) {
 
 func TestASignalEndsTheWaitAndFreesItsPlace(t *testing.T) {
 	for machine := range 2 {
-		withLocks(t, format.Newest, 3, func(r *lockRig) {
+		withLocks(t, 3, func(r *lockRig) {
 			r.lock(0, posixLock(1, true))
 			ctx, signal := context.WithCancel(bg)
 			ended := make(chan error, 1)
@@ -231,7 +226,7 @@ func TestAWaiterHoldsNoFreeLockBack(t *testing.T) {
 	} {
 		for waiter := range 2 {
 			t.Run(fmt.Sprint(name, waiter), func(t *testing.T) {
-				withLocks(t, format.Newest, 2, func(r *lockRig) {
+				withLocks(t, 2, func(r *lockRig) {
 					r.lock(0, c.held)
 					r.arrive(waiter, c.wanted)
 					began := time.Now()
@@ -248,7 +243,7 @@ func TestAWaiterHoldsNoFreeLockBack(t *testing.T) {
 }
 
 func TestAWaiterThatIsCutOffLosesItsTurn(t *testing.T) {
-	withLocks(t, format.Newest, 3, func(r *lockRig) {
+	withLocks(t, 3, func(r *lockRig) {
 		r.lock(0, posixLock(1, true))
 		r.arrive(1, posixLock(2, true))
 		r.arrive(2, posixLock(3, true))
@@ -260,7 +255,7 @@ func TestAWaiterThatIsCutOffLosesItsTurn(t *testing.T) {
 }
 
 func TestAWaiterGetsTheLockOfASilentMachine(t *testing.T) {
-	withLocks(t, format.Newest, 3, func(r *lockRig) {
+	withLocks(t, 3, func(r *lockRig) {
 		r.lock(0, posixLock(1, true))
 		r.arrive(1, posixLock(2, true))
 		r.roads[0].CutFor(6 * time.Second)
@@ -269,25 +264,11 @@ func TestAWaiterGetsTheLockOfASilentMachine(t *testing.T) {
 	})
 }
 
-func TestWaitersPollBelowTheLevelOfQueues(t *testing.T) {
-	withLocks(t, beforeQueues, 2, func(r *lockRig) {
-		r.lock(0, posixLock(1, true))
-		r.arrive(1, posixLock(2, true))
-		r.arrive(1, posixLock(3, true))
-		freed := time.Now()
-		r.unlock(0, posixLock(1, true))
-		r.finish(freed, 300*time.Millisecond, 2, 3)
-		if n := r.s[1].Calls[meta.CodeAwaitLock].Load(); n > 0 {
-			t.Errorf("%d requests that an older leader does not know", n)
-		}
-	})
-}
-
 // Programs take random ranges, some with a timeout, while roads are cut and leaders change. No two
 // conflicting locks are held at once, F_GETLK sees each that is, and every wait ends.
 func TestRandomWaiters(t *testing.T) {
 	for seed := range uint64(3) {
-		withLocks(t, format.Newest, 3, func(r *lockRig) {
+		withLocks(t, 3, func(r *lockRig) {
 			for _, road := range r.roads {
 				road.Bound(5*time.Millisecond, 10)
 			}

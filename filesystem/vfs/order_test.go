@@ -11,7 +11,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -304,7 +303,7 @@ func TestAMarkerOfAnExpiredSessionCarriesTheBytes(t *testing.T) {
 
 // NFS, a mapping or honeyant cp has written the file, so nobody knows under which lock.
 func TestAFileOfUnknownAuthorsThatWaitsHoldsNoUnlock(t *testing.T) {
-	withWaiting(t, storeFaults[0], format.Newest, func(r *waitingRig) {
+	withWaiting(t, storeFaults[0], func(r *waitingRig) {
 		holder := asThread(100)
 		lock := r.create(r.plain, vfs.OpenFlags{})
 		defer lock.Release(bg, 0)

@@ -9,8 +9,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/internal/feature"
-	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -48,7 +46,7 @@ func TestGetLockOfNewFilesSendsNothing(t *testing.T) {
 func TestGetLockAsksOnceAndSeesTheNextLock(t *testing.T) {
 	for name, locker := range map[string]int{"of another machine": 0, "of its own": 1} {
 		t.Run(name, func(t *testing.T) {
-			withLocks(t, format.Newest, 2, func(r *lockRig) {
+			withLocks(t, 2, func(r *lockRig) {
 				for range 5 { // the later locks are delegated
 					before := r.s[1].Calls[meta.CodeGetLock].Load()
 					r.lock(locker, posixLock(1, false))
@@ -72,7 +70,7 @@ func TestGetLockTrustsNoLapsedLease(t *testing.T) {
 		"a new leader": func(r *lockRig) { changeEpoch(r.c, nil) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			withLocks(t, format.Newest, 2, func(r *lockRig) {
+			withLocks(t, 2, func(r *lockRig) {
 				wantFree(t, r.v[1], r.ino, true)
 				lapse(r)
 				r.lock(0, posixLock(1, false))
@@ -84,7 +82,7 @@ func TestGetLockTrustsNoLapsedLease(t *testing.T) {
 
 // A lock needs no open, so the silent maker of a file may keep its lease beside one.
 func TestGetLockSeesWhatWasLockedDuringASilence(t *testing.T) {
-	withLocks(t, format.Newest, 2, func(r *lockRig) {
+	withLocks(t, 2, func(r *lockRig) {
 		t := r.t
 		d := mkdir(t, r.v[0], honeyant.RootIno, "d")
 		save(t, r.v[0], d, "first", nil)
@@ -100,27 +98,25 @@ func TestGetLockSeesWhatWasLockedDuringASilence(t *testing.T) {
 }
 
 func TestGetLockFlushesNothing(t *testing.T) {
-	for _, level := range []format.Level{feature.LockLeases - 1, format.Newest} {
-		synctest.Test(t, func(t *testing.T) {
-			c := vfstest.NewSyncLogClusterAt(t, 3, 1<<30, level)
-			v, asked := c.OpenLeased(t, nil)
-			f := create(t, v, "f") // by the leader
-			defer closeFile(t, f)
-			for mode := range uint32(3) {
-				if _, err := v.SetAttr(bg, &meta.SetAttr{Ino: f.Ino(), Valid: meta.SetMode, Mode: 0o600 + mode}); err != nil {
-					t.Fatal(err)
-				}
+	synctest.Test(t, func(t *testing.T) {
+		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
+		v, asked := c.OpenLeased(t, nil)
+		f := create(t, v, "f") // by the leader
+		defer closeFile(t, f)
+		for mode := range uint32(3) {
+			if _, err := v.SetAttr(bg, &meta.SetAttr{Ino: f.Ino(), Valid: meta.SetMode, Mode: 0o600 + mode}); err != nil {
+				t.Fatal(err)
 			}
-			if v.Stats().Journal.Local == 0 {
-				t.Fatal("no change is pending: this tests nothing")
-			}
-			before := commits(asked)
-			wantFree(t, v, f.Ino(), true)
-			if n := commits(asked) - before; n != 0 {
-				t.Errorf("level %d: %d commits", level, n)
-			}
-		})
-	}
+		}
+		if v.Stats().Journal.Local == 0 {
+			t.Fatal("no change is pending: this tests nothing")
+		}
+		before := commits(asked)
+		wantFree(t, v, f.Ino(), true)
+		if n := commits(asked) - before; n != 0 {
+			t.Errorf("%d commits", n)
+		}
+	})
 }
 
 func TestStatFSCountsPendingChangesAndCommitsNone(t *testing.T) {
@@ -143,16 +139,6 @@ func TestStatFSCountsPendingChangesAndCommitsNone(t *testing.T) {
 			if made := commits(r.s[0]) - before; made != 0 {
 				t.Fatalf("statfs made %d commits", made)
 			}
-		}
-	})
-}
-
-func TestStatFSCountsPendingChangesBelowTheLevel(t *testing.T) {
-	withQuota(t, meta.Amount{Bytes: 1 << 30}, func(r *quotaRig) {
-		r.c.Level = feature.ToldCredit - 1
-		r.want(nil, r.grow(0, "q/f", 0, 3000))
-		if s, err := r.v[0].StatFSAt(bg, r.q); err != nil || s.UsedBytes != 3000 {
-			t.Errorf("%+v, %v", s, err)
 		}
 	})
 }

@@ -10,8 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -241,7 +239,7 @@ func (q *quotaCredit) settleQuotas(ctx context.Context, also ...honeyant.QuotaID
 	}
 	defer q.turn.Give()
 	q.mu.Lock()
-	left, writes := maps.Clone(q.left), slices.Collect(maps.Keys(q.writes))
+	writes := slices.Collect(maps.Keys(q.writes))
 	clear(q.left)
 	ids := slices.AppendSeq(also, maps.Keys(q.asked))
 	q.mu.Unlock()
@@ -252,8 +250,7 @@ func (q *quotaCredit) settleQuotas(ctx context.Context, also ...honeyant.QuotaID
 	if err != nil {
 		return err
 	}
-	whole := wire.LevelOf(q.o.Map()) < feature.KeptCredit // the leader takes back all or nothing
-	if err := q.release(ctx, ids, owed, whole); err != nil {
+	if err := q.release(ctx, ids, owed); err != nil {
 		return err
 	}
 	ids = slices.DeleteFunc(ids, func(id honeyant.QuotaID) bool { return owed[id] == 0 })
@@ -264,26 +261,6 @@ func (q *quotaCredit) settleQuotas(ctx context.Context, also ...honeyant.QuotaID
 		q.asked[id] = true
 	}
 	q.mu.Unlock()
-	if whole {
-		return q.keepWhole(ctx, ids, left)
-	}
-	return nil
-}
-
-// keepWhole renews credits that the leader cannot lower, and lets the volume go on spending what
-// was left of them. q.turn is held.
-func (q *quotaCredit) keepWhole(ctx context.Context, ids []honeyant.QuotaID, left map[honeyant.QuotaID]meta.Amount) error {
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
-		_, lasted, err := q.reserve(ctx, &meta.ReserveQuota{Volume: q.o.Volume, Quota: id})
-		if err != nil {
-			return err
-		}
-		if rest, ok := left[id]; ok && lasted {
-			q.mu.Lock()
-			q.left[id] = rest
-			q.mu.Unlock()
-		}
-	}
 	return nil
 }
 
@@ -305,16 +282,14 @@ func (q *quotaCredit) flushPaid(ctx context.Context, writes []*payment) (owed ma
 	return owed, err
 }
 
-// release returns the credits, except for the bytes that are owed. With whole, it keeps all of a
-// credit from which any are.
-func (q *quotaCredit) release(ctx context.Context, ids []honeyant.QuotaID, owed map[honeyant.QuotaID]int64, whole bool) error {
+// release returns the credits, except for the bytes that are owed.
+func (q *quotaCredit) release(ctx context.Context, ids []honeyant.QuotaID, owed map[honeyant.QuotaID]int64) error {
 	for some := range slices.Chunk(ids, meta.MaxRelease) {
 		op := &meta.ReleaseQuota{Volume: q.o.Volume}
 		for _, id := range some {
-			switch {
-			case owed[id] == 0:
+			if owed[id] == 0 {
 				op.Quotas = append(op.Quotas, id)
-			case !whole:
+			} else {
 				op.Keep = append(op.Keep, meta.KeptCredit{Quota: id, Bytes: owed[id]})
 			}
 		}

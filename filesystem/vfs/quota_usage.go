@@ -8,19 +8,12 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // usage returns a quota and the enclosing ones. Used includes what this volume has added and not
 // flushed. What it has freed shows after the flush.
 func (q *quotaCredit) usage(ctx context.Context, id honeyant.QuotaID) ([]meta.QuotaState, error) {
-	if wire.LevelOf(q.o.Map()) < feature.ToldCredit {
-		if err := q.settleQuotas(ctx); err != nil {
-			return nil, err
-		}
-	}
 	q.mu.Lock()
 	paying := len(q.asked) > 0
 	q.mu.Unlock()

@@ -10,14 +10,10 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
 var (
@@ -141,9 +137,6 @@ func (f *File) checkContent(ctx context.Context, expected handover.Content) erro
 	if err != nil || handover.ContentOf(&a) == expected {
 		return err
 	}
-	if wire.LevelOf(f.v.o.Map()) < feature.SyncLogs {
-		return errOvertaken
-	}
 	ctx, cancel := f.v.o.within(ctx)
 	defer cancel()
 	_, err = f.v.link.Current().Meta.Do(ctx, &meta.Commit{
@@ -259,24 +252,3 @@ func (f *File) Appended(ctx context.Context, request uint64, p []byte) (int, err
 
 // RequestKey is the context key for the number of a program's call.
 type RequestKey = metacache.RequestKey
-
-// Restore is Resume without the locks.
-//
-// Deprecated: use Resume.
-func (v *Volume) Restore(ctx context.Context, left *buffers.Left) error {
-	var written *handover.Bytes
-	if left != nil {
-		written = &handover.Bytes{Runs: left.Runs}
-	}
-	return v.restore(ctx, handover.Load(v.o.Ledger, written))
-}
-
-// Flushing returns the number of the Flush that an earlier process had in flight, if any.
-//
-// Deprecated: it is an internal part of the crash handover.
-func Flushing(l *handover.Ledger) (slot uint32, seq uint64, ok bool) { return metacache.Flushing(l) }
-
-// Unanswered lists the other changes that an earlier process had in flight.
-//
-// Deprecated: it is an internal part of the crash handover.
-func Unanswered(l *handover.Ledger) []metaclient.Unanswered { return metacache.Unanswered(l) }

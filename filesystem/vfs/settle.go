@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -29,7 +27,7 @@ func (wr *writer) runSettler() {
 			of, last, told = s, 0, 1
 		}
 		mark := s.Chunks.LowWater()
-		if mark == last && mark > told && !s.Over() && wire.LevelOf(wr.o.Map()) >= feature.Settling {
+		if mark == last && mark > told && !s.Over() {
 			ctx, cancel := wr.o.within(wr.bg.ctx)
 			if _, err := s.Meta.Do(ctx, &meta.Settle{LowWater: mark}); err == nil {
 				told = mark

@@ -10,8 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/chunk"
@@ -45,7 +43,7 @@ func (ls *syncLogs) mayStart(in *inode) bool {
 			busy++
 		}
 	}
-	return ls.kept[in] == nil && busy < maxSyncLogs && wire.LevelOf(ls.o.Map()) >= feature.SyncLogs
+	return ls.kept[in] == nil && busy < maxSyncLogs
 }
 
 // enter puts a keeper into a lane, unless that has maxSyncLogs of them.
@@ -270,7 +268,7 @@ func (ls *syncLogs) closeAll(ctx context.Context) {
 // which of the bytes they hold.
 func (ls *syncLogs) abandonAll(ctx context.Context) error {
 	s := ls.link.Current()
-	if ls.o.SyncLogs == nil || !s.Resumed() || wire.LevelOf(ls.o.Map()) < feature.SyncLogs {
+	if ls.o.SyncLogs == nil || !s.Resumed() {
 		return nil
 	}
 	ctx, cancel := ls.o.within(ctx)

@@ -4,13 +4,11 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	format "github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 func TestUnstoredNamesTheFilesThatWait(t *testing.T) {
 	for _, fault := range storeFaults {
-		withWaiting(t, fault, format.Newest, func(r *waitingRig) {
+		withWaiting(t, fault, func(r *waitingRig) {
 			r.fail()
 			r.leave(r.strict, 300, 20_000) // most are only queued
 			r.leave(r.plain, 1, 20_000)

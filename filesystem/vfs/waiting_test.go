@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
@@ -49,10 +48,9 @@ type waitingRig struct {
 }
 
 // withWaiting runs a test. Afterwards it mends the store, and checks every accepted byte.
-func withWaiting(t *testing.T, fault storeFault, level format.Level, test func(*waitingRig)) {
+func withWaiting(t *testing.T, fault storeFault, test func(*waitingRig)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := vfstest.NewSyncLogCluster(t, 3, 4<<30)
-		c.Level = level
 		r := &waitingRig{T: t, Chunks: c.Chunks, fault: fault, c: c}
 		r.v, _ = c.OpenLeased(t, func(o *vfs.Options) { o.Chunks, o.Deadline, o.SpaceWait = r, 30*time.Second, 5*time.Second })
 		r.top = mkdir(t, r.v, honeyant.RootIno, "top")
@@ -200,7 +198,7 @@ func TestWaitingFilesHoldNothing(t *testing.T) {
 			quota       bool
 		}{{40, 20_000, false}, {20, 200_000, false}, {3, 4 << 20, false}, {1500, 5000, true}, {3, 4 << 20, true}} {
 			t.Run(fmt.Sprintf("%s/%v", fault.name, load), func(t *testing.T) {
-				withWaiting(t, fault, format.Newest, func(r *waitingRig) {
+				withWaiting(t, fault, func(r *waitingRig) {
 					if load.quota {
 						r.setQuota(1 << 30)
 					}
@@ -218,7 +216,7 @@ func TestWaitingFilesHoldNothing(t *testing.T) {
 
 // Each policy that fails takes what memory it gets, and must still leave some.
 func TestSeveralPoliciesWait(t *testing.T) {
-	withWaiting(t, storeFaults[0], format.Newest, func(r *waitingRig) {
+	withWaiting(t, storeFaults[0], func(r *waitingRig) {
 		dirs := []honeyant.Ino{r.strict, r.dir("pinned", onlyThird), r.dir("four", honeyant.Policy{Copies: 4, MinCopies: 3})}
 		r.fail()
 		for _, dir := range dirs {
@@ -233,7 +231,7 @@ func TestSeveralPoliciesWait(t *testing.T) {
 }
 
 func TestTinyFilesPassThoseThatWait(t *testing.T) {
-	withWaiting(t, storeFaults[0], format.Newest, func(r *waitingRig) {
+	withWaiting(t, storeFaults[0], func(r *waitingRig) {
 		r.fail()
 		for range 100 { // they share packs
 			r.leave(r.strict, 1, 60_000)
@@ -251,7 +249,7 @@ func TestTinyFilesPassThoseThatWait(t *testing.T) {
 
 // Promise 3: under the policy that fails, no more is accepted.
 func TestWaitingPolicyAcceptsNoMore(t *testing.T) {
-	withWaiting(t, storeFaults[0], format.Newest, func(r *waitingRig) {
+	withWaiting(t, storeFaults[0], func(r *waitingRig) {
 		r.fail()
 		r.leave(r.strict, 1, 20_000)
 		time.Sleep(3 * time.Second)
@@ -264,7 +262,7 @@ func TestWaitingPolicyAcceptsNoMore(t *testing.T) {
 }
 
 func TestNewPolicyEndsTheWait(t *testing.T) {
-	withWaiting(t, storeFaults[0], format.Newest, func(r *waitingRig) {
+	withWaiting(t, storeFaults[0], func(r *waitingRig) {
 		r.fail()
 		r.leave(r.strict, 100, 30_000)
 		time.Sleep(5 * time.Second)
@@ -278,7 +276,7 @@ func TestNewPolicyEndsTheWait(t *testing.T) {
 
 // Writers that wait for a machine which is down do not make the others' close wait.
 func TestWaitingWritersMakeSpaceNoScarcer(t *testing.T) {
-	withWaiting(t, storeFaults[0], format.Newest, func(r *waitingRig) {
+	withWaiting(t, storeFaults[0], func(r *waitingRig) {
 		r.c.SetDown(3, true)
 		r.leave(r.strict, 1, 20_000)
 		f := r.create(r.plain, vfs.OpenFlags{})
@@ -293,7 +291,7 @@ func TestWaitingWritersMakeSpaceNoScarcer(t *testing.T) {
 
 // A write that waits has paid already.
 func TestWaitingWriteHoldsNoQuotaTurn(t *testing.T) {
-	withWaiting(t, storeFaults[0], format.Newest, func(r *waitingRig) {
+	withWaiting(t, storeFaults[0], func(r *waitingRig) {
 		r.setQuota(1 << 30)
 		r.fail()
 		f := r.create(r.strict, vfs.OpenFlags{Sync: true})
@@ -305,42 +303,40 @@ func TestWaitingWriteHoldsNoQuotaTurn(t *testing.T) {
 	})
 }
 
-// What waits stays reserved, for longer than a credit lasts. From level 6 on, nothing else does.
+// What waits stays reserved, for longer than a credit lasts. Nothing else does.
 func TestQuotaCountsWaitingFiles(t *testing.T) {
-	for _, level := range []format.Level{5, format.Newest} {
-		withWaiting(t, storeFaults[0], level, func(r *waitingRig) {
-			const limit, size = 4_000_000, 100_000
-			r.setQuota(limit)
-			r.fail()
-			r.leave(r.strict, 10, size)
-			for range 5 {
-				time.Sleep(3 * time.Second)
-				if took := r.synced(r.plain, size); took > 0 {
-					r.Errorf("level %d: it took %v", level, took)
-				}
+	withWaiting(t, storeFaults[0], func(r *waitingRig) {
+		const limit, size = 4_000_000, 100_000
+		r.setQuota(limit)
+		r.fail()
+		r.leave(r.strict, 10, size)
+		for range 5 {
+			time.Sleep(3 * time.Second)
+			if took := r.synced(r.plain, size); took > 0 {
+				r.Errorf("it took %v", took)
 			}
-			time.Sleep(11 * time.Minute)
-			other, _ := r.c.OpenLeased(r, nil)
-			_, f, err := other.Create(bg, vfs.NewNode{Parent: r.plain, Name: "rest", Mode: 0o644}, readWrite, true)
-			r.ok(err)
-			used := 15 * size
-			for ; err == nil; used += size {
-				_, err = f.WriteAt(bg, make([]byte, size), int64(used-15*size), vfs.WriteFlags{})
-			}
-			closeFile(r, f)
-			kindIs(r.T, err, honeyant.Quota)
-			used -= size
-			if used > limit || used < limit*3/4 || level > 5 && used != limit {
-				r.Errorf("level %d: %d bytes were accepted", level, used)
-			}
-		})
-	}
+		}
+		time.Sleep(11 * time.Minute)
+		other, _ := r.c.OpenLeased(r, nil)
+		_, f, err := other.Create(bg, vfs.NewNode{Parent: r.plain, Name: "rest", Mode: 0o644}, readWrite, true)
+		r.ok(err)
+		used := 15 * size
+		for ; err == nil; used += size {
+			_, err = f.WriteAt(bg, make([]byte, size), int64(used-15*size), vfs.WriteFlags{})
+		}
+		closeFile(r, f)
+		kindIs(r.T, err, honeyant.Quota)
+		used -= size
+		if used != limit {
+			r.Errorf("%d bytes were accepted", used)
+		}
+	})
 }
 
 // A lease that is recalled together with those of waiting files goes back without them.
 func TestWaitingFilesHoldNoOtherLease(t *testing.T) {
 	for _, fault := range storeFaults {
-		withWaiting(t, fault, format.Newest, func(r *waitingRig) {
+		withWaiting(t, fault, func(r *waitingRig) {
 			other, _ := r.c.OpenLeased(r, nil)
 			f := r.create(r.plain, vfs.OpenFlags{})
 			defer closeFile(r, f)
@@ -365,7 +361,7 @@ func TestWaitingFilesHoldNoOtherLease(t *testing.T) {
 }
 
 func TestWaitingFilesHoldNoSyncLog(t *testing.T) {
-	withWaiting(t, storeFaults[0], format.Newest, func(r *waitingRig) {
+	withWaiting(t, storeFaults[0], func(r *waitingRig) {
 		syncs := func(f *vfs.File) (chunks int64) {
 			before := r.c.Chunks.Writes.Load()
 			for n := range 10 {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -25,7 +24,7 @@ func TestWantedWaitingFilesHoldNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withWaiting(t, storeFaults[0], format.Newest, func(r *waitingRig) {
+			withWaiting(t, storeFaults[0], func(r *waitingRig) {
 				r.fail()
 				r.leave(r.strict, 40, 20_000)
 				time.Sleep(3 * time.Second)

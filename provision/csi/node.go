@@ -111,8 +111,8 @@ func (d *Driver) enter(ctx context.Context, id, target string) error {
 	if _, done := d.entered.Load(target); done {
 		return nil
 	}
-	recorded, err := d.volumes.Enter(ctx, id)
-	if recorded && err == nil {
+	err := d.volumes.Enter(ctx, id)
+	if err == nil {
 		d.entered.Store(target, true)
 	}
 	return err

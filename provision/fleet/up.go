@@ -371,11 +371,8 @@ func (f *fleet) join(ctx context.Context, first *host, plan Plan) {
 			h.client = plan.Client
 			_, h.err = h.start(ctx, "start")
 		}
-		switch {
-		case h.removed && h.member:
+		if h.removed && h.member {
 			f.say(h, "its old data is in the directories removed-* in %s and in its stores. Delete them there once honeyant fsck finds all well", nodeDir)
-		case h.removed && strings.Contains(h.err.Error(), "of a colony already"):
-			h.err = errors.New("its honeyant is too old to join again: install the new version there")
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
 
 // Jobs that move data keep the old chunks until a newer backup no longer needs them. So they ask
@@ -102,7 +101,7 @@ func (w *writer) answer(life context.Context, made *Kept, err error) {
 	}
 	giveWay := a.cramped >= crampedTries && !a.gaveWay
 	m.mu.Unlock()
-	if giveWay && m.giveWay(life, w.level) == nil {
+	if giveWay && m.giveWay(life) == nil {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.ask.gaveWay = true
@@ -128,7 +127,7 @@ func (w *writer) lacksRoom() bool {
 }
 
 // giveWay saves the alarm that chunks which the newest backup needs will be deleted.
-func (m *Maker) giveWay(ctx context.Context, level wire.Level) error {
+func (m *Maker) giveWay(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, discardDeadline)
 	defer cancel()
 	list, err := Summary(ctx, m.o.Meta)
@@ -137,7 +136,7 @@ func (m *Maker) giveWay(ctx context.Context, level wire.Level) error {
 	}
 	list.Alarm = noRoom
 	m.o.Log.Error("no backup of the metadata was made", "why", list.Alarm)
-	return list.save(ctx, m.o.Meta, level)
+	return list.save(ctx, m.o.Meta)
 }
 
 const noRoom = "The stores have no room for a backup. To make some, they delete old copies of data that the colony has moved. " +

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -226,6 +227,9 @@ func (r *rig) state() map[string]string {
 	return all
 }
 
+// inList reports whether a key belongs to the list of backups, which each backup changes.
+func inList(key, _ string) bool { return strings.HasPrefix(key, string(meta.SettingKey("backups"))) }
+
 // What a scan of one store finds is the state that was there, without secrets, and nothing of what
 // came later.
 func TestBackupHoldsTheState(t *testing.T) {
@@ -251,9 +255,8 @@ func TestBackupHoldsTheState(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			list := string(meta.SettingKey("backups"))
-			delete(got, list)
-			delete(want, list)
+			maps.DeleteFunc(got, inList)
+			maps.DeleteFunc(want, inList)
 			if len(got) != len(want) {
 				t.Errorf("%d pairs instead of %d", len(got), len(want))
 			}
@@ -472,6 +475,7 @@ func TestBackupIsNamedAfterItsState(t *testing.T) {
 // old one stopped; old ones are thinned out.
 func TestBackupEveryHour(t *testing.T) {
 	run(t, func(r *rig) {
+		r.o.PartSize = 1 << 20 // so that all backups are full, and none stays as a base
 		r.files("a", 30)
 		lead := func() *worker.Group {
 			g := &worker.Group{}

@@ -6,12 +6,11 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // A full backup of large metadata costs too much for every hour. So most backups are differential:
 // they hold the changes since their base. A chain is a full backup and the differential ones on top
-// of it, its links. Below level 4 it has two links at most.
+// of it, its links.
 //
 // This file decides which links a new backup builds on. It uses only links that each of the chain's
 // stores holds, so that any one of them is enough for a restore. Otherwise the backup is a full
@@ -24,9 +23,8 @@ const (
 	linkRatio = 4
 	maxLinks  = 8 // bounds the memory of a reader
 
-	fullEvery      = 30 * 24 * time.Hour
-	fullEveryEarly = 7 * 24 * time.Hour // below level 4
-	checkEvery     = 7 * 24 * time.Hour // all replicas of a chain are read back within it
+	fullEvery  = 30 * 24 * time.Hour
+	checkEvery = 7 * 24 * time.Hour // all replicas of a chain are read back within it
 	// Full backups that are made only to reach more stores take at most 1/renewShare of the time. A
 	// store that refuses them would otherwise cause one each hour.
 	renewShare = 25
@@ -52,7 +50,7 @@ func chainOf(all []Kept) (chain []Kept) {
 // bytes are paid for.
 func (w *writer) small(full *Kept) bool {
 	point := w.track != w.m.tracks[honeyant.FarPlace{}]
-	if point && w.level >= feature.BucketPacks && slices.ContainsFunc(w.stores, w.colony.IsBucket) {
+	if point && slices.ContainsFunc(w.stores, w.colony.IsBucket) {
 		return full.Length < uint64(w.m.o.PartSize)/256
 	}
 	return full.Length < uint64(w.m.o.PartSize)/16
@@ -70,26 +68,17 @@ type needs struct {
 // them is enough for a restore.
 func (w *writer) findChain(earlier []Kept, n needs) error {
 	chain := chainOf(earlier)
-	maxAge := fullEvery
-	if chain == nil || w.level < feature.DifferentialBackups || w.track.doubt || earlier[0].Holds.Incarnation != w.colony.Incarnation {
+	if chain == nil || w.track.doubt || earlier[0].Holds.Incarnation != w.colony.Incarnation {
 		return nil
 	}
 	full, most := &chain[0], chain[0].Length/2
 	above := lengthOf(chain[1:])
-	if w.level < feature.BackupChains {
-		chain = chain[:1]
-		maxAge = fullEveryEarly
-		most = full.Length / linkRatio
-	}
-	if w.small(full) || !w.tight && (w.kept.Made.Sub(full.Made).Abs() > maxAge || above > most) {
+	if w.small(full) || !w.tight && (w.kept.Made.Sub(full.Made).Abs() > fullEvery || above > most) {
 		return nil
 	}
 	holders, up, err := w.soundStores(chain, n.fit)
 	if err != nil {
 		return err
-	}
-	if w.level < feature.BackupChains {
-		holders = up
 	}
 	if n.must && covers(holders, n.wanted) && !covers(up, n.wanted) { // a full one would fail too
 		return honeyant.E("backup.MakePoint", honeyant.Unavailable, "", errors.New("a store there does not answer"))
@@ -123,16 +112,15 @@ func (w *writer) chooseBase(fresh uint64) {
 	if w.links == 0 {
 		return
 	}
-	if full := &w.chain[0]; w.level >= feature.BackupChains {
-		size := lengthOf(w.chain[w.links:]) + full.packed(fresh)
-		for w.links > 0 && (w.links >= maxLinks || !w.tight && w.chain[w.links-1].Length <= linkRatio*size) {
-			w.links--
-			size += w.chain[w.links].Length
-		}
-		// The state has halved: free that space.
-		if !w.tight && w.kept.Holds.Bytes < full.Holds.Bytes/2 {
-			w.links = 0
-		}
+	full := &w.chain[0]
+	size := lengthOf(w.chain[w.links:]) + full.packed(fresh)
+	for w.links > 0 && (w.links >= maxLinks || !w.tight && w.chain[w.links-1].Length <= linkRatio*size) {
+		w.links--
+		size += w.chain[w.links].Length
+	}
+	// The state has halved: free that space.
+	if !w.tight && w.kept.Holds.Bytes < full.Holds.Bytes/2 {
+		w.links = 0
 	}
 	if w.links > 0 {
 		w.stores = w.chainStores

@@ -3,7 +3,6 @@ package backup_test
 import (
 	"cmp"
 	"context"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -12,10 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/scaletest"
-	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/storage/backup"
 )
 
@@ -29,14 +25,14 @@ func (c *colony) links(k *backup.Kept) int {
 }
 
 // Whatever happens between and during them, each backup and recovery point restores exactly the
-// state that it was made of. It begins with the backups of level 3.
+// state that it was made of.
 func TestChainsRestoreTheState(t *testing.T) {
 	seed, steps := rand.Uint64(), 400
 	if testing.Short() {
-		seed, steps = 1465092630228414281, 70 // the stores fail just before the level rises
+		seed, steps = 1465092630228414281, 70
 	}
 	t.Log("seed", seed)
-	inColony(t, 3, 3, func(c *colony) {
+	inColony(t, 3, func(c *colony) {
 		c.rand, c.digests = rand.New(rand.NewPCG(seed, 0)), true
 		c.grow(2500)
 		c.meddle = func() { c.change(1) }
@@ -44,9 +40,6 @@ func TestChainsRestoreTheState(t *testing.T) {
 		longest := 0
 		for step := range steps {
 			c.set(func() { c.down, c.tight, c.budget = 0, false, -1 })
-			if step == 4 {
-				metatest.OK(c.t, c, meta.RaiseLevel(wire.Fourth))
-			}
 			c.change([]int{0, 0, 1, 3, 10, 30, 150}[c.rand.IntN(7)])
 			failing := false
 			switch c.rand.IntN(20) {
@@ -88,7 +81,7 @@ func TestChainsRestoreTheState(t *testing.T) {
 			if !failing {
 				c.wantRestores(k, holders[0])
 			}
-			if longest = max(longest, c.links(k)); longest > 8 || step < 4 && longest > 2 {
+			if longest = max(longest, c.links(k)); longest > 8 {
 				c.t.Fatalf("step %d: a chain of %d", step, longest)
 			}
 		}
@@ -105,7 +98,7 @@ func TestChainsRestoreTheState(t *testing.T) {
 // Wherever a backup that takes links in stops, the listed ones stay whole, and the next one has all
 // changes.
 func TestChainSurvivesAFailureAtEachStep(t *testing.T) {
-	inColony(t, wire.Fourth, 3, func(c *colony) {
+	inColony(t, 3, func(c *colony) {
 		c.digests = true
 		c.grow(1500)
 		c.lead()
@@ -169,7 +162,7 @@ func TestWatchHasTheBatchOnItsWay(t *testing.T) {
 
 // A lost chunk is found within a week, or by the next leader, and the next backup makes up for it.
 func TestLossInAChainIsFound(t *testing.T) {
-	inColony(t, wire.Fourth, 3, func(c *colony) {
+	inColony(t, 3, func(c *colony) {
 		c.digests, c.o.Every = true, 12*time.Hour
 		c.grow(1500)
 		c.lead()
@@ -197,7 +190,7 @@ func TestLossInAChainIsFound(t *testing.T) {
 // A store that is down for a while gets what it has missed, not a full backup. A saved state that
 // is gone, or whose disk is full, costs one full read.
 func TestChainOutlastsTrouble(t *testing.T) {
-	inColony(t, wire.Fourth, 3, func(c *colony) {
+	inColony(t, 3, func(c *colony) {
 		c.digests = true
 		c.grow(2000)
 		c.lead()
@@ -228,25 +221,14 @@ func TestChainOutlastsTrouble(t *testing.T) {
 	})
 }
 
-// As many parts on five stores as 50 GB have, though small ones. Level 3 says that it has no room
-// for them.
+// As many parts on five stores as 50 GB have, though small ones.
 func TestListHasRoomFor50GB(t *testing.T) {
-	inColony(t, 3, 5, func(c *colony) {
+	inColony(t, 5, func(c *colony) {
 		c.o.PartSize, c.digests = 100, true
-		c.grow(900)
+		c.grow(19_900)
 		c.maker = backup.NewMaker(c.o)
-		for range 2 {
-			_, err := c.maker.Make(c.t.Context(), false)
-			c.must(err)
-		}
-		if len(c.list().Kept) != 1 || !strings.Contains(c.maker.Problem(), "deleted early") {
-			t.Errorf("%d backups, %q", len(c.list().Kept), c.maker.Problem())
-		}
-		c.grow(19_000)
-		if _, err := c.maker.Make(c.t.Context(), false); !errors.Is(err, honeyant.TooLarge) || !strings.Contains(c.maker.Problem(), "upgrade") {
-			t.Errorf("%v, %q", err, c.maker.Problem())
-		}
-		metatest.OK(c.t, c, meta.RaiseLevel(wire.Fourth))
+		_, err := c.maker.Make(c.t.Context(), false)
+		c.must(err)
 		for range 2 {
 			k, err := c.maker.Make(c.t.Context(), false)
 			c.must(err)
@@ -273,7 +255,7 @@ func (s slowStores) Write(ctx context.Context, id honeyant.ChunkID, data []byte,
 }
 
 func TestBackupThatMakesProgressHasNoDeadline(t *testing.T) {
-	inColony(t, wire.Fourth, 1, func(c *colony) {
+	inColony(t, 1, func(c *colony) {
 		c.o.Chunks, c.o.PartSize = slowStores{c}, 100
 		c.grow(500)
 		c.maker = backup.NewMaker(c.o)
@@ -296,7 +278,7 @@ func (c *colony) spend(work func()) (_ costs, seconds float64) {
 func TestScaleBackupOfFewChanges(t *testing.T) {
 	scaletest.Flat(t, backupSizes, func(t *testing.T, files int) scaletest.Costs {
 		all := scaletest.Costs{}
-		inColony(t, wire.Fourth, 3, func(c *colony) {
+		inColony(t, 3, func(c *colony) {
 			c.o.PartSize = 32 << 10
 			if scaletest.Full() {
 				c.o.PartSize = 0
@@ -341,7 +323,7 @@ func TestScaleBackupOfFewChanges(t *testing.T) {
 func TestScaleFullBackupAndRestore(t *testing.T) {
 	scaletest.Linear(t, backupSizes, func(t *testing.T, files int) scaletest.Costs {
 		all := scaletest.Costs{}
-		inColony(t, wire.Fourth, 3, func(c *colony) {
+		inColony(t, 3, func(c *colony) {
 			c.o.PartSize = 0
 			c.grow(files)
 			c.maker = backup.NewMaker(c.o)

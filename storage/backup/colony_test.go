@@ -61,7 +61,7 @@ type costs struct{ keys, written, read, verified int }
 
 var osaka = honeyant.FarPlace{Zone: "osaka"}
 
-func inColony(t *testing.T, level wire.Level, near int, test func(*colony)) {
+func inColony(t *testing.T, near int, test func(*colony)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &colony{t: t, rand: rand.New(rand.NewPCG(1, 1)), fs: vfs.NewMem(), budget: -1, meddle: func() {}}
 		if scaletest.Full() {
@@ -71,7 +71,7 @@ func inColony(t *testing.T, level wire.Level, near int, test func(*colony)) {
 		c.must(err)
 		c.db = c.watcher.Wrap(db)
 		metatest.Found(t, c, "c0ffee", near+1, 1<<40)
-		metatest.OK(t, c, meta.RaiseLevel(level))
+		metatest.OK(t, c, meta.RaiseLevel(wire.Newest))
 		for range near + 1 {
 			c.stores = append(c.stores, memStore{})
 		}

@@ -15,10 +15,10 @@ import (
 	"github.com/honeyant/honeyant/storage/backup"
 )
 
-// hourly starts the job at a level, waits for the first backup, and returns a function that waits
+// hourly starts the job, waits for the first backup, and returns a function that waits
 // for the next attempt.
-func (r *rig) hourly(level wire.Level) (next func() *backup.Kept) {
-	r.ok(meta.RaiseLevel(level))
+func (r *rig) hourly() (next func() *backup.Kept) {
+	r.ok(meta.RaiseLevel(wire.Newest))
 	r.files("a", 600)
 	g := &worker.Group{}
 	if err := g.Start(context.Background(), backup.NewMaker(r.o).Job()); err != nil {
@@ -39,12 +39,12 @@ func (r *rig) hourly(level wire.Level) (next func() *backup.Kept) {
 // wantRestorable checks that each store alone has the present state.
 func (r *rig) wantRestorable() {
 	r.t.Helper()
-	list := string(meta.SettingKey("backups"))
 	want := r.state()
+	maps.DeleteFunc(want, inList)
 	for only := 1; only <= 3; only++ {
 		got := map[string]string{}
 		err := r.find(only)[0].Read(func(k, v []byte) error { got[string(k)] = string(v); return nil })
-		got[list] = want[list]
+		maps.DeleteFunc(got, inList)
 		if err != nil || !maps.Equal(got, want) {
 			r.t.Fatalf("store %d: %d pairs, want %d: %v", only, len(got), len(want), err)
 		}
@@ -53,12 +53,12 @@ func (r *rig) wantRestorable() {
 
 func TestHourlyBackupsAreDifferential(t *testing.T) {
 	run(t, func(r *rig) {
-		next := r.hourly(2)
+		next := r.hourly()
 		full := r.list().Newest()
 		for hour := range 5 {
 			r.files(fmt.Sprint("h", hour), 2)
 			r.ok(&meta.Unlink{Volume: 1, Parent: honeyant.RootIno, Name: fmt.Sprint("a", hour)})
-			if k := next(); k.Base != full.Number || k.Length > full.Length/5 {
+			if k := next(); k.Base < full.Number || k.Length > full.Length/5 {
 				t.Fatalf("hour %d: base %d, %d bytes of %d", hour, k.Base, k.Length, full.Length)
 			}
 			r.crash()
@@ -84,19 +84,10 @@ func TestHourlyBackupsAreDifferential(t *testing.T) {
 	})
 }
 
-// The first release cannot read a differential backup.
-func TestLevelOneBackupsAreFull(t *testing.T) {
-	run(t, func(r *rig) {
-		if k := r.hourly(1)(); k.Number != 2 || k.Base != 0 {
-			t.Errorf("backup %d has base %d", k.Number, k.Base)
-		}
-	})
-}
-
 // Wherever a differential backup stops, each listed backup is whole after a power cut.
 func TestDifferentialBackupCrashes(t *testing.T) {
 	run(t, func(r *rig) {
-		next := r.hourly(2)
+		next := r.hourly()
 		for step, reached := 1, true; reached; step += 3 {
 			next()
 			n := 0

@@ -3,12 +3,11 @@ package backup_test
 import (
 	"testing"
 
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/backup"
 )
 
 func TestHeldBackupsOutliveTheirSuccessors(t *testing.T) {
-	inColony(t, wire.Fourth, 2, func(c *colony) {
+	inColony(t, 2, func(c *colony) {
 		c.grow(40)
 		c.lead()
 		renew := func() {

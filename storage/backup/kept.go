@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -196,21 +195,17 @@ func Summary(ctx context.Context, d meta.Doer) (*List, error) {
 
 // save puts the list in the place of the one that was loaded. Conflict: somebody else has changed
 // it meanwhile.
-func (l *List) save(ctx context.Context, d meta.Doer, level wire.Level) error {
+func (l *List) save(ctx context.Context, d meta.Doer) error {
 	const op = "backup.save"
-	advice := "upgrade all machines"
-	if level >= feature.BackupChains {
-		advice = "use fewer far places or buckets"
-		if err := l.spill(ctx, d); err != nil {
-			return honeyant.E(op, honeyant.Other, setting, err)
-		}
+	if err := l.spill(ctx, d); err != nil {
+		return honeyant.E(op, honeyant.Other, setting, err)
 	}
 	raw, err := wire.Encode(l.fields)
 	if err != nil {
 		return honeyant.E(op, honeyant.Other, setting, err)
 	}
 	if len(raw) > meta.MaxSetting {
-		return honeyant.E(op, honeyant.TooLarge, setting, fmt.Errorf("the list of %d backups is too long with %d bytes; %s", len(l.entries()), len(raw), advice))
+		return honeyant.E(op, honeyant.TooLarge, setting, fmt.Errorf("the list of %d backups is too long with %d bytes; use fewer far places or buckets", len(l.entries()), len(raw)))
 	}
 	if _, err := meta.Do(ctx, d, &meta.PutSetting{Name: setting, Value: raw, Compare: true, Expect: l.raw}); err != nil {
 		return honeyant.E(op, honeyant.Other, setting, err)

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -250,7 +249,6 @@ func (m *Maker) attempt(life context.Context, run func(life context.Context, w *
 	if w.colony == nil || w.colony.Incarnation == 0 {
 		return honeyant.E("backup.begin", honeyant.Unavailable, "", errors.New("no cluster map yet"))
 	}
-	w.level = wire.LevelOf(w.colony)
 	err = run(life, w, list)
 	w.next.drop()
 	if w.lost { // the next attempt reads all of the state
@@ -347,7 +345,7 @@ func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 	list.Kept = stay
 	list.Alarm = alarm
 	problem := ""
-	err = list.save(w.ctx, m.o.Meta, w.level)
+	err = list.save(w.ctx, m.o.Meta)
 	for confirmed && errors.Is(err, honeyant.TooLarge) { // rather fewer backups than none
 		last := len(list.Kept) - 1
 		for last > 0 && slices.ContainsFunc(list.Kept, list.Kept[last].isBaseOf) {
@@ -359,7 +357,7 @@ func (w *writer) take(list *List, smaller bool) (unnamed []Kept, err error) {
 		problem = fmt.Sprintf("Older backups were deleted early: %s.", honeyant.Plain(err))
 		gone = append(gone, list.Kept[last])
 		list.Kept = slices.Delete(list.Kept, last, last+1)
-		err = list.save(w.ctx, m.o.Meta, w.level)
+		err = list.save(w.ctx, m.o.Meta)
 	}
 	switch {
 	case errors.Is(err, honeyant.Conflict), errors.Is(err, honeyant.TooLarge):
@@ -454,5 +452,5 @@ func (w *writer) begin(list *List) error {
 	list.Last++
 	w.m.noteChanges(list)
 	w.kept = Kept{Number: list.Last, Made: time.Now().UTC().Truncate(time.Second)}
-	return list.save(w.ctx, w.m.o.Meta, w.level)
+	return list.save(w.ctx, w.m.o.Meta)
 }

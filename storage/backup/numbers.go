@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -16,14 +15,14 @@ func Number(id honeyant.ChunkID) uint32 { return numberOf(id) }
 func FirstChunk(incarnation, number uint32) honeyant.ChunkID { return chunkID(incarnation, number, 0) }
 
 // SkipNumbers gives all later backups a number above last. One that is being made fails.
-func SkipNumbers(ctx context.Context, d meta.Doer, level wire.Level, last uint32) error {
+func SkipNumbers(ctx context.Context, d meta.Doer, last uint32) error {
 	for {
 		list, err := Summary(ctx, d)
 		if err != nil || list.Last >= last {
 			return err
 		}
 		list.Last = last
-		if err := list.save(ctx, d, level); !errors.Is(err, honeyant.Conflict) {
+		if err := list.save(ctx, d); !errors.Is(err, honeyant.Conflict) {
 			return err
 		}
 	}

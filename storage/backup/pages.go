@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// The list must fit into one setting, whatever the size of the metadata. So from level 4 on, the
+// The list must fit into one setting, whatever the size of the metadata. So the
 // chunk references of a large backup are in settings of their own, its pages. Pages are written
 // before the list names them, and deleted only when it no longer does.
 const (

@@ -136,7 +136,7 @@ func (w *writer) point(life context.Context, db kv.DB, list *List, plan *PointPl
 		return p.Place == plan.Place && !slices.ContainsFunc(w.chain[:w.links], func(k Kept) bool { return k.Number == p.Number })
 	})
 	list.Points = slices.Insert(list.Points, 0, Point{w.kept, plan.Place, plan.Stores, scope})
-	if err := list.save(w.ctx, w.m.o.Meta, w.level); err != nil {
+	if err := list.save(w.ctx, w.m.o.Meta); err != nil {
 		if errors.Is(err, honeyant.TooLarge) { // after other errors it may be listed
 			w.m.discard(life, w.kept)
 		}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -94,7 +93,7 @@ func (w *writer) follow(place honeyant.FarPlace, earlier []Kept) {
 // copyState calls use with a copy of the state. If that makes the backup the newest of its chain,
 // call remember. In any case drop w.next afterwards.
 func (w *writer) copyState(use func(kv.Reader) error) error {
-	if w.m.o.Watcher != nil && w.level >= feature.BackupChains && !w.m.o.Tight() {
+	if w.m.o.Watcher != nil && !w.m.o.Tight() {
 		w.next = &mark{changes: w.m.Watch()} // first, so that it misses nothing that the copy lacks
 	}
 	return w.m.o.Copy(func(db kv.Reader) error {
@@ -110,10 +109,7 @@ func (w *writer) remember() {
 	t := w.track
 	t.forget()
 	if w.kept.Base == 0 {
-		*t = track{checked: time.Now()}
-		if w.level >= feature.BackupChains {
-			t.renew = time.Now().Add((renewShare - 1) * time.Since(w.began))
-		}
+		*t = track{checked: time.Now(), renew: time.Now().Add((renewShare - 1) * time.Since(w.began))}
 	}
 	if w.next != nil && w.next.state != nil && (w.kept.Base != 0 || !w.small(&w.kept)) {
 		w.next.number = w.kept.Number

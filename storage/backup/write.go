@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/limit"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -28,7 +27,6 @@ type writer struct {
 	pace   *worker.Pace // nil: at once
 	began  time.Time
 	colony *honeyant.Map
-	level  wire.Level
 	stores []honeyant.StoreID
 	least  int // copies of each chunk
 

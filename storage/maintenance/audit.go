@@ -193,7 +193,7 @@ func (a *audit) delete(ctx context.Context, n objects.Name) error {
 	}
 	err := a.objects.Delete(ctx, n)
 	if err == nil && !n.ID.IsBackup() {
-		a.s.collect.released.add(ctx, a.s, a.m, a.store, -1)
+		a.s.collect.released.add(ctx, a.s, a.store, -1)
 	}
 	return err
 }

@@ -110,7 +110,7 @@ func (s *Service) remove(ctx context.Context, m *honeyant.Map, id honeyant.Chunk
 		return nil
 	}
 	if m.IsBucket(r.Store) {
-		s.collect.released.add(ctx, s, m, r.Store, 1)
+		s.collect.released.add(ctx, s, r.Store, 1)
 		s.collect.discard(r.Store, objects.Name{ID: id, Generation: r.Generation})
 		return nil
 	}

@@ -27,7 +27,7 @@ func (c *collector) releaseMember(ctx context.Context, m *honeyant.Map, store ho
 		}
 	})
 	if !known && !kept {
-		c.released.add(ctx, c.s, m, store, 1)
+		c.released.add(ctx, c.s, store, 1)
 	}
 }
 
@@ -63,7 +63,7 @@ func (a *audit) packNeeded(ctx context.Context, pack objects.Name) (bool, error)
 		}
 		if a.kept(n) || c != nil && a.reliesOn(c, n) {
 			if !a.touched(pack) {
-				a.s.collect.released.add(ctx, a.s, a.m, a.store, -1)
+				a.s.collect.released.add(ctx, a.s, a.store, -1)
 			}
 			return true, nil
 		}

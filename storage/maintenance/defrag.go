@@ -8,8 +8,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -44,22 +42,18 @@ type fragmented struct {
 const (
 	defragKept  = 1 << 14 // ranges remembered
 	defragReads = 8       // in flight
-	// Scans take at most one part in so many of the time: those of all extents, and those of the
-	// marked windows.
-	defragShare, markedShare = 200, 20
+	// Scans take at most one part in so many of the time.
+	defragShare = 20
 )
 
 // step scans once, unless nothing has changed.
 func (d *defragmenter) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	m := d.s.o.Map()
-	if m == nil || d.s.o.Data == nil || d.s.o.Changes == nil || wire.LevelOf(m) < feature.Defragmenting || time.Now().Before(d.next) {
+	if m == nil || d.s.o.Data == nil || d.s.o.Changes == nil || time.Now().Before(d.next) {
 		return false, nil
 	}
-	scan := meta.FindFragments{Volume: d.s.o.Volume, Marked: wire.LevelOf(m) >= feature.Uses}
-	changes, share := d.s.o.Changes(), time.Duration(defragShare)
-	if scan.Marked { // measuring a chunk marks windows too
-		changes, share = changes+d.s.applied(), markedShare
-	}
+	scan := meta.FindFragments{Volume: d.s.o.Volume, Marked: true}
+	changes := d.s.o.Changes() + d.s.applied() // measuring a chunk marks windows too
 	if d.last.settled && changes == d.changes {
 		return false, nil
 	}
@@ -82,7 +76,7 @@ func (d *defragmenter) step(ctx context.Context, p *worker.Pace) (bool, error) {
 			}
 		}
 	}
-	d.last, d.changes, d.next = pass, changes, time.Now().Add(share*pass.took)
+	d.last, d.changes, d.next = pass, changes, time.Now().Add(defragShare*pass.took)
 	return false, nil
 }
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -19,7 +18,6 @@ const page = 8 << 10
 
 // fragmentedRig returns a rig's content with the file "db" of so many pages, each in its own chunk.
 func fragmentedRig(r *rig, seed uint64, pages int) *content {
-	r.ok(meta.RaiseLevel(max(3, wire.LevelOf(r.theMap()))))
 	var changes atomic.Uint64
 	r.o.Changes = func() uint64 { return changes.Add(1) }
 	c := newContent(r, seed)
@@ -254,7 +252,6 @@ func TestDefragCrash(t *testing.T) {
 func TestDefragRace(t *testing.T) {
 	for seed := range uint64(20) {
 		run(t, 3, func(r *rig) {
-			r.ok(meta.RaiseLevel(wire.Level(3 + seed%2)))
 			c, calls, done := fragmentedRig(r, seed, 60), 0, make(chan struct{})
 			changing := syncx.New(1) // repack may call beside defrag
 			r.o.Meta = intercepted{r.o.Meta, func(do func() error) error {

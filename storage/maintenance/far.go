@@ -12,10 +12,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -259,10 +257,7 @@ func (f *farCopier) point(ctx context.Context, place honeyant.FarPlace, r *farRo
 		if writing.IsZero() {
 			return
 		}
-		pause := (farShare - 1) * time.Since(writing)
-		if wire.LevelOf(m) >= feature.BackupChains {
-			pause = min(pause, farRest)
-		}
+		pause := min((farShare-1)*time.Since(writing), farRest)
 		r.next, writing = later(began.Add(f.s.o.FarEvery), time.Now().Add(pause)), time.Time{}
 	}
 	defer rest()
@@ -315,13 +310,13 @@ func (f *farCopier) prepare(ctx context.Context, copies *farCopies, look farScop
 	scope, settled, err := meta.FarScopeOf(then.db, f.s.o.Volume, place)
 	gap.unsettled = !settled
 	if err == nil {
-		err = f.tolerate(m, copies.round, gap, before)
+		err = f.tolerate(copies.round, gap, before)
 	}
 	if err == nil {
 		err = f.complete(ctx, copies, look, then, gap)
 	}
 	if err == nil {
-		err = f.tolerate(m, copies.round, gap, before)
+		err = f.tolerate(copies.round, gap, before)
 	}
 	if err == nil {
 		err = f.s.zones.announce(ctx, m, place, list.Last, scope)

@@ -17,10 +17,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/backup"
@@ -84,15 +82,13 @@ func gapOf(ctx context.Context, d meta.Doer, list *backup.List, place honeyant.F
 }
 
 // tolerate returns the reason for a gap while the place is to wait for a complete point.
-func (f *farCopier) tolerate(m *honeyant.Map, r *farRound, gap *farGap, before *retention.Gap) error {
+func (f *farCopier) tolerate(r *farRound, gap *farGap, before *retention.Gap) error {
 	why := gap.why()
 	if why == nil {
 		return nil
 	}
 	r.lacking = cmp.Or(r.lacking, time.Now())
-	// An older leader would call an incomplete point current, and delete the complete one.
-	known := f.s.past.on(m) && wire.LevelOf(m) >= feature.CheckedPoints
-	if known && (before != nil || time.Since(r.lacking) >= min(gapPatience, f.s.o.FarEvery)) {
+	if f.s.past.on() && (before != nil || time.Since(r.lacking) >= min(gapPatience, f.s.o.FarEvery)) {
 		return nil
 	}
 	return why

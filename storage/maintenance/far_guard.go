@@ -13,8 +13,6 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
 	"github.com/honeyant/honeyant/storage/backup"
@@ -52,8 +50,8 @@ type zoneGuard struct {
 	passed sync.Map // the stores in which this leader has found no foreign point
 }
 
-func (g *zoneGuard) guards(m *honeyant.Map, place honeyant.FarPlace) bool {
-	return place.Zone != "" && g.s.o.State != nil && wire.LevelOf(m) >= feature.CheckedPoints
+func (g *zoneGuard) guards(place honeyant.FarPlace) bool {
+	return place.Zone != "" && g.s.o.State != nil
 }
 
 func (g *zoneGuard) load(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace) (zoneRecord, error) {
@@ -80,7 +78,7 @@ func (g *zoneGuard) update(ctx context.Context, m *honeyant.Map, place honeyant.
 
 // Overtaken reports whether a far zone has a point from another history of the colony.
 func (s *Service) Overtaken(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace) bool {
-	if !s.zones.guards(m, place) {
+	if !s.zones.guards(place) {
 		return false
 	}
 	r, _ := s.zones.load(ctx, m, place) // if that fails, so does each round
@@ -90,7 +88,7 @@ func (s *Service) Overtaken(ctx context.Context, m *honeyant.Map, place honeyant
 // mayChange reports whether the jobs may write and delete in a place. It sends nothing.
 func (g *zoneGuard) mayChange(place honeyant.FarPlace) bool {
 	m := g.s.o.Map()
-	if m == nil || !g.guards(m, place) || !slices.Contains(m.FarPlaces(), place) {
+	if m == nil || !g.guards(place) || !slices.Contains(m.FarPlaces(), place) {
 		return m != nil
 	}
 	return !g.s.Overtaken(g.s.ctx, m, place) && !slices.ContainsFunc(m.FarStores(place), func(id honeyant.StoreID) bool {
@@ -101,7 +99,7 @@ func (g *zoneGuard) mayChange(place honeyant.FarPlace) bool {
 
 // check comes before each round, in the job far. It looks into each store once.
 func (g *zoneGuard) check(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace) error {
-	if !g.guards(m, place) {
+	if !g.guards(place) {
 		return nil
 	}
 	if g.s.Overtaken(ctx, m, place) {
@@ -126,7 +124,7 @@ func (g *zoneGuard) check(ctx context.Context, m *honeyant.Map, place honeyant.F
 
 // announce comes before the point with that number is written.
 func (g *zoneGuard) announce(ctx context.Context, m *honeyant.Map, place honeyant.FarPlace, number uint32, scope meta.FarScope) error {
-	if !g.guards(m, place) {
+	if !g.guards(place) {
 		return nil
 	}
 	var foreign uint32
@@ -145,7 +143,7 @@ func (g *zoneGuard) announce(ctx context.Context, m *honeyant.Map, place honeyan
 // replicas that were just found there.
 func (g *zoneGuard) judge(ctx context.Context, m *honeyant.Map, store honeyant.StoreID, found []suspect) error {
 	place := m.FarPlaceOf(store)
-	if !g.guards(m, place) {
+	if !g.guards(place) {
 		return nil
 	}
 	// The record is read after the store, so it knows all points of this history.
@@ -241,7 +239,7 @@ func (g *zoneGuard) eachKnown(ctx context.Context, store honeyant.StoreID, each 
 // did. No point needs that: the zone has no foreign one, or a person has given those up.
 func (g *zoneGuard) evict(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo, store honeyant.StoreID) bool {
 	stores, can := g.s.o.Chunks.(prober)
-	if place := m.FarPlaceOf(store); !can || !g.guards(m, place) || !g.mayChange(place) {
+	if place := m.FarPlaceOf(store); !can || !g.guards(place) || !g.mayChange(place) {
 		return false
 	}
 	ctx, cancel := g.s.step(ctx)
@@ -270,7 +268,7 @@ func (g *zoneGuard) takeBack(ctx context.Context, m *honeyant.Map) error {
 			return err
 		}
 		last := r.Foreign + zoneNumberGap
-		if err := backup.SkipNumbers(ctx, g.s.o.Meta, wire.LevelOf(m), last); err != nil {
+		if err := backup.SkipNumbers(ctx, g.s.o.Meta, last); err != nil {
 			return err
 		}
 		if last, err = g.s.o.Points.Recheck(ctx); err != nil {

@@ -4,8 +4,6 @@ import (
 	"context"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/objects"
@@ -25,7 +23,7 @@ type farBatch struct {
 // start runs the copy of a chunk. A small one for a bucket goes into a pack first, so that run
 // finds it there.
 func (fc *farCopies) start(c *meta.ChunkInfo, run func(context.Context) error) error {
-	if fc.place.Bucket == 0 || c.Sum.Length > largestMember || fc.s.o.Data == nil || wire.LevelOf(fc.s.o.Map()) < feature.BucketPacks {
+	if fc.place.Bucket == 0 || c.Sum.Length > largestMember || fc.s.o.Data == nil {
 		return fc.launch(int64(c.Sum.Length), run)
 	}
 	most := int64(objects.PackBytes)

@@ -45,13 +45,12 @@ type lab struct {
 	clients map[honeyant.NodeID]*replica.Client
 	disks   map[honeyant.StoreID]*labStore
 	current atomic.Pointer[honeyant.Map]
-	level   wire.Level
 	room    int64 // of each store
 }
 
 func inLab(t *testing.T, n int, hw hardware, test func(*lab)) {
 	run(t, n, func(r *rig) {
-		l := &lab{rig: r, hw: hw, level: wire.Newest, room: 1 << 40, clients: map[honeyant.NodeID]*replica.Client{}, disks: map[honeyant.StoreID]*labStore{}}
+		l := &lab{rig: r, hw: hw, room: 1 << 40, clients: map[honeyant.NodeID]*replica.Client{}, disks: map[honeyant.StoreID]*labStore{}}
 		world := memnet.New()
 		ctx, cancel := context.WithCancel(context.Background())
 		var servers sync.WaitGroup
@@ -84,7 +83,7 @@ func inLab(t *testing.T, n int, hw hardware, test func(*lab)) {
 // publish makes a new map, as heartbeats do.
 func (l *lab) publish() {
 	m := l.theMap()
-	m.FeatureLevel = uint32(l.level)
+	m.FeatureLevel = uint32(wire.Newest)
 	for i := range m.Nodes {
 		m.Nodes[i].Address = m.Nodes[i].ID.String()
 	}

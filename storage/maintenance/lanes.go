@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/storage/replica"
 )
@@ -28,7 +26,7 @@ const (
 	// laneCalls is how many calls a machine has in one lane: enough to keep its link and its disk
 	// busy, and few enough to leave programs their turn at both.
 	laneCalls = replica.CopiesAtOnce
-	// laneSingles is the same for calls that cannot be shared. Older programs serve fewer.
+	// laneSingles is the same for calls that cannot be shared.
 	laneSingles = 3
 	// callSeats is how many chunks share a call, unless a full batch waits. More would save syncs,
 	// but leave lanes empty.
@@ -130,7 +128,7 @@ func onTrip(ctx context.Context, rank int, recall <-chan struct{}) context.Conte
 // newSeat returns a wish for a call to one of some stores.
 func (l *lanes) newSeat(m *honeyant.Map, e errand, size uint32, stores ...honeyant.StoreID) *seat {
 	_, batches := l.s.o.Chunks.(batcher)
-	s := &seat{errand: e, size: size, shares: batches && wire.LevelOf(m) >= feature.Batches, seated: make(chan struct{}), at: -1}
+	s := &seat{errand: e, size: size, shares: batches, seated: make(chan struct{}), at: -1}
 	use := tidying
 	if e == copying {
 		use = receiving

@@ -45,8 +45,6 @@ type Options struct {
 	// Logs and SyncLogs, with Data, replay sync logs; nil: none are.
 	Logs     LogLister
 	SyncLogs SyncLogs
-	// Lost records a sync log that is given up below format level 4; may be nil.
-	Lost func(context.Context, ...meta.Loss) error
 	// Buckets must be set if the map has any. OnStored, if set, is told how much each holds.
 	Buckets  BucketStores
 	OnStored func(honeyant.StoreID, int64)

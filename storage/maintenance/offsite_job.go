@@ -9,10 +9,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/kv"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -90,7 +88,7 @@ func (j *offSiter) read(ctx context.Context) (v offSiteView, err error) {
 // prompt reports whether a place is a near bucket that gets a backup after each change.
 func (v *offSiteView) prompt(m *honeyant.Map, place honeyant.FarPlace) bool {
 	id := place.Bucket
-	if id == 0 || !m.FarPlaceOf(id).IsZero() || wire.LevelOf(m) < feature.BucketPoints {
+	if id == 0 || !m.FarPlaceOf(id).IsZero() {
 		return false
 	}
 	return slices.ContainsFunc(v.policies, func(p meta.PolicyReply) bool {

@@ -66,7 +66,6 @@ func (w *packWriter) move(ctx context.Context, m *honeyant.Map, pack *newPack) (
 		return 0, errors.Join(err, w.giveUp(ctx, ref))
 	}
 	w.lent = append(w.lent, loan{time.Now(), len(pack.data)})
-	w.s.keep.rewriting(m, pack.moves)
 	for left := pack.moves; len(left) > 0; {
 		n := min(len(left), meta.MaxMoves)
 		reply, err := meta.Do(ctx, w.s.o.Meta, &meta.Repack{Volume: w.s.o.Volume, Chunk: ref, PolicyAt: pack.policyAt, Moves: left[:n]})

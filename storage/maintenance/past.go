@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/retention"
@@ -76,14 +74,12 @@ func (a *archivist) fail(place honeyant.FarPlace) {
 	a.of(place).failed = true
 }
 
-// on reports whether points can be kept. An older leader would delete their data.
-func (a *archivist) on(m *honeyant.Map) bool {
-	return a.s.o.Past != nil && wire.LevelOf(m) >= feature.KeptPoints
-}
+// on reports whether points can be kept.
+func (a *archivist) on() bool { return a.s.o.Past != nil }
 
 // due reports whether the next point of a place is to be kept.
 func (a *archivist) due(m *honeyant.Map, place honeyant.FarPlace) bool {
-	if !a.on(m) || a.days == 0 {
+	if !a.on() || a.days == 0 {
 		return false
 	}
 	last := a.of(place)

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/retention"
@@ -52,10 +50,6 @@ func (pa *PastAuditor) with(place honeyant.FarPlace, use func(*pastSchedule)) {
 	use(pa.places[place])
 }
 
-func (pa *PastAuditor) on(m *honeyant.Map) bool {
-	return pa.s.past.on(m) && wire.LevelOf(m) >= feature.CheckedPoints
-}
-
 // ask has the places audited soon whose points use a store.
 func (pa *PastAuditor) ask(store honeyant.StoreID) {
 	if pa.s.o.Past == nil {
@@ -71,7 +65,7 @@ func (pa *PastAuditor) ask(store honeyant.StoreID) {
 
 // noteDamage must come before the metadata forgets that a replica is damaged.
 func (pa *PastAuditor) noteDamage(ctx context.Context, m *honeyant.Map, id honeyant.ChunkID, r honeyant.Replica) error {
-	if !pa.on(m) || !pa.s.o.Past.Needs(id, r) {
+	if !pa.s.past.on() || !pa.s.o.Past.Needs(id, r) {
 		return nil
 	}
 	defer pa.ask(r.Store)
@@ -94,7 +88,7 @@ func (pa *PastAuditor) Checked(place honeyant.FarPlace) (at time.Time) {
 
 // step runs the audits that are due.
 func (pa *PastAuditor) step(ctx context.Context, m *honeyant.Map) error {
-	if !pa.on(m) {
+	if !pa.s.past.on() {
 		return nil
 	}
 	all, err := pa.s.o.Past.Points()
@@ -137,7 +131,7 @@ func (pa *PastAuditor) audit(ctx context.Context, place honeyant.FarPlace, mode 
 	}
 	defer pa.turn.Give()
 	m, began := pa.s.o.Map(), time.Now()
-	if m == nil || !pa.on(m) {
+	if m == nil || !pa.s.past.on() {
 		return PastAudit{}, nil
 	}
 	pa.with(place, func(k *pastSchedule) { k.asked = false })

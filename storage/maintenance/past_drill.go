@@ -30,7 +30,7 @@ type PastDrill struct {
 // whatever only the past has.
 func (pa *PastAuditor) Drill(ctx context.Context, place honeyant.FarPlace, all bool) (d PastDrill, err error) {
 	m := pa.s.o.Map()
-	if m == nil || !pa.s.past.on(m) {
+	if m == nil || !pa.s.past.on() {
 		return d, nil
 	}
 	mode := looking

@@ -32,7 +32,7 @@ type sweep struct {
 
 // step ends the points that cannot stay, and frees what no point needs.
 func (a *archivist) step(ctx context.Context, m *honeyant.Map) (err error) {
-	if !a.on(m) {
+	if !a.on() {
 		return nil
 	}
 	all, err := a.s.o.Past.Points()

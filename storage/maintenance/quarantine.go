@@ -94,7 +94,7 @@ func (a *audit) stray(n objects.Name, c *meta.ChunkInfo) {
 // quarantine is over, and begins the next one.
 func (a *audit) endStrays(ctx context.Context) error {
 	st, c := &a.strays, a.s.collect
-	released, counted, err := c.released.count(ctx, a.s, a.m, a.store)
+	released, counted, err := c.released.count(ctx, a.s, a.store)
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (a *audit) endStrays(ctx context.Context) error {
 		c.discard(a.store, n)
 	}
 	c.with(a.store, func(g *garbage) { g.quarantine = next })
-	return c.released.correct(ctx, a.s, a.m, a.store, explained, st.unlisted)
+	return c.released.correct(ctx, a.s, a.store, explained, st.unlisted)
 }
 
 // quarantineDue reports whether an audit would end a quarantine, and has room for its objects.

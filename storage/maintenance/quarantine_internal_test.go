@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
@@ -28,7 +27,7 @@ type strayBucket struct {
 
 func withStrayBucket(t *testing.T, test func(*strayBucket)) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &honeyant.Map{Incarnation: 1, FeatureLevel: feature.BucketEvidence, Stores: []honeyant.Store{{ID: 1, Node: honeyant.BucketNode(1)}}}
+		m := &honeyant.Map{Incarnation: 1, Stores: []honeyant.Store{{ID: 1, Node: honeyant.BucketNode(1)}}}
 		b := &strayBucket{t: t, m: m, state: newPast(kvtest.NewMem(), m)}
 		b.store = objects.New(buckettest.New().Client(""), objects.Options{Plain: true})
 		b.changeLeader()
@@ -114,26 +113,20 @@ func TestManyUnknownObjectsNeedAPerson(t *testing.T) {
 }
 
 func TestForgottenGarbageNeedsNoPerson(t *testing.T) {
-	for _, level := range []int{4, 5} {
-		withStrayBucket(t, func(b *strayBucket) {
-			if level < feature.BucketEvidence {
-				b.m.FeatureLevel--
-			}
-			for range 2 {
-				b.expect(0, 0, false)
-				b.put(100, true)
-				b.changeLeader()
-			}
-			stored, err := meta.Do(b.t.Context(), b.state, &meta.GetSetting{Name: releasedSetting})
-			b.must(err)
-			if (len(stored.Value) > 0) != (level == feature.BucketEvidence) {
-				b.t.Errorf("level %d stores %q", level, stored.Value)
-			}
-			b.m.FeatureLevel = feature.BucketEvidence
+	withStrayBucket(t, func(b *strayBucket) {
+		for range 2 {
 			b.expect(0, 0, false)
-			b.expect(auditEvery, 200, false)
-		})
-	}
+			b.put(100, true)
+			b.changeLeader()
+		}
+		stored, err := meta.Do(b.t.Context(), b.state, &meta.GetSetting{Name: releasedSetting})
+		b.must(err)
+		if len(stored.Value) == 0 {
+			b.t.Error("the count is not stored")
+		}
+		b.expect(0, 0, false)
+		b.expect(auditEvery, 200, false)
+	})
 }
 
 // The points after a restored one may have uploaded chunks of any older incarnation.

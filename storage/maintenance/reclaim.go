@@ -84,7 +84,7 @@ func (r *reclaimer) note(ctx context.Context, m *honeyant.Map, page *meta.Chunks
 		if len(c.Replicas) > 0 && !slices.ContainsFunc(c.Replicas, near) {
 			continue // it may wait for long, and must not take the place of another one
 		}
-		held, since, err := r.s.keep.holds(m, c.ID, page.Uses[i].Rewritten, backups)
+		held, since, err := r.s.keep.holds(c.ID, page.Uses[i].Rewritten, backups)
 		if err != nil {
 			return nil, err
 		}
@@ -145,7 +145,6 @@ func (r *reclaimer) page(ctx context.Context, p *worker.Pace, m *honeyant.Map, d
 			if errs[i] == nil {
 				gone++
 				delete(r.seen.of, c.ID)
-				r.s.keep.forget(c.ID)
 			} else if ctx.Err() == nil {
 				r.s.o.Log.Debug("a dead chunk stays for now", "chunk", c.ID, "error", errs[i])
 			}

@@ -5,8 +5,6 @@ import (
 	"maps"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta/setting"
 )
@@ -22,7 +20,7 @@ type objectCounts map[honeyant.StoreID]uint64
 // concurrent use.
 type releasedObjects struct {
 	mu     syncx.Mutex  // guards the rest; held while the setting is read or written
-	now    objectCounts // nil until loaded. A bucket is counted from its first audit at level 5 on
+	now    objectCounts // nil until loaded. A bucket is counted from its first audit on
 	stored objectCounts // in the setting
 	marked objectCounts // released since the bucket's audit began
 }
@@ -30,8 +28,8 @@ type releasedObjects struct {
 // ahead is what is stored for a count, so that few releases cost a commit.
 func ahead(count uint64) uint64 { return count + count/16 + 16 }
 
-func (r *releasedObjects) load(ctx context.Context, s *Service, m *honeyant.Map) error {
-	if r.now != nil || wire.LevelOf(m) < feature.BucketEvidence {
+func (r *releasedObjects) load(ctx context.Context, s *Service) error {
+	if r.now != nil {
 		return nil
 	}
 	stored, err := setting.LoadJSON[objectCounts](ctx, s.o.Meta, releasedSetting)
@@ -61,10 +59,10 @@ func (r *releasedObjects) save(ctx context.Context, s *Service, store honeyant.S
 
 // add counts an object before the metadata lets it go, or with -1 after its deletion. A failure
 // stops neither: the next call makes up for it, and a low count at worst asks a person.
-func (r *releasedObjects) add(ctx context.Context, s *Service, m *honeyant.Map, store honeyant.StoreID, n int64) {
+func (r *releasedObjects) add(ctx context.Context, s *Service, store honeyant.StoreID, n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	err := r.load(ctx, s, m)
+	err := r.load(ctx, s)
 	if r.marked != nil && n > 0 {
 		r.marked[store] += uint64(n)
 	}
@@ -84,19 +82,19 @@ func (r *releasedObjects) mark(store honeyant.StoreID) {
 	delete(r.marked, store)
 }
 
-func (r *releasedObjects) count(ctx context.Context, s *Service, m *honeyant.Map, store honeyant.StoreID) (count uint64, counted bool, _ error) {
+func (r *releasedObjects) count(ctx context.Context, s *Service, store honeyant.StoreID) (count uint64, counted bool, _ error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	err := r.load(ctx, s, m)
+	err := r.load(ctx, s)
 	count, counted = r.now[store]
 	return count, counted, err
 }
 
 // correct brings a count within the bounds that an audit has found.
-func (r *releasedObjects) correct(ctx context.Context, s *Service, m *honeyant.Map, store honeyant.StoreID, least, most uint64) error {
+func (r *releasedObjects) correct(ctx context.Context, s *Service, store honeyant.StoreID, least, most uint64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.load(ctx, s, m); err != nil || r.now == nil {
+	if err := r.load(ctx, s); err != nil {
 		return err
 	}
 	most += r.marked[store]

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
@@ -81,10 +79,10 @@ func (s *PackState) less(chunks, bytes uint64) {
 func (r *repacker) step(ctx context.Context, p *worker.Pace) (bool, error) {
 	m := r.s.o.Map()
 	applied := r.s.applied()
-	if m == nil || r.s.o.Data == nil || applied != 0 && applied == r.none && (r.indexed || wire.LevelOf(m) < feature.Uses) {
+	if m == nil || r.s.o.Data == nil || applied != 0 && applied == r.none && r.indexed {
 		return false, nil
 	}
-	if !r.indexed && wire.LevelOf(m) >= feature.Uses {
+	if !r.indexed {
 		reply, err := meta.Do(ctx, r.s.o.Meta, &meta.IndexExtents{Volume: r.s.o.Volume})
 		r.indexed = err == nil && !reply.More
 		if !r.indexed {

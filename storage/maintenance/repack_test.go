@@ -275,7 +275,7 @@ func TestRepackWaits(t *testing.T) {
 // A crash at any step of a rewrite, before it is done or before its answer is heard, loses nothing,
 // leaves metadata sound, and the next leader does the rewrite.
 func TestRepackCrash(t *testing.T) {
-	for _, level := range []wire.Level{wire.Third, wire.Fourth} {
+	for _, level := range []wire.Level{wire.Third, wire.Newest} {
 		t.Run(fmt.Sprint("level=", level), func(t *testing.T) { crashRepack(t, level) })
 	}
 }
@@ -284,8 +284,7 @@ func crashRepack(t *testing.T, level wire.Level) {
 	last := false
 	for cut := 2; ; cut++ {
 		t.Run(fmt.Sprintf("step=%d,done=%t", cut/2, cut%2 == 0), func(t *testing.T) {
-			run(t, 3, func(r *rig) {
-				r.ok(meta.RaiseLevel(level))
+			runFrom(t, level, 3, func(r *rig) {
 				c := newContent(r, uint64(cut))
 				for n := range 3 {
 					name := fmt.Sprintf("p%d-", n)
@@ -384,9 +383,6 @@ func TestRepackRace(t *testing.T) {
 	changes, moved, skipped := 0, 0, 0
 	for seed := range uint64(6) {
 		run(t, 3, func(r *rig) {
-			if seed%2 == 1 {
-				r.ok(meta.RaiseLevel(wire.Fourth))
-			}
 			c := newContent(r, seed)
 			for n := range 4 {
 				c.pack(fmt.Sprintf("p%d-", n), 20)
@@ -478,7 +474,6 @@ func (d before) Do(ctx context.Context, op meta.Op) (meta.Reply, error) {
 // The leader would refuse each move, so a rewrite would only waste the stores' time.
 func TestRepackSkipsAChunkOfSeveralPolicies(t *testing.T) {
 	run(t, 2, func(r *rig) {
-		r.ok(meta.RaiseLevel(3))
 		c := newContent(r, 2)
 		id := c.pack("a", 10)
 		for i := range 8 {

@@ -8,9 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/backup"
 )
 
@@ -23,15 +20,13 @@ type deletionGuard struct {
 	s *Service
 
 	// These belong to the goroutine of the job reclaim.
-	held   *sightings[heldChunk]
-	passed bool     // this leader has been through the dead chunks
-	pass   heldPass // the present one
+	held *sightings[heldChunk]
+	pass heldPass // the present one
 
-	mu        sync.Mutex                // guards the rest
-	oldest    time.Time                 // since when a chunk has been waiting; zero: none is
-	rewritten map[honeyant.ChunkID]bool // below level 4, where their records cannot say so
-	known     honeyant.StoreID          // the newest backup knows all stores up to this one
-	next      honeyant.StoreID          // and those up to this one, if its number is above
+	mu        sync.Mutex       // guards the rest
+	oldest    time.Time        // since when a chunk has been waiting; zero: none is
+	known     honeyant.StoreID // the newest backup knows all stores up to this one
+	next      honeyant.StoreID // and those up to this one, if its number is above
 	nextAfter uint32
 	refused   honeyant.StoreID // a drop waits until this one is known
 }
@@ -49,7 +44,6 @@ type heldPass struct {
 }
 
 const (
-	rewrittenKept = 1 << 16
 	// holdPatience is how long chunks may wait for a backup before rewrites stop: each would only
 	// take more space.
 	holdPatience = 10 * time.Minute
@@ -63,7 +57,7 @@ var (
 )
 
 func newKeeper(s *Service) *deletionGuard {
-	return &deletionGuard{s: s, held: newSightings[heldChunk](reclaimKept), rewritten: map[honeyant.ChunkID]bool{}}
+	return &deletionGuard{s: s, held: newSightings[heldChunk](reclaimKept)}
 }
 
 // off reports whether nothing is to wait for a backup.
@@ -77,55 +71,22 @@ func (k *deletionGuard) ask(m *honeyant.Map, after uint32, urgent bool) {
 	}
 }
 
-// rewriting notes the chunks that a rewrite is about to take from.
-func (k *deletionGuard) rewriting(m *honeyant.Map, moves []meta.Move) {
-	if k.s.o.Points == nil || wire.LevelOf(m) >= feature.Rewrites {
-		return
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for i := 0; i < len(moves) && len(k.rewritten) < rewrittenKept; i++ {
-		k.rewritten[moves[i].Chunk] = true
-	}
-}
-
-// forget is told of a chunk that is gone.
-func (k *deletionGuard) forget(id honeyant.ChunkID) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	delete(k.rewritten, id)
-}
-
 // begin begins a pass through the dead chunks.
 func (k *deletionGuard) begin() {
 	k.held.begin()
 	k.pass = heldPass{}
 }
 
-// needs reports whether a backup may need a dead chunk, and whether that is only a guess. Below
-// level 4, a leader knows only its own rewrites.
-func (k *deletionGuard) needs(m *honeyant.Map, id honeyant.ChunkID, marked bool) (needed, guessed bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if marked || k.rewritten[id] {
-		return true, false
-	}
-	guessed = k.held.of[id] != nil || wire.LevelOf(m) < feature.Rewrites && (!k.passed || len(k.rewritten) == rewrittenKept)
-	return guessed, guessed
-}
-
 // holds reports whether a dead chunk must stay, and since when it is known to be dead. backups
 // returns their list as of some time after the chunk was seen dead.
-func (k *deletionGuard) holds(m *honeyant.Map, id honeyant.ChunkID, marked bool, backups func() (*backup.List, error)) (held bool, since time.Time, _ error) {
+func (k *deletionGuard) holds(id honeyant.ChunkID, rewritten bool, backups func() (*backup.List, error)) (held bool, since time.Time, _ error) {
 	now := time.Now()
-	needed, guessed := k.needs(m, id, marked)
-	if !needed || k.s.o.Points == nil {
+	if !rewritten || k.s.o.Points == nil {
 		return false, now, nil
 	}
-	yields := k.off() || guessed && k.s.o.shortOfSpace(m) // deleting files must free their space
 	one := k.held.see(id, now)
 	if one == nil {
-		return !yields, now, nil // it gets its turn when the others are gone
+		return !k.off(), now, nil // it gets its turn when the others are gone
 	}
 	list, err := backups()
 	if err != nil {
@@ -134,7 +95,7 @@ func (k *deletionGuard) holds(m *honeyant.Map, id honeyant.ChunkID, marked bool,
 	if !one.notes.noted {
 		one.notes = heldChunk{noted: true, after: list.Last}
 	}
-	if yields || outdates(list, one.notes.after) {
+	if k.off() || outdates(list, one.notes.after) {
 		return false, one.since, nil
 	}
 	if k.pass.oldest.IsZero() || one.since.Before(k.pass.oldest) {
@@ -153,7 +114,6 @@ func outdates(list *backup.List, number uint32) bool {
 // rewrites, and is there in time.
 func (k *deletionGuard) end(ctx context.Context, m *honeyant.Map) error {
 	k.held.end()
-	k.passed = true
 	k.mu.Lock()
 	k.oldest = k.pass.oldest
 	k.mu.Unlock()

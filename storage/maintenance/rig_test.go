@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/storage/chunk"
@@ -38,8 +39,15 @@ type rig struct {
 }
 
 // run makes n nodes with a store each, of the same numbers, in a bubble.
-func run(t *testing.T, n int, test func(r *rig)) {
-	synctest.Test(t, func(t *testing.T) { test(newRig(t, metatest.NewReplicas(t), n)) })
+func run(t *testing.T, n int, test func(r *rig)) { runFrom(t, wire.Newest, n, test) }
+
+// runFrom is run with metadata that has the given level until the jobs start.
+func runFrom(t *testing.T, level wire.Level, n int, test func(r *rig)) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, metatest.NewReplicas(t), n)
+		r.ok(meta.RaiseLevel(level))
+		test(r)
+	})
 }
 
 func newRig(t *testing.T, log *metatest.Replicas, n int) *rig {
@@ -83,7 +91,9 @@ func (r *rig) set(n honeyant.NodeID, s honeyant.NodeState) {
 	}
 }
 
+// start starts the jobs. Like a leader, it first raises the level of older data.
 func (r *rig) start() {
+	r.ok(meta.RaiseLevel(wire.Newest))
 	r.t.Helper()
 	var err error
 	if r.jobs, err = maintenance.Start(context.Background(), r.o); err != nil {

@@ -14,14 +14,11 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// runLevels runs a test before and after the level at which chunks list their extents.
+// runLevels runs a test on new data, and on data from before chunks listed their extents.
 func runLevels(t *testing.T, n int, test func(r *rig)) {
-	for _, level := range []wire.Level{wire.Third, wire.Fourth} {
+	for _, level := range []wire.Level{wire.Third, wire.Newest} {
 		t.Run(fmt.Sprint("level=", level), func(t *testing.T) {
-			run(t, n, func(r *rig) {
-				r.ok(meta.RaiseLevel(level))
-				test(r)
-			})
+			runFrom(t, level, n, test)
 		})
 	}
 }
@@ -42,17 +39,11 @@ func (c *content) thinned(name string, deleted int) honeyant.ChunkID {
 
 // What level 3 has left is rewritten as well: more than one step of the index holds.
 func TestRepackFromAFifth(t *testing.T) {
-	run(t, 3, func(r *rig) {
-		r.ok(meta.RaiseLevel(wire.Third))
+	runFrom(t, wire.Third, 3, func(r *rig) {
 		c := newContent(r, 1)
 		scattered(c, 5000)
 		c.thinned("old", 3)
 		r.start()
-		<-time.After(10 * time.Minute)
-		if n := r.packs().Rewritten; n != 0 {
-			t.Fatalf("%d rewritten at level 3", n)
-		}
-		r.ok(meta.RaiseLevel(wire.Fourth))
 		c.thinned("new", 3)
 		stays := c.thinned("stays", 2)
 		r.eventually("rewritten", 4*time.Minute, func() bool { return r.packs().Rewritten == 2 })
@@ -67,7 +58,6 @@ func TestRepackFromAFifth(t *testing.T) {
 // The lengths of this chunk's extents add up to all of it, but they cover less than a third.
 func TestRepackSeesThroughClones(t *testing.T) {
 	run(t, 3, func(r *rig) {
-		r.ok(meta.RaiseLevel(wire.Fourth))
 		c := newContent(r, 1)
 		c.pack("a", 10)
 		for i := range 7 {
@@ -85,7 +75,6 @@ func TestRepackSeesThroughClones(t *testing.T) {
 
 func TestRepackLetsABusyChunkBecomeHalfEmpty(t *testing.T) {
 	run(t, 3, func(r *rig) {
-		r.ok(meta.RaiseLevel(wire.Fourth))
 		c := newContent(r, 1)
 		id := c.thinned("a", 3)
 		r.start()
@@ -105,7 +94,6 @@ func TestRepackLetsABusyChunkBecomeHalfEmpty(t *testing.T) {
 // Two stores have room for one and a half rewritten chunks. The job never overfills them.
 func TestRepackOnAFullDisk(t *testing.T) {
 	run(t, 2, func(r *rig) {
-		r.ok(meta.RaiseLevel(wire.Fourth))
 		const packs = 100
 		c := newContent(r, 1)
 		for n := range packs {
@@ -172,7 +160,6 @@ func TestScaleRewritesFollowChanges(t *testing.T) {
 	sizes := scaletest.Sizes{Unit: "extents", Short: 4000, Full: 100_000, Synthesised: "stores, and extents of one byte"}
 	scaletest.Flat(t, sizes, func(t *testing.T, size int) (costs scaletest.Costs) {
 		run(t, 3, func(r *rig) {
-			r.ok(meta.RaiseLevel(wire.Fourth))
 			c := fragmentedRig(r, 1, 1)
 			scattered(c, size)
 			var calls atomic.Int64

@@ -102,18 +102,6 @@ func (l *lab) mustHold() {
 	}
 }
 
-// A colony with machines of an older release repairs too, one chunk a call.
-func TestRepairBelowLevelFour(t *testing.T) {
-	inLab(t, 6, slowLinks, func(l *lab) {
-		l.level = 3
-		l.fill(200, small, l.withFirst())
-		l.begin()
-		l.lose()
-		l.until(l.repaired) // a batch would be refused
-		l.mustHold()
-	})
-}
-
 // worstEstimate waits for done, and returns by how much State.ETA was wrong at most, as a part of
 // the time that was left. It leaves out the first and the last third of the time.
 func (r *rig) worstEstimate(every time.Duration, done func() bool) (worst float64) {

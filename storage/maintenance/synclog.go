@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -203,12 +201,6 @@ func (r *replayer) commit(ctx context.Context, l *attempt, part meta.Commit, las
 		}
 		r.s.o.Log.Error("a file may lack its last second", "inode", uint64(l.File.Ino), "reason", l.lost)
 		op.Lost = &meta.Loss{Kind: meta.LossLog, Ino: l.File.Ino, Path: l.path, Node: l.Writer, Detail: l.lost}
-		if m := r.s.o.Map(); r.s.o.Lost != nil && wire.LevelOf(m) < feature.Losses { // the metadata has no record yet
-			if err := r.s.o.Lost(ctx, *op.Lost); err != nil {
-				return err
-			}
-			op.Lost = nil
-		}
 	}
 	_, err := meta.Do(ctx, r.s.o.Meta, op)
 	return err
@@ -219,7 +211,7 @@ func (r *replayer) sweep(ctx context.Context) {
 	ctx, cancel := r.s.step(ctx)
 	defer cancel()
 	m := r.s.o.Map()
-	if m == nil || m.FeatureLevel < feature.SyncLogs || r.s.o.Unsure() || r.s.o.Unconfirmed() {
+	if m == nil || r.s.o.Unsure() || r.s.o.Unconfirmed() {
 		return
 	}
 	strays := map[strayLog]bool{}

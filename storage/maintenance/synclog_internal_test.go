@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv/kvtest"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -30,7 +29,7 @@ type noListedLogs struct{ LogLister }
 func (noListedLogs) SyncLogs() ([]meta.SyncLog, error) { return nil, nil }
 
 func TestLogsFromBeforeARestoreWaitForAPerson(t *testing.T) {
-	m := &honeyant.Map{Incarnation: 2, FeatureLevel: feature.SyncLogs,
+	m := &honeyant.Map{Incarnation: 2,
 		Nodes: []honeyant.Node{{ID: 1, State: honeyant.NodeUp}}, Stores: []honeyant.Store{{ID: 1, Node: 1, State: honeyant.StoreActive}}}
 	old := honeyant.NewChunkID(1, 1, 1)
 	stored := &storedLogs{ids: []honeyant.ChunkID{old, honeyant.NewChunkID(2, 1, 1)}}

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // MaxBatch is the most chunks in one call of CopyAll, VerifyAll or DeleteAll. A call has the time
@@ -23,7 +22,7 @@ type Result struct {
 // CopyAll is Copy for several chunks, which share one request, one stream and one sync. That stream
 // comes from the first replica of the first chunk. What it does not bring is read from any replica.
 //
-// Like VerifyAll and DeleteAll, it needs format level 4 and a store that is no bucket.
+// Like VerifyAll and DeleteAll, it needs a store that is no bucket.
 func (c *Client) CopyAll(ctx context.Context, refs []honeyant.ChunkRef, to honeyant.StoreID) []Result {
 	all := c.batch(ctx, &request{op: opCopyAll, store: to, refs: refs})
 	for i, r := range all {
@@ -99,7 +98,7 @@ func (c *Client) sendBatch(ctx context.Context, r *request) ([]outcome, error) {
 	if err := errors.Join(r.checkBatch(), c.stamp(r)); err != nil {
 		return nil, err
 	}
-	if c.o.level() < feature.Batches || c.isBucket(r.store) {
+	if c.isBucket(r.store) {
 		return nil, honeyant.E("replica.Batch", honeyant.Unsupported, r.store.String(), nil)
 	}
 	if s, ok := c.o.Local.Store(r.store); ok {

@@ -40,7 +40,6 @@ func TestCopyAll(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					c := newColony(t, 3)
 					defer c.end()
-					c.level.Store(4)
 					refs, data := c.batchOn()
 					fault(c, refs)
 					client := c.nodes[caller].client
@@ -83,9 +82,6 @@ func TestBatchesFail(t *testing.T) {
 				}
 			}
 		}
-		c.level.Store(3)
-		all(honeyant.Unsupported, c.client().CopyAll(t.Context(), refs, 30))
-		c.level.Store(4)
 		all(honeyant.Invalid, c.client().DeleteAll(t.Context(), refs, 10))
 		c.nodes[3].store.full.Store(true)
 		all(honeyant.NoSpace, c.client().CopyAll(t.Context(), refs, 30))
@@ -107,7 +103,6 @@ func TestCopyAllSurvivesPowerCuts(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newColony(t, 3)
 			defer c.end()
-			c.level.Store(4)
 			refs, data := c.batchOn()
 			c.nodes[3].disk.CutPower(step)
 			results := c.client().CopyAll(t.Context(), refs, 30)

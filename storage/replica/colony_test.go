@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/memnet"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/chunk"
 	"github.com/honeyant/honeyant/storage/disk"
 	"github.com/honeyant/honeyant/storage/replica"
@@ -29,7 +30,6 @@ type colony struct {
 	nodes map[honeyant.NodeID]*node
 	inc   atomic.Uint32
 	down  atomic.Uint32 // the node that the map shows as down
-	level atomic.Uint32 // the format level
 	zstd  atomic.Bool   // stores compress
 
 	mu  sync.Mutex
@@ -171,7 +171,7 @@ func (c *colony) end() {
 
 // address overrides where nodes are; nil means in memory.
 func (c *colony) clusterMap() *honeyant.Map {
-	m := &honeyant.Map{Incarnation: c.inc.Load(), FeatureLevel: c.level.Load()}
+	m := &honeyant.Map{Incarnation: c.inc.Load(), FeatureLevel: uint32(wire.Newest)}
 	for _, id := range []honeyant.NodeID{1, 2, 3, 4, 9} {
 		m.Nodes = append(m.Nodes, honeyant.Node{ID: id, Address: addrOf(id), State: honeyant.NodeUp})
 		if id == honeyant.NodeID(c.down.Load()) {

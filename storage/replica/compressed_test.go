@@ -22,40 +22,36 @@ func newText() (honeyant.ChunkID, []byte) {
 	return id, data
 }
 
-func compressingColony(t *testing.T, level uint32) *colony {
+func compressingColony(t *testing.T) *colony {
 	c := newColony(t, 4)
-	c.level.Store(level)
 	c.zstd.Store(true)
 	return c
 }
 
-// The released programs refuse a short frame, so none may be sent before level 3.
 func TestChainForwardsCompressedFrames(t *testing.T) {
-	for level, want := range map[uint32]bool{1: false, 2: false, 3: true} {
-		synctest.Test(t, func(t *testing.T) {
-			c := compressingColony(t, level)
-			defer c.end()
-			var sent [2]atomic.Int64
-			for i := range sent {
-				c.world.Tap(honeyant.NodeID(i+1), honeyant.NodeID(i+2), func(_ rpc.Proto, b []byte) []byte {
-					sent[i].Add(int64(len(b)))
-					return b
-				})
+	synctest.Test(t, func(t *testing.T) {
+		c := compressingColony(t)
+		defer c.end()
+		var sent [2]atomic.Int64
+		for i := range sent {
+			c.world.Tap(honeyant.NodeID(i+1), honeyant.NodeID(i+2), func(_ rpc.Proto, b []byte) []byte {
+				sent[i].Add(int64(len(b)))
+				return b
+			})
+		}
+		id, data := newText()
+		targets := []honeyant.StoreID{10, 20, 30}
+		ref, err := c.client().Write(t.Context(), id, data, targets, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.mustHold(ref, data, targets...)
+		for i := range sent {
+			if n := int(sent[i].Load()); n < len(data)/2 || n >= len(data) {
+				t.Errorf("hop %d sent %d bytes of %d", i+1, n, len(data))
 			}
-			id, data := newText()
-			targets := []honeyant.StoreID{10, 20, 30}
-			ref, err := c.client().Write(t.Context(), id, data, targets, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			c.mustHold(ref, data, targets...)
-			for i := range sent {
-				if n := int(sent[i].Load()); n < len(data)/2 || (n < len(data)) != want {
-					t.Errorf("level %d: hop %d sent %d bytes of %d", level, i+1, n, len(data))
-				}
-			}
-		})
-	}
+		}
+	})
 }
 
 // [P3] A store that fails, at any place of the chain, costs the others nothing.
@@ -67,7 +63,7 @@ func TestCompressedFramesPassAFailedStore(t *testing.T) {
 		for victim := honeyant.NodeID(1); victim <= 3; victim++ {
 			t.Run(fmt.Sprint(name, "/", victim), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					c := compressingColony(t, 3)
+					c := compressingColony(t)
 					defer c.end()
 					fail(c.nodes[victim])
 					id, data := newText()
@@ -86,7 +82,7 @@ func TestCompressedFramesPassAFailedStore(t *testing.T) {
 func TestCompressedFrameDamagedOnTheWay(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			c := compressingColony(t, 3)
+			c := compressingColony(t)
 			defer c.end()
 			c.nodes[2].store.full.Store(full)
 			var damaged atomic.Bool

@@ -8,7 +8,6 @@ import (
 	"io"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/storage/chunk"
 )
 
@@ -23,7 +22,7 @@ const (
 // inParts reports whether to ask a store for less than whole frames.
 func (rd *reading) inParts(store honeyant.StoreID) bool {
 	whole := len(rd.p) == int(rd.ref.Sum.Length)
-	return len(rd.p) <= maxPart && !whole && rd.c.o.level() >= feature.PartialFrames && !rd.c.isBucket(store)
+	return len(rd.p) <= maxPart && !whole && !rd.c.isBucket(store)
 }
 
 // partOf returns the range of frame n that belongs to the length bytes at off of its chunk.

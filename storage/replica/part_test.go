@@ -8,16 +8,14 @@ import (
 	"testing/synctest"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc"
 )
 
 const frame = honeyant.FrameSize
 
-// writtenOnce is a colony of some level with one chunk in store 10.
-func writtenOnce(t *testing.T, level uint32, compress bool) (*colony, honeyant.ChunkRef, []byte) {
+// writtenOnce is a colony with one chunk in store 10.
+func writtenOnce(t *testing.T, compress bool) (*colony, honeyant.ChunkRef, []byte) {
 	c := newColony(t, 1)
-	c.level.Store(level)
 	c.zstd.Store(compress)
 	id, data := newText()
 	ref, err := c.client().Write(t.Context(), id, data, []honeyant.StoreID{10}, nil)
@@ -27,14 +25,10 @@ func writtenOnce(t *testing.T, level uint32, compress bool) (*colony, honeyant.C
 	return c, ref, data
 }
 
-// The released programs refuse the request for parts, so none may be sent before level 5.
 func TestSmallReadsMoveOnlyTheirBytes(t *testing.T) {
-	for _, tc := range []struct {
-		level    uint32
-		compress bool
-	}{{feature.PartialFrames - 1, false}, {feature.PartialFrames, false}, {feature.PartialFrames, true}} {
+	for _, compress := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			c, ref, data := writtenOnce(t, tc.level, tc.compress)
+			c, ref, data := writtenOnce(t, compress)
 			defer c.end()
 			var sent atomic.Int64
 			c.world.Tap(1, 9, func(_ rpc.Proto, b []byte) []byte {
@@ -45,8 +39,8 @@ func TestSmallReadsMoveOnlyTheirBytes(t *testing.T) {
 			for _, r := range [][2]int{{0, 1}, {frame, 4096}, {frame + 77, 4096}, {2*frame - 4096, 4096}, {frame - 1, 2}, {3*frame - 9, frame / 2}, {size - 4096, 4096}, {size - 5000, 1}} {
 				c.mustRead(ref, data, r[0], r[1])
 				n := int(sent.Swap(0))
-				if (n <= r[1]+48) != (tc.level >= feature.PartialFrames) {
-					t.Errorf("%+v: %d bytes were sent for %d at %d", tc, n, r[1], r[0])
+				if n > r[1]+48 {
+					t.Errorf("compressed %t: %d bytes were sent for %d at %d", compress, n, r[1], r[0])
 				}
 			}
 		})
@@ -63,7 +57,7 @@ func (c *colony) mustBeDamaged(what any, ref honeyant.ChunkRef, off int) {
 
 func TestPartsAreCheckedFromWriterToReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, ref, data := writtenOnce(t, feature.PartialFrames, false)
+		c, ref, data := writtenOnce(t, false)
 		defer c.end()
 		store := c.nodes[1]
 
@@ -101,7 +95,6 @@ func TestPartsComeFromBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newColony(t, 1)
 		defer c.end()
-		c.level.Store(feature.PartialFrames)
 		store := c.nodes[1].store
 		store.real.EnableBlockCRCs()
 		if err := store.real.Upgrade(); err != nil {
@@ -132,7 +125,7 @@ func TestPartsComeFromBlocks(t *testing.T) {
 // A part that is sound in itself must not pass for another chunk or place.
 func TestPartsPassNowhereElse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, ref, data := writtenOnce(t, feature.PartialFrames, false)
+		c, ref, data := writtenOnce(t, false)
 		defer c.end()
 		id, _ := newChunk(0)
 		twin, err := c.client().Write(t.Context(), id, data, []honeyant.StoreID{10}, nil)

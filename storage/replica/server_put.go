@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // aheadFrames is how many frames a hop queues for the next hop, besides the one being sent.
@@ -79,7 +78,6 @@ func (s *Server) begin(ctx context.Context, r *request) (Writer, error) {
 // own.
 func (s *Server) receive(st *stream, r *request, w Writer, own *outcome, f *forwarding) error {
 	relay, _ := w.(relayer)
-	compressing := s.o.level() >= feature.CompressedHops
 	for n := uint32(0); ; n++ {
 		size := expectedFrame(n, r.length)
 		if size == 0 {
@@ -108,7 +106,7 @@ func (s *Server) receive(st *stream, r *request, w Writer, own *outcome, f *forw
 			st.behind.Store(nil)
 			switch {
 			case own.err != nil: // the next store verifies it
-			case relay != nil && (compressed || compressing):
+			case relay != nil:
 				data, own.err = relay.RelayFrame(data, h.crc)
 			default:
 				own.err = w.WriteFrame(data, h.crc) // verifies the CRC

@@ -10,8 +10,8 @@ import (
 	"github.com/honeyant/honeyant/storage/chunk"
 )
 
-// SyncLogs reaches the sync logs of all stores; chunk.SyncLogs documents the methods. It needs
-// format level 3. Safe for concurrent use.
+// SyncLogs reaches the sync logs of all stores; chunk.SyncLogs documents the methods. Safe for
+// concurrent use.
 type SyncLogs struct{ c *Client }
 
 // SyncLogs returns the client's access to sync logs.
@@ -42,8 +42,7 @@ func (ls SyncLogs) Seal(ctx context.Context, id honeyant.ChunkID, store honeyant
 	return r.last, err
 }
 
-// Check is Seal, but fails unless the copy has all acknowledged records after record done. A store
-// of version 0.3.0 does not check that.
+// Check is Seal, but fails unless the copy has all acknowledged records after record done.
 func (ls SyncLogs) Check(ctx context.Context, id honeyant.ChunkID, store honeyant.StoreID, done uint64) (last uint64, err error) {
 	r, err := ls.read(ctx, request{op: opLogSeal, chunk: id, store: store, generation: honeyant.Generation(done), eager: true})
 	return r.last, err

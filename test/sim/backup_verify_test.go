@@ -375,15 +375,12 @@ func TestDrillRunsMonthlyAndAlerts(t *testing.T) {
 	})
 }
 
-// Below level 4 the command works, and stores nothing. A new leader knows the last outcome.
-func TestVerifyAcrossLevelsAndLeaders(t *testing.T) {
-	sim.Run(t, sim.Options{Level: 3}, func(c *sim.Cluster) {
+// A new leader knows the last outcome.
+func TestVerifyAcrossLeaders(t *testing.T) {
+	sim.Run(t, sim.Options{}, func(c *sim.Cluster) {
 		b := &bucketColony{Cluster: c, files: map[string][]byte{}}
 		b.must(b.write("f"))
 		b.backUpNow()
-		if b.verify("ok"); status(c).Drill != nil {
-			t.Error("level 3 has a record")
-		}
 		b.await("a record", func() bool { b.verify("ok"); sim.Sleep(20 * time.Second); return status(c).Drill != nil })
 		before := *status(c).Drill
 		c.PowerOff(c.Leader().ID)

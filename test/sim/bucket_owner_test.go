@@ -255,14 +255,3 @@ func TestBucketMovesFromOneThatIsGone(t *testing.T) {
 		b.readAll(b.Join())
 	})
 }
-
-func TestBucketDoesNotMoveAmongOlderVersions(t *testing.T) {
-	s3 := buckettest.New()
-	sim.Run(t, sim.Options{Nodes: 1, Buckets: s3, Level: 2}, func(c *sim.Cluster) {
-		b := &bucketColony{c, s3, nil}
-		b.must(c.Leader().Command("store.add", coldBucket, nil))
-		if err := c.Leader().Command("store.add", b.copyBucket("c/", "new/"), nil); !strings.Contains(honeyant.Plain(err), "upgrade all machines") {
-			t.Error(err)
-		}
-	})
-}

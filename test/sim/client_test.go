@@ -2,7 +2,6 @@ package sim_test
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,19 +11,9 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
 )
-
-func TestClientsNeedLevel5(t *testing.T) {
-	sim.Run(t, sim.Options{Nodes: 1, Level: wire.Fourth}, func(c *sim.Cluster) {
-		err := c.Host(1).Command("token.create", api.TokenRequest{Client: true}, nil)
-		if !errors.Is(err, honeyant.Unsupported) || !strings.Contains(err.Error(), "upgrade --finish") {
-			t.Errorf("got %v", err)
-		}
-	})
-}
 
 // With two stores, any other member would become the witness.
 func TestAClientUsesFilesAndNeverVotes(t *testing.T) {

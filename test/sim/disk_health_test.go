@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/storage/disk"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -115,21 +114,6 @@ func TestRepairedDamageIsToldUntilAScrubFindsNoMore(t *testing.T) {
 				t.Errorf("%s has %d damaged copies on record, want %d", s.ID, s.DamagedCopies, want)
 			}
 		}
-		same(c, 3, files)
-	})
-}
-
-func TestDamageIsRepairedWithoutACountAtAnOlderLevel(t *testing.T) {
-	sim.Run(t, sim.Options{Level: feature.DamageCounts - 1}, func(c *sim.Cluster) {
-		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-		files := noiseFiles(c, "f", 6)
-		rotAll(c, 1, files)
-		scrubAndHeal(c)
-		awaitSafe(c)
-		if r, _ := lostFiles(c); r.Bad() || len(r.DamagedStores) > 0 {
-			t.Errorf("fsck: %+v", r)
-		}
-		c.PowerOff(2)
 		same(c, 3, files)
 	})
 }

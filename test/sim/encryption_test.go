@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/diskkey"
@@ -131,24 +132,32 @@ func TestEncryptedDisks(t *testing.T) {
 	})
 }
 
-// A machine in use compresses and encrypts only from format level 2 on, and keeps its files.
-func TestEncodingFollowsTheLevel(t *testing.T) {
+// A machine in use begins to compress and to encrypt, and keeps its files. It does not encrypt
+// while its stored map has format level 1, since the first release could not read that.
+func TestEncodingBeginsOnAMachineInUse(t *testing.T) {
 	key := newKeyFile(t)
-	sim.Run(t, sim.Options{Nodes: 1, Level: 1}, func(c *sim.Cluster) {
+	sim.Run(t, sim.Options{Nodes: 1, Tune: func(c *config.Config) { c.Compress = false }}, func(c *sim.Cluster) {
 		h, text := c.Host(1), bytes.Repeat([]byte("text "), 100_000)
 		copies := func() int { return bytes.Count(diskImage(c, h), text) }
 		succeed(c, sim.Files{Host: h}.Put(c.TB.Context(), "/old", text))
 		c.Stop(1)
+		mapFile := config.Layout(h.Dir()).MapFile()
+		m, err := cluster.LoadMap(mapFile)
+		succeed(c, err)
+		first := *m
+		first.FeatureLevel = 1
+		succeed(c, cluster.SaveMap(mapFile, &first))
 		setKeyFile(c, 1, key)
 		if _, err := h.Restore(); !errors.Is(err, honeyant.Unsupported) || copies() != 1 {
 			t.Fatalf("at level 1: %v, %d plain copies", err, copies())
 		}
-		setKeyFile(c, 1, "")
+		succeed(c, cluster.SaveMap(mapFile, m))
+		cfg, err := config.Load(h.Dir())
+		succeed(c, err)
+		cfg.KeyFile, cfg.Compress = "", true
+		succeed(c, config.Write(cfg.Dir, cfg))
 		c.Start(1)
-		for i := range int64(9) { // the level rises although other programs fill the disk
-			h.Disk.Chunks().SetCapacity(1<<30 - i<<24)
-			sim.Sleep(10 * time.Second)
-		}
+		c.Settle()
 		succeed(c, sim.Files{Host: h}.Put(c.TB.Context(), "/compressed", text))
 		c.Stop(1)
 		setKeyFile(c, 1, key)

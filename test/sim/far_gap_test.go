@@ -13,24 +13,10 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/buckets"
-	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
 )
-
-// withFarAtLevel is withFar for one machine and the bucket, in a colony that keeps its level.
-func withFarAtLevel(t *testing.T, level wire.Level, test func(*farColony)) {
-	s3 := buckettest.New()
-	tune := func(c *config.Config) { c.FarEvery = farEvery }
-	sim.Run(t, sim.Options{Nodes: 1, Buckets: s3, Tune: tune, Level: level}, func(c *sim.Cluster) {
-		f := &farColony{&bucketColony{c, s3, map[string][]byte{}}, "cold", ids(1), nil}
-		f.must(c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-		f.must(c.Leader().Command("store.add", coldBucket, nil))
-		test(f)
-	})
-}
 
 // awaitGap waits for an incomplete point of the present state that names what it lacks.
 func (f *farColony) awaitGap(lacks string) (s api.FarStatus) {

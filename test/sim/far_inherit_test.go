@@ -2,7 +2,6 @@ package sim_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -11,8 +10,6 @@ import (
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/storage/bucket/buckettest"
-	"github.com/honeyant/honeyant/test/sim"
 )
 
 func (b *bucketColony) setWords(dir, words string) (s api.PolicyStatus) {
@@ -73,38 +70,5 @@ func TestFarCopyOfTheRootHasOtherPolicies(t *testing.T) {
 		h := f.destroyNear()
 		h.Volume()
 		f.readAll(h)
-	})
-}
-
-func TestOlderPoliciesInheritWhenLevel4Comes(t *testing.T) {
-	s3 := buckettest.New()
-	sim.Run(t, sim.Options{Nodes: 3, Buckets: s3, Level: 3, Seed: 1}, func(c *sim.Cluster) {
-		b := &bucketColony{c, s3, map[string][]byte{}}
-		b.must(c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-		b.must(c.Leader().Command("store.add", coldBucket, nil))
-		b.must(b.policy("photos", "copies=3"))
-		b.must(b.write("photos/f"))
-		says := func(s api.PolicyStatus, text string) bool {
-			return slices.ContainsFunc(s.Notes, func(note string) bool { return strings.Contains(note, text) })
-		}
-		if s := b.setWords("/", "far=cold"); len(s.Unreached) != 1 || s.Unreached[0].Path != "/photos" || !says(s, "Until format level 4") {
-			t.Errorf("at level 3: %+v", s)
-		}
-		b.must(b.policy("copied", "copies=3")) // it has the root's place as its own
-		if s := b.setWords("photos", "far=off"); !says(s, "far=off lasts only until") {
-			t.Errorf("off at level 3: %+v", s)
-		}
-		b.awaitCover(0, 0, 1, "[/] [{/photos its policy inherits far= and bucket= only from format level 4}]")
-
-		b.must(c.Leader().Command("upgrade", api.UpgradeRequest{Finish: true}, nil))
-		b.awaitCopies("photos/f", 3, 1)
-		if s := b.setWords("/", "far=off"); len(s.Unreached) != 1 || s.Unreached[0].Path != "/copied" {
-			t.Errorf("off at level 4: %+v", s)
-		}
-		b.setWords("copied", "far=auto")
-		b.setWords("/", "bucket=cold")
-		b.awaitCopies("photos/f", 2, 1)
-		b.must(c.Leader().Command("backup.make", handlers.BackupRequest{}, nil))
-		b.awaitCover(1, 0, 0, "[/] []")
 	})
 }

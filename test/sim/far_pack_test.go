@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -195,18 +194,5 @@ func TestFarPacksAreAdopted(t *testing.T) {
 		h := f.Rebuild(source)
 		sim.Sleep(2 * time.Minute)
 		f.readAll(h)
-	})
-}
-
-func TestFarPacksWaitForTheirLevel(t *testing.T) {
-	s3 := buckettest.New()
-	sim.Run(t, sim.Options{Nodes: 1, Buckets: s3, Level: feature.BucketPacks - 1}, func(c *sim.Cluster) {
-		f := &farColony{&bucketColony{c, s3, map[string][]byte{}}, "cold", ids(1), nil}
-		f.must(c.Leader().Command("store.add", coldBucket, nil))
-		f.writeRound("a", 3)
-		f.start("/", "")
-		if len(f.packs()) > 0 || len(f.objects()) != len(f.files) {
-			t.Errorf("%q", s3.Keys(""))
-		}
 	})
 }

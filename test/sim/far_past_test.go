@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/storage/retention"
 	"github.com/honeyant/honeyant/test/sim"
@@ -299,29 +298,5 @@ func TestAFailedDrillEndsTheCover(t *testing.T) {
 		f.awaitCover(1, 0, 0, "[/d] [{/ it has no far= or bucket=}]")
 		f.verify("ok", "failed /d/f")
 		f.awaitCover(0, 1, 0, "[/d] [{/ it has no far= or bucket=}]")
-	})
-}
-
-// Below level 6, an older leader would replace the last point that has the file's sound past.
-func TestAnUnreadableFileHoldsPointsUpUntilItIsGivenUp(t *testing.T) {
-	withFarAtLevel(t, feature.CheckedPoints-1, func(f *farColony) {
-		f.start("d", "")
-		f.steer("pause", "far")
-		f.must(f.write("d/bad"))
-		f.flipOnDisk(1, "d/bad")
-		delete(f.files, "d/bad")
-		f.must(f.write("d/good"))
-		f.steer("resume", "far")
-		f.await("the copy is stuck", func() bool { return strings.Contains(f.lag().Problem, "fsck lists") })
-		sim.Sleep(6 * farEvery)
-		if s := f.lag(); s.Lacks != "" || s.Problem == "" {
-			t.Errorf("%+v", s)
-		}
-
-		var report api.FsckReport
-		f.must(f.Leader().Command("fsck", nil, &report))
-		f.must(f.Leader().Command("fsck.giveup", api.LostRequest{Chunks: report.LostChunks}, nil))
-		f.awaitCurrent()
-		f.readAll(f.destroyNear())
 	})
 }

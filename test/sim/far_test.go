@@ -384,15 +384,6 @@ func TestFarCopyOnALostStoreDoesNotCount(t *testing.T) {
 	})
 }
 
-func TestFarNeedsLevel3(t *testing.T) {
-	sim.Run(t, sim.Options{Nodes: 1, Level: 2}, func(c *sim.Cluster) {
-		err := c.Leader().Node().SetPolicy(c.TB.Context(), handlers.PolicyRequest{Path: "/", Set: []string{"far=osaka"}})
-		if !errors.Is(err, honeyant.Unsupported) {
-			t.Error(err)
-		}
-	})
-}
-
 // One bucket is far for one name of a file, and holds a counted copy for the other.
 func TestFarBucketCountsForAPolicyThatNamesIt(t *testing.T) {
 	withFar(t, ids(1, 2, 3), nil, func(f *farColony) {

@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/forward"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -208,16 +207,5 @@ func TestAStalledColonyIsNotTheServicesFault(t *testing.T) {
 		s.c.Heal()
 		<-stored
 		s.awaitOther(first, 2*time.Minute)
-	})
-}
-
-func TestAnOlderColonyIsNotToldOfPorts(t *testing.T) {
-	withPort(t, sim.Options{Level: feature.Registry - 1}, 2, false, func(s *oneService, first *fakeCommand) {
-		first.hangs.Store(true)
-		sim.Sleep(15 * time.Second)
-		if got := s.status(1); got.State != failover.Running {
-			t.Errorf("the leader has learnt of the port: %+v", got)
-		}
-		s.awaitOther(first, 25*time.Second)
 	})
 }

@@ -38,7 +38,7 @@ func lookUntilTheDiskIsMet(c *sim.Cluster, hung *sim.Host, size int) time.Durati
 	for i := range files {
 		dir := fmt.Sprintf("%d-%v-%d", size, hung.ID, i) // of its own: nobody else has looked at it
 		wrote, looked := writeAndLook(c, hung, dir, bytes.Repeat([]byte(dir), size/len(dir)))
-		if wrote+looked >= honeyant.StorePatience {
+		if wrote+looked >= honeyant.StoreTimeout {
 			return looked
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -82,7 +83,7 @@ func TestALaptopNeitherVotesNorIsMissed(t *testing.T) {
 // do not wait for it either, although this leader has never heard its version.
 func TestAnAbsentMachineIsLabelledALaptop(t *testing.T) {
 	box := newInbox(t)
-	sim.Run(t, sim.Options{Nodes: 4, Level: 2, Tune: onlyMounts("n1", "n2", "n3")}, func(c *sim.Cluster) {
+	sim.Run(t, sim.Options{Nodes: 4, Level: wire.Eighth, Tune: onlyMounts("n1", "n2", "n3")}, func(c *sim.Cluster) {
 		upgrade := func(req api.UpgradeRequest) (r api.UpgradeReply) {
 			succeed(c, c.Leader().Command("upgrade", req, &r))
 			return r
@@ -104,7 +105,7 @@ func TestAnAbsentMachineIsLabelledALaptop(t *testing.T) {
 
 		succeed(c, c.Leader().Command("node.label", handlers.LabelRequest{Node: "n4", Zone: honeyant.LaptopZone}, nil))
 		sim.Sleep(2 * time.Minute)
-		if r := upgrade(api.UpgradeRequest{}); r.Level <= 2 || !strings.Contains(r.Text(), "laptops that are off: n4") {
+		if r := upgrade(api.UpgradeRequest{}); r.Level <= uint32(wire.Eighth) || !strings.Contains(r.Text(), "laptops that are off: n4") {
 			t.Errorf("%+v: %s", r, r.Text())
 		}
 		if s := status(c); s.Health != "ok" || s.CanLose != 1 || len(s.Findings) > 0 {
@@ -136,12 +137,12 @@ func TestAWitnessThatIsLabelledALaptopStopsVoting(t *testing.T) {
 }
 
 func TestHeldFormatsNameTheCommandThatReleasesThem(t *testing.T) {
-	sim.Run(t, sim.Options{Nodes: 1, Level: 1}, func(c *sim.Cluster) {
+	sim.Run(t, sim.Options{Nodes: 1, Level: wire.Eighth}, func(c *sim.Cluster) {
 		succeed(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-		err := c.Leader().Command("policy.set", handlers.PolicyRequest{Path: "/", InVolume: true, Set: []string{"trash=1d"}}, nil)
+		err := c.Leader().Command("policy.set", handlers.PolicyRequest{Path: "/", InVolume: true, Set: []string{"copies=inherit"}}, nil)
 		if err == nil || !strings.Contains(err.Error(), "upgrade --finish") {
 			t.Error(err)
 		}
-		c.Eventually("the first heartbeat, which tells of newer formats", 2*time.Second, func() bool { return says(status(c), "There is no trash") })
+		c.Eventually("the first heartbeat, which tells of newer formats", 2*time.Second, func() bool { return says(status(c), "honeyant upgrade --finish") })
 	})
 }

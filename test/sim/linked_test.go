@@ -217,16 +217,6 @@ func TestLinkLife(t *testing.T) {
 	})
 }
 
-func TestLinkRespectsAHeldLevel(t *testing.T) {
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	s3 := buckettest.New()
-	sim.Run(t, sim.Options{Nodes: 1, Buckets: s3, Level: 1}, func(c *sim.Cluster) {
-		succeed(c, c.Host(1).Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-		req := api.LinkRequest{Path: "/b", InVolume: true, Location: s3.Client("").Location(), Credentials: buckettest.Credentials}
-		linkRig{Cluster: c}.fails(c.Host(1).Command("volume.link", req, nil), honeyant.Unsupported)
-	})
-}
-
 func TestLinkCosts(t *testing.T) {
 	withLink(t, 3, func(r linkRig) {
 		r.req.Prices = &advice.Offer{Kind: advice.KindBucket, Monthly: advice.Money{Amount: 1, Currency: "USD"}, Minimum: 50, EgressGB: 1e4}

@@ -1,7 +1,6 @@
 package sim_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -97,44 +96,6 @@ func TestALostWriteReachesTheRecordAndStays(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestLossesWaitForLevel4OnTheirMachine(t *testing.T) {
-	sim.Run(t, sim.Options{Nodes: 4, Seed: 1, Level: 3, Tune: onlyMounts("n1", "n2", "n3")}, func(c *sim.Cluster) {
-		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-		drop := writeCutOff(c)
-		drop()
-		sim.Sleep(time.Minute)
-		c.Heal()
-		c.Eventually("the leader hears of it", 2*time.Minute, func() bool { return says(status(c), "written on n4") })
-		if list, _ := onRecord(c, c.Host(1)); len(list.Losses) > 0 || fmt.Sprint(list.Elsewhere) != "[n4]" {
-			t.Errorf("%+v", list)
-		}
-		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Finish: true}, nil))
-		sim.Sleep(2 * time.Minute)
-		shownUntilAcknowledged(c, c.Host(1), "write /d/f")
-	})
-}
-
-func TestEarlyPurgesBeforeLevel4AreShown(t *testing.T) {
-	sim.Run(t, sim.Options{Nodes: 1, Seed: 1, Level: 3, Capacity: 32 << 20}, func(c *sim.Cluster) {
-		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-		awaitTrash(c)
-		ctx, files := c.TB.Context(), sim.Files{Host: c.Host(1)}
-		mustAll(c, files.Mkdir(ctx, "d"))
-		for name := range fill(c, 1, "d/f", 16, 1<<20) {
-			mustAll(c, files.Remove(ctx, name))
-		}
-		for n := 0; status(c).Losses == 0 && n < 16; n++ {
-			fill(c, 1, fmt.Sprint("live", n, "-"), 1, 1<<20)
-			sim.Sleep(10 * time.Second)
-		}
-		list, lines := onRecord(c, c.Host(1))
-		mustAll(c, c.Host(1).Command("losses.ack", list.Seen, nil))
-		if _, left := onRecord(c, c.Host(1)); fmt.Sprint(lines) != "[trash /d]" || len(left) > 0 {
-			t.Errorf("%q, and then %q", lines, left)
-		}
-	})
 }
 
 func TestRollbacksAreOnRecord(t *testing.T) {

@@ -238,25 +238,6 @@ func TestOnlyRelayIsReplaced(t *testing.T) {
 	})
 }
 
-// Older programs cannot ring, so a colony that may have some takes no machine behind NAT.
-func TestNATNeedsLevel3(t *testing.T) {
-	sim.Run(t, sim.Options{Nodes: 1, Level: 2, NAT: []honeyant.NodeID{2}}, func(c *sim.Cluster) {
-		if _, err := c.TryJoin(); !errors.Is(err, honeyant.Conflict) || !strings.Contains(err.Error(), "upgrade --finish") {
-			t.Error(err)
-		}
-	})
-	sim.Run(t, sim.Options{Nodes: 2, Level: 2}, func(c *sim.Cluster) {
-		c.Stop(2)
-		c.Advertise(2, honeyant.NAT)
-		c.Start(2)
-		sim.Sleep(noticed)
-		if s := status(c); nodeIn(s, 2).Address != c.Host(2).Addr || len(s.Paths) > 0 {
-			t.Errorf("at level 2: %v, %v", s.Nodes, s.Paths)
-		}
-		c.Eventually("level 3 and the new address", 3*time.Minute, func() bool { return c.Host(1).Node().Map().Nodes[1].BehindNAT() })
-	})
-}
-
 func TestFirstMachineCannotBeBehindNAT(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new")
 	_, err := daemon.Init(t.Context(), daemon.Place{Dir: dir, Listen: "127.0.0.1:1", Advertise: "nat"})

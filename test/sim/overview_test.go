@@ -99,16 +99,3 @@ func TestEventsAndActsOutliveTheirLeader(t *testing.T) {
 		}
 	})
 }
-
-func TestAnOlderLevelListsItsLastAlertsAsEvents(t *testing.T) {
-	sim.Run(t, sim.Options{Level: 5}, func(c *sim.Cluster) {
-		leader := c.Leader()
-		mustAll(c, leader.Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-		other := leader.ID%3 + 1
-		c.Kill(other)
-		c.Eventually("the death is an event", 10*time.Minute, func() bool { return hasEvent(leader, webui.Question{}, "warning", other.String()) })
-		if hasEvent(leader, webui.Question{}, handlers.EventJoined, "") {
-			t.Error("a record was written at level 5")
-		}
-	})
-}

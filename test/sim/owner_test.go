@@ -147,16 +147,6 @@ func TestOwnerCommands(t *testing.T) {
 	})
 }
 
-func TestOwnersNeedLevel3(t *testing.T) {
-	sim.Run(t, sim.Options{Nodes: 1, Level: 2}, func(c *sim.Cluster) {
-		a := claimantOn(c, 1)
-		mustAll(c, a.Mkdir(context.Background(), "db"))
-		_, err := a.ask("owner.take", api.OwnerRequest{})
-		wantKind(c, "take", err, honeyant.Unsupported, "level 3")
-		a.must("owner.get", api.OwnerRequest{})
-	})
-}
-
 // The old owner has a journal, dirty bytes and an open file when it fails. None of that reaches the
 // tree: not under the new owner, not after its release, and not when the old one is back in charge.
 func TestNothingOfAnOldOwnerArrives(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/test/sim"
@@ -164,9 +163,6 @@ func TestPatienceDelaysNoOrderlyStopAndNoForce(t *testing.T) {
 }
 
 func TestPatienceIsRefused(t *testing.T) {
-	sim.Run(t, sim.Options{Level: feature.Patience - 1}, func(c *sim.Cluster) {
-		wantKind(c, "an older level", askPatience(c, 10*time.Second), honeyant.Unsupported, "upgrade --finish")
-	})
 	hasty := func(cfg *config.Config) { cfg.CallDeadline = 20 * time.Second }
 	sim.Run(t, sim.Options{Tune: hasty}, func(c *sim.Cluster) {
 		wantKind(c, "too much", askPatience(c, time.Minute), honeyant.Invalid, "5s to 15s")

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/failover"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -220,18 +219,4 @@ func TestServiceLeavesNothingWhenItIsRemoved(t *testing.T) {
 			mustAll(s.c, sim.Files{Host: s.c.Host(3)}.Put(context.Background(), "app/file", []byte("it has no owner")))
 		})
 	}
-}
-
-func TestServiceOfAnOlderColonyIsRecordedAfterTheUpgrade(t *testing.T) {
-	withStored(t, sim.Options{Level: feature.Placement - 1}, 1, func(s *oneService, f *fakeCommand) {
-		if got := s.status(1); len(s.stored(1, registry.Starts)) != 0 || got.Memory != 0 || !got.Proven {
-			t.Errorf("before: %+v", got)
-		}
-		mustAll(s.c, s.c.Leader().Command("upgrade", api.UpgradeRequest{Finish: true}, nil))
-		sim.Sleep(5 * time.Second)
-		s.stays(f)
-		if got := s.status(1); len(s.stored(1, registry.Starts)) != 1 || got.Memory == 0 || len(got.Untried) != 2 {
-			t.Errorf("after: %+v", got)
-		}
-	})
 }

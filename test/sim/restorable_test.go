@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -151,34 +150,29 @@ func TestRestoreAfterRewrites(t *testing.T) {
 
 // No backup comes, and the next leader has to know what the old chunks wait for.
 func TestRestoreAfterRewritesWithoutBackups(t *testing.T) {
-	for _, level := range []wire.Level{wire.Third, wire.Fourth} {
-		t.Run(fmt.Sprint("level=", level), func(t *testing.T) {
-			withFiles(t, sim.Options{Nodes: 1, Level: level}, func(b *bucketColony) {
-				b.must(b.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-				b.must(b.policy("d", "trash=off"))
-				b.appendPieces("d/mailbox")
-				b.thinPack("d")
-				first := b.backUpNow()
-				b.job("pause", "backup")
-				b.awaitRewrites("d/mailbox")
-				sim.Sleep(70 * time.Second)
-				held := status(b.Cluster).Chunks.Dead
-				b.Kill(1)
-				b.Start(1)
-				sim.Sleep(10 * time.Second)
-				b.must(b.write("d/deleted"))
-				b.must(b.at().Remove(b.TB.Context(), "d/deleted"))
-				delete(b.files, "d/deleted")
-				sim.Sleep(80 * time.Second)
-				if dead := status(b.Cluster).Chunks.Dead; dead != held || wire.LevelOf(b.Leader().Node().Map()) != level {
-					t.Errorf("%d chunks wait, and %d before a file was deleted", dead, held)
-				}
-				if found := b.restoreAndRead(); found.Number != first.Number {
-					t.Errorf("backup %d follows %d", found.Number, first.Number)
-				}
-			})
-		})
-	}
+	withFiles(t, sim.Options{Nodes: 1}, func(b *bucketColony) {
+		b.must(b.policy("d", "trash=off"))
+		b.appendPieces("d/mailbox")
+		b.thinPack("d")
+		first := b.backUpNow()
+		b.job("pause", "backup")
+		b.awaitRewrites("d/mailbox")
+		sim.Sleep(70 * time.Second)
+		held := status(b.Cluster).Chunks.Dead
+		b.Kill(1)
+		b.Start(1)
+		sim.Sleep(10 * time.Second)
+		b.must(b.write("d/deleted"))
+		b.must(b.at().Remove(b.TB.Context(), "d/deleted"))
+		delete(b.files, "d/deleted")
+		sim.Sleep(80 * time.Second)
+		if dead := status(b.Cluster).Chunks.Dead; dead != held {
+			t.Errorf("%d chunks wait, and %d before a file was deleted", dead, held)
+		}
+		if found := b.restoreAndRead(); found.Number != first.Number {
+			t.Errorf("backup %d follows %d", found.Number, first.Number)
+		}
+	})
 }
 
 // While no backup comes, rewrites stop and say why. They go on with the next backup.

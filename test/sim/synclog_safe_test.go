@@ -292,25 +292,3 @@ func TestLogWaitsForItsStoresAfterARestore(t *testing.T) {
 		wantLogLost(c, false)
 	})
 }
-
-// Logs have no cells then, and the metadata no record of losses.
-func TestLogIsGivenUpBelowLevel4(t *testing.T) {
-	sim.Run(t, sim.Options{Seed: 1, Level: 3}, func(c *sim.Cluster) {
-		mustAll(c, c.Leader().Command("upgrade", api.UpgradeRequest{Hold: true}, nil))
-		awaitSafe(c)
-		d := newDatabase(c, 1)
-		d.fillLog()
-		on := d.restartLog()
-		third := another(c, on...)
-		c.PowerOff(1, 2, 3)
-		flipInLog(c, on[0], 100)
-		flipInLog(c, on[1], 100)
-		c.Start(on[0])
-		c.Start(third)
-		d.waits(third)
-		c.Start(on[1])
-		d.acked, d.tried = d.committed, d.committed
-		d.check(third, databasePath)
-		wantLogLost(c, true)
-	})
-}

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -27,9 +26,9 @@ type usedVolumes struct {
 
 const usedOutAfter = 2 * time.Minute
 
-func runUsedVolumes(t *testing.T, level wire.Level, test func(u usedVolumes)) {
+func runUsedVolumes(t *testing.T, test func(u usedVolumes)) {
 	tune := func(c *config.Config) { c.OutAfter = usedOutAfter }
-	sim.Run(t, sim.Options{Nodes: 3, Seed: 1, Level: level, Tune: tune}, func(c *sim.Cluster) {
+	sim.Run(t, sim.Options{Nodes: 3, Seed: 1, Tune: tune}, func(c *sim.Cluster) {
 		test(usedVolumes{c, c.TB.Context(), c.Leader(), c.Host(c.Leader().ID%3 + 1)})
 	})
 }
@@ -45,7 +44,7 @@ func (u usedVolumes) create(name string, shared, enter bool) {
 	u.TB.Helper()
 	_, err := volumesOf(u.remover).Create(u.ctx, name, volumes.Options{Shared: shared})
 	if u.ok(err); enter {
-		_, err = volumesOf(u.one).Enter(u.ctx, name)
+		err = volumesOf(u.one).Enter(u.ctx, name)
 	}
 	u.ok(err)
 }
@@ -64,7 +63,7 @@ func ownedVolume(name string) api.OwnerRequest {
 }
 
 func TestASilentMachineKeepsItsVolumes(t *testing.T) {
-	runUsedVolumes(t, 0, func(u usedVolumes) {
+	runUsedVolumes(t, func(u usedVolumes) {
 		for _, name := range []string{"shared", "left", "moved"} {
 			u.create(name, name != "moved", true)
 		}
@@ -80,7 +79,7 @@ func TestASilentMachineKeepsItsVolumes(t *testing.T) {
 		u.remove("idle", "")
 		u.ok(errors.Join(u.remover.Command("owner.take", ownedVolume("moved"), nil), u.remover.Command("owner.release", ownedVolume("moved"), nil)))
 		u.remove("moved", "")
-		if _, err := volumesOf(u.remover).Enter(u.ctx, "shared"); err != nil {
+		if err := volumesOf(u.remover).Enter(u.ctx, "shared"); err != nil {
 			u.TB.Errorf("after a refused removal: %v", err)
 		}
 		sim.Sleep(usedOutAfter)
@@ -89,25 +88,9 @@ func TestASilentMachineKeepsItsVolumes(t *testing.T) {
 	})
 }
 
-// Below level 4 the colony has no list, so any silent machine may use a shared volume.
-func TestSharedVolumesOfLevel3AreKeptInDoubt(t *testing.T) {
-	runUsedVolumes(t, 3, func(u usedVolumes) {
-		u.create("shared", true, false)
-		u.create("single", false, false)
-		if recorded, err := volumesOf(u.one).Enter(u.ctx, "shared"); recorded || err != nil {
-			u.TB.Fatal(recorded, err)
-		}
-		u.PowerOff(u.one.ID)
-		u.remove("shared", "which does not answer")
-		u.remove("single", "")
-		u.Start(u.one.ID)
-		u.Eventually("the removal", time.Minute, func() bool { return volumesOf(u.remover).Remove(u.ctx, "shared") == nil })
-	})
-}
-
 // A use begins at ever later moments of a removal. Its sign is an open file.
 func TestAUseOrARemovalWins(t *testing.T) {
-	runUsedVolumes(t, 0, func(u usedVolumes) {
+	runUsedVolumes(t, func(u usedVolumes) {
 		slow := u.Host(u.one.ID%3 + 1) // the removal waits for its answer
 		u.SetRoundTrip(u.remover.ID, slow.ID, 40*time.Millisecond)
 		u.SetRoundTrip(u.remover.ID, u.one.ID, time.Millisecond)
@@ -129,7 +112,7 @@ func TestAUseOrARemovalWins(t *testing.T) {
 			sim.Sleep(time.Duration(i) * 8 * time.Millisecond)
 			f, used := v.Open(u.ctx, at.Ino, vfs.OpenFlags{})
 			if used == nil {
-				_, used = volumesOf(u.one).Enter(u.ctx, name)
+				used = volumesOf(u.one).Enter(u.ctx, name)
 			}
 			removal.Wait()
 			switch {

@@ -128,10 +128,7 @@ const (
 func AwaitKept(ctx context.Context, c console.Console, backup uint32) (none time.Time, _ error) {
 	var past retention.Status
 	for began := time.Now(); ; {
-		// An older leader or level refuses the first call, and has no past.
-		if err := retention.BackupPastMethod.Query(ctx, c.Client().Call, &past); past.Days == 0 {
-			return none, nil
-		} else if err != nil {
+		if err := retention.BackupPastMethod.Query(ctx, c.Client().Call, &past); err != nil || past.Days == 0 {
 			return none, err
 		}
 		var s api.Status

@@ -28,11 +28,11 @@ import (
 type startMethod = endpoint.Method[handlers.TrashJobRequest, handlers.TrashJob]
 
 // trashJob runs a command as a job, and returns the mount to which the paths in its result are
-// relative. ran is false if the daemon or the leader is too old for that.
+// relative. ran is false if the caller may not start jobs.
 func trashJob(ctx context.Context, c console.Console, start startMethod, req handlers.TrashJobRequest, result any) (root string, ran bool, err error) {
 	var j handlers.TrashJob
 	switch err := start.Call(ctx, c.Client().Call, req, &j); {
-	case errors.Is(err, honeyant.Unsupported), errors.Is(err, honeyant.Permission): // as it tells ordinary users
+	case errors.Is(err, honeyant.Permission): // as it tells ordinary users
 		return "", false, nil
 	case err != nil:
 		return "", true, err
@@ -140,12 +140,6 @@ func ShowUndeleted(c console.Console, r *handlers.UndeleteReply, wanted string) 
 
 func printUndeleted(r *handlers.UndeleteReply) {
 	report := r.Report
-	if report == nil { // from an older leader
-		if r.Skipped > 0 {
-			fmt.Printf("Skipped %d: the names are taken, or were hard links to files that are gone. See `honeyant trash ls`.\n", r.Skipped)
-		}
-		return
-	}
 	if !slices.Equal(report.Restored, []string{r.Path}) {
 		console.PrintPaths(r.Files, len(report.Restored), func(n int) string { return filepath.Join(r.Root, report.Restored[n]) })
 	}

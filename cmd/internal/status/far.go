@@ -68,7 +68,7 @@ const shownDirs = 8
 // showOffSite prints how much would outlive the near machines, and names what would not.
 func showOffSite(w io.Writer, s *api.Status) {
 	o := s.OffSite
-	if o == nil { // an older leader
+	if o == nil {
 		return
 	}
 	if len(o.Covered) == 0 && o.CoveredBytes+o.PendingBytes == 0 {

@@ -64,7 +64,7 @@ func showFindings(w io.Writer, s *api.Status) {
 // Colony prints the leader's figures.
 func Colony(w io.Writer, s *api.Status) {
 	used := human.Size(s.Bytes.Used) + " used"
-	divided := s.Bytes.Files+s.Bytes.Snapshots+s.Bytes.Waste > 0 // an older leader tells only the trash
+	divided := s.Bytes.Files+s.Bytes.Snapshots+s.Bytes.Waste > 0 // not if the trash is all, or no leader answers
 	if s.Bytes.Trash > 0 && !divided {
 		used += " (" + human.Size(s.Bytes.Trash) + " by the trash)"
 	}

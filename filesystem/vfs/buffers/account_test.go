@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 )
 
@@ -45,7 +46,7 @@ func TestParkedAccountsLeaveRoom(t *testing.T) {
 		b.Begin(1, 0)
 		b.Filled(1)
 	}
-	if left, err := buffers.Read(arena.File()); err != nil || len(left.Runs) != len(all) {
+	if left, err := handover.LoadBytes(arena.File()); err != nil || len(left.Runs) != len(all) {
 		t.Errorf("not all buffers would outlive the process: %v", err)
 	}
 	for _, b := range all {

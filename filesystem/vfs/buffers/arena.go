@@ -92,30 +92,3 @@ func (b *Buffer) Disown() {
 		b.head.Clear()
 	}
 }
-
-// Run is a range of a file that an earlier process had accepted but not stored.
-//
-// Deprecated: it is an internal part of the crash handover.
-type Run = handover.Run
-
-// Left is what an earlier process has left in an Arena.
-//
-// Deprecated: it is an internal part of the crash handover.
-type Left struct {
-	Runs  []Run // oldest first; later runs override earlier ones
-	bytes *handover.Bytes
-}
-
-// Read loads the runs from an Arena's file. On success, the result owns the file.
-//
-// Deprecated: it is an internal part of the crash handover.
-func Read(f *os.File) (*Left, error) {
-	bytes, err := handover.LoadBytes(f)
-	if err != nil {
-		return nil, err
-	}
-	return &Left{bytes.Runs, bytes}, nil
-}
-
-// Close releases the memory and the file.
-func (l *Left) Close() error { return l.bytes.Close() }

@@ -81,7 +81,6 @@ type Table struct {
 	forfeited   map[honeyant.Ino]meta.Locks // see Forfeit
 	delegations int
 	kept        int  // see keep.go
-	unsupported bool // the leader is too old to support delegations
 	leaving     bool // see Leave
 	left        bool // Leave has returned
 	watch       bool // retryReports is running
@@ -529,7 +528,7 @@ func (t *Table) settle(ctx context.Context, f *file, want meta.FileLock, taking 
 func (t *Table) mayDelegate() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return !t.unsupported && !t.leaving && t.delegations < maxDelegations
+	return !t.leaving && t.delegations < maxDelegations
 }
 
 // swap gives the leader the delegation if lend is set, and otherwise the real locks.
@@ -542,10 +541,6 @@ func (t *Table) swap(ctx context.Context, f *file, lend bool) error {
 	}
 	t.change(f, func() { t.markUnsure(f) })
 	r, err := meta.Do(ctx, f.session, &meta.SwapLocks{Volume: t.o.Volume, Ino: f.ino, Locks: list})
-	if honeyant.KindOf(err) == honeyant.Unsupported {
-		t.change(f, func() { f.unsure, t.unsupported = false, true })
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -41,8 +41,6 @@ type WaiterOptions struct {
 	Owns func(honeyant.Ino, meta.FileLock) bool
 	// Exclusive reports whether this machine holds a file exclusively.
 	Exclusive func(honeyant.Ino) bool
-	// LeaderQueues reports whether the format level has meta.AwaitLock.
-	LeaderQueues func() bool
 	// Send sends a request to the leader, within a deadline.
 	Send func(context.Context, *meta.AwaitLock) (*meta.LockReply, error)
 	// Start runs a function in the background, unless the volume is closed.
@@ -164,8 +162,8 @@ func (c *WaitingCall) step() (_ state, pause time.Duration) {
 	if state != asleep {
 		return state, time.Until(since.Add(yieldMost))
 	}
-	owns, exclusive, leaderQueues := t.o.Owns(c.ino, c.lock), t.o.Exclusive(c.ino), t.o.LeaderQueues()
-	pause, queue := c.plan(owns, exclusive, leaderQueues)
+	owns, exclusive := t.o.Owns(c.ino, c.lock), t.o.Exclusive(c.ino)
+	pause, queue := c.plan(owns, exclusive)
 	if queue && !t.o.Start(c.queueAtLeader) {
 		c.answered(nil, context.Canceled)
 	}
@@ -173,7 +171,7 @@ func (c *WaitingCall) step() (_ state, pause time.Duration) {
 }
 
 // plan decides what will wake a call that sleeps: an earlier call, the leader or a timer.
-func (c *WaitingCall) plan(owns, exclusive, leaderQueues bool) (pause time.Duration, queue bool) {
+func (c *WaitingCall) plan(owns, exclusive bool) (pause time.Duration, queue bool) {
 	t := c.t
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -182,7 +180,7 @@ func (c *WaitingCall) plan(owns, exclusive, leaderQueues bool) (pause time.Durat
 		return 0, false
 	case c.queued, !owns && c.follows():
 		return pollMost, false
-	case leaderQueues && !c.unheard && !(c.local && exclusive) && t.queued < maxQueued:
+	case !c.unheard && !(c.local && exclusive) && t.queued < maxQueued:
 		c.queued, c.listed = true, true
 		t.queued++
 		return pollMost, true

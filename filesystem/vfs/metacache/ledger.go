@@ -109,12 +109,3 @@ func recordsOf(changes []handover.Change) (all []*record) {
 	}
 	return all
 }
-
-// Flushing returns the slot and sequence number of the Flush that an earlier process had in flight.
-// ok is false if there was none.
-//
-// Deprecated: it is an internal part of the crash handover.
-func Flushing(l *handover.Ledger) (slot uint32, seq uint64, ok bool) {
-	f := handover.LoadJournal(l).Flush
-	return f.Slot, f.Seq, f.Changes > 0
-}

@@ -6,7 +6,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
 // RequestKey is the context key for the number (uint64) of a program's call, or handover.Repeated.
@@ -67,14 +66,6 @@ func (q *requests) trackChange(ctx context.Context, op meta.Op, w *meta.Want) fu
 		q.ring.Add(n)
 	}
 	return func(r meta.Reply, err error) { q.ring.Add(n.Answered(r, err)) }
-}
-
-// Unanswered lists the changes that an earlier process had sent to the leader, for
-// metaclient.Resume. Their outcomes go into the ledger.
-//
-// Deprecated: it is an internal part of the crash handover.
-func Unanswered(l *handover.Ledger) []metaclient.Unanswered {
-	return handover.LoadRequests(l).Unanswered(handover.To(l))
 }
 
 // Done reports whether an earlier process completed a call. It also returns the inode that the call
