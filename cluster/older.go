@@ -69,9 +69,13 @@ func AwaitUpgrade(ctx context.Context, o UpgradeOptions) error {
 	listener := o.Network.Listen(rpc.ProtoControl)
 	work.Go(func() { _ = rpc.Serve(ctx, listener, c.serve, o.RPC) }) // it fails only with the port
 	for _, n := range c.others() {
+		if n.BehindNAT() {
+			continue // no relay runs yet, but it calls here
+		}
 		work.Go(func() {
-			for c.ask(ctx, n); wait.For(ctx, DefaultEvery) == nil; {
+			for ctx.Err() == nil {
 				c.ask(ctx, n)
+				_ = wait.For(ctx, DefaultEvery) // the loop checks ctx
 			}
 		})
 	}

@@ -53,7 +53,7 @@ func TestAnOlderColonyStopsAsAWhole(t *testing.T) {
 		}
 	}
 
-	for _, step := range []string{"honeyant stop", "honeyant install"} {
+	for _, step := range []string{"honeyant 'stop'", "honeyant 'install'"} {
 		machines[1].write(hangsUp, step)
 		if _, err := Upgrade(t.Context(), o, agree); err == nil || !strings.Contains(err.Error(), "run the command again") {
 			t.Errorf("interrupted after %q: %v", step, err)

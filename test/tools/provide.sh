@@ -39,11 +39,11 @@ case $1 in
     install -D -m 0644 -t "$top/bin/snapshot-crds" "$(go list -m -f '{{.Dir}}' $module/client/v8)"/config/crd/snapshot.*
     GOGC=400 go build -gcflags 'all=-N -l -dwarf=false' -o "$target" $module/v8/cmd/snapshot-controller
     ;;
-  bin/csi-0.4.0)
+  bin/csi-0.8.0)
     leave_module
-    git -C "$top" archive 4231448e | tar -x
+    git -C "$top" archive 71cccc87 | tar -x
     ARCHS=$(go env GOHOSTARCH)
-    export ARCHS VERSION=0.4.0 LDFLAGS='-s -w -X github.com/honeyant/honeyant/internal/util/version.linked=0.4.0'
+    export ARCHS VERSION=0.8.0 LDFLAGS='-s -w -X github.com/honeyant/honeyant/internal/util/version.linked=0.8.0'
     go build -ldflags "$LDFLAGS" -o bin/ ./cmd/honeyant
     dist/kubernetes/build.sh out
     dist/container/build.sh out "$ARCHS" bin/honeyant
