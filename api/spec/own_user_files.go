@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -58,16 +57,4 @@ func ForeignFile(ctx context.Context, dir string, familiar func(owner uint32) bo
 		return ctx.Err()
 	})
 	return found, owner, err
-}
-
-// CloseDirectory leaves a directory to its owner alone, durably, and reports whether it was open.
-func CloseDirectory(d *os.File) (wasOpen bool, _ error) {
-	info, err := d.Stat()
-	if err != nil || info.Mode().Perm()&0o077 == 0 {
-		return false, err
-	}
-	if err := d.Chmod(info.Mode() &^ 0o077); err != nil {
-		return false, err
-	}
-	return true, d.Sync()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/gateway/server"
@@ -61,6 +62,7 @@ func newAdd(o *options) *cobra.Command {
 				record = func(string, []server.Addition, time.Time) error { return nil }
 				invitations = slices.DeleteFunc(invitations, func(one *sourceFlags) bool { return exists(usersFile(one.Users)) })
 			}
+			closed := spec.Closed{}
 			state, err := ch.make(cmd.Context(), func(all []server.Addition) (_ []server.Addition, err error) {
 				ch.adds, err = source.Merge(all, named) // another command may have come between
 				if err != nil {
@@ -75,9 +77,14 @@ func newAdd(o *options) *cobra.Command {
 				if err := record(ch.config, slices.Concat(all, ch.adds), time.Time{}); err != nil {
 					return nil, command.Usagef("%w\nNothing was changed", err)
 				}
-				return with(all, ch.adds, replace)
+				next, err := with(all, ch.adds, replace)
+				if err != nil || ch.service == "" || restored { // any other gateway may lack root's rights
+					return next, err
+				}
+				return next, closeNewDirectories(closed, all, ch.adds)
 			})
 			if err != nil {
+				reopenUnused(closed, ch.config)
 				return err
 			}
 			if err := record(ch.config, ch.adds, time.Now()); err != nil {
@@ -87,9 +94,6 @@ func newAdd(o *options) *cobra.Command {
 				if err := one.invite(ch.adds...); err != nil {
 					return fmt.Errorf("it was added, but a user was not: %w. Run the command again", err)
 				}
-			}
-			if ch.service != "" && !restored { // any other gateway may lack root's rights
-				closeNewDirectories(stored, ch.adds)
 			}
 			warnOfAdded(cmd.Context(), ch.adds)
 			if o.json {

@@ -8,7 +8,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -87,22 +89,34 @@ func checkAloneInFPM(stored, adds []server.Addition) error {
 }
 
 // closeNewDirectories closes the empty directory of a new drive, and that of a new PHP site if it
-// is the web server's. Any other may be the machine's, or its users', unless it is in a colony.
-func closeNewDirectories(stored, adds []server.Addition) {
+// is the web server's. Any other may be the machine's, or its users', unless it is in a colony. It
+// comes before the addition, since a repeated command leaves the directories of known sites alone.
+func closeNewDirectories(closed spec.Closed, stored, adds []server.Addition) error {
 	known := writableDirs(stored)
 	for _, a := range adds {
 		for _, dir := range append(writableDirs([]server.Addition{a}), privateRoot(a, stored)...) {
 			if slices.Contains(known, dir) {
 				continue
 			}
-			closed, err := closeIfUnshared(dir, a.PHP != "")
+			said, err := closeIfUnshared(closed, dir, a.PHP != "")
 			if err != nil {
-				fmt.Fprintln(os.Stderr, command.Clean(fmt.Sprintf("Warning: %s stays open to other users: %v", dir, err)))
-			} else if closed {
-				fmt.Fprintln(os.Stderr, command.Clean(dir+" is closed to all but its owner."))
+				return fmt.Errorf("%w\nNothing was added", err)
+			}
+			if said != "" {
+				fmt.Fprintln(os.Stderr, command.Clean(said))
 			}
 		}
 	}
+	return nil
+}
+
+// reopenUnused follows an addition that has failed. It may have been stored all the same.
+func reopenUnused(closed spec.Closed, config string) {
+	stored, err := server.Added(config)
+	closed.Reopen(func(dir string) bool {
+		isRoot := func(a server.Addition) bool { return a.Root != "" && realPath(a.Root) == dir }
+		return err != nil || slices.Contains(writableDirs(stored), dir) || slices.ContainsFunc(stored, isRoot)
+	})
 }
 
 // privateRoot returns the directory of a new static site in a colony, if it has files that visitors
@@ -133,24 +147,27 @@ func isRootsInAColony(dir string) bool {
 		spec.IsOpenButUnshared(context.Background(), dir, spec.IsThisUser)
 }
 
-func closeIfUnshared(dir string, php bool) (bool, error) {
+func closeIfUnshared(closed spec.Closed, dir string, php bool) (said string, _ error) {
 	const othersWrite = 0o022
 	d, err := os.Open(dir)
+	if errors.Is(err, fs.ErrNotExist) { // the gateway's check says what to do
+		return "", nil
+	}
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	defer d.Close()
 	info, err := d.Stat()
-	if err != nil || info.Mode()&othersWrite != 0 {
-		return false, err
+	if err != nil || !info.IsDir() || info.Mode()&othersWrite != 0 {
+		return "", err
 	}
 	names, _ := d.Readdirnames(1) // an empty one gives an error
 	owner := spec.OwnerOf(info)
 	isShared := int(owner) != os.Geteuid() || len(names) > 0 && !isRootsInAColony(dir)
 	if php && !spec.IsWebUser(owner) || !php && isShared || holdsMount(dir) {
-		return false, nil
+		return "", nil
 	}
-	return spec.CloseDirectory(d)
+	return closed.Close(d, "")
 }
 
 // holdsMount finds a directory in which others will make theirs, such as the root of a colony.

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/gateway/server"
+	"github.com/honeyant/honeyant/internal/fsutil/fstest"
 )
 
 func TestASecondPHPApplicationMustNameTheSharedUser(t *testing.T) {
@@ -69,10 +70,21 @@ func TestOnlyTheEmptyDirectoryOfANewDriveIsClosed(t *testing.T) {
 			t.Fatal("cannot make", dir)
 		}
 	}
-	closeNewDirectories(drives("known"), drives("new", "known", "used"))
+	closed := spec.Closed{}
+	if err := closeNewDirectories(closed, drives("known"), drives("new", "known", "used", "missing")); err != nil {
+		t.Fatal(err)
+	}
 	for dir, want := range map[string]os.FileMode{"new": 0o700, "known": 0o755, "used": 0o755} {
 		if info, err := os.Stat(top + "/" + dir); err != nil || info.Mode().Perm() != want {
 			t.Errorf("%s: %v, %v; want %o", dir, info, err, want)
 		}
+	}
+	reopenUnused(closed, top+"/Caddyfile")
+	if info, err := os.Stat(top + "/new"); err != nil || info.Mode().Perm() != 0o755 {
+		t.Errorf("after a refused addition: %v, %v", info, err)
+	}
+	fstest.Immutable(t, top+"/new")
+	if err := closeNewDirectories(closed, nil, drives("new")); !errors.Is(err, os.ErrPermission) {
+		t.Errorf("a drive whose directory cannot close: %v", err)
 	}
 }

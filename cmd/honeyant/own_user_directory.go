@@ -8,10 +8,11 @@ package main
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
@@ -61,73 +62,104 @@ func checkWayIn(mount, dir string, id uint32, otherwise string) error {
 	return command.Usagef("an own user could not reach %s, because %s is closed. Move it out, or add %s", mount+dir, closed, otherwise)
 }
 
-// closeToOthers leaves a directory to its owner. What it is for works in either case, so a
-// failure is only a warning.
-func closeToOthers(mount, dir string) {
+// closeToOthers leaves a directory to its owner, and records that in closed.
+func closeToOthers(closed spec.Closed, mount, dir, reason string) error {
 	top, err := openDirectory(controller.Actual(mount, "/") + dir)
-	wasOpen := false
-	if err == nil {
-		defer top.Close()
-		wasOpen, err = spec.CloseDirectory(top)
+	if err != nil {
+		return err
 	}
-	switch {
-	case err != nil:
-		printWarning(fmt.Sprintf("%s stays open to other users: %v", mount+dir, err))
-	case wasOpen:
-		sayProgress(mount + dir + " is closed to all but its owner.")
+	defer top.Close()
+	said, err := closed.Close(top, reason)
+	if said != "" {
+		sayProgress(said)
 	}
+	return err
 }
 
-// closeNewDrives closes the directories that have just become drives, unless something else or
-// somebody else uses them. The caller then warns of those.
-func (b siteClient) closeNewDrives(ctx context.Context, earlier []storedSite, added []siteChange) {
-	known := map[string]bool{"": true}
+// reopenUnused follows an addition that has failed. It may have been stored all the same.
+func (b siteClient) reopenUnused(ctx context.Context, closed spec.Closed) {
+	if len(closed) == 0 {
+		return
+	}
+	stored, err := b.list(ctx)
+	top := controller.Actual(b.mount(), "/")
+	closed.Reopen(func(dir string) bool {
+		return err != nil || slices.ContainsFunc(stored, func(s storedSite) bool {
+			isInside := func(used string) bool { return used != "" && controller.Within(top+used, dir) }
+			return slices.ContainsFunc(append(s.Writable(), s.Root, s.PHP), isInside)
+		})
+	})
+}
+
+// closeNewDirectories closes the directories that are about to become drives, or static sites with
+// private files, unless something else or somebody else uses them. It comes before the addition,
+// since a repeated command leaves the directories of known sites alone.
+func (b siteClient) closeNewDirectories(ctx context.Context, closed spec.Closed, planned []spec.Site) error {
+	earlier, err := b.list(ctx)
+	if err != nil {
+		return err
+	}
+	drives, roots := map[string]bool{"": true}, map[string]bool{"": true}
 	for _, s := range earlier {
+		roots[s.Root] = true
 		for _, dir := range s.Writable() {
-			known[dir] = true
+			drives[dir] = true
 		}
 	}
-	for _, c := range added {
-		for _, dir := range c.site.Writable() {
-			if !known[dir] && b.isOnlyADrive(ctx, dir) {
-				closeToOthers(b.mount(), dir)
+	for _, s := range planned {
+		for _, dir := range s.Writable() {
+			if !drives[dir] {
+				err = errors.Join(err, b.closeDrive(ctx, closed, dir, planned))
 			}
-			known[dir] = true
+			drives[dir] = true
 		}
+		if !roots[s.Root] {
+			err = errors.Join(err, b.closeStaticSite(ctx, closed, s))
+		}
+		roots[s.Root] = true
 	}
-	b.closeNewStaticSites(ctx, earlier, added)
+	return err
 }
 
-// closeNewStaticSites keeps the neighbours from the files that visitors do not get.
-func (b siteClient) closeNewStaticSites(ctx context.Context, earlier []storedSite, added []siteChange) {
-	known := map[string]bool{"": true}
-	for _, s := range earlier {
-		known[s.Root] = true
+// closeStaticSite keeps the neighbours from the files that visitors do not get.
+func (b siteClient) closeStaticSite(ctx context.Context, closed spec.Closed, s spec.Site) error {
+	if !s.Withholds(ctx, b.mount()+s.Root) {
+		return nil
 	}
-	for _, c := range added {
-		dir := c.site.Root
-		isDue := !known[dir] && c.site.Withholds(ctx, b.mount()+dir)
-		known[dir] = true
-		if !isDue {
-			continue
-		}
-		said, err := convert.CloseSiteFolder(ctx, convert.Colony{Colony: &deploy.Colony{Call: b.call, Mount: b.mount()}}, dir)
-		if err != nil {
-			printWarning(fmt.Sprintf("%s stays open to other users: %v", b.mount()+dir, err))
-		} else if said != "" {
-			sayProgress(said)
-		}
+	closes, err := convert.MayCloseSite(ctx, convert.Colony{Colony: &deploy.Colony{Call: b.call, Mount: b.mount()}}, s)
+	if err != nil || !closes {
+		return err
 	}
+	return closeToOthers(closed, b.mount(), s.Root, convert.HasPrivateFiles)
 }
 
-func (b siteClient) isOnlyADrive(ctx context.Context, dir string) bool {
+func (b siteClient) closeDrive(ctx context.Context, closed spec.Closed, dir string, planned []spec.Site) error {
 	const othersWrite = 0o022
-	w, _, err := wallAround(ctx, b.call, dir, controller.WallQuery{Mount: b.mount()})
-	if err != nil || w.Path != dir || w.Mode&0o077 == 0 || w.Mode&othersWrite != 0 || len(w.Sites)+len(w.Services) > 0 {
-		return false
+	w, err := ownWall(ctx, b.call, dir, controller.WallQuery{Mount: b.mount(), Sites: planned})
+	if w == nil || w.Mode&0o077 == 0 || w.Mode&othersWrite != 0 || len(w.Sites)+len(w.Services) > 0 {
+		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, ownerSearchDeadline)
+	search, cancel := context.WithTimeout(ctx, ownerSearchDeadline)
 	defer cancel()
-	name, _, err := spec.ForeignFile(ctx, b.mount()+dir, func(owner uint32) bool { return int(owner) == os.Geteuid() })
-	return err == nil && name == ""
+	name, _, err := spec.ForeignFile(search, b.mount()+dir, spec.IsThisUser)
+	switch {
+	case name != "", errors.Is(err, context.DeadlineExceeded): // another user has files there, or may have
+		return nil
+	case err != nil:
+		return err
+	}
+	return closeToOthers(closed, b.mount(), dir, "")
+}
+
+// ownWall returns the wall whose top is dir. It returns nil for a directory inside another wall,
+// and for one that is missing or that the colony does not store.
+func ownWall(ctx context.Context, call daemonCall, dir string, q controller.WallQuery) (*controller.Wall, error) {
+	w, _, err := wallAround(ctx, call, dir, q)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), command.IsUsage(err):
+		return nil, nil
+	case err != nil || w.Path != dir:
+		return nil, err
+	}
+	return w, nil
 }

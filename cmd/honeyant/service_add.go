@@ -9,6 +9,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -194,7 +195,9 @@ func (a *serviceAddition) run(ctx context.Context, o *options, typed string) (er
 	if err := a.makeDirectory(); err != nil {
 		return err
 	}
-	a.closeDirectory(ctx)
+	if err := a.closeDirectory(ctx); err != nil {
+		return fmt.Errorf("%w\nNothing was added", err)
+	}
 	var place failover.Place
 	if err := failover.ServiceFindMethod.Call(ctx, a.call, api.OwnerRequest{Path: a.at.local()}, &place); err != nil {
 		return err

@@ -216,14 +216,15 @@ func (a *serviceAddition) closedPart(word string, id uint32) string {
 
 // closeDirectory closes that of a new service which has got no own user, unless it is shared. It
 // changes no owner.
-func (a *serviceAddition) closeDirectory(ctx context.Context) {
+func (a *serviceAddition) closeDirectory(ctx context.Context) error {
 	if a.old.Version != 0 || a.def.HasOwnUser() || a.recipe != nil {
-		return
+		return nil
 	}
-	w, _, err := wallAround(ctx, a.call, a.at.path, controller.WallQuery{Mount: a.at.mount, Services: []spec.Service{a.def}})
-	if err == nil && w.Path == a.at.path && len(w.Sites) == 0 && (a.def.UID == 0 || a.def.UID == a.owner()) {
-		closeToOthers(a.at.mount, a.at.path)
+	w, err := ownWall(ctx, a.call, a.at.path, controller.WallQuery{Mount: a.at.mount, Services: []spec.Service{a.def}})
+	if w == nil || len(w.Sites) > 0 || a.def.UID != 0 && a.def.UID != a.owner() {
+		return err
 	}
+	return closeToOthers(spec.Closed{}, a.at.mount, a.at.path, "")
 }
 
 // owner returns the owner of the directory, or 0.

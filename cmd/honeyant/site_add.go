@@ -184,10 +184,6 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []spec.S
 	made := b.makeDoors(flags.Site)
 	r := onTrial(flags.trial)
 	r.Sites, r.Replace = slices.Clone(sites), flags.replace // add rewrites their paths
-	earlier, err := b.list(ctx)
-	if err != nil {
-		return err
-	}
 	var added []siteChange
 	err = b.prepareDrives(ctx, users, made)
 	if err == nil {
@@ -204,7 +200,6 @@ func (o *options) addSites(ctx context.Context, flags *siteFlags, typed []spec.S
 	warnOfFiles(ctx, added[0].site.At(b.mount()))
 	tellOfHidden(ctx, added[0].site, b.mount())
 	warnOfUnknownPaths(added[0].site, b.mount())
-	b.closeNewDrives(ctx, earlier, added)
 	b.warnIfOpen(ctx, sites[0].Name)
 	gateways, err := b.await(ctx, readyPatience, added, isSettled)
 	if err != nil {
@@ -250,6 +245,15 @@ func (b siteClient) add(ctx context.Context, r controller.Request, own ownUserFl
 		if err != nil {
 			return nil, command.Usage(err)
 		}
+	}
+	closed := spec.Closed{}
+	defer func() {
+		if err != nil {
+			b.reopenUnused(ctx, closed)
+		}
+	}()
+	if err := b.closeNewDirectories(ctx, closed, r.Sites); err != nil {
+		return nil, fmt.Errorf("%w\nNothing was added", err)
 	}
 	if slices.ContainsFunc(r.Sites, func(s spec.Site) bool { return s.PHP != "" }) {
 		return b.tryPHP(ctx, r, own)

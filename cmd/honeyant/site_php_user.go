@@ -149,9 +149,15 @@ func (b siteClient) tryShared(ctx context.Context, r controller.Request, user st
 	if spec.IsOwnUser(w.Owner) && w.Mode&0o001 == 0 {
 		return nil, command.Usagef("%s is closed to %s. To give it to that user, first run: chown -R %[2]s: %s", b.mount()+w.Path, user, shell.Word(b.mount()+w.Path))
 	}
+	closed := spec.Closed{}
+	if spec.IsWebUser(w.Owner) && w.Path != "/" && len(w.Drives)+len(w.Services) == 0 {
+		if err := closeToOthers(closed, b.mount(), w.Path, ""); err != nil {
+			return nil, fmt.Errorf("%w\nNothing was added", err)
+		}
+	}
 	added, err := b.try(ctx, r)
-	if err == nil && spec.IsWebUser(w.Owner) && w.Path != "/" && len(w.Drives)+len(w.Services) == 0 {
-		closeToOthers(b.mount(), w.Path)
+	if err != nil {
+		b.reopenUnused(ctx, closed)
 	}
 	return added, err
 }

@@ -64,7 +64,7 @@ func formerMode(c Colony, before, dir string) (_ fs.FileMode, wasGone bool) {
 }
 
 // closeRestoredFolders is for static sites, and for the sites of `gateway add`.
-func closeRestoredFolders(ctx context.Context, c Colony, restored, before string) error {
+func closeRestoredFolders(ctx context.Context, c Colony, restored, before string) (failures error) {
 	if info, err := os.Lstat(c.Mount + restored); err != nil || !info.IsDir() {
 		return nil
 	}
@@ -80,12 +80,13 @@ func closeRestoredFolders(ctx context.Context, c Colony, restored, before string
 			continue
 		}
 		closes, err := mayClose(ctx, c, uses, dir)
-		if err != nil {
-			return err
+		if failures = errors.Join(failures, err); !closes {
+			continue
 		}
-		if closes {
-			c.Say(closeFolder(c, dir))
+		said, err := closeFolder(c, dir)
+		if failures = errors.Join(failures, err); said != "" {
+			c.Say(said)
 		}
 	}
-	return nil
+	return failures
 }

@@ -60,8 +60,9 @@ type folderUse struct {
 	php, drive bool
 }
 
-// folderUses maps those directories, from the volume's root, to their uses.
-func folderUses(ctx context.Context, c Colony) (map[string]*folderUse, error) {
+// folderUses maps those directories, from the volume's root, to their uses. The planned sites
+// count as if they were stored.
+func folderUses(ctx context.Context, c Colony, planned ...spec.Site) (map[string]*folderUse, error) {
 	ours, err := registry.ListJSON[spec.Site](ctx, c.Registry(), registry.Sites)
 	if err != nil {
 		return nil, err
@@ -78,7 +79,7 @@ func folderUses(ctx context.Context, c Colony) (map[string]*folderUse, error) {
 		}
 		return uses["/"+dir]
 	}
-	for _, s := range ours {
+	for _, s := range append(ours, planned...) {
 		if s.Root != "" && s.Release.App == "" {
 			use := at(c.Mount + s.Root)
 			use.static = append(use.static, s)
@@ -170,38 +171,34 @@ func convertSiteFolder(ctx context.Context, c Colony, dir string) (string, error
 		return "", err
 	}
 	if !isOpenInASnapshot(c, dir) {
-		return closeFolder(c, dir), nil
+		return closeFolder(c, dir)
 	}
 	// This comes first, since a repeated task skips a closed directory.
 	if err := api.SnapshotCloseMethod.Query(ctx, c.Call, nil); err != nil {
 		return "", err
 	}
-	return closeFolder(c, dir) + " Only root can enter .snapshots, until: honeyant walls open-snapshots", nil
+	said, err := closeFolder(c, dir)
+	return said + " Only root can enter .snapshots, until: honeyant walls open-snapshots", err
 }
 
-// CloseSiteFolder closes the directory of a static site that was just added, if that is due and
-// harms nobody. It returns a sentence, or "".
-func CloseSiteFolder(ctx context.Context, c Colony, dir string) (string, error) {
-	uses, err := folderUses(ctx, c)
+// MayCloseSite reports whether the directory of a static site that is about to be added has
+// private files, and can close without harm.
+func MayCloseSite(ctx context.Context, c Colony, site spec.Site) (bool, error) {
+	uses, err := folderUses(ctx, c, site)
 	if err != nil {
-		return "", err
+		return false, err
 	}
-	closes, err := mayClose(ctx, c, uses, dir)
-	if err != nil || !closes {
-		return "", err
-	}
-	return closeFolder(c, dir), nil
+	return mayClose(ctx, c, uses, site.Root)
 }
 
-// closeFolder only reports a failure, since a snapshot or a linked bucket never takes a mode.
-func closeFolder(c Colony, dir string) string {
+// HasPrivateFiles ends the sentence about a site's directory that was closed.
+const HasPrivateFiles = ", because it has private files"
+
+func closeFolder(c Colony, dir string) (string, error) {
 	top, err := OpenDirectory(controller.Actual(c.Mount, "/") + dir)
-	if err == nil {
-		defer top.Close()
-		_, err = spec.CloseDirectory(top)
-	}
 	if err != nil {
-		return fmt.Sprintf("%s stays open to other users: %v", c.Mount+dir, err)
+		return "", err
 	}
-	return c.Mount + dir + " is closed to all but its owner, because it has private files."
+	defer top.Close()
+	return spec.Closed{}.Close(top, HasPrivateFiles)
 }

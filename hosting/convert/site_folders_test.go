@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/internal/fsutil/fstest"
 )
 
 // withAdditions lets a machine have sites of its own, and counts the closings of the snapshots.
@@ -114,5 +115,24 @@ func TestARestoreClosesASitesFolderUnlessItWasOpen(t *testing.T) {
 		if info.Mode().Perm() != want {
 			t.Errorf("after the snapshot %q the mode is %v", before, info.Mode())
 		}
+	}
+}
+
+func TestTheConversionStaysUnfinishedUntilAFolderHasClosed(t *testing.T) {
+	c := newWalledColony(t)
+	added := `[{"dav":"DIR"}]`
+	c.withAdditions(&added)
+	c.write("/www/letter", "", 0)
+	release := fstest.Immutable(t, c.Mount+"/www")
+	for _, want := range []os.FileMode{0o755, 0o700} {
+		failure := Run(t.Context(), c.Colony, []Step{siteFolders})
+		state, err := spec.LoadConversion(t.Context(), c.Registry())
+		c.ok(err)
+		info, err := os.Stat(c.Mount + "/www")
+		c.ok(err)
+		if isClosed := want == 0o700; info.Mode().Perm() != want || state.Done != isClosed || (failure == nil) != isClosed {
+			t.Errorf("the mode is %v, and the conversion %+v: %v", info.Mode(), state, failure)
+		}
+		release()
 	}
 }

@@ -121,6 +121,9 @@ func Usage(err error) error { return &usageError{err} }
 // Usagef is Usage of a new error.
 func Usagef(format string, args ...any) error { return Usage(fmt.Errorf(format, args...)) }
 
+// IsUsage reports whether an error comes from Usage.
+func IsUsage(err error) bool { return errors.As(err, new(*usageError)) }
+
 type usageError struct{ err error }
 
 func (e *usageError) Error() string { return e.err.Error() }
