@@ -1,48 +1,88 @@
-// Deploys, rollbacks and changes of variables all make releases. The note of a release tells them
-// apart, also in the records of older programs.
-//
-// Invariant: the beginnings of those notes never change.
+// This file tells deploys, rollbacks and changes of variables apart, which all make releases.
 
 package spec
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 )
 
-const (
-	// EnvironmentNote is that of a release which changes only variables.
-	EnvironmentNote = "environment"
-	// BackNote begins that of a rollback. The number of the release follows, if that is known.
-	BackNote = "back to "
+// ReleaseKind says what has made a release.
+type ReleaseKind string
 
-	// One of these ends the note of a rollback of data, with a release or with a time.
-	DataBeforeNote = ", with the data from before "
-	DataOfNote     = ", with the data of "
-	// NoteTime is the layout of that time, which is in UTC.
-	NoteTime = "2006-01-02 15:04 MST"
+// A release without a kind is a deploy.
+const (
+	DeployRelease    ReleaseKind = "deploy"
+	VariablesRelease ReleaseKind = "variables" // it changes nothing else
+	RollbackRelease  ReleaseKind = "rollback"
 )
 
-// BackTo returns the release to which a rollback has led, or 0 if its number is not known.
-func (r *ReleaseRecord) BackTo() (number int, isRollback bool) {
-	_, _ = fmt.Sscanf(r.Note, BackNote+"%d", &number) // then it stays 0
-	return number, strings.HasPrefix(r.Note, BackNote)
+// ReleaseCause is why a release exists.
+type ReleaseCause struct {
+	Kind ReleaseKind `json:"kind"`
+	// BackTo is the release that a rollback has brought back, or 0 if that was no longer kept.
+	BackTo int `json:"back_to,omitempty"`
+	// A rollback of data takes them from before a release, or from a time.
+	DataBefore int       `json:"data_before,omitempty"`
+	DataOf     time.Time `json:"data_of,omitzero"`
 }
 
-// dataOrigin returns the release before which a rollback has taken the data, or else their time.
-// Both are zero if the note does not say.
-func (r *ReleaseRecord) dataOrigin() (before int, at time.Time) {
-	_, number, _ := strings.Cut(r.Note, DataBeforeNote)
-	_, clock, _ := strings.Cut(r.Note, DataOfNote)
-	before, _ = strconv.Atoi(number)
-	at, _ = time.Parse(NoteTime, clock)
-	return before, at
+// Below level 9, a record has its cause only in its note. So these words never change.
+const (
+	variablesNote  = "environment"
+	backNote       = "back to "
+	dataBeforeNote = ", with the data from before "
+	dataOfNote     = ", with the data of "
+	noteTime       = "2006-01-02 15:04 MST"
+)
+
+// SetCause makes a release a rollback or a change of variables, and says so in its note.
+func (r *ReleaseRecord) SetCause(c ReleaseCause) {
+	r.Cause = c
+	switch {
+	case c.Kind == VariablesRelease:
+		r.Note = variablesNote
+	case c.BackTo == 0:
+		r.Note = backNote + "an earlier release"
+	default:
+		r.Note = fmt.Sprint(backNote, c.BackTo)
+	}
+	if c.DataBefore != 0 {
+		r.Note += fmt.Sprint(dataBeforeNote, c.DataBefore)
+	} else if !c.DataOf.IsZero() {
+		r.Note += dataOfNote + c.DataOf.UTC().Format(noteTime)
+	}
 }
+
+// UnmarshalJSON gives a record from below level 9 its cause. Nothing else reads a note.
+func (r *ReleaseRecord) UnmarshalJSON(text []byte) error {
+	type plain ReleaseRecord
+	r.Cause = ReleaseCause{}
+	if err := json.Unmarshal(text, (*plain)(r)); err != nil || r.Cause.Kind != "" {
+		return err
+	}
+	switch {
+	case r.Note == variablesNote:
+		r.Cause.Kind = VariablesRelease
+	case strings.HasPrefix(r.Note, backNote):
+		_, number, _ := strings.Cut(r.Note, dataBeforeNote)
+		_, clock, _ := strings.Cut(r.Note, dataOfNote)
+		// What the note does not say stays zero.
+		r.Cause.Kind = RollbackRelease
+		_, _ = fmt.Sscanf(r.Note, backNote+"%d", &r.Cause.BackTo)
+		r.Cause.DataBefore, _ = strconv.Atoi(number)
+		r.Cause.DataOf, _ = time.Parse(noteTime, clock)
+	default:
+		r.Cause.Kind = DeployRelease
+	}
+	return nil
+}
+
+// IsRollback reports whether a release has brought an earlier one back.
+func (r *ReleaseRecord) IsRollback() bool { return r.Cause.Kind == RollbackRelease }
 
 // IsDeploy is false for a rollback, and for a release that changes only variables.
-func (r *ReleaseRecord) IsDeploy() bool {
-	_, isRollback := r.BackTo()
-	return !isRollback && r.Note != EnvironmentNote
-}
+func (r *ReleaseRecord) IsDeploy() bool { return !r.IsRollback() && r.Cause.Kind != VariablesRelease }

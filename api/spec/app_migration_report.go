@@ -214,8 +214,7 @@ func isSettled(ctx context.Context, colony registry.Client, m *MigrationReport, 
 	}
 	for current > m.first() {
 		r, isKept := byNumber[current]
-		to, _ := r.BackTo()
-		before, at := r.dataOrigin()
+		to, before, at := r.Cause.BackTo, r.Cause.DataBefore, r.Cause.DataOf
 		switch {
 		case !isKept, r.Previous >= current, current == m.Release, to == m.Release:
 			return true, nil

@@ -71,6 +71,8 @@ type ReleaseRecord struct {
 	Previous int       `json:"previous,omitempty"` // the one that was live before it
 	Time     time.Time `json:"time"`
 	Note     string    `json:"note"` // what it changes, for people
+	// Cause is stored from level 9 on. A record that is read always has one.
+	Cause ReleaseCause `json:"cause,omitzero"`
 	// Unchanged marks a proposed release that is the current one again. Such a one is never stored.
 	Unchanged bool `json:"-"`
 	// Restored says that it came with earlier data. The snapshots from before it never expire.

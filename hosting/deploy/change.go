@@ -5,6 +5,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
@@ -142,7 +144,12 @@ func (a *Application) number(ctx context.Context, next *spec.ReleaseRecord) (err
 }
 
 func (a *Application) store(ctx context.Context, r *spec.ReleaseRecord) error {
-	text, err := json.Marshal(r)
+	r.Cause.Kind = cmp.Or(r.Cause.Kind, spec.DeployRelease)
+	stored := *r
+	if a.Level < feature.TypedCauses {
+		stored.Cause = spec.ReleaseCause{}
+	}
+	text, err := json.Marshal(stored)
 	if err != nil {
 		return err
 	}
@@ -207,7 +214,7 @@ func (a *Application) WithEnv(set map[string]string, unset []string) (*spec.Rele
 	dotenv.Complete(next.Env, a.App.Database.Variables())
 	next.Unchanged = maps.Equal(next.Env, a.Current.Env)
 	if !next.Unchanged {
-		next.Note = spec.EnvironmentNote
+		next.SetCause(spec.ReleaseCause{Kind: spec.VariablesRelease})
 	}
 	return next, checkEnv(next)
 }

@@ -218,8 +218,12 @@ func (a *Application) settle(ctx context.Context, kind spec.AppKind, r *source.R
 
 // compareRelease records whether next differs from the release before it, and in what.
 func compareRelease(before, next *spec.ReleaseRecord, files string) {
-	next.Unchanged = before != nil && before.Files == next.Files && sameSpec(before.Spec, next.Spec) && maps.Equal(before.Env, next.Env)
+	isSameProgram := before != nil && before.Files == next.Files && sameSpec(before.Spec, next.Spec)
+	next.Unchanged = isSameProgram && maps.Equal(before.Env, next.Env)
 	next.Note = note(before, next, files)
+	if isSameProgram && !next.Unchanged {
+		next.SetCause(spec.ReleaseCause{Kind: spec.VariablesRelease})
+	}
 }
 
 // forceRelease makes a new release of one that would change nothing, and notes the reason.

@@ -79,12 +79,13 @@ func (a wayBack) settleOn(ctx context.Context, m moment, releases []spec.Release
 		return nil, err
 	}
 	code := fmt.Sprintf("release %d, with its command", then.Number)
+	cause := spec.ReleaseCause{Kind: spec.RollbackRelease, BackTo: then.Number, DataOf: m.files.time.UTC()}
 	if !isKept {
-		next.Note = spec.BackNote + "an earlier release"
+		cause.BackTo = 0
 		code = fmt.Sprintf("as it was then. That release is no longer kept, so the application gets the command of release %d.", then.Number)
 	}
 	next.Files, next.Restored = sum, true
-	next.Note += spec.DataOfNote + m.files.time.UTC().Format(spec.NoteTime)
+	next.SetCause(cause)
 	variables := keepVariables(next, a.Current)
 	if err := confirm(a.question(code, append(a.describe(m, releases), variables)...)); err != nil {
 		return nil, err

@@ -94,7 +94,7 @@ func (a wayBack) settleBefore(ctx context.Context, next *spec.ReleaseRecord, tar
 	if found == nil || found.State != snapshot.Ready {
 		return order, refusal("no snapshot has the data from just before release %d. Leave --data out, or choose another moment with --before or --at; see: honeyant snapshot ls %s", undone, a.Dir())
 	}
-	next.Note += fmt.Sprint(spec.DataBeforeNote, undone)
+	next.SetCause(spec.ReleaseCause{Kind: spec.RollbackRelease, BackTo: target, DataBefore: undone})
 	next.Restored = true
 	variables := keepVariables(next, a.Current)
 	data := fmt.Sprintf("  data      %s, just before release %d", clock(found.Began), undone)
@@ -112,7 +112,8 @@ func (a wayBack) returnTo(ctx context.Context, target *spec.ReleaseRecord) (*spe
 	if now := a.Current.Spec.Kind; target.Spec.Kind != now {
 		return nil, refusal("release %d was %s, and the application is %s since; choose a later release", target.Number, kindNames[target.Spec.Kind], kindNames[now])
 	}
-	next := &spec.ReleaseRecord{Note: fmt.Sprint(spec.BackNote, target.Number), Files: target.Files, Spec: a.present(), Env: target.Env}
+	next := &spec.ReleaseRecord{Files: target.Files, Spec: a.present(), Env: target.Env}
+	next.SetCause(spec.ReleaseCause{Kind: spec.RollbackRelease, BackTo: target.Number})
 	next.Spec.Public, next.Spec.Command = target.Spec.Public, target.Spec.Command
 	next.Spec.Workers = target.Spec.Workers
 	next.Spec.Checks = target.Spec.Checks

@@ -37,7 +37,7 @@ func (h history) follower(of int) int {
 // that has failed does not count: the person is still on the way back.
 func (h history) lastFailure(live *spec.ReleaseRecord) int {
 	for _, r := range slices.Backward(h) {
-		if _, isRollback := r.BackTo(); r.Previous == live.Number && !isRollback {
+		if r.Previous == live.Number && !r.IsRollback() {
 			return r.Number
 		}
 	}
@@ -48,7 +48,7 @@ func (h history) lastFailure(live *spec.ReleaseRecord) int {
 // release that is such a change. It returns 0 if there is none, or no way back from it.
 func (h history) deployBeforeVariables(number int) int {
 	r := h.numbered(number)
-	for r != nil && r.Note == spec.EnvironmentNote && r.Previous < r.Number {
+	for r != nil && r.Cause.Kind == spec.VariablesRelease && r.Previous < r.Number {
 		r = h.numbered(r.Previous)
 	}
 	if r == nil || r.Number == number || !r.IsDeploy() || h.numbered(r.Previous) == nil {
@@ -60,12 +60,11 @@ func (h history) deployBeforeVariables(number int) int {
 // original follows rollbacks to the release that they have brought back.
 func (h history) original(r *spec.ReleaseRecord) (int, error) {
 	for {
-		to, isRollback := r.BackTo()
-		if !isRollback {
+		if !r.IsRollback() {
 			return r.Number, nil
 		}
-		earlier := h.numbered(to)
-		if earlier == nil || to >= r.Number {
+		earlier := h.numbered(r.Cause.BackTo)
+		if earlier == nil || earlier.Number >= r.Number {
 			return 0, refusal("release %d is a rollback, and what came before its code is no longer kept. Choose a release with --to; see: honeyant app ls %s", r.Number, r.App)
 		}
 		r = earlier
@@ -74,7 +73,6 @@ func (h history) original(r *spec.ReleaseRecord) (int, error) {
 
 // complete gives a way its To or its Before, if a person has given neither.
 func (w *Way) complete(h history, live *spec.ReleaseRecord) (err error) {
-	to, isRollback := live.BackTo()
 	switch failed := h.lastFailure(live); {
 	case w.To != 0, w.Before != 0:
 	case !w.Data:
@@ -83,8 +81,8 @@ func (w *Way) complete(h history, live *spec.ReleaseRecord) (err error) {
 		w.Before = failed
 	case live.Restored:
 		return refusal("release %d has already taken the data back. To go further, name the moment with --before or --at; see: honeyant app ls %s", live.Number, live.App)
-	case isRollback: // the data follow the code
-		w.To = to
+	case live.IsRollback(): // the data follow the code
+		w.To = live.Cause.BackTo
 	default:
 		w.Before = live.Number
 	}

@@ -168,4 +168,6 @@ const (
 	ExposedLinks = 9 // a link may collect files in a folder that a site publishes
 
 	Conversion = 9 // the colony closes what older releases have left open
+
+	TypedCauses = 9 // a release has its cause in a field, and not only in its note
 )
