@@ -176,7 +176,8 @@ func parseID(id string) uint64 {
 func (t *Trash) call(ctx context.Context, method string, params, result any) error {
 	err := t.daemon.Call(ctx, method, params, result)
 	for kind, as := range map[honeyant.Kind]error{
-		honeyant.NotExist: fs.ErrNotExist, honeyant.Exist: fs.ErrExist, honeyant.Quota: syscall.EDQUOT, honeyant.Unsupported: ErrNoTrash,
+		honeyant.NotExist: fs.ErrNotExist, honeyant.Stale: fs.ErrNotExist,
+		honeyant.Exist: fs.ErrExist, honeyant.Quota: syscall.EDQUOT, honeyant.Unsupported: ErrNoTrash,
 		honeyant.Conflict: fs.ErrPermission, honeyant.Permission: fs.ErrPermission, honeyant.ReadOnly: fs.ErrPermission,
 	} {
 		if errors.Is(err, kind) {

@@ -153,7 +153,7 @@ func (o *options) showRestored(ctx context.Context, r *snapshot.RestoreReply, w 
 
 // neverInTrash reports whether a restore has failed because the trash knows nothing of its path.
 func neverInTrash(err error) bool {
-	return errors.Is(err, honeyant.NotExist) && !strings.Contains(err.Error(), trash.PurgedEarly) || errors.Is(err, honeyant.Unsupported)
+	return errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Unsupported)
 }
 
 // fallBackToTrash restores a deleted path that no snapshot has. It returns failed, the error from

@@ -203,17 +203,15 @@ func (c *chooser) sidecarsOf(ctx context.Context, db *item) (list []item) {
 	return list
 }
 
-// PurgedEarly is in the text of a restore's NotExist if the trash has had something there.
-const PurgedEarly = "what was deleted there has been purged early"
-
-// nothingThere is the error for a path without entries.
+// nothingThere is the error for a path without entries. Its kind is Stale if the trash has had
+// something there, and else NotExist.
 func (r *restoring) nothingThere() error {
-	what := "nothing"
+	kind, what := honeyant.NotExist, "nothing"
 	if r.As != nil {
 		what = "nothing of yours"
 	}
 	if what += " to restore there"; r.purged() > 0 {
-		what += ": " + PurgedEarly
+		kind, what = honeyant.Stale, what+": what was deleted there has been purged early"
 	}
 	open := ""
 	r.w.To = r.w.Path
@@ -222,7 +220,7 @@ func (r *restoring) nothingThere() error {
 	} else if open != "" {
 		return honeyant.E("", honeyant.Conflict, open, errors.New(stillOpen))
 	}
-	return honeyant.E("", honeyant.NotExist, r.w.Path, errors.New("the trash has "+what+"; see `honeyant trash ls` and `honeyant snapshot ls`"))
+	return honeyant.E("", kind, r.w.Path, errors.New("the trash has "+what+"; see `honeyant trash ls` and `honeyant snapshot ls`"))
 }
 
 // chooseTarget sets To. Only the contents of a directory that was not deleted itself are restored

@@ -469,7 +469,7 @@ func TestEarlyPurgesAreTold(t *testing.T) {
 			if done := r.restoreAll(trash.Wanted{Path: "/d"}); done.Purged != l.Purged || done.Files != l.Files {
 				t.Errorf("%d restored, %d purged", done.Files, done.Purged)
 			}
-			if _, err := r.RestoreAll(t.Context(), trash.Wanted{Path: "/d"}); !errors.Is(err, honeyant.NotExist) || !strings.Contains(err.Error(), "purged early") {
+			if _, err := r.RestoreAll(t.Context(), trash.Wanted{Path: "/d"}); !errors.Is(err, honeyant.Stale) || !strings.Contains(err.Error(), "purged early") {
 				t.Error(err)
 			}
 			r.pass(time.Minute)

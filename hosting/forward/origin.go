@@ -9,7 +9,6 @@ package forward
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,10 +34,12 @@ const (
 	lookPace = 200 * time.Millisecond
 	// linkDeadline bounds the making of a link, which may take a relay.
 	linkDeadline = 10 * time.Second
+	// busyReason is the payload of a reset by a daemon that is full. It is part of the protocol.
+	busyReason = "too many connections"
 )
 
 var (
-	errBusy    = errors.New("too many connections")
+	errBusy    = errors.New(busyReason)
 	errNoOwner = errors.New("no machine runs the service")
 	errDialing = errors.New("the machine does not answer")
 	errGaveUp  = errors.New("the application has given up")
@@ -128,7 +129,7 @@ func (l *listener) note(err error, last bool) (down bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case err == nil || strings.Contains(err.Error(), errBusy.Error()): // a refusal arrives as text
+	case err == nil || errors.Is(err, errBusy):
 		l.missed = time.Time{}
 	case last || time.Since(l.missed) < downFor:
 		l.missed = time.Now()

@@ -81,6 +81,8 @@ func (s *stream) receive(f frame) error {
 	case f.kind == kindEnd:
 		s.ended = true
 		wait.Wake(s.arrived)
+	case f.kind == kindReset && s.drained() && string(f.payload) == busyReason:
+		s.cancel(fmt.Errorf("the other machine has %w", errBusy))
 	case f.kind == kindReset && s.drained():
 		s.cancel(fmt.Errorf("the other machine says: %.200q", f.payload))
 	case f.kind == kindReset:

@@ -174,7 +174,7 @@ func (d *departure) lockOut(ctx context.Context, drained bool) error {
 	var first time.Time // of the refusals, which pass while voters change
 	err := d.until(ctx, joinTime, func() error {
 		_, err := d.do(ctx, call{words: []string{"present", "node", "remove", d.node, "--yes"}}) // a leader hands over first
-		if saysRemoved(err) {                                                                    // the answer to the last try was lost
+		if d.failsAsRemoved(ctx, err) {                                                          // the answer to the last try was lost
 			return nil
 		}
 		if isRefusal(err) && first.IsZero() {

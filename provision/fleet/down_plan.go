@@ -33,7 +33,7 @@ func (f *fleet) survey(ctx context.Context) (silent map[*host]error, err error) 
 		}
 		_ = h.until(ctx, settleTime, func() error { // an election must not pass for an outage
 			s, err := h.status(ctx)
-			if h.removed = saysRemoved(err); err == nil {
+			if h.removed = h.failsAsRemoved(ctx, err); err == nil {
 				h.view = s
 			}
 			if h.removed || h.view.Leader != "" {

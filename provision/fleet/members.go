@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
@@ -18,7 +17,7 @@ func (h *host) wake(ctx context.Context) (err error) {
 	}
 	h.view, err = h.status(ctx)
 	switch {
-	case err == nil, errors.Is(err, honeyant.Unavailable), ctx.Err() != nil, saysRemoved(err):
+	case err == nil, errors.Is(err, honeyant.Unavailable), ctx.Err() != nil, h.failsAsRemoved(ctx, err):
 	case h.encrypted() && !h.has(ctx, h.keyFile):
 		return errors.New("its disks are encrypted, and it waits for the key. Send that with honeyant up --key-file")
 	default:
@@ -26,15 +25,20 @@ func (h *host) wake(ctx context.Context) (err error) {
 		h.view, err = h.start(ctx, "start")
 		h.woken = true
 	}
-	if h.removed = saysRemoved(err); h.removed {
+	if h.removed = h.failsAsRemoved(ctx, err); h.removed {
 		return nil
 	}
 	return err
 }
 
-// saysRemoved goes by the words, which all versions have. Earlier lines of a log may be old.
-func saysRemoved(err error) bool {
-	return err != nil && strings.Contains(lastLine(err.Error()), "this machine was removed from the colony")
+// failsAsRemoved reports whether a command has failed on a machine whose daemon has recorded its
+// removal from the colony. A machine that does not answer has not.
+func (h *host) failsAsRemoved(ctx context.Context, failure error) bool {
+	if failure == nil || errors.Is(failure, honeyant.Unavailable) {
+		return false
+	}
+	_, err := h.do(ctx, call{words: []string{"there", removedFile}})
+	return err == nil
 }
 
 // viewOf returns a status of a colony from the named machines: the leader's, if one has that.

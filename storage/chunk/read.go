@@ -296,7 +296,7 @@ func (seg *segment) readFrames(rec *record, first uint32, p []byte) error {
 	for frame := first; len(p) > 0; frame++ {
 		size := min(len(p), honeyant.FrameSize)
 		if FrameCRC(rec.id, frame, p[:size]) != rec.crcs[frame] {
-			return fmt.Errorf("frame %d does not match its checksum", frame)
+			return fmt.Errorf(mismatchFormat, frame)
 		}
 		p = p[size:]
 	}

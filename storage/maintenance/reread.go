@@ -9,13 +9,13 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/storage/chunk"
 )
 
 const (
@@ -76,7 +76,7 @@ func (s *Service) rereadChunk(ctx context.Context, m *honeyant.Map, c *meta.Chun
 func (s *Service) rereadCopy(ctx context.Context, c *meta.ChunkInfo, r honeyant.Replica) (sound, steady bool) {
 	ctx, cancel := s.step(ctx)
 	defer cancel()
-	mismatches := map[string]int{}
+	mismatches := map[uint32]int{}
 	for n := range rereads {
 		sum, err := s.o.Chunks.Verify(ctx, r.Store, c.ID, r.Generation)
 		switch {
@@ -86,8 +86,9 @@ func (s *Service) rereadCopy(ctx context.Context, c *meta.ChunkInfo, r honeyant.
 			return false, true
 		case !errors.Is(err, honeyant.Corrupt):
 			return false, false
-		case strings.Contains(err.Error(), "checksum"): // an I/O error has the same kind
-			mismatches[err.Error()]++
+		}
+		if frame, isMismatch := chunk.MismatchedFrame(err); isMismatch { // an I/O error has the same kind
+			mismatches[frame]++
 		}
 	}
 	return false, slices.Contains(slices.Collect(maps.Values(mismatches)), rereads)
