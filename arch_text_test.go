@@ -12,8 +12,6 @@ import (
 // readersOfErrorText may look into the text of an error, for these reasons.
 var readersOfErrorText = map[string]string{
 	"daemon/inodes.go":                      "libraries drop the errno",
-	"cmd/honeyant/outage.go":                "a deadline of the daemon has no kind",
-	"daemon/buckets/owner.go":               "the ledger has only the text",
 	"gateway/selftest/trial.go":             "it only words a message",
 	"gateway/server/colony_monitor.go":      "it only words a message",
 	"gateway/server/colony_certificates.go": "the error is Caddy's",
@@ -21,9 +19,6 @@ var readersOfErrorText = map[string]string{
 	"gateway/upstream/errors.go":            "crypto/tls has no type for it",
 	"hosting/database/app_postgres.go":      "the words are PostgreSQL's",
 	"provision/fleet/supply.go":             "the words are those of ssh",
-	"daemon/place.go":                       "the words are an older release's",
-	"hosting/remote/app_prompt.go":          "the words are an older release's",
-	"provision/fleet/up.go":                 "the words are an older release's",
 	"storage/bucket/lock.go":                "the words are the provider's",
 	"storage/chunk/mismatch.go":             "the words are part of the protocol",
 }

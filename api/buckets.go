@@ -65,6 +65,9 @@ type BucketStatus struct {
 	Lock            *BucketLock `json:"lock,omitempty"` // nil unless the bucket asks for locks
 	// LockUnknown says that the key may not ask whether the bucket has Object Lock.
 	LockUnknown bool `json:"lock_unknown,omitempty"`
+
+	// CanRead says that Problem concerns only writes. It stays inside the daemon.
+	CanRead bool `json:"-"`
 }
 
 // BucketLock is how a bucket's Object Lock stands. The times are zero unless all is locked.

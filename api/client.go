@@ -54,7 +54,7 @@ func (c *Client) Call(ctx context.Context, method string, params, result any) er
 		if json.Unmarshal(answer, &f) != nil || f.Error == "" {
 			f = failure{Kind: honeyant.Internal, Error: fmt.Sprintf("status %s: %.200s", resp.Status, answer)}
 		}
-		return &Remote{Kind: f.Kind, Text: f.Error}
+		return &Remote{Kind: f.Kind, Text: f.Error, TimedOut: f.TimedOut}
 	}
 	if result == nil {
 		return nil
@@ -99,6 +99,8 @@ func (c *Client) Ping(ctx context.Context) error {
 type Remote struct {
 	Kind honeyant.Kind
 	Text string
+	// TimedOut marks a deadline of the daemon, which has no kind.
+	TimedOut bool `json:"-"`
 }
 
 // Error returns the daemon's text.

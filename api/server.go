@@ -27,6 +27,8 @@ type failure struct {
 	Error  string          `json:"error"`
 	Node   honeyant.NodeID `json:"node,omitempty"`
 	Object string          `json:"object,omitempty"`
+
+	TimedOut bool `json:"timed_out,omitempty"`
 }
 
 // Server answers calls on the socket. Made by Listen; Close ends it and waits.
@@ -119,7 +121,7 @@ func Handler(methods Methods, routes ...Route) http.Handler {
 }
 
 func fail(w http.ResponseWriter, err error) {
-	f := failure{Kind: honeyant.KindOf(err), Error: human.ErrorText(err)}
+	f := failure{Kind: honeyant.KindOf(err), Error: human.ErrorText(err), TimedOut: errors.Is(err, context.DeadlineExceeded)}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusUnprocessableEntity)
 	json.NewEncoder(w).Encode(f)

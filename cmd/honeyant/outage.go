@@ -7,10 +7,8 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -35,11 +33,10 @@ func explainOutage(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// isOutage goes by the text too, since a deadline of the daemon has no kind.
 func isOutage(err error) bool {
 	var remote *api.Remote
 	if !errors.As(err, &remote) {
 		return false
 	}
-	return remote.Kind == honeyant.Unavailable || remote.Kind == honeyant.NotLeader || strings.HasSuffix(remote.Text, context.DeadlineExceeded.Error())
+	return remote.Kind == honeyant.Unavailable || remote.Kind == honeyant.NotLeader || remote.TimedOut
 }

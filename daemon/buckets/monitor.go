@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -33,6 +35,7 @@ type Account struct {
 	Month    string                     `json:"month"`
 	Usage    bucket.Usage               `json:"usage"`
 	Problems map[honeyant.NodeID]string `json:"problems,omitempty"`
+	CanRead  map[honeyant.NodeID]bool   `json:"can_read,omitempty"` // the problem concerns only writes; from level 9 on
 	Pace     pace                       `json:"pace,omitzero"`
 	Uploaded int64                      `json:"uploaded,omitempty"` // bytes of all months
 }
@@ -52,13 +55,25 @@ func (l Accounts) at(m *honeyant.Map, id honeyant.StoreID, now time.Time) Accoun
 	if month := now.UTC().Format(monthFormat); month > a.Month {
 		a.Month, a.Usage = month, bucket.Usage{}
 	}
-	a.Problems = map[honeyant.NodeID]string{}
+	a.Problems, a.CanRead = map[honeyant.NodeID]string{}, map[honeyant.NodeID]bool{}
 	for node, problem := range l[id].Problems {
 		if n, _ := m.Node(node); n.State == honeyant.NodeUp {
-			a.Problems[node] = problem
+			a.setProblem(node, problem, l[id].CanRead[node])
 		}
 	}
 	return a
+}
+
+func (a *Account) setProblem(node honeyant.NodeID, problem string, canRead bool) {
+	delete(a.Problems, node)
+	delete(a.CanRead, node)
+	if problem == "" || len(a.Problems) >= maxProblems {
+		return
+	}
+	a.Problems[node] = problem
+	if canRead {
+		a.CanRead[node] = true
+	}
 }
 
 // Run reports usage and probes failed buckets until ctx ends. An idle node sends nothing.
@@ -128,7 +143,9 @@ func (t *Table) Problem(id honeyant.StoreID) string {
 // report adds this node's usage and problem to the ledger, and picks up changed settings.
 func (t *Table) report(ctx context.Context, e *entry) error {
 	usage, problem := e.meter.Take(), t.Problem(e.id)
-	if usage == (bucket.Usage{}) && e.reported != nil && *e.reported == problem {
+	canRead := wire.LevelOf(t.o.Map()) >= feature.TypedCauses && e.canRead()
+	state := fmt.Sprint(problem, canRead)
+	if usage == (bucket.Usage{}) && e.reported != nil && *e.reported == state {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
@@ -141,9 +158,7 @@ func (t *Table) report(ctx context.Context, e *entry) error {
 		a.Usage = a.Usage.Plus(usage)
 		a.Pace = a.Pace.plus(usage)
 		a.Uploaded += usage.Uploaded
-		if delete(a.Problems, t.o.Self); problem != "" && len(a.Problems) < maxProblems {
-			a.Problems[t.o.Self] = problem
-		}
+		a.setProblem(t.o.Self, problem, canRead)
 		if *l == nil {
 			*l = Accounts{}
 		}
@@ -153,7 +168,7 @@ func (t *Table) report(ctx context.Context, e *entry) error {
 		e.meter.Add(usage)
 		return err
 	}
-	if e.reported = &problem; e.conn.Load() == nil {
+	if e.reported = &state; e.conn.Load() == nil {
 		return nil
 	}
 	_, err = t.connect(ctx, e)

@@ -1,12 +1,15 @@
 package buckets
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/objects"
@@ -15,21 +18,27 @@ import (
 // proofValid is how long a reading of the marker allows deletions.
 const proofValid = 10 * time.Second
 
-// twoOwners ends errRestored in all versions.
-const twoOwners = "shut one of the two down"
-
 var (
 	errNoMarker = errors.New(markerKey + " is missing or damaged, so the bucket cannot restore the colony")
-	errRestored = errors.New("the colony was restored from it and another copy owns it, so this one only reads there; " + twoOwners)
+	errRestored = errors.New("the colony was restored from it and another copy owns it, so this one only reads there; shut one of the two down")
 	errTrial    = errors.New("this colony is a trial restore, which only reads its buckets")
 )
 
-// AffectsReads reports whether a problem from the ledger may keep objects from being read.
-func AffectsReads(problem string) bool {
-	if strings.HasSuffix(problem, errOvertaken.Error()) {
-		return false
+// canRead reports whether the problem that this node has with a bucket concerns only writes.
+func (e *entry) canRead() bool {
+	err := cmp.Or(e.failure.Load(), e.disowned.Load())
+	return err != nil && slices.ContainsFunc([]error{errOvertaken, errNoMarker, errRestored, bucket.ErrFull}, func(known error) bool {
+		return errors.Is(*err, known)
+	})
+}
+
+// AffectsReads reports whether a node's problem in the ledger may keep objects from being read.
+// Below level 9 the ledger does not say, so this node goes by its own problem.
+func (t *Table) AffectsReads(id honeyant.StoreID, a Account, node honeyant.NodeID) bool {
+	if wire.LevelOf(t.o.Map()) < feature.TypedCauses {
+		return !t.entry(id).canRead()
 	}
-	return !strings.HasSuffix(problem, errNoMarker.Error()) && !strings.HasSuffix(problem, twoOwners) && !strings.Contains(problem, bucket.ErrFull.Error())
+	return !a.CanRead[node]
 }
 
 // readOnly returns why the colony must not change the bucket, or nil.

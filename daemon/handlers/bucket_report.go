@@ -71,6 +71,7 @@ func (br *bucketReport) status(ctx context.Context, m *honeyant.Map) (list []api
 		}
 		if nodes := slices.Sorted(maps.Keys(account.Problems)); len(nodes) > 0 {
 			b.Problem = fmt.Sprintf("%s reports: %s", nodes[0], account.Problems[nodes[0]])
+			b.CanRead = !br.buckets.AffectsReads(c.Store, account, nodes[0])
 		}
 		list = append(list, b)
 	}
@@ -132,7 +133,7 @@ func (br *bucketReport) addTo(ctx context.Context, p *picture) (err error) {
 	for _, b := range p.buckets {
 		id, _ := honeyant.ParseStoreID(b.Store)
 		one := alerts.Bucket{Store: id, Name: b.Name, URL: b.URL, Endpoint: b.Endpoint, Problem: b.Problem, Cost: b.Cost, Trial: b.Trial, MovingFrom: b.MovingFrom,
-			Unreadable: p.jobs.Buckets[id].OnlyCopies && buckets.AffectsReads(b.Problem)}
+			Unreadable: p.jobs.Buckets[id].OnlyCopies && !b.CanRead}
 		one.Overtaken, one.SparedUntil = b.Overtaken, b.SparedUntil
 		one.ReadOnly, one.Lock = b.ReadOnly, lockFacts(b.Lock)
 		one.Clock, one.Lasting, one.Holdings = br.buckets.Clock(id), b.Lasting, b.Holdings

@@ -169,5 +169,5 @@ const (
 
 	Conversion = 9 // the colony closes what older releases have left open
 
-	TypedCauses = 9 // a release has its cause in a field, and not only in its note
+	TypedCauses = 9 // a release and a bucket's problem have a field for what their texts say
 )
