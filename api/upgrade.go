@@ -21,7 +21,6 @@ type UpgradeReply struct {
 	InSeconds float64          `json:"in_seconds"` // until next comes into force
 	Waits     []UpgradeWaiting `json:"waits"`
 	Off       []string         `json:"laptops_off,omitempty"` // nothing waits for these
-	Note      string           `json:"note,omitempty"`
 }
 
 // StoredColony is what a machine's directory says of its colony, also while no daemon runs.

@@ -157,8 +157,7 @@ func (f *families) wireLocal(n *Node) {
 		paths: f.paths, owners: f.owners, offer: n.Offer}
 	f.snapshots = &snapshotCommands{ask: f.relay.ask, paths: f.paths}
 	f.trash = &trashCommands{ask: f.relay.ask, paths: f.paths, access: f.access}
-	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask, known: n.Agent.Map, level: n.Level,
-		leaderNow: n.LeaderNow, roster: f.roster}
+	f.upgrade = &upgradeCommands{meta: n.Meta, ask: f.relay.ask}
 	f.patience = &patienceCommands{meta: n.Meta, known: n.Agent.Map, facts: f.facts}
 	f.silences = &silenceReporter{self: self, log: n.Log, ask: f.relay.ask, pauses: &f.pauses,
 		queue: make(chan comeback, maxComebacks)}

@@ -2,33 +2,25 @@ package handlers
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
 
 // upgradeCommands hold back and release new formats.
 type upgradeCommands struct {
-	meta      meta.Doer // wherever the leader is
-	ask       askFunc
-	known     func() *honeyant.Map // this node's newest map
-	level     func() wire.Level
-	leaderNow func() honeyant.NodeID
-	roster    *roster
+	meta meta.Doer // wherever the leader is
+	ask  askFunc
 }
 
-// upgrade is a command of every node: an old leader keeps the setting, but does not know of levels.
+// upgrade is a command of every node.
 func (uc *upgradeCommands) upgrade(ctx context.Context, req api.UpgradeRequest) (r api.UpgradeReply, err error) {
-	note := inheritanceNote(uc.known()) // first, since the level may rise at once
 	if req.Hold || req.Finish {
 		hold := &meta.PutSetting{Name: cluster.SettingHold}
 		if req.Hold {
@@ -38,23 +30,8 @@ func (uc *upgradeCommands) upgrade(ctx context.Context, req api.UpgradeRequest) 
 			return r, err
 		}
 	}
-	leader := uc.leaderNow()
-	if err = api.UpgradeStateMethod.Call(ctx, uc.ask, req, &r); errors.Is(err, honeyant.Unsupported) {
-		one, _ := uc.known().Node(leader)
-		return api.UpgradeReply{Level: uint32(uc.level()), Next: uint32(uc.level()), Held: req.Hold, Waits: []api.UpgradeWaiting{{Node: leader.String(), Name: one.Name, Version: "an older version"}}}, nil
-	}
-	r.Note = note
+	err = api.UpgradeStateMethod.Call(ctx, uc.ask, req, &r)
 	return r, err
-}
-
-// inheritanceNote warns that level 4 may send more files to a bucket or a far zone.
-func inheritanceNote(m *honeyant.Map) string {
-	offSite := func(s honeyant.Store) bool { return s.State != honeyant.StoreRemoved && (s.Far || s.IsBucket()) }
-	if m == nil || wire.LevelOf(m) >= feature.Inheritance || !slices.ContainsFunc(m.Stores, offSite) {
-		return ""
-	}
-	return "With the new formats, a directory with far=off or bucket=off inherits the value above it, and its files are copied there. " +
-		"If you have one, set it to off again as soon as they are in use: honeyant policy set DIR far=off bucket=off"
 }
 
 // leaderUpgrade is the leader's side of upgradeCommands.

@@ -2,7 +2,6 @@ package handlers
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,16 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
-
-func TestUpgradeWaitsForAnOlderLeader(t *testing.T) {
-	uc := &upgradeCommands{ask: askOf(nil), level: func() wire.Level { return 1 }, leaderNow: func() honeyant.NodeID { return 2 },
-		known: func() *honeyant.Map { return machines("up v", "up v") }}
-	if r, err := uc.upgrade(t.Context(), api.UpgradeRequest{}); err != nil || len(r.Waits) != 1 || r.Waits[0].Node != "n2" {
-		t.Errorf("got %+v, %v", r, err)
-	}
-}
 
 // freshTracker hears its only machine at a given time.
 type freshTracker struct {
@@ -57,19 +47,5 @@ func TestUpgradeAwaitsTheFirstHeartbeats(t *testing.T) {
 				t.Errorf("%+v: after %v: %s, %v", c, took, r.Text(), err)
 			}
 		})
-	}
-}
-
-func TestUpgradeSaysThatOffWillBeForgotten(t *testing.T) {
-	for _, c := range []struct {
-		level     uint32
-		far, says bool
-	}{{3, true, true}, {3, false, false}, {4, true, false}} {
-		tr := &fakeTracker{m: &honeyant.Map{FeatureLevel: c.level, Stores: []honeyant.Store{{ID: 1, Node: 1, Far: c.far}}}}
-		uc := &upgradeCommands{known: tr.Map, leaderNow: func() honeyant.NodeID { return 1 },
-			ask: askOf(api.Methods{"upgrade.state": api.Typed((&leaderUpgrade{tracker: tr}).upgradeState)})}
-		if r, err := uc.upgrade(t.Context(), api.UpgradeRequest{}); err != nil || strings.Contains(r.Text(), "far=off") != c.says {
-			t.Errorf("%+v: %s, %v", c, r.Text(), err)
-		}
 	}
 }
