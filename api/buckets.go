@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api/price"
 )
 
 // BucketRequest adds a bucket as a store, or changes one. Empty fields keep their values.
@@ -14,9 +13,9 @@ type BucketRequest struct {
 	Name        string                     `json:"name,omitempty"`
 	Plain       bool                       `json:"plain,omitempty"` // do not encrypt file data
 	ReadBack    *bool                      `json:"read_back,omitempty"`
-	Prices      *price.Offer               `json:"prices,omitempty"`
+	Prices      *Offer                     `json:"prices,omitempty"`
 	// UsualPrices apply if Prices were never given.
-	UsualPrices *price.Offer `json:"usual_prices,omitempty"`
+	UsualPrices *Offer `json:"usual_prices,omitempty"`
 }
 
 // StoreRequest names a store by its ID, or a bucket by its name.
@@ -37,8 +36,8 @@ type BucketStatus struct {
 	BackupAge *float64             `json:"backup_age_seconds,omitempty"`
 	Usage     honeyant.BucketUsage `json:"usage"` // of all machines, in this month (UTC)
 	Plan      string               `json:"plan,omitempty"`
-	Prices    *price.Offer         `json:"prices,omitempty"`
-	Cost      *price.BucketCost    `json:"cost,omitempty"` // nil without prices
+	Prices    *Offer               `json:"prices,omitempty"`
+	Cost      *BucketCost          `json:"cost,omitempty"` // nil without prices
 	Problem   string               `json:"problem,omitempty"`
 	Trial     bool                 `json:"trial,omitempty"` // the colony is a trial restore, and only reads
 	// Overtaken says that the bucket has a backup from a later state or a second copy of the
@@ -47,9 +46,9 @@ type BucketStatus struct {
 	// SparedUntil is set while nothing is deleted that the bucket's former owner may need.
 	SparedUntil time.Time `json:"spared_until,omitzero"`
 	// Projected is a month at the usual pace of the last hour; nil without prices, and at first.
-	Projected *price.BucketCost `json:"projected_cost,omitempty"`
+	Projected *BucketCost `json:"projected_cost,omitempty"`
 	// Lasting is Projected without a first copy and bursts of reads. The budget goes by it.
-	Lasting *price.BucketCost `json:"lasting_cost,omitempty"`
+	Lasting *BucketCost `json:"lasting_cost,omitempty"`
 	// Holdings is all that the colony has there. StoredBytes is only the data of present files.
 	Holdings honeyant.BucketHoldings `json:"holdings,omitzero"`
 	// KeepsVersions says that deletions free nothing, because the bucket keeps old versions.

@@ -1,9 +1,6 @@
 package api
 
-import (
-	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api/price"
-)
+import "github.com/honeyant/honeyant"
 
 // LinkRequest links a bucket at a path. For an unlink, only the path counts.
 type LinkRequest struct {
@@ -12,9 +9,9 @@ type LinkRequest struct {
 	Location       honeyant.BucketLocation    `json:"location"`
 	Credentials    honeyant.BucketCredentials `json:"credentials"`
 	RefreshSeconds int64                      `json:"refresh_seconds,omitempty"` // 0: as before, or the default
-	Prices         *price.Offer               `json:"prices,omitempty"`
+	Prices         *Offer                     `json:"prices,omitempty"`
 	// UsualPrices apply if Prices were never given.
-	UsualPrices *price.Offer `json:"usual_prices,omitempty"`
+	UsualPrices *Offer `json:"usual_prices,omitempty"`
 }
 
 // LinkStatus is a bucket that is shown as a directory.
@@ -32,6 +29,6 @@ type LinkUsage struct {
 	Name   string               `json:"name"`
 	Usage  honeyant.BucketUsage `json:"usage"`
 	Public bool                 `json:"public,omitempty"` // its owner pays
-	Prices *price.Offer         `json:"prices,omitempty"`
-	Cost   *price.BucketCost    `json:"cost,omitempty"` // without storage; nil without prices
+	Prices *Offer               `json:"prices,omitempty"`
+	Cost   *BucketCost          `json:"cost,omitempty"` // without storage; nil without prices
 }

@@ -14,7 +14,7 @@
 //     leaves a part of an upload under its name. Only SFTP writes in place, as its clients expect.
 //
 // A download takes the same first three steps. contenttype then chooses its media type, and
-// thumbnails makes the previews of pictures. visitpage is the page that the visitor of a link sees.
+// thumbnails makes the previews of pictures.
 //
 // doc/internals/protocols.md has the details of each protocol.
 package drive

@@ -4,7 +4,7 @@
 // # The way of a write and its fsync
 //
 //  1. A front end receives the program's write: fuse from the local kernel, or nfs from another
-//     machine. smb has Samba serve a mount.
+//     machine. For SMB, Samba serves a mount.
 //  2. vfs reserves space, copies the bytes into its write buffer, and returns. The buffer lies in
 //     shared memory that handover manages, so it survives a crash of the daemon.
 //  3. Within a second, or at the fsync, vfs cuts the dirty bytes into chunks, and storage/replica

@@ -21,8 +21,8 @@
 //     application changes its release, they hold its requests.
 //  4. upstream proxies the request to a service, or php sends it to PHP-FPM. Static files and the
 //     packages of drive read the mount.
-//  5. If that fails, errorpage writes the answer. A response that is incomplete is aborted, so it
-//     never looks complete.
+//  5. If that fails, writeErrorPage answers. A response that is incomplete is aborted, so it never
+//     looks complete.
 //
 // dnsrecords keeps the sites' address records, control lets commands inspect a running gateway, and
 // selftest plays faults through any proxy.

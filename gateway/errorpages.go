@@ -11,7 +11,6 @@ import (
 	"github.com/caddyserver/caddy/v2/modules/caddyhttp"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/gateway/errorpage"
 	"github.com/honeyant/honeyant/gateway/httpserver"
 	"github.com/honeyant/honeyant/internal/inflight"
 )
@@ -34,7 +33,7 @@ func (errorTextModule) CaddyModule() caddy.ModuleInfo {
 // ServeHTTP answers with the error that led here.
 func (errorTextModule) ServeHTTP(w http.ResponseWriter, r *http.Request, _ caddyhttp.Handler) error {
 	err, _ := r.Context().Value(caddyhttp.ErrorCtxKey).(error)
-	e := errorpage.Error{Status: http.StatusInternalServerError}
+	e := pageError{Status: http.StatusInternalServerError}
 	var h caddyhttp.HandlerError
 	if errors.As(err, &h) && h.StatusCode >= http.StatusBadRequest {
 		e.Status = h.StatusCode
@@ -47,7 +46,7 @@ func (errorTextModule) ServeHTTP(w http.ResponseWriter, r *http.Request, _ caddy
 	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(inflight.Defaults().ClientSendIdle)); err != nil && !errors.Is(err, http.ErrNotSupported) {
 		return err
 	}
-	if err := errorpage.Write(w, r, e); err != nil {
+	if err := writeErrorPage(w, r, e); err != nil {
 		return nil // the client is gone
 	}
 	if r.ProtoMajor > 1 && r.Body != nil && r.Body != http.NoBody {

@@ -9,16 +9,16 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api/price"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
 
 // These are shared with package api.
 type (
-	Money      = price.Money      // an amount in a currency
-	Offer      = price.Offer      // a row of the price table
-	Kind       = price.Kind       // of an offer
-	BucketCost = price.BucketCost // for a month
+	Money      = api.Money      // an amount in a currency
+	Offer      = api.Offer      // a row of the price table
+	Kind       = api.OfferKind  // of an offer
+	BucketCost = api.BucketCost // for a month
 )
 
 // Rate is what one unit of a currency is worth in US dollars.
@@ -101,7 +101,7 @@ func (u Unit) Of(m Money) (Money, error) {
 		if err != nil {
 			return Money{}, err
 		}
-		return Money{Amount: same.Amount / u.Month.Amount, Currency: price.VMMonths}, nil
+		return Money{Amount: same.Amount / u.Month.Amount, Currency: api.VMMonths}, nil
 	}
 	if u.Currency == "" {
 		return m, nil

@@ -14,7 +14,6 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/status"
 	"github.com/honeyant/honeyant/daemon/exports"
 	"github.com/honeyant/honeyant/daemon/setup"
-	"github.com/honeyant/honeyant/filesystem/smb"
 )
 
 func newExport(o *options) *cobra.Command {
@@ -63,7 +62,7 @@ NFS has no passwords: every machine in --to is trusted to say which user is aski
 	f.BoolVar(&asSMB, "smb", false, "write a section for Samba, for Windows and phones")
 	f.StringVar(&e.Name, "name", "", "name of the SMB share (default: that of the directory)")
 	f.BoolVar(&e.PreviousVersions, "previous-versions", false, "let the users of the SMB share read its snapshots, with files that were deleted since")
-	f.StringVar(&e.SMBConfig, "smb-config", "", "the `file` for Samba's sections (default: "+smb.DefaultConfig+")")
+	f.StringVar(&e.SMBConfig, "smb-config", "", "the `file` for Samba's sections (default: "+exports.DefaultSMBConfig+")")
 	c.AddCommand(exportList(o), exportRemove(o))
 	return c
 }

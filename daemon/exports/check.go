@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/smb"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 )
 
@@ -121,7 +120,7 @@ func (t *Table) complete(ctx context.Context, e *entry) error {
 		e.Name, e.SMBConfig = "/"+rel, ""
 		e.Listen, err = t.listenAddress(e)
 	case SMB:
-		e.Name, e.SMBConfig, e.Listen = cmp.Or(e.Name, filepath.Base(e.Path)), cmp.Or(e.SMBConfig, smb.DefaultConfig), ""
+		e.Name, e.SMBConfig, e.Listen = cmp.Or(e.Name, filepath.Base(e.Path)), cmp.Or(e.SMBConfig, DefaultSMBConfig), ""
 		err = e.share().Check()
 	default:
 		err = fmt.Errorf("unknown protocol %q", e.Protocol)
@@ -165,7 +164,7 @@ func fits(e *entry, others []entry) error {
 		return fmt.Errorf("a node has at most %d exports; export a directory above them", maxExports)
 	}
 	for _, other := range others {
-		if e.Protocol == SMB && other.Protocol == SMB && smb.SameName(e.Name, other.Name) {
+		if e.Protocol == SMB && other.Protocol == SMB && sameShareName(e.Name, other.Name) {
 			return fmt.Errorf("%s is shared as %q already; choose another name with --name", other.Path, other.Name)
 		}
 		if e.Listen == other.Listen && e.TLSCert != "" && other.TLSCert != "" && e.TLSCert != other.TLSCert {

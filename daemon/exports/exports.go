@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/nfs"
-	"github.com/honeyant/honeyant/filesystem/smb"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/syncx"
@@ -145,7 +144,7 @@ func (t *Table) Restore(ctx context.Context) {
 // renewSections writes Samba's files again, since an older version may have written them.
 func (t *Table) renewSections(_ context.Context, list []entry) ([]entry, error) {
 	for file, shares := range sections(list) {
-		if err := smb.Renew(file, shares); err != nil {
+		if err := renewShares(file, shares); err != nil {
 			t.o.Log.Warn("cannot update the sections for Samba", "file", file, "error", err)
 		}
 	}
@@ -153,8 +152,8 @@ func (t *Table) renewSections(_ context.Context, list []entry) ([]entry, error) 
 }
 
 // sections returns the SMB shares by their file.
-func sections(list []entry) map[string][]smb.Share {
-	files := map[string][]smb.Share{}
+func sections(list []entry) map[string][]smbShare {
+	files := map[string][]smbShare{}
 	for _, e := range list {
 		if e.SMBConfig != "" {
 			files[e.SMBConfig] = append(files[e.SMBConfig], e.share())
@@ -218,7 +217,7 @@ func (t *Table) store(list []entry, asSMB bool) error {
 			continue
 		}
 		written[e.SMBConfig] = true
-		if err := smb.Write(e.SMBConfig, sections(list)[e.SMBConfig]); err != nil {
+		if err := writeShares(e.SMBConfig, sections(list)[e.SMBConfig]); err != nil {
 			return refuse("", err)
 		}
 	}
@@ -229,8 +228,8 @@ func (t *Table) store(list []entry, asSMB bool) error {
 	return config.WriteFile(t.file(), append(data, '\n'), 0o600)
 }
 
-func (e *entry) share() smb.Share {
-	return smb.Share{Name: e.Name, Path: e.Path, To: e.To, ReadOnly: e.ReadOnly, Versions: e.versionsDir()}
+func (e *entry) share() smbShare {
+	return smbShare{Name: e.Name, Path: e.Path, To: e.To, ReadOnly: e.ReadOnly, Versions: e.versionsDir()}
 }
 
 // Close stops serving. Clients wait for the next daemon and reclaim their state there.

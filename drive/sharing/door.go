@@ -18,7 +18,6 @@ import (
 	"github.com/honeyant/honeyant/drive/collecting"
 	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/users"
-	"github.com/honeyant/honeyant/drive/visitpage"
 	"github.com/honeyant/honeyant/drive/web"
 	"github.com/honeyant/honeyant/drive/webdav"
 	"github.com/honeyant/honeyant/internal/webui"
@@ -81,7 +80,7 @@ func (d Handler) Serve(w http.ResponseWriter, r *http.Request, client Client) er
 	}
 	err := v.serve()
 	if failure, ok := errors.AsType[*webdav.Failure](err); ok && v.wantsPage() {
-		visitpage.Serve(w, r, failure.Status)
+		servePage(w, r, failure.Status)
 		return nil
 	}
 	return err
@@ -111,7 +110,7 @@ func (v *visit) serve() (err error) {
 	}
 	switch {
 	case v.wantsPage():
-		visitpage.Serve(v.w, v.r, http.StatusOK)
+		servePage(v.w, v.r, http.StatusOK)
 		return nil
 	case v.reads() && call == "link":
 		return v.describe()

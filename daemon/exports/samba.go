@@ -1,5 +1,6 @@
-// Package smb writes the sections of smb.conf with which Samba serves directories of a mount.
-package smb
+// This file writes the sections of smb.conf with which Samba serves directories of a mount.
+
+package exports
 
 import (
 	"bytes"
@@ -17,16 +18,16 @@ import (
 	"github.com/honeyant/honeyant/internal/config"
 )
 
-// DefaultConfig is where the sections go unless the user names a file.
-const DefaultConfig = "/etc/samba/honeyant.conf"
+// DefaultSMBConfig is where the sections go unless the user names a file.
+const DefaultSMBConfig = "/etc/samba/honeyant.conf"
 
 const (
 	header  = "# Written by `honeyant export --smb`, which replaces all of this file.\n"
 	maxName = 80 // characters that Windows allows
 )
 
-// Share is one section.
-type Share struct {
+// smbShare is one section.
+type smbShare struct {
 	Name, Path string
 	To         []string // networks in CIDR notation
 	ReadOnly   bool
@@ -41,27 +42,27 @@ func literal(text string) bool {
 		!strings.ContainsAny(text, `%"\`) && !strings.Contains(text, "  ") && text == strings.TrimSpace(text)
 }
 
-// SameName reports whether Samba takes two names for one. It ignores case and spaces.
-func SameName(a, b string) bool {
+// sameShareName reports whether Samba takes two names for one. It ignores case and spaces.
+func sameShareName(a, b string) bool {
 	return strings.EqualFold(strings.ReplaceAll(a, " ", ""), strings.ReplaceAll(b, " ", ""))
 }
 
 // Check returns why the share cannot be written down.
-func (s Share) Check() error {
+func (s smbShare) Check() error {
 	if !literal(s.Path) {
 		return errors.New(`smb.conf cannot hold a path with %, ", \, control characters, or doubled or trailing spaces; rename the directory`)
 	}
 	if s.Versions != "" && !literal(s.Versions) {
 		return fmt.Errorf("smb.conf cannot hold the path %q for previous versions; name another file with --smb-config", s.Versions)
 	}
-	reserved := slices.ContainsFunc([]string{"global", "globals", "homes", "printers", "print$", "ipc$"}, func(r string) bool { return SameName(r, s.Name) })
+	reserved := slices.ContainsFunc([]string{"global", "globals", "homes", "printers", "print$", "ipc$"}, func(r string) bool { return sameShareName(r, s.Name) })
 	if reserved || !literal(s.Name) || strings.ContainsAny(s.Name, `/[]:|<>+=;,*?`) || utf8.RuneCountInString(s.Name) > maxName {
 		return fmt.Errorf("%q cannot be the name of a share; choose another with --name", s.Name)
 	}
 	return nil
 }
 
-const section = `
+const shareSection = `
 [%s]
   path = %s
   hosts allow = %s
@@ -82,25 +83,25 @@ const section = `
   fruit:veto_appledouble = no
 `
 
-const versions = `  # Offer snapshots as previous versions. The daemon keeps links to them here.
+const shareVersions = `  # Offer snapshots as previous versions. The daemon keeps links to them here.
   shadow:snapdir = %s
 `
 
-func (s Share) section() string {
+func (s smbShare) section() string {
 	if s.Versions == "" {
-		return fmt.Sprintf(section, s.Name, s.Path, s.hosts(), s.ReadOnly, "")
+		return fmt.Sprintf(shareSection, s.Name, s.Path, s.hosts(), s.ReadOnly, "")
 	}
-	return fmt.Sprintf(section+versions, s.Name, s.Path, s.hosts(), s.ReadOnly, "shadow_copy2 ", s.Versions)
+	return fmt.Sprintf(shareSection+shareVersions, s.Name, s.Path, s.hosts(), s.ReadOnly, "shadow_copy2 ", s.Versions)
 }
 
-const footer = `
+const sharesFooter = `
 # Lines that follow the include must not change the last share.
 [global]
 `
 
 // hosts returns the networks as Samba needs them. It reads a prefix length of three digits as an
 // IPv4 mask, and the network then matches every IPv6 address.
-func (s Share) hosts() string {
+func (s smbShare) hosts() string {
 	list := slices.Clone(s.To)
 	for i, text := range list {
 		if p, err := netip.ParsePrefix(text); err == nil && p.Bits() >= 100 {
@@ -110,16 +111,16 @@ func (s Share) hosts() string {
 	return strings.Join(list, " ")
 }
 
-// Renew is Write for a file that is still there.
-func Renew(file string, shares []Share) error {
+// renewShares is writeShares for a file that is still there.
+func renewShares(file string, shares []smbShare) error {
 	if _, err := os.Stat(file); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	return Write(file, shares)
+	return writeShares(file, shares)
 }
 
-// Write replaces the file with these shares. It refuses a file that somebody else wrote.
-func Write(file string, shares []Share) error {
+// writeShares replaces the file with these shares. It refuses a file that somebody else wrote.
+func writeShares(file string, shares []smbShare) error {
 	old, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -134,7 +135,7 @@ func Write(file string, shares []Share) error {
 		}
 		text = append(text, s.section()...)
 	}
-	if text = append(text, footer...); bytes.Equal(text, old) {
+	if text = append(text, sharesFooter...); bytes.Equal(text, old) {
 		return nil
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {

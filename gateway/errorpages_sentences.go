@@ -1,9 +1,9 @@
-package errorpage
+package gateway
 
 import "net/http"
 
-// column returns where sentences has a language.
-func column(lang string) int {
+// languageColumn returns where statusSentences has a language.
+func languageColumn(lang string) int {
 	switch lang {
 	case "ja":
 		return 1
@@ -13,21 +13,21 @@ func column(lang string) int {
 	return 0
 }
 
-// sentence says what a status means for a caller that asked.
-func sentence(status int, lang string) string {
-	says, ok := sentences()[status]
+// statusSentence says what a status means for a caller that asked.
+func statusSentence(status int, lang string) string {
+	says, ok := statusSentences()[status]
 	switch {
 	case ok:
 	case status >= http.StatusInternalServerError:
-		says = sentences()[http.StatusInternalServerError]
+		says = statusSentences()[http.StatusInternalServerError]
 	default:
-		says = sentences()[http.StatusBadRequest]
+		says = statusSentences()[http.StatusBadRequest]
 	}
-	return says[column(lang)]
+	return says[languageColumn(lang)]
 }
 
-// sentences are in English, Japanese and German.
-func sentences() map[int][3]string {
+// statusSentences are in English, Japanese and German.
+func statusSentences() map[int][3]string {
 	return map[int][3]string{
 		400: {"The server did not understand this request.", "サーバーはこのリクエストを理解できませんでした。", "Der Server hat diese Anfrage nicht verstanden."},
 		401: {"Please log in: the name or the password is missing or wrong.", "ログインしてください。名前かパスワードがないか、間違っています。", "Bitte melden Sie sich an: Name oder Passwort fehlt oder ist falsch."},

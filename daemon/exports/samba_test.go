@@ -1,4 +1,4 @@
-package smb
+package exports
 
 import (
 	"os"
@@ -13,8 +13,8 @@ func TestShareKeepsItsRules(t *testing.T) {
 		t.Skip("testparm is not installed")
 	}
 	dir := t.TempDir()
-	share := Share{Name: "photos", Path: dir, To: []string{"10.9.9.0/24", "fd00::5/128", "fd01::/64"}, ReadOnly: true}
-	if err := Write(dir+"/shares.conf", []Share{share}); err != nil {
+	share := smbShare{Name: "photos", Path: dir, To: []string{"10.9.9.0/24", "fd00::5/128", "fd01::/64"}, ReadOnly: true}
+	if err := writeShares(dir+"/shares.conf", []smbShare{share}); err != nil {
 		t.Fatal(err)
 	}
 	testparm := func(text string, args ...string) string {

@@ -1,4 +1,4 @@
-package visitpage
+package sharing
 
 import (
 	"net/http"
@@ -13,7 +13,7 @@ func TestThePageTellsNothingOfItsLink(t *testing.T) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/.honeyant/link/TOKEN/", nil)
 		r.Header.Set("Range", "bytes=0-9")
 		r.Header.Set("If-None-Match", "*")
-		Serve(w, r, status)
+		servePage(w, r, status)
 		h := w.Result().Header
 		if w.Code != status || h.Get("Referrer-Policy") != "no-referrer" || h.Get("Cache-Control") != "no-store" ||
 			!strings.Contains(h.Get("Content-Security-Policy"), "script-src 'sha256-") {

@@ -1,6 +1,7 @@
-// Package errorpage gives errors a body: one sentence on what happened, in the visitor's language,
+// This file gives errors a body: one sentence on what happened, in the visitor's language,
 // with the log's code and the request's number. Browsers get a page, programs a line of text.
-package errorpage
+
+package gateway
 
 import (
 	"bytes"
@@ -13,27 +14,28 @@ import (
 	"golang.org/x/text/language"
 )
 
-// Error is what the page says.
-type Error struct {
+// pageError is what the page says.
+type pageError struct {
 	Status  int
 	Code    string // of the log, "" without one
 	Request string // its number in the ledger, "" without one
 	Cause   string // in English, for the site's owner; "" without one. Further lines are advice
 }
 
-//go:embed page.html
-var source string
+//go:embed errorpages.html
+var errorPageSource string
 
-var page = template.Must(template.New("page").Parse(source))
+var errorPage = template.Must(template.New("page").Parse(errorPageSource))
 
-// languages are those that sentence speaks, the one for all others first.
-var languages = language.NewMatcher([]language.Tag{language.English, language.Japanese, language.German})
+// pageLanguages are those of statusSentences, the one for all others first.
+var pageLanguages = language.NewMatcher([]language.Tag{language.English, language.Japanese, language.German})
 
-// Write answers r with the error. Headers that were meant for another answer are taken away.
-func Write(w http.ResponseWriter, r *http.Request, e Error) error {
-	lang, _ := language.MatchStrings(languages, r.Header.Get("Accept-Language"))
+// writeErrorPage answers r with the error. Headers that were meant for another answer are taken
+// away.
+func writeErrorPage(w http.ResponseWriter, r *http.Request, e pageError) error {
+	lang, _ := language.MatchStrings(pageLanguages, r.Header.Get("Accept-Language"))
 	base, _ := lang.Base()
-	says := sentence(e.Status, base.String())
+	says := statusSentence(e.Status, base.String())
 	cause, advice, _ := strings.Cut(e.Cause, "\n")
 	switch {
 	case cause != "" && advice != "": // the status's sentence would only discourage
@@ -46,13 +48,13 @@ func Write(w http.ResponseWriter, r *http.Request, e Error) error {
 		about += " · " + e.Code
 	}
 	if e.Request != "" {
-		about += " · " + [...]string{"request ", "リクエスト ", "Anfrage "}[column(base.String())] + e.Request
+		about += " · " + [...]string{"request ", "リクエスト ", "Anfrage "}[languageColumn(base.String())] + e.Request
 	}
 	var body bytes.Buffer
 	kind := "text/plain; charset=utf-8"
 	if strings.Contains(r.Header.Get("Accept"), "text/html") {
 		kind = "text/html; charset=utf-8"
-		err := page.Execute(&body, map[string]any{"Lang": base.String(), "Says": says, "Advice": paragraphs(advice), "About": about})
+		err := errorPage.Execute(&body, map[string]any{"Lang": base.String(), "Says": says, "Advice": paragraphs(advice), "About": about})
 		if err != nil {
 			return err
 		}
@@ -79,17 +81,17 @@ func Write(w http.ResponseWriter, r *http.Request, e Error) error {
 	return err
 }
 
-// span is a part of a paragraph.
-type span struct {
+// textSpan is a part of a paragraph.
+type textSpan struct {
 	Text string
 	Code bool // it stood in backquotes
 }
 
-func paragraphs(text string) (all [][]span) {
+func paragraphs(text string) (all [][]textSpan) {
 	for line := range strings.Lines(text) {
-		var spans []span
+		var spans []textSpan
 		for i, part := range strings.Split(line, "`") {
-			spans = append(spans, span{part, i%2 == 1})
+			spans = append(spans, textSpan{part, i%2 == 1})
 		}
 		all = append(all, spans)
 	}

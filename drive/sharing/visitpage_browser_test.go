@@ -1,4 +1,4 @@
-package visitpage_test
+package sharing_test
 
 import (
 	"archive/zip"

@@ -1,5 +1,6 @@
-// Package price has amounts of money, and what providers ask for machines and buckets.
-package price
+// This file has amounts of money, and what providers ask for machines and buckets.
+
+package api
 
 import (
 	"fmt"
@@ -56,33 +57,33 @@ func (m Money) format(fractions bool) string {
 // VMMonths is the currency of the unit vm-month.
 const VMMonths = "VM-months"
 
-// Kind of an offer.
-type Kind string
+// OfferKind tells machines, disks and buckets apart.
+type OfferKind string
 
 // A VM by the month, block storage for one VM by the GB-month, a bucket by the GB-month (or
 // by the month, with a size).
 const (
-	KindVM     Kind = "vm"
-	KindBlock  Kind = "block"
-	KindBucket Kind = "bucket"
+	KindVM     OfferKind = "vm"
+	KindBlock  OfferKind = "block"
+	KindBucket OfferKind = "bucket"
 )
 
 // Offer is a row of the price table: something that can be rented.
 type Offer struct {
-	Provider  string  `json:"provider"`
-	Plan      string  `json:"plan"`
-	Kind      Kind    `json:"kind"`
-	VCPU      float64 `json:"vcpu,omitempty"`
-	MemoryGB  float64 `json:"memory_gb,omitempty"`
-	DiskGB    float64 `json:"disk_gb,omitempty"` // 0 of a VM: none comes with it; 0 of storage: priced by the GB
-	TrafficTB float64 `json:"traffic_tb,omitempty"`
-	TrafficIn bool    `json:"traffic_counts_incoming,omitempty"` // what a machine receives counts, too
-	Monthly   Money   `json:"monthly"`                           // a month, or a GB-month where DiskGB is 0 and it is storage
-	Baseline  float64 `json:"cpu_baseline_percent,omitempty"`    // of each processor, forever; 0: not limited, or unknown
-	Orderable bool    `json:"orderable"`
-	AsOf      string  `json:"as_of"` // day or month of the price
-	Source    string  `json:"source"`
-	Note      string  `json:"note,omitempty"`
+	Provider  string    `json:"provider"`
+	Plan      string    `json:"plan"`
+	Kind      OfferKind `json:"kind"`
+	VCPU      float64   `json:"vcpu,omitempty"`
+	MemoryGB  float64   `json:"memory_gb,omitempty"`
+	DiskGB    float64   `json:"disk_gb,omitempty"` // 0 of a VM: none comes with it; 0 of storage: priced by the GB
+	TrafficTB float64   `json:"traffic_tb,omitempty"`
+	TrafficIn bool      `json:"traffic_counts_incoming,omitempty"` // what a machine receives counts, too
+	Monthly   Money     `json:"monthly"`                           // a month, or a GB-month where DiskGB is 0 and it is storage
+	Baseline  float64   `json:"cpu_baseline_percent,omitempty"`    // of each processor, forever; 0: not limited, or unknown
+	Orderable bool      `json:"orderable"`
+	AsOf      string    `json:"as_of"` // day or month of the price
+	Source    string    `json:"source"`
+	Note      string    `json:"note,omitempty"`
 
 	// Of buckets, in the currency of Monthly.
 	Minimum       float64 `json:"minimum,omitempty"` // for storage in a month

@@ -1,6 +1,7 @@
-// Package visitpage is the page that the visitor of a link sees. It is the same text for all links
-// in all states, so it tells nothing of one. Its script asks the link's door for the rest.
-package visitpage
+// This file serves the page that the visitor of a link sees. It is the same text for all links in
+// all states, so it tells nothing of one. Its script asks the link's door for the rest.
+
+package sharing
 
 import (
 	_ "embed"
@@ -13,38 +14,38 @@ import (
 )
 
 var (
-	//go:embed page.html
+	//go:embed visitpage.html
 	pageHTML string
-	//go:embed page.css
+	//go:embed visitpage.css
 	pageCSS string
-	//go:embed words.js
+	//go:embed visitpage_words.js
 	wordsJS string
-	//go:embed send.js
+	//go:embed visitpage_send.js
 	sendJS string
-	//go:embed page.js
+	//go:embed visitpage.js
 	pageJS string
 )
 
-var page = sync.OnceValue(func() http.Handler {
+var visitPage = sync.OnceValue(func() http.Handler {
 	words, upload, style := web.Assets()
 	script := words + wordsJS + web.GalleryScript() + upload + sendJS + pageJS
 	parts := strings.NewReplacer("/*style*/", style+web.GalleryStyle+pageCSS, "/*script*/", script, "<!--viewer-->", web.GalleryViewer)
 	return webui.Handler(parts.Replace(pageHTML))
 })
 
-// Serve sends the page with a status.
-func Serve(w http.ResponseWriter, r *http.Request, status int) {
+// servePage sends the page with a status.
+func servePage(w http.ResponseWriter, r *http.Request, status int) {
 	// Without the request's conditions and ranges, the answer is always the whole page.
-	page().ServeHTTP(answer{w, status}, &http.Request{Method: r.Method})
+	visitPage().ServeHTTP(pageAnswer{w, status}, &http.Request{Method: r.Method})
 }
 
-// answer keeps the address, which is a secret, from referrers, caches and search engines.
-type answer struct {
+// pageAnswer keeps the address, which is a secret, from referrers, caches and search engines.
+type pageAnswer struct {
 	http.ResponseWriter
 	status int
 }
 
-func (a answer) WriteHeader(int) {
+func (a pageAnswer) WriteHeader(int) {
 	h := a.Header()
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-store")
