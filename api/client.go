@@ -75,6 +75,9 @@ func (c *Client) unreached(ctx context.Context, err error) error {
 		if clone := config.RefusedAsClone(c.dir); clone != nil {
 			return &honeyant.Error{Kind: honeyant.Unavailable, Err: clone}
 		}
+		if older := config.AwaitedUpgrade(c.dir); older != nil {
+			return &honeyant.Error{Kind: honeyant.Unavailable, Err: older}
+		}
 		if locked := config.AwaitedKey(c.dir); locked != nil {
 			return &honeyant.Error{Kind: honeyant.Unavailable, Err: locked}
 		}

@@ -117,7 +117,9 @@ func TestOlderColoniesUpgradeAsAWhole(t *testing.T) {
 }
 
 func TestOlderPeersGoOnBesideAMachineThatWaits(t *testing.T) {
-	c, _ := olderColony(t, released.Level7, 0)
+	needOlder(t)
+	c := localcluster.Start(t, localcluster.Options{Program: released.Program(t, released.Level7), NoMounts: true})
+	whole(c.Machines[0])
 	leader := c.Leader(c.Machines[0])
 	var others []*machine
 	for _, m := range c.Machines {
