@@ -189,9 +189,9 @@ func TestLocksOverWeeks(t *testing.T) {
 			r.wantLocked(retention.Default + 1)
 			r.must(r.store().Delete(r.Context(), garbage[len(garbage)-1]))
 		}
-		const ofMarker = 1 + 60 // by Add and by each leader
-		if n := r.s3.Renewals() - ofMarker; n != 3 {
-			t.Errorf("%d renewals for one old object", n)
+		const ofMarker = 1 + 60                                     // by Add and by each leader
+		if n := r.s3.Renewals() - ofMarker - len(garbage); n != 6 { // each upload is renewed once
+			t.Errorf("%d renewals for one old object and the marker", n)
 		}
 		all := buckettest.Histories(r, r.direct)
 		for i, n := range garbage {
@@ -265,7 +265,8 @@ func TestPassOutlivesLeadersAndFaults(t *testing.T) {
 			return buckettest.Fault{Delay: 9 * time.Second, Deny: method == http.MethodPut && key == "c/"+bad.Key()}
 		})
 		steps := r.work()
-		if l := r.config().Lock; steps < 2 || looks != 101 || l.Holds() || l.Problem() == "" {
+		const want = 101 + 100 // each renewal is read back
+		if l := r.config().Lock; steps < 2 || looks != want || l.Holds() || l.Problem() == "" {
 			t.Errorf("%d steps, %d looks, %+v", steps, looks, l)
 		}
 		r.s3.Inject(nil)

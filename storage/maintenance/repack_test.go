@@ -199,14 +199,14 @@ func TestRepack(t *testing.T) {
 			}
 		}
 		full := c.pack("full", 40) // not sparse: nothing of it is touched
-		for i := range 19 {
+		for i := range 7 {
 			c.unlink(fmt.Sprintf("full%d", i))
 		}
 		c.clone("p1-0", "clone")
 		c.check()
 		r.start()
 		<-time.After(110 * time.Second)
-		if st := r.packs(); st.Sparse != 5 || st.SparseBytes != 5*32*fileSize-fileSize || st.Rewritten != 0 {
+		if st := r.packs(); st.Sparse != 5 || st.SparseBytes != 5*32*fileSize || st.Rewritten != 0 {
 			t.Errorf("before its time: %+v", st)
 		}
 		r.eventually("rewritten", 2*time.Minute, func() bool { return r.packs().Rewritten == 5 })
@@ -221,7 +221,7 @@ func TestRepack(t *testing.T) {
 			}
 		}
 		if len(r.on(full)) != 2 || r.sparse() != 0 {
-			t.Error("a pack that is more than half used was touched")
+			t.Error("a pack with less than a fifth of waste was touched")
 		}
 		if alive := r.ok(&meta.Counts{Volume: 1}).(*meta.CountsReply).Chunks; alive != 2 {
 			t.Errorf("%d chunks, want one new pack and the full one", alive)
