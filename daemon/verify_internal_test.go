@@ -54,7 +54,7 @@ func TestOnlyCopyRunsOnWithDamage(t *testing.T) {
 
 func TestCopiesThatWereNotVerifiedAreNamed(t *testing.T) {
 	v := &verifier{known: always(colonyOf("v", "v", "v", "l", "v", "vd", "")),
-		control: calling{1: verifierOf(t, nil, nil).serve, 2: verifierOf(t, honeyant.Corrupt, nil).serve, 3: olderProgram, 5: verifierOf(t, nil, nil).serve}}
+		control: calling{1: verifierOf(t, nil, nil).serve, 2: verifierOf(t, honeyant.Corrupt, nil).serve, 3: verifierOf(t, nil, nil).serve, 5: verifierOf(t, nil, nil).serve}}
 	got := v.verifyCopies(t.Context())
 	if len(got) != 2 || !strings.HasPrefix(got[0], "n2: Its metadata is damaged") || !strings.HasPrefix(got[1], "n4: its metadata was not verified") {
 		t.Errorf("got %q", got)

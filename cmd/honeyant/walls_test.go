@@ -22,7 +22,7 @@ func TestARestoreSaysWhatItHasOpened(t *testing.T) {
 		return controller.Wall{Path: dir, Gaps: []controller.Gap{{Path: dir, Step: controller.GiveUser}}}
 	}
 	methods := api.Methods{}
-	for name, answer := range map[string]any{"snapshot.restore": r, "snapshot.restored": r.Restored, "walls.list": []controller.Wall{open("/www"), open("/other")}} {
+	for name, answer := range map[string]any{"writers.ls": nil, "snapshot.restore": r, "snapshot.restored": r.Restored, "walls.list": []controller.Wall{open("/www"), open("/other")}} {
 		methods[name] = func(context.Context, json.RawMessage) (any, error) { return answer, nil }
 	}
 	s, err := api.Listen(alone(t), methods, slog.New(slog.DiscardHandler))

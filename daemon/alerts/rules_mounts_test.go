@@ -25,7 +25,7 @@ func TestJudgeMounts(t *testing.T) {
 		{name: "writes are lost", change: func(m *alerts.Machine) {
 			m.Facts.Lost = &alerts.Losses{Count: 5, Newest: "/photos/a.jpg", Reason: "no space left"}
 		}, key: "lost/n2",
-			want: alerts.Finding{Level: alerts.Critical, Stage: 3, Title: "written on n2 (bob) are lost", Cause: "It concerns 5 files, the newest is /photos/a.jpg: no space left.", Do: "honeyant status"}},
+			want: alerts.Finding{Level: alerts.Critical, Stage: 3, Title: "written on n2 (bob) are lost", Cause: "It concerns 5 files, the newest is /photos/a.jpg: no space left.", Do: "honeyant losses"}},
 		{name: "not known now", change: func(m *alerts.Machine) { m.Facts = nil }, standing: []string{"mount/n2"}, key: "mount/n2", want: alerts.Finding{Keep: true}},
 		{name: "the machine was removed", change: func(m *alerts.Machine) { m.ID = honeyant.NodeID(9) }, standing: []string{"mount/n2"}, key: "mount/n2", want: alerts.Finding{Drop: true}},
 	} {

@@ -34,7 +34,6 @@ type rig struct {
 	bound     volumes.Use // what the kernel shows of it
 	opened    volumes.Use // by open files
 	entered   bool        // the colony lists this machine as a user
-	level3    bool        // the colony has no such list
 	engine    int         // the PID that makes the calls
 	refusal   error       // of a removal
 	afterTake error
@@ -73,8 +72,7 @@ func (r *rig) Call(_ context.Context, method string, params, result any) error {
 		if r.d.counted(req.Name).Or(r.bound).Need == volumes.Nothing {
 			r.t.Error("the driver enters a volume before its use shows")
 		}
-		r.entered = !r.level3
-		*result.(*bool) = r.entered
+		r.entered = true
 		return nil
 	case method == "volumes.leave":
 		left := r.d.counted(req.Name).Or(r.bound).Or(r.opened)

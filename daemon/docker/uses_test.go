@@ -90,10 +90,10 @@ func TestANewEngineDoesNotInheritCounts(t *testing.T) {
 
 func TestASharedVolumeIsEntered(t *testing.T) {
 	run(t, func(r *rig) {
-		r.volume.Shared, r.level3 = true, true
+		r.volume.Shared = true
 		r.ask("Mount", use("a"), "")
 		r.ask("Mount", use("a"), "")
-		r.level3 = false
+		r.entered = false // as in a colony that was upgraded from level 3
 		r.restart("first boot")
 		r.d.sweep(r.t.Context())
 		if r.ask("Unmount", use("a"), ""); !r.entered || r.d.counted("data").Need != volumes.Presence {
