@@ -153,7 +153,7 @@ func (n *Node) hire(ctx context.Context) (staff, error) {
 	deleted := n.commands.Trash()
 	deleted.Meta = calls.Meta
 	unreserved := func() *honeyant.Map { return n.reserved.Hide(n.tracker.Map()) }
-	bin := deleted.Job(trash.JobOptions{Level: n.commands.Level, Map: unreserved, Full: n.disk.isFull, Lacks: n.commands.MetadataLacks, Lost: n.losses.Note, Log: n.log,
+	bin := deleted.Job(trash.JobOptions{Map: unreserved, Full: n.disk.isFull, Lacks: n.commands.MetadataLacks, Log: n.log,
 		RoomWanted: service.RoomWanted})
 	if err := errors.Join(service.Workers().Start(ctx, bin), service.Workers().Start(ctx, n.commands.Drill.Job())); err != nil {
 		return staff{}, errors.Join(err, service.Close())

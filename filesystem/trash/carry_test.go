@@ -193,7 +193,7 @@ func TestCarriedFilesStayTheirThirtyDays(t *testing.T) {
 		var short worker.Group
 		defer short.Close()
 		r.ok(short.Start(t.Context(), r.Job(trash.JobOptions{
-			Level: func() wire.Level { return wire.Newest }, Full: r.c.Full.Load, MaxFiles: 10, Map: func() *honeyant.Map {
+			Full: r.c.Full.Load, MaxFiles: 10, Map: func() *honeyant.Map {
 				m := *r.c.Map()
 				m.Stores = slices.Clone(m.Stores)
 				for n := range m.Stores {

@@ -18,8 +18,8 @@ import (
 // A finder reads the entries that the caller may see, in the order of their paths and then of their
 // IDs. A position in that order is a record.Numbered.
 //
-// It reads the index a page at a time. Below level 4 there is none, but the trash is small, so the
-// finder holds all that it may be asked for.
+// It reads the index a page at a time. A trash from before level 4 has none until the job has
+// begun one. Such a trash is small, so the finder holds all that it may be asked for.
 type finder struct {
 	Bin
 	state  record.Trash

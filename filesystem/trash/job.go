@@ -7,16 +7,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
-	"math"
 	"os"
-	"path"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/limit"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
@@ -24,16 +20,13 @@ import (
 
 // JobOptions configure the job that maintains the trash.
 type JobOptions struct {
-	Level func() wire.Level
-	Map   func() *honeyant.Map
-	Full  func() bool // reports whether the disk of the metadata is full
+	Map  func() *honeyant.Map
+	Full func() bool // reports whether the disk of the metadata is full
 	// Lacks returns how many bytes the fullest disk with metadata is short of. It may be nil.
 	Lacks func(context.Context) int64
 	// RoomWanted lists, in order, the stores on which a repair waits for the trash. It may be nil.
 	RoomWanted func() []honeyant.StoreID
-	// Lost takes early purges below level 4, where the metadata does not note them. It may be nil.
-	Lost func(...meta.Loss)
-	// MaxFiles bounds the inodes in the trash. Default limit.MaxTrash, and 200,000 below level 4.
+	// MaxFiles bounds the inodes in the trash. Default limit.MaxTrash.
 	MaxFiles uint64
 	// Now is the clock that entries expire by. Default time.Now.
 	Now func() time.Time
@@ -44,7 +37,7 @@ type JobOptions struct {
 
 const (
 	// However short a disk with metadata is of space, the trash keeps so many inodes and bytes of
-	// paths, small files and attributes, until the disk is full. Below level 4 it keeps no more.
+	// paths, small files and attributes, until the disk is full.
 	leastFiles  = 200_000
 	leastInline = 128 << 20
 	// entryBytes is about what an entry takes in the metadata besides its Inline bytes.
@@ -108,7 +101,7 @@ func (b Bin) Job(o JobOptions) worker.Job {
 func (j *tender) step(ctx context.Context, p *worker.Pace) (more bool, err error) {
 	j.defects = worker.DefectsOf(ctx)
 	s, err := j.Status()
-	if err != nil || j.o.Level() < feature.Trash {
+	if err != nil {
 		return false, err
 	}
 	most := cmp.Or(j.o.MaxFiles, leastFiles)
@@ -119,7 +112,7 @@ func (j *tender) step(ctx context.Context, p *worker.Pace) (more bool, err error
 		_, err := j.Meta.Do(ctx, &meta.EnableTrash{Volume: j.Volume, MaxFiles: hardLimit * most, UID: uint32(os.Geteuid()), Suffix: strings.ToLower(rand.Text()[:12])})
 		return true, err
 	}
-	if !s.Index.On && j.o.Level() >= feature.TrashIndex && !j.o.Full() {
+	if !s.Index.On && !j.o.Full() {
 		_, err := j.Meta.Do(ctx, &meta.IndexTrash{Volume: j.Volume})
 		return true, err
 	}
@@ -225,8 +218,6 @@ func (j *tender) trim(ctx context.Context, p *worker.Pace, s *record.Trash) (mor
 		return false, nil
 	case j.o.Full():
 		why, files = record.EarlyMetadata, int64(s.Used.Files)
-	case !s.Index.On && j.o.Level() < feature.TrashIndex:
-		bytes, spareFiles = math.MaxInt64, 0
 	case files == 0 && (spareFiles > 0 || spareInline > 0):
 		why, bytes = record.EarlyMetadata, j.lacks(ctx)
 	}
@@ -277,30 +268,6 @@ var earlyText = map[record.Early]string{
 	record.EarlyCount:    "the trash is at its limit; purging files",
 }
 
-// noteEarly does for Lost what PurgeTrash does from level 4 on.
-func (j *tender) noteEarly(ids []uint64, why record.Early) error {
-	if j.o.Lost == nil || j.o.Level() >= feature.Losses {
-		return nil
-	}
-	for _, id := range ids {
-		var d record.Deleted
-		raw, there, err := j.State.Get(record.DeletedKey(j.Volume, id))
-		if there && err == nil {
-			err = wire.Unmarshal(raw, d.Fields)
-		}
-		if err != nil {
-			return err
-		}
-		if there && d.Expires > j.o.Now().Unix() {
-			if !d.IsDir() {
-				d.Path = path.Dir(d.Path)
-			}
-			j.o.Lost(meta.Loss{Kind: meta.LossTrash, Path: d.Path, Bytes: d.Size, Detail: why.Cause()})
-		}
-	}
-	return nil
-}
-
 // drop purges entries for the job.
 func (j *tender) drop(ctx context.Context, p *worker.Pace, ids []uint64, why record.Early, details ...any) error {
 	if len(ids) == 0 {
@@ -308,9 +275,6 @@ func (j *tender) drop(ctx context.Context, p *worker.Pace, ids []uint64, why rec
 	}
 	if why != 0 {
 		j.o.Log.Warn(earlyText[why], append(details, "files", len(ids))...)
-		if err := j.noteEarly(ids, why); err != nil {
-			return err
-		}
 	}
 	p.Count("purged", uint64(len(ids)))
 	return j.purge(ctx, ids, why)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path"
 	"runtime"
 	"slices"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/trash"
+	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/kv/pebblekv"
 	"github.com/honeyant/honeyant/internal/limit"
@@ -42,15 +44,22 @@ type bare struct {
 	before func(meta.Op) error // is called for each operation of the trash
 }
 
+// newBare returns a trash of the given level. Below level 4 it has no index until the first pass.
 func newBare(t *testing.T, level wire.Level, db kv.DB) *bare {
 	r := &bare{t: t, b: metatest.NewBare(t, db)}
 	r.b.Env.Level = level
 	r.Bin = trash.Bin{Meta: r, State: counted{r.b.DB, &r.reads}, Volume: honeyant.MainVolume}
 	r.o = trash.JobOptions{
-		Level: func() wire.Level { return r.b.Env.Level }, Map: func() *honeyant.Map { return nil },
+		Map:  func() *honeyant.Map { return nil },
 		Full: func() bool { return r.b.Env.Full }, Now: func() time.Time { return r.b.Env.Now.Std() },
 	}
-	r.lead(r.o)
+	if level >= feature.TrashIndex {
+		r.lead(r.o)
+		return r
+	}
+	r.job = r.Job(r.o)
+	_, err := r.Do(t.Context(), &meta.EnableTrash{Volume: r.Volume, MaxFiles: 400_000, UID: uint32(os.Geteuid()), Suffix: "older"})
+	r.ok(err)
 	return r
 }
 
@@ -103,6 +112,9 @@ func (r *bare) lead(o trash.JobOptions) {
 
 // pass moves the clock, and lets the job do all that it wants to.
 func (r *bare) pass(d time.Duration) {
+	if r.b.Env.Level < feature.TrashIndex {
+		r.b.Env.Level = wire.Newest // a leader raises it before it starts the job
+	}
 	r.b.Env.Now = honeyant.TimeOf(r.b.Env.Now.Std().Add(d))
 	var g worker.Group
 	defer g.Close()
@@ -319,14 +331,12 @@ func TestTheTrashOfLevel3GetsItsIndex(t *testing.T) {
 	r.fill("/a", 600)
 	r.remove("/a/0", 0)
 	r.rename("/a", "/b")
-	r.pass(day)
 	r.ok(r.b.DB.Scan([]byte{record.TabTrashIndex}, []byte{record.TabTrashIndex + 1}, func(k, _ []byte) bool {
 		t.Errorf("level 3 has %q", k)
 		return false
 	}))
 	old, _ := r.Status()
-	r.b.Env.Level = wire.Fourth
-	r.pass(0)
+	r.pass(day)
 	if s, _ := r.Status(); old.MaxFiles != 400_000 || s.MaxFiles != 2*limit.MaxTrash || s.Index.Last != s.Last {
 		t.Errorf("was %+v, is %+v", old, s)
 	}

@@ -44,9 +44,9 @@ type Restored struct {
 	Path    string  `json:"path"` // where it is now
 	Files   uint64  `json:"files"`
 	Bytes   uint64  `json:"bytes"`
-	Skipped uint64  `json:"skipped"`          // still in the trash, mostly because the name is taken
-	Report  *Report `json:"report,omitempty"` // nil from an older leader
-	Next    *Wanted `json:"next,omitempty"`   // the call that continues it
+	Skipped uint64  `json:"skipped"` // still in the trash, mostly because the name is taken
+	Report  *Report `json:"report,omitempty"`
+	Next    *Wanted `json:"next,omitempty"` // the call that continues it
 	// Purged is at least how many entries of the deletion have left the trash early, so that the
 	// restore is incomplete. The last call tells it.
 	Purged uint64 `json:"purged,omitempty"`

@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
@@ -43,7 +42,7 @@ func run(t *testing.T, maxFiles uint64, test func(t *testing.T, r *rig)) {
 		var g worker.Group
 		defer g.Close()
 		r.ok(g.Start(t.Context(), r.Job(trash.JobOptions{
-			Level: func() wire.Level { return wire.Newest }, Map: r.c.Map, Full: r.c.Full.Load, MaxFiles: maxFiles,
+			Map: r.c.Map, Full: r.c.Full.Load, MaxFiles: maxFiles,
 			Now: func() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) },
 		})))
 		time.Sleep(time.Second)
