@@ -173,7 +173,9 @@ func TestOlderBackupIsRestoredWithoutTheOtherVoters(t *testing.T) {
 		return err
 	})
 	stopAll(c.Machines...)
-	one.Erase("raft", "meta")
+	for _, m := range c.Machines {
+		m.Erase("raft", "meta")
+	}
 	one.Program = present(t)
 	one.OK("backup", "restore", "--yes")
 	for range 2 {
