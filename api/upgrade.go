@@ -72,7 +72,7 @@ func (r *UpgradeReply) state() string {
 	case len(waits) > 0:
 		return fmt.Sprintf("New formats wait for %s.\nUpgrade it, or take it out for good: honeyant node remove. Until then each machine can go back to its old version.\nWhat the colony lacks meanwhile: honeyant help older-releases", strings.Join(waits, ", "))
 	case r.Next > r.Level && r.Held:
-		return "All machines support the new formats. These are held back, so that each machine can go back to its old version.\nTo use them: honeyant upgrade --finish"
+		return "All machines support the new formats. These are held back, so that an upgrade that went one by one can be rolled back.\nTo use them: honeyant upgrade --finish"
 	case r.Next > r.Level:
 		return fmt.Sprintf("All machines support the new formats. These are used in %.0f s; then no machine can go back to its old version.\nTo keep the way back: honeyant upgrade --hold", r.InSeconds)
 	case r.Held:

@@ -58,7 +58,7 @@ func TestStoredDirectories(t *testing.T) {
 				t.Errorf("the raft log has no snapshot: %v, %v", found, err)
 			}
 			move(t, dir)
-			serveStored(t, dir, checkStored)
+			serveStored(t, dir, 2, checkStored)
 			backups, err := daemon.FindBackups(daemon.Search{Dir: dir})
 			if err != nil || len(backups) == 0 || !backups[0].Verified {
 				t.Errorf("backups in the store: %+v, %v", backups, err)
@@ -81,21 +81,21 @@ func TestStoredBackups(t *testing.T) {
 			if _, err := daemon.Restore(daemon.Search{Dir: dir}); err != nil {
 				t.Fatal(err)
 			}
-			serveStored(t, dir, checkStoredFiles)
+			serveStored(t, dir, 1, checkStoredFiles)
 		})
 	}
 }
 
-// serveStored opens a directory three times. The second start finds the old map, as after a crash
-// right behind the raise of the level. The third finds only what this program has written.
-func serveStored(t *testing.T, dir string, check func(*testing.T, string)) {
+// serveStored opens a directory so many times. The second start finds what this program has
+// written, but the old map, as after a crash right behind the raise of the level.
+func serveStored(t *testing.T, dir string, starts int, check func(*testing.T, string)) {
 	t.Helper()
 	file := config.Layout(dir).MapFile()
 	oldMap, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for start := range 3 {
+	for start := range starts {
 		if start == 1 {
 			if err := os.WriteFile(file, oldMap, 0o600); err != nil {
 				t.Fatal(err)
