@@ -48,6 +48,8 @@ type Definition struct {
 	Name string // of a service, its path
 	App  string // whose it is, if any
 	Age  time.Duration
+	// Debut marks a site whose application has never worked, while its deploy is on trial.
+	Debut bool
 }
 
 // young allows for a leader whose clock is behind that of the last one.

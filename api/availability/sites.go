@@ -34,6 +34,7 @@ type Site struct {
 	Name     string    `json:"name"`
 	Local    bool      `json:"local,omitempty"` // it belongs to its machines, and not to the colony
 	State    State     `json:"state"`
+	Debut    bool      `json:"-"` // see Definition
 	CanLose  int       `json:"can_lose_nodes"`
 	Gateways []Gateway `json:"gateways"`
 
@@ -157,7 +158,7 @@ func IsDomain(site string) bool {
 }
 
 func (e *expectation) assess(heard reports) Site {
-	s := Site{Name: e.Name, Local: e.local, Gateways: []Gateway{}}
+	s := Site{Name: e.Name, Local: e.local, Debut: e.Debut, Gateways: []Gateway{}}
 	var answers [][]string
 	for _, m := range e.machines {
 		r := heard[m][e.Name]
@@ -188,7 +189,7 @@ func (s *Site) sumUp(young bool) {
 		case g.Unnamed:
 		case g.State == Unknown, g.untested:
 			s.State = Unknown
-		case g.State == Starting, young && g.State != Down && g.Problem == nil && g.CertificateError == "":
+		case g.State == Starting, s.Debut && g.State == Failing, young && g.State != Down && g.Problem == nil && g.CertificateError == "":
 			s.State = Starting
 		}
 	}

@@ -123,6 +123,9 @@ func (v *hostingView) sites() {
 		if hasNoGateway(s) {
 			unserved = append(unserved, s)
 		}
+		if s.Debut { // the deploy itself tells how that ends
+			continue
+		}
 		if bad := append(inState(s, availability.Failing), inState(s, availability.Starting)...); len(bad) > 0 {
 			failing = append(failing, v.failingSite(s, bad))
 		}

@@ -125,6 +125,7 @@ func TestSitesAndServicesAreJudged(t *testing.T) {
 			headline: "n3 (eve) is down. All files are there, and you can go on working. All sites and services are available."},
 		"the only named machine is down": {change: func(h hosts) { h.pointTo(addressOf(2)); h.kill(2) }, keys: "sites/unserved critical failing",
 			headline: "you can go on working. But 1 site is down.", says: "does not point to n1 (ada) and n2 (bob)"},
+		"a first deploy is slow":         {change: func(h hosts) { h.everywhere(broken); h.Hosting.Sites[0].Debut = true }, headline: siteOpen},
 		"the name has one record":        {change: func(h hosts) { h.pointTo(addressOf(0)) }, keys: "sites/unnamed shown", headline: siteAlone},
 		"one name server has one record": {change: func(h hosts) { h.site(1).PointsTo = []string{addressOf(0)} }, keys: "sites/unnamed shown", headline: siteAlone},
 		"the name leads elsewhere":       {change: func(h hosts) { h.pointTo("203.0.113.9") }, keys: "name/example.org shown", headline: siteOpen},

@@ -37,6 +37,7 @@ func (hs *hostingSource) addApps(ctx context.Context, p *picture) error {
 		if a.Database != nil {
 			databases[a.Name] = *a.Database
 		}
+		markDebut(c.Sites, a, p.now.Trials)
 	})
 	for _, name := range slices.Sorted(maps.Keys(p.apps)) {
 		app, live := availability.App{Name: name, Database: databases[name].Server, Recipe: databases[name].Recipe}, p.apps[name]
@@ -52,6 +53,17 @@ func (hs *hostingSource) addApps(ctx context.Context, p *picture) error {
 		c.Apps = append(c.Apps, app)
 	}
 	return err
+}
+
+// markDebut marks the sites of an application whose first working release is still awaited.
+func markDebut(sites []availability.Definition, app spec.App, changes []spec.Change) {
+	deploys := func(c spec.Change) bool { return c.App == app.Name && c.Release != 0 && c.State == spec.Trying }
+	if app.Worked != 0 || !slices.ContainsFunc(changes, deploys) {
+		return
+	}
+	for i := range sites {
+		sites[i].Debut = sites[i].Debut || sites[i].App == app.Name
+	}
 }
 
 func (hs *hostingSource) workersOf(ctx context.Context, c *availability.Colony, live spec.Release) (all []spec.WorkerStatus, _ error) {
