@@ -249,7 +249,7 @@ func TestADroppedSiteComesBackAfterTwoBadReleases(t *testing.T) {
 		third.Drop = nil
 		c.ends(third, spec.TakenBack, "it answers 500")
 		c.settles("shop.test --root /apps/shop/1")
-		c.takes(Steady, 11*time.Second, func() { c.works(moved(4)) })
+		c.takes(3*time.Second, 11*time.Second, func() { c.works(moved(4)) })
 		c.set("4 errs", true)
 		c.settles("shop.test --root /apps/shop/1")
 	})

@@ -13,8 +13,13 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 )
 
-// errorPatience is how long a release may answer with errors, unless it has a chosen time of trial.
-const errorPatience = 15 * time.Second
+const (
+	// errorPatience is how long a release may answer with errors, unless it has a chosen trial.
+	errorPatience = 15 * time.Second
+	// staticSteady replaces Steady for static files. They have no program that could fail soon
+	// after its start, so more probes would only repeat the first answers.
+	staticSteady = time.Second
+)
 
 // releaseClocks are what this leader has seen of one site of a release.
 type releaseClocks struct {
@@ -26,6 +31,12 @@ type releaseClocks struct {
 func (s step) isDeployed() bool {
 	r := decode[spec.Site](s.After).Release
 	return s.isSite() && r.App != "" && !r.Paused
+}
+
+// isStatic reports whether the step is a site that only serves files.
+func (s step) isStatic() bool {
+	site := decode[spec.Site](s.After)
+	return site.Root != "" && site.PHP == "" && site.Follow == ""
 }
 
 // deploys reports whether a site belongs to an application that the change deploys. It may be one

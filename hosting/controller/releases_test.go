@@ -65,7 +65,7 @@ func TestAReleaseIsJudgedByItsOwnProbes(t *testing.T) {
 		c.set("1 errs", true)
 		c.ends(shop(1), spec.TakenBack, "it answers 500")
 		c.has("")
-		c.takes(7*time.Second, 11*time.Second, func() { c.works(shop(2)) })
+		c.takes(3*time.Second, 6*time.Second, func() { c.works(shop(2)) })
 		c.settles("shop.test --root /apps/shop/2")
 
 		c.set("3 errs", true)
@@ -83,6 +83,16 @@ func TestAReleaseIsJudgedByItsOwnProbes(t *testing.T) {
 		patient.Trial = 10 * time.Minute
 		c.works(patient)
 		c.settles("shop.test --root /apps/shop/7")
+	})
+}
+
+func TestAReleaseWithPHPMustWorkForLonger(t *testing.T) {
+	play(t, func(c *colony) {
+		c.works(service("/db", 3306, "db"))
+		r := shop(1)
+		site := &r.Sites[0]
+		site.Root, site.PHP, site.Home, site.UID = "", "/apps/shop", "/apps/shop", spec.LastOwnUser
+		c.takes(7*time.Second, 11*time.Second, func() { c.works(r) })
 	})
 }
 

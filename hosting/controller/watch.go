@@ -268,6 +268,8 @@ func (h *evaluation) decide(ctx context.Context, v checkResult) error {
 func (h *evaluation) steady() (d time.Duration) {
 	for _, s := range h.steps {
 		switch {
+		case s.isDeployed() && s.isStatic():
+			d = max(d, min(h.Steady, staticSteady))
 		case s.isDeployed():
 			d = h.Steady
 		case !s.isService():
