@@ -71,6 +71,7 @@ type Application struct {
 	goesBack  bool // the next release is a rollback
 	dropsRoot bool // its jobs are to get its own user
 	printed   printedProject
+	digests   *release.Digests // spare its trees a second reading of each file
 }
 
 // Open returns an application that exists. Errors: NotExist.
@@ -168,7 +169,8 @@ func (a *Application) tree() (*release.Tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	tree.Roles = a.roles
+	a.digests = cmp.Or(a.digests, tree.Digests)
+	tree.Digests, tree.Roles = a.digests, a.roles
 	tree.Roles.Static = a.Current != nil && a.Current.Spec.Kind == spec.StaticApp
 	return tree, nil
 }

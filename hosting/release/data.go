@@ -24,8 +24,8 @@ type data struct {
 	named    spec.Paths
 	bringing spec.Paths // see state
 	replaced spec.Paths // by --changed replace, in the release that comes or goes
-	listings map[string]listing
-	signed   sync.Map // what hasSignature has said, by path
+	listings sync.Map   // of func() (listing, error), by directory
+	signed   sync.Map   // what hasSignature has said, by path
 
 	left      spec.Paths // the things that the plan leaves alone
 	written   spec.Paths // the databases that count as code, but have changed
@@ -35,17 +35,17 @@ type data struct {
 func newData(dir *os.Root, roles spec.PathRoles, bringing []string) *data {
 	return &data{
 		dir: dir, roles: roles, named: roles.DataPaths(), bringing: spec.PathsOf(bringing),
-		replaced: spec.Paths{}, listings: map[string]listing{}, left: spec.Paths{}, written: spec.Paths{}, databases: spec.Paths{},
+		replaced: spec.Paths{}, left: spec.Paths{}, written: spec.Paths{}, databases: spec.Paths{},
 	}
 }
 
-func (d *data) list(dir string) (l listing, err error) {
-	l, known := d.listings[dir]
+// list reads each directory once. It is safe for concurrent use.
+func (d *data) list(dir string) (listing, error) {
+	read, known := d.listings.Load(dir)
 	if !known {
-		l, err = list(d.dir, dir)
-		d.listings[dir] = l
+		read, _ = d.listings.LoadOrStore(dir, sync.OnceValues(func() (listing, error) { return list(d.dir, dir) }))
 	}
-	return l, err
+	return read.(func() (listing, error))()
 }
 
 // thing is a directory, or a file with its side files.

@@ -17,7 +17,7 @@ import (
 	"syscall"
 )
 
-// detour is move for a name behind a border. Only one may run at a time.
+// detour moves a name behind a border. Only one may run at a time.
 func (t *Tree) detour(ctx context.Context, p *plan, name string) (moved bool, _ error) {
 	var puts []entry
 	for _, e := range p.puts {
@@ -32,12 +32,25 @@ func (t *Tree) detour(ctx context.Context, p *plan, name string) (moved bool, _ 
 	if err := t.Dir.RemoveAll(beside); err != nil {
 		return false, err
 	}
-	_, moves := layOut(beside, puts)
-	err := t.stage(ctx, beside, puts)
+	n := notesOf(puts)
+	err := t.stage(ctx, beside, n, puts, nil)
 	if err == nil {
-		moved, err = t.move(p, moves[0])
+		moved, err = t.moveFrom(p, beside, n, name)
 	}
 	return moved, errors.Join(err, t.Dir.RemoveAll(beside))
+}
+
+func (t *Tree) moveFrom(p *plan, dir string, n *notes, name string) (moved bool, _ error) {
+	staging, err := t.openClosed(dir)
+	if err != nil {
+		return false, err
+	}
+	defer staging.Close()
+	taken, beyond, err := t.move(p, staging, n, []string{name})
+	if len(beyond) > 0 {
+		err = fmt.Errorf("%s cannot be put in place: %w", name, syscall.EXDEV)
+	}
+	return len(taken) == 0, err
 }
 
 // clearDetours deletes what an Install that was cut off may have staged within the application.

@@ -11,8 +11,18 @@
 // the previous manifest into the new one. So each release is a whole list, and a rollback returns
 // exactly its files.
 //
-// New files first become durable in .release.new, and are then renamed into place. From 100 entries
-// or 16 MiB on, that copy is made while the previous release still serves, in .release.next, which
-// only root can enter. A Compose project gets no such copy, since a container may run as root. All
-// that an install makes belongs to the application's user.
+// New files first become durable in .release.new, and are then renamed into place. All that an
+// install makes belongs to the application's user.
+//
+// Visitors wait during an install. So from 100 entries or 16 MiB on, Prepare does the slow work
+// while the previous release still serves, in .release.next, which only root can enter. A Compose
+// project gets no such copy, since a container may run as root.
+//
+//  1. Prepare reads the old files, and notes the stamp of each with its sum (look.go, notes.go).
+//  2. It stages the new files. Where many files of a directory change and the application has
+//     nothing of its own there, it stages the whole directory (exchange.go).
+//  3. Install plans again, but reads only the files whose stamp has changed.
+//  4. It exchanges the directories that are still as noted, and gives the application back what a
+//     job has written to them meanwhile (retire.go). The other files move one by one (swap.go).
+//  5. The next Prepare deletes the replaced directories, with the same care.
 package release

@@ -24,8 +24,19 @@ type Tree struct {
 	Store Store
 	UID   uint32 // gets the new files, as their user and group
 	Roles spec.PathRoles
+	// KeepsDirs forbids an Install without a preparation to exchange directories.
+	KeepsDirs bool
+	// Digests may be shared with other Trees of the same application.
+	Digests *Digests
 
 	step func() error // lets tests cut an Install off; may be nil
+}
+
+func (t *Tree) nextStep() error {
+	if t.step == nil {
+		return nil
+	}
+	return t.step()
 }
 
 // Install gives the directory the files of a release, and returns once they are durable. It returns
@@ -34,19 +45,20 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 	if installed, err := Installed(t.Dir); err != nil || installed == sum {
 		return nil, err
 	}
-	p, known, err := t.plan(sum)
-	if err != nil {
+	if err := t.clearStaging(ctx); err != nil {
 		return nil, err
 	}
-	if err := t.Dir.RemoveAll(stagingDir); err != nil {
+	defer t.clearStaging(ctx) // else the next Install does
+	var n *notes
+	p, known, err := t.plan(sum, func() { n = t.takePrepared(sum) })
+	if err != nil {
 		return nil, err
 	}
 	if known.isCutOff {
 		t.clearDetours(ctx, p)
 	}
-	defer t.Dir.RemoveAll(stagingDir) // else the next Install does
-	if !t.takePrepared(p.puts) {
-		if err := t.stage(ctx, stagingDir, p.puts); err != nil {
+	if n == nil || !n.covers(p) {
+		if n, err = t.stageNow(ctx, p, sum); err != nil {
 			return nil, err
 		}
 	}
@@ -56,19 +68,43 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 	if err := t.writeState("", known); err != nil {
 		return nil, err
 	}
-	if err := Durably(t.Dir, func() error { return t.swap(ctx, p) }); err != nil {
+	if err := Durably(t.Dir, func() error { return t.swap(ctx, p, n) }); err != nil {
 		return nil, err
 	}
 	known.releases = map[string]*manifest.Manifest{sum: p.target}
 	known.paths = p.outcome()
-	return p.kept, t.writeState(sum, known)
+	if err := t.writeState(sum, known); err != nil {
+		return p.kept, err
+	}
+	if len(n.Dirs) > 0 { // clearStaging would read the notes again; it follows a failure here
+		_ = t.retire()
+	} else {
+		_ = t.Dir.RemoveAll(stagingDir)
+	}
+	return p.kept, nil
 }
 
-func (t *Tree) plan(sum string) (*plan, state, error) {
+// stageNow is for an Install that finds no fitting preparation, as when a release is taken back.
+func (t *Tree) stageNow(ctx context.Context, p *plan, sum string) (*notes, error) {
+	if err := t.clearStaging(ctx); err != nil {
+		return nil, err
+	}
+	if p.isMuch() && len(p.outgoing) > 0 && !t.KeepsDirs {
+		return t.stageWhole(ctx, stagingDir, p, sum)
+	}
+	n := notesOf(p.puts)
+	return n, t.stage(ctx, stagingDir, n, p.puts, nil)
+}
+
+// plan also runs beside, while it reads the two lists that take most of a small Install.
+func (t *Tree) plan(sum string, beside func()) (*plan, state, error) {
 	var target *manifest.Manifest
 	var missing error
-	var reading sync.WaitGroup // visitors wait, and these two lists take most of a small Install
+	var reading sync.WaitGroup
 	reading.Go(func() { target, missing = t.Store.Manifest(sum) })
+	if beside != nil {
+		reading.Go(beside)
+	}
 	known, unread := t.readState()
 	reading.Wait()
 	if err := cmp.Or(missing, unread); err != nil {

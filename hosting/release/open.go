@@ -15,7 +15,7 @@ import (
 
 // Open returns the Tree of an application on a mount. uid is that of its definition.
 func Open(mount, app string, uid uint32) (_ *Tree, err error) {
-	t := &Tree{UID: uid}
+	t := &Tree{UID: uid, Digests: &Digests{}}
 	t.Dir, err = openBelow(mount, spec.AppDir(app))
 	if err != nil {
 		return nil, err

@@ -1,12 +1,12 @@
 // A path that differs between releases may hold a release's file, or something that the application
 // has written since.
 //
-// Invariant: only the content decides which it is, never a size or a time alone.
+// Invariant: only the content decides which it is, never a size or a time alone. A stamp only
+// says that a content which has been read is still there.
 
 package release
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"maps"
@@ -14,11 +14,9 @@ import (
 	"path"
 	"slices"
 	"sync"
-	"syscall"
 
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/hosting/source"
 )
 
 type entry = manifest.Entry
@@ -29,6 +27,7 @@ const foreign = "?"
 // plan leads from whatever mix of releases a directory has to one.
 type plan struct {
 	dir     *os.Root
+	digests *Digests
 	target  *manifest.Manifest
 	want    map[string]entry
 	brought map[string][]entry // by the releases that it may have
@@ -42,6 +41,8 @@ type plan struct {
 	kept    []string // the application's, in the place of something that is wanted
 	fates   map[string]fate
 	seen    sync.Map // of *entry, by path
+
+	outgoing map[string]*entry // what the puts and removes do away with
 
 	data    *data
 	added   spec.Paths // the puts that replace nothing
@@ -59,6 +60,7 @@ const (
 
 func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*plan, error) {
 	p := &plan{dir: t.Dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]fate{}}
+	p.digests, p.outgoing = t.Digests, map[string]*entry{}
 	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), spec.Paths{}
 	for _, name := range known.Own {
 		p.own[name] = true
@@ -213,6 +215,7 @@ func (p *plan) decide(name string) error {
 			p.keep(found, wanted)
 			return nil
 		}
+		p.outgoing[name] = found
 		if !found.IsDir() {
 			p.fates[name] = vacant
 		}
@@ -274,71 +277,4 @@ func (p *plan) versions(name string) []entry {
 
 func (p *plan) explains(found *entry) bool {
 	return slices.ContainsFunc(p.versions(found.Path), found.SameContent)
-}
-
-// lookAhead reads the files of earlier releases side by side. It leaves failures to lookOnce.
-func (p *plan) lookAhead(names []string) {
-	_ = forEach(context.Background(), names, func(name string) error {
-		if len(p.brought[name]) == 0 {
-			return nil
-		}
-		if found, err := p.look(name); err == nil {
-			p.seen.Store(name, found)
-		}
-		if is, err := hasSignature(p.dir, name); err == nil {
-			p.data.signed.Store(name, is)
-		}
-		return nil
-	})
-}
-
-func (p *plan) lookOnce(name string) (*entry, error) {
-	if found, seen := p.seen.LoadAndDelete(name); seen {
-		return found.(*entry), nil
-	}
-	return p.look(name)
-}
-
-// look returns what is at a path, or nil. It reads a file only if a release has one of that size.
-func (p *plan) look(name string) (*entry, error) {
-	if name == source.EnvFile {
-		first, err := head(p.dir, name, len(source.EnvFileHead))
-		if string(first) == source.EnvFileHead || err != nil { // it has only stood in for the project's own
-			return nil, err
-		}
-	}
-	return describe(p.dir, name, func(size int64) bool {
-		return slices.ContainsFunc(p.versions(name), func(e entry) bool { return e.Size == size })
-	})
-}
-
-func describe(dir *os.Root, name string, worthReading func(size int64) bool) (*entry, error) {
-	info, err := dir.Lstat(name)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	e := &entry{Path: name, Mode: info.Mode().Perm()}
-	switch {
-	case info.IsDir():
-	case info.Mode().Type() == fs.ModeSymlink:
-		e.Mode = 0
-		e.Target, err = dir.Readlink(name)
-	case info.Mode().IsRegular() && worthReading(info.Size()):
-		e.Sum, e.Size, err = digest(dir, name)
-	default:
-		e.Sum = foreign
-	}
-	return e, err
-}
-
-func digest(dir *os.Root, name string) (sum string, size int64, _ error) {
-	f, err := openRegular(dir, name)
-	if err != nil {
-		return "", 0, err
-	}
-	defer f.Close()
-	return manifest.Digest(f)
 }

@@ -42,7 +42,7 @@ func TestAPreparedInstallCopiesNothing(t *testing.T) {
 	}
 	r.ok(r.Store.Prune(map[string]bool{sum: true}))
 	r.install(sum)
-	r.has(many("b"))
+	r.endsWith(many("b"))
 }
 
 func TestAWriteAfterThePreparationIsKept(t *testing.T) {
@@ -66,7 +66,7 @@ func TestAnotherReleaseTakesNothingOfAPreparedOne(t *testing.T) {
 	other["7"] = "other"
 	r.prepare(many("b"))
 	r.deploy(other)
-	r.ok(r.discardPrepared())
+	r.ok(r.discardPrepared(r.Context()))
 	r.has(other)
 }
 
@@ -93,7 +93,7 @@ func TestAFailedPreparationLeavesNothing(t *testing.T) {
 
 	r.write(files{nextDir + "/cut-off/0": "half"})
 	r.install(r.prepare(many("b")))
-	r.has(many("b"))
+	r.endsWith(many("b"))
 }
 
 func TestAPreparationDeletesNothingThroughALink(t *testing.T) {
@@ -118,7 +118,7 @@ func TestAnInstallBesidePreparationsIsWhole(t *testing.T) {
 		}
 		r.install(sums[mark])
 		others.Wait()
-		r.ok(r.discardPrepared())
+		r.ok(r.discardPrepared(r.Context()))
 		r.has(many(mark))
 	}
 	if _, err := r.Dir.Lstat(nextDir); !errors.Is(err, fs.ErrNotExist) {

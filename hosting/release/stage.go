@@ -1,7 +1,7 @@
 // A rename is quick and whole, and a copy is neither. So new files are first copied to a place
 // where the application does not look.
 //
-// Invariant: the list of entries alone decides where each one is staged.
+// Invariant: the notes alone decide where each one is staged.
 
 package release
 
@@ -11,72 +11,141 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
+	"slices"
+	"sync"
 	"syscall"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/honeyant/honeyant/api/spec"
 )
 
-// move is a rename out of the staging directory. A new directory moves with all that is in it.
-type move struct{ from, to string }
-
-// layOut returns the place of each entry below dir, and the renames that bring them out of it.
-func layOut(dir string, puts []entry) (places []string, moves []move) {
-	staged := map[string]string{} // the new directories
-	for _, e := range puts {
-		parent, inside := staged[path.Dir(e.Path)]
-		at := path.Join(parent, path.Base(e.Path))
-		if !inside {
-			at = fmt.Sprint(dir, "/", len(moves))
-			moves = append(moves, move{at, e.Path})
-		}
-		if e.IsDir() {
-			staged[e.Path] = at
-		}
-		places = append(places, at)
+func pathsOf(entries []entry) []string {
+	names := make([]string, len(entries))
+	for i, e := range entries {
+		names[i] = e.Path
 	}
-	return places, moves
+	return names
 }
 
-// stage makes dir, and returns once the entries are durable in it.
-func (t *Tree) stage(ctx context.Context, dir string, puts []entry) error {
-	closed, err := t.makeClosed(dir)
+// topmost returns the puts that need a rename. A new directory moves with all that is in it.
+func topmost(puts []entry) []string {
+	all := spec.PathsOf(pathsOf(puts))
+	return slices.DeleteFunc(pathsOf(puts), func(name string) bool { return all[path.Dir(name)] })
+}
+
+// within returns a Tree that makes its files in another directory.
+func (t *Tree) within(dir *os.Root) *Tree { return &Tree{Dir: dir, Store: t.Store, UID: t.UID} }
+
+// stage makes dir, and returns once the entries are durable in it. So is the work of finish, which
+// may be nil.
+func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry, finish func(staging *os.Root) error) error {
+	if err := t.Dir.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	staging, err := t.openClosed(dir)
 	if err != nil {
 		return err
 	}
-	defer closed.Close()
-	inside := &Tree{Dir: closed, Store: t.Store, UID: t.UID}
-	places, _ := layOut(".", puts)
+	defer staging.Close()
+	byPlace := map[string]entry{}
+	var dirs, files []string
+	for _, e := range entries {
+		at := n.place(e.Path)
+		byPlace[at] = e
+		if e.IsDir() {
+			dirs = append(dirs, at)
+		} else {
+			files = append(files, at)
+		}
+	}
 	return Durably(t.Dir, func() error {
-		copies, ctx := errgroup.WithContext(ctx)
-		copies.SetLimit(workers)
-		for i, e := range puts {
-			if !e.IsDir() {
-				copies.Go(func() error { return inside.copy(ctx, e, places[i]) })
-				continue
-			}
-			if err := inside.mkdir(places[i], e.Mode); err != nil {
-				return errors.Join(err, copies.Wait())
+		for _, places := range append(byDepth(dirs), files) {
+			err := forEach(ctx, runsOf(places), func(run []string) error { return t.stageRun(ctx, staging, run, byPlace) })
+			if err != nil {
+				return err
 			}
 		}
-		return copies.Wait()
+		if finish == nil {
+			return nil
+		}
+		return finish(staging)
 	})
 }
 
-// makeClosed returns a new directory that the application cannot enter, whatever it does to the
-// name. So the application gets hold of nothing in there while that is still root's.
-func (t *Tree) makeClosed(name string) (*os.Root, error) {
-	if err := t.Dir.Mkdir(name, 0o700); err != nil {
+func (t *Tree) stageRun(ctx context.Context, staging *os.Root, run []string, byPlace map[string]entry) error {
+	parent, err := openDir(staging, path.Dir(run[0]))
+	if err != nil {
+		return err
+	}
+	defer parent.Close()
+	inside := t.within(parent)
+	for _, at := range run {
+		if err := inside.make(ctx, byPlace[at], path.Base(at)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// linkUnchanged stages files as hard links. So they keep their inodes and times, and a write to one
+// is in both versions of its directory.
+func (t *Tree) linkUnchanged(ctx context.Context, staging *os.Root, n *notes, names []string) error {
+	n.Links = map[string]uint64{}
+	var mu sync.Mutex
+	var incomplete []string
+	err := forEach(ctx, runsOf(names), func(run []string) error {
+		dir := path.Dir(run[0])
+		inodes, err := linkRun(t.Dir, staging, n.place(dir), run)
+		mu.Lock()
+		defer mu.Unlock()
+		maps.Copy(n.Links, inodes)
+		if err != nil {
+			incomplete = append(incomplete, dir)
+		}
+		return nil
+	})
+	for _, dir := range incomplete { // no directory shows that stamp, so its files move one by one
+		n.Dirs[dir] = stamp{}
+	}
+	return err
+}
+
+func linkRun(app, staging *os.Root, place string, run []string) (inodes map[string]uint64, _ error) {
+	dirs, err := openPair(app, path.Dir(run[0]), staging, place)
+	if err != nil {
 		return nil, err
 	}
-	dir, err := t.Dir.OpenRoot(name)
+	defer dirs.close()
+	inodes = map[string]uint64{}
+	for _, name := range run {
+		if inodes[name], err = dirs.link(path.Base(name)); err != nil {
+			return nil, err
+		}
+	}
+	return inodes, nil
+}
+
+var errNotClosed = errors.New("the application has replaced it; deploy again")
+
+// openClosed returns a directory that the application cannot enter, whatever it does to the name.
+// So the application gets hold of nothing in there while that is still root's.
+func (t *Tree) openClosed(name string) (*os.Root, error) {
+	named, err := t.Dir.Lstat(name)
+	if err != nil {
+		return nil, err
+	}
+	if !named.IsDir() {
+		return nil, fmt.Errorf("%s: %w", name, errNotClosed)
+	}
+	dir, err := openDir(t.Dir, name)
 	if err != nil {
 		return nil, err
 	}
 	info, err := dir.Stat(".")
 	if err == nil && (int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() || info.Mode()&0o077 != 0) {
-		err = fmt.Errorf("the application has replaced %s; deploy again", name)
+		err = fmt.Errorf("%s: %w", name, errNotClosed)
 	}
 	if err != nil {
 		return nil, errors.Join(err, dir.Close())
@@ -105,10 +174,12 @@ func (t *Tree) mkdir(name string, mode fs.FileMode) error {
 
 // give goes by the descriptor: the application could put another's file at the name.
 func (t *Tree) give(f *os.File, mode fs.FileMode) error {
-	if t.UID != 0 {
-		if err := f.Chown(int(t.UID), int(t.UID)); err != nil {
-			return err
-		}
+	info, err := f.Stat()
+	if err == nil && t.UID != 0 {
+		err = f.Chown(int(t.UID), int(t.UID))
+	}
+	if err != nil || info.Mode()&^fs.ModeDir == mode {
+		return err
 	}
 	return f.Chmod(mode) // whatever the umask
 }
@@ -121,9 +192,12 @@ func (t *Tree) create(name string, mode fs.FileMode, fill func(*os.File) error) 
 	return errors.Join(t.give(f, mode), fill(f), f.Close())
 }
 
-func (t *Tree) copy(ctx context.Context, e entry, to string) error {
+func (t *Tree) make(ctx context.Context, e entry, to string) error {
 	if err := ctx.Err(); err != nil {
 		return err
+	}
+	if e.IsDir() {
+		return t.mkdir(to, e.Mode)
 	}
 	if e.Target != "" {
 		return t.link(e.Target, to)

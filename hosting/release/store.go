@@ -91,12 +91,19 @@ func (s Store) Names() ([]string, error) {
 // Prune deletes all contents but those that are named.
 func (s Store) Prune(keep map[string]bool) error {
 	names, err := s.Names()
-	for _, name := range names {
-		if isContent := len(name) == 2*sha256.Size; isContent && !keep[name] {
-			err = errors.Join(err, s.Remove(name))
-		}
+	dir, unopened := s.Open(".")
+	if unopened != nil {
+		return unopened
 	}
-	return err
+	defer dir.Close()
+	door.Batch(dir, func() {
+		for _, name := range names {
+			if isContent := len(name) == 2*sha256.Size; isContent && !keep[name] {
+				err = errors.Join(err, s.Remove(name))
+			}
+		}
+	})
+	return errors.Join(err, dir.Sync())
 }
 
 // Durably returns once all that work has written below a directory would outlive this machine.

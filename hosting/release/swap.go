@@ -1,7 +1,7 @@
 // Requests wait while files are removed and renamed, and each step may cost a round trip.
 //
-// Invariant: a path is looked at once more before it is touched, since a job may have written there
-// after the plan was made.
+// Invariant: a path is looked at once more before it is touched, or right after the exchange of its
+// directory, since a job may have written there after the plan was made.
 
 package release
 
@@ -9,105 +9,136 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
+	"os"
+	"path"
 	"slices"
 	"strings"
 	"sync"
 	"syscall"
 
-	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/internal/private"
 )
 
-// workers hide the round trips to the leader and the stores.
-const workers = 16
-
-// forEach works on several items at a time, and begins none after a failure.
-func forEach[T any](ctx context.Context, items []T, work func(T) error) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(workers)
-	for _, item := range items {
-		group.Go(func() error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return work(item)
-		})
-	}
-	return group.Wait()
-}
-
 // swap carries a plan out whose files are staged.
-func (t *Tree) swap(ctx context.Context, p *plan) error {
-	for _, names := range deepestFirst(p.removes) {
-		if err := forEach(ctx, names, func(name string) error { return t.remove(p, name) }); err != nil {
+func (t *Tree) swap(ctx context.Context, p *plan, n *notes) error {
+	staging, err := t.openClosed(stagingDir)
+	if err != nil {
+		return err
+	}
+	defer staging.Close()
+	exchanged, err := t.exchange(ctx, p, staging, n)
+	if err != nil {
+		return err
+	}
+	rescued, err := t.rescue(ctx, staging, n)
+	if err != nil {
+		return err
+	}
+	for _, name := range rescued {
+		if _, wanted := p.want[name]; wanted || strings.HasPrefix(name, private.Dir+"/") {
+			p.kept = append(p.kept, name)
+		}
+	}
+	for _, names := range slices.Backward(byDepth(slices.DeleteFunc(slices.Clone(p.removes), exchanged.Covers))) {
+		if err := forEach(ctx, runsOf(names), func(run []string) error { return t.remove(p, run) }); err != nil {
 			return err
 		}
 	}
-	var mu, detours sync.Mutex
-	_, moves := layOut(stagingDir, p.puts)
-	err := forEach(ctx, moves, func(m move) error {
-		moved, err := t.move(p, m)
-		if errors.Is(err, syscall.EXDEV) {
-			detours.Lock()
-			defer detours.Unlock()
-			moved, err = t.detour(ctx, p, m.to)
+	var mu sync.Mutex
+	err = forEach(ctx, runsOf(slices.DeleteFunc(topmost(p.puts), exchanged.Covers)), func(run []string) error {
+		taken, beyond, err := t.move(p, staging, n, run)
+		mu.Lock() // also for the detours
+		defer mu.Unlock()
+		for i := 0; i < len(beyond) && err == nil; i++ {
+			var moved bool
+			if moved, err = t.detour(ctx, p, beyond[i]); !moved {
+				taken = append(taken, beyond[i])
+			}
 		}
-		if err == nil && !moved {
-			mu.Lock()
-			defer mu.Unlock()
-			p.kept = append(p.kept, m.to)
-		}
+		p.kept = append(p.kept, taken...)
 		return err
 	})
-	slices.Sort(p.kept)
+	p.kept = slices.Compact(slices.Sorted(slices.Values(p.kept)))
 	return err
 }
 
-// deepestFirst groups paths so that none is within another of its group, or of an earlier one.
-func deepestFirst(names []string) (groups [][]string) {
-	byDepth := map[int][]string{}
-	for _, name := range names {
-		depth := strings.Count(name, "/")
-		byDepth[depth] = append(byDepth[depth], name)
-	}
-	for _, depth := range slices.Backward(slices.Sorted(maps.Keys(byDepth))) {
-		groups = append(groups, byDepth[depth])
-	}
-	return groups
-}
-
-func (t *Tree) remove(p *plan, name string) error {
-	free, err := t.mayReplace(p, name)
-	if free {
-		err = t.Dir.Remove(name)
-	}
-	if errors.Is(err, syscall.ENOTEMPTY) || errors.Is(err, fs.ErrNotExist) {
+// remove needs a sync after it.
+func (t *Tree) remove(p *plan, run []string) error {
+	dir, err := openDir(t.Dir, path.Dir(run[0]))
+	if isAbsent(err) {
 		return nil
 	}
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	self, err := dir.Open(".")
+	if err != nil {
+		return err
+	}
+	defer self.Close()
+	door.Batch(self, func() {
+		for i := 0; i < len(run) && err == nil; i++ {
+			var free bool
+			if free, err = t.mayReplace(p, dir, run[i]); free {
+				err = dir.Remove(path.Base(run[i]))
+			}
+			if errors.Is(err, syscall.ENOTEMPTY) || errors.Is(err, fs.ErrNotExist) {
+				err = nil
+			}
+		}
+	})
 	return err
 }
 
-// move returns false if the application has something at that path.
-func (t *Tree) move(p *plan, m move) (bool, error) {
-	free, err := t.mayReplace(p, m.to)
-	if free {
-		err = t.Dir.Rename(m.from, m.to)
+// move renames a run into place. It returns the paths at which the application has something, and
+// those that lie behind a border.
+func (t *Tree) move(p *plan, staging *os.Root, n *notes, run []string) (taken, beyond []string, _ error) {
+	dir, err := openDir(t.Dir, path.Dir(run[0]))
+	if errors.Is(err, syscall.ENOTDIR) {
+		return run, nil, nil
 	}
-	if errors.Is(err, fs.ErrExist) || errors.Is(err, syscall.EISDIR) || errors.Is(err, syscall.ENOTDIR) {
-		return false, nil
+	if err != nil {
+		return nil, nil, err
 	}
-	return free, err
+	defer dir.Close()
+	dirs, err := openPair(staging, path.Dir(n.place(run[0])), dir, ".")
+	if err != nil {
+		return nil, nil, err
+	}
+	defer dirs.close()
+	for _, name := range run {
+		var flags uint
+		if p.want[name].IsDir() { // it would replace an empty one
+			flags = unix.RENAME_NOREPLACE
+		}
+		free, err := t.mayReplace(p, dir, name)
+		if free {
+			err = dirs.rename(path.Base(n.place(name)), path.Base(name), flags)
+		}
+		switch {
+		case errors.Is(err, syscall.EXDEV):
+			beyond = append(beyond, name)
+		case errors.Is(err, fs.ErrExist), errors.Is(err, syscall.EISDIR), errors.Is(err, syscall.ENOTDIR), err == nil && !free:
+			taken = append(taken, name)
+		case err != nil:
+			return nil, nil, err
+		}
+	}
+	return taken, beyond, nil
 }
 
-func (t *Tree) mayReplace(p *plan, name string) (bool, error) {
-	if t.step != nil {
-		if err := t.step(); err != nil {
-			return false, err
-		}
+// mayReplace takes the open directory of the path.
+func (t *Tree) mayReplace(p *plan, dir *os.Root, name string) (bool, error) {
+	if err := t.nextStep(); err != nil {
+		return false, err
 	}
 	if taken, err := p.isTaken(name); taken || err != nil {
 		return false, err
 	}
-	found, err := p.look(name)
+	found, _, err := p.lookAt(dir, path.Base(name), name)
 	return err == nil && (found == nil || p.explains(found)), err
 }
