@@ -215,7 +215,7 @@ func (m fakeMachine) status() api.Status {
 		s.Health, s.Leader = "critical", ""
 	}
 	if path := m.read(mounted); path != "" {
-		s.Mounts = []api.MountStatus{{Path: path}}
+		s.Mounts = []api.MountStatus{{Path: path, Transport: cmp.Or(m.read("transport"), "dev")}}
 	}
 	return s
 }

@@ -229,7 +229,7 @@ func (f *fleet) prepare(ctx context.Context, h *host, change Change) error {
 	case h.removed: // without knowing it
 		return errNoMember
 	case !change.Back:
-		return nil
+		return checkTransports(h.view.Mounts)
 	case h.before == "":
 		return errors.New("there is no older program: it was not upgraded one by one by this command")
 	}
@@ -238,6 +238,17 @@ func (f *fleet) prepare(ctx context.Context, h *host, change Change) error {
 		return errors.New("it cannot go back: the colony uses formats that its older program does not know")
 	}
 	return err
+}
+
+// checkTransports refuses a mount over io_uring, whose programs would lose their open files.
+func checkTransports(mounts []api.MountStatus) error {
+	for _, m := range mounts {
+		if strings.HasPrefix(m.Transport, "uring") {
+			return fmt.Errorf("%s is mounted over io_uring, which the new version cannot take over; stop the programs that use it, and run there: "+
+				"honeyant umount %[1]s && honeyant mount --fuse-transport dev %[1]s", m.Path)
+		}
+	}
+	return nil
 }
 
 // next returns the next machine to upgrade. The leader is last, since each election pauses all

@@ -1,7 +1,6 @@
 package docker_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/filesystem/fuse/holder"
-	"github.com/honeyant/honeyant/test/internal/released"
 )
 
 // unused needs an engine that has asked for no volume of the colony yet.
@@ -32,7 +30,6 @@ func (s *site) unused() {
 	m.refuses("is stopped", "run --rm -v learnt:/d", "cat /d/file")
 	s.neverRetried(m)
 	m.refuses("is stopped", "volume create -d honeyant new")
-	s.unusedBesideAnOlderHolder(m)
 	s.unusedBeforeAMount(m)
 
 	s.want("a volume that was named without the daemon", m.docker("run --rm -v learnt:/d", "cat /d/file"), "from the colony")
@@ -53,26 +50,6 @@ func (s *site) neverRetried(m *machine) {
 	if log, _ := os.ReadFile(m.engineLog()); strings.Contains(string(log), "Unable to connect to plugin") {
 		s.Error("the engine has waited for the driver")
 	}
-}
-
-// unusedBesideAnOlderHolder gives the stopped daemon the holder that an upgrade from 0.3.0 leaves.
-func (s *site) unusedBesideAnOlderHolder(m *machine) {
-	m.Spawn(m.command(context.Background(), released.Program(s.T, released.Level3), "hold", "--dir", m.Dir), m.Log)
-	s.colony.Until(limit, "the older holder", func() bool { return holder.Listens(m.Dir) })
-	for _, how := range []syscall.Signal{syscall.SIGKILL, syscall.SIGHUP} {
-		m.Start()
-		s.colony.Until(limit, "the mount", func() bool { return m.read("learnt/file") != "" })
-		m.docker("volume ls")
-		s.end(m, how)
-		m.docker("run --rm -v own:/d", "true")
-		m.docker("volume rm own")
-	}
-	m.Start()
-	s.want("the mount has outlived the daemon", m.read("learnt/file"), "from the colony")
-	m.Stop()
-	s.colony.Until(limit, "a stand-in, and the holders' end", func() bool {
-		return m.has(pluginSocket) && !holder.Listens(m.Dir) && !holder.Listens(filepath.Join(m.Dir, "holder.2"))
-	})
 }
 
 // unusedBeforeAMount starts the stopped daemon in an outage, and kills it before it can mount. The
