@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/fileserver"
 	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/host/memlimit"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
@@ -361,6 +362,7 @@ func (m *Table) Add(ctx context.Context, req Request) error {
 	made := os.Mkdir(path, 0o755) == nil // what else is the matter with it, NewMount tells
 	fs := fuse.New(v, fuse.Options{Incarnation: m.incarnation(), Deadline: m.o.Config.CallDeadline, KernelCache: m.o.Config.KernelCache, LazyMtime: m.o.Config.LazyMtime, Echo: m.echo(path), Log: m.o.Log})
 	with := fuse.MountOptions{MaxInflight: int(m.o.Pools.FUSE), Allow: req.Allow, Log: m.o.Log, Guard: !req.Once, Force: before}
+	with.InnerRoot = m.o.Node.Level() >= feature.InnerRoots
 	if !req.Once {
 		with.Outlive = m.outlive(ctx)
 	}

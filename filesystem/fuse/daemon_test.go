@@ -35,12 +35,13 @@ const (
 	// attributes. These are for tests that want something else, given to serve or to a whole run:
 	// every request reaches the daemon (uncached), and every operation the leader (noLeases); one
 	// volume at all paths; Options.Calm.
-	uncachedEnv = "HONEYANT_FUSE_UNCACHED"
-	noLeasesEnv = "HONEYANT_FUSE_NO_LEASES"
-	oneEnv      = "HONEYANT_FUSE_ONE_VOLUME"
-	calmEnv     = "HONEYANT_FUSE_CALM"
-	allowEnv    = "HONEYANT_FUSE_ALLOW"    // setuid programs and devices
-	inflightEnv = "HONEYANT_FUSE_INFLIGHT" // MountOptions.MaxInflight
+	uncachedEnv  = "HONEYANT_FUSE_UNCACHED"
+	noLeasesEnv  = "HONEYANT_FUSE_NO_LEASES"
+	oneEnv       = "HONEYANT_FUSE_ONE_VOLUME"
+	calmEnv      = "HONEYANT_FUSE_CALM"
+	allowEnv     = "HONEYANT_FUSE_ALLOW"      // setuid programs and devices
+	plainRootEnv = "HONEYANT_FUSE_PLAIN_ROOT" // as version 0.8.0 mounts
+	inflightEnv  = "HONEYANT_FUSE_INFLIGHT"   // MountOptions.MaxInflight
 )
 
 const (
@@ -122,7 +123,7 @@ func TestServe(t *testing.T) {
 			v = cluster.Open(t, change)
 		}
 		fs := fuse.New(v, fuse.Options{Incarnation: 1, Deadline: 10 * time.Second, Log: log, KernelCache: leased && os.Getenv(uncachedEnv) == "", LazyMtime: os.Getenv(lazyMtimeEnv) != "", Calm: calm})
-		m, err := fuse.NewMount(t.Context(), fs, path, fuse.MountOptions{Allow: allow, MaxInflight: inflight, Log: log, Debug: os.Getenv("HONEYANT_FUSE_DEBUG") != ""})
+		m, err := fuse.NewMount(t.Context(), fs, path, fuse.MountOptions{Allow: allow, InnerRoot: os.Getenv(plainRootEnv) == "", MaxInflight: inflight, Log: log, Debug: os.Getenv("HONEYANT_FUSE_DEBUG") != ""})
 		if err != nil {
 			fmt.Println("FAILED", err)
 			t.Fatal(err)

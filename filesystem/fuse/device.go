@@ -25,6 +25,8 @@ type device struct {
 	mu     sync.RWMutex // held while a message is written
 	closed bool         // guarded by mu
 
+	hasInnerRoot bool // see inner_root.go
+
 	// These are nil if no holder has the connection.
 	notifiers *notifiers
 	notices   *notifierPool // also runs the nudges
@@ -213,7 +215,7 @@ func (d *device) close() {
 }
 
 func (d *device) expireName(dir uint64, name string) (known bool, err error) {
-	m := notifyEntry{dir: dir, size: uint32(len(name)), flags: expireOnly}
+	m := notifyEntry{dir: d.nodeOf(dir), size: uint32(len(name)), flags: expireOnly}
 	m.length, m.code = uint32(unsafe.Sizeof(m))+m.size+1, notifyInvalEntry
 	head := unsafe.Slice((*byte)(unsafe.Pointer(&m)), unsafe.Sizeof(m))
 	err = d.notify(slices.Concat(head, []byte(name), []byte{0}), true)
@@ -239,7 +241,7 @@ func (d *device) expirePages(ino uint64, off, length int64) error {
 }
 
 func (d *device) expireInode(ino uint64, off, length int64, waits bool) (known bool, err error) {
-	m := notifyInode{ino: ino, off: off, size: length}
+	m := notifyInode{ino: d.nodeOf(ino), off: off, size: length}
 	m.length, m.code = uint32(unsafe.Sizeof(m)), notifyInvalInode
 	err = d.notify(unsafe.Slice((*byte)(unsafe.Pointer(&m)), m.length), waits)
 	if err == unix.ENOENT {
@@ -248,19 +250,19 @@ func (d *device) expireInode(ino uint64, off, length int64, waits bool) (known b
 	return true, err
 }
 
-// keep starts sending notifications over fd. With Options.KernelCache it lets the kernel cache
+// keep starts sending notifications for s. With Options.KernelCache it lets the kernel cache
 // names and attributes. stop invalidates the attributes, and then calls forget. held is nil if no
 // holder has the connection.
-func (fs *FS) keep(fd int, path string, held *Outlive, forget func()) (stop func(), err error) {
+func (fs *FS) keep(s *server, path string, held *Outlive, forget func()) (stop func(), err error) {
 	minor, err := deviceOf(path)
 	if err != nil {
 		return nil, err
 	}
-	dup, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+	dup, err := unix.FcntlInt(uintptr(s.fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
 	}
-	d := &device{fd: dup, path: path}
+	d := &device{fd: dup, path: path, hasInnerRoot: s.hasInnerRoot}
 	if held != nil {
 		d.notifiers = newNotifiers(held, path, dup, minor)
 		d.notices = newNotifierPool(d.notifiers.open, askHolderAgain)

@@ -2,9 +2,10 @@
 // Mount connects it to the kernel at a path.
 //
 // FS is a gofuse.RawFileSystem. A node ID is an inode number, or briefly a stand-in for one
-// (moved.go). So apart from bounded caches, only open or bound files, open directories and requests
-// in progress need state. The kernel enforces permissions and ACLs (default_permissions,
-// POSIX_ACL), from the attributes and ACLs that it has cached or requests.
+// (moved.go). Only the root may have another (inner_root.go). So apart from bounded caches, only
+// open or bound files, open directories and requests in progress need state. The kernel enforces
+// permissions and ACLs (default_permissions, POSIX_ACL), from the attributes and ACLs that it has
+// cached or requests.
 //
 // Invariants (with the rules of doc/internals/invariants.md in brackets):
 //

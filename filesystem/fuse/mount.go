@@ -27,6 +27,9 @@ import (
 // answerDeadline limits the check whether an existing mount is alive.
 const answerDeadline = 2 * time.Second
 
+// mostWrite is the size of the largest READ or WRITE.
+const mostWrite = 1 << 20
+
 // MountOptions configure one mount point. The zero value follows rule 28.
 type MountOptions struct {
 	OnlyOwner bool // only the mounting user has access; by default permissions decide
@@ -40,8 +43,11 @@ type MountOptions struct {
 	// ends with this one.
 	Outlive *Outlive
 	Allow   Allow
-	Debug   bool // log each request
-	Log     *slog.Logger
+	// InnerRoot spares each path a request, where the kernel needs that (inner_root.go). It needs
+	// root. Programs of version 0.8.0 cannot resume such a mount, or read it in the mount table.
+	InnerRoot bool
+	Debug     bool // log each request
+	Log       *slog.Logger
 
 	plainIDs bool // refuse ID-mapped mounts, as a resumed connection may have done
 	plus     bool // use READDIRPLUS (F8); useless unless the kernel caches names
@@ -52,7 +58,7 @@ func (o *MountOptions) setDefaults() {
 	o.MaxInflight = cmp.Or(o.MaxInflight, 8<<20)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if os.Geteuid() != 0 {
-		o.Guard, o.Outlive = false, nil
+		o.Guard, o.InnerRoot, o.Outlive = false, false, nil
 	}
 }
 
@@ -78,7 +84,7 @@ func ServerOptions(o MountOptions) *gofuse.MountOptions {
 		Options:                 []string{"default_permissions"},
 		MaxBackground:           background(o.MaxInflight),
 		MaxInflightRequestBytes: o.MaxInflight,
-		MaxWrite:                1 << 20,
+		MaxWrite:                mostWrite,
 		// Replies are in memory; go-fuse would try a pipe for each in vain.
 		DisableSplice:        true,
 		FsName:               "honeyant",
@@ -195,7 +201,7 @@ func connect(fs *FS, path string, o MountOptions) (*Mount, error) {
 	if !held {
 		o.Outlive = nil
 	}
-	stop, err := fs.keep(s.fd, path, o.Outlive, forget)
+	stop, err := fs.keep(s, path, o.Outlive, forget)
 	if err != nil {
 		forget()
 		return nil, takeBack(path, err)

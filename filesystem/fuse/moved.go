@@ -38,7 +38,7 @@ import (
 // Bits of a node ID that no inode number has.
 const (
 	standIn       = 1 << 62
-	secondStandIn = 1 << 61 // only together with standIn
+	secondStandIn = 1 << 61 // only together with standIn; alone, it is innerRoot
 )
 
 // names remembers the name under which the kernel last learned of each inode. The table has a fixed

@@ -33,38 +33,46 @@ type Outlive struct {
 
 // mountAndHold mounts at path, and gives the connection to the holder if o.Outlive is set.
 func mountAndHold(fs *FS, path string, o MountOptions) (s *server, held bool, err error) {
-	with := ServerOptions(o)
-	note := handover.Mount{Path: path, Generation: fs.options.Incarnation, Salt: rand.Uint64() | 1, MaxWrite: uint32(with.MaxWrite)}
-	var fd int
+	note := handover.Mount{Path: path, Generation: fs.options.Incarnation, Salt: rand.Uint64() | 1, MaxWrite: mostWrite}
+	if s, err = attach(fs, path, &note, o); err != nil || o.Outlive == nil {
+		return s, false, err
+	}
+	minor, err := deviceOf(path)
+	if err != nil {
+		return nil, false, errors.Join(takeBack(path, err), s.inbox.Close(), unix.Close(s.fd))
+	}
+	fs.notes = &notes{MountWriter: handover.ToMount(o.Outlive.Ledger, minor), of: minor, salt: note.Salt}
+	fs.notes.Clear()
+	supersede(path)
+	if err := o.Outlive.Hold(path, minor, s.fd, s.inbox.File()); err != nil {
+		o.Log.Warn("fuse: the mount will end with the daemon", "path", path, "error", err)
+		return s, false, nil
+	}
+	fs.notes.Mount(&note) // last: it lets the next daemon resume the mount
+	return s, true, nil
+}
+
+// attach mounts a new connection at path, and completes note.
+func attach(fs *FS, path string, note *handover.Mount, o MountOptions) (s *server, err error) {
+	if o.InnerRoot && atLeast(linux(), marksRoot) {
+		if s, err = mountInnerRoot(fs, path, note, o); err == nil {
+			return s, nil
+		}
+		o.Log.Info("fuse: cannot mount an inner root, so each path costs one more request", "path", path, "error", err)
+	}
+	with, fd := ServerOptions(o), -1
 	if with.DirectMountStrict {
 		fd, err = mountDevice(path, with, o.Allow)
 	} else {
 		fd, err = mountAsUser(path, with)
 	}
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	minor, err := deviceOf(path)
-	if err != nil {
-		return nil, false, errors.Join(takeBack(path, err), unix.Close(fd))
+	if s, err = openDevice(fs, fd, with, note, o.Log); err != nil {
+		return nil, takeBack(path, err)
 	}
-	if o.Outlive != nil {
-		fs.notes = &notes{MountWriter: handover.ToMount(o.Outlive.Ledger, minor), of: minor, salt: note.Salt}
-		fs.notes.Clear()
-	}
-	if s, err = openDevice(fs, fd, with, &note, o.Log); err != nil {
-		return nil, false, takeBack(path, err)
-	}
-	if o.Outlive == nil {
-		return s, false, nil
-	}
-	supersede(path)
-	if err := o.Outlive.Hold(path, minor, fd, s.inbox.File()); err != nil {
-		o.Log.Warn("fuse: the mount will end with the daemon", "path", path, "error", err)
-		return s, false, nil
-	}
-	fs.notes.Mount(&note) // last: it lets the next daemon resume the mount
-	return s, true, nil
+	return s, nil
 }
 
 // openDevice answers INIT and completes note. It owns fd.
@@ -96,6 +104,8 @@ type Held struct {
 	fd         int
 	requests   *os.File
 	note       handover.Mount
+
+	hasInnerRoot bool
 }
 
 // FindHeld looks up a held connection in the ledger. On success the Held owns fd and requests.
@@ -109,9 +119,11 @@ func FindHeld(l *handover.Ledger, connection uint32, fd int, requests *os.File) 
 		return nil, errors.New("it uses io_uring, and this version serves only /dev/fuse")
 	}
 	h.Path = h.note.Path
-	if e, mounted, err := topmost(h.Path); err != nil || !mounted || !ours(e) || e.Minor != connection {
+	e, mounted, err := topmost(h.Path)
+	if err != nil || !mounted || !ours(e) || e.Minor != connection {
 		return nil, errors.Join(errors.New("it is no longer mounted there"), err)
 	}
+	h.hasInnerRoot = e.Inner
 	return h, nil
 }
 
@@ -141,6 +153,7 @@ func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func())
 	with.ExtraCapabilities &= h.note.Capabilities
 	with.DisabledCapabilities |= ^h.note.Capabilities
 	s := newServer(h.fd, fs, with, nil, o.Log)
+	s.hasInnerRoot = h.hasInnerRoot
 	if _, err := s.meet(h.note.Init); err != nil {
 		return nil, honeyant.E(op, honeyant.Unsupported, h.Path, err)
 	}
@@ -155,7 +168,7 @@ func Resume(ctx context.Context, fs *FS, h *Held, o MountOptions, opened func())
 		return nil, honeyant.E(op, honeyant.KindOf(err), h.Path, err)
 	}
 	opened()
-	stop, err := fs.keepAgain(h.fd, h.Path, o)
+	stop, err := fs.keepAgain(s, h.Path, o)
 	if err != nil {
 		fs.stop()
 		return nil, honeyant.E(op, honeyant.Unavailable, h.Path, err)
@@ -187,9 +200,9 @@ func (h *Held) inheritRequests(fs *FS, s *server) (err error) {
 }
 
 // keepAgain enables the kernel's caching on a resumed mount, as connect does on a new one.
-func (fs *FS) keepAgain(fd int, path string, o MountOptions) (stop func(), err error) {
+func (fs *FS) keepAgain(s *server, path string, o MountOptions) (stop func(), err error) {
 	forget := hearRecalls(fs)
-	if stop, err = fs.keep(fd, path, o.Outlive, forget); err != nil {
+	if stop, err = fs.keep(s, path, o.Outlive, forget); err != nil {
 		forget()
 	}
 	return stop, err

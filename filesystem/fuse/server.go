@@ -33,6 +33,8 @@ type server struct {
 	cachesNames func() bool
 	log         *slog.Logger
 
+	hasInnerRoot bool // see inner_root.go
+
 	inbox     *handover.Inbox
 	inherited []handover.InboxRequest
 	room      syncx.Turn // bounds the large buffers in use
@@ -72,8 +74,10 @@ const (
 	opForget      = 2
 	opGetAttr     = 3
 	opSetAttr     = 4
+	opRename      = 12
 	opRead        = 15
 	opWrite       = 16
+	opStatFs      = 17
 	opRelease     = 18
 	opFsync       = 20
 	opSetXattr    = 21
@@ -87,8 +91,10 @@ const (
 	opGetLk       = 31
 	opSetLk       = 32
 	opSetLkW      = 33
+	opInterrupt   = 36
 	opBatchForget = 42
 	opReadDirPlus = 44
+	opRename2     = 45
 )
 
 func newServer(fd int, fs *FS, with *gofuse.MountOptions, box *handover.Inbox, log *slog.Logger) *server {
@@ -117,7 +123,7 @@ func (s *server) greet() (init []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if n < inHeaderSize || (*gofuse.InHeader)(unsafe.Pointer(&buffer[0])).Opcode != opInit {
+	if n < inHeaderSize || headerOf(buffer).Opcode != opInit {
 		return nil, errors.New("the kernel does not begin with INIT")
 	}
 	answer, err := s.meet(buffer[:n])
@@ -162,12 +168,14 @@ func (s *server) serve() {
 }
 
 func (s *server) answerInherited(r handover.InboxRequest) {
-	if op := opcodeOf(r.Data); s.locks.Enter(op) && s.begin(op) && s.answer(new(worker), op, r.Data) {
+	if op := headerOf(r.Data).Opcode; s.locks.Enter(op) && s.begin(op) && s.answer(new(worker), op, r.Data) {
 		r.Pool.Put(r.Data)
 	}
 }
 
-func opcodeOf(request []byte) uint32 { return (*gofuse.InHeader)(unsafe.Pointer(&request[0])).Opcode }
+func headerOf(request []byte) *gofuse.InHeader {
+	return (*gofuse.InHeader)(unsafe.Pointer(&request[0]))
+}
 
 func (s *server) end() { s.endOnce.Do(func() { close(s.over) }) }
 
@@ -212,7 +220,7 @@ func (s *server) loop() {
 			s.end()
 			return
 		}
-		h := *(*gofuse.InHeader)(unsafe.Pointer(&request[0]))
+		h := *headerOf(request)
 		if !s.locks.Enter(h.Opcode) {
 			s.addReader()
 			return // the request stays in its buffer
@@ -327,9 +335,8 @@ func (s *server) answer(w *worker, op uint32, request []byte) bool {
 	pool := &s.answers[class]
 	out := pool.Get().(*[]byte)
 	defer pool.Put(out)
-	w.in[0], w.out[0] = request, *out
-	h := *(*gofuse.InHeader)(unsafe.Pointer(&request[0]))
-	n, status := s.protocol.HandleRequest(w.in[:], w.out[:])
+	h := *headerOf(request)
+	n, status := s.handle(w, request, *out)
 	if status != gofuse.OK {
 		n = outHeader
 		*(*gofuse.OutHeader)(unsafe.Pointer(&(*out)[0])) = gofuse.OutHeader{Length: uint32(n), Status: -int32(status), Unique: h.Unique}
@@ -348,6 +355,21 @@ func (s *server) answer(w *worker, op uint32, request []byte) bool {
 		s.log.Warn("fuse: an answer does not reach the kernel", "opcode", op, "error", err)
 	}
 	return true
+}
+
+// handle passes a request to the file system, and returns the length of the reply in out.
+func (s *server) handle(w *worker, request, out []byte) (n int, status gofuse.Status) {
+	if s.hasInnerRoot {
+		var ok bool
+		if request, ok = fromKernel(request); !ok {
+			return 0, estale
+		}
+	}
+	w.in[0], w.out[0] = request, out
+	if n, status = s.protocol.HandleRequest(w.in[:], w.out[:]); s.hasInnerRoot && status == gofuse.OK {
+		toKernel(headerOf(request).Opcode, out[:n])
+	}
+	return n, status
 }
 
 // asksFor returns the size of the data that a request asks for, or 0 if its reply is small.

@@ -111,4 +111,6 @@ const (
 	Conversion = 9 // the colony closes what older releases have left open
 
 	TypedCauses = 9 // a release and a bucket's problem have a field for what their texts say
+
+	InnerRoots = 9 // a mount may show a directory below the root of its FUSE connection
 )

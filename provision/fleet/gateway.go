@@ -201,8 +201,8 @@ func (f *fleet) upgradeGateway(ctx context.Context, h *host, g gatewayFacts) err
 			return err
 		}
 	}
-	if err != nil { // an old gateway works with a new daemon
-		f.say(h, "WARNING: it keeps its old gateway, because %s", honeyant.Plain(err))
+	if err != nil { // an old gateway works with a new daemon until the finish
+		f.say(h, "WARNING: it keeps its old gateway, because %s. Replace it before you finish the upgrade: it serves no files from a mount that is made afterwards", honeyant.Plain(err))
 		return nil
 	}
 	if _, err := h.doGateway(ctx, "exchange", g.program); err != nil {

@@ -32,6 +32,36 @@ func travel(work chan func(), locked func()) {
 	}
 }
 
+// InPrivateMounts calls f on a thread with a private copy of the mount namespace. What f mounts
+// there is seen by nobody else, and is unmounted afterwards.
+func InPrivateMounts(f func() error) error {
+	result := make(chan error)
+	traveller() <- func() { result <- unshareAndCall(f) }
+	return <-result
+}
+
+func unshareAndCall(f func() error) error {
+	home, err := os.Open(Self.path("ns/mnt"))
+	if err != nil {
+		return err
+	}
+	defer home.Close()
+	if err := unix.Unshare(unix.CLONE_FS); err != nil {
+		return os.NewSyscallError("unshare", err)
+	}
+	if err := unix.Setns(int(home.Fd()), unix.CLONE_NEWNS); err != nil { // it leaves only if it may return
+		return os.NewSyscallError("setns", err)
+	}
+	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
+		return os.NewSyscallError("unshare", err)
+	}
+	defer unix.Setns(int(home.Fd()), unix.CLONE_NEWNS)
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
+		return os.NewSyscallError("mount", err)
+	}
+	return f()
+}
+
 // readInside reads the table of a process's namespace, as it looks from the namespace's root.
 func readInside(p Process) (raw []byte, err error) {
 	done := make(chan struct{})

@@ -9,6 +9,11 @@ import (
 // MountTable is the file that Mounts reads. poll(2) on it reports changes.
 const MountTable = "/proc/self/mountinfo"
 
+// InnerRoot is the directory of a fuse.honeyant connection that is the root of its files, if the
+// connection has one (package fuse). Mount.Root leaves it out. A gateway of 0.8.0 would not, and so
+// would miss the secrets that it must hide. But it serves nothing that lies below this path.
+const InnerRoot = "/.honeyant/gateway/stek/root"
+
 // Mount is a line of proc_pid_mountinfo(5). One whose daemon is dead or hung is listed too.
 type Mount struct {
 	ID           int    // mnt_id of fdinfo
@@ -21,6 +26,7 @@ type Mount struct {
 	Options      string // of the file system, separated by commas, as it writes them
 	ReadOnly     bool   // this mount of it
 	Shared       bool   // mounts below it propagate to other namespaces
+	Inner        bool   // the table has InnerRoot before Root
 
 	process Process // one in its namespace; only from MountsOf
 }

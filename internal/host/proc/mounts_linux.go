@@ -2,6 +2,7 @@ package proc
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -23,6 +24,9 @@ func parseMounts(text string) []Mount {
 		m := Mount{ID: i.ID, Parent: i.Parent, Major: uint32(i.Major), Minor: uint32(i.Minor), Root: i.Root, Point: i.Mountpoint,
 			Type: i.FSType, Source: i.Source, Options: unescape.Replace(i.VFSOptions), ReadOnly: strings.HasPrefix(i.Options, "ro"),
 			Shared: strings.Contains(i.Optional, "shared:")}
+		if rest, ok := strings.CutPrefix(m.Root, InnerRoot); ok && m.Type == "fuse.honeyant" && (rest == "" || rest[0] == '/') {
+			m.Root, m.Inner = cmp.Or(rest, "/"), true
+		}
 		numbers := fmt.Sprintf("%d %d %s ", m.ID, m.Parent, m.Device()) // the library takes a bad number for 0
 		if strings.HasPrefix(line, numbers) && m.Root != "" && m.Point != "" && m.Type != "" {
 			all = append(all, m)

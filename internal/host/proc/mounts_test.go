@@ -41,6 +41,20 @@ func TestParseMountsKeepsOddNames(t *testing.T) {
 	}
 }
 
+func TestParseMountsLeavesOutTheInnerRoot(t *testing.T) {
+	for _, c := range []struct{ root, kind, want string }{
+		{InnerRoot, "fuse.honeyant", "/"},
+		{InnerRoot + "/a/b//deleted", "fuse.honeyant", "/a/b//deleted"},
+		{InnerRoot + "s", "fuse.honeyant", InnerRoot + "s"},
+		{InnerRoot, "ext4", InnerRoot},
+	} {
+		got := parseMounts("37 22 0:52 " + c.root + " /mnt rw - " + c.kind + " none rw\n")
+		if len(got) != 1 || got[0].Root != c.want || got[0].Inner != (c.root != c.want) {
+			t.Errorf("%s of %s: %+v", c.root, c.kind, got)
+		}
+	}
+}
+
 func TestMountsFindsTheRoot(t *testing.T) {
 	all, err := Mounts()
 	if err != nil || !slices.ContainsFunc(all, func(m Mount) bool { return m.Point == "/" }) {
