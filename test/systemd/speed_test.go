@@ -42,9 +42,6 @@ sed -i '1a const WP_HTTP_BLOCK_EXTERNAL = true, DISABLE_WP_CRON = true;' /srv/wo
 tar -C /srv -cf /root/wordpress.tar wordpress
 chown -R www-data: /srv/wordpress`
 
-// emptyGroup is the step in doc/access/php.md.
-const emptyGroup = "chgrp 65530 /srv/colony && chmod g= /srv/colony"
-
 const nginxSite = `server {
 	listen 443 ssl;
 	ssl_certificate /root/certificate.pem;
@@ -78,8 +75,6 @@ func TestSiteSpeed(t *testing.T) {
 	plain, owner, other := startContenders(t)
 	all := []*contender{plain, owner, other}
 	page := race(all, pageRounds, "/", "Hello world!")
-	owner.machines[0].mustType(emptyGroup)
-	quickPage := race(all, pageRounds, "/", "Hello world!")
 	file := race(all, fileRounds, "/wp-includes/css/dashicons.min.css", "dashicons")
 	time.Sleep(settleSpan)
 	rest := atRest(all)
@@ -87,7 +82,6 @@ func TestSiteSpeed(t *testing.T) {
 	fmt.Println("\n| | one plain machine | colony, the database's machine | colony, another |")
 	fmt.Println("|---|---|---|---|")
 	printCompared("WordPress's front page, median ms", "%.0f", page)
-	printCompared("the same, after the optional command", "%.0f", quickPage)
 	printCompared("a style sheet of 59 KB, median ms", "%.2f", file)
 	fmt.Printf("| processor time at rest, ms a second | %.1f | %.1f | %.1f |\n\n", rest[0], rest[1], rest[2])
 	fmt.Printf("%s\n\n", provenance(plain.machines[0], owner.machines[0]))
