@@ -107,7 +107,10 @@ func TestTheTableOfSuitesIsWellFormed(t *testing.T) {
 			t.Errorf("%s: %v: %s", m[1], err, out)
 		}
 	}
-	for _, path := range firstGroups(regexp.MustCompile(`[ '"=](?:\./([\w/-]+\w)[ \n/]|(test/[\w/-]+\.(?:sh|py)))`), table) {
+	for _, m := range regexp.MustCompile(`(\./[\w/]+)\{(.*?)\}`).FindAllStringSubmatch(table, -1) {
+		table += " " + m[1] + strings.ReplaceAll(m[2], ",", "  "+m[1]) + " " // as bash expands braces
+	}
+	for _, path := range firstGroups(regexp.MustCompile(`[ '"=](?:\./([\w/-]+\w)|(test/[\w/-]+\.(?:sh|py)))`), table) {
 		if _, err := os.Stat(path); err != nil {
 			t.Errorf("an entry uses %s, which does not exist", path)
 		}
