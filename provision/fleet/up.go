@@ -71,7 +71,7 @@ func Up(ctx context.Context, o Options, plan Plan) (s api.Status, err error) {
 	if err != nil {
 		return s, err
 	}
-	if err := errors.Join(f.checkEntry(first, plan), f.checkLevel(ctx, first)); err != nil {
+	if err := errors.Join(f.checkEntry(first, plan), checkLevel(ctx, first, f.hosts)); err != nil {
 		return s, honeyant.E("fleet", honeyant.NotPermitted, "", err)
 	}
 	dead, err := f.findDead(ctx, first, plan.Replace)

@@ -47,14 +47,14 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	}
 	defer f.close()
 	defer f.unstage(context.WithoutCancel(ctx))
-	if err := f.lookAtMembers(ctx); err != nil {
+	if err := lookAtMembers(ctx, f); err != nil {
 		return "", err
 	}
 	if !change.Back {
-		if err := f.stageAll(ctx); err != nil {
+		if err := stageAll(ctx, f); err != nil {
 			return "", err
 		}
-		if err := f.upgradeOlder(ctx, change); err != nil {
+		if err := (olderColony{f}).upgrade(ctx, change); err != nil {
 			return "", err
 		}
 	}
@@ -106,7 +106,7 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	return nameMachine(text, o), err
 }
 
-func (f *fleet) lookAtMembers(ctx context.Context) error {
+func lookAtMembers(ctx context.Context, f *fleet) error {
 	if err := f.look(ctx); err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (f *fleet) lookAtMembers(ctx context.Context) error {
 }
 
 // stageAll puts the new program beside the old one on each machine.
-func (f *fleet) stageAll(ctx context.Context) error {
+func stageAll(ctx context.Context, f *fleet) error {
 	if err := f.provide(ctx, func(*host) bool { return true }); err != nil {
 		return err
 	}
@@ -302,20 +302,20 @@ func (f *fleet) exchange(ctx context.Context, h *host) error {
 	if _, err := h.do(ctx, call{words: []string{"keep", fmt.Sprint(h.stored.Level)}}); err != nil {
 		return err
 	}
-	return f.installStaged(ctx, h)
+	return h.installStaged(ctx)
 }
 
 // installStaged puts the new program and its unit in place.
-func (f *fleet) installStaged(ctx context.Context, h *host) error {
+func (h *host) installStaged(ctx context.Context) error {
 	if _, err := h.do(ctx, call{words: []string{"install"}}); err != nil {
 		return err
 	}
 	h.staged = false
 	if h.owner != "" {
-		f.say(h, "the program belongs to the package %s; install the new version of that package when you can", h.owner)
+		h.say("the program belongs to the package " + h.owner + "; install the new version of that package when you can")
 	}
 	if _, err := h.do(ctx, call{words: []string{"present", "refresh-service"}}); err != nil {
-		f.say(h, "the files of the service could not be updated: %s", honeyant.Plain(err))
+		h.say("the files of the service could not be updated: " + honeyant.Plain(err))
 	}
 	if h.unit == "" {
 		return h.service(ctx)

@@ -32,14 +32,17 @@ const (
 	flushTime = time.Minute
 )
 
-// upgradeOlder upgrades the machines whose stored level is below wire.Oldest. It goes by their
+// olderColony takes the machines of a fleet through each step together.
+type olderColony struct{ *fleet }
+
+// upgrade changes the machines whose stored level is below wire.Oldest. It goes by their
 // disks, so it also resumes when daemons are stopped or wait for each other.
-func (f *fleet) upgradeOlder(ctx context.Context, change Change) error {
+func (f olderColony) upgrade(ctx context.Context, change Change) error {
 	f.each(func(h *host) error { return h.readStored(ctx) })
 	if err := f.refused(); err != nil {
 		return err
 	}
-	older := &fleet{o: f.o, ssh: f.ssh, programs: f.programs}
+	older := olderColony{&fleet{o: f.o, ssh: f.ssh, programs: f.programs}}
 	newest := &f.hosts[0].stored
 	for _, h := range f.hosts {
 		if h.stored.Level != 0 && wire.Level(h.stored.Level) < wire.Oldest {
@@ -52,7 +55,7 @@ func (f *fleet) upgradeOlder(ctx context.Context, change Change) error {
 	if len(older.hosts) == 0 {
 		return nil
 	}
-	if err := f.checkOlder(ctx); err != nil {
+	if err := f.check(ctx); err != nil {
 		return err
 	}
 	if wire.Level(newest.Level) < wire.Oldest { // otherwise only stragglers are left, which cannot serve
@@ -71,8 +74,8 @@ func (h *host) readStored(ctx context.Context) error {
 	return h.ask(ctx, &h.stored, call{words: []string{program, "upgrade", "--" + StoredFlag}})
 }
 
-// checkOlder finds what would lose writes in the stop, or fail in the start.
-func (f *fleet) checkOlder(ctx context.Context) error {
+// check finds what would lose writes in the stop, or fail in the start.
+func (f olderColony) check(ctx context.Context) error {
 	f.each(func(h *host) error {
 		h.view, _ = h.status(ctx) // its daemon need not run
 		switch {
@@ -95,7 +98,7 @@ func hasUnstored(s *api.Status) bool {
 }
 
 // askToStop refuses unless all members are named and the user agrees.
-func (f *fleet) askToStop(ctx context.Context, colony *api.StoredColony, change Change) error {
+func (f olderColony) askToStop(ctx context.Context, colony *api.StoredColony, change Change) error {
 	var missing, off []string
 	for _, m := range colony.Members {
 		switch {
@@ -128,14 +131,12 @@ func stopNotice(level wire.Level, off []string) string {
 	if len(off) > 0 {
 		lines = append(lines, "* These machines are off, and are refused until they have this version: "+strings.Join(off, ", "))
 	}
-	if level < wire.Seventh {
-		lines = append(lines, "* Containers lose what they have outside their volumes, and some policies change. Read first: honeyant help older-releases")
-	}
+	lines = append(lines, "* From 0.6.0 or earlier, containers lose what they have outside their volumes. All that changes: honeyant help older-releases")
 	return strings.Join(lines, "\n")
 }
 
 // stopAndUpgrade takes each step on all machines before the next. Each step can be repeated.
-func (f *fleet) stopAndUpgrade(ctx context.Context) error {
+func (f olderColony) stopAndUpgrade(ctx context.Context) error {
 	for _, step := range []func(context.Context, *host) error{f.pause, f.stopDaemon, f.installOnce, f.resume, f.checkResumed} {
 		f.each(func(h *host) error { return step(ctx, h) })
 		if bad := f.failed(); len(bad) > 0 {
@@ -146,7 +147,7 @@ func (f *fleet) stopAndUpgrade(ctx context.Context) error {
 }
 
 // pause lets services save their work while the colony still has a quorum.
-func (f *fleet) pause(ctx context.Context, h *host) error {
+func (f olderColony) pause(ctx context.Context, h *host) error {
 	f.say(h, "stopping the services on the mounts")
 	if _, err := h.do(ctx, call{script: unitsScript, words: []string{"pause"}, limit: stopTime}); err != nil {
 		return err
@@ -161,7 +162,7 @@ func (f *fleet) pause(ctx context.Context, h *host) error {
 }
 
 // stopDaemon also ends the holder of the mounts and the runners of services.
-func (f *fleet) stopDaemon(ctx context.Context, h *host) error {
+func (f olderColony) stopDaemon(ctx context.Context, h *host) error {
 	if h.manager != "none" && h.unit == "" {
 		return nil
 	}
@@ -175,15 +176,15 @@ func (f *fleet) stopDaemon(ctx context.Context, h *host) error {
 	return nil
 }
 
-func (f *fleet) installOnce(ctx context.Context, h *host) error {
+func (f olderColony) installOnce(ctx context.Context, h *host) error {
 	if !h.staged {
 		return nil
 	}
 	h.sum = f.programs[h.arch].sum
-	return f.installStaged(ctx, h)
+	return h.installStaged(ctx)
 }
 
-func (f *fleet) resume(ctx context.Context, h *host) error {
+func (f olderColony) resume(ctx context.Context, h *host) error {
 	f.say(h, "starting the new version")
 	if err := h.doAll(ctx, []call{{words: []string{"start"}}, {script: unitsScript, words: []string{"resume"}}}); err != nil {
 		return err
@@ -193,7 +194,7 @@ func (f *fleet) resume(ctx context.Context, h *host) error {
 }
 
 // checkResumed holds the next formats back at once, since they would come by themselves.
-func (f *fleet) checkResumed(ctx context.Context, h *host) error {
+func (f olderColony) checkResumed(ctx context.Context, h *host) error {
 	if s, err := h.status(ctx); err == nil && !fromClient(&s) {
 		if _, err := h.formats(ctx, "--hold"); err != nil {
 			return err
@@ -217,8 +218,8 @@ func (f *fleet) checkResumed(ctx context.Context, h *host) error {
 }
 
 // checkLevel keeps Up from adding a machine that would only wait for an upgrade.
-func (f *fleet) checkLevel(ctx context.Context, first *host) error {
-	if first == nil || !slices.ContainsFunc(f.hosts, func(h *host) bool { return !h.member }) {
+func checkLevel(ctx context.Context, first *host, hosts []*host) error {
+	if first == nil || !slices.ContainsFunc(hosts, func(h *host) bool { return !h.member }) {
 		return nil
 	}
 	var now formats
