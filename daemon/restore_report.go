@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	stored "github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/chunk"
 	"github.com/honeyant/honeyant/storage/maintenance"
@@ -68,7 +69,7 @@ func (c *restoreCheck) run(ctx context.Context) *api.RestoreReport {
 func byID(a, b honeyant.ChunkID) int { return bytes.Compare(a[:], b[:]) }
 
 func (c *restoreCheck) inBucket(info *meta.ChunkInfo) bool {
-	return slices.ContainsFunc(info.Replicas, func(r meta.ReplicaInfo) bool { return r.Store == c.bucket })
+	return slices.ContainsFunc(info.Replicas, func(r stored.ReplicaInfo) bool { return r.Store == c.bucket })
 }
 
 // compareBucket fills unlike. Both lists are in order, so it holds a page of each.
@@ -106,7 +107,7 @@ func (c *restoreCheck) compareBucket(ctx context.Context) error {
 func (c *restoreCheck) found(info *meta.ChunkInfo) bool {
 	if c.objects != nil {
 		_, unlike := slices.BinarySearchFunc(c.unlike, info.ID, byID)
-		return unlike != c.inBucket(info) && !slices.ContainsFunc(info.Replicas, func(r meta.ReplicaInfo) bool { return r.Store == c.bucket && r.Bad })
+		return unlike != c.inBucket(info) && !slices.ContainsFunc(info.Replicas, func(r stored.ReplicaInfo) bool { return r.Store == c.bucket && r.Bad })
 	}
 	return !maintenance.Gone(c.m, info) && slices.ContainsFunc(c.stores, func(s *chunk.Store) bool {
 		held, err := s.Stat(info.ID, 0)
@@ -132,7 +133,7 @@ func (c *restoreCheck) checkFiles(ctx context.Context) error {
 			return false
 		}
 		holders := slices.DeleteFunc(slices.Clone(unseen), func(s honeyant.Store) bool {
-			return !slices.ContainsFunc(info.Replicas, func(r meta.ReplicaInfo) bool { return r.Store == s.ID && !r.Bad })
+			return !slices.ContainsFunc(info.Replicas, func(r stored.ReplicaInfo) bool { return r.Store == s.ID && !r.Bad })
 		})
 		if len(holders) == 0 && !c.far && !maintenance.Gone(c.m, info) { // it may have moved to any store
 			holders = unseen

@@ -1,10 +1,12 @@
 package meta
 
+import "github.com/honeyant/honeyant/meta/lease"
+
 // Want holds the options of a session's call.
 type Want struct {
 	// Cover lists inodes that the session will not serve from its cache until it knows the outcome;
 	// see Call.Cover.
-	Cover []OpenFile
+	Cover []lease.OpenFile
 	// Settled is used if Do returned with an unknown outcome (Held.Open). It is called once, from
 	// any goroutine, when the outcome is known. It is not called if the session ends first.
 	Settled func()
@@ -28,22 +30,22 @@ type ExclusiveHandler struct {
 	// Recall starts the return of leases, and must not block. The handler must stop local changes
 	// to the inodes, flush the earlier ones, and then return the leases, even those that it does
 	// not hold. An inode may be recalled more than once.
-	Recall func([]OpenFile)
+	Recall func([]lease.OpenFile)
 	// Held lists all held inodes, so that the session can reclaim them. It includes inodes that
 	// unflushed changes have deleted, because those changes depend on the leases.
-	Held func() []ReclaimedFile
+	Held func() []lease.ReclaimedFile
 	// Lost reports leases that the session has lost without returning them.
-	Lost func([]OpenFile)
+	Lost func([]lease.OpenFile)
 	// Read is called before Recall with the inodes that others only read; see Recall.Read. May be
 	// nil.
-	Read func([]OpenFile)
+	Read func([]lease.OpenFile)
 }
 
 // Held describes what a session may cache of a reply: everything but the inodes in Except, for as
 // long as the lease era Era lasts. If Era is 0, it may cache nothing.
 type Held struct {
 	Era    uint64
-	Except []OpenFile
+	Except []lease.OpenFile
 	Open   bool // unknown outcome: the change may have run, or may still run
 	Shared bool // see Grant.Shared
 }

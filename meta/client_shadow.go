@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/meta/shadow"
 )
 
@@ -22,7 +23,7 @@ type Shadow struct {
 // A Spender holds a session's credit in quotas.
 type Spender interface {
 	// Spend takes from the credit, and reports whether there was enough.
-	Spend(id honeyant.QuotaID, need Amount) bool
+	Spend(id honeyant.QuotaID, need record.Amount) bool
 }
 
 // A Local is an operation to evaluate over a Shadow.
@@ -44,17 +45,17 @@ func (s *Shadow) Take(r *TakeReply) (fresh []honeyant.Ino, err error) {
 
 // Do evaluates an operation and applies its changes. After an error, ErrNotHeld included, nothing
 // has changed.
-func (s *Shadow) Do(l Local) (Reply, []Touched, error) {
+func (s *Shadow) Do(l Local) (Reply, []record.Touched, error) {
 	tx := s.tx.begin(s.Reader(), Env{Now: l.Now, NewIno: l.Ino, Level: wire.Newest, Shadow: true, Opens: shadowOpens{s.State}, Inodes: s.Inode})
 	reply, changes, err := evaluate(tx, l.Op)
 	if errors.Is(err, ErrNotHeld) {
 		return nil, nil, ErrNotHeld
 	}
 	_, commit := l.Op.(*Commit)
-	read := make([]Touched, 0, len(tx.read.files)+int(min(l.Ino, 1))) // with room for a new inode
+	read := make([]record.Touched, 0, len(tx.read.files)+int(min(l.Ino, 1))) // with room for a new inode
 	for _, f := range tx.read.files {
 		if s.Use(f.Volume, f.Ino, commit) {
-			read = append(read, Touched{Ino: f.Ino})
+			read = append(read, record.Touched{Ino: f.Ino})
 		} else if f.Ino != l.Ino || l.Ino == 0 {
 			return nil, nil, ErrNotHeld
 		}

@@ -7,14 +7,15 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
 // everyLease grants what is asked for.
 type everyLease struct{}
 
-func (everyLease) Holds(OpenFile) bool               { return true }
-func (everyLease) MayTake(OpenFile, bool, bool) bool { return true }
+func (everyLease) Holds(lease.OpenFile) bool               { return true }
+func (everyLease) MayTake(lease.OpenFile, bool, bool) bool { return true }
 
 // What a Shadow knows of a directory told in parts: names of the parts it has are there or not
 // there, all others are up to the leader; and an answer that comes late, or without those before
@@ -89,7 +90,7 @@ func TestShadowOfADirectoryInParts(t *testing.T) {
 	}
 	take(part(second.Until))
 	take(part(s.Until(dir)))
-	if s.Until(dir) != AllNames {
+	if s.Until(dir) != record.AllNames {
 		t.Fatalf("known up to %x after all parts", s.Until(dir))
 	}
 	r, _, err := s.Do(Local{Op: &ReadDir{Volume: 1, Dir: dir}})

@@ -49,7 +49,7 @@ const namesAtOnce = 1000
 // WalkUnreadable calls each for the files below a directory, with the bytes that they have in
 // chunks that are gone. It leaves out snapshots, the trash and files without chunks.
 func WalkUnreadable(ctx context.Context, db kv.Reader, v honeyant.VolumeID, top honeyant.Ino, gone func(*ChunkInfo) bool, each func(f *WalkedFile, lost uint64)) (err error) {
-	w := Walk{Volume: v, Top: top, Skip: func(i *Inode) bool { return i.Attr.Ino.InSnapshot() }}
+	w := Walk{Volume: v, Top: top, Skip: func(i *record.Inode) bool { return i.Attr.Ino.InSnapshot() }}
 	w.File = func(f *WalkedFile) bool {
 		lost := uint64(0)
 		f.Extents(func(c *ChunkInfo, length uint32) {

@@ -128,7 +128,7 @@ type Call struct {
 	// Cover lists inodes that the session will not serve from its cache until it knows the outcome
 	// of this change. The leader need not recall the session's leases on them. It does recall those
 	// on any other inode that the change touches.
-	Cover []OpenFile
+	Cover []lease.OpenFile
 	// Unchecked lets a read that gets a Grant go without the leadership check. The session must
 	// accept the reply only if its leases of that Grant are still valid when it arrives: no later
 	// leader has then changed an inode. From level 4 on.
@@ -348,7 +348,7 @@ func (l *Leader) Renew(ctx context.Context, s honeyant.SessionID) (Renewal, erro
 // or is dead (rule 22). as.Term is the session's lease term when it began the list, which includes
 // the files that it opened under leases of earlier terms. If the epoch has changed again, Reassert
 // returns Stale and the session must start over.
-func (l *Leader) Reassert(s honeyant.SessionID, as Reasserted, open []OpenFile, last bool) error {
+func (l *Leader) Reassert(s honeyant.SessionID, as Reasserted, open []lease.OpenFile, last bool) error {
 	const op = "meta.Reassert"
 	t, err := l.leadership()
 	if err != nil {
@@ -370,7 +370,7 @@ type Reasserted struct {
 	Stamp uint64
 }
 
-func (t *leadership) reassert(s honeyant.SessionID, as Reasserted, open []OpenFile, last bool) error {
+func (t *leadership) reassert(s honeyant.SessionID, as Reasserted, open []lease.OpenFile, last bool) error {
 	for _, f := range open {
 		t.opens.Add(s, f, as.Stamp)
 	}
@@ -406,7 +406,7 @@ func (l *Leader) ReleaseOpens(s honeyant.SessionID, files []ReleasedFile) error 
 
 // ReleasedFile is an inode that a session no longer has open, as of Stamp.
 type ReleasedFile struct {
-	OpenFile
+	lease.OpenFile
 	Stamp uint64
 }
 

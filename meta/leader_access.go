@@ -59,15 +59,15 @@ func (ev *evaluated) access(op Op) lease.Access {
 		a.Patch = ev.patch
 	case *GetLock:
 		if r.Unlocked {
-			a.Read = append(slices.Clip(a.Read), lease.LocksOf(OpenFile{Volume: op.Volume, Ino: op.Ino}))
+			a.Read = append(slices.Clip(a.Read), lease.LocksOf(lease.OpenFile{Volume: op.Volume, Ino: op.Ino}))
 		}
 	case *Lock:
 		if r.Granted {
-			a.Changed = append(a.Changed, lease.LocksOf(OpenFile{Volume: op.Volume, Ino: op.Ino}))
+			a.Changed = append(a.Changed, lease.LocksOf(lease.OpenFile{Volume: op.Volume, Ino: op.Ino}))
 		}
 	case *SwapLocks:
 		if r.Granted && len(op.Locks) > 0 {
-			a.Changed = append(a.Changed, lease.LocksOf(OpenFile{Volume: op.Volume, Ino: op.Ino}))
+			a.Changed = append(a.Changed, lease.LocksOf(lease.OpenFile{Volume: op.Volume, Ino: op.Ino}))
 		}
 	}
 	return a
@@ -75,20 +75,20 @@ func (ev *evaluated) access(op Op) lease.Access {
 
 // patch describes how the evaluation changed a directory. It returns nil if that is more than a few
 // names and the attributes.
-func (ev *evaluated) patch(dir OpenFile) *Patch {
-	p := &Patch{Dir: dir}
+func (ev *evaluated) patch(dir lease.OpenFile) *lease.Patch {
+	p := &lease.Patch{Dir: dir}
 	for _, ch := range ev.changes.Changes() {
 		if f, ok := new(fileList).note(ch.Key); !ok || f != dir {
 			continue
 		}
-		var i Inode
+		var i record.Inode
 		var d record.Dentry
 		switch {
 		case ch.Key[0] == record.TabInode && !ch.Delete && wire.Unmarshal(ch.Value, i.Fields) == nil:
 			p.Attr = i.Attr
 		case ch.Key[0] == record.TabDentry && (ch.Delete || wire.Unmarshal(ch.Value, d.Fields) == nil):
 			_, name := record.SplitDentry(ch.Key)
-			p.Names = append(p.Names, PatchedName{Name: name, Ino: d.Ino, Type: d.Type})
+			p.Names = append(p.Names, lease.PatchedName{Name: name, Ino: d.Ino, Type: d.Type})
 		default:
 			return nil
 		}
@@ -101,11 +101,11 @@ func (ev *evaluated) patch(dir OpenFile) *Patch {
 
 // fileList is the set of inodes that a series of keys belongs to.
 type fileList struct {
-	files []OpenFile
-	seen  map[OpenFile]struct{} // built once there are many
+	files []lease.OpenFile
+	seen  map[lease.OpenFile]struct{} // built once there are many
 }
 
-func (l *fileList) note(key []byte) (f OpenFile, ok bool) {
+func (l *fileList) note(key []byte) (f lease.OpenFile, ok bool) {
 	if len(key) < 13 || key[0] != record.TabInode && key[0] != record.TabDentry && key[0] != record.TabXattr {
 		return f, false
 	}
@@ -117,7 +117,7 @@ func (l *fileList) note(key []byte) (f OpenFile, ok bool) {
 			}
 		}
 		if len(l.files) >= manyChanges {
-			l.seen = make(map[OpenFile]struct{}, 4*manyChanges)
+			l.seen = make(map[lease.OpenFile]struct{}, 4*manyChanges)
 			for _, f := range l.files {
 				l.seen[f] = struct{}{}
 			}
@@ -134,8 +134,8 @@ func (l *fileList) note(key []byte) (f OpenFile, ok bool) {
 }
 
 // fileOfKey returns the inode of a key that begins as record.InoKey does.
-func fileOfKey(key []byte) OpenFile {
-	return OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(key[1:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(key[5:]))}
+func fileOfKey(key []byte) lease.OpenFile {
+	return lease.OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(key[1:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(key[5:]))}
 }
 
 // leaderOpens is the OpenTable of one call at the leader.
@@ -145,13 +145,13 @@ type leaderOpens struct {
 }
 
 func (o leaderOpens) IsOpen(v honeyant.VolumeID, ino honeyant.Ino) bool {
-	return o.leases.IsOpen(OpenFile{Volume: v, Ino: ino})
+	return o.leases.IsOpen(lease.OpenFile{Volume: v, Ino: ino})
 }
 
 func (o leaderOpens) Add(s honeyant.SessionID, v honeyant.VolumeID, ino honeyant.Ino) {
-	o.leases.Opens().Add(s, OpenFile{Volume: v, Ino: ino}, o.stamp)
+	o.leases.Opens().Add(s, lease.OpenFile{Volume: v, Ino: ino}, o.stamp)
 }
 
 func (o leaderOpens) Remove(s honeyant.SessionID, v honeyant.VolumeID, ino honeyant.Ino) {
-	o.leases.Opens().Remove(s, OpenFile{Volume: v, Ino: ino}, o.stamp)
+	o.leases.Opens().Remove(s, lease.OpenFile{Volume: v, Ino: ino}, o.stamp)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -40,7 +41,7 @@ func TestEndedLeadershipAnswersNothing(t *testing.T) {
 		stepDown()
 		synctest.Wait()
 
-		_, reclaimed := l.Reclaim(t.Context(), opened.Session, meta.Claim{Epoch: epoch + 1, Last: true})
+		_, reclaimed := l.Reclaim(t.Context(), opened.Session, lease.Claim{Epoch: epoch + 1, Last: true})
 		for call, err := range map[string]error{
 			"Reclaim":      reclaimed,
 			"Reassert":     l.Reassert(opened.Session, meta.Reasserted{Epoch: epoch + 1}, nil, true),

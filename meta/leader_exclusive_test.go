@@ -11,10 +11,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
+	stored "github.com/honeyant/honeyant/meta/record"
 )
 
-func file(ino honeyant.Ino) meta.OpenFile { return meta.OpenFile{Volume: 1, Ino: ino} }
+func file(ino honeyant.Ino) lease.OpenFile { return lease.OpenFile{Volume: 1, Ino: ino} }
 
 // take asks for an exclusive lease.
 func (s *leaser) take(ino honeyant.Ino, children bool) *meta.TakeReply {
@@ -39,7 +41,7 @@ func (s *leaser) mustTake(ino honeyant.Ino) {
 func (s *leaser) returns(inos ...honeyant.Ino) {
 	s.t.Helper()
 	s.seq++
-	var files []meta.OpenFile
+	var files []lease.OpenFile
 	for _, ino := range inos {
 		files = append(files, file(ino))
 	}
@@ -75,11 +77,11 @@ func (s *leaser) reserve(count uint32) honeyant.Ino {
 	return reply.(*meta.ReservedReply).First
 }
 
-func (s *leaser) reclaim(claims ...meta.ReclaimedFile) []meta.OpenFile {
+func (s *leaser) reclaim(claims ...lease.ReclaimedFile) []lease.OpenFile {
 	s.t.Helper()
 	s.seq++
 	epoch, _ := s.l.Epoch()
-	lost, err := s.l.Reclaim(s.t.Context(), s.id, meta.Claim{Epoch: epoch, Stamp: s.seq, Files: claims, Last: true})
+	lost, err := s.l.Reclaim(s.t.Context(), s.id, lease.Claim{Epoch: epoch, Stamp: s.seq, Files: claims, Last: true})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -158,7 +160,7 @@ func TestOthersWaitForExclusiveLeases(t *testing.T) {
 		if got := a.recalls(); got != nil { // once is enough
 			t.Fatal(got)
 		}
-		if h := l.Holders(file(d)); len(h) != 1 || h[0] != (meta.Holder{Session: a.id, Exclusive: true, Recalled: true, Waited: time.Millisecond}) {
+		if h := l.Holders(file(d)); len(h) != 1 || h[0] != (lease.Holder{Session: a.id, Exclusive: true, Recalled: true, Waited: time.Millisecond}) {
 			t.Fatal(h)
 		}
 		a.mustFlush(makeIn(d, "x", ino))
@@ -228,7 +230,7 @@ func TestTakeIsRefused(t *testing.T) {
 		b.mustRead(&meta.GetAttr{Volume: 1, Ino: f})
 		taken := background(func() error { a.mustTake(f); return nil })
 		wantOver(t, taken, false)
-		if got := b.poll(); !slices.Equal(got, []meta.OpenFile{file(f)}) {
+		if got := b.poll(); !slices.Equal(got, []lease.OpenFile{file(f)}) {
 			t.Fatal(got)
 		}
 		wantOver(t, taken, false) // heard, but not forgotten yet
@@ -351,7 +353,7 @@ func TestTakenByForce(t *testing.T) {
 			t.Fatal("no new term")
 		}
 		version := mustDo(t, l.Direct(), &meta.GetAttr{Volume: 1, Ino: d}).Attr.Version
-		if lost := a.reclaim(meta.ReclaimedFile{OpenFile: file(d), Version: version - 1}, meta.ReclaimedFile{OpenFile: file(e), Version: 1}); !slices.Equal(lost, []meta.OpenFile{file(d)}) {
+		if lost := a.reclaim(lease.ReclaimedFile{OpenFile: file(d), Version: version - 1}, lease.ReclaimedFile{OpenFile: file(e), Version: 1}); !slices.Equal(lost, []lease.OpenFile{file(d)}) {
 			t.Error(lost)
 		}
 		r, err := a.flush(makeIn(d, "x", ino), record(chmod(ino, 0o600)), makeIn(e, "y", ino+1), record(chmod(ino+1, 0o600)))
@@ -385,8 +387,8 @@ func TestSuspects(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.renew()
-		lost := a.reclaim(meta.ReclaimedFile{OpenFile: file(d), Version: 1}, meta.ReclaimedFile{OpenFile: file(e), Version: 1})
-		if !slices.Equal(lost, []meta.OpenFile{file(d)}) {
+		lost := a.reclaim(lease.ReclaimedFile{OpenFile: file(d), Version: 1}, lease.ReclaimedFile{OpenFile: file(e), Version: 1})
+		if !slices.Equal(lost, []lease.OpenFile{file(d)}) {
 			t.Error(lost)
 		}
 		a.mustFlush(makeIn(e, "y", ino))
@@ -421,7 +423,7 @@ func TestOwnOperationsOnOwnLeases(t *testing.T) {
 		a.recalls()
 		wantOver(t, over, false) // heard of
 		a.seq++
-		commit := meta.Call{Session: a.id, Slot: 7, Seq: a.seq, Cover: []meta.OpenFile{file(d)}, Op: chmod(d, 0o710)}
+		commit := meta.Call{Session: a.id, Slot: 7, Seq: a.seq, Cover: []lease.OpenFile{file(d)}, Op: chmod(d, 0o710)}
 		wantOver(t, background(func() error { // what it asks for to give back does not wait for that
 			_, err := l.Do(t.Context(), commit)
 			_, looked := a.read(&meta.GetAttr{Volume: 1, Ino: d})
@@ -445,7 +447,7 @@ func TestCrossingOperations(t *testing.T) {
 		move := func(s *leaser, from, to honeyant.Ino, name string) func() (bool, error) {
 			return background(func() error {
 				s.seq++
-				_, err := l.Do(t.Context(), meta.Call{Session: s.id, Slot: 7, Seq: s.seq, Cover: []meta.OpenFile{file(from)},
+				_, err := l.Do(t.Context(), meta.Call{Session: s.id, Slot: 7, Seq: s.seq, Cover: []lease.OpenFile{file(from)},
 					Op: &meta.Rename{Volume: 1, OldParent: from, OldName: name, NewParent: to, NewName: name + "2"}})
 				return err
 			})
@@ -489,7 +491,7 @@ func TestGraceKeepsExclusiveLeases(t *testing.T) {
 		b.renew()
 		wantOver(t, read, false)
 		wantOver(t, flush, false)
-		if lost := a.reclaim(meta.ReclaimedFile{OpenFile: file(d), Version: 1}, meta.ReclaimedFile{OpenFile: file(ino)}); lost != nil {
+		if lost := a.reclaim(lease.ReclaimedFile{OpenFile: file(d), Version: 1}, lease.ReclaimedFile{OpenFile: file(ino)}); lost != nil {
 			t.Fatal(lost)
 		}
 		wantOver(t, flush, true)
@@ -532,11 +534,11 @@ func TestLateClaim(t *testing.T) {
 			return err
 		})
 		wantOver(t, flush, false)
-		var claims []meta.ReclaimedFile
+		var claims []lease.ReclaimedFile
 		for _, ino := range []honeyant.Ino{d, e, f} {
-			claims = append(claims, meta.ReclaimedFile{OpenFile: file(ino), Version: 1})
+			claims = append(claims, lease.ReclaimedFile{OpenFile: file(ino), Version: 1})
 		}
-		if lost := a.reclaim(claims...); !slices.Equal(lost, []meta.OpenFile{file(e), file(f)}) {
+		if lost := a.reclaim(claims...); !slices.Equal(lost, []lease.OpenFile{file(e), file(f)}) {
 			t.Fatal(lost)
 		}
 		wantOver(t, flush, true)
@@ -551,7 +553,7 @@ func TestUnclaimedLeasesAreRecalled(t *testing.T) {
 		a := newLeaser(t, l)
 		a.mustTake(d)
 		a.mustTake(e)
-		if lost := a.reclaim(meta.ReclaimedFile{OpenFile: file(d), Version: 1}); lost != nil {
+		if lost := a.reclaim(lease.ReclaimedFile{OpenFile: file(d), Version: 1}); lost != nil {
 			t.Fatal(lost)
 		}
 		if got := a.recalls(); !slices.Equal(got, []honeyant.Ino{e}) {
@@ -577,19 +579,19 @@ func TestVagueClaimYields(t *testing.T) {
 			stop()
 			l, _ = r.Lead(t, 1, meta.LeaderOptions{})
 			a.l, b.l = l, l
-			vague := func() []meta.OpenFile {
-				return a.reclaim(meta.ReclaimedFile{OpenFile: file(d), Version: meta.AnyVersion}, meta.ReclaimedFile{OpenFile: file(e), Version: meta.AnyVersion})
+			vague := func() []lease.OpenFile {
+				return a.reclaim(lease.ReclaimedFile{OpenFile: file(d), Version: lease.AnyVersion}, lease.ReclaimedFile{OpenFile: file(e), Version: lease.AnyVersion})
 			}
 			if vagueFirst {
 				if lost := vague(); lost != nil {
 					t.Fatal(lost)
 				}
 			}
-			if lost := b.reclaim(meta.ReclaimedFile{OpenFile: file(d), Version: 1}, meta.ReclaimedFile{OpenFile: file(e), Version: 9}); !slices.Equal(lost, []meta.OpenFile{file(e)}) {
+			if lost := b.reclaim(lease.ReclaimedFile{OpenFile: file(d), Version: 1}, lease.ReclaimedFile{OpenFile: file(e), Version: 9}); !slices.Equal(lost, []lease.OpenFile{file(e)}) {
 				t.Fatal(lost)
 			}
 			if !vagueFirst {
-				if lost := vague(); !slices.Equal(lost, []meta.OpenFile{file(d)}) {
+				if lost := vague(); !slices.Equal(lost, []lease.OpenFile{file(d)}) {
 					t.Fatal(lost)
 				}
 			}
@@ -631,17 +633,17 @@ func TestClaimAfterAMissedEpoch(t *testing.T) {
 		l, _ = r.Lead(t, 2, meta.LeaderOptions{})
 		a.l, b.l = l, l
 		lost := a.reclaim(
-			meta.ReclaimedFile{OpenFile: file(d), Version: 1},
-			meta.ReclaimedFile{OpenFile: file(e), Version: 1},
-			meta.ReclaimedFile{OpenFile: file(g), Version: 1, InFlight: true, Next: 4, NextCtime: honeyant.Time{Sec: 7}},
-			meta.ReclaimedFile{OpenFile: file(numbers), InFlight: true, Next: 1, NextCtime: honeyant.Time{Sec: 7}},
-			meta.ReclaimedFile{OpenFile: file(numbers + 2), Version: 1, InFlight: true}, // held, and therefore an orphan still
-			meta.ReclaimedFile{OpenFile: file(numbers + 1)},                             // not flushed yet
+			lease.ReclaimedFile{OpenFile: file(d), Version: 1},
+			lease.ReclaimedFile{OpenFile: file(e), Version: 1},
+			lease.ReclaimedFile{OpenFile: file(g), Version: 1, InFlight: true, Next: 4, NextCtime: honeyant.Time{Sec: 7}},
+			lease.ReclaimedFile{OpenFile: file(numbers), InFlight: true, Next: 1, NextCtime: honeyant.Time{Sec: 7}},
+			lease.ReclaimedFile{OpenFile: file(numbers + 2), Version: 1, InFlight: true}, // held, and therefore an orphan still
+			lease.ReclaimedFile{OpenFile: file(numbers + 1)},                             // not flushed yet
 		)
-		if !slices.Equal(lost, []meta.OpenFile{file(e)}) {
+		if !slices.Equal(lost, []lease.OpenFile{file(e)}) {
 			t.Fatalf("lost %v, want %v alone (root is %+v)", lost, file(e), left)
 		}
-		if lost := a.reclaim(meta.ReclaimedFile{OpenFile: file(honeyant.RootIno), Version: 1, InFlight: true, Next: left.Version, NextCtime: honeyant.Time{Sec: 99}}); len(lost) != 1 {
+		if lost := a.reclaim(lease.ReclaimedFile{OpenFile: file(honeyant.RootIno), Version: 1, InFlight: true, Next: left.Version, NextCtime: honeyant.Time{Sec: 99}}); len(lost) != 1 {
 			t.Error("what has the right version by chance, and another ctime, is kept")
 		}
 	})
@@ -678,7 +680,7 @@ func TestLateReturn(t *testing.T) {
 		late := a.seq + 1
 		a.returns(d)
 		a.mustTake(d)
-		if err := l.Return(t.Context(), a.id, late, []meta.OpenFile{file(d)}); err != nil || l.Leases().Exclusive != 1 {
+		if err := l.Return(t.Context(), a.id, late, []lease.OpenFile{file(d)}); err != nil || l.Leases().Exclusive != 1 {
 			t.Fatal(err, l.Leases())
 		}
 	})
@@ -698,7 +700,7 @@ func TestTakeTellsADirectoryInParts(t *testing.T) {
 			t.Fatalf("%d names in one answer", len(r.Records))
 		}
 		names, held := map[string]bool{}, map[honeyant.Ino]bool{}
-		for from, parts := uint64(0), 0; from != meta.AllNames; parts++ {
+		for from, parts := uint64(0), 0; from != stored.AllNames; parts++ {
 			a.seq++
 			reply, _, err := l.DoLeased(t.Context(), meta.Call{Session: a.id, Stamp: a.seq, Lease: true,
 				Op: &meta.Take{Volume: 1, Ino: d, Children: true, From: from, Names: 700}})
@@ -721,7 +723,7 @@ func TestTakeTellsADirectoryInParts(t *testing.T) {
 				names[name] = true
 				told++
 			}
-			if told > 700 || told < 600 && r.Until != meta.AllNames {
+			if told > 700 || told < 600 && r.Until != stored.AllNames {
 				t.Fatalf("%d names in a part", told)
 			}
 			for _, ino := range r.Held[1:] {

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -54,9 +55,9 @@ type steady struct {
 // follow tells a new leader what the session has open.
 func (s *steady) follow(l *meta.Leader) {
 	s.leader = l
-	var files []meta.OpenFile
+	var files []lease.OpenFile
 	for ino := range s.open {
-		files = append(files, meta.OpenFile{Volume: 1, Ino: ino})
+		files = append(files, lease.OpenFile{Volume: 1, Ino: ino})
 	}
 	epoch, _ := l.Epoch()
 	if _, err := l.RenewLeases(s.t.Context(), s.session, epoch, false); err != nil { // it has no leases of earlier epochs

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -33,7 +34,7 @@ func TestWhoKeepsOthersWaiting(t *testing.T) {
 		a.mustTake(f)
 		c.mustRead(&meta.GetAttr{Volume: 1, Ino: honeyant.RootIno})
 		for range 2 {
-			if h := l.Holders(file(f)); len(h) != 1 || h[0] != (meta.Holder{Session: a.id, Exclusive: true}) {
+			if h := l.Holders(file(f)); len(h) != 1 || h[0] != (lease.Holder{Session: a.id, Exclusive: true}) {
 				t.Fatal(h)
 			}
 		}
@@ -47,7 +48,7 @@ func TestWhoKeepsOthersWaiting(t *testing.T) {
 		change := background(func() error { _, err := b.change(create("g")); return err }) // c remembers the root
 		wantOver(t, change, false)
 		sitStill(time.Second, a, b, c)
-		byKind := map[bool]meta.Wanted{}
+		byKind := map[bool]lease.Wanted{}
 		for _, w := range l.Wanted() {
 			byKind[w.Exclusive] = w
 		}
@@ -57,7 +58,7 @@ func TestWhoKeepsOthersWaiting(t *testing.T) {
 		if w := byKind[false]; w.Session != c.id || w.File != file(honeyant.RootIno) || w.Waited != time.Second {
 			t.Errorf("%+v", w)
 		}
-		if h := l.Holders(file(honeyant.RootIno)); len(h) != 1 || h[0] != (meta.Holder{Session: c.id, Recalled: true, Waited: time.Second}) {
+		if h := l.Holders(file(honeyant.RootIno)); len(h) != 1 || h[0] != (lease.Holder{Session: c.id, Recalled: true, Waited: time.Second}) {
 			t.Error(h)
 		}
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -18,7 +19,7 @@ func settle() {
 }
 
 // says tells the leader that files are open, of many or all of them.
-func (s *leaser) says(stamp uint64, last bool, files ...meta.OpenFile) {
+func (s *leaser) says(stamp uint64, last bool, files ...lease.OpenFile) {
 	s.t.Helper()
 	as := meta.Reasserted{Stamp: stamp}
 	if last {
@@ -30,9 +31,9 @@ func (s *leaser) says(stamp uint64, last bool, files ...meta.OpenFile) {
 	}
 }
 
-func fileOf(t *testing.T, l *meta.Leader, name string) meta.OpenFile {
+func fileOf(t *testing.T, l *meta.Leader, name string) lease.OpenFile {
 	t.Helper()
-	return meta.OpenFile{Volume: honeyant.MainVolume, Ino: mustDo(t, l.Direct(), lookup(name)).Attr.Ino}
+	return lease.OpenFile{Volume: honeyant.MainVolume, Ino: mustDo(t, l.Direct(), lookup(name)).Attr.Ino}
 }
 
 // What a session may have open under a lease is not deleted before the session has said that it has

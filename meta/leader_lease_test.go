@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -56,7 +57,7 @@ func (s *leaser) mustRead(op meta.Op) {
 }
 
 // poll takes recalls and acknowledges what it took before.
-func (s *leaser) poll() []meta.OpenFile {
+func (s *leaser) poll() []lease.OpenFile {
 	s.t.Helper()
 	r, err := s.l.Recalls(s.t.Context(), s.id, s.term, s.ack, time.Millisecond)
 	if err != nil {
@@ -70,7 +71,7 @@ func (s *leaser) change(op meta.Op, cover ...honeyant.Ino) (granted bool, err er
 	s.seq++
 	call := meta.Call{Session: s.id, Slot: 1, Seq: s.seq, Lease: true, Op: op}
 	for _, ino := range cover {
-		call.Cover = append(call.Cover, meta.OpenFile{Volume: 1, Ino: ino})
+		call.Cover = append(call.Cover, lease.OpenFile{Volume: 1, Ino: ino})
 	}
 	_, g, err := s.l.DoLeased(s.t.Context(), call)
 	return g.Term != 0 && len(g.Except) == 0, err

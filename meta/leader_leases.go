@@ -15,7 +15,7 @@ import (
 // may cache the result, even an error. The session must renew its leases (RenewLeases) and poll
 // Recalls. A change that would occupy its slot for long while other sessions return their leases is
 // not run, and returns Busy.
-func (l *Leader) DoLeased(ctx context.Context, call Call) (Reply, Grant, error) {
+func (l *Leader) DoLeased(ctx context.Context, call Call) (Reply, lease.Grant, error) {
 	call.yields = call.Session != 0 && !call.Retry && !ReadOnly(call.Op)
 	reply, err := l.serve(ctx, &call)
 	return reply, call.leases.Granted, err
@@ -78,19 +78,19 @@ func (l *Leader) Confirmed() time.Time {
 // Recalls acknowledges the session's recalls up to ack in the given lease term. It then waits for
 // new recalls, for at most hold. A session has one such call at a time: a second one ends the
 // first. It returns Fenced if the session is dead, and NotLeader if this node does not lead.
-func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack uint64, hold time.Duration) (Recall, error) {
-	return l.AnswerRecalls(ctx, s, term, Ack{Seq: ack}, hold)
+func (l *Leader) Recalls(ctx context.Context, s honeyant.SessionID, term, ack uint64, hold time.Duration) (lease.Recall, error) {
+	return l.AnswerRecalls(ctx, s, term, lease.Ack{Seq: ack}, hold)
 }
 
 // AnswerRecalls is Recalls for a session that tells which leases it uses, and accepts patches.
-func (l *Leader) AnswerRecalls(ctx context.Context, s honeyant.SessionID, term uint64, ack Ack, hold time.Duration) (Recall, error) {
+func (l *Leader) AnswerRecalls(ctx context.Context, s honeyant.SessionID, term uint64, ack lease.Ack, hold time.Duration) (lease.Recall, error) {
 	t, err := l.leadership()
 	if err != nil {
-		return Recall{}, err
+		return lease.Recall{}, err
 	}
 	if t.sessions.get(s) == nil {
 		_, err := t.fenced(ctx, s)
-		return Recall{}, err
+		return lease.Recall{}, err
 	}
 	ack.Tells = ack.Tells && l.state.Level() >= feature.Patches
 	r, more := t.leases.Answer(s, term, ack)
@@ -106,9 +106,9 @@ func (l *Leader) AnswerRecalls(ctx context.Context, s honeyant.SessionID, term u
 	case <-time.After(hold):
 		return r, nil
 	case <-ctx.Done():
-		return Recall{}, honeyant.E("meta.Recalls", honeyant.Unavailable, "", context.Cause(ctx))
+		return lease.Recall{}, honeyant.E("meta.Recalls", honeyant.Unavailable, "", context.Cause(ctx))
 	case <-t.ctx.Done():
-		return Recall{}, honeyant.E("meta.Recalls", honeyant.NotLeader, "", errLeadershipLost)
+		return lease.Recall{}, honeyant.E("meta.Recalls", honeyant.NotLeader, "", errLeadershipLost)
 	}
 }
 
@@ -189,16 +189,16 @@ func (t *leadership) retireLeases(ctx context.Context, call *Call, node honeyant
 }
 
 // Leases counts the leases of this epoch; zero if this node does not lead.
-func (l *Leader) Leases() LeaseStatus {
+func (l *Leader) Leases() lease.Status {
 	t, err := l.leadership()
 	if err != nil {
-		return LeaseStatus{}
+		return lease.Status{}
 	}
 	return t.leases.Status()
 }
 
 // Holders lists the leases on an inode without recalling them; nil if this node does not lead.
-func (l *Leader) Holders(f OpenFile) []Holder {
+func (l *Leader) Holders(f lease.OpenFile) []lease.Holder {
 	t, err := l.leadership()
 	if err != nil {
 		return nil
@@ -207,7 +207,7 @@ func (l *Leader) Holders(f OpenFile) []Holder {
 }
 
 // Wanted lists the leases that a call waits for; nil if this node does not lead.
-func (l *Leader) Wanted() []Wanted {
+func (l *Leader) Wanted() []lease.Wanted {
 	t, err := l.leadership()
 	if err != nil {
 		return nil

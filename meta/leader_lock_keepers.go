@@ -1,5 +1,7 @@
 package meta
 
+import "github.com/honeyant/honeyant/meta/lease"
+
 // Under a delegation, a machine stores its mapped pages whole. If it keeps the delegation without
 // the lease, no recall stands between those pages and another machine's write, which they would
 // undo. So such a write waits until the real locks are back, and its machine gets no lease.
@@ -26,18 +28,18 @@ func awaitKeeper(t *leadership, call *Call, ev *evaluated) []<-chan struct{} {
 }
 
 // writtenFile returns the file whose bytes an operation changes without a lease, if any.
-func writtenFile(op Op) OpenFile {
+func writtenFile(op Op) lease.OpenFile {
 	switch op := op.(type) {
 	case *Commit:
-		return OpenFile{Volume: op.Volume, Ino: op.Ino}
+		return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}
 	case *Punch:
-		return OpenFile{Volume: op.Volume, Ino: op.Ino}
+		return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}
 	case *Clone:
-		return OpenFile{Volume: op.Volume, Ino: op.Dst}
+		return lease.OpenFile{Volume: op.Volume, Ino: op.Dst}
 	case *SetAttr:
 		if ChangesData(op) {
-			return OpenFile{Volume: op.Volume, Ino: op.Ino}
+			return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}
 		}
 	}
-	return OpenFile{}
+	return lease.OpenFile{}
 }

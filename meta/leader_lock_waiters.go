@@ -16,7 +16,7 @@ import (
 
 func newLockQueue(t *leadership) *lease.LockQueue {
 	return lease.NewLockQueue(lease.QueueOptions{
-		Locks: func(f OpenFile) Locks { // if they cannot be read, the waiters' requests report that
+		Locks: func(f lease.OpenFile) Locks { // if they cannot be read, the waiters' requests report that
 			return newTx(t.overlay, Env{}).locks(f.Volume).load(f.Ino).Expire(honeyant.TimeOf(t.l.o.Now()))
 		},
 		IsDelegation: IsDelegation,
@@ -33,7 +33,7 @@ func awaitLock(ctx context.Context, t *leadership, call *Call, op *AwaitLock) (R
 	if _, _, err := alone.Lock(call.Session, op.Lock); err != nil {
 		return nil, err
 	}
-	f := OpenFile{Volume: op.Volume, Ino: op.Ino}
+	f := lease.OpenFile{Volume: op.Volume, Ino: op.Ino}
 	if op.Leave {
 		t.lockQueue.Leave(f, alone[0])
 		return &LockReply{}, nil
@@ -68,7 +68,7 @@ func wakeKeeper(queue *lease.LockQueue, call *Call, ev *evaluated) {
 	}
 	f, _ := requestedLocks(call.Op)
 	if test, ok := call.Op.(*GetLock); ok {
-		f = OpenFile{Volume: test.Volume, Ino: test.Ino}
+		f = lease.OpenFile{Volume: test.Volume, Ino: test.Ino}
 	}
 	queue.Wanted(f)
 }
@@ -88,16 +88,16 @@ func yieldToWaiters(queue *lease.LockQueue, call *Call, ev *evaluated) {
 
 // requestedLocks returns the locks that op asks for. Those that replace a delegation are held
 // already.
-func requestedLocks(op Op) (OpenFile, Locks) {
+func requestedLocks(op Op) (lease.OpenFile, Locks) {
 	switch op := op.(type) {
 	case *Lock:
-		return OpenFile{Volume: op.Volume, Ino: op.Ino}, Locks{op.Lock}
+		return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}, Locks{op.Lock}
 	case *SwapLocks:
 		if len(op.Locks) > 0 && IsDelegation(op.Locks[0]) {
-			return OpenFile{Volume: op.Volume, Ino: op.Ino}, op.Locks
+			return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}, op.Locks
 		}
 	}
-	return OpenFile{}, nil
+	return lease.OpenFile{}, nil
 }
 
 // wakeWaiters is due once changes are in the overlay. A waiter's request is evaluated after them,

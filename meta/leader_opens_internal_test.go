@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv/kvtest"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // alone applies what is proposed at once; the evaluation goroutine alone proposes.
@@ -60,7 +61,7 @@ func TestOpensOfASessionThatEnds(t *testing.T) {
 		if _, err := tn.open(ctx, &Call{Session: s, Stamp: 1, Op: op}, op); !errors.Is(err, honeyant.Fenced) {
 			t.Errorf("the open: %v", err)
 		}
-		if err := tn.reassert(s, Reasserted{Stamp: 1}, []OpenFile{{Volume: 1, Ino: ino}}, true); !errors.Is(err, honeyant.Fenced) {
+		if err := tn.reassert(s, Reasserted{Stamp: 1}, []lease.OpenFile{{Volume: 1, Ino: ino}}, true); !errors.Is(err, honeyant.Fenced) {
 			t.Errorf("the assertion: %v", err)
 		}
 		if n := l.Opens(); n != 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -18,7 +19,7 @@ import (
 // as fresh. Safe for concurrent use.
 type freshOrphans struct {
 	mu          sync.Mutex // guards all below
-	now, before map[OpenFile]struct{}
+	now, before map[lease.OpenFile]struct{}
 }
 
 // An orphan stays fresh for at least one orphanTurn, and for less than four.
@@ -27,14 +28,14 @@ const (
 	maxFresh   = 1 << 16 // per turn; further orphans may be deleted at once
 )
 
-func (o *freshOrphans) note(files []OpenFile) {
+func (o *freshOrphans) note(files []lease.OpenFile) {
 	if len(files) == 0 {
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.now == nil {
-		o.now = map[OpenFile]struct{}{}
+		o.now = map[lease.OpenFile]struct{}{}
 	}
 	for _, f := range files {
 		if len(o.now) < maxFresh {
@@ -47,7 +48,7 @@ func (o *freshOrphans) note(files []OpenFile) {
 func (o *freshOrphans) has(v honeyant.VolumeID, ino honeyant.Ino) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	f := OpenFile{Volume: v, Ino: ino}
+	f := lease.OpenFile{Volume: v, Ino: ino}
 	_, now := o.now[f]
 	_, before := o.before[f]
 	return now || before
@@ -63,11 +64,11 @@ func (o *freshOrphans) turn() (ripe bool) {
 }
 
 // orphans lists the existing orphans, up to maxFresh.
-func orphans(r kv.Reader) (files []OpenFile, err error) {
+func orphans(r kv.Reader) (files []lease.OpenFile, err error) {
 	prefix := []byte{record.TabOrphan}
 	err = r.Scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
 		if len(k) == 13 {
-			files = append(files, OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(k[1:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(k[5:]))})
+			files = append(files, lease.OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(k[1:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(k[5:]))})
 		}
 		return len(files) < maxFresh
 	})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // takeOwner runs a TakeOwner, and deals with the leases of the machines that it shuts out.
@@ -38,14 +39,14 @@ const treeRecallWait = 500 * time.Millisecond
 
 // recallTree recalls the exclusive leases that other sessions have in a tree.
 func (t *leadership) recallTree(ctx context.Context, own honeyant.SessionID, v honeyant.VolumeID, id honeyant.TreeID) {
-	ts, inside := trees{newTx(t.l.state.View(), Env{}), v}, map[OpenFile]bool{}
+	ts, inside := trees{newTx(t.l.state.View(), Env{}), v}, map[lease.OpenFile]bool{}
 	for _, f := range t.leases.HeldByOthers(own) {
 		if i, _ := ts.peek(f.Ino); f.Volume == v && i.Attr.Tree == id {
 			inside[f] = true
 		}
 	}
 	if len(inside) > 0 {
-		_, _ = t.poll(ctx, treeRecallWait, t.leases.RecallExclusive(func(f OpenFile) bool { return inside[f] }))
+		_, _ = t.poll(ctx, treeRecallWait, t.leases.RecallExclusive(func(f lease.OpenFile) bool { return inside[f] }))
 	}
 }
 

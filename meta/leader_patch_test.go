@@ -8,13 +8,14 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
 // answer is poll for a session that accepts patches, and uses the given directories.
-func (s *leaser) answer(inUse ...meta.OpenFile) meta.Recall {
+func (s *leaser) answer(inUse ...lease.OpenFile) lease.Recall {
 	s.t.Helper()
-	r, err := s.l.AnswerRecalls(s.t.Context(), s.id, s.term, meta.Ack{Seq: s.ack, Tells: true, InUse: inUse}, time.Millisecond)
+	r, err := s.l.AnswerRecalls(s.t.Context(), s.id, s.term, lease.Ack{Seq: s.ack, Tells: true, InUse: inUse}, time.Millisecond)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -23,8 +24,8 @@ func (s *leaser) answer(inUse ...meta.OpenFile) meta.Recall {
 }
 
 func TestAPatchComesAfterItsNotice(t *testing.T) {
-	root := []meta.OpenFile{file(honeyant.RootIno)}
-	for _, inUse := range [][]meta.OpenFile{root, nil} {
+	root := []lease.OpenFile{file(honeyant.RootIno)}
+	for _, inUse := range [][]lease.OpenFile{root, nil} {
 		leaseRig(t, meta.LeaderOptions{}, func(t *testing.T, r *metatest.Replicas, l *meta.Leader, _ func()) {
 			raiseLevel(t, l, wire.Fourth)
 			holder, commit := newLeaser(t, l), make(chan struct{})
@@ -48,7 +49,7 @@ func TestAPatchComesAfterItsNotice(t *testing.T) {
 			if len(got.Patches) != len(inUse) || len(l.Holders(root[0])) != len(inUse) || len(got.Files) > 0 {
 				t.Fatalf("%+v, holders %v", got, l.Holders(root[0]))
 			}
-			want := []meta.PatchedName{{Name: "x", Ino: inoOf(t, l, "x"), Type: honeyant.ModeFile}}
+			want := []lease.PatchedName{{Name: "x", Ino: inoOf(t, l, "x"), Type: honeyant.ModeFile}}
 			for _, p := range got.Patches {
 				if !p.Complete || !slices.Equal(p.Names, want) || p.Attr != mustDo(t, l.Direct(), lookup(".")).Attr {
 					t.Errorf("the patch is %+v", p)
@@ -87,12 +88,12 @@ func TestDowngradeKeepsOnlyWhatTheLeaderHas(t *testing.T) {
 		}
 		refused := attr(e)
 		refused.Version++ // as after a change that the leader has refused
-		files := []meta.OpenFile{file(d), file(e), file(never.Ino)}
+		files := []lease.OpenFile{file(d), file(e), file(never.Ino)}
 		grant, err := l.Downgrade(t.Context(), s.id, meta.Returned{Stamp: 99, Files: files, Keep: []honeyant.Attr{attr(d), refused, never}})
 		if err != nil || grant.Term != s.term || !slices.Equal(grant.Except, files[1:]) {
 			t.Errorf("%+v, %v", grant, err)
 		}
-		if got := l.Holders(file(d)); !slices.Equal(got, []meta.Holder{{Session: s.id}}) || l.Holders(file(e)) != nil {
+		if got := l.Holders(file(d)); !slices.Equal(got, []lease.Holder{{Session: s.id}}) || l.Holders(file(e)) != nil {
 			t.Errorf("holders %v and %v", got, l.Holders(file(e)))
 		}
 	})

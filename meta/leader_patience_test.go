@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 	"github.com/honeyant/honeyant/meta/timeouts"
 )
@@ -36,7 +37,7 @@ func TestAHolderReturnsWithinThePatience(t *testing.T) {
 			changed := changeLater(t, l, d)
 			time.Sleep(9*time.Second - recallAt)
 			a.renew()
-			if lost := a.reclaim(meta.ReclaimedFile{OpenFile: file(d), Version: 1}, meta.ReclaimedFile{OpenFile: file(e), Version: 1}); lost != nil {
+			if lost := a.reclaim(lease.ReclaimedFile{OpenFile: file(d), Version: 1}, lease.ReclaimedFile{OpenFile: file(e), Version: 1}); lost != nil {
 				t.Fatal(lost)
 			}
 			if got := a.recalls(); !slices.Equal(got, []honeyant.Ino{d}) {

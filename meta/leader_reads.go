@@ -126,7 +126,7 @@ func (t *leadership) openApplied(ctx context.Context, call *Call, op *Open) (rep
 			gone = !there
 		}
 		if gone || err != nil {
-			t.opens.Remove(call.Session, OpenFile{Volume: op.Volume, Ino: op.Ino}, call.Stamp)
+			t.opens.Remove(call.Session, lease.OpenFile{Volume: op.Volume, Ino: op.Ino}, call.Stamp)
 		}
 		t.reaping.RUnlock()
 		if len(wait) == 0 {
@@ -150,13 +150,13 @@ func (t *leadership) sessionEnded(s honeyant.SessionID) bool {
 
 // release runs a Release. That changes only memory, so it needs no quorum.
 func (t *leadership) release(call *Call, op *Release) (Reply, error) {
-	t.opens.Remove(call.Session, OpenFile{Volume: op.Volume, Ino: op.Ino}, call.Stamp)
-	t.releasedOrphan(OpenFile{Volume: op.Volume, Ino: op.Ino})
+	t.opens.Remove(call.Session, lease.OpenFile{Volume: op.Volume, Ino: op.Ino}, call.Stamp)
+	t.releasedOrphan(lease.OpenFile{Volume: op.Volume, Ino: op.Ino})
 	return &Done{}, nil
 }
 
 // releasedOrphan wakes the reaper if f is an orphan: its last user may just have closed it.
-func (t *leadership) releasedOrphan(f OpenFile) {
+func (t *leadership) releasedOrphan(f lease.OpenFile) {
 	if _, orphan, err := t.overlay.Get(record.InoKey(record.TabOrphan, f.Volume, f.Ino)); orphan && err == nil {
 		t.wakeReaper()
 	}
@@ -166,7 +166,7 @@ func (t *leadership) releasedOrphan(f OpenFile) {
 func (t *leadership) take(ctx context.Context, call *Call, op *Take) (Reply, error) {
 	round := call.beginCheck(t)
 	t.leases.Enqueue(call.leaseCall(), lease.Request{
-		File:   OpenFile{Volume: op.Volume, Ino: op.Ino},
+		File:   lease.OpenFile{Volume: op.Volume, Ino: op.Ino},
 		Open:   op.Open && t.l.state.Level() >= feature.OpenOnTake,
 		Silent: t.l.state.Level() >= feature.SilentTakes,
 		Held:   op.Held,
@@ -195,7 +195,7 @@ func makeAndTake(ctx context.Context, t *leadership, call *Call, op *Make) (Repl
 		return reply, err
 	}
 	take := &Call{Session: call.Session, Stamp: call.Stamp, Lease: true, Op: &Take{Volume: op.Volume, Ino: made.Attr.Ino}}
-	t.leases.Enqueue(take.leaseCall(), lease.Request{File: OpenFile{Volume: op.Volume, Ino: made.Attr.Ino}})
+	t.leases.Enqueue(take.leaseCall(), lease.Request{File: lease.OpenFile{Volume: op.Volume, Ino: made.Attr.Ino}})
 	defer t.leases.Dequeue(take.leaseCall())
 	ev, b, wait := t.evaluateApplied(take)
 	if taken, ok := ev.reply.(*TakeReply); ok && len(wait) == 0 && taken.Granted && t.await(ctx, take, b) == nil {

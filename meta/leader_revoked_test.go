@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -46,7 +47,7 @@ func TestARevokedLeaseIsNotUsedUnderAnOldReader(t *testing.T) {
 					l, stop = r.Lead(t, n, meta.LeaderOptions{})
 					writer.l, reader.l = l, l
 				}
-				if lost := writer.reclaim(meta.ReclaimedFile{OpenFile: file(d), Version: 1}); lost != nil {
+				if lost := writer.reclaim(lease.ReclaimedFile{OpenFile: file(d), Version: 1}); lost != nil {
 					t.Fatal(lost)
 				}
 				flush := background(func() error { _, err := writer.flush(makeIn(d, "x", ino)); return err })
@@ -103,7 +104,7 @@ func TestAReplacedLeaderTakesNoLeaseBack(t *testing.T) {
 		s, d, _, _ := holderOfTwo(t, l)
 		epoch, _ := l.Epoch()
 		losesQuorum(r)
-		_, returned := l.Downgrade(t.Context(), s.id, meta.Returned{Epoch: epoch + 1, Stamp: 99, Files: []meta.OpenFile{file(d)}})
+		_, returned := l.Downgrade(t.Context(), s.id, meta.Returned{Epoch: epoch + 1, Stamp: 99, Files: []lease.OpenFile{file(d)}})
 		_, ended := l.RenewLeases(t.Context(), s.id, epoch+1, false)
 		if returned == nil || ended == nil || len(l.Holders(file(d))) != 1 {
 			t.Errorf("%v, %v, holders %v", returned, ended, l.Holders(file(d)))

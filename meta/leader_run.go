@@ -134,7 +134,7 @@ func (t *leadership) repeated(p *pending, s *session) bool {
 	if mk, ok := call.Op.(*Make); ok && mk.Open && err == nil {
 		// The first attempt's open was registered only in memory, perhaps by an earlier leader.
 		if entry, ok := reply.(*EntryReply); ok {
-			t.opens.Add(s.id, OpenFile{Volume: mk.Volume, Ino: entry.Attr.Ino}, call.Stamp)
+			t.opens.Add(s.id, lease.OpenFile{Volume: mk.Volume, Ino: entry.Attr.Ino}, call.Stamp)
 		}
 	}
 	b := sl.barrier
@@ -196,7 +196,7 @@ func (t *leadership) env(call *Call, s *session) Env {
 
 // endSuspect closes a session that has been silent for too long, or that is dead but still has
 // locks, and takes its locks on a file. It reports whether it did.
-func (t *leadership) endSuspect(id honeyant.SessionID, wanted OpenFile) bool {
+func (t *leadership) endSuspect(id honeyant.SessionID, wanted lease.OpenFile) bool {
 	s := t.sessions.get(id)
 	if s != nil && !s.closing && (t.sessions.silence(s) <= t.patience.sessionTTL() || t.stalled() || t.sessions.unreached(s)) {
 		return false
@@ -214,16 +214,16 @@ func (t *leadership) endSuspect(id honeyant.SessionID, wanted OpenFile) bool {
 }
 
 // lockedFile returns the file of an operation that can meet another session's lock.
-func lockedFile(op Op) OpenFile {
+func lockedFile(op Op) lease.OpenFile {
 	switch op := op.(type) {
 	case *Lock:
-		return OpenFile{Volume: op.Volume, Ino: op.Ino}
+		return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}
 	case *SwapLocks:
-		return OpenFile{Volume: op.Volume, Ino: op.Ino}
+		return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}
 	case *GetLock:
-		return OpenFile{Volume: op.Volume, Ino: op.Ino}
+		return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}
 	}
-	return OpenFile{}
+	return lease.OpenFile{}
 }
 
 // lowWaterOf returns the mark that an operation carries, or 0 (rule 10).

@@ -19,7 +19,7 @@ type sparedFiles struct {
 }
 
 type spared struct {
-	files map[OpenFile]bool
+	files map[lease.OpenFile]bool
 	until time.Time
 }
 
@@ -32,7 +32,7 @@ func (so *sparedFiles) noteEnd(t *leadership, id honeyant.SessionID) {
 	}
 	var keep spared
 	if expired {
-		keep = spared{map[OpenFile]bool{}, time.Now().Add(t.l.o.DeadAfter - t.sessions.silence(s))}
+		keep = spared{map[lease.OpenFile]bool{}, time.Now().Add(t.l.o.DeadAfter - t.sessions.silence(s))}
 		leases := t.leases.View(&lease.Call{Session: id})
 		for _, f := range leases.Used() {
 			keep.files[f] = true
@@ -58,7 +58,7 @@ func (so *sparedFiles) has(v honeyant.VolumeID, ino honeyant.Ino) bool {
 	so.mu.Lock()
 	defer so.mu.Unlock()
 	for _, s := range so.of {
-		if s.files[OpenFile{Volume: v, Ino: ino}] && time.Now().Before(s.until) {
+		if s.files[lease.OpenFile{Volume: v, Ino: ino}] && time.Now().Before(s.until) {
 			return true
 		}
 	}

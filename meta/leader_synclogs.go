@@ -22,7 +22,7 @@ type openLogs struct {
 	changed chan<- struct{} // Leader.logsChanged
 
 	mu sync.Mutex // guards of, and its entries
-	of map[OpenFile]*openLog
+	of map[lease.OpenFile]*openLog
 }
 
 type openLog struct {
@@ -33,7 +33,7 @@ type openLog struct {
 }
 
 func (o *openLogs) load(tx *Tx, changed chan<- struct{}) {
-	o.of, o.changed = map[OpenFile]*openLog{}, changed
+	o.of, o.changed = map[lease.OpenFile]*openLog{}, changed
 	for _, l := range syncLogs(tx) {
 		if l.Open() {
 			o.add(&l)
@@ -81,7 +81,7 @@ func (o *openLogs) learn(changes *kv.Batch, f *proposal) {
 	}
 }
 
-func (o *openLogs) remove(file OpenFile, l *openLog) {
+func (o *openLogs) remove(file lease.OpenFile, l *openLog) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if l != nil && o.of[file] == l {
@@ -98,7 +98,7 @@ func (o *openLogs) pause() (resume func()) {
 }
 
 // files lists the files that have one of the logs.
-func (o *openLogs) files(ids []honeyant.ChunkID) (files []OpenFile) {
+func (o *openLogs) files(ids []honeyant.ChunkID) (files []lease.OpenFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for f, l := range o.of {
@@ -119,7 +119,7 @@ func (o *openLogs) ids() (ids []honeyant.ChunkID) {
 }
 
 // hiding returns those of the files whose logs have bytes that a session may not know.
-func (o *openLogs) hiding(s honeyant.SessionID, files []OpenFile) (hidden []OpenFile) {
+func (o *openLogs) hiding(s honeyant.SessionID, files []lease.OpenFile) (hidden []lease.OpenFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, f := range files {
@@ -131,7 +131,7 @@ func (o *openLogs) hiding(s honeyant.SessionID, files []OpenFile) (hidden []Open
 }
 
 // want asks for the replay of the files' logs, and returns the channels to wait for.
-func (o *openLogs) want(files []OpenFile) (wait []<-chan struct{}) {
+func (o *openLogs) want(files []lease.OpenFile) (wait []<-chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, f := range files {

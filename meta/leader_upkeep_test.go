@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -97,7 +98,7 @@ func TestOrphansOutliveTheLeader(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f := meta.OpenFile{Volume: honeyant.MainVolume, Ino: rep.(*meta.EntryReply).Attr.Ino}
+		f := lease.OpenFile{Volume: honeyant.MainVolume, Ino: rep.(*meta.EntryReply).Attr.Ino}
 		if _, err := l.Do(t.Context(), meta.Call{Session: b, Seq: 1, Op: unlink("f")}); err != nil {
 			t.Fatal(err)
 		}
@@ -112,7 +113,7 @@ func TestOrphansOutliveTheLeader(t *testing.T) {
 		if l.OpensKnown() || orphans(t, l) != 1 {
 			t.Fatal("deleted before the sessions have said what they have open")
 		}
-		if err := l.Reassert(a, meta.Reasserted{Epoch: epoch, Stamp: 2}, []meta.OpenFile{f}, true); err != nil {
+		if err := l.Reassert(a, meta.Reasserted{Epoch: epoch, Stamp: 2}, []lease.OpenFile{f}, true); err != nil {
 			t.Fatal(err)
 		}
 		wantKind(t, l.Reassert(b, meta.Reasserted{Epoch: epoch - 1, Stamp: 2}, nil, true), honeyant.Stale)

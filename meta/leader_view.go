@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta/history"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // prepareView makes the sessions flush their closed files, so that the snapshot includes them.
@@ -27,7 +28,7 @@ func (t *leadership) vacate(ctx context.Context, o *DropView) error {
 	if err != nil || w.Home == 0 {
 		return err
 	}
-	inside := func(f OpenFile) bool { return f.Volume == o.Volume && w.Owns(uint64(f.Ino)) }
+	inside := func(f lease.OpenFile) bool { return f.Volume == o.Volume && w.Owns(uint64(f.Ino)) }
 	free, err := t.poll(ctx, 2*t.ttls.longest(), func() bool { return !t.leases.RecallWhere(inside) })
 	if err == nil && (!free || t.opens.Any(inside)) {
 		err = honeyant.E("meta.DropView", honeyant.Conflict, w.Name, errors.New("a file in it is open"))

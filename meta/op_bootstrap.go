@@ -41,7 +41,7 @@ func (o *Bootstrap) eval(tx *Tx) (Reply, error) {
 	tx.put(record.NameKey(record.TabSetting, SettingCluster), []byte(o.Cluster))
 	vol := volumeRecord{Name: "main"}
 	tx.store(record.VolumeKey(record.TabVolume, honeyant.MainVolume, 0), vol.fields)
-	root := Inode{
+	root := record.Inode{
 		Attr: honeyant.Attr{
 			Ino: honeyant.RootIno, Mode: honeyant.ModeDir | 0o755, Nlink: 2, UID: o.UID, GID: o.GID,
 			Atime: tx.Now, Mtime: tx.Now, Ctime: tx.Now, Version: 1,
@@ -49,6 +49,6 @@ func (o *Bootstrap) eval(tx *Tx) (Reply, error) {
 		Parent: honeyant.RootIno,
 	}
 	tx.store(record.InoKey(record.TabInode, honeyant.MainVolume, honeyant.RootIno), root.Fields)
-	tx.usage(honeyant.MainVolume, func(u *StatFSReply) { u.Inodes++ })
+	tx.usage(honeyant.MainVolume, func(u *record.StatFS) { u.Inodes++ })
 	return &Done{}, nil
 }

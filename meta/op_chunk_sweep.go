@@ -48,7 +48,7 @@ func (o *SweepChunks) eval(tx *Tx) (Reply, error) {
 		ids = append(ids, id)
 		return true
 	})
-	gone := func(i ReplicaInfo) bool {
+	gone := func(i record.ReplicaInfo) bool {
 		_, there := tx.storeOf(i.Store)
 		return !there
 	}

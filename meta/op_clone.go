@@ -99,7 +99,7 @@ func (o *Clone) eval(tx *Tx) (Reply, error) {
 }
 
 // length validates the ranges and returns the number of bytes to clone.
-func (o *Clone) length(op string, src *Inode) (uint64, error) {
+func (o *Clone) length(op string, src *record.Inode) (uint64, error) {
 	length := min(o.Length, src.Attr.Size-min(src.Attr.Size, o.SrcOffset))
 	switch {
 	case o.DstOffset > honeyant.MaxFileSize || length > honeyant.MaxFileSize-o.DstOffset:
@@ -112,7 +112,7 @@ func (o *Clone) length(op string, src *Inode) (uint64, error) {
 
 // collect returns the extents to share, clipped to the range, and the length that they span. It
 // stops at the limit of one operation, or at inline data that would end past InlineLimit in Dst.
-func (o *Clone) collect(tx *Tx, src *Inode, length uint64) ([]record.PlacedExtent, uint64) {
+func (o *Clone) collect(tx *Tx, src *record.Inode, length uint64) ([]record.PlacedExtent, uint64) {
 	var found []record.PlacedExtent
 	tx.scanVisible(o.Volume, src, o.SrcOffset, o.SrcOffset+length, func(p record.PlacedExtent) bool {
 		p.Trim(o.SrcOffset, o.SrcOffset+length)

@@ -93,7 +93,7 @@ func (o *CloneEntries) eval(tx *Tx) (Reply, error) {
 }
 
 // clone copies one entry.
-func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *ClonedReply) error {
+func (o *CloneEntries) clone(op string, tx *Tx, dst *record.Inode, name string, r *ClonedReply) error {
 	src, err := tx.child(op, o.Volume, o.Src, name)
 	if err != nil || src.Attr.Ino.InSnapshot() && !o.Src.InSnapshot() {
 		return err
@@ -125,7 +125,7 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 		return err
 	}
 	ino := honeyant.Ino(tx.next(record.CounterInode))
-	i := &Inode{Attr: src.Attr, Data: DataID(ino), Target: src.Target, Marks: src.Marks, PolicyAt: dst.PolicyAt, Retention: src.Retention}
+	i := &record.Inode{Attr: src.Attr, Data: record.DataID(ino), Target: src.Target, Marks: src.Marks, PolicyAt: dst.PolicyAt, Retention: src.Retention}
 	if o.Dst.InSnapshot() {
 		ino, i.PolicyAt = ino.ForSnapshot(), src.PolicyAt
 	}
@@ -152,7 +152,7 @@ func (o *CloneEntries) clone(op string, tx *Tx, dst *Inode, name string, r *Clon
 	}
 	tx.putInode(o.Volume, i)
 	tx.putEntry(o.Volume, o.Dst, name, &i.Attr)
-	tx.usage(o.Volume, func(u *StatFSReply) { u.Inodes++ })
+	tx.usage(o.Volume, func(u *record.StatFS) { u.Inodes++ })
 	r.Made++
 	if done.Dst = ino; src.Attr.IsDir() || done.More || o.Name != "" {
 		r.Left = append(r.Left, done)

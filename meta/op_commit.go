@@ -180,14 +180,14 @@ func (o *Commit) eval(tx *Tx) (Reply, error) {
 
 // grownSince returns the oldest version from which, as far as is known, only appends led to the
 // present one.
-func grownSince(i *Inode) uint64 {
+func grownSince(i *record.Inode) uint64 {
 	if i.GrownTo == i.Attr.Version && i.GrownTo != 0 {
 		return i.GrownFrom
 	}
 	return i.Attr.Version
 }
 
-func (o *Commit) reply(tx *Tx, i *Inode, base uint64) (Reply, error) {
+func (o *Commit) reply(tx *Tx, i *record.Inode, base uint64) (Reply, error) {
 	noLogs, err := tx.markLog(o.Volume, o.Ino, &o.Log)
 	return &CommitReply{Attr: i.Attr, Offset: base, NoLogs: noLogs}, err
 }
@@ -224,7 +224,7 @@ func (o *Commit) check(op string, base uint64) (end uint64, err error) {
 }
 
 // write records the chunks, and writes the extents over the existing ones.
-func (o *Commit) write(op string, tx *Tx, i *Inode, base uint64) error {
+func (o *Commit) write(op string, tx *Tx, i *record.Inode, base uint64) error {
 	fresh := make(map[honeyant.ChunkID]bool, len(o.Chunks))
 	length := make(map[honeyant.ChunkID]uint32, len(o.Chunks))
 	for _, ref := range o.Chunks {
@@ -290,7 +290,7 @@ func (o *Commit) inChunk(op string, tx *Tx, e *honeyant.Extent, length map[honey
 
 // bounded returns OutOfRange if the operation has changed too much (M5), so that the caller can
 // retry with a smaller range.
-func (t *Tx) bounded(op string, i *Inode) error {
+func (t *Tx) bounded(op string, i *record.Inode) error {
 	const rest = 64 // keys reserved for finishing the operation
 	if len(t.changes)-t.views.keys > MaxTouched-rest || t.size()-t.views.bytes > MaxOpSize-rest<<10 {
 		return honeyant.E(op, honeyant.OutOfRange, record.InoString(i.Attr.Ino), fmt.Errorf("touches too many extents; ask for less at a time"))

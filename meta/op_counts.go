@@ -3,6 +3,7 @@ package meta
 import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // Counts returns a volume's counters of chunks, orphans and queued data.
@@ -13,7 +14,7 @@ type Counts struct {
 // Code implements Op.
 func (*Counts) Code() Code { return CodeCounts }
 
-func (*Counts) newReply() *CountsReply { return new(CountsReply) }
+func (*Counts) newReply() *record.Counts { return new(record.Counts) }
 
 // Fields implements Op.
 func (o *Counts) Fields(c *wire.Codec) {

@@ -44,7 +44,7 @@ func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 	conflict := func(format string, args ...any) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Conflict, o.Chunk.String(), fmt.Errorf(format, args...))
 	}
-	at := r.Find(func(i ReplicaInfo) bool { return i.Replica == o.Replica })
+	at := r.Find(func(i record.ReplicaInfo) bool { return i.Replica == o.Replica })
 	switch {
 	case at < 0:
 		return nil, honeyant.E(op, honeyant.NotExist, o.Replica.Store.String(), errors.New("no such replica"))
@@ -52,10 +52,10 @@ func (o *DropBegin) eval(tx *Tx) (Reply, error) {
 		return &Done{}, nil
 	case r.Count == 0:
 		return conflict("the chunk is dead: it is reclaimed as a whole")
-	case r.Find(func(i ReplicaInfo) bool { return i.Dropping }) >= 0:
+	case r.Find(func(i record.ReplicaInfo) bool { return i.Dropping }) >= 0:
 		return conflict("another replica is being dropped")
 	}
-	remain := tx.spread(r.Replicas, func(i ReplicaInfo) bool {
+	remain := tx.spread(r.Replicas, func(i record.ReplicaInfo) bool {
 		return i.Replica != o.Replica && sound(i) && slices.Contains(o.Verified, i.Replica) && tx.up(i.Store)
 	})
 	need := tx.chunks(o.Volume).wants(&r, remain)

@@ -36,7 +36,7 @@ func (o *DropEnd) eval(tx *Tx) (Reply, error) {
 	if !tx.load(k, r.Fields) {
 		return &Done{}, nil // the whole chunk is already gone
 	}
-	at := r.Find(func(i ReplicaInfo) bool { return i.Replica == o.Replica })
+	at := r.Find(func(i record.ReplicaInfo) bool { return i.Replica == o.Replica })
 	if at < 0 {
 		return &Done{}, nil // already done
 	}

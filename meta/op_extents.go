@@ -48,7 +48,7 @@ func (o *Extents) eval(tx *Tx) (Reply, error) {
 const maxExtents = 1024
 
 // extents returns up to limit unclipped extents that overlap a range.
-func (t *Tx) extents(v honeyant.VolumeID, i *Inode, offset, length uint64, limit int) *ExtentsReply {
+func (t *Tx) extents(v honeyant.VolumeID, i *record.Inode, offset, length uint64, limit int) *ExtentsReply {
 	end := offset + min(length, ^uint64(0)-offset)
 	r := &ExtentsReply{Attr: i.Attr, Until: end}
 	seen := map[honeyant.ChunkID]bool{}

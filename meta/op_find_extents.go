@@ -14,7 +14,7 @@ import (
 // that refer to one of Chunks. For a single chunk that lists its extents, it reads only that list.
 type FindExtents struct {
 	Volume honeyant.VolumeID
-	From   DataID // with Offset, the position at which the scan starts
+	From   record.DataID // with Offset, the position at which the scan starts
 	Offset uint64
 	Limit  uint32 // extents to examine; 0: 8192
 	Chunks []honeyant.ChunkID
@@ -62,7 +62,7 @@ func (o *FindExtents) eval(tx *Tx) (Reply, error) {
 	}
 	lower, upper := record.ExtentKey(o.Volume, o.From, o.Offset), kv.PrefixEnd(record.VolumeKey(record.TabExtent, o.Volume, 0))
 	err := tx.reader().Scan(lower, upper, func(k, value []byte) bool {
-		data, offset := DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])
+		data, offset := record.DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])
 		if left == 0 {
 			r.EOF, r.Next, r.Offset = false, data, offset
 			return false
@@ -85,7 +85,7 @@ func (o *FindExtents) eval(tx *Tx) (Reply, error) {
 // identifies immutable bytes. If a different extent is found at that position, the file no longer
 // has them.
 type PlacedExtent struct {
-	Data        DataID
+	Data        record.DataID
 	Offset      uint64 // in the file
 	Length      uint32
 	Chunk       honeyant.ChunkID
@@ -103,7 +103,7 @@ func (e *PlacedExtent) fields(c *wire.Codec) {
 // FoundReply holds the matching extents, and the position at which the next scan starts.
 type FoundReply struct {
 	Found  []PlacedExtent
-	Next   DataID
+	Next   record.DataID
 	Offset uint64
 	EOF    bool
 }

@@ -14,7 +14,7 @@ import (
 // is worth rewriting as one chunk. Only the leader runs it.
 type FindFragments struct {
 	Volume honeyant.VolumeID
-	From   DataID // with Offset, the position at which the scan starts
+	From   record.DataID // with Offset, the position at which the scan starts
 	Offset uint64
 	// Movable adds the chunks, and leaves out the fragments that must stay. That costs far more
 	// than the scan.
@@ -73,7 +73,7 @@ func (o *FindFragments) scanMarked(tx *Tx, r *FragmentsReply) {
 	from := (&PlacedExtent{Data: o.From, Offset: o.Offset}).Window()
 	tx.scan(record.WindowKey(o.Volume, from.Data, from.Offset), kv.PrefixEnd(record.VolumeKey(record.TabWindows, o.Volume, 0)), func(k, value []byte) bool {
 		version, _ := binary.Uvarint(value)
-		marks = append(marks, WindowMark{Window{DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])}, version})
+		marks = append(marks, WindowMark{Window{record.DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])}, version})
 		return len(marks) <= marksAtOnce
 	})
 	seen := 0
@@ -106,7 +106,7 @@ func (o *FindFragments) scan(tx *Tx, r *FragmentsReply, lower, upper []byte) (se
 	r.EOF = true
 	var first PlacedExtent // of the current range
 	err := tx.reader().Scan(lower, upper, func(k, value []byte) bool {
-		data, offset := DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])
+		data, offset := record.DataID(binary.BigEndian.Uint64(k[5:])), binary.BigEndian.Uint64(k[13:])
 		if data != first.Data || offset/fragmentWindow != first.Offset/fragmentWindow || len(r.Found) == maxFragments {
 			if seen >= maxFindSeen || r.Worthwhile() {
 				r.EOF, r.Next, r.Offset = false, data, offset

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -231,7 +232,7 @@ func (f *flushing) accept(reply Reply, changes *kv.Batch) {
 }
 
 // note records the leases that an accepted record depends on, and the inode that it created.
-func (f *flushing) note(looked []OpenFile, ino honeyant.Ino, made bool) {
+func (f *flushing) note(looked []lease.OpenFile, ino honeyant.Ino, made bool) {
 	for _, file := range looked {
 		if !f.born[file.Ino] && !(made && file.Ino == ino) {
 			f.tx.needs = append(f.tx.needs, file)
@@ -239,7 +240,7 @@ func (f *flushing) note(looked []OpenFile, ino honeyant.Ino, made bool) {
 	}
 	if made {
 		f.born[ino] = true
-		f.tx.born = append(f.tx.born, OpenFile{Volume: f.v, Ino: ino})
+		f.tx.born = append(f.tx.born, lease.OpenFile{Volume: f.v, Ino: ino})
 	}
 }
 
@@ -251,7 +252,7 @@ func (f *flushing) fresh(ino honeyant.Ino) bool {
 	if f.client && numberLingers(f.tx, f.v, ino) {
 		return false
 	}
-	return f.unused && !f.born[ino] || !f.load(ino, new(Inode))
+	return f.unused && !f.born[ino] || !f.load(ino, new(record.Inode))
 }
 
 // numbersUnused reports whether the range of the new inodes' numbers is empty. They are usually
@@ -275,18 +276,18 @@ func (f *flushing) numbersUnused(records []JournalRecord) bool {
 }
 
 // load reads an inode without recording it as read.
-func (f *flushing) load(ino honeyant.Ino, i *Inode) bool {
+func (f *flushing) load(ino honeyant.Ino, i *record.Inode) bool {
 	raw, ok, err := f.base.Get(record.InoKey(record.TabInode, f.v, ino))
 	return err == nil && ok && wire.Unmarshal(raw, i.Fields) == nil
 }
 
 // refuse poisons the inode that r would have created, and the non-directories that it used.
-func (f *flushing) refuse(r *JournalRecord, isMake bool, looked []OpenFile, why honeyant.Kind) (honeyant.Kind, bool) {
+func (f *flushing) refuse(r *JournalRecord, isMake bool, looked []lease.OpenFile, why honeyant.Kind) (honeyant.Kind, bool) {
 	if isMake {
 		f.poison(r.Ino, why)
 	}
 	for _, file := range looked {
-		if i := new(Inode); !f.load(file.Ino, i) || !i.Attr.IsDir() {
+		if i := new(record.Inode); !f.load(file.Ino, i) || !i.Attr.IsDir() {
 			f.poison(file.Ino, why)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -53,7 +54,7 @@ var errAfterLoss = errors.New("the session must first learn of a lost name")
 func (f *flushing) lateRecord(r *JournalRecord, p *Premise) (*Conflict, error) {
 	_, isMake := r.Op.(*Make)
 	refuse := func(why honeyant.Kind) (*Conflict, error) {
-		f.refuse(r, isMake, []OpenFile{{Volume: f.v, Ino: cmp.Or(p.Subject.Ino, honeyant.RootIno)}}, why)
+		f.refuse(r, isMake, []lease.OpenFile{{Volume: f.v, Ino: cmp.Or(p.Subject.Ino, honeyant.RootIno)}}, why)
 		return nil, why
 	}
 	if !f.allowed(r.Op) || isMake && !f.fresh(r.Ino) {
@@ -131,7 +132,7 @@ type lateChange struct {
 // apply makes the change if its premise holds.
 func (l *lateChange) apply(tx *Tx) (Reply, error) {
 	dir, _ := l.name()
-	var subject, parent Inode
+	var subject, parent record.Inode
 	p, was := l.premise, &l.premise.Subject
 	gone := was.Ino != 0 && !tx.loadInode(l.v, was.Ino, &subject)
 	if dir != 0 {
@@ -170,7 +171,7 @@ func (l *lateChange) apply(tx *Tx) (Reply, error) {
 
 // lostName reports whether a change that conflicts may have taken or released a lock, which another
 // machine has won. Nobody has won a name in a directory that is gone.
-func (l *lateChange) lostName(tx *Tx, parent *Inode) bool {
+func (l *lateChange) lostName(tx *Tx, parent *record.Inode) bool {
 	now, p := premises{tx, l.v}, l.premise
 	there := now.at(l.name())
 	switch o := l.op.(type) {
@@ -187,7 +188,7 @@ func (l *lateChange) lostName(tx *Tx, parent *Inode) bool {
 }
 
 // exposes reports whether users can read a file whom a chmod that conflicts was to keep out.
-func (l *lateChange) exposes(file *Inode) bool {
+func (l *lateChange) exposes(file *record.Inode) bool {
 	o, ok := l.op.(*SetAttr)
 	return ok && o.Valid&SetMode != 0 && !l.premise.Broken && file.Attr.IsFile() && file.Attr.Mode&^o.Mode&0o044 != 0
 }

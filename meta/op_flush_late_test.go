@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -20,8 +21,8 @@ type lateRig struct {
 
 type noLeases struct{}
 
-func (noLeases) Holds(meta.OpenFile) bool               { return false }
-func (noLeases) MayTake(meta.OpenFile, bool, bool) bool { return false }
+func (noLeases) Holds(lease.OpenFile) bool               { return false }
+func (noLeases) MayTake(lease.OpenFile, bool, bool) bool { return false }
 
 func newLateRig(t *testing.T, level wire.Level) *lateRig {
 	r := &lateRig{T: t, Bare: metatest.NewBare(t, nil)}

@@ -69,7 +69,7 @@ const (
 
 // follow gives dst the extents of src from an offset on, and copies src's attributes. It returns
 // the offset at which to continue, or 0 if it reached the end. The caller stores the inode.
-func (t *Tx) follow(op string, v honeyant.VolumeID, src, dst *Inode, from uint64) (next uint64, err error) {
+func (t *Tx) follow(op string, v honeyant.VolumeID, src, dst *record.Inode, from uint64) (next uint64, err error) {
 	m := t.fileMap(v, dst)
 	m.shares = true
 	at, end := from, from

@@ -51,6 +51,6 @@ func (o *ForgetChunk) eval(tx *Tx) (Reply, error) {
 	for _, i := range tx.chunks(o.Volume).intents(o.Chunk) {
 		tx.del(record.IntentKey(o.Volume, o.Chunk, i.Store))
 	}
-	tx.counts(o.Volume, func(c *CountsReply) { c.Dead-- })
+	tx.counts(o.Volume, func(c *record.Counts) { c.Dead-- })
 	return &Done{}, nil
 }

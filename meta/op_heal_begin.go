@@ -46,7 +46,7 @@ func (o *HealBegin) eval(tx *Tx) (Reply, error) {
 	if s, ok := tx.storeOf(o.Store); !ok || s.State != honeyant.StoreActive {
 		return conflict("the target takes no new chunks")
 	}
-	if r.Find(func(i ReplicaInfo) bool { return i.Store == o.Store }) >= 0 {
+	if r.Find(func(i record.ReplicaInfo) bool { return i.Store == o.Store }) >= 0 {
 		return conflict("the target holds a replica")
 	}
 	k := record.IntentKey(o.Volume, o.Chunk, o.Store)
@@ -80,7 +80,7 @@ type ChunkInfo struct {
 	Count          uint64 // extents that refer to it
 	PolicyAt       honeyant.Ino
 	Policy         honeyant.Policy // looked up from PolicyAt, not stored
-	Replicas       []ReplicaInfo
+	Replicas       []record.ReplicaInfo
 	record.Tiering // encoded at the end of each reply
 
 	// Also holds the policies of other users that Policy does not cover. It is encoded at the end
@@ -103,7 +103,7 @@ func (i *ChunkInfo) Fields(c *wire.Codec) {
 	wire.Uint(c, &i.Count)
 	wire.Uint(c, &i.PolicyAt)
 	wire.Policy(c, &i.Policy)
-	wire.Slice(c, &i.Replicas, 64, func(c *wire.Codec, r *ReplicaInfo) {
+	wire.Slice(c, &i.Replicas, 64, func(c *wire.Codec, r *record.ReplicaInfo) {
 		wire.Replica(c, &r.Replica)
 		c.Bool(&r.Dropping)
 		c.Bool(&r.Bad)

@@ -58,14 +58,14 @@ func (o *HealEnd) eval(tx *Tx) (Reply, error) {
 	var i intentRecord
 	intended := tx.load(ik, i.fields)
 	if o.Intent == Found && o.Generation != 0 {
-		r.Replicas = slices.DeleteFunc(r.Replicas, func(i ReplicaInfo) bool {
+		r.Replicas = slices.DeleteFunc(r.Replicas, func(i record.ReplicaInfo) bool {
 			return i.Store == o.Store && i.Replica != made && (!sound(i) || i.Generation == o.Replaces)
 		})
-		if intended || r.Find(func(i ReplicaInfo) bool { return i.Store == o.Store }) >= 0 {
+		if intended || r.Find(func(i record.ReplicaInfo) bool { return i.Store == o.Store }) >= 0 {
 			return nil, honeyant.E(op, honeyant.Conflict, o.Chunk.String(), errors.New("the store has a copy, or is getting one"))
 		}
 	} else if !intended || i.Intent != o.Intent {
-		if tx.err == nil && (o.Generation == 0 || known && r.Count > 0 && r.Find(func(i ReplicaInfo) bool { return i.Replica == made && !i.Dropping }) >= 0) {
+		if tx.err == nil && (o.Generation == 0 || known && r.Count > 0 && r.Find(func(i record.ReplicaInfo) bool { return i.Replica == made && !i.Dropping }) >= 0) {
 			return &Done{}, nil // already done
 		}
 		return nil, honeyant.E(op, honeyant.Stale, o.Chunk.String(), errors.New("the intent is not current"))
@@ -84,7 +84,7 @@ func (o *HealEnd) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.Stale, o.Store.String(), errors.New("the store is removed"))
 	}
 	tx.del(ik)
-	r.Replicas = append(r.Replicas, ReplicaInfo{Replica: made})
+	r.Replicas = append(r.Replicas, record.ReplicaInfo{Replica: made})
 	tx.store(ck, r.Fields)
 	if r.Count > 0 {
 		tx.chunks(o.Volume).judgeShort(o.Chunk, &r)

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/internal/kv/kvtest"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	stored "github.com/honeyant/honeyant/meta/record"
 )
 
 // bare evaluates operations over a database in memory without a leader.
@@ -99,7 +100,7 @@ func TestCopiesAtCommit(t *testing.T) {
 	if two.short() != 1 {
 		t.Fatal("one copy of two must be short")
 	}
-	counts := two.ok(&meta.Counts{Volume: 1}).(*meta.CountsReply)
+	counts := two.ok(&meta.Counts{Volume: 1}).(*stored.Counts)
 	if counts.Short != 1 || counts.Chunks != 1 {
 		t.Fatal(counts)
 	}
@@ -219,7 +220,7 @@ func TestDeadChunks(t *testing.T) {
 	if l := b.ok(&meta.ListIntents{Volume: 1}).(*meta.IntentsReply); len(l.Intents) != 0 || !l.EOF {
 		t.Fatal(l)
 	}
-	if c := b.ok(&meta.Counts{Volume: 1}).(*meta.CountsReply); c.Dead != 0 || c.Short != 0 || c.Chunks != 0 {
+	if c := b.ok(&meta.Counts{Volume: 1}).(*stored.Counts); c.Dead != 0 || c.Short != 0 || c.Chunks != 0 {
 		t.Fatal(c)
 	}
 	b.fails(honeyant.Stale, &meta.HealEnd{Volume: 1, Chunk: id, Store: 3, Intent: in, Generation: 1, Sum: sum})

@@ -57,7 +57,7 @@ func (o *IndexExtents) list(tx *Tx, after []byte) (last []byte) {
 			tx.fail(honeyant.E("meta.IndexExtents", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
-		listExtent(tx, o.Volume, DataID(binary.BigEndian.Uint64(k[5:])), &p)
+		listExtent(tx, o.Volume, record.DataID(binary.BigEndian.Uint64(k[5:])), &p)
 		if seen++; seen == indexAtOnce {
 			last = bytes.Clone(k)
 		}

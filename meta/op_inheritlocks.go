@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -84,10 +85,10 @@ func servesClient(list Locks, id honeyant.SessionID) bool {
 
 // lostAtExpiry lists the next files whose locks an expired session loses although nobody wants
 // them. The grace period of an NFS client must begin now.
-func lostAtExpiry(tx *Tx, id honeyant.SessionID) []OpenFile {
+func lostAtExpiry(tx *Tx, id honeyant.SessionID) []lease.OpenFile {
 	files, tooMany := tx.heldBy(id, maxDormant)
 	if !tooMany {
-		files = slices.DeleteFunc(files, func(f OpenFile) bool { return !servesClient(tx.locks(f.Volume).load(f.Ino), id) })
+		files = slices.DeleteFunc(files, func(f lease.OpenFile) bool { return !servesClient(tx.locks(f.Volume).load(f.Ino), id) })
 	}
 	return files[:min(len(files), maxCloseLocks)]
 }

@@ -114,7 +114,7 @@ func smallXattrs(t *Tx, v honeyant.VolumeID, ino honeyant.Ino) (all []Xattr) {
 
 // detailsOf returns nil if they cannot be read. Nobody has asked for them yet, and a damaged file
 // must keep a name by which it can be removed.
-func detailsOf(t *Tx, v honeyant.VolumeID, i *Inode) *Details {
+func detailsOf(t *Tx, v honeyant.VolumeID, i *record.Inode) *Details {
 	d := &Details{Target: i.Target}
 	if i.Marks&record.MarkXattr != 0 {
 		d.Xattrs = smallXattrs(t, v, i.Attr.Ino)

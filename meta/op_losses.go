@@ -144,7 +144,7 @@ func locateLoss(tx *Tx, l *Loss) {
 		}
 		l.Path, l.Dir = path.Join(dir.Path, l.Path), 0
 	}
-	var i Inode
+	var i record.Inode
 	named := quiet.loadInode(v, l.Ino, &i) && i.Attr.Nlink > 0
 	if named && i.Attr.IsDir() {
 		l.Path = pathOfDir(quiet, l.Ino)

@@ -89,7 +89,7 @@ func (o *Make) eval(tx *Tx) (Reply, error) {
 	}
 	tx.dirChanged(dir)
 	tx.putInode(o.Volume, dir)
-	tx.usage(o.Volume, func(u *StatFSReply) { u.Inodes++ })
+	tx.usage(o.Volume, func(u *record.StatFS) { u.Inodes++ })
 	if o.Open {
 		tx.opened(o.Volume, i.Attr.Ino)
 	}
@@ -97,7 +97,7 @@ func (o *Make) eval(tx *Tx) (Reply, error) {
 }
 
 // unnamed creates a file that starts as an orphan.
-func (o *Make) unnamed(op string, tx *Tx, dir *Inode) (Reply, error) {
+func (o *Make) unnamed(op string, tx *Tx, dir *record.Inode) (Reply, error) {
 	i := o.inode(tx, dir)
 	if err := o.inheritACL(op, tx, dir, i); err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func (o *Make) unnamed(op string, tx *Tx, dir *Inode) (Reply, error) {
 	i.Attr.Nlink = 0
 	tx.orphan(o.Volume, i.Attr.Ino)
 	tx.putInode(o.Volume, i)
-	tx.usage(o.Volume, func(u *StatFSReply) { u.Inodes++ })
+	tx.usage(o.Volume, func(u *record.StatFS) { u.Inodes++ })
 	tx.opened(o.Volume, i.Attr.Ino)
 	return &EntryReply{Attr: i.Attr}, nil
 }
@@ -156,7 +156,7 @@ func (o *Make) existing(op string, tx *Tx) (Reply, error) {
 }
 
 // inode returns the new inode, before ACLs.
-func (o *Make) inode(tx *Tx, dir *Inode) *Inode {
+func (o *Make) inode(tx *Tx, dir *record.Inode) *record.Inode {
 	ino := tx.NewIno
 	if ino == 0 {
 		ino = honeyant.Ino(tx.next(record.CounterInode))
@@ -167,7 +167,7 @@ func (o *Make) inode(tx *Tx, dir *Inode) *Inode {
 		ino |= LinkRootBit
 	}
 	i := tx.slot()
-	*i = Inode{
+	*i = record.Inode{
 		Attr: honeyant.Attr{
 			Ino: ino, Mode: o.Mode & (honeyant.ModeType | 0o7777), Nlink: 1, UID: o.UID, GID: o.GID,
 			Atime: tx.Now, Mtime: tx.Now, Ctime: tx.Now, Version: 1,
@@ -182,7 +182,7 @@ func (o *Make) inode(tx *Tx, dir *Inode) *Inode {
 	}
 	switch o.Mode & honeyant.ModeType {
 	case honeyant.ModeFile:
-		i.Data = DataID(ino) // later data IDs also come from the inode counter
+		i.Data = record.DataID(ino) // later data IDs also come from the inode counter
 	case honeyant.ModeDir:
 		i.Attr.Nlink, i.Parent, i.Name = 2, o.Parent, o.Name
 		i.Attr.Mode |= dir.Attr.Mode & honeyant.ModeSetgid

@@ -11,7 +11,7 @@ import (
 // inode and recalls no lease. Unlike that, it changes keys, so snapshots save the old extents.
 type MergeExtents struct {
 	Volume   honeyant.VolumeID
-	Data     DataID
+	Data     record.DataID
 	From, To uint64
 }
 
@@ -38,7 +38,7 @@ func (o *MergeExtents) eval(tx *Tx) (Reply, error) {
 		found = append(found, p)
 		return len(found) < MaxMoves
 	})
-	m := tx.fileMap(o.Volume, &Inode{Data: o.Data})
+	m := tx.fileMap(o.Volume, &record.Inode{Data: o.Data})
 	for len(found) > 0 {
 		whole, n := found[0], 1
 		for ; n < len(found) && whole.Inline == nil; n++ {
@@ -59,6 +59,6 @@ func (o *MergeExtents) eval(tx *Tx) (Reply, error) {
 }
 
 // queued reports whether Reap still has extents of a data ID to free.
-func (t *Tx) queued(v honeyant.VolumeID, data DataID) bool {
+func (t *Tx) queued(v honeyant.VolumeID, data record.DataID) bool {
 	return t.has(record.DataKey(record.TabQueue, v, data))
 }

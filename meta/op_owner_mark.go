@@ -58,7 +58,7 @@ func (o *MarkTree) eval(tx *Tx) (Reply, error) {
 // markEntries marks up to limit entries of a directory, and queues it again if more follow.
 func (o *MarkTree) markEntries(ts trees, dir honeyant.Ino, after string, limit int) (done int, err error) {
 	tx := ts.tx
-	if !tx.loadInode(o.Volume, dir, new(Inode)) {
+	if !tx.loadInode(o.Volume, dir, new(record.Inode)) {
 		return 0, nil
 	}
 	list := &ReadDir{Volume: o.Volume, Dir: dir, After: after, Limit: uint32(limit)}
@@ -71,7 +71,7 @@ func (o *MarkTree) markEntries(ts trees, dir honeyant.Ino, after string, limit i
 	}
 	page := r.(*ReadDirReply)
 	for _, e := range page.Entries {
-		var i Inode
+		var i record.Inode
 		if e.Ino.InSnapshot() || !tx.loadInode(o.Volume, e.Ino, &i) || i.Attr.Tree == o.Tree {
 			continue
 		}

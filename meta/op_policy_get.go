@@ -52,7 +52,7 @@ func (x policyTable) dirOf(at honeyant.Ino) honeyant.Ino {
 		if x.tx.has(record.InoKey(record.TabPolicy, x.v, at)) {
 			return at
 		}
-		var i Inode
+		var i record.Inode
 		if !x.tx.load(record.InoKey(record.TabInode, x.v, at), i.Fields) || i.PolicyAt == at {
 			break
 		}

@@ -16,7 +16,7 @@ import (
 type ReserveQuota struct {
 	Volume      honeyant.VolumeID
 	Quota       honeyant.QuotaID
-	Need, Extra Amount
+	Need, Extra record.Amount
 }
 
 // creditSeconds is how long a credit lasts if it is never released, as after a daemon's crash.
@@ -25,7 +25,7 @@ const creditSeconds = 600
 // Code implements Op.
 func (*ReserveQuota) Code() Code { return CodeReserveQuota }
 
-func (*ReserveQuota) newReply() *Amount { return new(Amount) }
+func (*ReserveQuota) newReply() *record.Amount { return new(record.Amount) }
 
 // Fields implements Op.
 func (o *ReserveQuota) Fields(c *wire.Codec) {
@@ -44,7 +44,7 @@ func (o *ReserveQuota) eval(tx *Tx) (Reply, error) {
 		if rest != rest.Positive() {
 			return nil, tx.quotas(o.Volume).errOver(q, need)
 		}
-		extra = extra.Min(Amount{Bytes: rest.Bytes / 8, Files: rest.Files / 8})
+		extra = extra.Min(record.Amount{Bytes: rest.Bytes / 8, Files: rest.Files / 8})
 	}
 	granted := need.Plus(extra)
 	for _, q := range chain {
@@ -106,7 +106,7 @@ func (o *ReleaseQuota) eval(tx *Tx) (Reply, error) {
 		for _, q := range tx.quotas(o.Volume).chain(k.Quota) {
 			if n := q.credit(tx.Session, k.Quota); n >= 0 {
 				c := &q.Credits[n]
-				c.Left, c.Expires = c.Left.Min(Amount{Bytes: max(0, k.Bytes)}), tx.Now.Sec+creditSeconds
+				c.Left, c.Expires = c.Left.Min(record.Amount{Bytes: max(0, k.Bytes)}), tx.Now.Sec+creditSeconds
 				tx.quotas(o.Volume).put(q)
 			}
 		}
@@ -117,7 +117,7 @@ func (o *ReleaseQuota) eval(tx *Tx) (Reply, error) {
 // NeedCredit is the error of a Shadow whose session must reserve quota first. Nothing has changed.
 type NeedCredit struct {
 	Quota honeyant.QuotaID
-	Need  Amount
+	Need  record.Amount
 }
 
 func (n *NeedCredit) Error() string { return fmt.Sprintf("meta: no credit in quota %d", n.Quota) }
@@ -129,7 +129,7 @@ func (n *NeedCredit) Unwrap() error { return honeyant.Quota }
 func (s *Shadow) pay(tx *Tx) error {
 	for _, c := range tx.charges {
 		switch {
-		case tx.prepaid || c.Amount == Amount{} && c.Orphans == 0:
+		case tx.prepaid || c.Amount == record.Amount{} && c.Orphans == 0:
 		case s.Credit == nil:
 			return ErrNotHeld
 		case !s.Credit.Spend(c.id, c.Positive()):

@@ -66,11 +66,11 @@ func (o *GetQuotas) eval(tx *Tx) (Reply, error) {
 type QuotaState struct {
 	ID          honeyant.QuotaID
 	Dir         honeyant.Ino
-	Limit, Used Amount
-	Free        Amount             // neither used nor reserved
+	Limit, Used record.Amount
+	Free        record.Amount      // neither used nor reserved
 	Credits     []honeyant.QuotaID // the caller's credits, here and in nested quotas
 	Unsettled   bool               // Free may grow soon: there are orphans, or credits of others
-	Left        []Amount           // what the leader has not seen spent of each credit; from level 6 on
+	Left        []record.Amount    // what the leader has not seen spent of each credit; from level 6 on
 }
 
 // QuotasReply is a list of quotas.
@@ -93,7 +93,7 @@ func (r *QuotasReply) Fields(c *wire.Codec) {
 	c.Bool(&r.Counting)
 	if c.Since(feature.ToldCredit) {
 		wire.Extend(c, r.Quotas, func(c *wire.Codec, s *QuotaState) {
-			wire.Slice(c, &s.Left, 1<<16, func(c *wire.Codec, a *Amount) { a.Fields(c) })
+			wire.Slice(c, &s.Left, 1<<16, func(c *wire.Codec, a *record.Amount) { a.Fields(c) })
 		})
 	}
 }

@@ -39,7 +39,7 @@ func (*Recount) eval(tx *Tx) (Reply, error) {
 		}
 		tx.del(key)
 		left--
-		var dir Inode
+		var dir record.Inode
 		if !tx.loadInode(v, ino, &dir) {
 			continue
 		}
@@ -49,7 +49,7 @@ func (*Recount) eval(tx *Tx) (Reply, error) {
 		}
 		page := r.(*ReadDirReply)
 		for _, e := range page.Entries {
-			var i Inode
+			var i record.Inode
 			if tx.loadInode(v, e.Ino, &i) && tx.quotas(v).assign(&i, dir.Attr.Quota) {
 				i.Attr.Version++
 				tx.putInode(v, &i)
@@ -85,7 +85,7 @@ const queuedLookedAt = 10_000
 
 // mayShare reports whether a recount may yet give a file the quota of dir. Files do not know
 // their directories, so that is assumed while this one quota is counted.
-func (x quotaTable) mayShare(file, dir *Inode) (may bool) {
+func (x quotaTable) mayShare(file, dir *record.Inode) (may bool) {
 	if !x.recounting() {
 		return false
 	}
@@ -95,7 +95,7 @@ func (x quotaTable) mayShare(file, dir *Inode) (may bool) {
 	}
 	queue, left := record.VolumeKey(record.TabRecount, x.v, 0), queuedLookedAt
 	x.tx.scan(queue, kv.PrefixEnd(queue), func(key, _ []byte) bool {
-		var queued Inode
+		var queued record.Inode
 		ino := honeyant.Ino(binary.BigEndian.Uint64(key[5:]))
 		left--
 		may = left == 0 || x.tx.peek(record.InoKey(record.TabInode, x.v, ino), queued.Fields) && queued.Attr.Quota == id

@@ -15,7 +15,7 @@ import (
 type SetQuota struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
-	Limit  Amount
+	Limit  record.Amount
 }
 
 // Code implements Op.
@@ -36,7 +36,7 @@ func (o *SetQuota) eval(tx *Tx) (Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	remove := o.Limit == Amount{}
+	remove := o.Limit == record.Amount{}
 	chain := tx.quotas(o.Volume).chain(dir.Attr.Quota)
 	tx.prepaid = true
 	switch {
@@ -62,7 +62,7 @@ func (o *SetQuota) eval(tx *Tx) (Reply, error) {
 }
 
 // begin gives a directory a quota of its own. The caller stores the directory.
-func (x quotaTable) begin(dir *Inode, limit Amount) {
+func (x quotaTable) begin(dir *record.Inode, limit record.Amount) {
 	x.tx.prepaid = true
 	q := &quota{honeyant.QuotaID(x.tx.next(record.CounterQuota)), record.Quota{Dir: dir.Attr.Ino, Parent: dir.Attr.Quota, Limit: limit}}
 	x.put(q)
@@ -71,7 +71,7 @@ func (x quotaTable) begin(dir *Inode, limit Amount) {
 }
 
 // configurable loads a live, writable directory for an operation that needs format level 2.
-func (t *Tx) configurable(op string, v honeyant.VolumeID, ino honeyant.Ino) (*Inode, error) {
+func (t *Tx) configurable(op string, v honeyant.VolumeID, ino honeyant.Ino) (*record.Inode, error) {
 	if err := NeedLevel(t.Level, feature.Quotas); err != nil {
 		return nil, err
 	}

@@ -79,7 +79,7 @@ func (o *ReadDir) eval(tx *Tx) (Reply, error) {
 		left := maxDirData
 		chunks := map[honeyant.ChunkID]honeyant.ChunkRef{}
 		for n := range reply.Entries {
-			var i Inode
+			var i record.Inode
 			e := &reply.Entries[n]
 			if !tx.load(record.InoKey(record.TabInode, o.Volume, e.Ino), i.Fields) {
 				return nil, honeyant.E(op, honeyant.Corrupt, e.Name, fmt.Errorf("%s is missing", record.InoString(e.Ino)))
@@ -116,7 +116,7 @@ func tellXattrs(t *Tx, v honeyant.VolumeID, entries []DirEntry) {
 
 // wholeFile returns all extents of a regular file, or nil if they are too many. chunks caches chunk
 // lookups, since files written together share chunks.
-func (t *Tx) wholeFile(v honeyant.VolumeID, i *Inode, chunks map[honeyant.ChunkID]honeyant.ChunkRef) *ExtentsReply {
+func (t *Tx) wholeFile(v honeyant.VolumeID, i *record.Inode, chunks map[honeyant.ChunkID]honeyant.ChunkRef) *ExtentsReply {
 	if !i.Attr.IsFile() || i.Attr.Size > maxSmallExtents*honeyant.ChunkSize || i.Attr.Size > SmallFile && t.Level < feature.Details {
 		return nil
 	}
@@ -144,7 +144,7 @@ func (e *DirEntry) tell(r *ExtentsReply) (size int) {
 
 // onlyExtent is a fast path, without a scan, for a file with a single extent. It returns nil for
 // other files.
-func (t *Tx) onlyExtent(v honeyant.VolumeID, i *Inode, chunks map[honeyant.ChunkID]honeyant.ChunkRef) *ExtentsReply {
+func (t *Tx) onlyExtent(v honeyant.VolumeID, i *record.Inode, chunks map[honeyant.ChunkID]honeyant.ChunkRef) *ExtentsReply {
 	if i.Covered == 0 || i.FloorVersion != 0 {
 		return nil
 	}

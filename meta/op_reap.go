@@ -84,7 +84,7 @@ func (r *reaper) orphans() {
 
 func (r *reaper) orphan(ino honeyant.Ino) {
 	tx := r.tx
-	var i Inode
+	var i record.Inode
 	if !tx.load(record.InoKey(record.TabInode, r.v, ino), i.Fields) {
 		tx.fail(honeyant.E("meta.Reap", honeyant.Corrupt, record.InoString(ino), nil))
 		return
@@ -99,7 +99,7 @@ func (r *reaper) orphan(ino honeyant.Ino) {
 	}
 	tx.trash(r.v).discard(&i, d)
 	tx.del(record.InoKey(record.TabOrphan, r.v, ino))
-	tx.counts(r.v, func(c *CountsReply) { c.Orphans-- })
+	tx.counts(r.v, func(c *record.Counts) { c.Orphans-- })
 	r.reply.Orphans++
 	r.left -= 4 + swapAbove
 	if tx.large() {
@@ -141,9 +141,9 @@ func (r *reaper) queue() error {
 		}
 		var q record.Queued
 		if err := wire.Unmarshal(values[n], q.Fields); err != nil {
-			return honeyant.E("meta.Reap", honeyant.Corrupt, record.KeyString(record.DataKey(record.TabQueue, r.v, DataID(data))), err)
+			return honeyant.E("meta.Reap", honeyant.Corrupt, record.KeyString(record.DataKey(record.TabQueue, r.v, record.DataID(data))), err)
 		}
-		if err := r.free(DataID(data), &q); err != nil {
+		if err := r.free(record.DataID(data), &q); err != nil {
 			return err
 		}
 	}
@@ -151,9 +151,9 @@ func (r *reaper) queue() error {
 }
 
 // free frees some extents of a queued data ID, and dequeues it when none are left.
-func (r *reaper) free(data DataID, q *record.Queued) error {
+func (r *reaper) free(data record.DataID, q *record.Queued) error {
 	tx := r.tx
-	i := &Inode{Data: data}
+	i := &record.Inode{Data: data}
 	if q.Ino != 0 && !tx.load(record.InoKey(record.TabInode, r.v, q.Ino), i.Fields) {
 		return honeyant.E("meta.Reap", honeyant.Corrupt, record.InoString(q.Ino), fmt.Errorf("a cut is queued, but there is no inode"))
 	}
@@ -182,7 +182,7 @@ func (r *reaper) free(data DataID, q *record.Queued) error {
 	k := record.DataKey(record.TabQueue, r.v, data)
 	if next == ^uint64(0) {
 		tx.del(k)
-		tx.counts(r.v, func(c *CountsReply) { c.Queued-- })
+		tx.counts(r.v, func(c *record.Counts) { c.Queued-- })
 		i.FloorOffset, i.FloorVersion = 0, 0
 	} else {
 		q.From = next

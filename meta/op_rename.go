@@ -93,8 +93,8 @@ func (o *Rename) eval(tx *Tx) (Reply, error) {
 // A renaming holds the inodes of a Rename. oldDir and newDir are the same pointer if the parent
 // does not change.
 type renaming struct {
-	oldDir, newDir *Inode
-	source, target *Inode // target nil: the new name is free
+	oldDir, newDir *record.Inode
+	source, target *record.Inode // target nil: the new name is free
 }
 
 func (o *Rename) load(op string, tx *Tx) (*renaming, error) {
@@ -168,8 +168,8 @@ func (o *Rename) structure(op string, tx *Tx, m *renaming) error {
 	}
 	// An exchange across parents moves a subdirectory from one to the other.
 	for _, side := range []struct {
-		gets, loses *Inode
-		dir         *Inode
+		gets, loses *record.Inode
+		dir         *record.Inode
 	}{{m.source, m.target, m.newDir}, {m.target, m.source, m.oldDir}} {
 		if side.gets.Attr.IsDir() && !side.loses.Attr.IsDir() && side.dir.Attr.Nlink >= MaxLinks {
 			return honeyant.E(op, honeyant.TooManyLinks, o.NewName, nil)
@@ -203,7 +203,7 @@ func (o *Rename) leaveWhiteout(tx *Tx, m *renaming) {
 	i := (&Make{Parent: o.OldParent, Name: o.OldName, Mode: honeyant.ModeChar}).inode(tx, m.oldDir)
 	tx.putInode(o.Volume, i)
 	tx.putEntry(o.Volume, o.OldParent, o.OldName, &i.Attr)
-	tx.usage(o.Volume, func(u *StatFSReply) { u.Inodes++ })
+	tx.usage(o.Volume, func(u *record.StatFS) { u.Inodes++ })
 }
 
 func (o *Rename) swap(tx *Tx, m *renaming) Reply {
@@ -216,11 +216,11 @@ func (o *Rename) swap(tx *Tx, m *renaming) Reply {
 
 // lifted is an inode between two names.
 type lifted struct {
-	i, from  *Inode
+	i, from  *record.Inode
 	policies []honeyant.Ino // as they were
 }
 
-func lift(tx *Tx, v honeyant.VolumeID, i, from *Inode, name string) lifted {
+func lift(tx *Tx, v honeyant.VolumeID, i, from *record.Inode, name string) lifted {
 	l := lifted{i, from, i.Policies()}
 	tx.policies(v).untagName(from.Attr.Ino, name, i)
 	return l
@@ -228,7 +228,7 @@ func lift(tx *Tx, v honeyant.VolumeID, i, from *Inode, name string) lifted {
 
 // move enters the inode in directory to under name. If another policy applies there, new writes
 // follow it at once, and the existing data follows in the background.
-func (l lifted) move(tx *Tx, v honeyant.VolumeID, to *Inode, name string) {
+func (l lifted) move(tx *Tx, v honeyant.VolumeID, to *record.Inode, name string) {
 	i, from := l.i, l.from
 	trees{tx, v}.move(i, from, to)
 	tx.quotas(v).move(i, from, to)

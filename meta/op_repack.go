@@ -61,9 +61,9 @@ func (o *Repack) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	// Repacking is not urgent, so require all copies: moving data must not reduce its redundancy.
-	var copies []ReplicaInfo
+	var copies []record.ReplicaInfo
 	for _, r := range o.Chunk.Replicas {
-		copies = append(copies, ReplicaInfo{Replica: r})
+		copies = append(copies, record.ReplicaInfo{Replica: r})
 	}
 	have := tx.spread(copies, sound)
 	if want := tx.wants(tx.policies(o.Volume).at(o.PolicyAt), have); have < want {

@@ -39,7 +39,7 @@ func (o *ReportBad) eval(tx *Tx) (Reply, error) {
 	if !tx.load(k, r.Fields) {
 		return &Done{}, nil
 	}
-	at := r.Find(func(i ReplicaInfo) bool { return i.Replica == o.Replica })
+	at := r.Find(func(i record.ReplicaInfo) bool { return i.Replica == o.Replica })
 	if at < 0 || r.Replicas[at].Bad == !o.Good {
 		return &Done{}, nil // the replica is gone, or already marked so
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	stored "github.com/honeyant/honeyant/meta/record"
 )
 
 // The mark stays on a pack that loses one file to a rewrite and the other to its owner. The packs
@@ -49,7 +50,7 @@ func TestFoundCopyIsRecorded(t *testing.T) {
 	b.fails(honeyant.Conflict, found(rep(1, 1), sum))
 	b.ok(found(rep(1, 5), sum))
 	b.ok(found(rep(2, 5), sum))
-	if got := b.chunk(id).Chunk.Replicas; !slices.Equal(got, []meta.ReplicaInfo{{Replica: rep(1, 5)}, {Replica: rep(2, 5)}}) || b.short() != 0 {
+	if got := b.chunk(id).Chunk.Replicas; !slices.Equal(got, []stored.ReplicaInfo{{Replica: rep(1, 5)}, {Replica: rep(2, 5)}}) || b.short() != 0 {
 		t.Errorf("%+v, %d short", got, b.short())
 	}
 	b.ok(&meta.Unlink{Volume: 1, Parent: honeyant.RootIno, Name: "file"})
@@ -65,7 +66,7 @@ func TestFoundCopyReplacesOnlyTheOneThatItNames(t *testing.T) {
 	b.fails(honeyant.Conflict, end)
 	end.Replaces = 1
 	b.ok(end)
-	if got := b.chunk(id).Chunk.Replicas; !slices.Equal(got, []meta.ReplicaInfo{{Replica: rep(2, 1)}, {Replica: rep(1, 5)}}) {
+	if got := b.chunk(id).Chunk.Replicas; !slices.Equal(got, []stored.ReplicaInfo{{Replica: rep(2, 1)}, {Replica: rep(1, 5)}}) {
 		t.Errorf("%+v", got)
 	}
 }

@@ -107,7 +107,7 @@ func (w *retagging) step(op string) error {
 		w.nextInode(level)
 		return nil
 	}
-	var i Inode
+	var i record.Inode
 	if !w.tx.load(record.InoKey(record.TabInode, w.op.Volume, level.Ino), i.Fields) {
 		if len(w.stack) == 1 && w.tx.Level >= feature.Tags {
 			w.pop() // whatever was below has gone or moved
@@ -160,7 +160,7 @@ func (w *retagging) pop() { w.stack = w.stack[:len(w.stack)-1] }
 
 // directory retags the entries with the next cookie, and pushes those that have entries or data. It
 // handles one cookie at a time, so that the walk can pause between any two.
-func (w *retagging) directory(level *retagLevel, dir *Inode) {
+func (w *retagging) directory(level *retagLevel, dir *record.Inode) {
 	type entry struct {
 		record.Dentry
 		name string
@@ -186,7 +186,7 @@ func (w *retagging) directory(level *retagLevel, dir *Inode) {
 	}
 	level.Next = cookie
 	for _, e := range below {
-		var i Inode
+		var i record.Inode
 		ino := e.Ino
 		if !w.tx.load(record.InoKey(record.TabInode, w.op.Volume, ino), i.Fields) {
 			continue
@@ -207,7 +207,7 @@ func (w *retagging) directory(level *retagLevel, dir *Inode) {
 }
 
 // retagName gives a name the policy of its directory.
-func (w *retagging) retagName(dir *Inode, name string, i *Inode) {
+func (w *retagging) retagName(dir *record.Inode, name string, i *record.Inode) {
 	tx, v := w.tx, w.op.Volume
 	if tx.Level < feature.Tags || i.Attr.IsDir() {
 		i.PolicyAt = dir.PolicyAt
@@ -223,7 +223,7 @@ func (w *retagging) retagName(dir *Inode, name string, i *Inode) {
 }
 
 // file applies a file's policy to its chunks, below level 3.
-func (w *retagging) file(level *retagLevel, i *Inode) error {
+func (w *retagging) file(level *retagLevel, i *record.Inode) error {
 	var chunks []honeyant.ChunkID
 	done := true
 	w.tx.scanExtents(w.op.Volume, i.Data, level.Next, ^uint64(0), func(p record.PlacedExtent) bool {

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -15,8 +16,8 @@ import (
 type CloseSession struct {
 	Session honeyant.SessionID
 
-	expire bool     // set by the leader for a silent session; see expireSession
-	wanted OpenFile // with expire: another session wants a lock on this file
+	expire bool           // set by the leader for a silent session; see expireSession
+	wanted lease.OpenFile // with expire: another session wants a lock on this file
 }
 
 // Code implements Op.
@@ -49,7 +50,7 @@ func (o *CloseSession) eval(tx *Tx) (Reply, error) {
 	}
 	files, more := tx.heldBy(id, maxCloseLocks)
 	if rec.Expired && tx.Level >= feature.KeptLocks {
-		files = []OpenFile{o.wanted}
+		files = []lease.OpenFile{o.wanted}
 		if o.wanted.Ino == 0 {
 			files = lostAtExpiry(tx, id)
 		}
@@ -72,11 +73,11 @@ func (o *CloseSession) eval(tx *Tx) (Reply, error) {
 const maxCloseLocks = 500
 
 // heldBy lists inodes on which a session has locks.
-func (t *Tx) heldBy(id honeyant.SessionID, limit int) (files []OpenFile, more bool) {
+func (t *Tx) heldBy(id honeyant.SessionID, limit int) (files []lease.OpenFile, more bool) {
 	prefix := record.HeldKey(id, 0, 0)[:9]
 	t.scan(prefix, kv.PrefixEnd(prefix), func(k, _ []byte) bool {
 		if more = len(files) == limit; !more {
-			files = append(files, OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(k[9:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(k[13:]))})
+			files = append(files, lease.OpenFile{Volume: honeyant.VolumeID(binary.BigEndian.Uint32(k[9:])), Ino: honeyant.Ino(binary.BigEndian.Uint64(k[13:]))})
 		}
 		return !more
 	})

@@ -84,7 +84,7 @@ func (o *SetAttr) eval(tx *Tx) (Reply, error) {
 	return &AttrReply{Attr: i.Attr}, nil
 }
 
-func (o *SetAttr) check(op string, i *Inode) error {
+func (o *SetAttr) check(op string, i *record.Inode) error {
 	if o.Valid&SetMode != 0 && i.Attr.IsSymlink() {
 		return honeyant.E(op, honeyant.Unsupported, record.InoString(o.Ino), fmt.Errorf("a symbolic link has no mode"))
 	}
@@ -105,7 +105,7 @@ func (o *SetAttr) check(op string, i *Inode) error {
 	return nil
 }
 
-func (o *SetAttr) times(tx *Tx, i *Inode) {
+func (o *SetAttr) times(tx *Tx, i *record.Inode) {
 	switch {
 	case o.Valid&SetAtimeNow != 0:
 		i.Attr.Atime = tx.Now

@@ -3,6 +3,7 @@ package meta
 import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // StatFS counts a volume's inodes and bytes.
@@ -13,7 +14,7 @@ type StatFS struct {
 // Code implements Op.
 func (*StatFS) Code() Code { return CodeStatFS }
 
-func (*StatFS) newReply() *StatFSReply { return new(StatFSReply) }
+func (*StatFS) newReply() *record.StatFS { return new(record.StatFS) }
 
 // Fields implements Op.
 func (o *StatFS) Fields(c *wire.Codec) {

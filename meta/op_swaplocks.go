@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/filelock"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -80,7 +81,7 @@ func (o *SwapLocks) eval(tx *Tx) (Reply, error) {
 
 // otherDelegate returns the session that has a file's delegation, unless that is the caller or has
 // expired. It returns 0 at a level at which none is kept.
-func otherDelegate(tx *Tx, f OpenFile) honeyant.SessionID {
+func otherDelegate(tx *Tx, f lease.OpenFile) honeyant.SessionID {
 	if tx.Level < feature.KeptDelegations {
 		return 0
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -123,7 +124,7 @@ func (o *EndLog) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	if o.Ino != 0 && !o.Lost {
-		if l := (SyncLog{File: OpenFile{Volume: o.Volume, Ino: o.Ino}}); tx.load(l.key(), l.Fields) && l.ID == o.Log && !l.Abandoned {
+		if l := (SyncLog{File: lease.OpenFile{Volume: o.Volume, Ino: o.Ino}}); tx.load(l.key(), l.Fields) && l.ID == o.Log && !l.Abandoned {
 			tx.del(l.key())
 		}
 		return &Done{}, tx.err
@@ -185,7 +186,7 @@ const keepReplayed = 15 * time.Minute
 func (o *ReplayLog) eval(tx *Tx) (Reply, error) {
 	const op = "meta.ReplayLog"
 	v, ino := o.Commit.Volume, o.Commit.Ino
-	l := SyncLog{File: OpenFile{Volume: v, Ino: ino}}
+	l := SyncLog{File: lease.OpenFile{Volume: v, Ino: ino}}
 	switch {
 	case !tx.load(l.key(), l.Fields) || l.ID != o.Log:
 		if slices.ContainsFunc(syncLogs(tx), func(l SyncLog) bool { return l.ID == o.Log && l.Open() }) {
@@ -248,7 +249,7 @@ func (o *ReplayLog) write(tx *Tx, l *record.SyncLog) error {
 // SyncLog is a sync log as the metadata lists it.
 type SyncLog struct {
 	record.SyncLog
-	File OpenFile
+	File lease.OpenFile
 
 	// Set by Leader.SyncLogs.
 	Due    bool // it must be replayed now

@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -73,16 +74,16 @@ func (o *Take) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	// The leader itself still changes an inode with a pending cut, and an orphan has extra records.
-	if i.FloorVersion != 0 || i.Attr.Nlink == 0 || record.InView(o.Ino) || !tx.mayTake(OpenFile{Volume: o.Volume, Ino: o.Ino}, i, false) {
+	if i.FloorVersion != 0 || i.Attr.Nlink == 0 || record.InView(o.Ino) || !tx.mayTake(lease.OpenFile{Volume: o.Volume, Ino: o.Ino}, i, false) {
 		return &TakeReply{}, nil
 	}
 	if i.Attr.IsDir() && tx.Level >= feature.SyncNames && tx.policies(o.Volume).at(i.PolicyAt).SyncNames {
 		return &TakeReply{}, tx.err
 	}
-	if o.Open && otherDelegate(tx, OpenFile{Volume: o.Volume, Ino: o.Ino}) != 0 { // see awaitKeeper
+	if o.Open && otherDelegate(tx, lease.OpenFile{Volume: o.Volume, Ino: o.Ino}) != 0 { // see awaitKeeper
 		return &TakeReply{}, tx.err
 	}
-	t := taking{tx: tx, v: o.Volume, reply: TakeReply{Granted: true, Complete: true, Held: []honeyant.Ino{o.Ino}, From: o.From, Until: AllNames}}
+	t := taking{tx: tx, v: o.Volume, reply: TakeReply{Granted: true, Complete: true, Held: []honeyant.Ino{o.Ino}, From: o.From, Until: record.AllNames}}
 	t.add(record.InoKey(record.TabInode, o.Volume, o.Ino))
 	t.addAll(record.InoKey(record.TabXattr, o.Volume, o.Ino))
 	switch {
@@ -100,7 +101,7 @@ func (o *Take) eval(tx *Tx) (Reply, error) {
 	return &t.reply, nil
 }
 
-func (t *Tx) mayTake(f OpenFile, i *Inode, child bool) bool {
+func (t *Tx) mayTake(f lease.OpenFile, i *record.Inode, child bool) bool {
 	return t.Leases != nil && (i.Attr.Tree == 0 || trees{t, f.Volume}.admits(i)) && t.Leases.MayTake(f, i.Attr.IsDir(), child)
 }
 
@@ -116,7 +117,7 @@ type taking struct {
 func (t *taking) full() bool { return t.over || t.bytes > maxTakeBytes }
 
 func (t *taking) put(key, value []byte) {
-	t.reply.Records = append(t.reply.Records, RawRecord{Key: bytes.Clone(key), Value: bytes.Clone(value)})
+	t.reply.Records = append(t.reply.Records, record.Raw{Key: bytes.Clone(key), Value: bytes.Clone(value)})
 	t.bytes += len(key) + len(value)
 }
 
@@ -138,14 +139,14 @@ func (t *taking) addAll(prefix []byte) {
 // the same cookie are never split between replies.
 func (t *taking) names(dir honeyant.Ino, from uint64, page int) (children []honeyant.Ino) {
 	type entry struct {
-		RawRecord
+		record.Raw
 		hash uint64
 		record.Dentry
 	}
 	var list []entry
 	size := t.bytes
 	t.tx.scan(record.DentryFrom(t.v, dir, from), record.InoKey(record.TabDentry, t.v, dir+1), func(k, value []byte) bool {
-		e := entry{RawRecord: RawRecord{Key: bytes.Clone(k), Value: bytes.Clone(value)}}
+		e := entry{Raw: record.Raw{Key: bytes.Clone(k), Value: bytes.Clone(value)}}
 		if err := wire.Unmarshal(value, e.Dentry.Fields); err != nil {
 			t.tx.fail(honeyant.E("meta.Take", honeyant.Corrupt, record.KeyString(k), err))
 			return false
@@ -159,7 +160,7 @@ func (t *taking) names(dir honeyant.Ino, from uint64, page int) (children []hone
 		list = append(list, e)
 		return true
 	})
-	if t.reply.Until != AllNames {
+	if t.reply.Until != record.AllNames {
 		for len(list) > 0 && list[len(list)-1].hash == t.reply.Until {
 			list = list[:len(list)-1]
 		}
@@ -169,7 +170,7 @@ func (t *taking) names(dir honeyant.Ino, from uint64, page int) (children []hone
 		if e.Type != honeyant.ModeDir && len(children) < maxTakeChildren {
 			children = append(children, e.Ino)
 		}
-		t.reply.Records = append(t.reply.Records, e.RawRecord)
+		t.reply.Records = append(t.reply.Records, e.Raw)
 		t.bytes += len(e.Key) + len(e.Value)
 	}
 	return children
@@ -178,8 +179,8 @@ func (t *taking) names(dir honeyant.Ino, from uint64, page int) (children []hone
 // children adds the listed inodes that can be leased, while the reply has room.
 func (t *taking) children(list []honeyant.Ino) {
 	for _, ino := range list {
-		f := OpenFile{Volume: t.v, Ino: ino}
-		if !t.tx.mayTake(f, &Inode{}, true) { // common when fetching the rest of a directory
+		f := lease.OpenFile{Volume: t.v, Ino: ino}
+		if !t.tx.mayTake(f, &record.Inode{}, true) { // common when fetching the rest of a directory
 			continue
 		}
 		k := record.InoKey(record.TabInode, t.v, ino)
@@ -187,7 +188,7 @@ func (t *taking) children(list []honeyant.Ino) {
 		if !ok || t.bytes+len(k)+len(value) > maxTakeBytes {
 			return
 		}
-		var i Inode
+		var i record.Inode
 		if err := wire.Unmarshal(value, i.Fields); err != nil {
 			t.tx.fail(honeyant.E("meta.Take", honeyant.Corrupt, record.KeyString(k), err))
 			return
@@ -200,9 +201,9 @@ func (t *taking) children(list []honeyant.Ino) {
 }
 
 // extents adds a file's extents and their chunks, unless there are too many.
-func (t *taking) extents(data DataID) {
+func (t *taking) extents(data record.DataID) {
 	prefix := record.DataKey(record.TabExtent, t.v, data)
-	var found []RawRecord
+	var found []record.Raw
 	chunks := map[honeyant.ChunkID]bool{}
 	size := 0
 	t.tx.scan(prefix, kv.PrefixEnd(prefix), func(k, value []byte) bool {
@@ -214,7 +215,7 @@ func (t *taking) extents(data DataID) {
 		if e.Inline == nil {
 			chunks[e.Chunk] = true
 		}
-		found = append(found, RawRecord{Key: bytes.Clone(k), Value: bytes.Clone(value)})
+		found = append(found, record.Raw{Key: bytes.Clone(k), Value: bytes.Clone(value)})
 		size += len(k) + len(value)
 		return len(found) <= maxTakeExtents
 	})
@@ -233,7 +234,7 @@ func (t *taking) extents(data DataID) {
 type TakeReply struct {
 	Granted  bool
 	Complete bool // for a file: Records includes its extents
-	Records  []RawRecord
+	Records  []record.Raw
 	Held     []honeyant.Ino // now held exclusively; the requested inode comes first
 
 	// For a directory, Records includes the entries with cookies in [From, Until).
@@ -248,14 +249,14 @@ type TakeReply struct {
 func (r *TakeReply) Fields(c *wire.Codec) {
 	c.Bool(&r.Granted)
 	c.Bool(&r.Complete)
-	wire.Slice(c, &r.Records, 1<<14, func(c *wire.Codec, rec *RawRecord) {
+	wire.Slice(c, &r.Records, 1<<14, func(c *wire.Codec, rec *record.Raw) {
 		c.Bytes(&rec.Key, 1<<10)
 		c.Bytes(&rec.Value, 1<<20)
 	})
 	wire.Slice(c, &r.Held, maxTakeChildren+1, func(c *wire.Codec, ino *honeyant.Ino) { wire.Uint(c, ino) })
-	switch whole := r.From == 0 && r.Until == AllNames; {
+	switch whole := r.From == 0 && r.Until == record.AllNames; {
 	case c.Decoding() && !c.More(): // the whole directory; older leaders send no range
-		r.Until = AllNames
+		r.Until = record.AllNames
 	case c.Decoding() || !whole || c.Since(feature.OpenOnTake): // so that fields can follow
 		wire.Uint(c, &r.From)
 		wire.Uint(c, &r.Until)

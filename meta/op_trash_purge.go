@@ -94,7 +94,7 @@ type TrashRoom struct {
 // Code implements Op.
 func (*TrashRoom) Code() Code { return CodeTrashRoom }
 
-func (*TrashRoom) newReply() *Amount { return new(Amount) }
+func (*TrashRoom) newReply() *record.Amount { return new(record.Amount) }
 
 // Fields implements Op.
 func (o *TrashRoom) Fields(c *wire.Codec) {
@@ -110,5 +110,5 @@ func (o *TrashRoom) eval(tx *Tx) (Reply, error) {
 	if o.Given {
 		s.Used.Bytes = 0
 	}
-	return &Amount{Bytes: int64(s.Used.Bytes + tx.evicted(&s) + nightlyRoom(tx, o.Volume)), Files: int64(s.Used.Files)}, nil
+	return &record.Amount{Bytes: int64(s.Used.Bytes + tx.evicted(&s) + nightlyRoom(tx, o.Volume)), Files: int64(s.Used.Files)}, nil
 }

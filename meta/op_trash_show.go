@@ -25,7 +25,7 @@ func (*ShowTrash) newReply() *MoreReply { return new(MoreReply) }
 func (o *ShowTrash) Fields(c *wire.Codec) { wire.Uint(c, &o.Volume) }
 
 func (o *ShowTrash) eval(tx *Tx) (Reply, error) {
-	w := trashTree{tx: tx, v: o.Volume, dirs: map[string]*Inode{}}
+	w := trashTree{tx: tx, v: o.Volume, dirs: map[string]*record.Inode{}}
 	if !tx.load(record.TrashKey(o.Volume), w.s.Fields) {
 		return &MoreReply{}, nil
 	}
@@ -68,11 +68,11 @@ type trashTree struct {
 	tx   *Tx
 	v    honeyant.VolumeID
 	s    record.Trash
-	dirs map[string]*Inode // by path
+	dirs map[string]*record.Inode // by path
 }
 
 // top finds or makes honeyant.TrashDir. It returns nil while a user's file has that name.
-func (w *trashTree) top() (*Inode, error) {
+func (w *trashTree) top() (*record.Inode, error) {
 	const op = "meta.ShowTrash"
 	if w.s.Dir != 0 {
 		return w.tx.directory(op, w.v, w.s.Dir)
@@ -92,11 +92,11 @@ func (w *trashTree) top() (*Inode, error) {
 	return top, nil
 }
 
-func (w *trashTree) dir(at string) *Inode {
+func (w *trashTree) dir(at string) *record.Inode {
 	if dir := w.dirs[at]; dir != nil {
 		return dir
 	}
-	parent, dir := w.dir(path.Dir(at)), new(Inode)
+	parent, dir := w.dir(path.Dir(at)), new(record.Inode)
 	if e, ok := w.tx.entry(w.v, parent.Attr.Ino, path.Base(at)); ok && e.Type == honeyant.ModeDir {
 		// This operation may already have loaded it under another path, because of freeName.
 		for _, known := range w.dirs {
@@ -115,19 +115,19 @@ func (w *trashTree) dir(at string) *Inode {
 }
 
 // newDir makes a directory that only the daemon's user may enter. It inherits no ACL.
-func (w *trashTree) newDir(parent *Inode, name string) *Inode {
+func (w *trashTree) newDir(parent *record.Inode, name string) *record.Inode {
 	now := w.tx.Now
-	dir := &Inode{Parent: parent.Attr.Ino, Name: name, Attr: honeyant.Attr{
+	dir := &record.Inode{Parent: parent.Attr.Ino, Name: name, Attr: honeyant.Attr{
 		Ino: honeyant.Ino(w.tx.next(record.CounterInode)).ForSnapshot(), Mode: honeyant.ModeDir | 0o700, Nlink: 2, UID: w.s.UID,
 		Atime: now, Mtime: now, Ctime: now, Version: 1,
 	}}
 	parent.Attr.Nlink++
 	w.tx.putInode(w.v, dir)
-	w.tx.usage(w.v, func(u *StatFSReply) { u.Inodes++ })
+	w.tx.usage(w.v, func(u *record.StatFS) { u.Inodes++ })
 	return dir
 }
 
-func (w *trashTree) add(dir *Inode, name string, a *honeyant.Attr) {
+func (w *trashTree) add(dir *record.Inode, name string, a *honeyant.Attr) {
 	w.tx.putEntry(w.v, dir.Attr.Ino, name, a)
 	dir.Attr.Size++
 	w.tx.dirChanged(dir)
@@ -135,7 +135,7 @@ func (w *trashTree) add(dir *Inode, name string, a *honeyant.Attr) {
 }
 
 // freeName returns name, or name~N if that is taken.
-func (w *trashTree) freeName(dir *Inode, name string) string {
+func (w *trashTree) freeName(dir *record.Inode, name string) string {
 	for try, n := name, w.s.Shown; ; n++ {
 		if _, taken := w.tx.entry(w.v, dir.Attr.Ino, try); !taken {
 			return try

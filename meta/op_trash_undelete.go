@@ -78,7 +78,7 @@ func (o *Undelete) eval(tx *Tx) (Reply, error) {
 }
 
 // resettle gives a restored directory the policy and the quota that it had.
-func (x trashLog) resettle(dir *Inode, parent honeyant.Ino, d *record.Deleted) {
+func (x trashLog) resettle(dir *record.Inode, parent honeyant.Ino, d *record.Deleted) {
 	var p ownPolicy
 	had := x.tx.policies(x.v).ofBucket(d.Ino) != nil && x.tx.load(record.InoKey(record.TabPolicy, x.v, d.Ino), p.fields)
 	if d.Origin != nil && d.Origin.Policy != "" {
@@ -95,7 +95,7 @@ func (x trashLog) resettle(dir *Inode, parent honeyant.Ino, d *record.Deleted) {
 			x.tx.far().update()
 		}
 	}
-	if d.Origin != nil && d.Origin.Limit != (Amount{}) {
+	if d.Origin != nil && d.Origin.Limit != (record.Amount{}) {
 		q := &quota{honeyant.QuotaID(x.tx.next(record.CounterQuota)), record.Quota{Dir: dir.Attr.Ino, Parent: dir.Attr.Quota, Limit: d.Origin.Limit}}
 		x.tx.quotas(x.v).put(q)
 		dir.Attr.Quota, dir.QuotaRoot = q.id, true

@@ -20,7 +20,7 @@ const MaxWindows = 1024
 
 // Window is an aligned range of a file, which is defragmented by itself.
 type Window struct {
-	Data   DataID
+	Data   record.DataID
 	Offset uint64
 }
 

@@ -44,7 +44,7 @@ func (o *DropView) eval(tx *Tx) (Reply, error) {
 }
 
 // renameView renames a view's top directory within its home directory.
-func (o *Rename) renameView(op string, tx *Tx, root *Inode) (Reply, error) {
+func (o *Rename) renameView(op string, tx *Tx, root *record.Inode) (Reply, error) {
 	w, err := tx.loadView(op, o.Volume, uint64(root.Attr.Ino-honeyant.RootIno))
 	if err != nil || tx.Session != 0 || o.NewParent != w.Home || o.Exchange {
 		return nil, honeyant.E(op, honeyant.ReadOnly, o.OldName, nil)

@@ -84,7 +84,7 @@ func (o *SetXattr) eval(tx *Tx) (Reply, error) {
 
 // setACL stores an ACL. An empty ACL, or an access ACL that the mode bits express fully, removes
 // the attribute instead.
-func (o *SetXattr) setACL(op string, tx *Tx, i *Inode) error {
+func (o *SetXattr) setACL(op string, tx *Tx, i *record.Inode) error {
 	list, err := acl.Parse(o.Value)
 	if err != nil {
 		return honeyant.E(op, honeyant.Invalid, o.Name, err)

@@ -151,7 +151,7 @@ func FuzzDecodeCommand(f *testing.F) {
 func FuzzRecords(f *testing.F) {
 	records := func() []func(*wire.Codec) {
 		return []func(*wire.Codec){
-			new(Inode).Fields, new(record.Dentry).Fields, new(record.Extent).Fields, new(record.Queued).Fields, new(record.Chunk).Fields,
+			new(record.Inode).Fields, new(record.Dentry).Fields, new(record.Extent).Fields, new(record.Queued).Fields, new(record.Chunk).Fields,
 			new(volumeRecord).fields, new(record.Usage).Fields, new(sessionRecord).fields, new(slotRecord).fields,
 			new(nodeRecord).fields, new(storeRecord).fields, new(intentRecord).fields, new(appliedRecord).fields, new(Token).Fields,
 		}

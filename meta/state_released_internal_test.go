@@ -30,7 +30,7 @@ func TestRecordsOfTheFirstRelease(t *testing.T) {
 		var fields func(*wire.Codec)
 		switch key[0] {
 		case record.TabInode:
-			fields = new(Inode).Fields
+			fields = new(record.Inode).Fields
 		case record.TabDentry:
 			fields = new(record.Dentry).Fields
 		case record.TabExtent:

@@ -16,7 +16,7 @@ type Walk struct {
 	Volume honeyant.VolumeID
 	Top    honeyant.Ino
 	// Skip tells which inodes to leave out, with all below them.
-	Skip func(*Inode) bool
+	Skip func(*record.Inode) bool
 	// File gets each name of a file that has extents. It returns false to end this part.
 	File func(*WalkedFile) bool
 
@@ -37,7 +37,7 @@ type WalkedFile struct {
 	Attr   honeyant.Attr
 
 	w *Walk
-	i *Inode
+	i *record.Inode
 }
 
 // Path returns the file's path below Top, with a slash in front.
@@ -107,7 +107,7 @@ func (w *Walk) step() (more bool) {
 		return false
 	})
 	w.tx.err = cmp.Or(w.tx.err, damaged)
-	var i Inode
+	var i record.Inode
 	switch {
 	case d.Ino == 0:
 		w.stack = w.stack[:len(w.stack)-1]

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -33,7 +34,7 @@ type Env struct {
 	// NewIno is the inode number that Make assigns. If 0, Make takes the next free one.
 	NewIno honeyant.Ino
 	// Inodes looks an inode up in a cache of decoded inodes; ok is false on a miss. May be nil.
-	Inodes func(v honeyant.VolumeID, ino honeyant.Ino) (i Inode, ok bool)
+	Inodes func(v honeyant.VolumeID, ino honeyant.Ino) (i record.Inode, ok bool)
 	// Shadow is set when the state is a session's local copy, which has no policies or stores.
 	Shadow bool
 	// Journal is set when a session has already acknowledged the operation under exclusive leases.
@@ -57,10 +58,10 @@ type Env struct {
 // LeaseView describes the exclusive leases as the calling session sees them.
 type LeaseView interface {
 	// Holds reports whether the session has the exclusive lease on the inode.
-	Holds(f OpenFile) bool
+	Holds(f lease.OpenFile) bool
 	// MayTake reports whether the session could get that lease. child marks an entry of the
 	// requested directory, which is granted only if nobody has it open.
-	MayTake(f OpenFile, dir, child bool) bool
+	MayTake(f lease.OpenFile, dir, child bool) bool
 }
 
 // OpenTable is the leader's in-memory record of which sessions have which inodes open (rule 22).
@@ -80,7 +81,7 @@ type Tx struct {
 	base    kv.Reader
 	changes []kv.Change    // this operation's changes, one per key
 	at      map[string]int // key -> index in changes; built once there are many
-	inodes  []Inode        // changed inodes, decoded, if Inodes is set; the last version wins
+	inodes  []record.Inode // changed inodes, decoded, if Inodes is set; the last version wins
 	view    *kv.Overlay    // changes on top of base; built by the first scan
 	err     error
 
@@ -97,15 +98,15 @@ type Tx struct {
 	prepaid bool          // the charges may exceed the quota's limits
 	views   viewing
 
-	opens []OpenFile // to be registered as open when the operation is accepted
-	fresh []OpenFile // new orphans that must stay for a moment
-	born  []OpenFile // Flush: new inodes, which the session then holds exclusively
-	needs []OpenFile // Flush: exclusive leases that the accepted records depend on
+	opens []lease.OpenFile // to be registered as open when the operation is accepted
+	fresh []lease.OpenFile // new orphans that must stay for a moment
+	born  []lease.OpenFile // Flush: new inodes, which the session then holds exclusively
+	needs []lease.OpenFile // Flush: exclusive leases that the accepted records depend on
 
 	actsFor honeyant.SessionID // ReplayLog: this session keeps its leases, and gets those of born
 
 	// Memory that begin reuses for the next operation.
-	slots []*Inode // backing store of slot
+	slots []*record.Inode // backing store of slot
 	taken int
 	key   []byte      // scratch key of loadInode
 	ofOne usageChange // first result of usageOf
@@ -138,13 +139,13 @@ func (t *Tx) begin(base kv.Reader, env Env) *Tx {
 }
 
 // slot returns a zeroed Inode that stays valid until the operation ends.
-func (t *Tx) slot() *Inode {
+func (t *Tx) slot() *record.Inode {
 	if t.taken == len(t.slots) {
-		t.slots = append(t.slots, new(Inode))
+		t.slots = append(t.slots, new(record.Inode))
 	}
 	i := t.slots[t.taken]
 	t.taken++
-	*i = Inode{}
+	*i = record.Inode{}
 	return i
 }
 
@@ -236,7 +237,7 @@ func (t *Tx) load(key []byte, fields func(*wire.Codec)) bool {
 }
 
 // loadInode is like load for an inode, but tries the Env.Inodes cache first.
-func (t *Tx) loadInode(v honeyant.VolumeID, ino honeyant.Ino, i *Inode) bool {
+func (t *Tx) loadInode(v honeyant.VolumeID, ino honeyant.Ino, i *record.Inode) bool {
 	t.key = record.AppendInoKey(t.key[:0], record.TabInode, v, ino)
 	if t.Inodes != nil && t.own(t.key) < 0 {
 		if have, ok := t.Inodes(v, ino); ok {

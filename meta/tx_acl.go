@@ -20,7 +20,7 @@ func (x xattrTable) loadACL(op string, ino honeyant.Ino, name string) (acl.List,
 }
 
 // chmodACL updates an inode's access ACL to match its mode.
-func (x xattrTable) chmodACL(op string, i *Inode) error {
+func (x xattrTable) chmodACL(op string, i *record.Inode) error {
 	if i.Marks&record.MarkAccessACL == 0 {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (x xattrTable) chmodACL(op string, i *Inode) error {
 }
 
 // inheritACL applies the directory's default ACL to a new inode, or the umask if there is none.
-func (o *Make) inheritACL(op string, tx *Tx, dir, i *Inode) error {
+func (o *Make) inheritACL(op string, tx *Tx, dir, i *record.Inode) error {
 	if i.Attr.IsSymlink() {
 		return nil
 	}

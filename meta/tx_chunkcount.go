@@ -35,14 +35,14 @@ func (t *Tx) setCount(counter string, n uint64) {
 
 // usage changes a volume's usage counters, which finish writes at the end of the operation. A
 // Shadow does not track them.
-func (t *Tx) usage(v honeyant.VolumeID, change func(*StatFSReply)) {
+func (t *Tx) usage(v honeyant.VolumeID, change func(*record.StatFS)) {
 	if !t.Shadow {
 		change(&t.usageOf(v).record.StatFS)
 	}
 }
 
 // counts is like usage for the counters in CountsReply, except Chunks, which usage maintains.
-func (t *Tx) counts(v honeyant.VolumeID, change func(*CountsReply)) {
+func (t *Tx) counts(v honeyant.VolumeID, change func(*record.Counts)) {
 	if !t.Shadow {
 		change(&t.usageOf(v).record.Counts)
 	}
@@ -111,7 +111,7 @@ func (x policyTable) at(ino honeyant.Ino) honeyant.Policy {
 		if x.tx.load(record.InoKey(record.TabPolicy, x.v, ino), policyFields(&p)) {
 			return p
 		}
-		var i Inode
+		var i record.Inode
 		if !x.tx.peek(record.InoKey(record.TabInode, x.v, ino), i.Fields) || i.PolicyAt == ino {
 			break
 		}
@@ -145,7 +145,7 @@ func (t *Tx) storeOf(id honeyant.StoreID) (honeyant.Store, bool) {
 
 // spread counts the distinct nodes that hold a replica for which fit is true. It ignores removed
 // stores.
-func (t *Tx) spread(replicas []ReplicaInfo, fit func(ReplicaInfo) bool) int {
+func (t *Tx) spread(replicas []record.ReplicaInfo, fit func(record.ReplicaInfo) bool) int {
 	var nodes []honeyant.NodeID
 	for _, r := range replicas {
 		s, ok := t.storeOf(r.Store)
@@ -157,7 +157,7 @@ func (t *Tx) spread(replicas []ReplicaInfo, fit func(ReplicaInfo) bool) int {
 }
 
 // sound reports whether a replica counts as a copy.
-func sound(r ReplicaInfo) bool { return !r.Bad && !r.Dropping }
+func sound(r record.ReplicaInfo) bool { return !r.Bad && !r.Dropping }
 
 // chunkTable keeps the records of a volume's chunks, and their marks.
 type chunkTable inVolume
@@ -199,8 +199,8 @@ func (x chunkTable) add(ref honeyant.ChunkRef, policyAt honeyant.Ino) error {
 	rec := record.Chunk{Sum: ref.Sum, PolicyAt: policyAt, Unused: int64(ref.Sum.Length)}
 	for _, r := range ref.Replicas {
 		_, ok := x.tx.storeOf(r.Store)
-		if ok && !slices.ContainsFunc(rec.Replicas, func(o ReplicaInfo) bool { return o.Store == r.Store }) {
-			rec.Replicas = append(rec.Replicas, ReplicaInfo{Replica: r})
+		if ok && !slices.ContainsFunc(rec.Replicas, func(o record.ReplicaInfo) bool { return o.Store == r.Store }) {
+			rec.Replicas = append(rec.Replicas, record.ReplicaInfo{Replica: r})
 		}
 	}
 	if x.tx.Shadow {
@@ -223,7 +223,7 @@ func (x chunkTable) add(ref honeyant.ChunkRef, policyAt honeyant.Ino) error {
 	x.tx.store(k, rec.Fields)
 	x.noteUse(ref.ID, &record.Chunk{}, &rec)
 	x.tx.added = append(x.tx.added, volumeChunk{x.v, ref.ID})
-	x.tx.usage(x.v, func(u *StatFSReply) { u.Chunks++; u.ChunkBytes += uint64(ref.Sum.Length) })
+	x.tx.usage(x.v, func(u *record.StatFS) { u.Chunks++; u.ChunkBytes += uint64(ref.Sum.Length) })
 	if have < x.tx.wants(policy, have) {
 		x.setShort(ref.ID, true)
 	}
@@ -299,8 +299,8 @@ func (x chunkTable) kill(id honeyant.ChunkID, r *record.Chunk) {
 	x.tx.store(record.ChunkKey(record.TabChunk, x.v, id), r.Fields)
 	x.tx.put(record.ChunkKey(record.TabDead, x.v, id), nil)
 	x.setShort(id, false)
-	x.tx.usage(x.v, func(u *StatFSReply) { u.Chunks--; u.ChunkBytes -= uint64(r.Sum.Length) })
-	x.tx.counts(x.v, func(c *CountsReply) { c.Dead++ })
+	x.tx.usage(x.v, func(u *record.StatFS) { u.Chunks--; u.ChunkBytes -= uint64(r.Sum.Length) })
+	x.tx.counts(x.v, func(c *record.Counts) { c.Dead++ })
 }
 
 func (x chunkTable) isDead(id honeyant.ChunkID) bool {
@@ -313,10 +313,10 @@ func (x chunkTable) setShort(id honeyant.ChunkID, short bool) {
 	switch was := x.tx.has(k); {
 	case short && !was:
 		x.tx.put(k, nil)
-		x.tx.counts(x.v, func(c *CountsReply) { c.Short++ })
+		x.tx.counts(x.v, func(c *record.Counts) { c.Short++ })
 	case !short && was:
 		x.tx.del(k)
-		x.tx.counts(x.v, func(c *CountsReply) { c.Short-- })
+		x.tx.counts(x.v, func(c *record.Counts) { c.Short-- })
 	}
 }
 
@@ -325,7 +325,7 @@ func (x chunkTable) judgeShort(id honeyant.ChunkID, r *record.Chunk) {
 	far := x.tx.far().stores()
 	lacks := func(d demand) bool {
 		p := r.Apply(d.Policy)
-		have := x.tx.spread(r.Replicas, func(i ReplicaInfo) bool {
+		have := x.tx.spread(r.Replicas, func(i record.ReplicaInfo) bool {
 			s, _ := x.tx.storeOf(i.Store)
 			s.Far = far(i.Store)
 			return sound(i) && (!s.Far || p.Allows(&s)) // a far copy comes on top of the policy's
@@ -352,7 +352,7 @@ func (x chunkTable) ref(id honeyant.ChunkID) (honeyant.ChunkRef, bool) {
 		return honeyant.ChunkRef{}, false
 	}
 	ref := honeyant.ChunkRef{ID: id, Sum: r.Sum}
-	for _, fit := range []func(ReplicaInfo) bool{sound, func(r ReplicaInfo) bool { return !r.Bad }, func(ReplicaInfo) bool { return true }} {
+	for _, fit := range []func(record.ReplicaInfo) bool{sound, func(r record.ReplicaInfo) bool { return !r.Bad }, func(record.ReplicaInfo) bool { return true }} {
 		for _, i := range r.Replicas {
 			if _, ok := x.tx.storeOf(i.Store); ok && fit(i) {
 				ref.Replicas = append(ref.Replicas, i.Replica)
@@ -368,7 +368,7 @@ func (x chunkTable) ref(id honeyant.ChunkID) (honeyant.ChunkRef, bool) {
 // giveUp forgets where the copies of a chunk were, unless one is sound and its store is not
 // removed. The chunk stays while extents use it, and reads of it fail.
 func (x chunkTable) giveUp(id honeyant.ChunkID, r *record.Chunk) {
-	if slices.ContainsFunc(r.Replicas, func(i ReplicaInfo) bool {
+	if slices.ContainsFunc(r.Replicas, func(i record.ReplicaInfo) bool {
 		_, there := x.tx.storeOf(i.Store)
 		return there && sound(i)
 	}) {

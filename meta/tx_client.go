@@ -43,7 +43,7 @@ func mayOpenSession(op string, tx *Tx, node honeyant.Node) error {
 
 // mayRemoveDir keeps a client from ending a policy by removing its directory. The last policy that
 // names a far place would take the far copy with it.
-func mayRemoveDir(op string, tx *Tx, dir *Inode) error {
+func mayRemoveDir(op string, tx *Tx, dir *record.Inode) error {
 	switch {
 	case dir.PolicyAt != dir.Attr.Ino:
 		return nil
@@ -60,7 +60,7 @@ func mayRemoveDir(op string, tx *Tx, dir *Inode) error {
 func numberLingers(tx *Tx, v honeyant.VolumeID, ino honeyant.Ino) bool {
 	quiet := &Tx{base: &inner{t: tx}} // involves no lease
 	inTrash := quiet.has(record.InoKey(record.TabInode, v, ino.ForSnapshot()))
-	extent, _ := quiet.first(record.DataKey(record.TabExtent, v, DataID(ino)))
+	extent, _ := quiet.first(record.DataKey(record.TabExtent, v, record.DataID(ino)))
 	tx.fail(quiet.err)
 	return inTrash || extent != nil
 }

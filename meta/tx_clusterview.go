@@ -68,9 +68,9 @@ func (t *Tx) up(s honeyant.StoreID) bool { return t.StoreUp == nil || t.StoreUp(
 
 // homes counts the nodes that could take a copy under p, leaving out the stores in which a
 // bad replica stands in the way.
-func (t *Tx) homes(p honeyant.Policy, replicas []ReplicaInfo) int {
+func (t *Tx) homes(p honeyant.Policy, replicas []record.ReplicaInfo) int {
 	return len(p.Holders(slices.DeleteFunc(t.allStores(), func(s honeyant.Store) bool {
-		return !s.Takes() || slices.ContainsFunc(replicas, func(r ReplicaInfo) bool { return r.Store == s.ID && r.Bad })
+		return !s.Takes() || slices.ContainsFunc(replicas, func(r record.ReplicaInfo) bool { return r.Store == s.ID && r.Bad })
 	})))
 }
 

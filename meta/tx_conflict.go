@@ -55,7 +55,7 @@ func (l *lateChange) copyWhole(tx *Tx) (Reply, error) {
 	if o, ok := l.op.(*SetAttr); ok {
 		size = min(size, o.Size)
 	}
-	var now Inode
+	var now record.Inode
 	there := tx.loadInode(l.v, was.Ino, &now)
 	if tx.Level >= feature.Conflicts {
 		needed := l.unwritten(size)
@@ -102,7 +102,7 @@ func (l *lateChange) unwritten(size uint64) (spans []span) {
 }
 
 // intact reports whether a file certainly has the bytes in some spans that the session saw there.
-func (l *lateChange) intact(tx *Tx, now *Inode, spans []span) bool {
+func (l *lateChange) intact(tx *Tx, now *record.Inode, spans []span) bool {
 	was, agreed := &l.premise.Subject, l.premise.Agreed
 	if now.Attr.Ino == 0 {
 		return false
@@ -150,7 +150,7 @@ func (l *lateChange) makeCopy(tx *Tx, mark, what string) error {
 		return err
 	}
 	mode := was.Mode & 0o777
-	var original Inode
+	var original record.Inode
 	if tx.Level >= feature.Conflicts && tx.loadInode(l.v, was.Ino, &original) && original.Marks&record.MarkAccessACL != 0 {
 		mode &= 0o700 // the other bits mean something else without the ACL, once the copy is moved out
 	}

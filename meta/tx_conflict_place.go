@@ -23,7 +23,7 @@ const (
 )
 
 // conflictsLimit is the least that a quota can have, since 0 is no limit.
-var conflictsLimit = Amount{Bytes: 1, Files: 1}
+var conflictsLimit = record.Amount{Bytes: 1, Files: 1}
 
 // conflictPlaces keeps the directories of the conflicts.
 type conflictPlaces inVolume
@@ -110,7 +110,7 @@ func groupsOf(g acl.Gate) []uint32 {
 }
 
 // directory finds or makes a directory that admits nobody whom want does not.
-func (x conflictPlaces) directory(parent honeyant.Ino, name string, want acl.Gate) (*Inode, error) {
+func (x conflictPlaces) directory(parent honeyant.Ino, name string, want acl.Gate) (*record.Inode, error) {
 	const op = "meta.Flush"
 	byGroup := want.Mode&0o007 == 0 && want.Mode&0o070 != 0
 	next := name
@@ -133,7 +133,7 @@ func (x conflictPlaces) directory(parent honeyant.Ino, name string, want acl.Gat
 }
 
 // make creates that directory. One for a group inherits neither another group nor an ACL.
-func (x conflictPlaces) make(parent honeyant.Ino, name string, want acl.Gate, byGroup bool) (*Inode, error) {
+func (x conflictPlaces) make(parent honeyant.Ino, name string, want acl.Gate, byGroup bool) (*record.Inode, error) {
 	_, err := (&Make{Volume: x.v, Parent: parent, Name: name, Mode: honeyant.ModeDir | want.Mode, UID: want.UID}).eval(x.tx)
 	if err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func (x conflictPlaces) make(parent honeyant.Ino, name string, want acl.Gate, by
 }
 
 // limit gives /.conflicts its quota, unless a person has set one.
-func (x conflictPlaces) limit(top *Inode) {
+func (x conflictPlaces) limit(top *record.Inode) {
 	if !top.QuotaRoot {
 		x.tx.quotas(x.v).begin(top, conflictsLimit)
 		top.Attr.Version++
@@ -166,7 +166,7 @@ func (x conflictPlaces) limitOlder() {
 
 // lateAmongConflicts reports whether a journal record meets an inode in the quota of /.conflicts.
 // That quota must not keep its program's later links and renames from their places.
-func (x quotaTable) lateAmongConflicts(i *Inode) bool {
+func (x quotaTable) lateAmongConflicts(i *record.Inode) bool {
 	if !x.tx.Journal || x.tx.Level < feature.Conflicts {
 		return false
 	}

@@ -12,7 +12,7 @@ import (
 const swapAbove = 16
 
 // setSize truncates or extends a file. The caller updates the times and stores the inode.
-func (t *Tx) setSize(op string, v honeyant.VolumeID, i *Inode, size uint64) error {
+func (t *Tx) setSize(op string, v honeyant.VolumeID, i *record.Inode, size uint64) error {
 	if size < i.Attr.Size {
 		if err := t.cutTail(op, v, i, size); err != nil {
 			return err
@@ -26,7 +26,7 @@ func (t *Tx) setSize(op string, v honeyant.VolumeID, i *Inode, size uint64) erro
 // hides them in O(1), by setting a floor (Inode.FloorOffset) or a new data ID, and Reap frees them
 // later. It returns Conflict if a pending cut has a lower offset, since one floor cannot describe
 // both. A retry succeeds after Reap has run.
-func (t *Tx) cutTail(op string, v honeyant.VolumeID, i *Inode, from uint64) error {
+func (t *Tx) cutTail(op string, v honeyant.VolumeID, i *record.Inode, from uint64) error {
 	if i.Covered == 0 {
 		t.unfloor(v, i)
 		return nil
@@ -62,7 +62,7 @@ func (t *Tx) cutTail(op string, v honeyant.VolumeID, i *Inode, from uint64) erro
 		return err
 	}
 	if i.FloorVersion == 0 {
-		t.counts(v, func(c *CountsReply) { c.Queued++ })
+		t.counts(v, func(c *record.Counts) { c.Queued++ })
 	}
 	i.FloorOffset, i.FloorVersion = from, i.Attr.Version
 	q := record.Queued{Ino: i.Attr.Ino, From: from, Version: i.FloorVersion}
@@ -71,32 +71,32 @@ func (t *Tx) cutTail(op string, v honeyant.VolumeID, i *Inode, from uint64) erro
 }
 
 // unfloor clears the pending cut of a file that has no extents left.
-func (t *Tx) unfloor(v honeyant.VolumeID, i *Inode) {
+func (t *Tx) unfloor(v honeyant.VolumeID, i *record.Inode) {
 	if i.FloorVersion == 0 {
 		return
 	}
 	i.FloorOffset, i.FloorVersion = 0, 0
 	t.del(record.DataKey(record.TabQueue, v, i.Data))
-	t.counts(v, func(c *CountsReply) { c.Queued-- })
+	t.counts(v, func(c *record.Counts) { c.Queued-- })
 }
 
 // swapData gives a file a new, empty data ID and queues the old one.
-func (t *Tx) swapData(v honeyant.VolumeID, i *Inode) {
+func (t *Tx) swapData(v honeyant.VolumeID, i *record.Inode) {
 	if t.queueData(v, i) {
-		i.Data = DataID(t.next(record.CounterInode))
+		i.Data = record.DataID(t.next(record.CounterInode))
 	}
 	i.Covered, i.Attr.Blocks = 0, 0
 	i.FloorOffset, i.FloorVersion = 0, 0
 }
 
 // queueData queues all of an inode's extents for Reap, and reports whether it has any.
-func (t *Tx) queueData(v honeyant.VolumeID, i *Inode) bool {
+func (t *Tx) queueData(v honeyant.VolumeID, i *record.Inode) bool {
 	if i.Covered == 0 {
 		t.unfloor(v, i)
 		return false
 	}
 	if i.FloorVersion == 0 {
-		t.counts(v, func(c *CountsReply) { c.Queued++ })
+		t.counts(v, func(c *record.Counts) { c.Queued++ })
 	}
 	q := record.Queued{Version: ^uint64(0)}
 	t.store(record.DataKey(record.TabQueue, v, i.Data), q.Fields)

@@ -23,12 +23,12 @@ func (t *Tx) putEntry(v honeyant.VolumeID, parent honeyant.Ino, name string, a *
 }
 
 // child looks up a name and loads its inode. It returns Corrupt if the entry's inode is missing.
-func (t *Tx) child(op string, v honeyant.VolumeID, parent honeyant.Ino, name string) (*Inode, error) {
+func (t *Tx) child(op string, v honeyant.VolumeID, parent honeyant.Ino, name string) (*record.Inode, error) {
 	d, ok := t.entry(v, parent, name)
 	if !ok {
 		return nil, honeyant.E(op, honeyant.NotExist, name, t.err)
 	}
-	i := new(Inode)
+	i := new(record.Inode)
 	if !t.loadInode(v, d.Ino, i) {
 		return nil, honeyant.E(op, honeyant.Corrupt, name, fmt.Errorf("%s is missing", record.InoString(d.Ino)))
 	}
@@ -36,7 +36,7 @@ func (t *Tx) child(op string, v honeyant.VolumeID, parent honeyant.Ino, name str
 }
 
 // named loads a directory and the inode of an entry that is about to be removed.
-func (t *Tx) named(op string, v honeyant.VolumeID, parent honeyant.Ino, name string) (dir, child *Inode, err error) {
+func (t *Tx) named(op string, v honeyant.VolumeID, parent honeyant.Ino, name string) (dir, child *record.Inode, err error) {
 	if err := record.CheckName(op, name); err != nil {
 		return nil, nil, err
 	}
@@ -63,7 +63,7 @@ func (t *Tx) empty(v honeyant.VolumeID, dir honeyant.Ino) bool {
 }
 
 // within reports whether dir is top or lies below it.
-func (t *Tx) within(op string, v honeyant.VolumeID, dir *Inode, top honeyant.Ino) (bool, error) {
+func (t *Tx) within(op string, v honeyant.VolumeID, dir *record.Inode, top honeyant.Ino) (bool, error) {
 	at := dir
 	for at.Attr.Ino != top {
 		if at.Attr.Ino == honeyant.RootIno {
@@ -81,8 +81,8 @@ func (t *Tx) within(op string, v honeyant.VolumeID, dir *Inode, top honeyant.Ino
 // ancestors yields dir and then its parents up to the root, as they were before this operation. It
 // does not record them as read, so it recalls no leases. Each inode is valid only until the next is
 // yielded.
-func (t *Tx) ancestors(v honeyant.VolumeID, dir *Inode) iter.Seq[*Inode] {
-	return func(yield func(*Inode) bool) {
+func (t *Tx) ancestors(v honeyant.VolumeID, dir *record.Inode) iter.Seq[*record.Inode] {
+	return func(yield func(*record.Inode) bool) {
 		up := t.slot()
 		for at := dir; yield(at) && at.Attr.Ino != honeyant.RootIno; at = up {
 			t.key = record.AppendInoKey(t.key[:0], record.TabInode, v, at.Parent)

@@ -19,7 +19,7 @@ const cutDirectly = 512
 type fileMap struct {
 	tx      *Tx
 	v       honeyant.VolumeID
-	ino     *Inode
+	ino     *record.Inode
 	version uint64 // of new extents
 	shares  bool   // new extents may cover bytes that others cover
 
@@ -55,14 +55,14 @@ func (m *fileMap) useOf(id honeyant.ChunkID) *chunkUse {
 }
 
 // fileMap starts editing a file's extents. New extents get the inode's next version.
-func (t *Tx) fileMap(v honeyant.VolumeID, i *Inode) *fileMap {
+func (t *Tx) fileMap(v honeyant.VolumeID, i *record.Inode) *fileMap {
 	return &fileMap{tx: t, v: v, ino: i, version: i.Attr.Version + 1}
 }
 
 // scanExtents calls fn, in order, for the extents of a data ID that overlap [from, to), until fn
 // returns false. It includes extents that a pending cut hides. fn may retain p but must not change
 // the state.
-func (t *Tx) scanExtents(v honeyant.VolumeID, data DataID, from, to uint64, fn func(p record.PlacedExtent) bool) {
+func (t *Tx) scanExtents(v honeyant.VolumeID, data record.DataID, from, to uint64, fn func(p record.PlacedExtent) bool) {
 	more := true
 	emit := func(k, value []byte) bool {
 		p := record.PlacedExtent{Offset: binary.BigEndian.Uint64(k[len(k)-8:])}
@@ -91,7 +91,7 @@ func (t *Tx) scanExtents(v honeyant.VolumeID, data DataID, from, to uint64, fn f
 
 // scanVisible is like scanExtents, but clips or skips what a pending cut hides (M10), and stops at
 // the file's size.
-func (t *Tx) scanVisible(v honeyant.VolumeID, i *Inode, from, to uint64, fn func(p record.PlacedExtent) bool) {
+func (t *Tx) scanVisible(v honeyant.VolumeID, i *record.Inode, from, to uint64, fn func(p record.PlacedExtent) bool) {
 	to = min(to, i.Attr.Size)
 	if from >= to || i.Covered == 0 {
 		return
@@ -238,7 +238,7 @@ func (m *fileMap) close() error {
 	m.ino.Covered += uint64(m.bytes)
 	m.ino.Attr.Blocks = (m.ino.Covered + 511) / 512
 	if m.bytes != 0 || m.inline != 0 {
-		m.tx.usage(m.v, func(u *StatFSReply) {
+		m.tx.usage(m.v, func(u *record.StatFS) {
 			u.Bytes += uint64(m.bytes)
 			u.InlineBytes += uint64(m.inline)
 		})

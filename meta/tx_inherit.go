@@ -59,7 +59,7 @@ func inheritanceIn(tx *Tx, v honeyant.VolumeID) inheritance {
 
 // parent returns the directory above, or 0 for the root. ok is false if dir was deleted.
 func (h inheritance) parent(dir honeyant.Ino) (_ honeyant.Ino, ok bool) {
-	var i Inode
+	var i record.Inode
 	if dir == honeyant.RootIno || !h.tx.peek(record.InoKey(record.TabInode, h.v, dir), i.Fields) || i.Attr.Nlink == 0 {
 		return 0, dir == honeyant.RootIno
 	}

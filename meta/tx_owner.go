@@ -55,8 +55,8 @@ func (ts trees) all() (list []tree) {
 
 // peek reads an inode without involving its lease, so that a machine that waits for a tree neither
 // disturbs its owner nor waits for it.
-func (ts trees) peek(ino honeyant.Ino) (i *Inode, ok bool) {
-	i = new(Inode)
+func (ts trees) peek(ino honeyant.Ino) (i *record.Inode, ok bool) {
+	i = new(record.Inode)
 	return i, ts.tx.peek(record.InoKey(record.TabInode, ts.v, ino), i.Fields)
 }
 
@@ -71,7 +71,7 @@ func (ts trees) at(dir honeyant.Ino) tree {
 }
 
 // around returns the tree that a directory lies in, even if MarkTree has not reached it yet.
-func (ts trees) around(dir *Inode) tree {
+func (ts trees) around(dir *record.Inode) tree {
 	for up := range ts.tx.ancestors(ts.v, dir) {
 		if t := ts.load(up.Attr.Tree); t.id != 0 {
 			return t
@@ -108,7 +108,7 @@ func (ts trees) caller() honeyant.NodeID {
 }
 
 // admits reports whether the caller may change an inode.
-func (ts trees) admits(i *Inode) bool {
+func (ts trees) admits(i *record.Inode) bool {
 	t := ts.load(i.Attr.Tree)
 	return t.id == 0 || t.Admits(ts.caller())
 }
@@ -116,7 +116,7 @@ func (ts trees) admits(i *Inode) bool {
 // guard fails the operation unless it may change an inode that names a tree. A tree ends with its
 // top directory. A session's local changes need no check: it gets no lease where it may not write,
 // and the leader checks each of them in the Flush.
-func (ts trees) guard(i *Inode) {
+func (ts trees) guard(i *record.Inode) {
 	if ts.tx.Shadow {
 		return
 	}
@@ -150,20 +150,20 @@ func needsOwner(op Op, s honeyant.SessionID) bool {
 }
 
 // mark makes an inode name a tree. A directory's entries follow in MarkTree.
-func (ts trees) mark(i *Inode, id honeyant.TreeID) {
+func (ts trees) mark(i *record.Inode, id honeyant.TreeID) {
 	if i.Attr.Tree != id && i.Attr.IsDir() {
 		ts.tx.put(record.MarkKey(ts.v, id, i.Attr.Ino), nil)
 	}
 	i.Attr.Tree = id
 }
 
-func errCrossTree(i *Inode) error {
+func errCrossTree(i *record.Inode) error {
 	return honeyant.E("meta.Owner", honeyant.CrossDevice, record.InoString(i.Attr.Ino), errors.New("it would enter or leave a tree with an owner; copy it instead"))
 }
 
 // move accounts for a rename. Only a file with one name can cross the border of a tree: a directory
 // would need a walk, and another name would stay on the other side.
-func (ts trees) move(i, from, to *Inode) {
+func (ts trees) move(i, from, to *record.Inode) {
 	if i.Attr.Tree == from.Attr.Tree && i.Attr.Tree == to.Attr.Tree || i.Attr.Ino.InSnapshot() {
 		return
 	}
@@ -185,7 +185,7 @@ func (ts trees) move(i, from, to *Inode) {
 }
 
 // link accounts for a new name of an inode. All its names must lie in one tree.
-func (ts trees) link(i, dir *Inode) {
+func (ts trees) link(i, dir *record.Inode) {
 	if i.Attr.Tree == dir.Attr.Tree || i.Attr.Ino.InSnapshot() {
 		return
 	}

@@ -20,7 +20,7 @@ func (t *Tx) policies(v honeyant.VolumeID) policyTable { return policyTable{t, v
 
 // tagName gives the policy of its directory to a name of i that carries no tag. i.Attr.Nlink
 // includes the name. The caller stores the inode.
-func (x policyTable) tagName(dir *Inode, name string, i *Inode) {
+func (x policyTable) tagName(dir *record.Inode, name string, i *record.Inode) {
 	switch {
 	case x.tx.Level < feature.Tags || i.PolicyAt == dir.PolicyAt || i.Attr.Ino.InSnapshot():
 	case int64(i.Attr.Nlink)-i.Names.Total() == 1: // no other name relies on PolicyAt
@@ -34,7 +34,7 @@ func (x policyTable) tagName(dir *Inode, name string, i *Inode) {
 }
 
 // untagName takes the tag of a name off the counts of i. The caller replaces or removes the name.
-func (x policyTable) untagName(dir honeyant.Ino, name string, i *Inode) {
+func (x policyTable) untagName(dir honeyant.Ino, name string, i *record.Inode) {
 	if i.Names != "" {
 		d, _ := x.tx.entry(x.v, dir, name)
 		i.Names = i.Names.Plus(d.Tag, -1)
@@ -42,7 +42,7 @@ func (x policyTable) untagName(dir honeyant.Ino, name string, i *Inode) {
 }
 
 // addName makes one more name of what is no directory. The caller stores the inode.
-func (x policyTable) addName(dir *Inode, name string, i *Inode) {
+func (x policyTable) addName(dir *record.Inode, name string, i *record.Inode) {
 	was := i.Policies()
 	i.Attr.Nlink++
 	x.tx.putEntry(x.v, dir.Attr.Ino, name, &i.Attr)
@@ -53,7 +53,7 @@ func (x policyTable) addName(dir *Inode, name string, i *Inode) {
 }
 
 // dropName is called before i loses a name. The caller stores the inode.
-func (x policyTable) dropName(dir honeyant.Ino, name string, i *Inode) {
+func (x policyTable) dropName(dir honeyant.Ino, name string, i *record.Inode) {
 	if i.Names == "" {
 		return
 	}
@@ -73,7 +73,7 @@ const retagAtOnce = 16
 
 // retagFile gives a file's extents the policies that it has now: at once if they are few, otherwise
 // by Retag.
-func (x policyTable) retagFile(i *Inode) {
+func (x policyTable) retagFile(i *record.Inode) {
 	if x.tx.Shadow || i.Covered == 0 {
 		return
 	}
@@ -86,7 +86,7 @@ func (x policyTable) retagFile(i *Inode) {
 
 // retagExtents gives up to limit extents from an offset on the policies of their file. next is
 // where to go on, or 0 at the end.
-func (x policyTable) retagExtents(i *Inode, from uint64, limit int) (next uint64, seen, changed int) {
+func (x policyTable) retagExtents(i *record.Inode, from uint64, limit int) (next uint64, seen, changed int) {
 	var found []record.PlacedExtent
 	x.tx.scanExtents(x.v, i.Data, from, ^uint64(0), func(p record.PlacedExtent) bool {
 		if len(found) == limit {
@@ -157,7 +157,7 @@ func (x chunkTable) judgeUsers(id honeyant.ChunkID, r *record.Chunk, was []honey
 	far := x.tx.far().stores()
 	x.setShort(id, slices.ContainsFunc(x.tx.policies(x.v).resolve(r.Policies()), func(d demand) bool {
 		p, inBucket := r.Apply(d.Policy), false
-		have := x.tx.spread(r.Replicas, func(i ReplicaInfo) bool {
+		have := x.tx.spread(r.Replicas, func(i record.ReplicaInfo) bool {
 			s, _ := x.tx.storeOf(i.Store)
 			s.Far = far(i.Store)
 			inBucket = inBucket || i.Store == p.Bucket
@@ -212,7 +212,7 @@ func covers(p, q honeyant.Policy) bool {
 }
 
 // mayShare reports whether the data of src already has the copies that dst needs.
-func (x policyTable) mayShare(src, dst *Inode) bool {
+func (x policyTable) mayShare(src, dst *record.Inode) bool {
 	if x.tx.Level < feature.Tags || slices.Equal(src.Policies(), dst.Policies()) {
 		return true
 	}

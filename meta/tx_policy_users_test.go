@@ -89,7 +89,7 @@ func TestLevel3FindsFilesWithTooFewCopies(t *testing.T) {
 	for n, copies := range []int{3, 3, 3, 1} {
 		b.wantCopies(chunks[n], copies)
 	}
-	if c := b.ok(&meta.Counts{Volume: 1}).(*meta.CountsReply); c.Short != 3 {
+	if c := b.ok(&meta.Counts{Volume: 1}).(*records.Counts); c.Short != 3 {
 		t.Errorf("%d chunks are marked short", c.Short)
 	}
 	b.fails(honeyant.CrossDevice, &meta.Clone{Volume: 1, Src: files[3], Dst: b.fileIn(keep, "new"), Length: 1000})
@@ -170,7 +170,7 @@ func TestDataIsColdOnlyIfAllItsNamesAllow(t *testing.T) {
 		t.Fatalf("not cold: %+v", c)
 	}
 	b.ok(&meta.Link{Volume: 1, Ino: ino, Parent: honeyant.RootIno, Name: "warm"})
-	if c := b.info(id); c.Placement().Asked() != 2 || b.ok(&meta.Counts{Volume: 1}).(*meta.CountsReply).Short != 1 {
+	if c := b.info(id); c.Placement().Asked() != 2 || b.ok(&meta.Counts{Volume: 1}).(*records.Counts).Short != 1 {
 		t.Errorf("still cold: %+v", c)
 	}
 }

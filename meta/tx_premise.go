@@ -167,7 +167,7 @@ func (x premises) at(dir honeyant.Ino, name string) honeyant.Ino {
 // sameContent reports whether no other machine has written, deleted or write-locked a file. The
 // replay of its own sync log changes a file's size, but not its version.
 func (x premises) sameContent(was *Seen) bool {
-	var i Inode
+	var i record.Inode
 	if !x.tx.loadInode(x.v, was.Ino, &i) || was.Named && i.Attr.Nlink == 0 {
 		return false
 	}
@@ -190,7 +190,7 @@ func (x premises) merges() bool { return x.tx.Level >= feature.Conflicts }
 // changedRights returns which of mode, owner and group another machine has changed, and the
 // present attributes.
 func (x premises) changedRights(was *Seen) (changed AttrMask, now *honeyant.Attr) {
-	var i Inode
+	var i record.Inode
 	if !x.tx.loadInode(x.v, was.Ino, &i) {
 		return SetMode | SetUID | SetGID, &i.Attr
 	}

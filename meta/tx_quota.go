@@ -38,7 +38,7 @@ type quotaTable inVolume
 
 func (t *Tx) quotas(v honeyant.VolumeID) quotaTable { return quotaTable{t, v} }
 
-func (x quotaTable) charge(i *Inode, sign int64) {
+func (x quotaTable) charge(i *record.Inode, sign int64) {
 	if i.Attr.Quota != 0 {
 		x.tx.charges = addChange(x.tx.charges, quotaChange{x.v, i.Attr.Quota, i.Charge()}, sign)
 	}
@@ -46,7 +46,7 @@ func (x quotaTable) charge(i *Inode, sign int64) {
 
 // refund subtracts an inode's stored size and count from its quota.
 func (x quotaTable) refund(ino honeyant.Ino) {
-	var old Inode
+	var old record.Inode
 	if ino != x.tx.NewIno && x.tx.loadInode(x.v, ino, &old) {
 		x.charge(&old, -1)
 	}
@@ -81,10 +81,10 @@ func (x quotaTable) dropDeadCredits(q *quota) {
 }
 
 // free returns the part of the limit that is neither used nor reserved.
-func (q *quota) free() Amount { return q.room().Positive() }
+func (q *quota) free() record.Amount { return q.room().Positive() }
 
 // room is free, but negative beyond the limit.
-func (q *quota) room() Amount {
+func (q *quota) room() record.Amount {
 	free := q.Limit.Minus(q.Contents())
 	for _, c := range q.Credits {
 		free = free.Minus(c.Left)
@@ -104,12 +104,12 @@ func (q *quota) credit(s honeyant.SessionID, id honeyant.QuotaID) int {
 }
 
 // errOver names the directory of a quota that has no room for need.
-func (x quotaTable) errOver(q *quota, need Amount) error {
+func (x quotaTable) errOver(q *quota, need record.Amount) error {
 	limit := fmt.Sprintf("%d bytes", q.Limit.Bytes)
 	if q.free().Bytes >= need.Bytes {
 		limit = fmt.Sprintf("%d files", q.Limit.Files)
 	}
-	at, dir := "", new(Inode)
+	at, dir := "", new(record.Inode)
 	if x.tx.peek(record.InoKey(record.TabInode, x.v, q.Dir), dir.Fields) && dir.Attr.Nlink > 0 {
 		for up := range x.tx.ancestors(x.v, dir) {
 			if up.Attr.Ino == honeyant.RootIno || len(at) > record.MaxTrashPath {
@@ -157,7 +157,7 @@ func (t *Tx) settleQuotas() {
 
 // assign moves an inode into a quota, and reports whether that changed the inode. The caller
 // then stores it. A directory's contents follow in the background.
-func (x quotaTable) assign(i *Inode, id honeyant.QuotaID) bool {
+func (x quotaTable) assign(i *record.Inode, id honeyant.QuotaID) bool {
 	if i.QuotaRoot {
 		x.nest(i.Attr.Quota, id)
 		return false
@@ -201,7 +201,7 @@ func (x quotaTable) nest(id, parent honeyant.QuotaID) {
 
 // above finds a directory's quota by walking up its path. During a recount, Attr.Quota may
 // differ from the result.
-func (x quotaTable) above(dir *Inode) honeyant.QuotaID {
+func (x quotaTable) above(dir *record.Inode) honeyant.QuotaID {
 	for up := range x.tx.ancestors(x.v, dir) {
 		if up.QuotaRoot {
 			return up.Attr.Quota
@@ -210,12 +210,12 @@ func (x quotaTable) above(dir *Inode) honeyant.QuotaID {
 	return 0
 }
 
-func errCrossQuota(i *Inode) error {
+func errCrossQuota(i *record.Inode) error {
 	return honeyant.E("meta.Quota", honeyant.CrossDevice, record.InoString(i.Attr.Ino), errors.New("the directories have different quotas; copy it instead"))
 }
 
 // move accounts for a rename. One of several names of a file cannot move to another quota.
-func (x quotaTable) move(i, from, to *Inode) {
+func (x quotaTable) move(i, from, to *record.Inode) {
 	switch {
 	case i.Attr.Quota == to.Attr.Quota && !i.QuotaRoot || i.Attr.Ino.InSnapshot():
 		return
@@ -233,7 +233,7 @@ func (x quotaTable) move(i, from, to *Inode) {
 }
 
 // link accounts for a new name of an inode. All its names must lie in one quota.
-func (x quotaTable) link(i, dir *Inode) {
+func (x quotaTable) link(i, dir *record.Inode) {
 	switch {
 	case i.Attr.Quota == dir.Attr.Quota || i.Attr.Ino.InSnapshot():
 		return

@@ -16,7 +16,7 @@ import (
 const stagedLimits = 3
 
 // stage stages the first bytes of an empty file. NoAttr or Quota: it counts as usual.
-func (x quotaTable) stage(op string, i *Inode, value []byte) error {
+func (x quotaTable) stage(op string, i *record.Inode, value []byte) error {
 	if x.tx.Shadow {
 		return ErrNotHeld
 	}
@@ -35,7 +35,7 @@ func (x quotaTable) stage(op string, i *Inode, value []byte) error {
 		}
 		if limited = true; max(q.Used.Bytes, q.Limit.Bytes)+q.Used.Staged+int64(n) > stagedLimits*q.Limit.Bytes {
 			if q.Used.Orphans > 0 { // the session waits for the reaper
-				return x.errOver(q, Amount{Bytes: record.MaxCharge})
+				return x.errOver(q, record.Amount{Bytes: record.MaxCharge})
 			}
 			return refused
 		}
@@ -48,7 +48,7 @@ func (x quotaTable) stage(op string, i *Inode, value []byte) error {
 }
 
 // unstage makes a file count in full, unless its new name is a scratch name.
-func (x quotaTable) unstage(i, dir *Inode, name string) {
+func (x quotaTable) unstage(i, dir *record.Inode, name string) {
 	if i.Staged == 0 || record.Scratch(name) {
 		return
 	}

@@ -21,7 +21,7 @@ const MaxMovedTree = 20_000
 
 // admitTree fails the operation unless a directory can move from one quota to another with all
 // that it holds.
-func (x quotaTable) admitTree(dir *Inode, from, to honeyant.QuotaID) {
+func (x quotaTable) admitTree(dir *record.Inode, from, to honeyant.QuotaID) {
 	m := &treeMeasure{quotaTable: x, left: MaxMovedTree, unseen: map[honeyant.Ino]uint32{}}
 	m.add(dir, to)
 	if dir.QuotaRoot || !m.addBelow(dir.Attr.Ino, to) || m.splitsLinks() {
@@ -55,7 +55,7 @@ type treeMeasure struct {
 }
 
 // add notes that an inode will count in a quota. It reports whether it meets the inode first.
-func (m *treeMeasure) add(i *Inode, to honeyant.QuotaID) bool {
+func (m *treeMeasure) add(i *record.Inode, to honeyant.QuotaID) bool {
 	if names, met := m.unseen[i.Attr.Ino]; met {
 		m.unseen[i.Attr.Ino] = max(names, 1) - 1
 		return false
@@ -75,7 +75,7 @@ func (m *treeMeasure) addBelow(top honeyant.Ino, to honeyant.QuotaID) (complete 
 	complete = true
 	for dirs := []honeyant.Ino{top}; len(dirs) > 0 && m.left >= 0; dirs = dirs[1:] {
 		for _, ino := range m.entries(dirs[0]) {
-			var i Inode
+			var i record.Inode
 			switch {
 			case ino.InSnapshot() || !m.tx.peek(record.InoKey(record.TabInode, m.v, ino), i.Fields):
 			case i.QuotaRoot:
@@ -121,7 +121,7 @@ func (m *treeMeasure) addQueued(id honeyant.QuotaID) {
 		return len(queued) < m.left
 	})
 	for _, ino := range queued {
-		var dir Inode
+		var dir record.Inode
 		_, met := m.unseen[ino]
 		if met || m.left <= 0 || !m.tx.peek(record.InoKey(record.TabInode, m.v, ino), dir.Fields) {
 			continue
@@ -135,7 +135,7 @@ func (m *treeMeasure) addQueued(id honeyant.QuotaID) {
 }
 
 // growth returns what the charges add to a quota.
-func (m *treeMeasure) growth(id honeyant.QuotaID) (sum Amount) {
+func (m *treeMeasure) growth(id honeyant.QuotaID) (sum record.Amount) {
 	for _, c := range m.charges {
 		if hasQuota(m.chain(c.id), id) {
 			sum = sum.Plus(c.Amount)

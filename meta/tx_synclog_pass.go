@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -48,10 +49,10 @@ func (l *SyncLog) replayPass(t *Tx, pass []JournalRecord) error {
 	if PassLen(pass) != len(pass) {
 		return honeyant.E(op, honeyant.Invalid, "", errors.New("the records are no pass"))
 	}
-	last, next := pass[0].Op.(*Unlink), SyncLog{File: OpenFile{Volume: l.File.Volume, Ino: pass[1].Ino}}
+	last, next := pass[0].Op.(*Unlink), SyncLog{File: lease.OpenFile{Volume: l.File.Volume, Ino: pass[1].Ino}}
 	v, ino := next.File.Volume, next.File.Ino
 	if named, _ := t.entry(v, last.Parent, last.Name); named.Ino != l.File.Ino || l.Passed.Dir != 0 ||
-		uint64(ino) > t.count(record.CounterInode) || t.loadInode(v, ino, new(Inode)) || numberLingers(t, v, ino) {
+		uint64(ino) > t.count(record.CounterInode) || t.loadInode(v, ino, new(record.Inode)) || numberLingers(t, v, ino) {
 		return honeyant.E(op, honeyant.Stale, last.Name, errors.New("the log does not continue this state"))
 	}
 	listing := *pass[len(pass)-1].Op.(*Commit)
@@ -65,13 +66,13 @@ func (l *SyncLog) replayPass(t *Tx, pass []JournalRecord) error {
 			return err
 		}
 	}
-	var dir, file Inode
+	var dir, file record.Inode
 	if t.loadInode(v, last.Parent, &dir) && t.loadInode(v, ino, &file) && t.load(next.key(), next.Fields) {
 		next.Passed = record.Pass{Dir: last.Parent, DirVersion: dir.Attr.Version, Version: file.Attr.Version}
 		t.store(next.key(), next.Fields)
 	}
 	if sessionLasts(t, l.ID.Session()) && !l.Abandoned {
-		t.actsFor, t.born = l.ID.Session(), []OpenFile{next.File}
+		t.actsFor, t.born = l.ID.Session(), []lease.OpenFile{next.File}
 	}
 	return t.err
 }
@@ -86,13 +87,13 @@ func (f *flushing) skipReplayed(records []JournalRecord) int {
 	}
 	t, first, mark := f.tx, records[0].Op.(*Unlink), &records[n-1].Op.(*Commit).Log
 	named, exists := t.entry(f.v, first.Parent, first.Name)
-	l, dir := SyncLog{File: OpenFile{Volume: f.v, Ino: named.Ino}}, new(Inode)
+	l, dir := SyncLog{File: lease.OpenFile{Volume: f.v, Ino: named.Ino}}, new(record.Inode)
 	if exists && (named.Ino == mark.From || !t.load(l.key(), l.Fields) || l.ID != mark.ID) {
 		return 0
 	}
-	needs := []OpenFile{l.File, {Volume: f.v, Ino: first.Parent}}
+	needs := []lease.OpenFile{l.File, {Volume: f.v, Ino: first.Parent}}
 	held := t.Leases.Holds(needs[0]) && t.Leases.Holds(needs[1])
-	if file := new(Inode); f.late {
+	if file := new(record.Inode); f.late {
 		held = t.loadInode(f.v, named.Ino, file) && file.Attr.Version == l.Passed.Version
 	}
 	held = held && l.Passed.Dir != 0 && f.load(first.Parent, dir)
@@ -112,7 +113,7 @@ func (f *flushing) skipReplayed(records []JournalRecord) int {
 
 // losePass makes the session drop a directory in which it will not flush a replayed pass.
 func (l *SyncLog) losePass(t *Tx) {
-	if dir := new(Inode); l.Passed.Dir != 0 && t.loadInode(l.File.Volume, l.Passed.Dir, dir) {
+	if dir := new(record.Inode); l.Passed.Dir != 0 && t.loadInode(l.File.Volume, l.Passed.Dir, dir) {
 		dir.Attr.Version++
 		t.putInode(l.File.Volume, dir)
 		l.Passed = record.Pass{}
@@ -121,7 +122,7 @@ func (l *SyncLog) losePass(t *Tx) {
 }
 
 // claimPassed returns a session's claims as they would be if it knew of its replayed passes.
-func claimPassed(tx *Tx, s honeyant.SessionID, files []ReclaimedFile) []ReclaimedFile {
+func claimPassed(tx *Tx, s honeyant.SessionID, files []lease.ReclaimedFile) []lease.ReclaimedFile {
 	files = slices.Clone(files)
 	for _, l := range syncLogs(tx) {
 		if l.Passed.Dir == 0 || l.ID.Session() != s {
@@ -131,7 +132,7 @@ func claimPassed(tx *Tx, s honeyant.SessionID, files []ReclaimedFile) []Reclaime
 			switch {
 			case f.OpenFile == l.File && f.Version == 0:
 				files[n].Version = l.Passed.Version
-			case f.OpenFile == OpenFile{Volume: l.File.Volume, Ino: l.Passed.Dir} && f.Version+passDirChanges == l.Passed.DirVersion:
+			case f.OpenFile == lease.OpenFile{Volume: l.File.Volume, Ino: l.Passed.Dir} && f.Version+passDirChanges == l.Passed.DirVersion:
 				files[n].Version = l.Passed.DirVersion
 			}
 		}

@@ -5,13 +5,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // allBut holds every lease but one.
 type allBut honeyant.Ino
 
-func (a allBut) Holds(f meta.OpenFile) bool           { return f.Ino != honeyant.Ino(a) }
-func (allBut) MayTake(meta.OpenFile, bool, bool) bool { return false }
+func (a allBut) Holds(f lease.OpenFile) bool           { return f.Ino != honeyant.Ino(a) }
+func (allBut) MayTake(lease.OpenFile, bool, bool) bool { return false }
 
 // passing is a journal with a log, and two passes that the leader lacks.
 type passing struct {

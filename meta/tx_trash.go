@@ -34,7 +34,7 @@ func (t *Tx) trash(v honeyant.VolumeID) trashLog { return trashLog{t, v} }
 
 // entryFor returns the trash entry for a name that a program deletes, or nil if the trash will not
 // keep it.
-func (x trashLog) entryFor(dir *Inode, name string, i *Inode) *record.Deleted {
+func (x trashLog) entryFor(dir *record.Inode, name string, i *record.Inode) *record.Deleted {
 	if x.tx.Shadow || x.tx.Session == 0 {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (x trashLog) entryFor(dir *Inode, name string, i *Inode) *record.Deleted {
 			return nil
 		}
 	} else if was, ok := record.Expiring(dir.Name); ok && was == "" {
-		if up := new(Inode); x.tx.peek(record.InoKey(record.TabInode, x.v, dir.Parent), up.Fields) {
+		if up := new(record.Inode); x.tx.peek(record.InoKey(record.TabInode, x.v, dir.Parent), up.Fields) {
 			dir = up
 		}
 	}
@@ -114,7 +114,7 @@ func pathDown(names []string, size int) string {
 }
 
 // bypass notes, from level 4 on, that the trash should have kept a deletion.
-func (x trashIndex) bypass(i *Inode, d *record.Deleted, why record.Early) {
+func (x trashIndex) bypass(i *record.Inode, d *record.Deleted, why record.Early) {
 	var s record.Trash
 	if x.tx.Level >= feature.TrashIndex && x.tx.load(record.TrashKey(x.v), s.Fields) {
 		d.Mode, d.UID = i.Attr.Mode, i.Attr.UID
@@ -124,7 +124,7 @@ func (x trashIndex) bypass(i *Inode, d *record.Deleted, why record.Early) {
 }
 
 // origin notes where an inode was, and the settings that end with it if it is a directory.
-func (x trashLog) origin(dir, i *Inode) *record.Origin {
+func (x trashLog) origin(dir, i *record.Inode) *record.Origin {
 	o := &record.Origin{Parent: dir.Attr.Ino, ParentUID: dir.Attr.UID}
 	if i.PolicyAt == i.Attr.Ino {
 		raw, _ := x.tx.get(record.InoKey(record.TabPolicy, x.v, i.Attr.Ino))
@@ -138,7 +138,7 @@ func (x trashLog) origin(dir, i *Inode) *record.Origin {
 }
 
 // gate reads a directory's permissions as ancestors reads its inode: on nobody's account.
-func (x trashLog) gate(dir *Inode) acl.Gate {
+func (x trashLog) gate(dir *record.Inode) acl.Gate {
 	g := acl.Gate{UID: dir.Attr.UID, GID: dir.Attr.GID, Mode: dir.Attr.Mode}
 	if dir.Marks&record.MarkAccessACL != 0 {
 		raw, _, err := x.tx.base.Get(record.XattrKey(x.v, dir.Attr.Ino, record.XattrAccess))
@@ -149,7 +149,7 @@ func (x trashLog) gate(dir *Inode) acl.Gate {
 }
 
 // discard moves an inode without names to the trash as entry d, or deletes it if d is nil.
-func (x trashLog) discard(i *Inode, d *record.Deleted) {
+func (x trashLog) discard(i *record.Inode, d *record.Deleted) {
 	if d == nil {
 		x.tx.deleteInode(x.v, i)
 		return
@@ -173,7 +173,7 @@ func entersTrash(key []byte) bool {
 	return key[0] == record.TabInode && honeyant.Ino(binary.BigEndian.Uint64(key[5:])).InSnapshot()
 }
 
-func (x trashLog) add(i *Inode, d *record.Deleted) {
+func (x trashLog) add(i *record.Inode, d *record.Deleted) {
 	d.Ino, d.Mode, d.UID, d.Size = i.Attr.Ino, i.Attr.Mode, i.Attr.UID, i.Attr.Size
 	d.Inline += uint64(len(d.Path))
 	if d.Origin != nil {
@@ -190,7 +190,7 @@ func (x trashLog) add(i *Inode, d *record.Deleted) {
 
 // renumber moves an inode with its data and extended attributes to another number, outside all
 // quotas. It returns the size of the attributes. The caller stores the inode.
-func (x trashLog) renumber(i *Inode, to honeyant.Ino) (xattrBytes int) {
+func (x trashLog) renumber(i *record.Inode, to honeyant.Ino) (xattrBytes int) {
 	x.tx.dropInode(x.v, i)
 	list, xattrBytes, _ := x.tx.xattrs(x.v).movable(i)
 	for _, attr := range list {
@@ -208,7 +208,7 @@ func (x trashLog) renumber(i *Inode, to honeyant.Ino) (xattrBytes int) {
 }
 
 // pending returns the entry with which an orphan enters the trash, or nil.
-func (x trashLog) pending(i *Inode) *record.Deleted {
+func (x trashLog) pending(i *record.Inode) *record.Deleted {
 	raw, _ := x.tx.get(record.InoKey(record.TabOrphan, x.v, i.Attr.Ino))
 	if len(raw) == 0 {
 		return nil
@@ -225,7 +225,7 @@ func (x trashLog) pending(i *Inode) *record.Deleted {
 
 // take removes a trash entry, and the directories under .trash that become empty. It
 // returns the inode for the caller to delete or renumber, or nil if the entry is only a link.
-func (x trashLog) take(op string, s *record.Trash, id uint64, d *record.Deleted) (*Inode, error) {
+func (x trashLog) take(op string, s *record.Trash, id uint64, d *record.Deleted) (*record.Inode, error) {
 	x.tx.del(record.DeletedKey(x.v, id))
 	s.Used.Add(d.Usage(), -1)
 	trashIndex(x).remove(s, id, d)

@@ -17,7 +17,7 @@ import (
 func indexed(t *Tx) bool { return t.Level >= feature.Uses && !t.Shadow }
 
 // listExtent enters an extent in the list of its chunk.
-func listExtent(t *Tx, v honeyant.VolumeID, data DataID, p *record.PlacedExtent) {
+func listExtent(t *Tx, v honeyant.VolumeID, data record.DataID, p *record.PlacedExtent) {
 	if indexed(t) && p.Inline == nil {
 		part := record.Part{Offset: p.ChunkOffset, Length: p.Length}
 		t.index = append(t.index, kv.Change{Key: record.UseKey(v, p.Chunk, data, p.Offset), Value: wire.Marshal(part.Fields)})
@@ -25,7 +25,7 @@ func listExtent(t *Tx, v honeyant.VolumeID, data DataID, p *record.PlacedExtent)
 }
 
 // unlistExtent reverses listExtent.
-func unlistExtent(t *Tx, v honeyant.VolumeID, data DataID, p *record.PlacedExtent) {
+func unlistExtent(t *Tx, v honeyant.VolumeID, data record.DataID, p *record.PlacedExtent) {
 	if indexed(t) && p.Inline == nil {
 		t.index = append(t.index, kv.Change{Key: record.UseKey(v, p.Chunk, data, p.Offset), Delete: true})
 	}
@@ -60,7 +60,7 @@ func eachUse(t *Tx, v honeyant.VolumeID, from PlacedExtent, fn func(PlacedExtent
 			t.fail(honeyant.E("meta.eachUse", honeyant.Corrupt, record.KeyString(k), err))
 			return false
 		}
-		data, offset := DataID(binary.BigEndian.Uint64(k[21:])), binary.BigEndian.Uint64(k[29:])
+		data, offset := record.DataID(binary.BigEndian.Uint64(k[21:])), binary.BigEndian.Uint64(k[29:])
 		return fn(PlacedExtent{Data: data, Offset: offset, Length: p.Length, Chunk: from.Chunk, ChunkOffset: p.Offset})
 	})
 }

@@ -116,7 +116,7 @@ func (t *Tx) refExtent(key, extent []byte, delta int64) {
 	v, data, _ := history.Owner(key)
 	p := record.PlacedExtent{Offset: binary.BigEndian.Uint64(key[13:])}
 	t.fail(wire.Unmarshal(extent, p.Fields))
-	m := t.fileMap(v, &Inode{Data: DataID(data)})
+	m := t.fileMap(v, &record.Inode{Data: record.DataID(data)})
 	m.shares = true
 	m.ref(&p, delta)
 	t.fail(m.close())

@@ -39,7 +39,7 @@ func CheckXattrName(op, name string) error {
 }
 
 // xattrWritable refuses attributes that this type of inode may not have.
-func xattrWritable(op, name string, i *Inode) error {
+func xattrWritable(op, name string, i *record.Inode) error {
 	switch {
 	case strings.HasPrefix(name, "user.") && !i.Attr.IsDir() && !i.Attr.IsFile():
 		return honeyant.E(op, honeyant.NotPermitted, name, fmt.Errorf("only files and directories have user attributes"))
@@ -61,7 +61,7 @@ func (x xattrTable) each(ino honeyant.Ino, fn func(name string, value []byte) bo
 }
 
 // set stores a value that has passed all checks.
-func (x xattrTable) set(op string, i *Inode, name string, value []byte) error {
+func (x xattrTable) set(op string, i *record.Inode, name string, value []byte) error {
 	k := record.XattrKey(x.v, i.Attr.Ino, name)
 	if _, had := x.tx.get(k); !had && i.Marks&record.MarkXattr != 0 {
 		total := len(name) + 1
@@ -74,14 +74,14 @@ func (x xattrTable) set(op string, i *Inode, name string, value []byte) error {
 	return nil
 }
 
-func (x xattrTable) put(i *Inode, name string, value []byte) {
+func (x xattrTable) put(i *record.Inode, name string, value []byte) {
 	x.count(i, name, len(name)+len(value))
 	x.tx.put(record.XattrKey(x.v, i.Attr.Ino, name), value)
 	i.Marks |= record.MarkXattr | record.XattrMark(name)
 }
 
 // count updates XattrBytes for an attribute that is about to take size bytes.
-func (x xattrTable) count(i *Inode, name string, size int) {
+func (x xattrTable) count(i *record.Inode, name string, size int) {
 	if x.tx.Level < feature.Staging {
 		return
 	}
@@ -100,7 +100,7 @@ func (x xattrTable) count(i *Inode, name string, size int) {
 }
 
 // remove removes an attribute, and reports whether it existed.
-func (x xattrTable) remove(i *Inode, name string) bool {
+func (x xattrTable) remove(i *record.Inode, name string) bool {
 	k := record.XattrKey(x.v, i.Attr.Ino, name)
 	if !x.tx.has(k) {
 		return false
@@ -120,7 +120,7 @@ func (x xattrTable) remove(i *Inode, name string) bool {
 
 // clone copies as many of src's attributes as fit in one operation, and always those that have a
 // mark, such as ACLs. It reports whether some are left.
-func (x xattrTable) clone(src, dst *Inode) (more bool) {
+func (x xattrTable) clone(src, dst *record.Inode) (more bool) {
 	if src.Marks&record.MarkXattr == 0 {
 		return false
 	}
@@ -147,13 +147,13 @@ func (x xattrTable) clone(src, dst *Inode) (more bool) {
 
 // movable lists an inode's extended attributes. ok is false if there are too many to move in
 // one operation.
-func (x xattrTable) movable(i *Inode) (list []RawRecord, size int, ok bool) {
+func (x xattrTable) movable(i *record.Inode) (list []record.Raw, size int, ok bool) {
 	if ok = true; i.Marks&record.MarkXattr == 0 {
 		return nil, 0, ok
 	}
 	prefix := record.InoKey(record.TabXattr, x.v, i.Attr.Ino)
 	x.tx.scan(prefix, kv.PrefixEnd(prefix), func(k, value []byte) bool {
-		list, size = append(list, RawRecord{Key: bytes.Clone(k), Value: bytes.Clone(value)}), size+len(k)+len(value)
+		list, size = append(list, record.Raw{Key: bytes.Clone(k), Value: bytes.Clone(value)}), size+len(k)+len(value)
 		ok = len(list) <= maxTrashXattrs && size <= maxTrashXattrBytes
 		return ok
 	})

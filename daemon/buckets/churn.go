@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const (
@@ -52,7 +53,7 @@ func beginChurnSearch(ctx context.Context, state kv.Reader, bucket honeyant.Stor
 	s := &churnSearch{weight: 1, wait: firstLook, died: map[source]int64{}}
 	since := time.Now().Add(-lately)
 	w := meta.Walk{Volume: honeyant.MainVolume, Top: honeyant.RootIno}
-	w.Skip = func(i *meta.Inode) bool {
+	w.Skip = func(i *record.Inode) bool {
 		return i.Attr.Ino.InSnapshot() || !i.Attr.IsDir() && i.Attr.Ctime.Std().Before(since)
 	}
 	w.File = func(f *meta.WalkedFile) bool {

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const (
@@ -203,7 +204,7 @@ func (c *check) candidates(m *honeyant.Map, s *sought) []honeyant.Replica {
 	for _, r := range all {
 		switch {
 		case r.Bad || r.Dropping || !c.has(m, r.Store) || slices.Contains(machines, r.Replica) || slices.Contains(buckets, r.Replica):
-		case s.now != nil && slices.ContainsFunc(s.now.Replicas, func(now meta.ReplicaInfo) bool { return now.Replica == r.Replica && now.Bad }):
+		case s.now != nil && slices.ContainsFunc(s.now.Replicas, func(now record.ReplicaInfo) bool { return now.Replica == r.Replica && now.Bad }):
 		case m.IsBucket(r.Store):
 			buckets = append(buckets, r.Replica)
 		default:
@@ -244,7 +245,7 @@ func (c *check) find(ctx context.Context, s *sought) (fate, error) {
 // absent tells why no copy was found. strayed: there is one in a store that is newer than the
 // backup.
 func (c *check) absent(s *sought, silent, strayed bool) fate {
-	there := func(r meta.ReplicaInfo) bool { return r.Store == c.place.Bucket }
+	there := func(r record.ReplicaInfo) bool { return r.Store == c.place.Bucket }
 	switch {
 	case silent:
 		return unchecked

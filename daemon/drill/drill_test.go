@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 func TestSampleHasItsSize(t *testing.T) {
@@ -81,7 +82,7 @@ func TestWhatABucketIsPromised(t *testing.T) {
 		"-warm":            {Policy: cold.Policy},
 		"+pinned":          {Policy: pinned(2, 1, b)},
 		"-one of two":      {Policy: pinned(1, 1, b)},
-		"+one of two, set": {Policy: pinned(1, 1, b), Replicas: []meta.ReplicaInfo{{Replica: honeyant.Replica{Store: b}}}},
+		"+one of two, set": {Policy: pinned(1, 1, b), Replicas: []record.ReplicaInfo{{Replica: honeyant.Replica{Store: b}}}},
 	} {
 		if s.promises(&c) != (name[0] == '+') {
 			t.Error(name)

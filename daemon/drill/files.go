@@ -25,17 +25,17 @@ func (c *check) nameFiles(ctx context.Context) error {
 	if c.marked == [fates]uint64{found: c.marked[found]} {
 		return nil
 	}
-	err := c.walk(ctx, "looking for the files", c.report.Inodes, func(i *meta.Inode) bool { return i.Attr.Ino.InSnapshot() })
+	err := c.walk(ctx, "looking for the files", c.report.Inodes, func(i *record.Inode) bool { return i.Attr.Ino.InSnapshot() })
 	if err != nil {
 		return err
 	}
 	// Snapshots may have many times the names of the tree, so only a loss is worth their walk.
-	return c.walk(ctx, "looking in snapshots and the trash", 0, func(i *meta.Inode) bool {
+	return c.walk(ctx, "looking in snapshots and the trash", 0, func(i *record.Inode) bool {
 		return !i.Attr.Ino.InSnapshot() || c.marked[missing] == 0 && (c.marked[dead] == 0 || c.replaced)
 	})
 }
 
-func (c *check) walk(ctx context.Context, stage string, total uint64, skip func(*meta.Inode) bool) error {
+func (c *check) walk(ctx context.Context, stage string, total uint64, skip func(*record.Inode) bool) error {
 	var failed error
 	w := meta.Walk{Volume: honeyant.MainVolume, Top: honeyant.RootIno, Skip: skip, File: func(f *meta.WalkedFile) bool {
 		failed = c.sortFile(ctx, f)

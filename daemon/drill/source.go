@@ -65,7 +65,7 @@ func (s *source) promises(c *meta.ChunkInfo) bool {
 		}
 		// Of several pinned stores, any may get the copies.
 		return p.Placement == honeyant.PlacePinned && slices.Contains(p.Pinned, b) &&
-			(len(p.Pinned) <= p.Asked() || slices.ContainsFunc(c.Replicas, func(r meta.ReplicaInfo) bool { return r.Store == b && !r.Dropping }))
+			(len(p.Pinned) <= p.Asked() || slices.ContainsFunc(c.Replicas, func(r record.ReplicaInfo) bool { return r.Store == b && !r.Dropping }))
 	}
 	return s.place.IsZero() || sends(c.Policy) || slices.ContainsFunc(c.Also, sends)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/maintenance"
 	"github.com/honeyant/honeyant/storage/placement"
 )
@@ -28,7 +29,7 @@ import (
 type picture struct {
 	reserve *placement.ReserveSwitch
 	m       *honeyant.Map
-	counts  *meta.CountsReply
+	counts  *record.Counts
 	jobs    maintenance.State
 	room    api.ByteStatus
 	copies  int // of the root's policy

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 const (
@@ -40,19 +41,19 @@ type inspector struct {
 func (in *inspector) leaseHolders(_ context.Context, q api.LeaseQuery) ([]api.LeaseHolder, error) {
 	name := in.holderNames()
 	list := []api.LeaseHolder{}
-	for _, h := range in.leases.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: honeyant.Ino(q.Ino)}) {
+	for _, h := range in.leases.Holders(lease.OpenFile{Volume: honeyant.MainVolume, Ino: honeyant.Ino(q.Ino)}) {
 		list = append(list, name(h))
 	}
 	return list, nil
 }
 
 // holderNames maps sessions to their nodes.
-func (in *inspector) holderNames() func(meta.Holder) api.LeaseHolder {
+func (in *inspector) holderNames() func(lease.Holder) api.LeaseHolder {
 	sessions, m := map[honeyant.SessionID]meta.SessionStatus{}, in.tracker.Map()
 	for _, s := range in.leases.Sessions() {
 		sessions[s.ID] = s
 	}
-	return func(h meta.Holder) api.LeaseHolder {
+	return func(h lease.Holder) api.LeaseHolder {
 		s := sessions[h.Session]
 		l := api.LeaseHolder{Session: uint64(h.Session), Node: s.Node.String(), Exclusive: h.Exclusive, Recalled: h.Recalled,
 			WaitedSeconds: h.Waited.Seconds(), SilentSeconds: s.Silence.Seconds()}
@@ -68,7 +69,7 @@ func (in *inspector) holderNames() func(meta.Holder) api.LeaseHolder {
 func (in *inspector) leaseWaits(ctx context.Context) (list []api.LeaseWait) {
 	name := in.holderNames()
 	wanted := in.leases.Wanted()
-	slices.SortFunc(wanted, func(a, b meta.Wanted) int { return cmp.Compare(b.Waited, a.Waited) })
+	slices.SortFunc(wanted, func(a, b lease.Wanted) int { return cmp.Compare(b.Waited, a.Waited) })
 	for _, w := range wanted {
 		if w.Waited < longWait || len(list) == maxWaits {
 			break
@@ -80,7 +81,7 @@ func (in *inspector) leaseWaits(ctx context.Context) (list []api.LeaseWait) {
 
 // wantedPath returns the path of a recalled inode, or "". Only directories know their parent, so a
 // file is searched in the directory where it was looked up.
-func (in *inspector) wantedPath(ctx context.Context, w meta.Wanted) string {
+func (in *inspector) wantedPath(ctx context.Context, w lease.Wanted) string {
 	state := applied{in.state}
 	if r, err := meta.Do(ctx, state, &meta.Path{Volume: w.File.Volume, Ino: w.File.Ino}); err == nil {
 		return r.Path

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/job"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/maintenance"
 )
 
@@ -53,7 +54,7 @@ func (fc *fsckCommands) findLost(after []byte, past bool) (page api.LostPage, na
 		return page, nil, errNewLeader("")
 	}
 	w := meta.Walk{Volume: honeyant.MainVolume, Top: honeyant.RootIno}
-	w.Skip = func(i *meta.Inode) bool { return i.Attr.Ino.InSnapshot() && !past }
+	w.Skip = func(i *record.Inode) bool { return i.Attr.Ino.InSnapshot() && !past }
 	w.File = func(f *meta.WalkedFile) bool {
 		lost := uint64(0)
 		f.Extents(func(c *meta.ChunkInfo, length uint32) {
@@ -201,7 +202,7 @@ const countShare = 10
 func (c *lossCount) get(m *honeyant.Map, old bool, count func() (maintenance.Losses, error)) (maintenance.Losses, error) {
 	stores := ""
 	for _, s := range m.Stores {
-		if maintenance.Gone(m, &meta.ChunkInfo{Replicas: []meta.ReplicaInfo{{Replica: honeyant.Replica{Store: s.ID}}}}) {
+		if maintenance.Gone(m, &meta.ChunkInfo{Replicas: []record.ReplicaInfo{{Replica: honeyant.Replica{Store: s.ID}}}}) {
 			stores += fmt.Sprintln(s.ID, s.Missing())
 		}
 	}

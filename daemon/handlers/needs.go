@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/raft"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/maintenance"
@@ -68,8 +69,8 @@ type quorum interface {
 // leaseTable is the part of meta.Leader that tells who holds leases.
 type leaseTable interface {
 	Sessions() []meta.SessionStatus
-	Holders(meta.OpenFile) []meta.Holder
-	Wanted() []meta.Wanted
+	Holders(lease.OpenFile) []lease.Holder
+	Wanted() []lease.Wanted
 }
 
 // applied answers reads from this replica's applied state, which is committed but may be old.

@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/maintenance"
 )
 
@@ -87,7 +88,7 @@ func (tr *treeReport) policyCost(ctx context.Context, c policyChange) (cost api.
 	}
 	trees := append([]meta.PolicyDir{{PolicyReply: meta.PolicyReply{At: c.Dir, Policy: f.own}}}, f.changedBelow()...)
 	w := meta.Walk{Volume: honeyant.MainVolume}
-	w.Skip = func(i *meta.Inode) bool { return i.PolicyAt == i.Attr.Ino || i.Attr.Ino.InSnapshot() }
+	w.Skip = func(i *record.Inode) bool { return i.PolicyAt == i.Attr.Ino || i.Attr.Ino.InSnapshot() }
 	w.File = func(f *meta.WalkedFile) bool {
 		before := cost.Bytes
 		f.Extents(func(c *meta.ChunkInfo, length uint32) {

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // setsLimit reports whether the request sets a limit, and does not only lift them.
@@ -48,7 +49,7 @@ func (qc *quotaCommands) setQuota(ctx context.Context, req api.QuotaRequest) (no
 			op.Limit = r.Quotas[0].Limit
 		}
 	}
-	op.Limit = meta.Amount{Bytes: *cmp.Or(req.Bytes, &op.Limit.Bytes), Files: *cmp.Or(req.Files, &op.Limit.Files)}
+	op.Limit = record.Amount{Bytes: *cmp.Or(req.Bytes, &op.Limit.Bytes), Files: *cmp.Or(req.Files, &op.Limit.Files)}
 	_, err = meta.Do(ctx, qc.meta, op)
 	return none, err
 }
@@ -92,9 +93,9 @@ func (qc *quotaCommands) listQuotas(ctx context.Context, req api.PathRequest) ([
 
 // shownLimit hides the limit that keeps programs out of /.conflicts. It is always exceeded, and
 // refuses no copy, so the directory is never full.
-func shownLimit(dir string, limit meta.Amount) meta.Amount {
-	if limit == (meta.Amount{Bytes: 1, Files: 1}) && path.Dir(dir) == "/" && strings.HasPrefix(dir, "/.conflicts") {
-		return meta.Amount{}
+func shownLimit(dir string, limit record.Amount) record.Amount {
+	if limit == (record.Amount{Bytes: 1, Files: 1}) && path.Dir(dir) == "/" && strings.HasPrefix(dir, "/.conflicts") {
+		return record.Amount{}
 	}
 	return limit
 }

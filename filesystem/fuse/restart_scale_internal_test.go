@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/scaletest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -198,7 +199,7 @@ func TestOpenFilesUnderANewSession(t *testing.T) {
 				vfstest.WriteFile(t, other, "home/g", kept.data)
 			}
 			time.Sleep(5 * time.Second)
-			if holders := p.m.c.Leader.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: kept.ino}); len(holders) != 1 || !holders[0].Exclusive {
+			if holders := p.m.c.Leader.Holders(lease.OpenFile{Volume: honeyant.MainVolume, Ino: kept.ino}); len(holders) != 1 || !holders[0].Exclusive {
 				t.Errorf("the other machine does not hold the file: %+v", holders)
 			}
 		})

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // The kinds of records, each with its ID and its value. The first five belong to a mount.
@@ -122,7 +123,7 @@ func numberFields(n *uint64) func(*wire.Codec) { return func(c *wire.Codec) { wi
 // Change is a change in the journal.
 type Change struct {
 	meta.JournalRecord
-	Touched []meta.Touched
+	Touched []record.Touched
 	Request uint64 // the program's call that made it, or Repeated
 
 	Seq  uint64 // its number in the journal
@@ -135,7 +136,7 @@ const Repeated = ^uint64(0)
 
 func (ch *Change) fields(c *wire.Codec) {
 	ch.JournalRecord.Fields(c)
-	wire.Slice(c, &ch.Touched, unbounded, func(c *wire.Codec, t *meta.Touched) { t.Fields(c) })
+	wire.Slice(c, &ch.Touched, unbounded, func(c *wire.Codec, t *record.Touched) { t.Fields(c) })
 	wire.Uint(c, &ch.Request)
 }
 

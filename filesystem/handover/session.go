@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -19,9 +20,9 @@ func (s *State) ResumeSession(ctx context.Context, o metaclient.Options) (*metac
 	}
 	// Recorded before it is used, so that no generation comes twice if this process dies meanwhile.
 	To(s.ledger).set(kindSession, 0, sessionFields(&next))
-	var open []meta.OpenFile
+	var open []lease.OpenFile
 	for _, ino := range s.Open() {
-		open = append(open, meta.OpenFile{Volume: honeyant.MainVolume, Ino: ino})
+		open = append(open, lease.OpenFile{Volume: honeyant.MainVolume, Ino: ino})
 	}
 	var flush *metaclient.Sent
 	if s.Journal.Flush.Changes > 0 {

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const vol = honeyant.MainVolume
@@ -44,7 +45,7 @@ func TestATreeComesBackWithItsSettings(t *testing.T) {
 		r.ok(errors.Join(r.a.Mkdir("d"), r.a.Mkdir("d/sub")))
 		save(t, r.a, "d/sub/f", pattern(100, 1))
 		r.do(&meta.SetPolicy{Volume: vol, Ino: r.stat("d").Ino, Policy: honeyant.Policy{Copies: 3}})
-		r.do(&meta.SetQuota{Volume: vol, Ino: r.stat("d/sub").Ino, Limit: meta.Amount{Files: 1}})
+		r.do(&meta.SetQuota{Volume: vol, Ino: r.stat("d/sub").Ino, Limit: record.Amount{Files: 1}})
 		r.do(&meta.SetRetention{Volume: vol, Ino: r.stat("d/sub").Ino, Seconds: 60})
 		r.create("d/sub", "one")
 		check := func(copies uint8) {
@@ -70,7 +71,7 @@ func TestReplacingNeedsNoDoubleRoom(t *testing.T) {
 	run(t, func(t *testing.T, r *rig) {
 		r.ok(errors.Join(r.a.Mkdir("q"), r.a.Mkdir("q/d")))
 		save(t, r.a, "q/d/f", pattern(700, 1))
-		r.do(&meta.SetQuota{Volume: vol, Ino: r.stat("q").Ino, Limit: meta.Amount{Bytes: 1000}})
+		r.do(&meta.SetQuota{Volume: vol, Ino: r.stat("q").Ino, Limit: record.Amount{Bytes: 1000}})
 		r.create("q", "one")
 		r.brings(snapshot.Wanted{Path: "q/d", Replace: true}, honeyant.Other)
 		time.Sleep(5 * time.Second)

@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 func TestReplacingADirectoryKeepsItsQuota(t *testing.T) {
@@ -16,7 +17,7 @@ func TestReplacingADirectoryKeepsItsQuota(t *testing.T) {
 		save(t, r.a, "d/f", pattern(100, 1))
 		a, err := r.b.Stat("d")
 		r.ok(err)
-		_, err = r.c.Leader.Direct().Do(t.Context(), &meta.SetQuota{Volume: honeyant.MainVolume, Ino: a.Ino, Limit: meta.Amount{Files: 1}})
+		_, err = r.c.Leader.Direct().Do(t.Context(), &meta.SetQuota{Volume: honeyant.MainVolume, Ino: a.Ino, Limit: record.Amount{Files: 1}})
 		r.ok(err)
 		r.create("d", "one")
 		if got, err := r.restore(snapshot.Wanted{Path: "d", Name: "one", Replace: true}); err != nil || got.Error != "" {

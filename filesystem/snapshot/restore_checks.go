@@ -134,7 +134,7 @@ func (k *Manager) checkQuotas(ctx context.Context, dir honeyant.Ino, old honeyan
 	if err != nil {
 		return err
 	}
-	var freed meta.Amount
+	var freed record.Amount
 	for _, q := range r.Quotas {
 		exceeded := func() bool {
 			left := q.Used.Minus(freed)
@@ -154,7 +154,7 @@ func (k *Manager) checkQuotas(ctx context.Context, dir honeyant.Ino, old honeyan
 }
 
 // addUsage adds up what a tree takes of a quota. linked has the files with several names.
-func (k *Manager) addUsage(ctx context.Context, a honeyant.Attr, sum *meta.Amount, linked map[honeyant.Ino]bool) error {
+func (k *Manager) addUsage(ctx context.Context, a honeyant.Attr, sum *record.Amount, linked map[honeyant.Ino]bool) error {
 	if !linked[a.Ino] {
 		*sum = sum.Plus(record.ChargeOf(&a).Amount)
 	}

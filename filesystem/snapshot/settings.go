@@ -148,7 +148,7 @@ func (k *Manager) apply(ctx context.Context, settings []dirSetting, from string,
 		} else if err != nil {
 			return err
 		}
-		var op meta.Op = &meta.SetQuota{Volume: k.o.Volume, Ino: a.Ino, Limit: meta.Amount{Bytes: s.Bytes, Files: s.Files}}
+		var op meta.Op = &meta.SetQuota{Volume: k.o.Volume, Ino: a.Ino, Limit: record.Amount{Bytes: s.Bytes, Files: s.Files}}
 		if s.Policy != nil {
 			set := &meta.SetPolicy{Volume: k.o.Volume, Ino: a.Ino, Named: s.Named}
 			if err := wire.Unmarshal(s.Policy, func(c *wire.Codec) { wire.Policy(c, &set.Policy) }); err != nil {

@@ -13,9 +13,10 @@ import (
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
-func (r *rig) usage() *meta.StatFSReply {
+func (r *rig) usage() *record.StatFS {
 	time.Sleep(time.Minute)
 	s, err := meta.Do(r.t.Context(), r.c.Leader.Direct(), &meta.StatFS{Volume: honeyant.MainVolume})
 	r.ok(err)

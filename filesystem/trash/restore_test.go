@@ -179,7 +179,7 @@ func TestADirectoryComesBackWithItsSettings(t *testing.T) {
 	run(t, 0, func(t *testing.T, r *rig) {
 		r.ok(r.a.Mkdir("d"), r.a.Mkdir("d/sub"))
 		r.do(&meta.SetPolicy{Volume: r.Volume, Ino: r.stat("d").Ino, Policy: honeyant.Policy{Copies: 3}})
-		r.do(&meta.SetQuota{Volume: r.Volume, Ino: r.stat("d/sub").Ino, Limit: meta.Amount{Files: 1}})
+		r.do(&meta.SetQuota{Volume: r.Volume, Ino: r.stat("d/sub").Ino, Limit: record.Amount{Files: 1}})
 		r.add("d/sub/f", large, true)
 		r.remove("d/sub/f", "d/sub", "d")
 		r.paths()

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/placement"
 )
 
@@ -107,14 +108,14 @@ func TestQuotaCredit(t *testing.T) {
 	withParts(t, "is spent locally, and returned after the flush", func(t *testing.T, p *parts) {
 		p.answer = func(op meta.Op) (meta.Reply, error) {
 			if _, ok := op.(*meta.ReserveQuota); ok {
-				return &meta.Amount{Bytes: 100}, nil
+				return &record.Amount{Bytes: 100}, nil
 			}
 			return new(meta.Done), nil
 		}
-		q, need := newQuotaCredit(p.o, p.bg, p, p.inodes.link), meta.Amount{Bytes: 40}
+		q, need := newQuotaCredit(p.o, p.bg, p, p.inodes.link), record.Amount{Bytes: 40}
 		var flushes atomic.Int64
 		q.flush = func(context.Context) (map[honeyant.QuotaID]int64, error) {
-			if flushes.Add(1); q.Spend(1, meta.Amount{Bytes: 1}) || len(asked[*meta.ReleaseQuota](p)) > 0 {
+			if flushes.Add(1); q.Spend(1, record.Amount{Bytes: 1}) || len(asked[*meta.ReleaseQuota](p)) > 0 {
 				t.Error("during the flush, the credit must be neither usable nor returned")
 			}
 			return nil, nil
@@ -149,7 +150,7 @@ func TestKeptQuotaCreditEndsWithTheLeaders(t *testing.T) {
 				}
 				return new(meta.Done), nil
 			}
-			q, need := newQuotaCredit(p.o, p.bg, p, p.inodes.link), meta.Amount{Bytes: 40}
+			q, need := newQuotaCredit(p.o, p.bg, p, p.inodes.link), record.Amount{Bytes: 40}
 			q.scheduled = true // the test settles
 			q.flush = func(context.Context) (map[honeyant.QuotaID]int64, error) {
 				return map[honeyant.QuotaID]int64{1: 40}, nil

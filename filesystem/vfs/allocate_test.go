@@ -109,7 +109,7 @@ func TestAllocateKeepsWhatOthersHaveAdded(t *testing.T) {
 // While an allocation waits for its quota, the lease is lost and another machine fills the range.
 func TestAllocateBuffersNoZerosAfterItsLease(t *testing.T) {
 	const had = 10_000
-	withQuota(t, meta.Amount{Bytes: 1 << 20}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Bytes: 1 << 20}, func(r *quotaRig) {
 		var cut atomic.Bool
 		s := r.c.NewLeased(r.t, func(o *metaclient.Options) {
 			o.Local = func() (*meta.Leader, bool) { return r.c.Leader, !cut.Load() }
@@ -172,7 +172,7 @@ func TestAllocateClearsPrivileges(t *testing.T) {
 }
 
 func TestAllocateBehindDirtyBytesPaysItsQuota(t *testing.T) {
-	withQuota(t, meta.Amount{Bytes: 100_000}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Bytes: 100_000}, func(r *quotaRig) {
 		_, f, err := r.v[0].Create(bg, vfs.NewNode{Parent: r.q, Name: "f", Mode: 0o600}, vfs.OpenFlags{Write: true}, true)
 		r.want(nil, err)
 		write(r.t, f, pattern(10_000, 1), 0)

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // closed is a file of 100,000 bytes in a directory, both held by a node, which was closed while its
@@ -162,9 +163,9 @@ func TestClosedBytesAreNotGivenBackForRoom(t *testing.T) {
 		slower := func(context.Context, honeyant.ChunkID, int) error { time.Sleep(5 * time.Second); return nil }
 		r.c.Chunks.BeforeWrite.Store(&slower)
 		var returned atomic.Int64
-		returning := func(files []meta.OpenFile) {
+		returning := func(files []lease.OpenFile) {
 			returned.Add(int64(len(files)))
-			if slices.ContainsFunc(files, func(f meta.OpenFile) bool { return f.Ino == r.f }) {
+			if slices.ContainsFunc(files, func(f lease.OpenFile) bool { return f.Ino == r.f }) {
 				t.Error("the file was given back")
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant/api/volumes"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 func markAsVolume(t *testing.T, v *vfs.Volume, dir honeyant.Ino) error {
@@ -18,7 +19,7 @@ func markAsVolume(t *testing.T, v *vfs.Volume, dir honeyant.Ino) error {
 }
 
 func TestNobodyStagesInAContainersVolume(t *testing.T) {
-	withQuota(t, meta.Amount{Bytes: 300_000}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Bytes: 300_000}, func(r *quotaRig) {
 		r.want(nil, markAsVolume(r.t, r.v[0], r.q))
 		r.want(nil, r.fs[0].Mkdir("q/below"))
 		r.want(honeyant.Quota, r.stage("q/below/.honeyant-dav-1", 400_000))

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // A machine that keeps evicting what it holds loses none of its changes, whatever they are.
@@ -84,7 +85,7 @@ func TestSyncPassesAnEviction(t *testing.T) {
 		c := vfstest.NewSyncLogCluster(t, 2, 1<<30)
 		v, s := c.OpenLeased(t, func(o *vfs.Options) { o.JournalMemory = memory })
 		var returning atomic.Bool
-		slow := func([]meta.OpenFile) { returning.Store(true); time.Sleep(returnTime) }
+		slow := func([]lease.OpenFile) { returning.Store(true); time.Sleep(returnTime) }
 		s.Returning.Store(&slow)
 		made := 0
 		fill := func() {

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // register ensures that the leader or a lease covers the open inode (V10), and refreshes its cached
@@ -111,13 +112,13 @@ func (in *inode) openLeased() bool {
 	in.mu.Unlock()
 	// Count the open before checking the lease, so that a concurrent recall sees it.
 	if !registered {
-		s.Leases.OpenLeased(meta.OpenFile{Volume: in.t.o.Volume, Ino: in.ino})
+		s.Leases.OpenLeased(lease.OpenFile{Volume: in.t.o.Volume, Ino: in.ino})
 	}
 	sent := time.Now()
 	r, ok := in.t.state.File(s, in.ino)
 	if !ok {
 		if !registered {
-			s.Leases.CloseLeased(meta.OpenFile{Volume: in.t.o.Volume, Ino: in.ino})
+			s.Leases.CloseLeased(lease.OpenFile{Volume: in.t.o.Volume, Ino: in.ino})
 		}
 		return false
 	}

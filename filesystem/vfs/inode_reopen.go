@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 const (
@@ -22,19 +23,19 @@ const (
 
 // batchOpener is an optional method of session.Meta; see metaclient.Session.
 type batchOpener interface {
-	OpenAll(ctx context.Context, files []meta.OpenFile) error
+	OpenAll(ctx context.Context, files []lease.OpenFile) error
 }
 
 // registerAll registers open inodes under a session, which need not be in use yet. It does not take
 // in.reg, whose holder may be waiting for that session.
 func registerAll(ctx context.Context, s *session.Session, inodes []*inode) error {
 	var needed []*inode
-	var files []meta.OpenFile
+	var files []lease.OpenFile
 	for _, in := range inodes {
 		in.mu.Lock()
 		// An inode that was open under a lease is not registered, and that lease is gone.
 		if in.registered != s && (in.registered != nil || in.t.isOpen(in.ino)) && !meta.IsLinked(in.ino) {
-			needed, files = append(needed, in), append(files, meta.OpenFile{Volume: in.t.o.Volume, Ino: in.ino})
+			needed, files = append(needed, in), append(files, lease.OpenFile{Volume: in.t.o.Volume, Ino: in.ino})
 		}
 		in.mu.Unlock()
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -650,7 +651,7 @@ func TestAnswersUnderAReturningLease(t *testing.T) {
 			t.Fatal(err)
 		}
 		asked := 0
-		ask := func(files []meta.OpenFile) {
+		ask := func(files []lease.OpenFile) {
 			for _, file := range files {
 				if file.Ino == f {
 					asked++

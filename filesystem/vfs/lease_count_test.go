@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // countLeases checks that the leader counts as many exclusive leases as volumes hold, when all have
@@ -165,7 +166,7 @@ func TestGrowingDirectoryIsEvicted(t *testing.T) {
 			save(t, v, d, fmt.Sprint(n), nil)
 		}
 		time.Sleep(10 * time.Second)
-		if h := c.Leader.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: d}); len(h) > 0 && h[0].Exclusive {
+		if h := c.Leader.Holders(lease.OpenFile{Volume: honeyant.MainVolume, Ino: d}); len(h) > 0 && h[0].Exclusive {
 			t.Errorf("it is still held: %+v", v.Stats().Journal)
 		}
 		if n := list(t, v, d); n != 2000 {

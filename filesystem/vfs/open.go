@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // Open opens a regular file. Reads see everything that was closed or fsynced before, on any
@@ -260,7 +261,7 @@ func (f *File) giveBack(ctx context.Context) error {
 	}
 	if s.Leases != nil {
 		for range counted {
-			s.Leases.CloseLeased(meta.OpenFile{Volume: v.o.Volume, Ino: in.ino})
+			s.Leases.CloseLeased(lease.OpenFile{Volume: v.o.Volume, Ino: in.ino})
 		}
 		return nil
 	}

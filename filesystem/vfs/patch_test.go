@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // webServers are two machines that have read a directory with the file "old", which a has made.
@@ -59,7 +60,7 @@ func (w webServers) cached(s *vfstest.Leased, f func()) {
 }
 
 func (w webServers) holders() int {
-	return len(w.c.Leader.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: w.dir}))
+	return len(w.c.Leader.Holders(lease.OpenFile{Volume: honeyant.MainVolume, Ino: w.dir}))
 }
 
 func TestAWriterKeepsItsCacheForAReader(t *testing.T) {

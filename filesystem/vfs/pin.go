@@ -5,7 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // A Pin keeps an inode of any type from being deleted, as an open File does. It is not safe for
@@ -28,7 +28,7 @@ func NewPin(v *Volume, ino honeyant.Ino) *Pin {
 	return p
 }
 
-func (p *Pin) file() meta.OpenFile { return meta.OpenFile{Volume: p.f.v.o.Volume, Ino: p.f.in.ino} }
+func (p *Pin) file() lease.OpenFile { return lease.OpenFile{Volume: p.f.v.o.Volume, Ino: p.f.in.ino} }
 
 // Register makes the Pin hold in any case, unless the inode is already deleted. After one success
 // it does nothing.

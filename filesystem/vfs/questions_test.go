@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // commits counts the changes that a session has sent.
@@ -120,9 +121,9 @@ func TestGetLockFlushesNothing(t *testing.T) {
 }
 
 func TestStatFSCountsPendingChangesAndCommitsNone(t *testing.T) {
-	withQuota(t, meta.Amount{Bytes: 1 << 30, Files: 1e6}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Bytes: 1 << 30, Files: 1e6}, func(r *quotaRig) {
 		r.want(nil, r.fs[0].Mkdir("q/inner"))
-		inner := r.set("q/inner", meta.Amount{Bytes: 1 << 29, Files: 1e5})
+		inner := r.set("q/inner", record.Amount{Bytes: 1 << 29, Files: 1e5})
 		r.want(nil, r.grow(1, "q/other", 0, 1)) // another machine has credit too
 		r.want(nil, r.v[1].Sync(bg))
 		for n := range uint64(50) {

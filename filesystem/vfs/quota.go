@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // quotaCredit is what this volume has reserved in directory quotas. It pays for every change that
@@ -29,7 +30,7 @@ type quotaCredit struct {
 	renewed map[honeyant.QuotaID]renewal // guarded by turn
 
 	mu        sync.Mutex // guards what follows; taken under the local state's lock
-	left      map[honeyant.QuotaID]meta.Amount
+	left      map[honeyant.QuotaID]record.Amount
 	asked     map[honeyant.QuotaID]bool      // quotas in which the leader may list a credit
 	waited    map[honeyant.QuotaID]time.Time // when a call last gave up after quotaWait
 	writes    map[*payment]struct{}
@@ -63,25 +64,25 @@ const (
 )
 
 // quotaExtra is reserved in advance.
-var quotaExtra = meta.Amount{Bytes: 256 << 20, Files: 4096}
+var quotaExtra = record.Amount{Bytes: 256 << 20, Files: 4096}
 
 func newQuotaCredit(o *Options, bg *background, leader meta.Doer, link *session.Link) *quotaCredit {
 	return &quotaCredit{
 		o: o, bg: bg, leader: leader, link: link, turn: syncx.New(1),
-		renewed: map[honeyant.QuotaID]renewal{}, left: map[honeyant.QuotaID]meta.Amount{},
+		renewed: map[honeyant.QuotaID]renewal{}, left: map[honeyant.QuotaID]record.Amount{},
 		asked: map[honeyant.QuotaID]bool{}, waited: map[honeyant.QuotaID]time.Time{}, writes: map[*payment]struct{}{},
 	}
 }
 
 // Spend implements meta.Spender.
-func (q *quotaCredit) Spend(id honeyant.QuotaID, need meta.Amount) bool {
+func (q *quotaCredit) Spend(id honeyant.QuotaID, need record.Amount) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.take(id, need)
 }
 
 // take spends credit, if there is enough. q.mu is held.
-func (q *quotaCredit) take(id honeyant.QuotaID, need meta.Amount) bool {
+func (q *quotaCredit) take(id honeyant.QuotaID, need record.Amount) bool {
 	left, ok := q.left[id]
 	if !ok || !left.Covers(need) {
 		return false
@@ -93,7 +94,7 @@ func (q *quotaCredit) take(id honeyant.QuotaID, need meta.Amount) bool {
 // pay spends credit on a write, and reserves more if need be. Call done once its bytes are
 // buffered.
 func (q *quotaCredit) pay(ctx context.Context, id honeyant.QuotaID, bytes int64) (done func(), err error) {
-	for need := (meta.Amount{Bytes: bytes}); ; {
+	for need := (record.Amount{Bytes: bytes}); ; {
 		p := &payment{quota: id, bytes: bytes, at: time.Now(), done: make(chan struct{})}
 		q.mu.Lock()
 		paid := q.take(id, need)
@@ -118,7 +119,7 @@ func (q *quotaCredit) endWrite(p *payment) {
 }
 
 // reserveQuota reserves enough credit to cover need.
-func (q *quotaCredit) reserveQuota(ctx context.Context, id honeyant.QuotaID, need meta.Amount) error {
+func (q *quotaCredit) reserveQuota(ctx context.Context, id honeyant.QuotaID, need record.Amount) error {
 	try := func() error { return q.requestCredit(ctx, id, need) }
 	if err := try(); honeyant.KindOf(err) != honeyant.Quota {
 		return err
@@ -126,7 +127,7 @@ func (q *quotaCredit) reserveQuota(ctx context.Context, id honeyant.QuotaID, nee
 	return q.insist(ctx, id, &need, try)
 }
 
-func (q *quotaCredit) requestCredit(ctx context.Context, id honeyant.QuotaID, need meta.Amount) error {
+func (q *quotaCredit) requestCredit(ctx context.Context, id honeyant.QuotaID, need record.Amount) error {
 	if err := q.turn.Take(ctx); err != nil {
 		return err
 	}
@@ -165,7 +166,7 @@ func (q *quotaCredit) requestCredit(ctx context.Context, id honeyant.QuotaID, ne
 
 // reserve sends op, which also renews the credit. lasted means that the leader still had what it
 // granted before. q.turn is held.
-func (q *quotaCredit) reserve(ctx context.Context, op *meta.ReserveQuota) (granted meta.Amount, lasted bool, err error) {
+func (q *quotaCredit) reserve(ctx context.Context, op *meta.ReserveQuota) (granted record.Amount, lasted bool, err error) {
 	last, now := q.renewed[op.Quota], renewal{q.link.Current(), time.Now()}
 	r, err := meta.Do(ctx, q.leader, op)
 	if err != nil {
@@ -177,7 +178,7 @@ func (q *quotaCredit) reserve(ctx context.Context, op *meta.ReserveQuota) (grant
 
 // insist retries a call that a quota refused, until the refusal is due to real usage rather than to
 // reserved credit or unflushed deletions. It gives up after quotaWait. need is nil if unknown.
-func (q *quotaCredit) insist(ctx context.Context, id honeyant.QuotaID, need *meta.Amount, try func() error) error {
+func (q *quotaCredit) insist(ctx context.Context, id honeyant.QuotaID, need *record.Amount, try func() error) error {
 	q.mu.Lock()
 	hurry := time.Since(q.waited[id]) < quotaHurry
 	q.mu.Unlock()

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // The other machine holds the tree's leases, and has changes there that the leader has not seen.
 func TestADirectoryMovesAcrossAQuotaUnderAnotherMachinesChanges(t *testing.T) {
-	withQuota(t, meta.Amount{Bytes: 1 << 20, Files: 100}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Bytes: 1 << 20, Files: 100}, func(r *quotaRig) {
 		uses := func(files, bytes uint64) {
 			r.t.Helper()
 			r.want(nil, r.v[1].Sync(r.t.Context()))

@@ -29,7 +29,7 @@ func (r *quotaRig) stage(name string, size int) error {
 }
 
 func TestReplacingNeedsNoDoubleRoom(t *testing.T) {
-	withQuota(t, meta.Amount{Bytes: 300_000}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Bytes: 300_000}, func(r *quotaRig) {
 		fs := r.fs[0]
 		r.want(nil, r.grow(0, "q/f", 0, 200_000))
 		r.want(nil, fs.Mkdir("q/.honeyant-uploads"))
@@ -51,7 +51,7 @@ func TestReplacingNeedsNoDoubleRoom(t *testing.T) {
 }
 
 func TestOrdinaryUsersCannotStage(t *testing.T) {
-	withQuota(t, meta.Amount{Bytes: 300_000}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Bytes: 300_000}, func(r *quotaRig) {
 		r.want(nil, r.grow(0, "q/f", 0, 0))
 		a, err := r.fs[0].Stat("q/f")
 		r.want(nil, err)
@@ -62,7 +62,7 @@ func TestOrdinaryUsersCannotStage(t *testing.T) {
 }
 
 func TestExtendedAttributesCount(t *testing.T) {
-	withQuota(t, meta.Amount{Bytes: 100_000}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Bytes: 100_000}, func(r *quotaRig) {
 		r.want(nil, r.grow(0, "q/f", 0, 1))
 		a, err := r.fs[0].Stat("q/f")
 		r.want(nil, err)
@@ -81,11 +81,11 @@ func TestExtendedAttributesCount(t *testing.T) {
 }
 
 func TestADirectoryTellsWhetherItHasSettings(t *testing.T) {
-	withQuota(t, meta.Amount{Files: 100}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Files: 100}, func(r *quotaRig) {
 		for name, op := range map[string]func(honeyant.Ino) meta.Op{
 			"q/plain": nil,
 			"q/quota": func(ino honeyant.Ino) meta.Op {
-				return &meta.SetQuota{Volume: honeyant.MainVolume, Ino: ino, Limit: meta.Amount{Files: 1}}
+				return &meta.SetQuota{Volume: honeyant.MainVolume, Ino: ino, Limit: record.Amount{Files: 1}}
 			},
 			"q/policy": func(ino honeyant.Ino) meta.Op { return &meta.SetPolicy{Volume: honeyant.MainVolume, Ino: ino} },
 			"q/trash": func(ino honeyant.Ino) meta.Op {

@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // quotaRig is three machines, and a directory q with a quota.
@@ -27,7 +28,7 @@ type quotaRig struct {
 	q  honeyant.Ino
 }
 
-func withQuota(t *testing.T, limit meta.Amount, test func(r *quotaRig)) {
+func withQuota(t *testing.T, limit record.Amount, test func(r *quotaRig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &quotaRig{t: t, c: vfstest.NewSyncLogCluster(t, 3, 1<<30)}
 		r.c.SlowCommits(time.Millisecond)
@@ -53,7 +54,7 @@ func (r *quotaRig) want(want, err error) {
 	}
 }
 
-func (r *quotaRig) set(dir string, limit meta.Amount) honeyant.Ino {
+func (r *quotaRig) set(dir string, limit record.Amount) honeyant.Ino {
 	a, err := r.fs[1].Stat(dir)
 	r.want(nil, err)
 	_, err = r.c.Leader.Direct().Do(r.t.Context(), &meta.SetQuota{Volume: honeyant.MainVolume, Ino: a.Ino, Limit: limit})
@@ -75,14 +76,14 @@ func (r *quotaRig) grow(n int, name string, flag, size int) error {
 
 func TestQuotaIsExactAcrossMachines(t *testing.T) {
 	for name, c := range map[string]struct {
-		limit      meta.Amount
+		limit      record.Amount
 		path       string
 		flag, size int
 	}{
-		"files":   {meta.Amount{Files: 203}, "q/%d/%d", 0, 10},
-		"bytes":   {meta.Amount{Bytes: 200 * 30_000}, "q/%d/%d", 0, 30_000},
-		"one dir": {meta.Amount{Bytes: 200 * 100}, "q/%d-%d", 0, 100},
-		"one log": {meta.Amount{Bytes: 200 * 5000}, "q/log%.0T%.0T", os.O_APPEND, 5000},
+		"files":   {record.Amount{Files: 203}, "q/%d/%d", 0, 10},
+		"bytes":   {record.Amount{Bytes: 200 * 30_000}, "q/%d/%d", 0, 30_000},
+		"one dir": {record.Amount{Bytes: 200 * 100}, "q/%d-%d", 0, 100},
+		"one log": {record.Amount{Bytes: 200 * 5000}, "q/log%.0T%.0T", os.O_APPEND, 5000},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withQuota(t, c.limit, func(r *quotaRig) {
@@ -111,7 +112,7 @@ func TestQuotaIsExactAcrossMachines(t *testing.T) {
 }
 
 func TestQuotaLimitsEveryWayToGrow(t *testing.T) {
-	withQuota(t, meta.Amount{Bytes: 1 << 20}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Bytes: 1 << 20}, func(r *quotaRig) {
 		a, ctx := r.fs[0], r.t.Context()
 		r.want(nil, r.grow(1, "q/idle", 0, 1)) // its machine keeps credit that the next call needs
 		r.want(nil, r.grow(0, "q/big", 0, 1<<20-1))
@@ -139,13 +140,13 @@ func TestQuotaLimitsEveryWayToGrow(t *testing.T) {
 		r.want(nil, r.fs[1].Remove("q/big"))
 		r.want(nil, a.Rename("dir/f", "q/sub/f"))
 		r.want(nil, r.grow(2, "q/rest", 0, 1<<20-50_001))
-		r.set("q", meta.Amount{})
+		r.set("q", record.Amount{})
 		r.want(nil, r.grow(2, "q/free", 0, 2<<20))
 	})
 }
 
 func TestQuotaCountsWhatIsThereAndNeverTakesBack(t *testing.T) {
-	withQuota(t, meta.Amount{Files: 1e6}, func(r *quotaRig) {
+	withQuota(t, record.Amount{Files: 1e6}, func(r *quotaRig) {
 		r.want(nil, r.fs[0].Mkdir("q/inner"))
 		before := r.s[0].All()
 		for n := range 700 {
@@ -154,7 +155,7 @@ func TestQuotaCountsWhatIsThereAndNeverTakesBack(t *testing.T) {
 		if calls := r.s[0].All() - before; calls > 20 {
 			r.t.Errorf("700 files took %d calls to the leader", calls)
 		}
-		inner := r.set("q/inner", meta.Amount{Files: 5, Bytes: 5})
+		inner := r.set("q/inner", record.Amount{Files: 5, Bytes: 5})
 		if s, err := r.v[2].StatFSAt(r.t.Context(), inner); err != nil || s.Files != 700 || s.UsedBytes != 70_000 {
 			r.t.Errorf("df: %+v, %v", s, err)
 		}

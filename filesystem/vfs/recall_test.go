@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // Rule 18: who lives loses nothing because a chunk needs long to find a store, while somebody looks
@@ -88,7 +88,7 @@ func TestRemovedFileIsCommittedFirst(t *testing.T) {
 		if err := f.Allocate(bg, vfs.FallocZeroRange, 0, 1000); err != nil {
 			t.Fatal(err)
 		}
-		if h := c.Leader.Holders(meta.OpenFile{Volume: 1, Ino: f.Ino()}); len(h) != 1 || !h[0].Exclusive || h[0].Session != s.ID() {
+		if h := c.Leader.Holders(lease.OpenFile{Volume: 1, Ino: f.Ino()}); len(h) != 1 || !h[0].Exclusive || h[0].Session != s.ID() {
 			t.Fatalf("held by %+v", h)
 		}
 		data := pattern(1_000_000, 1)

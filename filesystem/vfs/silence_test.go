@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // silence is a machine a that can be cut off, and a machine b that goes on meanwhile.
@@ -518,7 +519,7 @@ func TestOwnSyncLogIsNoConflict(t *testing.T) {
 // A link cannot leave its quota, so the temporary name must stay.
 func TestLinkThatIsLeftOutCostsNoFile(t *testing.T) {
 	withSilence(t, "", func(s *silence) {
-		_, err := meta.Do(bg, s.c.Leader.Direct(), &meta.SetQuota{Volume: honeyant.MainVolume, Ino: s.dir, Limit: meta.Amount{Files: 100_000}})
+		_, err := meta.Do(bg, s.c.Leader.Direct(), &meta.SetQuota{Volume: honeyant.MainVolume, Ino: s.dir, Limit: record.Amount{Files: 100_000}})
 		s.ok(err)
 		time.Sleep(2 * time.Minute) // until the directory counts as this machine's alone
 		beginRun(s, s.a, s.dir)

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/placement"
 )
 
@@ -29,7 +30,7 @@ func (v *Volume) StatFS(ctx context.Context) (StatFS, error) {
 // statFS also returns the bytes that are available to each rank.
 func (v *Volume) statFS(ctx context.Context) (_ StatFS, avail [ranks]uint64, _ error) {
 	const name = "volume.StatFS"
-	var r *meta.StatFSReply
+	var r *record.StatFS
 	var p *meta.PolicyReply
 	var both errgroup.Group
 	both.Go(func() (err error) {
@@ -108,7 +109,7 @@ func (v *Volume) StatFSAt(ctx context.Context, ino honeyant.Ino) (StatFS, error)
 		defer in.release()
 	}
 	s.AvailBytes = avail[v.admission.rankOf(in, a.Tree)]
-	least := meta.Amount{Bytes: math.MaxInt64, Files: math.MaxInt64}
+	least := record.Amount{Bytes: math.MaxInt64, Files: math.MaxInt64}
 	for _, q := range quotas {
 		free := q.Limit.Minus(q.Used).Positive()
 		if q.Limit.Bytes > 0 && free.Bytes < least.Bytes {

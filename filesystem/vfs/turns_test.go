@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // Machines that keep a file open and lock it again and again take turns: few locks reach the
@@ -82,7 +82,7 @@ func TestTurnInAFileThatIsOpenElsewhere(t *testing.T) {
 				for range 10 {
 					countOn(t, a, f)
 				}
-				if h := c.Leader.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: f.Ino()}); len(h) != 1 || !h[0].Exclusive {
+				if h := c.Leader.Holders(lease.OpenFile{Volume: honeyant.MainVolume, Ino: f.Ino()}); len(h) != 1 || !h[0].Exclusive {
 					t.Fatalf("leases: %+v", h)
 				}
 				closeFile(t, f)
@@ -163,7 +163,7 @@ func TestPathIsNotTaken(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if h := c.Leader.Holders(meta.OpenFile{Volume: honeyant.MainVolume, Ino: honeyant.RootIno}); len(h) == 1 && h[0].Exclusive {
+			if h := c.Leader.Holders(lease.OpenFile{Volume: honeyant.MainVolume, Ino: honeyant.RootIno}); len(h) == 1 && h[0].Exclusive {
 				t.Fatalf("lookups took the root: %+v", h)
 			}
 			time.Sleep(10 * time.Millisecond)

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // storeFault is a way in which store 3 fails, and a policy that cannot do without it.
@@ -185,7 +186,7 @@ func (r *waitingRig) standBy() {
 
 func (r *waitingRig) setQuota(bytes int64) {
 	r.ok(r.v.Sync(bg))
-	_, err := r.c.Leader.Direct().Do(bg, &meta.SetQuota{Volume: honeyant.MainVolume, Ino: r.top, Limit: meta.Amount{Bytes: bytes}})
+	_, err := r.c.Leader.Direct().Do(bg, &meta.SetQuota{Volume: honeyant.MainVolume, Ino: r.top, Limit: record.Amount{Bytes: bytes}})
 	r.ok(err)
 	time.Sleep(2 * time.Second)
 }

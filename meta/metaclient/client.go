@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // Options configure a Session or an Admin. Zero values mean the defaults.
@@ -105,7 +106,7 @@ type rpcCall struct {
 	direct func(ctx context.Context, l *meta.Leader) error
 	encode func() []byte
 	decode func(body []byte) error
-	grant  *meta.Grant // receives the reply's leases; may be nil
+	grant  *lease.Grant // receives the reply's leases; may be nil
 	// prepare, if set, is called before encode. Its error ends the call.
 	prepare func() error
 	// failed, if set, is called after each attempt whose outcome is unknown.
@@ -367,12 +368,12 @@ func (c *client) do(ctx context.Context, call *meta.Call) (reply meta.Reply, err
 }
 
 // doLeased runs a call and also returns the granted leases, even with an error.
-func (c *client) doLeased(ctx context.Context, call *meta.Call) (reply meta.Reply, grant meta.Grant, err error) {
+func (c *client) doLeased(ctx context.Context, call *meta.Call) (reply meta.Reply, grant lease.Grant, err error) {
 	return c.doWatched(ctx, call, func() {})
 }
 
 // doWatched is like doLeased, and calls failed after each attempt whose outcome is unknown.
-func (c *client) doWatched(ctx context.Context, call *meta.Call, failed func()) (reply meta.Reply, grant meta.Grant, err error) {
+func (c *client) doWatched(ctx context.Context, call *meta.Call, failed func()) (reply meta.Reply, grant lease.Grant, err error) {
 	var op []byte
 	change := !meta.ReadOnly(call.Op)
 	update := func() {

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // ExclusiveHandler holds the callbacks of the code that uses a session's exclusive leases.
@@ -33,8 +34,8 @@ type exclusives struct {
 	// are recalled or returned meanwhile are recorded and removed from them.
 	asking   int
 	moment   uint64
-	gone     map[meta.OpenFile]uint64 // the moment of each recall or return
-	returned map[meta.OpenFile]uint64 // the moment of each return
+	gone     map[lease.OpenFile]uint64 // the moment of each recall or return
+	returned map[lease.OpenFile]uint64 // the moment of each return
 }
 
 // WatchExclusive enables exclusive leases. Call it once, before Watch.
@@ -53,14 +54,14 @@ func (s *Session) ExclusiveEra() (n uint64, ok bool) {
 
 // Return returns exclusive leases to the leader. All changes made under them must be flushed and
 // acknowledged first.
-func (s *Session) Return(ctx context.Context, files []meta.OpenFile) error {
+func (s *Session) Return(ctx context.Context, files []lease.OpenFile) error {
 	_, err := s.Downgrade(ctx, files, nil)
 	return err
 }
 
 // Downgrade is Return, but asks for shared leases on the inodes whose attributes are in keep. It
 // reports which were granted.
-func (s *Session) Downgrade(ctx context.Context, files []meta.OpenFile, keep []honeyant.Attr) (meta.Held, error) {
+func (s *Session) Downgrade(ctx context.Context, files []lease.OpenFile, keep []honeyant.Attr) (meta.Held, error) {
 	if err := s.dead(); err != nil {
 		return meta.Held{}, err
 	}
@@ -73,9 +74,9 @@ func (s *Session) Downgrade(ctx context.Context, files []meta.OpenFile, keep []h
 	stamp, epoch := s.opens.next(), s.leases.validEpoch(s.o.now())
 	era, _ := s.Era()
 	var held meta.Held
-	err := inParts(files, func(part []meta.OpenFile) error {
+	err := inParts(files, func(part []lease.OpenFile) error {
 		r := returnRequest{s.id, meta.Returned{Epoch: epoch, Stamp: stamp, Files: part}}
-		var grant meta.Grant
+		var grant lease.Grant
 		if len(part) == len(files) {
 			r.Keep = keep
 			defer func() { held = s.leases.held(era, &grant) }()
@@ -93,7 +94,7 @@ func (s *Session) Downgrade(ctx context.Context, files []meta.OpenFile, keep []h
 }
 
 // recalled passes a recall of exclusive leases to the handler.
-func (x *exclusives) recalled(r *meta.Recall) {
+func (x *exclusives) recalled(r *lease.Recall) {
 	x.noteGone(r.Exclusive, false)
 	x.mu.Lock()
 	h := x.handler
@@ -107,7 +108,7 @@ func (x *exclusives) recalled(r *meta.Recall) {
 }
 
 // noteGone records that leases were recalled or returned, for the calls in flight.
-func (x *exclusives) noteGone(files []meta.OpenFile, returned bool) {
+func (x *exclusives) noteGone(files []lease.OpenFile, returned bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.moment++
@@ -123,7 +124,7 @@ func (x *exclusives) noteGone(files []meta.OpenFile, returned bool) {
 
 // take runs a Take, and removes the leases that are no longer valid from its reply.
 func (s *Session) take(ctx context.Context, op *meta.Take, t *callOptions) (reply meta.Reply, err error) {
-	if s.opens.isReleased(meta.OpenFile{Volume: op.Volume, Ino: op.Ino}) {
+	if s.opens.isReleased(lease.OpenFile{Volume: op.Volume, Ino: op.Ino}) {
 		s.reportReleases(ctx, s.o.Attempt) // or two sessions' stale opens block each other
 	}
 	may, end := t.beginTake(s, op.Volume)
@@ -159,7 +160,7 @@ func (t *callOptions) beginTake(s *Session, volume honeyant.VolumeID) (may bool,
 			if n == 0 && t.want.Recalled {
 				gone = x.returned
 			}
-			if gone[meta.OpenFile{Volume: volume, Ino: ino}] > began {
+			if gone[lease.OpenFile{Volume: volume, Ino: ino}] > began {
 				denied = append(denied, ino)
 			}
 		}
@@ -191,7 +192,7 @@ func (x *exclusives) begin() (h *meta.ExclusiveHandler, moment uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.asking++; x.asking == 1 {
-		x.gone, x.returned = map[meta.OpenFile]uint64{}, map[meta.OpenFile]uint64{}
+		x.gone, x.returned = map[lease.OpenFile]uint64{}, map[lease.OpenFile]uint64{}
 	}
 	return x.handler, x.moment
 }
@@ -235,8 +236,8 @@ func (s *Session) claim() {
 	}
 	said := h.Held()
 	var mu sync.Mutex // guards lost
-	var lost []meta.OpenFile
-	err := inPartsToLast(said, func(part []meta.ReclaimedFile, last bool) error {
+	var lost []lease.OpenFile
+	err := inPartsToLast(said, func(part []lease.ReclaimedFile, last bool) error {
 		gone, err := s.reclaim(&reclaimRequest{session: s.id, epoch: epoch, stamp: s.opens.next(), files: part, last: last})
 		mu.Lock()
 		defer mu.Unlock()
@@ -269,31 +270,31 @@ func (s *Session) claim() {
 }
 
 // anyReturned reports whether one of the claimed leases was returned since began.
-func (x *exclusives) anyReturned(claimed []meta.ReclaimedFile, began uint64) bool {
+func (x *exclusives) anyReturned(claimed []lease.ReclaimedFile, began uint64) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return slices.ContainsFunc(claimed, func(f meta.ReclaimedFile) bool { return x.returned[f.OpenFile] > began })
+	return slices.ContainsFunc(claimed, func(f lease.ReclaimedFile) bool { return x.returned[f.OpenFile] > began })
 }
 
 // stillHeld filters the leases that a reclaim reported as lost. It removes those that were recalled
 // or returned since began, and those whose state differs between said and now. A reclaim is resent
 // if its reply is lost, and the leader may have received newer changes to such a file in between.
 // If the lease really is lost, the leader refuses those changes.
-func (x *exclusives) stillHeld(lost []meta.OpenFile, began uint64, said, now []meta.ReclaimedFile) []meta.OpenFile {
-	as := map[meta.OpenFile]meta.ReclaimedFile{}
+func (x *exclusives) stillHeld(lost []lease.OpenFile, began uint64, said, now []lease.ReclaimedFile) []lease.OpenFile {
+	as := map[lease.OpenFile]lease.ReclaimedFile{}
 	for _, f := range said {
 		as[f.OpenFile] = f
 	}
-	same := map[meta.OpenFile]bool{}
+	same := map[lease.OpenFile]bool{}
 	for _, f := range now {
 		same[f.OpenFile] = as[f.OpenFile] == f
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return slices.DeleteFunc(lost, func(f meta.OpenFile) bool { return !same[f] || x.gone[f] > began })
+	return slices.DeleteFunc(lost, func(f lease.OpenFile) bool { return !same[f] || x.gone[f] > began })
 }
 
-func (s *Session) reclaim(r *reclaimRequest) (lost []meta.OpenFile, err error) {
+func (s *Session) reclaim(r *reclaimRequest) (lost []lease.OpenFile, err error) {
 	ttl := max(time.Duration(s.ttl.Load()), time.Second)
 	ctx, cancel := context.WithTimeoutCause(s.ctx, ttl, errors.New("reclaim: no answer within a TTL"))
 	defer cancel()
@@ -301,7 +302,7 @@ func (s *Session) reclaim(r *reclaimRequest) (lost []meta.OpenFile, err error) {
 		method: methodReclaim,
 		failed: s.doubt,
 		direct: func(ctx context.Context, l *meta.Leader) (err error) {
-			lost, err = l.Reclaim(ctx, r.session, meta.Claim{Epoch: r.epoch, Stamp: r.stamp, Files: r.files, Last: r.last})
+			lost, err = l.Reclaim(ctx, r.session, lease.Claim{Epoch: r.epoch, Stamp: r.stamp, Files: r.files, Last: r.last})
 			return err
 		},
 		encode: func() []byte { return s.o.marshal(r.fields) },
@@ -321,7 +322,7 @@ func (x *exclusives) loseAll() {
 	if h == nil {
 		return
 	}
-	var lost []meta.OpenFile
+	var lost []lease.OpenFile
 	for _, f := range h.Held() {
 		lost = append(lost, f.OpenFile)
 	}

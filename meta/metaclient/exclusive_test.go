@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // jotterOp is an operation on a name in one of two directories, or on the owner of the file "reg".
@@ -186,7 +187,7 @@ func (r *jotters) run(seed uint64, each int, trouble func(rng *rand.Rand)) {
 // end gives everything back and looks at what is left.
 func (r *jotters) end() (local, asked, refused int64, lost int) {
 	for _, j := range r.all {
-		var files []meta.OpenFile
+		var files []lease.OpenFile
 		j.work.Wait()
 		for _, f := range j.held() {
 			files = append(files, f.OpenFile)

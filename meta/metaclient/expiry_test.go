@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // A new leader changes nothing until each session has dropped what it cached under the old one.
@@ -25,9 +26,9 @@ func TestCachesAreDroppedBeforeANewLeaderChanges(t *testing.T) {
 					drops.Add(1)
 				})
 				if exclusive {
-					reader.WatchExclusive(meta.ExclusiveHandler{Held: func() []meta.ReclaimedFile { return nil }})
+					reader.WatchExclusive(meta.ExclusiveHandler{Held: func() []lease.ReclaimedFile { return nil }})
 				}
-				reader.Watch(func([]meta.OpenFile) {})
+				reader.Watch(func([]lease.OpenFile) {})
 				time.Sleep(2 * time.Second)
 				must(t, reader, &meta.GetAttr{Volume: 1, Ino: 1})
 				if _, left := reader.LeaseLeft(); left == 0 || drops.Load() != 0 {

@@ -6,19 +6,20 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // saying is a report of open files on its way to the leader. None of them is released meanwhile, so
 // that a release cannot overtake the report.
 type saying struct {
 	o     *openFiles
-	files []meta.OpenFile
+	files []lease.OpenFile
 	of    []*fileOpens
 	stamp uint64
 }
 
 // say starts a report of open files. o.mu is held.
-func (o *openFiles) say(files []meta.OpenFile) *saying {
+func (o *openFiles) say(files []lease.OpenFile) *saying {
 	o.stamp++
 	s := &saying{o: o, files: files, stamp: o.stamp}
 	for _, f := range files {
@@ -32,10 +33,10 @@ func (o *openFiles) say(files []meta.OpenFile) *saying {
 
 // unsaid starts a report of the given files that are open but not confirmed by the leader. It
 // returns nil if there are none.
-func (o *openFiles) unsaid(of []meta.OpenFile) *saying {
+func (o *openFiles) unsaid(of []lease.OpenFile) *saying {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	var files []meta.OpenFile
+	var files []lease.OpenFile
 	for _, f := range of {
 		if e := o.files[f]; e != nil && !e.said && e.count > 0 {
 			files = append(files, f)
@@ -59,7 +60,7 @@ func (s *saying) end(said bool) {
 }
 
 // openedUnsaid counts an open without telling the leader.
-func (o *openFiles) openedUnsaid(f meta.OpenFile) {
+func (o *openFiles) openedUnsaid(f lease.OpenFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.entry(f).count++
@@ -69,15 +70,15 @@ func (o *openFiles) openedUnsaid(f meta.OpenFile) {
 // The open is safe only if the inode's lease is still valid after OpenLeased returns, because the
 // leader deletes no leased inode (rule 22). The session reports the open before it acknowledges a
 // recall of the lease, or after its leases have ended in another way.
-func (s *Session) OpenLeased(f meta.OpenFile) { s.opens.openedUnsaid(f) }
+func (s *Session) OpenLeased(f lease.OpenFile) { s.opens.openedUnsaid(f) }
 
 // CloseLeased releases an open like meta.Release, whether or not the leader knows about it.
-func (s *Session) CloseLeased(f meta.OpenFile) { s.opens.close(f) }
+func (s *Session) CloseLeased(f lease.OpenFile) { s.opens.close(f) }
 
 // OpenAll counts an open of each file, and tells the leader in one round trip. Unlike meta.Open, it
 // neither checks that a file exists nor recalls other sessions' leases on it. After an error,
 // nothing is counted.
-func (s *Session) OpenAll(ctx context.Context, files []meta.OpenFile) error {
+func (s *Session) OpenAll(ctx context.Context, files []lease.OpenFile) error {
 	if err := s.dead(); err != nil {
 		return err
 	}
@@ -103,7 +104,7 @@ func (s *Session) OpenAll(ctx context.Context, files []meta.OpenFile) error {
 }
 
 // reportOpens tells the leader which of the files are open, unless it already knows.
-func (s *Session) reportOpens(ctx context.Context, files []meta.OpenFile) error {
+func (s *Session) reportOpens(ctx context.Context, files []lease.OpenFile) error {
 	saying := s.opens.unsaid(files)
 	if saying == nil {
 		return nil
@@ -116,7 +117,7 @@ func (s *Session) reportOpens(ctx context.Context, files []meta.OpenFile) error 
 // reassert sends a report of open files to the leader of an epoch (0: any). last means that the
 // report has all open files. It returns Stale if the epoch has changed.
 func (s *Session) reassert(ctx context.Context, epoch, term uint64, saying *saying, last bool) error {
-	send := func(part []meta.OpenFile, last bool) error {
+	send := func(part []lease.OpenFile, last bool) error {
 		as := meta.Reasserted{Epoch: epoch, Term: term, Stamp: saying.stamp}
 		r := reassertRequest{session: s.id, as: as, open: part, last: last}
 		ctx, cancel := context.WithTimeoutCause(ctx, s.o.Deadline, errors.New("reassert: no answer"))
@@ -130,5 +131,5 @@ func (s *Session) reassert(ctx context.Context, epoch, term uint64, saying *sayi
 	if last {
 		return inPartsToLast(saying.files, send)
 	}
-	return inParts(saying.files, func(part []meta.OpenFile) error { return send(part, false) })
+	return inParts(saying.files, func(part []lease.OpenFile) error { return send(part, false) })
 }

@@ -11,7 +11,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // jotter is the least that a client with exclusive leases has to be: what it holds it changes
@@ -41,30 +43,30 @@ type jotter struct {
 
 type jotted struct {
 	rec     meta.JournalRecord
-	touched []meta.Touched
+	touched []record.Touched
 }
 
 func newJotter(t *testing.T, s *metaclient.Session, seed uint64) *jotter {
 	j := &jotter{t: t, s: s, flushing: make(chan struct{}, 1), rng: rand.New(rand.NewPCG(seed, 7)), base: map[honeyant.Ino]uint64{}, left: map[honeyant.Ino]int{}, leaving: map[honeyant.Ino]int{}}
 	j.shadow = meta.NewShadow(1, func(honeyant.Ino) bool { return false }, func() uint64 { j.next++; return uint64(j.next - 1) })
 	s.WatchExclusive(metaclient.ExclusiveHandler{
-		Recall: func(files []meta.OpenFile) { j.recall(files) },
+		Recall: func(files []lease.OpenFile) { j.recall(files) },
 		Held:   j.held,
-		Lost: func(files []meta.OpenFile) {
+		Lost: func(files []lease.OpenFile) {
 			j.mu.Lock()
 			j.lost += len(files)
 			j.mu.Unlock()
 			j.recall(files)
 		},
 	})
-	s.Watch(func([]meta.OpenFile) {})
+	s.Watch(func([]lease.OpenFile) {})
 	return j
 }
 
-func (j *jotter) held() (files []meta.ReclaimedFile) {
+func (j *jotter) held() (files []lease.ReclaimedFile) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	seen, inFlight := map[honeyant.Ino]bool{}, map[honeyant.Ino]meta.Touched{}
+	seen, inFlight := map[honeyant.Ino]bool{}, map[honeyant.Ino]record.Touched{}
 	for _, r := range j.records[:j.sent] {
 		for _, touched := range r.touched {
 			if touched.Changed {
@@ -74,7 +76,7 @@ func (j *jotter) held() (files []meta.ReclaimedFile) {
 	}
 	add := func(ino honeyant.Ino) {
 		if !seen[ino] {
-			f := meta.ReclaimedFile{OpenFile: meta.OpenFile{Volume: 1, Ino: ino}, Version: j.base[ino]}
+			f := lease.ReclaimedFile{OpenFile: lease.OpenFile{Volume: 1, Ino: ino}, Version: j.base[ino]}
 			if t, ok := inFlight[ino]; ok {
 				f.SetInFlight(&t)
 			}
@@ -91,7 +93,7 @@ func (j *jotter) held() (files []meta.ReclaimedFile) {
 	return files
 }
 
-func (j *jotter) recall(files []meta.OpenFile) {
+func (j *jotter) recall(files []lease.OpenFile) {
 	j.mu.Lock()
 	for _, f := range files {
 		j.left[f.Ino]++
@@ -106,7 +108,7 @@ func (j *jotter) recall(files []meta.OpenFile) {
 }
 
 // leave stops changing inodes, and taking them, until giveBack is done. j.mu is held.
-func (j *jotter) leave(files []meta.OpenFile) {
+func (j *jotter) leave(files []lease.OpenFile) {
 	for _, f := range files {
 		j.leaving[f.Ino]++
 		j.shadow.Leave(f.Ino)
@@ -114,7 +116,7 @@ func (j *jotter) leave(files []meta.OpenFile) {
 }
 
 // giveBack returns inodes that are leaving.
-func (j *jotter) giveBack(files []meta.OpenFile) {
+func (j *jotter) giveBack(files []lease.OpenFile) {
 	j.flush()
 	j.mu.Lock()
 	for _, f := range files {
@@ -160,9 +162,9 @@ func (j *jotter) flush() {
 		}
 		j.refused.Add(int64(len(reply.Refused)))
 		for _, r := range reply.Refused { // nothing here may rest on it any more
-			var files []meta.OpenFile
+			var files []lease.OpenFile
 			for _, touched := range batch[r.Index].touched {
-				files = append(files, meta.OpenFile{Volume: 1, Ino: touched.Ino})
+				files = append(files, lease.OpenFile{Volume: 1, Ino: touched.Ino})
 			}
 			j.recall(files)
 		}
@@ -194,8 +196,8 @@ func (j *jotter) do(op meta.Op) (meta.Reply, error) {
 	j.asked.Add(1)
 	j.mu.Lock()
 	j.direct++
-	var files []meta.OpenFile
-	j.shadow.Inodes(func(ino honeyant.Ino) { files = append(files, meta.OpenFile{Volume: 1, Ino: ino}) })
+	var files []lease.OpenFile
+	j.shadow.Inodes(func(ino honeyant.Ino) { files = append(files, lease.OpenFile{Volume: 1, Ino: ino}) })
 	j.leave(files)
 	j.mu.Unlock()
 	defer func() {
@@ -275,9 +277,9 @@ func (j *jotter) take(op meta.Op) bool {
 			j.mu.Lock()
 			defer j.mu.Unlock()
 			if j.direct > 0 {
-				files := make([]meta.OpenFile, len(r.Held))
+				files := make([]lease.OpenFile, len(r.Held))
 				for i, ino := range r.Held {
-					files[i] = meta.OpenFile{Volume: 1, Ino: ino}
+					files[i] = lease.OpenFile{Volume: 1, Ino: ino}
 				}
 				j.leave(files)
 				j.work.Go(func() { j.giveBack(files) })

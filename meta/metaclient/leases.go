@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // leases tracks the validity of the session's shared leases. They are all valid together, for one
@@ -17,7 +18,7 @@ import (
 // acknowledged renewal was sent more than a TTL ago. Safe for concurrent use.
 type leases struct {
 	mu     sync.Mutex // guards all below
-	forget func([]meta.OpenFile)
+	forget func([]lease.OpenFile)
 	patch  PatchFunc // may be nil
 	era    uint64
 	epoch  uint64 // only grants from this epoch are valid
@@ -85,14 +86,14 @@ func (l *leases) newest() uint64 {
 }
 
 // holds reports whether a grant belongs to the leases that are valid now.
-func (l *leases) holds(g *meta.Grant, now instant) bool {
+func (l *leases) holds(g *lease.Grant, now instant) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.inForce(now) && l.epoch == g.Epoch && l.term == g.Term
 }
 
 // held returns what may be cached under a grant, for a call that began in the given era.
-func (l *leases) held(era uint64, g *meta.Grant) meta.Held {
+func (l *leases) held(era uint64, g *lease.Grant) meta.Held {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if g.Term == 0 || l.era != era || l.epoch != g.Epoch || l.term != g.Term {
@@ -154,7 +155,7 @@ func (l *leases) renewed(r *meta.Renewal, sent, now instant, claims bool) (again
 // drop them from the cache. It must be quick and must not wait for calls of this session. The
 // recall is acknowledged after forget returns and the leader knows which of the inodes are open
 // (OpenLeased).
-func (s *Session) Watch(forget func([]meta.OpenFile)) {
+func (s *Session) Watch(forget func([]lease.OpenFile)) {
 	s.leases.mu.Lock()
 	s.leases.forget = forget
 	s.leases.mu.Unlock()
@@ -170,8 +171,8 @@ func (s *Session) Watch(forget func([]meta.OpenFile)) {
 }
 
 // A PatchFunc takes the patches of a recall, before forget is called. It returns those of r.Files
-// that must be forgotten, and what meta.Ack.InUse lists. It has the limits of forget.
-type PatchFunc func(r *meta.Recall) (forget, inUse []meta.OpenFile)
+// that must be forgotten, and what lease.Ack.InUse lists. It has the limits of forget.
+type PatchFunc func(r *lease.Recall) (forget, inUse []lease.OpenFile)
 
 // WatchPatches lets the session keep directories whose names others change. Call it before Watch.
 func (s *Session) WatchPatches(patch PatchFunc) {
@@ -226,7 +227,7 @@ func (s *Session) DoLeased(ctx context.Context, op meta.Op, w meta.Want) (meta.R
 
 // read runs a read. If it concerns only inodes, the leases stand in for the leadership check: no
 // later leader changes an inode while they are valid (rule 17).
-func (l *leases) read(ctx context.Context, c *client, call *meta.Call) (reply meta.Reply, grant meta.Grant, err error) {
+func (l *leases) read(ctx context.Context, c *client, call *meta.Call) (reply meta.Reply, grant lease.Grant, err error) {
 	switch call.Op.(type) {
 	case *meta.Lookup, *meta.GetAttr, *meta.ReadDir, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.Open, *meta.Extents:
 		call.Unchecked = call.Lease
@@ -243,7 +244,7 @@ func (l *leases) read(ctx context.Context, c *client, call *meta.Call) (reply me
 type callOptions struct {
 	lease bool
 	want  meta.Want
-	grant meta.Grant
+	grant lease.Grant
 	open  bool // the outcome is unknown; want.Settled is called once it is known
 }
 
@@ -252,8 +253,8 @@ func (s *Session) kick() { wait.Wake(s.wake) }
 // pollRecalls long-polls the leader for recalls, and carries them out.
 func (s *Session) pollRecalls() {
 	var term uint64
-	var ack meta.Ack
-	var inUse []meta.OpenFile // of all deliveries of the recalls after ack
+	var ack lease.Ack
+	var inUse []lease.OpenFile // of all deliveries of the recalls after ack
 	for s.ctx.Err() == nil {
 		s.leases.mu.Lock()
 		now, forget, patch := s.leases.term, s.leases.forget, s.leases.patch
@@ -263,14 +264,14 @@ func (s *Session) pollRecalls() {
 		news := s.leases.news
 		s.leases.mu.Unlock()
 		if now != term {
-			term, ack, inUse = now, meta.Ack{Tells: patch != nil}, nil
+			term, ack, inUse = now, lease.Ack{Tells: patch != nil}, nil
 		}
 		if term != 0 {
 			r, err := s.recalls(term, ack, news)
 			if err == nil && r.Term == term {
 				files := r.Files
 				if patch != nil && len(r.Files)+len(r.Patches) > 0 {
-					var used []meta.OpenFile
+					var used []lease.OpenFile
 					files, used = patch(&r)
 					inUse = append(inUse, used...)
 					if s.leases.newest() != term { // the changes of these notices may never complete
@@ -306,7 +307,7 @@ const recallPause = 50 * time.Millisecond
 const idleHold = maxHold - time.Second
 
 // recalls polls once. news is closed when the term or the epoch changes.
-func (s *Session) recalls(term uint64, ack meta.Ack, news <-chan struct{}) (r meta.Recall, err error) {
+func (s *Session) recalls(term uint64, ack lease.Ack, news <-chan struct{}) (r lease.Recall, err error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	hold := min(s.o.Attempt/2, maxHold)

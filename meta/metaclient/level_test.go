@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // The servers of these tests have not heard of any level, like a node that has just begun to lead.
@@ -18,8 +19,8 @@ func TestRepliesHaveTheLevelOfTheLeadersState(t *testing.T) {
 		o := c.options()
 		o.Level = func() wire.Level { return wire.Fourth }
 		s := c.open(o)
-		s.WatchExclusive(meta.ExclusiveHandler{Recall: func([]meta.OpenFile) {}, Held: func() []meta.ReclaimedFile { return nil }})
-		s.Watch(func([]meta.OpenFile) {})
+		s.WatchExclusive(meta.ExclusiveHandler{Recall: func([]lease.OpenFile) {}, Held: func() []lease.ReclaimedFile { return nil }})
+		s.Watch(func([]lease.OpenFile) {})
 		for _, ok := s.ExclusiveEra(); !ok; _, ok = s.ExclusiveEra() {
 			time.Sleep(time.Millisecond)
 		}

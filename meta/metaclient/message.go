@@ -55,7 +55,7 @@ func (r *doRequest) fields(c *wire.Codec) {
 type reassertRequest struct {
 	session honeyant.SessionID
 	as      meta.Reasserted
-	open    []meta.OpenFile
+	open    []lease.OpenFile
 	last    bool
 }
 
@@ -71,7 +71,7 @@ func (r *reassertRequest) fields(c *wire.Codec) {
 	wire.Uint(c, &r.as.Term)
 }
 
-func openFile(c *wire.Codec, f *meta.OpenFile) {
+func openFile(c *wire.Codec, f *lease.OpenFile) {
 	wire.Uint(c, &f.Volume)
 	wire.Uint(c, &f.Ino)
 }
@@ -125,7 +125,7 @@ func renewalFields(c *wire.Codec, r *meta.Renewal) {
 type recallsRequest struct {
 	session honeyant.SessionID
 	term    uint64
-	ack     meta.Ack
+	ack     lease.Ack
 	hold    time.Duration // the longest time to wait for more
 }
 
@@ -146,7 +146,7 @@ func (r *recallsRequest) fields(c *wire.Codec) {
 	}
 }
 
-func recallFields(c *wire.Codec, r *meta.Recall) {
+func recallFields(c *wire.Codec, r *lease.Recall) {
 	wire.Uint(c, &r.Epoch)
 	wire.Uint(c, &r.Term)
 	wire.Uint(c, &r.Seq)
@@ -158,10 +158,10 @@ func recallFields(c *wire.Codec, r *meta.Recall) {
 	}
 }
 
-func patchFields(c *wire.Codec, p *meta.Patch) {
+func patchFields(c *wire.Codec, p *lease.Patch) {
 	openFile(c, &p.Dir)
 	wire.Attr(c, &p.Attr)
-	wire.Slice(c, &p.Names, lease.MaxPatchedNames, func(c *wire.Codec, n *meta.PatchedName) {
+	wire.Slice(c, &p.Names, lease.MaxPatchedNames, func(c *wire.Codec, n *lease.PatchedName) {
 		c.String(&n.Name, honeyant.MaxName)
 		wire.Uint(c, &n.Ino)
 		wire.Uint(c, &n.Type)
@@ -190,7 +190,7 @@ type reclaimRequest struct {
 	session honeyant.SessionID
 	epoch   uint64
 	stamp   uint64
-	files   []meta.ReclaimedFile
+	files   []lease.ReclaimedFile
 	last    bool
 }
 
@@ -198,7 +198,7 @@ func (r *reclaimRequest) fields(c *wire.Codec) {
 	wire.Uint(c, &r.session)
 	wire.Uint(c, &r.epoch)
 	wire.Uint(c, &r.stamp)
-	wire.Slice(c, &r.files, maxOpens, func(c *wire.Codec, f *meta.ReclaimedFile) {
+	wire.Slice(c, &r.files, maxOpens, func(c *wire.Codec, f *lease.ReclaimedFile) {
 		openFile(c, &f.OpenFile)
 		wire.Uint(c, &f.Version)
 	})
@@ -230,7 +230,7 @@ func (r *reclaimRequest) flights(c *wire.Codec) {
 	})
 }
 
-func grantFields(c *wire.Codec, g *meta.Grant) {
+func grantFields(c *wire.Codec, g *lease.Grant) {
 	wire.Uint(c, &g.Term)
 	if g.Term != 0 {
 		wire.Uint(c, &g.Epoch)
@@ -246,7 +246,7 @@ type answer struct {
 	text   string
 	leader honeyant.NodeID // a hint, with NotLeader; 0: none
 	body   []byte
-	grant  meta.Grant // granted leases, even if failed
+	grant  lease.Grant // granted leases, even if failed
 
 	expired bool // with Fenced: meta.ErrExpired
 }

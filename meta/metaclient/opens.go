@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // openFiles tracks the session's open files. Releases are collected and sent periodically, so a
@@ -11,9 +12,9 @@ import (
 type openFiles struct {
 	mu       sync.Mutex // guards all below
 	stamp    uint64
-	files    map[meta.OpenFile]*fileOpens
-	released map[meta.OpenFile]struct{} // closed, but perhaps still registered at the leader
-	under    *sync.WaitGroup            // opens in flight since the last call of before
+	files    map[lease.OpenFile]*fileOpens
+	released map[lease.OpenFile]struct{} // closed, but perhaps still registered at the leader
+	under    *sync.WaitGroup             // opens in flight since the last call of before
 }
 
 // fileOpens counts one file's opens.
@@ -24,12 +25,12 @@ type fileOpens struct {
 }
 
 func newOpenFiles() *openFiles {
-	return &openFiles{files: map[meta.OpenFile]*fileOpens{}, released: map[meta.OpenFile]struct{}{}, under: new(sync.WaitGroup)}
+	return &openFiles{files: map[lease.OpenFile]*fileOpens{}, released: map[lease.OpenFile]struct{}{}, under: new(sync.WaitGroup)}
 }
 
 // begin records a call in flight that may open a file, and returns its stamp. f is nil if the inode
 // is not known yet. The caller runs end when the call is over.
-func (o *openFiles) begin(f *meta.OpenFile) (stamp uint64, end func()) {
+func (o *openFiles) begin(f *lease.OpenFile) (stamp uint64, end func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	under := o.under
@@ -59,7 +60,7 @@ func (o *openFiles) next() uint64 {
 	return o.stamp
 }
 
-func (o *openFiles) entry(f meta.OpenFile) *fileOpens {
+func (o *openFiles) entry(f lease.OpenFile) *fileOpens {
 	e := o.files[f]
 	if e == nil {
 		_, maybe := o.released[f]
@@ -71,7 +72,7 @@ func (o *openFiles) entry(f meta.OpenFile) *fileOpens {
 }
 
 // opened counts an open that the leader has confirmed.
-func (o *openFiles) opened(f meta.OpenFile) {
+func (o *openFiles) opened(f lease.OpenFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	e := o.entry(f)
@@ -81,7 +82,7 @@ func (o *openFiles) opened(f meta.OpenFile) {
 
 // unwanted records that the leader may have registered a file that no caller opened, so that it is
 // released.
-func (o *openFiles) unwanted(f meta.OpenFile) {
+func (o *openFiles) unwanted(f lease.OpenFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if e := o.files[f]; e == nil {
@@ -92,7 +93,7 @@ func (o *openFiles) unwanted(f meta.OpenFile) {
 }
 
 // close undoes one open.
-func (o *openFiles) close(f meta.OpenFile) {
+func (o *openFiles) close(f lease.OpenFile) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if e := o.files[f]; e != nil && e.count > 0 {
@@ -102,7 +103,7 @@ func (o *openFiles) close(f meta.OpenFile) {
 }
 
 // settle queues a file for release once it is closed and has no call in flight.
-func (o *openFiles) settle(f meta.OpenFile, e *fileOpens) {
+func (o *openFiles) settle(f lease.OpenFile, e *fileOpens) {
 	if e.count == 0 && e.underWay == 0 && o.files[f] == e {
 		delete(o.files, f)
 		if e.said || e.maybe {
@@ -153,7 +154,7 @@ func (o *openFiles) before() *sync.WaitGroup {
 func (o *openFiles) list() *saying {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	all := make([]meta.OpenFile, 0, len(o.files))
+	all := make([]lease.OpenFile, 0, len(o.files))
 	for f := range o.files {
 		all = append(all, f)
 	}
@@ -168,7 +169,7 @@ func (o *openFiles) len() int {
 }
 
 // isReleased reports whether f is closed, but perhaps still registered at the leader.
-func (o *openFiles) isReleased(f meta.OpenFile) bool {
+func (o *openFiles) isReleased(f lease.OpenFile) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	_, released := o.released[f]

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/worker"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 func TestIdleSessionRenewsLessOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ms = time.Millisecond
 		s := &Session{born: time.Now(), wake: make(chan struct{}, 1)}
-		s.leases.forget = func([]meta.OpenFile) {}
+		s.leases.forget = func([]lease.OpenFile) {}
 		s.leaseTTL.Store(int64(time.Second))
 		renew := func(took time.Duration, answered bool, want time.Duration) {
 			t.Helper()

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -41,25 +42,25 @@ func TestReturnOvertakesReclaim(t *testing.T) {
 				o.Caller = n
 				s := n.open(o)
 				file := must(t, s, create("f")).Attr
-				claimed := meta.ReclaimedFile{OpenFile: meta.OpenFile{Volume: 1, Ino: file.Ino}, Version: file.Version}
+				claimed := lease.ReclaimedFile{OpenFile: lease.OpenFile{Volume: 1, Ino: file.Ino}, Version: file.Version}
 				var held atomic.Bool
-				giveBack := func(files []meta.OpenFile) {
+				giveBack := func(files []lease.OpenFile) {
 					held.Store(false)
 					if err := s.Return(t.Context(), files); err != nil {
 						t.Error(err)
 					}
 				}
 				s.WatchExclusive(metaclient.ExclusiveHandler{
-					Recall: func(files []meta.OpenFile) { go giveBack(files) },
-					Lost:   func(files []meta.OpenFile) { t.Errorf("lost %v", files) },
-					Held: func() []meta.ReclaimedFile {
+					Recall: func(files []lease.OpenFile) { go giveBack(files) },
+					Lost:   func(files []lease.OpenFile) { t.Errorf("lost %v", files) },
+					Held: func() []lease.ReclaimedFile {
 						if !held.Load() {
 							return nil
 						}
-						return []meta.ReclaimedFile{claimed}
+						return []lease.ReclaimedFile{claimed}
 					},
 				})
-				s.Watch(func([]meta.OpenFile) {})
+				s.Watch(func([]lease.OpenFile) {})
 				time.Sleep(2 * time.Second)
 				r, _, err := s.DoLeased(t.Context(), &meta.Take{Volume: 1, Ino: file.Ino}, meta.Want{})
 				if err != nil || !r.(*meta.TakeReply).Granted {
@@ -69,7 +70,7 @@ func TestReturnOvertakesReclaim(t *testing.T) {
 
 				granted := make(chan int, 1)
 				overtake := func(deliver func() ([]byte, error)) ([]byte, error) {
-					giveBack([]meta.OpenFile{claimed.OpenFile})
+					giveBack([]lease.OpenFile{claimed.OpenFile})
 					defer func() { granted <- n.leaders[n.hint-1].Leases().Exclusive }()
 					return deliver()
 				}

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/filelock"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // A session can continue in another process, so that its locks and open files survive a restart.
@@ -60,7 +61,7 @@ func (s *Session) FirstChunk() uint64 { return uint64(s.generation) << chunkBits
 // as open until Settled is called. flush identifies the Flush that was in flight, or is nil. This
 // process's first Flush must repeat that one, and is sent with the same slot and seq. Resume
 // returns Fenced if the session is dead.
-func Resume(ctx context.Context, o Options, from Saved, open []meta.OpenFile, flush *Sent, sent ...Unanswered) (*Session, error) {
+func Resume(ctx context.Context, o Options, from Saved, open []lease.OpenFile, flush *Sent, sent ...Unanswered) (*Session, error) {
 	o = o.withDefaults()
 	c := &client{o: o}
 	s := &Session{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -37,7 +38,7 @@ func TestSessionGoesOnInAnotherProcess(t *testing.T) {
 		c.lead(1)
 		time.Sleep(2 * time.Second) // others have said what they have open
 
-		next, err := metaclient.Resume(t.Context(), c.options(), saved, []meta.OpenFile{{Volume: 1, Ino: gone}, {Volume: 1, Ino: shut}}, nil)
+		next, err := metaclient.Resume(t.Context(), c.options(), saved, []lease.OpenFile{{Volume: 1, Ino: gone}, {Volume: 1, Ino: shut}}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +86,7 @@ func TestResumeReportsOpenFiles(t *testing.T) {
 		if err := first.Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		next, err := metaclient.Resume(t.Context(), c.options(), saved, []meta.OpenFile{{Volume: 1, Ino: ino}}, nil)
+		next, err := metaclient.Resume(t.Context(), c.options(), saved, []lease.OpenFile{{Volume: 1, Ino: ino}}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/internal/scaletest"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/filelock"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -26,9 +27,9 @@ func TestScaleNewLeaderWithOpenFiles(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := founded(t)
 			s := c.open(c.options())
-			open, held := make([]meta.OpenFile, size), make([]meta.ReclaimedFile, size)
+			open, held := make([]lease.OpenFile, size), make([]lease.ReclaimedFile, size)
 			for n := range open {
-				open[n] = meta.OpenFile{Volume: 1, Ino: honeyant.Ino(1000 + n)}
+				open[n] = lease.OpenFile{Volume: 1, Ino: honeyant.Ino(1000 + n)}
 				held[n].OpenFile = open[n]
 			}
 			if err := s.OpenAll(t.Context(), open); err != nil || c.leaders[0].Opens() != size {
@@ -42,11 +43,11 @@ func TestScaleNewLeaderWithOpenFiles(t *testing.T) {
 			c.lead(1)
 			began, next := time.Now(), c.leaders[1]
 			s.WatchExclusive(metaclient.ExclusiveHandler{
-				Recall: func(files []meta.OpenFile) { t.Errorf("%d leases are recalled", len(files)) },
-				Lost:   func(files []meta.OpenFile) { t.Errorf("%d leases are lost", len(files)) },
-				Held:   func() []meta.ReclaimedFile { return held },
+				Recall: func(files []lease.OpenFile) { t.Errorf("%d leases are recalled", len(files)) },
+				Lost:   func(files []lease.OpenFile) { t.Errorf("%d leases are lost", len(files)) },
+				Held:   func() []lease.ReclaimedFile { return held },
 			})
-			s.Watch(func([]meta.OpenFile) {})
+			s.Watch(func([]lease.OpenFile) {})
 			for ok := false; !ok || !next.OpensKnown(); _, ok = s.ExclusiveEra() {
 				if time.Sleep(roundTrip / 10); time.Since(began) > time.Minute {
 					t.Fatal("the session does not find the leader")

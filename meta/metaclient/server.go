@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // ServerOptions configure a server.
@@ -57,7 +58,7 @@ type server struct{ o ServerOptions }
 func (s *server) handle(ctx context.Context, peer honeyant.NodeID, m rpc.Method, req []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, s.o.Deadline, fmt.Errorf("meta-serve: no outcome within %v", s.o.Deadline))
 	defer cancel()
-	var grant meta.Grant
+	var grant lease.Grant
 	l, leads := s.o.Leader()
 	if !leads {
 		l = nil
@@ -71,7 +72,7 @@ func (s *server) handle(ctx context.Context, peer honeyant.NodeID, m rpc.Method,
 	return s.o.marshal(l, a.fields)
 }
 
-func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, grant *meta.Grant, m rpc.Method, req []byte) ([]byte, error) {
+func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, grant *lease.Grant, m rpc.Method, req []byte) ([]byte, error) {
 	if l == nil {
 		return nil, honeyant.E("remote.Serve", honeyant.NotLeader, "", nil)
 	}
@@ -129,7 +130,7 @@ func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID
 		if err := wire.Receive(req, r.fields); err != nil {
 			return nil, err
 		}
-		lost, err := l.Reclaim(ctx, r.session, meta.Claim{Epoch: r.epoch, Stamp: r.stamp, Files: r.files, Last: r.last})
+		lost, err := l.Reclaim(ctx, r.session, lease.Claim{Epoch: r.epoch, Stamp: r.stamp, Files: r.files, Last: r.last})
 		if err != nil {
 			return nil, err
 		}
@@ -138,7 +139,7 @@ func (s *server) serve(ctx context.Context, l *meta.Leader, peer honeyant.NodeID
 	return nil, honeyant.E("remote.Serve", honeyant.Unsupported, fmt.Sprintf("method %d", m), nil)
 }
 
-func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, grant *meta.Grant, req []byte) ([]byte, error) {
+func (s *server) do(ctx context.Context, l *meta.Leader, peer honeyant.NodeID, grant *lease.Grant, req []byte) ([]byte, error) {
 	var r doRequest
 	if err := wire.Receive(req, r.fields); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 var notForClients = strings.Fields(`
@@ -32,7 +33,7 @@ func TestEachOperationIsClassifiedForClients(t *testing.T) {
 
 func TestEachMethodIsClassifiedForClients(t *testing.T) {
 	for m := range rpc.Method(256) {
-		_, err := new(server).serve(t.Context(), new(meta.Leader), 1, new(meta.Grant), m, nil)
+		_, err := new(server).serve(t.Context(), new(meta.Leader), 1, new(lease.Grant), m, nil)
 		if !errors.Is(err, honeyant.Unsupported) && !slices.Contains(clientMethods, m) {
 			t.Errorf("may a client call method %d? List it in clientMethods, or exempt it here", m)
 		}

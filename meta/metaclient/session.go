@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/timeouts"
 )
 
@@ -47,8 +48,8 @@ type Session struct {
 
 	exclusives exclusives
 
-	generation uint16          // number of earlier processes that had the session
-	inherited  []meta.OpenFile // counted as open until Settled
+	generation uint16           // number of earlier processes that had the session
+	inherited  []lease.OpenFile // counted as open until Settled
 	repeat     atomic.Pointer[Sent]
 	watched    chan struct{} // closed by Watch; nil unless resumed
 
@@ -147,10 +148,10 @@ func (s *Session) call(ctx context.Context, op meta.Op, t *callOptions) (meta.Re
 	var err error
 	switch o := op.(type) {
 	case *meta.Release:
-		s.opens.close(meta.OpenFile{Volume: o.Volume, Ino: o.Ino})
+		s.opens.close(lease.OpenFile{Volume: o.Volume, Ino: o.Ino})
 		return &meta.Done{}, nil
 	case *meta.Open:
-		f := meta.OpenFile{Volume: o.Volume, Ino: o.Ino}
+		f := lease.OpenFile{Volume: o.Volume, Ino: o.Ino}
 		stamp, end := s.opens.begin(&f)
 		defer end()
 		if reply, t.grant, err = s.leases.read(ctx, s.c, &meta.Call{Session: s.id, Stamp: stamp, Lease: t.lease, Op: op}); err == nil {
@@ -269,7 +270,7 @@ func (s *Session) inSlot(ctx context.Context, op meta.Op, t *callOptions, busy e
 	}
 	s.slots.give(slot)
 	if e, ok := reply.(*meta.EntryReply); ok && err == nil && opens {
-		f := meta.OpenFile{Volume: mk.Volume, Ino: e.Attr.Ino}
+		f := lease.OpenFile{Volume: mk.Volume, Ino: e.Attr.Ino}
 		if e.Existed { // the caller opens an existing file separately, or under a lease
 			s.opens.unwanted(f)
 		} else {
@@ -334,7 +335,7 @@ func (s *Session) resolve(call *meta.Call, settled func(), cause error) {
 		}
 		if e, ok := reply.(*meta.EntryReply); ok && err == nil {
 			if mk, ok := op.(*meta.Make); ok && mk.Open {
-				s.opens.unwanted(meta.OpenFile{Volume: mk.Volume, Ino: e.Attr.Ino})
+				s.opens.unwanted(lease.OpenFile{Volume: mk.Volume, Ino: e.Attr.Ino})
 			}
 		}
 		if settled != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -15,17 +16,17 @@ import (
 func hold(t *testing.T, s *metaclient.Session, ino honeyant.Ino, slow time.Duration) {
 	t.Helper()
 	s.WatchExclusive(metaclient.ExclusiveHandler{
-		Recall: func(files []meta.OpenFile) {
+		Recall: func(files []lease.OpenFile) {
 			time.AfterFunc(slow, func() {
 				if err := s.Return(t.Context(), files); err != nil {
 					t.Error(err)
 				}
 			})
 		},
-		Held: func() []meta.ReclaimedFile { return nil },
-		Lost: func([]meta.OpenFile) { t.Error("it was lost") },
+		Held: func() []lease.ReclaimedFile { return nil },
+		Lost: func([]lease.OpenFile) { t.Error("it was lost") },
 	})
-	s.Watch(func([]meta.OpenFile) {})
+	s.Watch(func([]lease.OpenFile) {})
 	time.Sleep(time.Second)
 	held := false
 	if _, _, err := s.DoLeased(t.Context(), &meta.Take{Volume: 1, Ino: ino}, meta.Want{Took: func(r *meta.TakeReply) { held = r.Granted }}); err != nil || !held {

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -24,7 +25,7 @@ func TestAnUncheckedReadNeedsItsLeaseOnArrival(t *testing.T) {
 			o := c.options()
 			o.Level, o.Deadline = func() wire.Level { return wire.Fourth }, 5*time.Second
 			s := c.open(o)
-			s.Watch(func([]meta.OpenFile) {})
+			s.Watch(func([]lease.OpenFile) {})
 			for _, ok := s.Era(); !ok; _, ok = s.Era() {
 				time.Sleep(time.Millisecond)
 			}

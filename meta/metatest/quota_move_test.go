@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 func (w *tree) must(op meta.Op) meta.Reply {
@@ -37,7 +38,7 @@ func (w *tree) recount() {
 	}
 }
 
-func (w *tree) limit(dir honeyant.Ino, limit meta.Amount) {
+func (w *tree) limit(dir honeyant.Ino, limit record.Amount) {
 	own(w, &meta.SetQuota{Volume: vol, Ino: dir, Limit: limit})
 	w.recount()
 }
@@ -50,7 +51,7 @@ func (w *tree) moves(want error, name string, from, to honeyant.Ino) {
 	}
 }
 
-func (w *tree) uses(dir honeyant.Ino, want meta.Amount) {
+func (w *tree) uses(dir honeyant.Ino, want record.Amount) {
 	w.t.Helper()
 	w.recount()
 	w.sound()
@@ -67,30 +68,30 @@ func TestADirectoryMovesToAnotherQuotaIfAllOfItFits(t *testing.T) {
 	w.album(berta, "large", 1001)
 	w.album(berta, "first", 600)
 	w.album(berta, "second", 600)
-	w.limit(honeyant.RootIno, meta.Amount{Bytes: 1}) // a move within it needs no room there
-	w.limit(berta, meta.Amount{Bytes: 2201})
-	w.limit(family, meta.Amount{Bytes: 1000})
+	w.limit(honeyant.RootIno, record.Amount{Bytes: 1}) // a move within it needs no room there
+	w.limit(berta, record.Amount{Bytes: 2201})
+	w.limit(family, record.Amount{Bytes: 1000})
 
 	w.moves(honeyant.Quota, "large", berta, family)
 	w.moves(nil, "first", berta, family)
 	w.moves(honeyant.Quota, "second", berta, family) // although the first is not counted yet
 	w.moves(nil, "first", family, berta)             // where it still counts
 	w.moves(nil, "second", berta, family)
-	w.uses(family, meta.Amount{Bytes: 600, Files: 3})
-	w.uses(berta, meta.Amount{Bytes: 1601, Files: 6})
+	w.uses(family, record.Amount{Bytes: 600, Files: 3})
+	w.uses(berta, record.Amount{Bytes: 1601, Files: 6})
 
-	w.limit(family, meta.Amount{Files: 5})
+	w.limit(family, record.Amount{Files: 5})
 	w.moves(honeyant.Quota, "first", berta, family)
-	w.limit(family, meta.Amount{Files: 6})
+	w.limit(family, record.Amount{Files: 6})
 	w.moves(nil, "first", berta, family)
-	w.uses(family, meta.Amount{Bytes: 1200, Files: 6})
+	w.uses(family, record.Amount{Bytes: 1200, Files: 6})
 }
 
 func TestWhatKeepsADirectoryInItsQuota(t *testing.T) {
 	const root = honeyant.RootIno
 	w := newTree(t, 1)
 	family := w.add(root, "family", honeyant.ModeDir)
-	w.limit(family, meta.Amount{Bytes: 1000})
+	w.limit(family, record.Amount{Bytes: 1000})
 
 	linked, file := w.album(root, "linked", 600)
 	w.must(&meta.Link{Volume: vol, Ino: file, Parent: linked, Name: "inside"})
@@ -98,10 +99,10 @@ func TestWhatKeepsADirectoryInItsQuota(t *testing.T) {
 	w.moves(honeyant.CrossDevice, "linked", root, family)
 	w.must(&meta.Unlink{Volume: vol, Parent: root, Name: "outside"})
 	w.moves(nil, "linked", root, family)
-	w.uses(family, meta.Amount{Bytes: 600, Files: 3})
+	w.uses(family, record.Amount{Bytes: 600, Files: 3})
 
 	outer := w.add(root, "outer", honeyant.ModeDir)
-	w.limit(w.add(outer, "limited", honeyant.ModeDir), meta.Amount{Files: 10})
+	w.limit(w.add(outer, "limited", honeyant.ModeDir), record.Amount{Files: 10})
 	w.moves(honeyant.CrossDevice, "outer", root, family)
 	w.moves(honeyant.CrossDevice, "limited", outer, family)
 }
@@ -110,7 +111,7 @@ func TestTheLargestDirectoryThatMovesToAnotherQuota(t *testing.T) {
 	const root = honeyant.RootIno
 	w := newTree(t, 1)
 	family, many := w.add(root, "family", honeyant.ModeDir), w.add(root, "many", honeyant.ModeDir)
-	w.limit(family, meta.Amount{Bytes: 1000})
+	w.limit(family, record.Amount{Bytes: 1000})
 	for n := range meta.MaxMovedTree + 1 {
 		w.add(many, fmt.Sprint(n), honeyant.ModeFile)
 	}
@@ -119,5 +120,5 @@ func TestTheLargestDirectoryThatMovesToAnotherQuota(t *testing.T) {
 	began := time.Now()
 	w.moves(nil, "many", root, family)
 	t.Log("it took", time.Since(began))
-	w.uses(family, meta.Amount{Files: meta.MaxMovedTree + 1})
+	w.uses(family, record.Amount{Files: meta.MaxMovedTree + 1})
 }

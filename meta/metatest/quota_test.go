@@ -26,7 +26,7 @@ type tree struct {
 	// suffix ends each new name.
 	suffix string
 	// replaced is the file that the last change renamed another over. It counts until it is reaped.
-	replaced meta.Amount
+	replaced record.Amount
 }
 
 func newTree(t *testing.T, seed uint64) *tree {
@@ -99,10 +99,10 @@ func (w *tree) change(links bool) error {
 		ops = append(ops, &meta.Link{Volume: vol, Ino: e.Ino, Parent: dir, Name: name})
 	}
 	op := ops[w.rng.IntN(len(ops))]
-	w.replaced = meta.Amount{}
+	w.replaced = record.Amount{}
 	if rename, ok := op.(*meta.Rename); ok && !rename.Exchange {
 		if old, _, err := meta.Eval(w.DB, w.Env, &meta.Lookup{Volume: vol, Parent: dir, Name: name}); err == nil {
-			w.replaced = meta.Amount{Bytes: int64(old.(*meta.EntryReply).Attr.Size), Files: 1}
+			w.replaced = record.Amount{Bytes: int64(old.(*meta.EntryReply).Attr.Size), Files: 1}
 		}
 	}
 	_, err := w.Do(op)
@@ -147,10 +147,10 @@ func TestQuotasMatchTheTree(t *testing.T) {
 		links := seed%4 == 0 // a file with names in two quotas counts in only one: fsck alone checks that
 		for step := range 600 {
 			if w.rng.IntN(15) == 0 {
-				op := &meta.SetQuota{Volume: vol, Limit: meta.Amount{Bytes: 1500 * w.rng.Int64N(3), Files: 12 * w.rng.Int64N(3)}}
+				op := &meta.SetQuota{Volume: vol, Limit: record.Amount{Bytes: 1500 * w.rng.Int64N(3), Files: 12 * w.rng.Int64N(3)}}
 				if _, op.Ino = w.pick(); w.rng.IntN(3) == 0 {
 					for _, q := range own(w, &meta.GetQuotas{Volume: vol}).Quotas {
-						op.Ino, op.Limit = q.Dir, meta.Amount{}
+						op.Ino, op.Limit = q.Dir, record.Amount{}
 					}
 				}
 				w.Do(op) // it fails to remove a quota that is not there
@@ -172,9 +172,9 @@ func TestQuotasMatchTheTree(t *testing.T) {
 			for w.reap(); own(w, &meta.Recount{}).More; {
 			}
 			for _, q := range own(w, &meta.GetQuotas{Volume: vol}).Quotas {
-				var found meta.Amount
+				var found record.Amount
 				for _, e := range w.below(q.Dir) {
-					found = found.Plus(meta.Amount{Bytes: int64(e.Attr.Size), Files: 1})
+					found = found.Plus(record.Amount{Bytes: int64(e.Attr.Size), Files: 1})
 				}
 				if found != q.Used && !links {
 					w.t.Fatalf("step %d: %+v, but the tree has %+v", step, q, found)
@@ -191,7 +191,7 @@ func TestFsckFindsWrongSums(t *testing.T) {
 	for _, key := range [][]byte{record.QuotaKey(vol, 1), record.DeletedKey(vol, 1), record.TrashKey(vol)} {
 		w := newTree(t, 1)
 		own(w, &meta.EnableTrash{Volume: vol, MaxFiles: 1000})
-		own(w, &meta.SetQuota{Volume: vol, Ino: honeyant.RootIno, Limit: meta.Amount{Files: 1000}})
+		own(w, &meta.SetQuota{Volume: vol, Ino: honeyant.RootIno, Limit: record.Amount{Files: 1000}})
 		for range 200 {
 			w.change(true)
 		}
@@ -219,7 +219,7 @@ func TestLinksDuringARecount(t *testing.T) {
 	}
 	dirs["below new"], dirs["below removed"] = add(dirs["new"], "sub", honeyant.ModeDir), add(dirs["removed"], "sub", honeyant.ModeDir)
 	limit := func(name string, files int64) {
-		own(w, &meta.SetQuota{Volume: vol, Ino: dirs[name], Limit: meta.Amount{Files: files}})
+		own(w, &meta.SetQuota{Volume: vol, Ino: dirs[name], Limit: record.Amount{Files: files}})
 	}
 	limit("old", 100)
 	limit("removed", 100)

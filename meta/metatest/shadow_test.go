@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -28,8 +29,8 @@ type shadowed struct {
 // alone has every exclusive lease that there is.
 type alone struct{}
 
-func (alone) Holds(meta.OpenFile) bool               { return true }
-func (alone) MayTake(meta.OpenFile, bool, bool) bool { return true }
+func (alone) Holds(lease.OpenFile) bool               { return true }
+func (alone) MayTake(lease.OpenFile, bool, bool) bool { return true }
 
 func newShadowed(t testing.TB, seed uint64) *shadowed {
 	s := &shadowed{Bare: metatest.NewBare(t, nil), rng: rand.New(rand.NewPCG(seed, 11))}

@@ -54,7 +54,7 @@ func TestTrashStaysSound(t *testing.T) {
 			w.suffix = seedtest.OddBytes.Name(w.rng, 248+w.rng.IntN(6))
 		}
 		own(w, &meta.EnableTrash{Volume: vol, MaxFiles: 1000})
-		own(w, &meta.SetQuota{Volume: vol, Ino: honeyant.RootIno, Limit: meta.Amount{Files: 1000}})
+		own(w, &meta.SetQuota{Volume: vol, Ino: honeyant.RootIno, Limit: record.Amount{Files: 1000}})
 		own(w, &meta.ShowTrash{Volume: vol})
 		for step := range 400 {
 			w.change(true)

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/objects"
 )
@@ -140,7 +141,7 @@ func (a *audit) compare(ctx context.Context, unknown func(objects.Name, *meta.Ch
 
 // checkAbsent reports a replica that the listing lacks, unless it is newer. other says that the
 // bucket may have another copy to adopt.
-func (a *audit) checkAbsent(ctx context.Context, c *meta.ChunkInfo, r meta.ReplicaInfo, other bool) error {
+func (a *audit) checkAbsent(ctx context.Context, c *meta.ChunkInfo, r record.ReplicaInfo, other bool) error {
 	if r.Bad {
 		a.missing++
 		return nil
@@ -156,11 +157,11 @@ func (a *audit) checkAbsent(ctx context.Context, c *meta.ChunkInfo, r meta.Repli
 	})
 }
 
-func replicaIn(c *meta.ChunkInfo, store honeyant.StoreID) (meta.ReplicaInfo, bool) {
-	if i := slices.IndexFunc(c.Replicas, func(r meta.ReplicaInfo) bool { return r.Store == store }); i >= 0 {
+func replicaIn(c *meta.ChunkInfo, store honeyant.StoreID) (record.ReplicaInfo, bool) {
+	if i := slices.IndexFunc(c.Replicas, func(r record.ReplicaInfo) bool { return r.Store == store }); i >= 0 {
 		return c.Replicas[i], true
 	}
-	return meta.ReplicaInfo{}, false
+	return record.ReplicaInfo{}, false
 }
 
 // kept reports whether an older recovery point needs an object (J13).

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/internal/kv/kvtest"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/storage/chunk"
 	"github.com/honeyant/honeyant/storage/objects"
@@ -62,7 +63,7 @@ func TestFarCopiesGetPastABadChunk(t *testing.T) {
 	place, state := honeyant.FarPlace{Zone: "osaka"}, &buggyMeta{}
 	for n := range uint64(100) {
 		state.chunks = append(state.chunks, meta.ChunkInfo{ID: honeyant.NewChunkID(1, 1, n+1), Count: 1,
-			Policy: honeyant.Policy{Far: place}, Replicas: []meta.ReplicaInfo{{Replica: honeyant.Replica{Store: 1}}}})
+			Policy: honeyant.Policy{Far: place}, Replicas: []record.ReplicaInfo{{Replica: honeyant.Replica{Store: 1}}}})
 	}
 	s := &Service{o: Options{Meta: state}.withDefaults()}
 	s.heal = newHealer(s)

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/placement"
 )
 
@@ -97,7 +98,7 @@ type move struct {
 	chunk    *meta.ChunkInfo
 	after    honeyant.ChunkID // the chunk before it
 	from, to honeyant.StoreID
-	now      []meta.ReplicaInfo // where it is afterwards
+	now      []record.ReplicaInfo // where it is afterwards
 	err      error
 }
 
@@ -290,7 +291,7 @@ func (b *balancer) better(m *honeyant.Map, c *meta.ChunkInfo) (from, target hone
 
 // move makes the copy on target, and lets the healer drop what is too many then: the one on the
 // fullest store. It returns the replicas afterwards, or nil if the chunk has changed or gone.
-func (b *balancer) move(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo, target honeyant.StoreID) ([]meta.ReplicaInfo, error) {
+func (b *balancer) move(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo, target honeyant.StoreID) ([]record.ReplicaInfo, error) {
 	v := judge(m, c)
 	defer b.s.heal.claim(c.ID)()
 	_, err := b.s.heal.send(ctx, c, &v, target)
@@ -313,7 +314,7 @@ func (b *balancer) move(ctx context.Context, m *honeyant.Map, c *meta.ChunkInfo,
 }
 
 // shift notes what the map does not know yet.
-func (b *balancer) shift(on []meta.ReplicaInfo, bytes int64) {
+func (b *balancer) shift(on []record.ReplicaInfo, bytes int64) {
 	for _, r := range on {
 		if f := b.fills[r.Store]; f != nil {
 			f.used += bytes

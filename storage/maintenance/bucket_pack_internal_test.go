@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/storage/chunk"
 	"github.com/honeyant/honeyant/storage/objects"
@@ -33,8 +34,8 @@ func withPacks(t *testing.T, packs int, test func(*testing.T, *packedBucket)) {
 			generation, err := b.audit().objects.PutPack(b.t.Context(), refs, func(honeyant.ChunkRef, []byte) error { return nil })
 			b.must(err)
 			for _, r := range refs {
-				in := meta.ReplicaInfo{Replica: honeyant.Replica{Store: 1, Generation: generation}}
-				b.chunks = append(b.chunks, meta.ChunkInfo{ID: r.ID, Sum: r.Sum, Count: 1, Replicas: []meta.ReplicaInfo{in}})
+				in := record.ReplicaInfo{Replica: honeyant.Replica{Store: 1, Generation: generation}}
+				b.chunks = append(b.chunks, meta.ChunkInfo{ID: r.ID, Sum: r.Sum, Count: 1, Replicas: []record.ReplicaInfo{in}})
 			}
 		}
 		test(b.t, b)

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // defragmenter rewrites the ranges of files that small writes have split into many extents (J6). It
@@ -34,7 +35,7 @@ type defragPass struct {
 
 // fragmented identifies the state of a range. A write into it adds a chunk.
 type fragmented struct {
-	data   meta.DataID
+	data   record.DataID
 	offset uint64
 	chunks uint64 // sum of the counters of its fragments' chunks
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const page = 8 << 10
@@ -44,7 +45,7 @@ func TestDefrag(t *testing.T) {
 			t.Errorf("the file has changed: %+v, was %+v", now, before)
 		}
 		r.eventually("the old chunks are deleted", 3*time.Minute, func() bool { return r.dead() == 0 })
-		if use := r.ok(&meta.StatFS{Volume: 1}).(*meta.StatFSReply); use.Chunks != 2 || use.ChunkBytes != 300*page {
+		if use := r.ok(&meta.StatFS{Volume: 1}).(*record.StatFS); use.Chunks != 2 || use.ChunkBytes != 300*page {
 			t.Errorf("%+v", use)
 		}
 		for n := range 7 { // too few to copy 2 MiB for

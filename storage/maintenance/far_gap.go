@@ -155,7 +155,7 @@ func named(paths []string, otherwise string) string {
 }
 
 func (f *farCopier) filesOf(db kv.Reader, chunks map[honeyant.ChunkID]bool) (paths []string) {
-	w := meta.Walk{Volume: f.s.o.Volume, Top: honeyant.RootIno, Skip: func(i *meta.Inode) bool { return i.Attr.Ino.InSnapshot() }}
+	w := meta.Walk{Volume: f.s.o.Volume, Top: honeyant.RootIno, Skip: func(i *record.Inode) bool { return i.Attr.Ino.InSnapshot() }}
 	w.File = func(file *meta.WalkedFile) bool {
 		hit := false
 		file.Extents(func(c *meta.ChunkInfo, _ uint32) { hit = hit || chunks[c.ID] })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/placement"
 )
 
@@ -59,7 +60,7 @@ func judge(m *honeyant.Map, c *meta.ChunkInfo) verdict {
 		v.wider = nil // another policy may keep the copy that would make way
 	}
 	v.surplus = slices.DeleteFunc(v.surplus, func(r honeyant.Replica) bool {
-		if !inFarZone(m, r.Store) || slices.Contains(c.Replicas, meta.ReplicaInfo{Replica: r, Bad: true}) {
+		if !inFarZone(m, r.Store) || slices.Contains(c.Replicas, record.ReplicaInfo{Replica: r, Bad: true}) {
 			return false
 		}
 		v.spare = append(v.spare, r)
@@ -103,7 +104,7 @@ func judgeBy(m *honeyant.Map, c *meta.ChunkInfo, policy honeyant.Policy) verdict
 }
 
 // weigh sorts one replica in.
-func (v *verdict) weigh(c *meta.ChunkInfo, r meta.ReplicaInfo, store honeyant.Store, known bool, node honeyant.Node) {
+func (v *verdict) weigh(c *meta.ChunkInfo, r record.ReplicaInfo, store honeyant.Store, known bool, node honeyant.Node) {
 	v.holders = append(v.holders, r.Store)
 	if !known || store.State == honeyant.StoreRemoved || node.State == honeyant.NodeRemoved {
 		if r.Dropping {

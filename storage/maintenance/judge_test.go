@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // colony makes a map of nodes with one store each: n1 has s1 and so on.
@@ -26,9 +27,9 @@ func storing(m *honeyant.Map, stores ...honeyant.StoreID) *honeyant.Map {
 	return &own
 }
 
-func replicas(list ...honeyant.StoreID) (out []meta.ReplicaInfo) {
+func replicas(list ...honeyant.StoreID) (out []record.ReplicaInfo) {
 	for _, s := range list {
-		out = append(out, meta.ReplicaInfo{Replica: honeyant.Replica{Store: s, Generation: 1}})
+		out = append(out, record.ReplicaInfo{Replica: honeyant.Replica{Store: s, Generation: 1}})
 	}
 	return out
 }
@@ -56,7 +57,7 @@ func TestJudge(t *testing.T) {
 		name                       string
 		m                          *honeyant.Map
 		policy                     honeyant.Policy
-		replicas                   []meta.ReplicaInfo
+		replicas                   []record.ReplicaInfo
 		missing, surplus, dropping int
 		safe                       int
 		short, lost                bool

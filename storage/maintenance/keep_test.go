@@ -9,13 +9,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // unlink makes all chunks dead.
 func (r *rig) unlink() {
 	r.t.Helper()
 	r.ok(&meta.Unlink{Volume: 1, Parent: honeyant.RootIno, Name: "f"})
-	for end := time.Now().Add(time.Minute); r.ok(&meta.Counts{Volume: 1}).(*meta.CountsReply).Chunks > 0; {
+	for end := time.Now().Add(time.Minute); r.ok(&meta.Counts{Volume: 1}).(*record.Counts).Chunks > 0; {
 		if time.Now().After(end) {
 			r.t.Fatalf("the extents were not freed: %+v", r.ok(&meta.Counts{Volume: 1}))
 		}
@@ -24,7 +25,7 @@ func (r *rig) unlink() {
 }
 
 func (r *rig) dead() int {
-	return int(r.ok(&meta.Counts{Volume: 1}).(*meta.CountsReply).Dead)
+	return int(r.ok(&meta.Counts{Volume: 1}).(*record.Counts).Dead)
 }
 
 // Rule 25: dead chunks stay a minute of this leader's time, and then go quickly; one whose store is

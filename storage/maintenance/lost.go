@@ -6,12 +6,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // Gone reports whether no machine's return would make a chunk readable: each copy is damaged, or
 // its store is missing or removed.
 func Gone(m *honeyant.Map, c *meta.ChunkInfo) bool {
-	return !slices.ContainsFunc(c.Replicas, func(r meta.ReplicaInfo) bool {
+	return !slices.ContainsFunc(c.Replicas, func(r record.ReplicaInfo) bool {
 		s, _ := m.Store(r.Store)
 		return !r.Bad && !r.Dropping && !storeGone(m, r.Store) && !s.Missing()
 	})

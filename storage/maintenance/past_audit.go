@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/retention"
 )
 
@@ -217,7 +218,7 @@ func (a *pastPass) run(ctx context.Context) error {
 
 // suspected reports whether only a reading of the replica can clear it.
 func (n *pastNeed) suspected() bool {
-	return n.Damaged || n.live != nil && slices.Contains(n.live.Replicas, meta.ReplicaInfo{Replica: n.Replica, Bad: true})
+	return n.Damaged || n.live != nil && slices.Contains(n.live.Replicas, record.ReplicaInfo{Replica: n.Replica, Bad: true})
 }
 
 // doubts reports whether the store must be asked about a replica.

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/backup"
 )
 
@@ -80,7 +81,7 @@ func (r *reclaimer) note(ctx context.Context, m *honeyant.Map, page *meta.Chunks
 	delay := r.s.delay(m, r.s.o.DeadDelay)
 	backups := sync.OnceValues(func() (*backup.List, error) { return backup.Summary(ctx, r.s.o.Meta) })
 	for i, c := range page.Chunks {
-		near := func(rep meta.ReplicaInfo) bool { return !inFarZone(m, rep.Store) }
+		near := func(rep record.ReplicaInfo) bool { return !inFarZone(m, rep.Store) }
 		if len(c.Replicas) > 0 && !slices.ContainsFunc(c.Replicas, near) {
 			continue // it may wait for long, and must not take the place of another one
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/placement"
 )
 
@@ -44,7 +45,7 @@ func (s *Service) Whereabouts(ctx context.Context, m *honeyant.Map) (all []place
 		}
 		like := &meta.ChunkInfo{}
 		for _, store := range l.Stores {
-			like.Replicas = append(like.Replicas, meta.ReplicaInfo{Replica: honeyant.Replica{Store: store}})
+			like.Replicas = append(like.Replicas, record.ReplicaInfo{Replica: honeyant.Replica{Store: store}})
 		}
 		add(like)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/maintenance"
 )
 
@@ -223,7 +224,7 @@ func TestRepack(t *testing.T) {
 		if len(r.on(full)) != 2 || r.sparse() != 0 {
 			t.Error("a pack with less than a fifth of waste was touched")
 		}
-		if alive := r.ok(&meta.Counts{Volume: 1}).(*meta.CountsReply).Chunks; alive != 2 {
+		if alive := r.ok(&meta.Counts{Volume: 1}).(*record.Counts).Chunks; alive != 2 {
 			t.Errorf("%d chunks, want one new pack and the full one", alive)
 		}
 		c.check()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/chunk"
 )
 
@@ -44,12 +45,12 @@ func (s *Service) openStock(ctx context.Context) (_ *stock, err error) {
 
 // sound reports whether a chunk, which may be nil, counts on a replica. The others may be gone.
 func sound(c *meta.ChunkInfo, r honeyant.Replica) bool {
-	return c != nil && c.Count > 0 && slices.Contains(c.Replicas, meta.ReplicaInfo{Replica: r})
+	return c != nil && c.Count > 0 && slices.Contains(c.Replicas, record.ReplicaInfo{Replica: r})
 }
 
 // lists reports whether a chunk, which may be nil, has a replica in any state.
 func lists(c *meta.ChunkInfo, r honeyant.Replica) bool {
-	return c != nil && slices.ContainsFunc(c.Replicas, func(i meta.ReplicaInfo) bool { return i.Replica == r })
+	return c != nil && slices.ContainsFunc(c.Replicas, func(i record.ReplicaInfo) bool { return i.Replica == r })
 }
 
 func (k *stock) tell(before, after *meta.ChunkInfo) {

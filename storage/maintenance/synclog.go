@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/storage/chunk"
 )
 
@@ -99,7 +100,7 @@ func (r *replayer) run(ctx context.Context) {
 }
 
 // start replays a log in the background, and retries until it has ended.
-func (r *replayer) start(ctx context.Context, id honeyant.ChunkID, file meta.OpenFile) {
+func (r *replayer) start(ctx context.Context, id honeyant.ChunkID, file lease.OpenFile) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.running[id] != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // Parts of a store, in per cent.
@@ -100,7 +101,7 @@ func (h *healer) admit(ctx context.Context, c *meta.ChunkInfo, v *verdict, targe
 	store, _ := h.s.o.Reserve.Hide(m).Store(target)
 	free := store.Available - h.room.begin(target, c.Sum.Length)
 	if free < store.Capacity/100*trashRoomFree && h.canWait(m, v, &store) {
-		var trash *meta.Amount
+		var trash *record.Amount
 		trash, err = meta.Do(ctx, h.s.o.Meta, &meta.TrashRoom{Volume: h.s.o.Volume})
 		if err == nil && trash.Bytes > 0 {
 			err = errTrashRoom

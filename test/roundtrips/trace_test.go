@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -171,7 +172,7 @@ func (f frame) op() meta.Op {
 		for range 6 { // session, slot, sequence, retry, stamp, lease
 			wire.Uint(c, &skipped)
 		}
-		wire.Slice(c, new([]meta.OpenFile), len(body), func(c *wire.Codec, _ *meta.OpenFile) {
+		wire.Slice(c, new([]lease.OpenFile), len(body), func(c *wire.Codec, _ *lease.OpenFile) {
 			wire.Uint(c, &skipped)
 			wire.Uint(c, &skipped)
 		})

@@ -137,7 +137,7 @@ type evaluation struct {
 	early   bool // not done: another change must be confirmed first
 	reply   meta.Reply
 	err     error
-	changed []meta.Touched // set only if a front end watches the cache
+	changed []keys.Touched // set only if a front end watches the cache
 	awaited *record        // the record that the leader must confirm, or nil
 }
 
@@ -290,7 +290,7 @@ func (ap *applier) basisOf(op meta.Op) (*meta.Premise, honeyant.TreeID) {
 }
 
 // append records a change, and returns nil if it changed nothing. mu is held.
-func (ap *applier) append(s *session.Session, l meta.Local, touched []meta.Touched, request uint64) *record {
+func (ap *applier) append(s *session.Session, l meta.Local, touched []keys.Touched, request uint64) *record {
 	r := ap.journal.begin(s, l, touched)
 	if r == nil {
 		return nil

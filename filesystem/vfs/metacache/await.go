@@ -7,7 +7,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // BeforeLock takes the lease on a file that is locked more than once, so that locks are granted
@@ -50,7 +50,7 @@ func (tk *taker) BeforeAppend(ctx context.Context, s *session.Session, ino honey
 	_, recalled := tk.held.recalled[ino]
 	tk.mu.Unlock()
 	if recalled {
-		tk.returner.returnIdle(s, []meta.OpenFile{{Volume: tk.o.Volume, Ino: ino}})
+		tk.returner.returnIdle(s, []lease.OpenFile{{Volume: tk.o.Volume, Ino: ino}})
 	}
 	for waited := time.Duration(0); tk.awaitsAppendTurn(s, ino); {
 		began := time.Now()

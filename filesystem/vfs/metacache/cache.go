@@ -8,7 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // cache holds names and attributes under shared leases. The leader's reply about an inode stays
@@ -69,7 +69,7 @@ func newCache(o *Options, held *holdings, ws *watchers, q *requests, us *usage) 
 func genSlot(ino honeyant.Ino) uint64 { return uint64(ino) * 0x9e3779b97f4a7c15 >> 52 }
 
 // forget drops inodes that were recalled.
-func (n *cache) forget(files []meta.OpenFile) {
+func (n *cache) forget(files []lease.OpenFile) {
 	n.mu.Lock()
 	n.recalls.Add(uint64(len(files)))
 	n.gen++

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // sharedLeases grants a shared lease with each reply of do.
@@ -60,7 +61,7 @@ func (c testCache) version(ino honeyant.Ino) uint64 {
 
 func TestCacheServesOnlyUnderALease(t *testing.T) {
 	for name, end := range map[string]func(testCache){
-		"recall":          func(c testCache) { c.forget([]meta.OpenFile{{Ino: 7}}) },
+		"recall":          func(c testCache) { c.forget([]lease.OpenFile{{Ino: 7}}) },
 		"new era":         func(c testCache) { c.leases.era++ },
 		"returned leases": func(c testCache) { c.leasesReturned([]honeyant.Ino{7}) },
 		"handover":        func(c testCache) { c.handOver(func() []honeyant.Ino { return []honeyant.Ino{7} }) },

@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	keys "github.com/honeyant/honeyant/meta/record"
 )
 
@@ -60,7 +61,7 @@ func (n *cache) change(ctx context.Context, s *session.Session, op meta.Op, more
 	}
 	w := meta.Want{Settled: func() { n.settled(s, inos) }, Hold: s.Exclusive}
 	for _, ino := range inos {
-		w.Cover = append(w.Cover, meta.OpenFile{Volume: n.volume, Ino: ino})
+		w.Cover = append(w.Cover, lease.OpenFile{Volume: n.volume, Ino: ino})
 	}
 	answered := n.requests.trackChange(ctx, op, &w)
 	r, held, err := s.Leases.DoLeased(ctx, op, w)

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	keys "github.com/honeyant/honeyant/meta/record"
 )
 
@@ -16,7 +17,7 @@ import (
 // downgrader is a session that can exchange exclusive leases for shared ones; see
 // metaclient.Session.
 type downgrader interface {
-	Downgrade(ctx context.Context, files []meta.OpenFile, keep []honeyant.Attr) (meta.Held, error)
+	Downgrade(ctx context.Context, files []lease.OpenFile, keep []honeyant.Attr) (meta.Held, error)
 }
 
 // maxKeptPages bounds the pages of a directory's listing that move to the cache.
@@ -24,7 +25,7 @@ const maxKeptPages = 4
 
 // keptInode is the state of a held inode, as the leader would report it.
 type keptInode struct {
-	inode    meta.Inode
+	inode    keys.Inode
 	contents *meta.ExtentsReply // may be nil
 	xattrs   []meta.Xattr       // all, or none
 	pages    []keptPage
@@ -36,7 +37,7 @@ type keptPage struct {
 }
 
 // noteRead records that other machines want only to read recalled inodes.
-func (h *holdings) noteRead(files []meta.OpenFile) {
+func (h *holdings) noteRead(files []lease.OpenFile) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, f := range files {

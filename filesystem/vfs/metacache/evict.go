@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // Held state takes memory, and each lease takes room at the leader. So the least recently used
@@ -121,12 +122,12 @@ func (ev *evictor) evictOpen(s *session.Session) {
 	if !ev.over(s, 1) {
 		return
 	}
-	var files []meta.OpenFile
+	var files []lease.OpenFile
 	ev.mu.Lock()
 	old := ev.held.shadow.ByUse()
 	for _, ino := range old[:len(old)/2] {
 		if ev.held.shadow.Holds(ino) && !ev.journal.needs(ino) && ev.o.Files.IsOpen(ino) {
-			files = append(files, meta.OpenFile{Volume: ev.o.Volume, Ino: ino})
+			files = append(files, lease.OpenFile{Volume: ev.o.Volume, Ino: ino})
 		}
 	}
 	ev.mu.Unlock()
@@ -173,12 +174,12 @@ func (ev *evictor) evictIdle(s *session.Session, inos []honeyant.Ino) (gone []ho
 // Options.Memory. It is needed because evictInodes spares a directory that has just grown, however
 // large it is.
 func (ev *evictor) evictDirectories(s *session.Session, times int64) {
-	var dirs []meta.OpenFile
+	var dirs []lease.OpenFile
 	ev.mu.Lock()
 	if s != nil && ev.held.owner == s && ev.held.shadow.Bytes() > times*ev.o.Memory {
 		ev.held.shadow.Inodes(func(ino honeyant.Ino) {
 			if ev.held.shadow.IsDir(ino) && ev.held.shadow.Holds(ino) {
-				dirs = append(dirs, meta.OpenFile{Volume: ev.o.Volume, Ino: ino})
+				dirs = append(dirs, lease.OpenFile{Volume: ev.o.Volume, Ino: ino})
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // intercepted lets a test see or answer the requests of a session.
@@ -158,7 +159,7 @@ func TestReturnerKeepsTheOrder(t *testing.T) {
 		ino := m.create("a")
 		m.fake.inUse = ino
 		m.intercept(func(op meta.Op) (meta.Reply, error) { return nil, m.fake.log(op.Code().String()) })
-		m.returner.startReturn(m.s, []meta.OpenFile{{Volume: honeyant.MainVolume, Ino: root}})
+		m.returner.startReturn(m.s, []lease.OpenFile{{Volume: honeyant.MainVolume, Ino: root}})
 		if m.Holds(root) {
 			t.Error("changes go on")
 		}

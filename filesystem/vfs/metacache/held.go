@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // For a held inode, this volume may have newer state than the leader. So the shadow answers for it,
@@ -306,7 +307,7 @@ func (h *holdings) clearReturning(inos []honeyant.Ino) {
 
 // allClosed reports whether the inodes that lost their last name are neither open here nor shared
 // with other machines. mu is held.
-func (h *holdings) allClosed(touched []meta.Touched) bool {
+func (h *holdings) allClosed(touched []keys.Touched) bool {
 	for _, t := range touched {
 		if !t.Changed {
 			continue
@@ -320,7 +321,7 @@ func (h *holdings) allClosed(touched []meta.Touched) bool {
 
 // dropUnlinked drops a file that the leader will delete with its last name. The shadow keeps an
 // orphan if it lacks the extents, and would accept changes that the leader refuses. mu is held.
-func (h *holdings) dropUnlinked(touched []meta.Touched) {
+func (h *holdings) dropUnlinked(touched []keys.Touched) {
 	for _, t := range touched {
 		// An inode with marks becomes an orphan at the leader too.
 		if i, ok := h.shadow.Inode(h.volume, t.Ino); ok && t.Deleted && i.Marks == 0 {

@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // An InvalidateFunc drops the names and attributes of inos from a cache outside the volume, such as
@@ -115,7 +116,7 @@ func (ws *watchers) invalidateChange(ctx context.Context, inos, own []honeyant.I
 
 // invalidateTouched is invalidateChange for a change made under an exclusive lease. The caller's
 // own kernel already knows about deleted inodes.
-func (ws *watchers) invalidateTouched(ctx context.Context, changed []meta.Touched) {
+func (ws *watchers) invalidateTouched(ctx context.Context, changed []keys.Touched) {
 	if len(changed) == 0 {
 		return
 	}
@@ -144,7 +145,7 @@ func (ws *watchers) invalidateWritten(ctx context.Context, ino honeyant.Ino, bac
 }
 
 // inodesOfRecall lists the inodes of a recall.
-func inodesOfRecall(files []meta.OpenFile) []honeyant.Ino {
+func inodesOfRecall(files []lease.OpenFile) []honeyant.Ino {
 	inos := make([]honeyant.Ino, len(files))
 	for i, f := range files {
 		inos[i] = f.Ino

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 func TestWatchersTellTheCallerOnlyWhatItLacks(t *testing.T) {
@@ -28,7 +28,7 @@ func TestWatchersTellTheCallerOnlyWhatItLacks(t *testing.T) {
 	ws.Watch(watch("other"))
 	ctx := through(t.Context())
 
-	ws.invalidateTouched(ctx, []meta.Touched{{Ino: 5, Version: 2, Changed: true}, {Ino: 6, Changed: true}, {Ino: 7, Version: 1}})
+	ws.invalidateTouched(ctx, []keys.Touched{{Ino: 5, Version: 2, Changed: true}, {Ino: 6, Changed: true}, {Ino: 7, Version: 1}})
 	expect(call("own", ChangedLocally, 5), call("other", ChangedRemotely, 5, 6))
 	ws.InvalidateWritten(ctx, 5, false)
 	expect(call("other", ChangedRemotely, 5))

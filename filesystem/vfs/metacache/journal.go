@@ -12,6 +12,8 @@ import (
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // Programs have seen these changes succeed, but the leader does not have them yet. Records leave
@@ -47,8 +49,8 @@ type journal struct {
 	notes   notes
 	order   order
 
-	inherited bool            // the records come from an earlier process; none was sent yet
-	revoked   []meta.OpenFile // leases that they need but that were lost meanwhile
+	inherited bool             // the records come from an earlier process; none was sent yet
+	revoked   []lease.OpenFile // leases that they need but that were lost meanwhile
 
 	made       uint64        // seq of the newest record
 	named      uint64        // seq of the newest record that is no Commit
@@ -135,14 +137,14 @@ const (
 )
 
 // begin returns the record for a change, or nil if it changed nothing. The caller must push it.
-func (j *journal) begin(s *session.Session, l meta.Local, touched []meta.Touched) *record {
-	if !slices.ContainsFunc(touched, func(t meta.Touched) bool { return t.Changed }) {
+func (j *journal) begin(s *session.Session, l meta.Local, touched []keys.Touched) *record {
+	if !slices.ContainsFunc(touched, func(t keys.Touched) bool { return t.Changed }) {
 		return nil
 	}
 	return j.newRecord(s, l, touched)
 }
 
-func (j *journal) newRecord(s *session.Session, l meta.Local, touched []meta.Touched) *record {
+func (j *journal) newRecord(s *session.Session, l meta.Local, touched []keys.Touched) *record {
 	j.count(touched, 1)
 	j.made++
 	r := &record{
@@ -173,7 +175,7 @@ func (j *journal) newRecord(s *session.Session, l meta.Local, touched []meta.Tou
 }
 
 // count adds n records to the counts of the inodes that they touch.
-func (j *journal) count(touched []meta.Touched, n int) {
+func (j *journal) count(touched []keys.Touched, n int) {
 	for _, t := range touched {
 		counts := j.reads
 		if t.Changed {
@@ -366,7 +368,7 @@ func (j *journal) seesUnconfirmed(op meta.Op) bool {
 	}
 	for _, n := range namedBy(op) {
 		for _, r := range j.awaited {
-			changes := func(t meta.Touched) bool { return t.Changed && t.Ino == n.ino }
+			changes := func(t keys.Touched) bool { return t.Changed && t.Ino == n.ino }
 			if slices.Contains(namedBy(r.rec.Op), n) || n.name == "" && slices.ContainsFunc(r.touched, changes) {
 				return true
 			}

@@ -9,13 +9,14 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // add records op as a change of inos.
 func (j *journal) add(op meta.Op, inos ...honeyant.Ino) *record {
-	var touched []meta.Touched
+	var touched []keys.Touched
 	for _, ino := range inos {
-		touched = append(touched, meta.Touched{Ino: ino, Version: 1, Changed: true})
+		touched = append(touched, keys.Touched{Ino: ino, Version: 1, Changed: true})
 	}
 	r := j.begin(new(session.Session), meta.Local{Op: op}, touched)
 	j.push(r)
@@ -27,7 +28,7 @@ func (j *journal) chmod(ino honeyant.Ino) *record { return j.add(&meta.SetAttr{I
 func TestJournal(t *testing.T) {
 	inFakeTime(t, "records nothing that changed nothing", func(t *testing.T) {
 		j := testJournal(t)
-		if r := j.begin(nil, meta.Local{Op: mkfile("a")}, []meta.Touched{{Ino: root}}); r != nil || j.made != 0 || len(j.pending) != 0 {
+		if r := j.begin(nil, meta.Local{Op: mkfile("a")}, []keys.Touched{{Ino: root}}); r != nil || j.made != 0 || len(j.pending) != 0 {
 			t.Errorf("record %v, %d made, pending %v", r, j.made, j.pending)
 		}
 	})

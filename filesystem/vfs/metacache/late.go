@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // A silent machine can lose its leases while its journal still has changes (doc/internals/late.md).
@@ -23,7 +24,7 @@ var ErrConflict = errors.New("another machine changed it while this one was sile
 func (fl *flusher) unleased(batch []*record) (some []*record) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
-	lost := func(t meta.Touched) bool { return fl.held.unleased[t.Ino] }
+	lost := func(t keys.Touched) bool { return fl.held.unleased[t.Ino] }
 	for _, r := range batch {
 		if r.copy != nil || r.aside || r.seq <= fl.journal.carried || slices.ContainsFunc(r.touched, lost) {
 			some = append(some, r)

@@ -6,6 +6,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // A reply may be out of date when it arrives: a recall, a patch or a change by this volume can
@@ -72,7 +73,7 @@ func (n *cache) learn(s *session.Session, op meta.Op, r meta.Reply, err error, h
 }
 
 func isExcepted(held meta.Held, ino honeyant.Ino) bool {
-	return slices.ContainsFunc(held.Except, func(f meta.OpenFile) bool { return f.Ino == ino })
+	return slices.ContainsFunc(held.Except, func(f lease.OpenFile) bool { return f.Ino == ino })
 }
 
 func (n *cache) learnLookup(op *meta.Lookup, r meta.Reply, err error, may func(honeyant.Ino) bool) {

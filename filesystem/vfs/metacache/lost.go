@@ -8,6 +8,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // A change can be lost after its call has returned: the leader refuses it, or the session ends. No
@@ -60,13 +62,13 @@ func (fl *flusher) tellWith(lost []*record, err error, tell func(session.Loss)) 
 }
 
 // inodesOf lists the inodes that records read or changed.
-func (fl *flusher) inodesOf(records []*record) (files []meta.OpenFile) {
+func (fl *flusher) inodesOf(records []*record) (files []lease.OpenFile) {
 	seen := map[honeyant.Ino]bool{}
 	for _, r := range records {
 		for i := range r.touched {
 			if ino := r.touched[i].Ino; !seen[ino] {
 				seen[ino] = true
-				files = append(files, meta.OpenFile{Volume: fl.o.Volume, Ino: ino})
+				files = append(files, lease.OpenFile{Volume: fl.o.Volume, Ino: ino})
 			}
 		}
 	}
@@ -84,7 +86,7 @@ func lossesOf(lost []*record) map[honeyant.Ino]session.Loss {
 		mk, _ := r.rec.Op.(*meta.Make)
 		touched := r.touched
 		if r.copy != nil {
-			touched = []meta.Touched{{Ino: r.premise.Subject.Ino, Changed: true}}
+			touched = []keys.Touched{{Ino: r.premise.Subject.Ino, Changed: true}}
 		}
 		for i := range touched {
 			ino := touched[i].Ino
@@ -117,7 +119,7 @@ var errRefused = errors.New("refused by the leader: the lease was lost to somebo
 
 // giveUp declares the whole journal lost, and returns all exclusive leases.
 func (fl *flusher) giveUp(s *session.Session, err error) {
-	var held []meta.OpenFile
+	var held []lease.OpenFile
 	count := 0
 	for first := true; ; first = false {
 		fl.mu.Lock()
@@ -151,8 +153,8 @@ func (fl *flusher) giveUp(s *session.Session, err error) {
 
 // freezeLeases stops local changes under all leases, and lists every lease that the leader counts.
 // That includes those on inodes whose deletion it has not received. mu is held.
-func (fl *flusher) freezeLeases() (held []meta.OpenFile) {
-	add := func(ino honeyant.Ino) { held = append(held, meta.OpenFile{Volume: fl.o.Volume, Ino: ino}) }
+func (fl *flusher) freezeLeases() (held []lease.OpenFile) {
+	add := func(ino honeyant.Ino) { held = append(held, lease.OpenFile{Volume: fl.o.Volume, Ino: ino}) }
 	fl.held.shadow.Inodes(func(ino honeyant.Ino) {
 		fl.held.shadow.Leave(ino)
 		add(ino)

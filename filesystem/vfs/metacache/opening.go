@@ -5,7 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // opening keeps a new file open while its create waits for the leader. The volume learns its number
@@ -30,7 +30,7 @@ func (h *holdings) keep(ctx context.Context, s *session.Session, ino honeyant.In
 		o.s = s
 		o.inos = append(o.inos, ino)
 		h.opening[ino] = true
-		s.Leases.OpenLeased(meta.OpenFile{Volume: h.volume, Ino: ino})
+		s.Leases.OpenLeased(lease.OpenFile{Volume: h.volume, Ino: ino})
 	}
 }
 
@@ -39,7 +39,7 @@ func (h *holdings) release(o *opening) {
 		h.mu.Lock()
 		delete(h.opening, ino)
 		h.mu.Unlock()
-		o.s.Leases.CloseLeased(meta.OpenFile{Volume: h.volume, Ino: ino})
+		o.s.Leases.CloseLeased(lease.OpenFile{Volume: h.volume, Ino: ino})
 	}
 }
 

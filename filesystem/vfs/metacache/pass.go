@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // A database such as SQLite replaces its rollback journal for each transaction. The changes that
@@ -46,7 +47,7 @@ func (j *journal) findPasses() (last []meta.JournalRecord) {
 	}
 	for n := meta.PassLen(rest); n > 0; n = meta.PassLen(rest) {
 		from := rest[n-1].Op.(*meta.Commit).Log.From
-		if !slices.ContainsFunc(j.records[j.passes].touched, func(t meta.Touched) bool { return t.Ino == from }) {
+		if !slices.ContainsFunc(j.records[j.passes].touched, func(t keys.Touched) bool { return t.Ino == from }) {
 			break // it deletes another file than the one with the log
 		}
 		if j.passes > 0 && j.records[j.passes-1].rec.Op.(*meta.Commit).Ino != from {
@@ -70,7 +71,7 @@ func (j *journal) Logged(p Pass) {
 func (j *journal) passedAt(ino honeyant.Ino) (version uint64) {
 	for _, r := range j.records[:j.passes] {
 		if op, ok := r.rec.Op.(*meta.Commit); ok && op.Ino == ino {
-			version = r.touched[slices.IndexFunc(r.touched, func(t meta.Touched) bool { return t.Ino == ino })].Version
+			version = r.touched[slices.IndexFunc(r.touched, func(t keys.Touched) bool { return t.Ino == ino })].Version
 		}
 	}
 	return version

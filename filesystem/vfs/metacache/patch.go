@@ -2,7 +2,6 @@ package metacache
 
 import (
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/lease"
 )
 
@@ -21,7 +20,7 @@ func (n *cache) awaitsPatch(ino honeyant.Ino) bool {
 }
 
 // patch is the session's metaclient.PatchFunc.
-func (n *cache) patch(r *meta.Recall) (forget, inUse []meta.OpenFile) {
+func (n *cache) patch(r *lease.Recall) (forget, inUse []lease.OpenFile) {
 	var complete, suspended []honeyant.Ino
 	for _, p := range r.Patches {
 		if p.Complete {
@@ -65,7 +64,7 @@ func (n *cache) patch(r *meta.Recall) (forget, inUse []meta.OpenFile) {
 
 // notice suspends a directory until its patch comes. It reports false if the directory must be
 // given up instead. mu is held.
-func (n *cache) notice(p *meta.Patch) bool {
+func (n *cache) notice(p *lease.Patch) bool {
 	k := n.inodes[p.Dir.Ino]
 	if k == nil || k.shrunk > 0 || k.attr.Version >= p.Attr.Version || !k.inUse() || k.unused >= maxUnusedPatches {
 		return false
@@ -83,7 +82,7 @@ func (n *cache) notice(p *meta.Patch) bool {
 
 // applyPatch applies a complete change to a directory that has its notice. This volume's own later
 // changes may have arrived first, so the versions decide. mu is held.
-func (n *cache) applyPatch(p *meta.Patch) {
+func (n *cache) applyPatch(p *lease.Patch) {
 	k, version := n.inodes[p.Dir.Ino], p.Attr.Version
 	if k == nil || k.last == 0 || version < k.first {
 		return

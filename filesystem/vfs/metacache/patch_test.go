@@ -7,6 +7,8 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 func dirAttr(ino honeyant.Ino, version uint64) honeyant.Attr {
@@ -23,10 +25,10 @@ func cacheWithRoot(t *testing.T) testCache {
 
 // hears delivers the notice of a change, or the complete change, as a session does.
 func (c testCache) hears(complete bool, dir honeyant.Ino, version uint64, name string, ino honeyant.Ino) {
-	f := meta.OpenFile{Ino: dir}
-	r := &meta.Recall{Patches: []meta.Patch{{Dir: f, Attr: dirAttr(dir, version), Names: []meta.PatchedName{{Name: name, Ino: ino}}, Complete: complete}}}
+	f := lease.OpenFile{Ino: dir}
+	r := &lease.Recall{Patches: []lease.Patch{{Dir: f, Attr: dirAttr(dir, version), Names: []lease.PatchedName{{Name: name, Ino: ino}}, Complete: complete}}}
 	if !complete {
-		r.Files = []meta.OpenFile{f}
+		r.Files = []lease.OpenFile{f}
 	}
 	if forget, _ := c.patch(r); len(forget) > 0 {
 		c.forget(forget)
@@ -167,11 +169,11 @@ func TestADowngradeKeepsOnlyWhatIsGranted(t *testing.T) {
 	}{
 		{"granted", meta.Held{Era: 1}, 1},
 		{"refused", meta.Held{}, 0},
-		{"excepted", meta.Held{Era: 1, Except: []meta.OpenFile{{Ino: 7}}}, 0},
+		{"excepted", meta.Held{Era: 1, Except: []lease.OpenFile{{Ino: 7}}}, 0},
 		{"in another era", meta.Held{Era: 2}, 0},
 	} {
 		c := newTestCache(t)
-		staged := c.stage(c.owner, []keptInode{{inode: meta.Inode{Attr: fileAttr(7, 1)}}})
+		staged := c.stage(c.owner, []keptInode{{inode: keys.Inode{Attr: fileAttr(7, 1)}}})
 		if c.version(7) != 0 {
 			t.Error("it is served before the leader has answered")
 		}

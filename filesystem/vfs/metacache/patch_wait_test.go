@@ -46,7 +46,7 @@ func TestAReadWaitsForItsPatch(t *testing.T) {
 	patch := func(c testCache) { c.hears(asComplete, root, 2, "b", 0) }
 	later := func(c testCache) { c.hears(asNotice, root, 3, "a", 0) }
 	recall := func(ino honeyant.Ino) func(testCache) {
-		return func(c testCache) { c.forget([]meta.OpenFile{{Ino: ino}}) }
+		return func(c testCache) { c.forget([]lease.OpenFile{{Ino: ino}}) }
 	}
 	changeFile := func(c testCache) {
 		recall(7)(c)
@@ -110,9 +110,9 @@ func TestTheNextReadWaitsForTheNextPatch(t *testing.T) {
 
 func TestANoticeKeepsNoLeaseOnLocks(t *testing.T) {
 	c := cacheWithRoot(t)
-	dir := meta.OpenFile{Ino: root}
-	notice := meta.Patch{Dir: dir, Attr: dirAttr(root, 2), Names: []meta.PatchedName{{Name: "a"}}}
-	forget, _ := c.patch(&meta.Recall{Files: []meta.OpenFile{dir, lease.LocksOf(dir)}, Patches: []meta.Patch{notice}})
+	dir := lease.OpenFile{Ino: root}
+	notice := lease.Patch{Dir: dir, Attr: dirAttr(root, 2), Names: []lease.PatchedName{{Name: "a"}}}
+	forget, _ := c.patch(&lease.Recall{Files: []lease.OpenFile{dir, lease.LocksOf(dir)}, Patches: []lease.Patch{notice}})
 	if len(forget) != 1 || forget[0] != lease.LocksOf(dir) {
 		t.Errorf("it gives up %v", forget)
 	}

@@ -6,7 +6,8 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // If each recall were obeyed at once, machines that change the same inode would pass its lease back
@@ -15,7 +16,7 @@ import (
 // new leader.
 
 // recalled handles a recall: it returns each lease when its turn is over.
-func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
+func (rt *returner) recalled(s *session.Session, files []lease.OpenFile) {
 	rt.mu.Lock()
 	for _, f := range files {
 		rt.held.recalled[f.Ino] = time.Now()
@@ -40,8 +41,8 @@ func (rt *returner) recalled(s *session.Session, files []meta.OpenFile) {
 }
 
 // returnIdle returns those recalled leases whose turn is over, and lists the others.
-func (rt *returner) returnIdle(s *session.Session, files []meta.OpenFile) (busy []meta.OpenFile) {
-	var idle []meta.OpenFile
+func (rt *returner) returnIdle(s *session.Session, files []lease.OpenFile) (busy []lease.OpenFile) {
+	var idle []lease.OpenFile
 	rt.mu.Lock()
 	for _, f := range files {
 		switch since, recalled := rt.held.recalled[f.Ino]; {
@@ -112,7 +113,7 @@ func (rt *returner) ExpectRecall(dir honeyant.Ino) bool {
 }
 
 // noteWanted records that other machines have requested or taken leases. mu is held.
-func (rt *returner) noteWanted(files []meta.OpenFile) {
+func (rt *returner) noteWanted(files []lease.OpenFile) {
 	for _, f := range files {
 		if rt.held.shadow.IsDir(f.Ino) || !rt.held.shadow.Has(f.Ino) {
 			rt.usage.noteShared(f.Ino)
@@ -132,7 +133,7 @@ func (rt *returner) AfterLock(ino honeyant.Ino) {
 	stale := rt.sharedLongAgo(ino)
 	_, recalled := rt.held.recalled[ino]
 	rt.mu.Unlock()
-	switch files := []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}}; {
+	switch files := []lease.OpenFile{{Volume: rt.o.Volume, Ino: ino}}; {
 	case s == nil:
 	case recalled:
 		rt.returnIdle(s, files)
@@ -149,7 +150,7 @@ func (rt *returner) AskAgainIfShared(ino honeyant.Ino) {
 	stale := rt.sharedLongAgo(ino) && !rt.usage.of(ino).locking()
 	rt.mu.Unlock()
 	if s != nil && stale {
-		rt.startReturn(s, []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}})
+		rt.startReturn(s, []lease.OpenFile{{Volume: rt.o.Volume, Ino: ino}})
 	}
 }
 
@@ -161,7 +162,7 @@ func (rt *returner) sharedLongAgo(ino honeyant.Ino) bool {
 }
 
 // lostLeases handles the leases that the session lost while it could not reach the leader.
-func (rt *returner) lostLeases(s *session.Session, files []meta.OpenFile) {
+func (rt *returner) lostLeases(s *session.Session, files []lease.OpenFile) {
 	if len(files) > 0 {
 		rt.o.Log.Warn("exclusive leases were lost while the leader was out of reach", "inodes", len(files))
 		rt.mu.Lock()
@@ -177,7 +178,7 @@ func (rt *returner) lostLeases(s *session.Session, files []meta.OpenFile) {
 
 // markUnleased stops local changes of inodes whose leases may be lost. It lists those that were not
 // marked yet, which the caller must return. mu is held.
-func (rt *returner) markUnleased(s *session.Session, files []meta.OpenFile) (fresh []meta.OpenFile) {
+func (rt *returner) markUnleased(s *session.Session, files []lease.OpenFile) (fresh []lease.OpenFile) {
 	for _, f := range files {
 		if rt.held.owner == s && !rt.held.unleased[f.Ino] {
 			rt.held.unleased[f.Ino] = true
@@ -190,13 +191,13 @@ func (rt *returner) markUnleased(s *session.Session, files []meta.OpenFile) (fre
 
 // leasesToReassert lists the leases to claim from a new leader: those that the session holds, and
 // those that journal records depend on, including those on deleted inodes.
-func (rt *returner) leasesToReassert(s *session.Session) (files []meta.ReclaimedFile) {
+func (rt *returner) leasesToReassert(s *session.Session) (files []lease.ReclaimedFile) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if rt.held.owner != s {
 		return nil
 	}
-	inFlight := map[honeyant.Ino]*meta.Touched{} // each inode's state after the Flush in flight
+	inFlight := map[honeyant.Ino]*keys.Touched{} // each inode's state after the Flush in flight
 	for _, r := range rt.journal.records[:rt.journal.sent] {
 		for n := range r.touched {
 			if r.touched[n].Changed {
@@ -209,7 +210,7 @@ func (rt *returner) leasesToReassert(s *session.Session) (files []meta.Reclaimed
 		if !ok && rt.journal.pending[ino] == 0 { // otherwise it was created locally, and 0 says so
 			version = rt.held.shadow.Version(ino)
 		}
-		f := meta.ReclaimedFile{OpenFile: meta.OpenFile{Volume: rt.o.Volume, Ino: ino}, Version: version}
+		f := lease.ReclaimedFile{OpenFile: lease.OpenFile{Volume: rt.o.Volume, Ino: ino}, Version: version}
 		if t := inFlight[ino]; t != nil {
 			f.SetInFlight(t)
 		}
@@ -229,7 +230,7 @@ func (rt *returner) leasesToReassert(s *session.Session) (files []meta.Reclaimed
 	var released []honeyant.Ino
 	for ino, ended := range rt.writebacks {
 		if !ended() && !rt.held.shadow.Has(ino) && rt.journal.pending[ino] == 0 {
-			files = append(files, meta.ReclaimedFile{OpenFile: meta.OpenFile{Volume: rt.o.Volume, Ino: ino}, Version: meta.AnyVersion})
+			files = append(files, lease.ReclaimedFile{OpenFile: lease.OpenFile{Volume: rt.o.Volume, Ino: ino}, Version: lease.AnyVersion})
 			released = append(released, ino)
 		}
 	}

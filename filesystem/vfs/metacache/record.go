@@ -6,6 +6,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/meta"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // record is a local change that the leader has not acknowledged yet.
@@ -14,7 +15,7 @@ type record struct {
 	seq     uint64
 	at      time.Time // when it was made; for a commit, when its oldest bytes were written
 	bytes   int64
-	touched []meta.Touched
+	touched []keys.Touched
 	chunks  []honeyant.ChunkID
 	lost    bool   // it will not be applied, and that is reported
 	refused bool   // lost, and certainly not applied

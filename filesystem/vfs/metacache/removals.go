@@ -5,6 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // removalOrder tracks the order in which a program such as rm -r removes subdirectories, so that
@@ -35,7 +36,7 @@ func (o *removalOrder) learnOrder(shadow *meta.Shadow, removed *meta.Rmdir) bool
 }
 
 // nextDir returns the subdirectory that will probably be emptied after name. mu is held.
-func (o *removalOrder) nextDir(shadow *meta.Shadow, dir honeyant.Ino, name string) meta.Subdir {
+func (o *removalOrder) nextDir(shadow *meta.Shadow, dir honeyant.Ino, name string) shadow.Subdir {
 	listed, named := shadow.Following(dir, name)
 	if o.byName {
 		return named

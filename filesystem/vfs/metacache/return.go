@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // Once a lease is back at the leader, other machines see the inode as the leader has it. So local
@@ -39,7 +40,7 @@ type returner struct {
 }
 
 // startReturn returns leases in the background, because others want them or they cannot be kept.
-func (rt *returner) startReturn(s *session.Session, files []meta.OpenFile) {
+func (rt *returner) startReturn(s *session.Session, files []lease.OpenFile) {
 	var inos []honeyant.Ino
 	for _, f := range files {
 		if f.Volume == rt.o.Volume {
@@ -98,12 +99,12 @@ func (rt *returner) finishReturn(s *session.Session, inos []honeyant.Ino, keep, 
 
 // ReturnTrees ends the local changes in the matching trees, and starts to return their leases.
 func (rt *returner) ReturnTrees(s *session.Session, match func(honeyant.TreeID) bool) {
-	var files []meta.OpenFile
+	var files []lease.OpenFile
 	rt.mu.Lock()
 	rt.held.shadow.Inodes(func(ino honeyant.Ino) {
 		if i, _ := rt.held.shadow.Inode(rt.o.Volume, ino); rt.held.owner == s && match(i.Attr.Tree) {
 			rt.held.shadow.Leave(ino) // at once: a directory could get more files meanwhile
-			files = append(files, meta.OpenFile{Volume: rt.o.Volume, Ino: ino})
+			files = append(files, lease.OpenFile{Volume: rt.o.Volume, Ino: ino})
 		}
 	})
 	rt.mu.Unlock()
@@ -260,9 +261,9 @@ func (rt *returner) exchangeLeases(s *session.Session, inos []honeyant.Ino, keep
 		return held
 	}
 	rt.o.Files.ReturnLocks(rt.o.Context, inos)
-	files := make([]meta.OpenFile, len(inos))
+	files := make([]lease.OpenFile, len(inos))
 	for i, ino := range inos {
-		files[i] = meta.OpenFile{Volume: rt.o.Volume, Ino: ino}
+		files[i] = lease.OpenFile{Volume: rt.o.Volume, Ino: ino}
 	}
 	ctx, cancel := context.WithTimeoutCause(rt.o.Context, rt.o.Deadline, session.ErrDeadline)
 	defer cancel()
@@ -293,7 +294,7 @@ func (rt *returner) Closed(ino honeyant.Ino) {
 	s := rt.held.owner
 	rt.mu.Unlock()
 	if unlinked && s != nil {
-		rt.startReturn(s, []meta.OpenFile{{Volume: rt.o.Volume, Ino: ino}})
+		rt.startReturn(s, []lease.OpenFile{{Volume: rt.o.Volume, Ino: ino}})
 	}
 }
 
@@ -341,12 +342,12 @@ func (rt *returner) returnUnused(s *session.Session) {
 	if wait.For(rt.o.Context, rt.o.FlushInterval) != nil {
 		return
 	}
-	var files []meta.OpenFile
+	var files []lease.OpenFile
 	rt.mu.Lock()
 	if rt.held.owner == s {
 		for ino := range rt.unused.inos {
 			if !rt.held.shadow.Has(ino) {
-				files = append(files, meta.OpenFile{Volume: rt.o.Volume, Ino: ino})
+				files = append(files, lease.OpenFile{Volume: rt.o.Volume, Ino: ino})
 			}
 		}
 		rt.unused = unusedLeases{inos: map[honeyant.Ino]struct{}{}}

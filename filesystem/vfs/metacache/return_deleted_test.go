@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 )
 
 // countedReturns sends the size of each return to a channel.
@@ -19,7 +20,7 @@ type countedReturns struct {
 	sizes chan int
 }
 
-func (c countedReturns) Return(ctx context.Context, files []meta.OpenFile) error {
+func (c countedReturns) Return(ctx context.Context, files []lease.OpenFile) error {
 	c.sizes <- len(files)
 	return c.Leased.Return(ctx, files)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -118,16 +119,16 @@ func (st *State) Adopt(s *session.Session) {
 	}
 	if s.Exclusive {
 		leased.WatchExclusive(metaclient.ExclusiveHandler{
-			Recall: func(files []meta.OpenFile) {
+			Recall: func(files []lease.OpenFile) {
 				st.returner.recalls.Add(uint64(len(files)))
 				st.returner.recalled(s, files)
 			},
 			Read: st.holdings.noteRead,
-			Held: func() []meta.ReclaimedFile {
+			Held: func() []lease.ReclaimedFile {
 				st.DoubtLocks()
 				return st.returner.leasesToReassert(s)
 			},
-			Lost: func(files []meta.OpenFile) { st.returner.lostLeases(s, files) },
+			Lost: func(files []lease.OpenFile) { st.returner.lostLeases(s, files) },
 		})
 	}
 	if p, ok := leased.(interface{ WatchPatches(metaclient.PatchFunc) }); ok {

@@ -10,6 +10,8 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
+	keys "github.com/honeyant/honeyant/meta/record"
 )
 
 // An exclusive lease costs a request and may cost others a recall, so it is requested only where
@@ -289,7 +291,7 @@ func (tk *taker) missingForLookup(s *session.Session, lookup *meta.Lookup) (l mi
 func (tk *taker) childLease(dir honeyant.Ino, name string, child honeyant.Ino) (l missingLease, ok bool) {
 	if tk.mayTake(dir) {
 		l := missingLease{ino: dir, withFiles: true}
-		if names := tk.held.shadow.Names(dir); names > takeChildren || names > takeChildren/2 && tk.held.shadow.Until(dir) != meta.AllNames {
+		if names := tk.held.shadow.Names(dir); names > takeChildren || names > takeChildren/2 && tk.held.shadow.Until(dir) != keys.AllNames {
 			l.from = meta.NameCookie(name)
 		}
 		return l, true
@@ -469,7 +471,7 @@ func (tk *taker) TakeShared(ctx context.Context, s *session.Session, ino honeyan
 		return false, held
 	}
 	if held { // only the next grant can tell whether they have closed it
-		tk.returner.startReturn(s, []meta.OpenFile{{Volume: tk.o.Volume, Ino: ino}})
+		tk.returner.startReturn(s, []lease.OpenFile{{Volume: tk.o.Volume, Ino: ino}})
 	}
 	tk.takeMissing(ctx, s, missingLease{ino: ino, evenIfOpen: true})
 	used, known = look()

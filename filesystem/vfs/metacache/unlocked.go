@@ -58,7 +58,7 @@ func (st *State) testLock(ctx context.Context, s *session.Session, op *meta.GetL
 		}
 		return s.Meta.Do(ctx, op)
 	}
-	leased := !slices.Contains(held.Except, lease.LocksOf(meta.OpenFile{Volume: op.Volume, Ino: op.Ino}))
+	leased := !slices.Contains(held.Except, lease.LocksOf(lease.OpenFile{Volume: op.Volume, Ino: op.Ino}))
 	if reply, ok := r.(*meta.LockReply); ok && err == nil && reply.Unlocked && leased {
 		st.learnUnlocked(s, op.Ino, held.Era, recalls)
 	}
@@ -90,8 +90,8 @@ func (st *State) learnUnlocked(s *session.Session, ino honeyant.Ino, era, recall
 }
 
 // forget handles the recall of shared leases of both kinds.
-func (st *State) forget(files []meta.OpenFile) {
-	var inodes []meta.OpenFile
+func (st *State) forget(files []lease.OpenFile) {
+	var inodes []lease.OpenFile
 	st.mu.Lock()
 	for _, f := range files {
 		if f == lease.LocksOf(f) {

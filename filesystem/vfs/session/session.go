@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -29,7 +30,7 @@ type SharedLeases interface {
 	Meta
 	// Watch starts requesting shared leases. forget receives the inodes that must no longer be
 	// cached. Call Watch only once.
-	Watch(forget func([]meta.OpenFile))
+	Watch(forget func([]lease.OpenFile))
 	// Era identifies the current unbroken period of valid shared leases. ok is false if they are
 	// not valid now.
 	Era() (era uint64, ok bool)
@@ -46,7 +47,7 @@ type ExclusiveLeases interface {
 	// if none may be used now.
 	ExclusiveEra() (n uint64, ok bool)
 	// Return gives exclusive leases back.
-	Return(ctx context.Context, files []meta.OpenFile) error
+	Return(ctx context.Context, files []lease.OpenFile) error
 }
 
 // Leased is all that a volume needs to work under leases. See metaclient.Session.
@@ -56,8 +57,8 @@ type Leased interface {
 	LeaseLeft() (era uint64, left time.Duration)
 	// OpenLeased counts an open under a lease, without telling the leader. CloseLeased counts its
 	// close.
-	OpenLeased(f meta.OpenFile)
-	CloseLeased(f meta.OpenFile)
+	OpenLeased(f lease.OpenFile)
+	CloseLeased(f lease.OpenFile)
 }
 
 // Session is a Meta with the counters of the chunks created under it. It is safe for concurrent

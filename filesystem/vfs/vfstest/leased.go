@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -24,7 +25,7 @@ type Leased struct {
 	// Patches counts the complete patches, and Downgrades the returns that kept leases.
 	Patches, Downgrades atomic.Int64
 	// Returning is called before exclusive leases are given back, if set.
-	Returning atomic.Pointer[func(files []meta.OpenFile)]
+	Returning atomic.Pointer[func(files []lease.OpenFile)]
 }
 
 // NewLeased opens a session with the leader in this process. It ends with the test.
@@ -63,7 +64,7 @@ func (l *Leased) DoLeased(ctx context.Context, op meta.Op, w meta.Want) (r meta.
 }
 
 // Return gives exclusive leases back, see metaclient.Session.
-func (l *Leased) Return(ctx context.Context, files []meta.OpenFile) error {
+func (l *Leased) Return(ctx context.Context, files []lease.OpenFile) error {
 	if returning := l.Returning.Load(); returning != nil {
 		(*returning)(files)
 	}
@@ -71,7 +72,7 @@ func (l *Leased) Return(ctx context.Context, files []meta.OpenFile) error {
 }
 
 // Downgrade is Return for leases that become shared ones.
-func (l *Leased) Downgrade(ctx context.Context, files []meta.OpenFile, keep []honeyant.Attr) (meta.Held, error) {
+func (l *Leased) Downgrade(ctx context.Context, files []lease.OpenFile, keep []honeyant.Attr) (meta.Held, error) {
 	if returning := l.Returning.Load(); returning != nil {
 		(*returning)(files)
 	}
@@ -84,7 +85,7 @@ func (l *Leased) Downgrade(ctx context.Context, files []meta.OpenFile, keep []ho
 
 // WatchPatches lets the session keep directories that others change.
 func (l *Leased) WatchPatches(patch metaclient.PatchFunc) {
-	l.Session.WatchPatches(func(r *meta.Recall) (forget, inUse []meta.OpenFile) {
+	l.Session.WatchPatches(func(r *lease.Recall) (forget, inUse []lease.OpenFile) {
 		for _, p := range r.Patches {
 			if p.Complete {
 				l.Patches.Add(1)
