@@ -13,8 +13,8 @@ import (
 // warningDeadline bounds the wait for a warning, which must not hold up its command.
 const warningDeadline = 10 * time.Second
 
-// warningOf asks whether a step would end fail-over, recovery points, a site or a service. Any fault
-// comes again with the step itself.
+// warningOf asks whether a step would end fail-over, recovery points, a site or a service. Any
+// fault comes again with the step itself.
 func (o *options) warningOf(ctx context.Context, step api.NodeChange) string {
 	ctx, cancel := context.WithTimeout(ctx, warningDeadline)
 	defer cancel()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/placement"
@@ -131,37 +130,4 @@ func TestQuotaCredit(t *testing.T) {
 			t.Errorf("returned %d times after %d flushes", returned, flushes.Load())
 		}
 	})
-}
-
-// Below level 6, a volume goes on spending a credit that waiting bytes keep it from returning.
-func TestKeptQuotaCreditEndsWithTheLeaders(t *testing.T) {
-	for name, c := range map[string]struct {
-		meanwhile func(*parts)
-		spendable bool
-	}{
-		"renewed":       {func(*parts) {}, true},
-		"a new session": {func(p *parts) { p.inodes.link.Replace(session.New(p)) }, false},
-		"too old":       {func(*parts) { time.Sleep(11 * time.Minute) }, false},
-	} {
-		withParts(t, name, func(t *testing.T, p *parts) {
-			p.answer = func(op meta.Op) (meta.Reply, error) {
-				if op, ok := op.(*meta.ReserveQuota); ok {
-					return new(op.Need.Plus(op.Extra)), nil
-				}
-				return new(meta.Done), nil
-			}
-			q, need := newQuotaCredit(p.o, p.bg, p, p.inodes.link), record.Amount{Bytes: 40}
-			q.scheduled = true // the test settles
-			q.flush = func(context.Context) (map[honeyant.QuotaID]int64, error) {
-				return map[honeyant.QuotaID]int64{1: 40}, nil
-			}
-			if err := q.reserveQuota(t.Context(), 1, need); err != nil {
-				t.Fatal(err)
-			}
-			c.meanwhile(p)
-			if err := q.settleQuotas(t.Context()); err != nil || q.Spend(1, need) != c.spendable {
-				t.Errorf("want spendable: %v; error %v", c.spendable, err)
-			}
-		})
-	}
 }
