@@ -192,7 +192,7 @@ type HealStatus struct {
 type MountStatus struct {
 	Volume         string `json:"volume"`
 	Path           string `json:"path"`
-	Transport      string `json:"fuse_transport"` // how file calls come: uring, uring-direct or dev
+	Transport      string `json:"fuse_transport"` // dev; from a daemon of 0.8.0 also uring or uring-direct
 	Session        uint64 `json:"session"`
 	OpenFiles      int    `json:"open_files"`
 	Inodes         int    `json:"inodes"`

@@ -27,8 +27,8 @@ import (
 // A program makes random calls. For each record that the daemon writes meanwhile, the calls are
 // made once more, and the daemon crashes after that record: at once with even seeds, and just
 // before the next record with odd ones. Its successor resumes from a copy of the shared memory, and
-// the program must notice nothing. Every third successor crashes too. With half of the seeds, a file
-// has a sync log.
+// the program must notice nothing. Every third successor crashes too. With half of the seeds, a
+// file has a sync log.
 func TestCrashAfterEveryRecord(t *testing.T) {
 	seeds := 2
 	if n, err := strconv.Atoi(os.Getenv("HONEYANT_CRASH_SEEDS")); err == nil {

@@ -3,9 +3,9 @@
 package nudge
 
 import (
-	"fmt"
-
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Pinned is the result of Pin.
@@ -20,7 +20,7 @@ func Pin(path string) (found <-chan Pinned, release func()) {
 	result, released := make(chan Pinned, 1), make(chan struct{})
 	goWithoutOpenFiles(func() {
 		fd, err := unix.Open(path, onlyPath, 0)
-		result <- Pinned{Link: fmt.Sprintf("/proc/self/task/%d/fd/%d", unix.Gettid(), fd), Err: err}
+		result <- Pinned{Link: proc.Self.Thread(unix.Gettid()).FD(fd), Err: err}
 		if err == nil {
 			<-released
 			_ = unix.Close(fd) // nothing is buffered

@@ -30,6 +30,9 @@ const (
 // Of returns the process or thread with an ID.
 func Of[ID int | int32 | uint32](id ID) Process { return Process("/proc/" + strconv.Itoa(int(id))) }
 
+// Thread returns a thread of p's process.
+func (p Process) Thread(id int) Process { return Process(p.path("task/" + strconv.Itoa(id))) }
+
 // All lists the IDs of the processes that can be seen.
 func All() ([]int, error) { return numbered("/proc") }
 
