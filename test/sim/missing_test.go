@@ -51,7 +51,7 @@ func survivesAnyLoss(c *sim.Cluster, but honeyant.NodeID, made map[string][]byte
 
 // A machine returns with an empty store. Its chunks are healed, and the old store may come back.
 func TestEmptyStoreIsHealed(t *testing.T) {
-	for _, level := range []wire.Level{wire.First, wire.Newest} {
+	for _, level := range []wire.Level{wire.Oldest, wire.Newest} {
 		sim.Run(t, sim.Options{Level: level}, func(c *sim.Cluster) {
 			made := fill(c, 2, "f", 20, 50_000)
 			awaitSafe(c)
