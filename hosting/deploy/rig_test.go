@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
@@ -68,6 +70,7 @@ func (r *rig) ok(err error) {
 func (r *rig) answer(ctx context.Context, method string, params, result any) error {
 	r.answering.Lock()
 	defer r.answering.Unlock()
+	r.checkArguments(method, params)
 	var reply any
 	switch method {
 	case "hosting.machines":
@@ -107,6 +110,27 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 	}
 	text, _ := json.Marshal(reply)
 	return json.Unmarshal(text, result)
+}
+
+// checkArguments fails any test in which a call would hit more or less than an application or the
+// service in /db.
+func (r *rig) checkArguments(method string, params any) {
+	isOurs := func(dir string) bool {
+		dir, isMounted := strings.CutPrefix(dir, r.Mount)
+		return isMounted && (dir == "/db" || filepath.Dir(dir) == "/apps")
+	}
+	isRight := true
+	switch params := params.(type) {
+	case snapshot.Wanted:
+		isRight = method != "snapshot.restore" || params.Replace && isOurs(cmp.Or(params.To, params.Path))
+	case snapshot.Request:
+		isRight = method != "snapshot.create" || isOurs(params.Path)
+	case api.OwnerRequest:
+		isRight = !strings.HasPrefix(method, "owner.") || params.InVolume && !params.Force && isOurs(r.Mount+params.Path)
+	}
+	if !isRight {
+		r.Errorf("%s has got %+v", method, params)
+	}
 }
 
 func (r *rig) propose(change controller.Request) {
