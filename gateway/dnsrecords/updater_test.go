@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/flakytest"
 )
 
 const site = "www.example.test"
@@ -60,7 +61,8 @@ type world struct {
 	noSite   bool
 	noZone   bool
 	calls    int
-	onChange func() // runs after a change of the zone, with mu held
+	link     *flakytest.Link // to the colony and to the provider
+	onChange func()          // runs after a change of the zone, with mu held
 }
 
 func address(i int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(i + 1)}) }
@@ -125,7 +127,9 @@ func (w *world) set(i int, f fault) {
 // call lets a gateway that is gone say nothing more, not even that it gives up its lock.
 func (w *world) call(life, ctx context.Context, method string, params, result any) (err error) {
 	var machines []spec.Machine
+	var link *flakytest.Link
 	w.with(func() {
+		link = w.link
 		if w.noColony || life.Err() != nil {
 			err = errors.New("no answer")
 		}
@@ -136,11 +140,13 @@ func (w *world) call(life, ctx context.Context, method string, params, result an
 	if err != nil {
 		return err
 	}
-	if method != "hosting.machines" {
-		return w.store.Call(ctx, method, params, result)
-	}
-	text, _ := json.Marshal(machines)
-	return json.Unmarshal(text, result)
+	return link.Send(method, func() error {
+		if method != "hosting.machines" {
+			return w.store.Call(ctx, method, params, result)
+		}
+		text, _ := json.Marshal(machines)
+		return json.Unmarshal(text, result)
+	})
 }
 
 func (w *world) machine(i int) spec.Machine {
@@ -220,7 +226,7 @@ func (z *memoryZone) do(ctx context.Context, f func() error) (err error) {
 		case ctx.Err() != nil:
 			err = ctx.Err()
 		default:
-			err = f()
+			err = z.w.link.Send("provider", f)
 		}
 	})
 	return err
