@@ -19,7 +19,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	isolationtest.RunEnvelope()
+	if err := isolationtest.RunEnvelope(); err != nil {
+		panic(err)
+	}
 	if os.Args[len(os.Args)-1] != failover.GuardArgument {
 		os.Exit(m.Run())
 	}

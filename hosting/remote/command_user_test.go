@@ -18,7 +18,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	isolationtest.RunEnvelope()
+	if err := isolationtest.RunEnvelope(); err != nil {
+		panic(err)
+	}
 	os.Exit(m.Run())
 }
 

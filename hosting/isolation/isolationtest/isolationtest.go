@@ -96,17 +96,17 @@ func JoinSlice() error {
 	return cover(fmt.Sprintf("/proc/%d/cgroup", os.Getpid()), "0::/colony.slice/"+isolation.Slice(User)+"/test.service\n")
 }
 
-// RunEnvelope is for TestMain. It returns unless the process was started as isolation.Sandbox.Line.
-func RunEnvelope() {
+// RunEnvelope is for TestMain. If the process was started as isolation.Sandbox.Line, it becomes the
+// command or fails. Otherwise it does nothing.
+func RunEnvelope() error {
 	if len(os.Args) < 5 || os.Args[1] != isolation.Argument {
-		return
+		return nil
 	}
 	id, err := strconv.ParseUint(os.Args[3], 10, 32)
-	if err = errors.Join(err, JoinSlice()); err == nil {
-		err = isolation.Exec(uint32(id), os.Args[4:])
+	if err := errors.Join(err, JoinSlice()); err != nil {
+		return err
 	}
-	fmt.Fprintln(os.Stderr, err)
-	os.Exit(1)
+	return isolation.Exec(uint32(id), os.Args[4:])
 }
 
 // Deploy returns a colony in which the application is live and installed. Its migration is Probe.
