@@ -97,7 +97,7 @@ func TestACommandAsksForExactlyWhatWasTyped(t *testing.T) {
 		"volume unlink " + dir:        asks(api.VolumeUnlinkMethod, api.LinkRequest{Path: dir}),
 		"umount " + dir:               asks(daemon.UmountMethod, daemon.MountRequest{Path: dir}),
 
-		"fsck --release " + dir + " --yes": asks(api.FsckReleaseMethod, api.ReleaseRequest{Path: dir}),
+		"fsck --give-up " + dir + " --yes": asks(api.FsckReleaseMethod, api.ReleaseRequest{Path: dir}),
 	} {
 		t.Run(line, func(t *testing.T) {
 			sent, code := requestsOf(t, line, want)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
-	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/internal/fsutil/fstest"
@@ -20,10 +20,10 @@ import (
 
 // colonyWithSecret has the open directory /www, with a private file. survey is how the leader's
 // list of walls fails.
+// A proposal must find the directory closed. It never gets a good answer, even if it is stored.
 func colonyWithSecret(t *testing.T, isRefused bool, survey error) (_ siteClient, dir string) {
-	b := playedGateways(func(registry.Client, storedSite) bool { return isRefused })
-	b.mounts = []string{t.TempDir()}
-	dir, others := b.mount()+"/www", b.call
+	b, store := siteClient{mounts: []string{t.TempDir()}}, registrytest.New()
+	dir = b.mount() + "/www"
 	if err := errors.Join(os.Mkdir(dir, 0o755), os.Chmod(dir, 0o755), os.WriteFile(dir+"/.env", nil, 0o644)); err != nil {
 		t.Fatal(err)
 	}
@@ -35,12 +35,26 @@ func colonyWithSecret(t *testing.T, isRefused bool, survey error) (_ siteClient,
 				*result.(*[]controller.Wall) = []controller.Wall{{Path: "/www", Mode: 0o755}}
 			}
 			return survey
+		case "hosting.machines":
+			report := spec.Report{Allowed: spec.AllowedRoles{Sites: true}, Gateway: &spec.GatewayReport{}}
+			*result.(*[]spec.Machine) = []spec.Machine{{Name: "a", Up: true, Heard: true, Report: report}}
+			return nil
+		case "change.propose":
+			if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != 0o700 {
+				t.Errorf("a site is proposed while its directory is open: %v", err)
+			}
+			if isRefused {
+				return honeyant.Invalid
+			}
+			site := params.(controller.Request).Sites[0]
+			text, err := json.Marshal(site)
+			return errors.Join(err, store.Put(ctx, site.Key(), text), errors.New("the answer is lost"))
 		case "setup.ls", "colony.exports":
 			return nil
 		case string(api.UpgradeStateMethod):
 			return json.Unmarshal([]byte(`{"level":9}`), result)
 		}
-		return others(ctx, method, params, result)
+		return store.Call(ctx, method, params, result)
 	}
 	return b, dir
 }
@@ -50,8 +64,8 @@ func TestASiteIsAddedOnlyOnceItsDirectoryIsClosed(t *testing.T) {
 		isRefused, isImmutable bool
 		survey                 error
 	}{
-		"all is well":        {},
-		"a gateway refuses":  {isRefused: true},
+		"it is stored":       {},
+		"the leader refuses": {isRefused: true},
 		"chmod fails":        {isImmutable: true},
 		"the leader is gone": {survey: honeyant.Unavailable},
 	} {
@@ -68,11 +82,11 @@ func TestASiteIsAddedOnlyOnceItsDirectoryIsClosed(t *testing.T) {
 					if err := errors.Join(unlisted, err); err != nil {
 						t.Fatal(err)
 					}
-					isAdded, want := name == "all is well", os.FileMode(0o755)
+					isAdded, want := name == "it is stored", os.FileMode(0o755)
 					if isAdded {
 						want = 0o700
 					}
-					if (failure == nil) != isAdded || (len(stored) == 1) != isAdded || info.Mode().Perm() != want {
+					if failure == nil || (len(stored) == 1) != isAdded || info.Mode().Perm() != want {
 						t.Errorf("%d sites, the mode %v: %v", len(stored), info.Mode(), failure)
 					}
 				})
