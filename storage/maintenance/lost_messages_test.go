@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/flakytest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // flaky stands between the jobs and both the leader and the stores.
@@ -59,7 +60,7 @@ func TestRepairEndsRightWhicheverMessageIsLost(t *testing.T) {
 			short, damaged := r.write(1, 2), r.write(1, 3)
 			r.stores.spoil(3, damaged)
 			replicas := r.chunk(damaged).Chunk.Replicas
-			i := slices.IndexFunc(replicas, func(one meta.ReplicaInfo) bool { return one.Store == 3 })
+			i := slices.IndexFunc(replicas, func(one record.ReplicaInfo) bool { return one.Store == 3 })
 			r.ok(&meta.ReportBad{Volume: 1, Chunk: damaged, Replica: replicas[i].Replica})
 			r.set(2, honeyant.NodeOut)
 			r.start()
