@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
@@ -27,6 +28,7 @@ func TestARestoreSparesFilesThatAreOpenForWriting(t *testing.T) {
 	for args, code := range map[string]int{"busy@monday --yes": command.Refused, "busy@monday --yes --force": 0, "busy@monday": 0, "calm@monday --yes": 0} {
 		called, text, got := converse(t, map[string]any{
 			"mounts":            api.MountsStatus{Mounted: []string{mount}},
+			"registry.list":     registry.Page{},
 			"writers.ls":        []handlers.Writer{{Machine: "web2", Inodes: []honeyant.Ino{honeyant.Ino(log.Ino)}}},
 			"snapshot.restore":  snapshot.RestoreReply{Root: mount},
 			"snapshot.restored": snapshot.Restored{Done: true},

@@ -76,6 +76,13 @@ func newServiceRig(t *testing.T) *serviceRig {
 	}
 	t.Cleanup(func() { s.Close() })
 	go leader.Run(t.Context())
+	member := &controller.Member{Colony: r.colony, Log: leader.Log,
+		Allowed: func() (spec.AllowedRoles, <-chan struct{}) { return spec.AllowedRoles{Services: true}, nil },
+		Resume: func(ctx context.Context, path string) error {
+			scripts := map[string]controller.Script{controller.EncloseKind: controller.EncloseScript(openDirectory)}
+			return changeClient(leader.Call, mount).Resume(ctx, path, scripts)
+		}}
+	go member.Run(t.Context())
 	return r
 }
 
@@ -203,7 +210,9 @@ func TestServiceAddRefusesMistakes(t *testing.T) {
 	r.denied.Store(true)
 	r.says("add ~/x -- app", command.Refused, "node allow services")
 	stored, _ := r.colony.List(t.Context(), "")
-	stored = slices.DeleteFunc(stored, func(e registry.Entry) bool { return e.Key == spec.LastIDKey })
+	stored = slices.DeleteFunc(stored, func(e registry.Entry) bool {
+		return e.Key == spec.LastIDKey || strings.HasPrefix(e.Key, spec.ChangePrefix)
+	})
 	made, _ := filepath.Glob(r.mount + "/*")
 	beyond, _ := os.ReadDir(outside)
 	if len(stored) != 1 || len(made) != 2 || len(beyond) != 0 {

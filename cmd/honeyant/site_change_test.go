@@ -4,6 +4,8 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"log/slog"
 	"os"
 	"strings"
 	"testing"
@@ -17,9 +19,9 @@ import (
 
 // playedGateways is a colony with a gateway that reports at once, one that never does, and one that
 // is down. The first calls judge for each site, and refuses it if that says so.
-func playedGateways(judge func(r registry.Client, s storedSite) (refuse bool)) siteClient {
+func playedGateways(t *testing.T, judge func(r registry.Client, s storedSite) (refuse bool)) siteClient {
 	r := registrytest.New()
-	return siteClient{call: func(ctx context.Context, method string, params, result any) error {
+	return siteClient{call: withLeader(t, func(ctx context.Context, method string, params, result any) error {
 		if method != "hosting.machines" {
 			return r.Call(ctx, method, params, result)
 		}
@@ -39,7 +41,7 @@ func playedGateways(judge func(r registry.Client, s storedSite) (refuse bool)) s
 			{Name: "down", Report: spec.Report{Allowed: allowed, Gateway: &spec.GatewayReport{}}},
 		}
 		return err
-	}}
+	})}
 }
 
 func TestARefusedChangeIsTakenBack(t *testing.T) {
@@ -48,7 +50,7 @@ func TestARefusedChangeIsTakenBack(t *testing.T) {
 		to := func(name, origin string) spec.Site {
 			return spec.Site{Name: name, To: []string{"http://" + origin}}
 		}
-		b := playedGateways(func(r registry.Client, s storedSite) bool {
+		b := playedGateways(t, func(r registry.Client, s storedSite) bool {
 			if s.To[0] == "http://raced" {
 				_ = r.Put(ctx, s.Key(), []byte(`{"name":"c.org","to":["http://theirs"]}`)) // the list below tells
 			}
@@ -87,9 +89,28 @@ func TestEachNameIsASite(t *testing.T) {
 	}
 }
 
+// withLeader adds the leader's methods for changes to a daemon.
+func withLeader(t *testing.T, call daemonCall) daemonCall {
+	leader := controller.NewCoordinator(controller.Options{Call: call, Log: slog.New(slog.DiscardHandler), Steady: controller.Steady})
+	go leader.Run(t.Context())
+	return func(ctx context.Context, method string, params, result any) error {
+		run, found := leader.Methods()[method]
+		if !found {
+			return call(ctx, method, params, result)
+		}
+		raw, _ := json.Marshal(params)
+		answer, err := run(ctx, raw)
+		if err != nil || result == nil {
+			return err
+		}
+		raw, _ = json.Marshal(answer)
+		return json.Unmarshal(raw, result)
+	}
+}
+
 func TestAnImportMergesNoUsersFilesUnasked(t *testing.T) {
 	mount := t.TempDir()
-	b := siteClient{call: registrytest.New().Call, mounts: []string{mount}}
+	b := siteClient{call: withLeader(t, registrytest.New().Call), mounts: []string{mount}}
 	drive := func(name, users string) addition {
 		return addition{Site: spec.Site{Dav: mount}, Names: []string{name}, Users: users}
 	}
@@ -105,7 +126,7 @@ func TestAnImportMergesNoUsersFilesUnasked(t *testing.T) {
 
 func TestAnImportTakesNoLoginAway(t *testing.T) {
 	mount := t.TempDir()
-	b := siteClient{call: registrytest.New().Call, mounts: []string{mount}}
+	b := siteClient{call: withLeader(t, registrytest.New().Call), mounts: []string{mount}}
 	const closed = `{"name":"a.test","root":"/","private":"hide","internal":true,"login":["anna"],"caddy":["respond /x 403"]}`
 	if err := b.registry().Put(t.Context(), spec.SiteKey("a.test"), []byte(closed)); err != nil {
 		t.Fatal(err)
@@ -125,7 +146,7 @@ func TestAnImportTakesNoLoginAway(t *testing.T) {
 
 func TestAnImportChecksItsSitesAgainstEachOther(t *testing.T) {
 	mount := t.TempDir()
-	b := siteClient{call: registrytest.New().Call, mounts: []string{mount}}
+	b := siteClient{call: withLeader(t, registrytest.New().Call), mounts: []string{mount}}
 	move := b.planMove(t.Context(), []addition{
 		{Site: spec.Site{PHP: mount}, Names: []string{"php.test"}},
 		{Site: spec.Site{Dav: mount}, Names: []string{"drive.test"}},
@@ -156,7 +177,7 @@ func TestTheDirectoryOfARemovedDriveIsPublishedOnlyOnPurpose(t *testing.T) {
 
 func TestASiteIsChangedByEitherSpelling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := playedGateways(func(registry.Client, storedSite) bool { return false })
+		b := playedGateways(t, func(registry.Client, storedSite) bool { return false })
 		add := func(replace bool, origin string, names ...string) error {
 			sites, err := splitSites(spec.Site{To: []string{origin}}, names)
 			if err == nil {

@@ -23,7 +23,7 @@ func gatewayAt(name, address string) spec.Machine {
 func TestARefusedKeyReplacesNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := registrytest.New()
-		b := siteClient{call: func(ctx context.Context, method string, params, result any) error {
+		b := siteClient{call: withLeader(t, func(ctx context.Context, method string, params, result any) error {
 			if method != "hosting.machines" {
 				return store.Call(ctx, method, params, result)
 			}
@@ -34,7 +34,7 @@ func TestARefusedKeyReplacesNone(t *testing.T) {
 			}
 			*result.(*[]spec.Machine) = all
 			return err
-		}}
+		})}
 		for _, step := range [][2]string{{"wrong", ""}, {"right", "right"}, {"wrong", "right"}, {"right", "right"}} {
 			err := b.setProvider(t.Context(), spec.DNSProvider{Kind: spec.Cloudflare, Secret: step[0]})
 			if p, _, _ := spec.LoadDNSProvider(t.Context(), store); p.Secret != step[1] || (err == nil) != (step[0] == "right") {
@@ -46,7 +46,7 @@ func TestARefusedKeyReplacesNone(t *testing.T) {
 
 func TestNoSiteGivesAwayADatabaseOrRunsUploads(t *testing.T) {
 	store, mount := registrytest.New(), t.TempDir()
-	b := siteClient{call: store.Call, mounts: []string{mount}}
+	b := siteClient{call: withLeader(t, store.Call), mounts: []string{mount}}
 	for key, value := range map[string]any{
 		spec.ServiceKey("/data/db"): spec.Service{Path: "/data/db", Recipe: "mariadb"}, spec.ServiceKey("/app"): spec.Service{Path: "/app"},
 		spec.SiteKey("php.test"): spec.Site{Name: "php.test", PHP: "/www"}, spec.SiteKey("dav.test"): spec.Site{Name: "dav.test", Dav: "/files"},

@@ -45,7 +45,9 @@ func TestTransfersNeedTheColonysWord(t *testing.T) {
 			var cutOff atomic.Bool
 			var asked atomic.Int64
 			store := links.Store{Registry: registry.Client{Call: func(ctx context.Context, method string, params, result any) error {
-				asked.Add(1)
+				if method != "dir.paths" { // the second half of the same question
+					asked.Add(1)
+				}
 				for cutOff.Load() {
 					if err := fail(ctx); err != nil {
 						return err
@@ -220,7 +222,7 @@ func TestMadeUpTokensCostTheLeaderLittleAndDelayNobodyElse(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		began := time.Now() // of the simulated clock
 		_, err = door.find(t.Context(), guest, l.Token)
-		if err != nil || time.Since(began) > roundTrip || asked.Load() > 150 {
+		if err != nil || time.Since(began) > 2*roundTrip || asked.Load() > 150 { // one for the link, and one for its folder
 			t.Errorf("the guest gets %v after %v; the leader was asked %d times", err, time.Since(began), asked.Load())
 		}
 		stop()

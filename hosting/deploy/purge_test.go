@@ -60,7 +60,8 @@ func TestAPurgeCanBeRepeatedWhereverItIsCutOff(t *testing.T) {
 				snapshot.Snapshot{Name: "night", Path: "/"}, snapshot.Snapshot{Name: "app.shop-2.2", Path: "/apps/shop-2"})
 			r.ok(r.store.Put(r.Context(), r.live().Sites[0].Key(), nil))
 			ended = r.purge(life) == nil
-			if !ended {
+			r.ok(r.goOnRemoving(immortal, nil))
+			if _, err := spec.LoadApp(r.Context(), r.store, "shop"); err == nil && !ended { // the colony has not got the order
 				r.ok(r.purge(whole))
 			}
 			for _, prefix := range []string{"apps/", "releases/", "jobs/", "locks/", "data/"} {

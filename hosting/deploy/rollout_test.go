@@ -440,7 +440,7 @@ func TestDataGoBackOnlyAfterTheJobsHaveStopped(t *testing.T) {
 		var err error
 		restored.Go(func() { _, err = r.rollback(Way{Data: true}) })
 		defer restored.Wait()
-		time.Sleep(15 * time.Second)
+		time.Sleep(30 * time.Second) // the command waits half of that for a member to begin
 		synctest.Wait()
 		if got := strings.Join(r.events, ", "); got != "pause" {
 			t.Errorf("while a job runs: %s", got)

@@ -190,7 +190,7 @@ func (s *site) unwatchedVolumes() {
 	s.three.docker("run --rm -v stored_data:/d", "echo stale >/d/log")
 	a := s.newApp(spec.Service{Path: "/stored", Command: composeUp()}, `echo "$1" >compose.yaml; echo 'PLACES=/seed /media' >.env
 		echo 'services: {web: {volumes: ["/opt/media:/media"]}}' >compose.override.yaml`)
-	line := slices.Concat([]string{s.two.Program, "--dir", s.two.Dir, "run", "--one", a.dir(s.two), "--"}, composeUp())
+	line := slices.Concat([]string{s.two.Program, "--dir", s.two.Dir, "run", "--one", a.dir(s.two), "--", "env", "-C", a.dir(s.two)}, composeUp())
 	older := s.two.Spawn(s.two.command(context.Background(), line...), s.two.Log)
 	a.sees("new seed n2,n2,")
 	a.run(s.three, s.three.Program)

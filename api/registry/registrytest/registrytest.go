@@ -44,6 +44,7 @@ func (m *memory) call(ctx context.Context, method string, params, result any) er
 		answer, err = m.watch(ctx, params.(registry.Query))
 	case "upgrade.state": // the upgrade from the previous release is not finished
 		answer = map[string]int{"level": feature.Conversion - 1}
+	case "setup.ls": // no machine has sites of its own
 	case "dir.paths": // it knows no directory, so links keep their paths
 		answer = make([][]byte, len(params.([]uint64)))
 	default:
