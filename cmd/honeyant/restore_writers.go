@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/wait"
@@ -46,6 +47,9 @@ func lossToWriters(ctx context.Context, call daemonCall, target string) ([]strin
 func writtenFiles(ctx context.Context, call daemonCall, target string) (lines []string, _ error) {
 	var writers []handlers.Writer
 	err := handlers.WritersLsMethod.Query(ctx, call, &writers)
+	if errors.Is(err, honeyant.Unsupported) { // a daemon of 0.8.0 cannot tell
+		return nil, nil
+	}
 	if err != nil || len(writers) == 0 {
 		return nil, err
 	}
