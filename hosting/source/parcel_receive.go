@@ -37,7 +37,8 @@ func Receive(from io.Reader, to io.Writer) (*Receiver, error) {
 	d.DisallowUnknownFields() // a later version's flag must not be dropped
 	sent := struct {
 		*Request
-		Checkout *Checkout `json:"checkout"` // a release before 0.8.0 sends none
+		Checkout *Checkout         `json:"checkout"` // a release before 0.8.0 sends none
+		DotEnv   map[string]string `json:"dot_env"`  // and may send this instead
 	}{Request: &r.Request}
 	if err := d.Decode(&sent); err != nil {
 		return nil, fmt.Errorf("the deploy cannot be read; if your honeyant is newer than the colony's, run honeyant upgrade: %w", err)

@@ -111,7 +111,7 @@ func TestAScriptFromWindowsIsRefused(t *testing.T) {
 
 // Without the checkout, the receiver would take what git ignores for deleted.
 func TestASenderWithoutACheckoutIsRefused(t *testing.T) {
-	for checkout, accepted := range map[string]bool{"": false, `,"checkout":{}`: true} {
+	for checkout, accepted := range map[string]bool{"": false, `,"dot_env":{"A":"1"}`: false, `,"checkout":{}`: true} {
 		var sent bytes.Buffer
 		w, _ := flate.NewWriter(&sent, flate.BestSpeed)
 		fmt.Fprintf(w, `{"source":"/shop","manifest":{}%s}`+"\n", checkout)
