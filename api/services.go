@@ -32,7 +32,7 @@ type ServiceStatus struct {
 	Memory     int64            `json:"memory_bytes,omitempty"`
 	FreeMemory map[string]int64 `json:"free_memory_bytes,omitempty"`
 
-	// Verdict is only in a Status, and not in that of an older leader.
+	// Verdict is only in a Status.
 	Verdict *availability.Verdict `json:"verdict,omitempty"`
 }
 

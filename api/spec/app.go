@@ -36,8 +36,8 @@ type App struct {
 	Database *AppDatabase `json:"database,omitempty"`
 	// DatabaseMade is set once its server has had the database. From then on, none is made anew.
 	DatabaseMade bool `json:"database_made,omitempty"`
-	// TablesCount makes its tables count towards the quota of its directory. A
-	// quota from before was meant for files alone.
+	// TablesCount makes its tables count towards the quota of its directory. A quota from before
+	// was meant for files alone.
 	TablesCount bool `json:"tables_count,omitempty"`
 }
 

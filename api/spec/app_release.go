@@ -52,7 +52,7 @@ type AppSpec struct {
 	// KeepChanged leaves the files that the application has changed, without a question.
 	KeepChanged bool `json:"keep_changed,omitempty"`
 
-	// Checks are the paths that must work on each of its sites. They need level 8.
+	// Checks are the paths that must work on each of its sites.
 	Checks []string `json:"checks,omitempty"`
 	// Workers has their command lines, by name.
 	Workers map[string]string `json:"workers,omitempty"`
@@ -78,7 +78,7 @@ type ReleaseRecord struct {
 	// Restored says that it came with earlier data. The snapshots from before it never expire.
 	Restored bool `json:"restored,omitempty"`
 
-	// Fronts are the sites whose front page must work, as it did before. They need level 8.
+	// Fronts are the sites whose front page must work, as it did before.
 	Fronts []string `json:"fronts,omitempty"`
 
 	Files string            `json:"files"` // the sum of its manifest

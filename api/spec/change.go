@@ -48,14 +48,14 @@ type Change struct {
 	Keys  []string `json:"keys"`            // of its first definitions
 	More  int      `json:"more,omitempty"`  // the number of the others
 	Pause bool     `json:"pause,omitempty"` // it stops services, and is always taken back
-	// These need level 8. A pause is of a deploy, of a database's upgrade, or else of a restore.
+	// A pause is of a deploy, of a database's upgrade, or else of a restore.
 	Migration bool `json:"migration,omitempty"`
 	Upgrade   bool `json:"upgrade,omitempty"`
 
 	App     string `json:"app,omitempty"`     // if it deploys, restarts or pauses only that application
 	Release int    `json:"release,omitempty"` // that it makes live
 
-	// Unvisited needs level 8. It is true until the gates may let visitors reach that release.
+	// Unvisited is true until the gates may let visitors reach that release.
 	Unvisited bool `json:"unvisited,omitempty"`
 
 	Worked bool      `json:"worked,omitempty"` // at first, so its command has reported success

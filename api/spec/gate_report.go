@@ -14,7 +14,7 @@ type GateState string
 const (
 	GateDraining GateState = "draining" // new requests wait, and earlier ones still run
 	GateClosed   GateState = "closed"   // none runs, nor does the application's PHP
-	GateTrying   GateState = "trying"   // only probes pass; from level 8 on
+	GateTrying   GateState = "trying"   // only probes pass
 	GateOpen     GateState = "open"
 )
 

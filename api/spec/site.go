@@ -49,7 +49,7 @@ type Site struct {
 	Expose    []string `json:"expose,omitempty"`
 	Internal  bool     `json:"internal,omitempty"`
 
-	// Private needs level 8. Only PublishPrivate has an effect: it publishes the whole site.
+	// Private has an effect only as PublishPrivate, which publishes the whole site.
 	Private string `json:"private,omitempty"`
 
 	Release Release `json:"release,omitzero"`

@@ -26,7 +26,7 @@ import (
 // maxOptions bounds the text of a site's headers and lines together.
 const maxOptions = 8 << 10
 
-// SiteOptions are the flags that adjust a site. They need level 7.
+// SiteOptions are the flags that adjust a site.
 type SiteOptions struct {
 	Redirect string `json:"redirect,omitempty"` // a URL, to which the request's path is appended
 

@@ -66,7 +66,7 @@ func (w Writer) Locks(ino honeyant.Ino, list meta.Locks) {
 	}
 }
 
-// AgreedLocks is Locks for a list that the leader has too. It needs format level 4.
+// AgreedLocks is Locks for a list that the leader has too.
 func (w Writer) AgreedLocks(ino honeyant.Ino, list meta.Locks) {
 	w.set(kindLocks, uint64(ino), lockFields(&list, new(true)))
 }
@@ -168,5 +168,5 @@ func (m MountWriter) Dir(handle uint64, ino honeyant.Ino) {
 // DropDir deletes a released directory.
 func (m MountWriter) DropDir(handle uint64) { m.w.drop(kindDir, handle) }
 
-// Bound records whether a file is the root of a bind mount. It needs format level 4.
+// Bound records whether a file is the root of a bind mount.
 func (m MountWriter) Bound(ino honeyant.Ino, on bool) { m.w.mark(kindBound, uint64(ino), on) }

@@ -62,7 +62,7 @@ type Request struct {
 	Keep    bool          `json:"keep,omitempty"`    // even if it fails
 	Trial   time.Duration `json:"trial_nanoseconds,omitempty"`
 
-	// Unvisited needs level 8. The release is new, so its visitors wait until it works.
+	// Unvisited means that the release is new, so its visitors wait until it works.
 	Unvisited bool `json:"unvisited,omitempty"`
 
 	// Mount is where the caller has the volume, for messages.

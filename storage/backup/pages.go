@@ -12,9 +12,9 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// The list must fit into one setting, whatever the size of the metadata. So the
-// chunk references of a large backup are in settings of their own, its pages. Pages are written
-// before the list names them, and deleted only when it no longer does.
+// The list must fit into one setting, whatever the size of the metadata. So the chunk references of
+// a large backup are in settings of their own, its pages. Pages are written before the list names
+// them, and deleted only when it no longer does.
 const (
 	pagePrefix = setting + "."
 	pageRefs   = 200 // they fit into a setting with the most replicas that a chunk can have

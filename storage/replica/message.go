@@ -82,16 +82,16 @@ const (
 	opStat
 	opBuckets
 	opBucket
-	opLogCreate // this and the following need level 3
+	opLogCreate
 	opLogAppend
 	opLogSeal
 	opLogRead
 	opLogRemove
 	opLogList
-	opCopyAll // this and the following need level 4
+	opCopyAll
 	opVerifyAll
 	opDeleteAll
-	opReadParts // needs level 5
+	opReadParts
 	opLimit
 )
 
