@@ -83,6 +83,9 @@ func (p *deployer) deploy(name string, edition, pages int) (all, waiting int) {
 	count := func(step string, work func()) (n int) {
 		requests := p.d.requests(work)
 		p.Log(name, step, requests)
+		if opened := requests["OPEN"]; step == "install" && edition > 1 && opened > siteFiles/10 {
+			p.Errorf("%s: %d files are opened while visitors wait", name, opened)
+		}
 		for _, some := range requests {
 			n += some
 		}
@@ -98,11 +101,10 @@ func (p *deployer) deploy(name string, edition, pages int) (all, waiting int) {
 			p.Errorf("kept: %q", kept)
 		}
 	})
-	all += waiting + count("after", func() { p.ok(command.Prepare(p.Context(), sum)) })
-	if text, _ := command.Dir.ReadFile(sitePage(0)); string(text) != fmt.Sprint("page 0 of edition ", edition) || command.HasLeftovers() {
+	if text, _ := command.Dir.ReadFile(sitePage(0)); string(text) != fmt.Sprint("page 0 of edition ", edition) {
 		p.Errorf("%s: the first page has %q", name, text)
 	}
-	return all, waiting
+	return all + waiting, waiting
 }
 
 func newDeployer(t *testing.T) *deployer {
@@ -122,7 +124,7 @@ func TestRequestsOfADeploy(t *testing.T) {
 		mostInAll, mostWaiting int
 	}{
 		{"new files", siteFiles, 22 * siteFiles, 16 * siteFiles},
-		{"changed files", siteFiles, 35 * siteFiles, 4 * siteFiles},
+		{"changed files", siteFiles, 40 * siteFiles, 14 * siteFiles},
 		{"one changed file", 1, 500, 350},
 	} {
 		all, waiting := p.deploy(c.name, i+1, c.pages)

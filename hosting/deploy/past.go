@@ -16,8 +16,6 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/hosting/release"
-	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -192,18 +190,7 @@ func (a *Application) prune(ctx context.Context, live *spec.ReleaseRecord) error
 	if err := (sealer{a}).pruneDotEnvs(ctx, tree.Store, kept, live.Files, needed); err != nil {
 		return err
 	}
-	return errors.Join(tree.Store.Prune(needed), a.deleteReplaced(ctx, tree, live))
-}
-
-// deleteReplaced frees the room of the directories that the live release has replaced.
-func (a *Application) deleteReplaced(ctx context.Context, tree *release.Tree, live *spec.ReleaseRecord) error {
-	if installed, err := release.Installed(tree.Dir); installed != live.Files || !tree.HasLeftovers() {
-		return err
-	}
-	if hasService(live.Spec.Kind) { // only its machine can write there
-		return supervisor.PrepareFiles(ctx, a.Call, live.Named())
-	}
-	return tree.Prepare(ctx, live.Files)
+	return tree.Store.Prune(needed)
 }
 
 func precedesDeploy(releases []spec.ReleaseRecord, number int) bool {

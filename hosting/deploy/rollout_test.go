@@ -86,20 +86,6 @@ func TestManyFilesAreCopiedBeforeRequestsWait(t *testing.T) {
 	})
 }
 
-func TestReplacedDirectoriesGoOnceTheReleaseWorks(t *testing.T) {
-	play(t, func(r *rig) {
-		r.deploy("index.php=1", php)
-		next := r.Mount + "/apps/shop/.release.next"
-		r.ok(os.MkdirAll(next+"/replaced", 0o700))
-		a := openShop(r)
-		_, err := a.Restart(r.Context()) // it prepares nothing
-		r.ok(err)
-		if _, err := os.Lstat(next); err == nil {
-			t.Error("they are left")
-		}
-	})
-}
-
 func TestNothingIsPreparedWhereAContainerCouldAlterIt(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deploy("index.php=1", php)

@@ -19,10 +19,10 @@
 // project gets no such copy, since a container may run as root.
 //
 //  1. Prepare reads the old files, and notes the stamp of each with its sum (look.go, notes.go).
-//  2. It stages the new files. Where many files of a directory change and the application has
-//     nothing of its own there, it stages the whole directory (exchange.go).
+//  2. It stages the new files (stage.go).
 //  3. Install plans again, but reads only the files whose stamp has changed.
-//  4. It exchanges the directories that are still as noted, and gives the application back what a
-//     job has written to them meanwhile (retire.go). The other files move one by one (swap.go).
-//  5. The next Prepare deletes the replaced directories, with the same care.
+//  4. It renames each file into place, and each new directory with all that is in it (swap.go).
+//
+// To exchange a whole directory would be quicker. But bind mounts, exports, share links and running
+// jobs hold its inode, on any machine. So a directory that both releases have stays the same one.
 package release

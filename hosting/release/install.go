@@ -24,19 +24,10 @@ type Tree struct {
 	Store Store
 	UID   uint32 // gets the new files, as their user and group
 	Roles spec.PathRoles
-	// KeepsDirs forbids an Install without a preparation to exchange directories.
-	KeepsDirs bool
 	// Digests may be shared with other Trees of the same application.
 	Digests *Digests
 
 	step func() error // lets tests cut an Install off; may be nil
-}
-
-func (t *Tree) nextStep() error {
-	if t.step == nil {
-		return nil
-	}
-	return t.step()
 }
 
 // Install gives the directory the files of a release, and returns once they are durable. It returns
@@ -45,10 +36,10 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 	if installed, err := Installed(t.Dir); err != nil || installed == sum {
 		return nil, err
 	}
-	if err := t.clearStaging(ctx); err != nil {
+	if err := t.Dir.RemoveAll(stagingDir); err != nil {
 		return nil, err
 	}
-	defer t.clearStaging(ctx) // else the next Install does
+	defer t.Dir.RemoveAll(stagingDir) // else the next Install does
 	var n *notes
 	p, known, err := t.plan(sum, func() { n = t.takePrepared(sum) })
 	if err != nil {
@@ -58,7 +49,7 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 		t.clearDetours(ctx, p)
 	}
 	if n == nil || !n.covers(p) {
-		if n, err = t.stageNow(ctx, p, sum); err != nil {
+		if n, err = t.stageNow(ctx, p); err != nil {
 			return nil, err
 		}
 	}
@@ -73,24 +64,13 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 	}
 	known.releases = map[string]*manifest.Manifest{sum: p.target}
 	known.paths = p.outcome()
-	if err := t.writeState(sum, known); err != nil {
-		return p.kept, err
-	}
-	if len(n.Dirs) > 0 { // clearStaging would read the notes again; it follows a failure here
-		_ = t.retire()
-	} else {
-		_ = t.Dir.RemoveAll(stagingDir)
-	}
-	return p.kept, nil
+	return p.kept, t.writeState(sum, known)
 }
 
 // stageNow is for an Install that finds no fitting preparation, as when a release is taken back.
-func (t *Tree) stageNow(ctx context.Context, p *plan, sum string) (*notes, error) {
-	if err := t.clearStaging(ctx); err != nil {
+func (t *Tree) stageNow(ctx context.Context, p *plan) (*notes, error) {
+	if err := t.Dir.RemoveAll(stagingDir); err != nil {
 		return nil, err
-	}
-	if p.isMuch() && len(p.outgoing) > 0 && !t.KeepsDirs {
-		return t.stageWhole(ctx, stagingDir, p, sum)
 	}
 	n := notesOf(p.puts)
 	return n, t.stage(ctx, stagingDir, n, p.puts, nil)

@@ -23,8 +23,7 @@ import (
 // clockTick is the longest time within which a file can change twice and keep its ctime.
 const clockTick = 20 * time.Millisecond
 
-// stamp changes with each write to a file, and with each change of a directory's names. A program
-// can set the mtime back, but not the ctime.
+// stamp changes with each write to a file. A program can set the mtime back, but not the ctime.
 type stamp struct {
 	Ino   uint64 `json:"ino"`
 	Size  int64  `json:"size,omitempty"`
@@ -40,14 +39,11 @@ func stampOf(info fs.FileInfo) stamp {
 // isSettled reports whether the next change is sure to give another stamp.
 func (s stamp) isSettled() bool { return time.Since(time.Unix(0, s.Ctime)) >= clockTick }
 
-// content is what a path had while it had a stamp. A directory has neither a sum nor a target.
+// content is what a file had while it had a stamp.
 type content struct {
-	Stamp  stamp  `json:"stamp,omitzero"`
-	Sum    string `json:"sum,omitempty"`
-	Target string `json:"target,omitempty"`
+	Stamp stamp  `json:"stamp"`
+	Sum   string `json:"sum"`
 }
-
-func (c content) matches(e *entry) bool { return c.Sum == e.Sum && c.Target == e.Target }
 
 // Digests remembers the sums of an application's files that have been read. It has none of a
 // database, which a program may change through a mapping without a new stamp.

@@ -6,9 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"io"
-	"io/fs"
 	"os"
 	"path"
 	"slices"
@@ -26,12 +24,8 @@ type notes struct {
 	Release  string          `json:"release"`
 	Returned []entry         `json:"returned,omitempty"` // see plan
 	Puts     map[string]bool `json:"puts"`               // true for a directory
-	// Old has what the plan replaces or removes.
+	// Old has the sums of the files that the plan replaces or removes.
 	Old map[string]content `json:"old,omitempty"`
-	// Dirs has the directories that may be exchanged, with all directories inside them.
-	Dirs map[string]stamp `json:"dirs,omitempty"`
-	// Links has the inodes of the files that stay in those. Each is staged as a hard link.
-	Links map[string]uint64 `json:"links,omitempty"`
 }
 
 // notesOf returns those of a staging directory that has only these entries.
@@ -47,10 +41,7 @@ func notesOf(puts []entry) *notes {
 // lie at the top, under a name that only their path decides.
 func (n *notes) place(name string) string {
 	top := name
-	for dir := path.Dir(top); dir != "."; dir = path.Dir(top) {
-		if _, isWhole := n.Dirs[dir]; !isWhole && !n.Puts[dir] {
-			break
-		}
+	for dir := path.Dir(top); dir != "." && n.Puts[dir]; dir = path.Dir(top) {
 		top = dir
 	}
 	sum := sha256.Sum256([]byte(top))
@@ -71,41 +62,18 @@ func (n *notes) write(staging *os.Root) error {
 	return staging.WriteFile(notesFile, text, 0o600)
 }
 
-// openNoted opens a staging directory with its notes. It returns nil for one that was never whole,
-// or that is the application's own work. Nothing has been exchanged into either.
-func (t *Tree) openNoted(name string) (*os.Root, *notes, error) {
-	staging, err := t.openClosed(name)
-	if isAbsent(err) || errors.Is(err, errNotClosed) {
-		return nil, nil, nil
-	}
+// readNotes returns those of the staging directory, unless that is the application's own work.
+func (t *Tree) readNotes() (*notes, error) {
+	staging, err := t.openClosed(stagingDir)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	n, err := readNotes(staging)
-	if n == nil {
-		return nil, nil, errors.Join(err, staging.Close())
-	}
-	return staging, n, nil
-}
-
-func readNotes(staging *os.Root) (*notes, error) {
+	defer staging.Close()
 	f, err := openRegular(staging, notesFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxNotes))
 	n := &notes{}
-	if err != nil || json.Unmarshal(text, n) != nil { // a preparation was cut off while it wrote them
-		return nil, err
-	}
-	for name := range n.Dirs {
-		if !fs.ValidPath(name) || name == "." {
-			return nil, nil
-		}
-	}
-	return n, nil
+	return n, json.NewDecoder(io.LimitReader(f, maxNotes)).Decode(n)
 }

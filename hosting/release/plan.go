@@ -42,8 +42,6 @@ type plan struct {
 	fates   map[string]fate
 	seen    sync.Map // of *entry, by path
 
-	outgoing map[string]*entry // what the puts and removes do away with
-
 	data    *data
 	added   spec.Paths // the puts that replace nothing
 	dropped []string   // the application's, where a release had something that is not wanted
@@ -60,7 +58,7 @@ const (
 
 func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*plan, error) {
 	p := &plan{dir: t.Dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]fate{}}
-	p.digests, p.outgoing = t.Digests, map[string]*entry{}
+	p.digests = t.Digests
 	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), spec.Paths{}
 	for _, name := range known.Own {
 		p.own[name] = true
@@ -215,7 +213,6 @@ func (p *plan) decide(name string) error {
 			p.keep(found, wanted)
 			return nil
 		}
-		p.outgoing[name] = found
 		if !found.IsDir() {
 			p.fates[name] = vacant
 		}

@@ -13,12 +13,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"slices"
 )
 
 const (
-	// nextDir has what Prepare has staged, and the directories that an Install has replaced.
+	// nextDir has what Prepare has staged.
 	nextDir = ".release.next"
 	// From so many entries or bytes on, a copy is worth a step of its own.
 	manyEntries = 100
@@ -27,17 +25,11 @@ const (
 
 // NeedsPreparation reports whether Prepare has anything to do.
 func (t *Tree) NeedsPreparation(sum string) (bool, error) {
-	if t.HasLeftovers() {
+	if _, err := t.Dir.Lstat(nextDir); err == nil {
 		return true, nil
 	}
 	p, _, err := t.plan(sum, nil)
 	return err == nil && p.isMuch(), err
-}
-
-// HasLeftovers reports whether Prepare has something to delete.
-func (t *Tree) HasLeftovers() bool {
-	_, err := t.Dir.Lstat(nextDir)
-	return err == nil
 }
 
 func (p *plan) isMuch() bool {
@@ -48,11 +40,10 @@ func (p *plan) isMuch() bool {
 	return len(p.puts)+len(p.removes) >= manyEntries || size >= manyBytes
 }
 
-// Prepare reads and copies for the next Install of a release. It first deletes what was prepared
-// or replaced before, which is all that it does for the installed release. It may run beside the
-// application, and beside any Install.
+// Prepare reads and copies for the next Install of a release, and deletes what was prepared before.
+// It may run beside the application, and beside any Install.
 func (t *Tree) Prepare(ctx context.Context, sum string) error {
-	if err := t.discardPrepared(ctx); err != nil {
+	if err := t.discardPrepared(); err != nil {
 		return err
 	}
 	if installed, err := Installed(t.Dir); err != nil || installed == sum {
@@ -67,37 +58,22 @@ func (t *Tree) Prepare(ctx context.Context, sum string) error {
 		return err
 	}
 	unfinished := unusedName()
-	if _, err := t.stageWhole(ctx, unfinished, p, sum); err != nil {
-		return errors.Join(err, t.discardPrepared(context.WithoutCancel(ctx)))
+	if err := t.stageNoted(ctx, unfinished, p, sum); err != nil {
+		return errors.Join(err, t.discardPrepared())
 	}
 	return t.Dir.Rename(unfinished, t.preparedName(sum))
 }
 
-// stageWhole stages a plan with its notes, and with whole directories where it can.
-func (t *Tree) stageWhole(ctx context.Context, dir string, p *plan, sum string) (*notes, error) {
-	whole, unchanged, err := t.chooseWhole(ctx, p)
-	if err != nil {
-		return nil, err
-	}
+// stageNoted stages a plan with its notes.
+func (t *Tree) stageNoted(ctx context.Context, dir string, p *plan, sum string) error {
 	n := notesOf(p.puts)
-	n.Release, n.Returned, n.Dirs, n.Old = sum, p.returned, whole, map[string]content{}
-	for name, e := range p.outgoing {
-		if n.Old[name] = t.Digests.load(name); !n.Old[name].matches(e) {
-			n.Old[name] = content{Sum: e.Sum, Target: e.Target}
+	n.Release, n.Returned, n.Old = sum, p.returned, map[string]content{}
+	for _, name := range append(pathsOf(p.puts), p.removes...) {
+		if old := t.Digests.load(name); old.Sum != "" {
+			n.Old[name] = old
 		}
 	}
-	entries := slices.Clone(p.puts)
-	for name := range whole {
-		if p.isLasting(name) {
-			entries = append(entries, p.want[name])
-		}
-	}
-	return n, t.stage(ctx, dir, n, entries, func(staging *os.Root) error {
-		if err := errors.Join(t.linkUnchanged(ctx, staging, n, unchanged), t.nextStep()); err != nil {
-			return err
-		}
-		return n.write(staging)
-	})
+	return t.stage(ctx, dir, n, p.puts, n.write)
 }
 
 func unusedName() string { return nextDir + "/" + rand.Text() }
@@ -112,24 +88,18 @@ func (t *Tree) takePrepared(sum string) *notes {
 	if t.Dir.Rename(t.preparedName(sum), stagingDir) != nil {
 		return nil
 	}
-	_ = t.Dir.Remove(nextDir)                // else the next Prepare does
-	staging, n, _ := t.openNoted(stagingDir) // then the Install stages by itself
-	if n == nil {
-		return nil
-	}
-	_ = staging.Close() // it was only read
-	if n.Release != sum {
+	_ = t.Dir.Remove(nextDir) // else the next Prepare does
+	n, err := t.readNotes()
+	if err != nil || n.Release != sum { // then the Install stages by itself
 		return nil
 	}
 	for name, old := range n.Old {
-		if old.Stamp != (stamp{}) {
-			t.Digests.byPath.Store(name, old)
-		}
+		t.Digests.byPath.Store(name, old)
 	}
 	return n
 }
 
-func (t *Tree) discardPrepared(ctx context.Context) error {
+func (t *Tree) discardPrepared() error {
 	info, err := t.Dir.Lstat(nextDir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -149,7 +119,7 @@ func (t *Tree) discardPrepared(ctx context.Context) error {
 		if err := t.Dir.Rename(nextDir+"/"+d.Name(), aside); err != nil {
 			return err
 		}
-		if err := t.sweep(ctx, aside); err != nil {
+		if err := t.Dir.RemoveAll(aside); err != nil {
 			return err
 		}
 	}

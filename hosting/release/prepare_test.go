@@ -42,7 +42,7 @@ func TestAPreparedInstallCopiesNothing(t *testing.T) {
 	}
 	r.ok(r.Store.Prune(map[string]bool{sum: true}))
 	r.install(sum)
-	r.endsWith(many("b"))
+	r.has(many("b"))
 }
 
 func TestAWriteAfterThePreparationIsKept(t *testing.T) {
@@ -52,6 +52,7 @@ func TestAWriteAfterThePreparationIsKept(t *testing.T) {
 	r.write(files{"7": "mine"})
 	r.install(sum, "7")
 
+	r.prepare(many("c"))
 	small := many("b")
 	small["8"] = "c"
 	r.install(r.prepare(small), "7") // it only deletes what is left
@@ -66,7 +67,7 @@ func TestAnotherReleaseTakesNothingOfAPreparedOne(t *testing.T) {
 	other["7"] = "other"
 	r.prepare(many("b"))
 	r.deploy(other)
-	r.ok(r.discardPrepared(r.Context()))
+	r.ok(r.discardPrepared())
 	r.has(other)
 }
 
@@ -93,7 +94,7 @@ func TestAFailedPreparationLeavesNothing(t *testing.T) {
 
 	r.write(files{nextDir + "/cut-off/0": "half"})
 	r.install(r.prepare(many("b")))
-	r.endsWith(many("b"))
+	r.has(many("b"))
 }
 
 func TestAPreparationDeletesNothingThroughALink(t *testing.T) {
@@ -118,7 +119,7 @@ func TestAnInstallBesidePreparationsIsWhole(t *testing.T) {
 		}
 		r.install(sums[mark])
 		others.Wait()
-		r.ok(r.discardPrepared(r.Context()))
+		r.ok(r.discardPrepared())
 		r.has(many(mark))
 	}
 	if _, err := r.Dir.Lstat(nextDir); !errors.Is(err, fs.ErrNotExist) {

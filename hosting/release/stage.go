@@ -11,11 +11,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"slices"
-	"sync"
 	"syscall"
 
 	"github.com/honeyant/honeyant/api/spec"
@@ -87,44 +85,6 @@ func (t *Tree) stageRun(ctx context.Context, staging *os.Root, run []string, byP
 		}
 	}
 	return nil
-}
-
-// linkUnchanged stages files as hard links. So they keep their inodes and times, and a write to one
-// is in both versions of its directory.
-func (t *Tree) linkUnchanged(ctx context.Context, staging *os.Root, n *notes, names []string) error {
-	n.Links = map[string]uint64{}
-	var mu sync.Mutex
-	var incomplete []string
-	err := forEach(ctx, runsOf(names), func(run []string) error {
-		dir := path.Dir(run[0])
-		inodes, err := linkRun(t.Dir, staging, n.place(dir), run)
-		mu.Lock()
-		defer mu.Unlock()
-		maps.Copy(n.Links, inodes)
-		if err != nil {
-			incomplete = append(incomplete, dir)
-		}
-		return nil
-	})
-	for _, dir := range incomplete { // no directory shows that stamp, so its files move one by one
-		n.Dirs[dir] = stamp{}
-	}
-	return err
-}
-
-func linkRun(app, staging *os.Root, place string, run []string) (inodes map[string]uint64, _ error) {
-	dirs, err := openPair(app, path.Dir(run[0]), staging, place)
-	if err != nil {
-		return nil, err
-	}
-	defer dirs.close()
-	inodes = map[string]uint64{}
-	for _, name := range run {
-		if inodes[name], err = dirs.link(path.Base(name)); err != nil {
-			return nil, err
-		}
-	}
-	return inodes, nil
 }
 
 var errNotClosed = errors.New("the application has replaced it; deploy again")

@@ -1,7 +1,7 @@
 // Requests wait while files are removed and renamed, and each step may cost a round trip.
 //
-// Invariant: a path is looked at once more before it is touched, or right after the exchange of its
-// directory, since a job may have written there after the plan was made.
+// Invariant: a path is looked at once more before it is touched, since a job may have written there
+// after the plan was made.
 
 package release
 
@@ -12,14 +12,12 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api/door"
-	"github.com/honeyant/honeyant/internal/private"
 )
 
 // swap carries a plan out whose files are staged.
@@ -29,26 +27,13 @@ func (t *Tree) swap(ctx context.Context, p *plan, n *notes) error {
 		return err
 	}
 	defer staging.Close()
-	exchanged, err := t.exchange(ctx, p, staging, n)
-	if err != nil {
-		return err
-	}
-	rescued, err := t.rescue(ctx, staging, n)
-	if err != nil {
-		return err
-	}
-	for _, name := range rescued {
-		if _, wanted := p.want[name]; wanted || strings.HasPrefix(name, private.Dir+"/") {
-			p.kept = append(p.kept, name)
-		}
-	}
-	for _, names := range slices.Backward(byDepth(slices.DeleteFunc(slices.Clone(p.removes), exchanged.Covers))) {
+	for _, names := range slices.Backward(byDepth(p.removes)) {
 		if err := forEach(ctx, runsOf(names), func(run []string) error { return t.remove(p, run) }); err != nil {
 			return err
 		}
 	}
 	var mu sync.Mutex
-	err = forEach(ctx, runsOf(slices.DeleteFunc(topmost(p.puts), exchanged.Covers)), func(run []string) error {
+	err = forEach(ctx, runsOf(topmost(p.puts)), func(run []string) error {
 		taken, beyond, err := t.move(p, staging, n, run)
 		mu.Lock() // also for the detours
 		defer mu.Unlock()
@@ -133,8 +118,10 @@ func (t *Tree) move(p *plan, staging *os.Root, n *notes, run []string) (taken, b
 
 // mayReplace takes the open directory of the path.
 func (t *Tree) mayReplace(p *plan, dir *os.Root, name string) (bool, error) {
-	if err := t.nextStep(); err != nil {
-		return false, err
+	if t.step != nil {
+		if err := t.step(); err != nil {
+			return false, err
+		}
 	}
 	if taken, err := p.isTaken(name); taken || err != nil {
 		return false, err

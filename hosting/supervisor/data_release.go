@@ -46,7 +46,6 @@ func (l *launch) install(ctx context.Context) error {
 		return err
 	}
 	defer tree.Close()
-	tree.KeepsDirs = l.uid() == 0 // a Compose project, whose containers bind them
 	if err := private.MakeDir(tree.Dir); err != nil {
 		l.Say("it has no directory for private files: " + err.Error())
 	}
