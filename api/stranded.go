@@ -1,6 +1,5 @@
-// Files are copied away from a machine that leaves, but its gateway and its runners are not.
-//
-// Invariant: this only warns. A failing site must not keep a machine in the colony.
+// This file warns of the sites and services that a departing machine leaves behind. It only warns,
+// because a failing site must not keep a machine in the colony.
 
 package api
 

@@ -1,6 +1,5 @@
-// Every daemon forwards connections to the colony's services, whatever its machine allows.
-//
-// Invariant: it asks the leader only for what a client may know, so both use the same code.
+// This file starts the forwarding of connections to services, which every daemon does. It asks the
+// leader only for what a client may know, so members and clients share the code.
 
 package daemon
 

@@ -1,6 +1,5 @@
-// A machine takes part in the colony's sites and services as far as its root has allowed.
-//
-// Invariant: the consent is read from this machine's disk, and from nowhere else.
+// This file starts the daemon's part in sites and services, as far as the machine's root has
+// allowed. That permission is read only from this machine's disk.
 
 package daemon
 

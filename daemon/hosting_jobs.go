@@ -1,6 +1,5 @@
-// The daemon starts a runner when a scheduled job is due, or a worker does not run.
-//
-// Invariant: only a daemon does, since the runner is the same program.
+// This file starts the scheduler of jobs and workers. Only a real daemon does, since it runs its
+// own program as the runner.
 
 package daemon
 

@@ -1,6 +1,5 @@
-// Members read the logs of services here, and run commands as them.
-//
-// Invariant: the protocol is not among clientProtocols, so no client gets an answer.
+// This file lets members read services' logs and run commands as them. The protocol is not among
+// clientProtocols, so clients get no answer.
 
 package daemon
 

@@ -1,6 +1,5 @@
-// The daemon keeps a unit for each of the colony's services, and a gate for each application.
-//
-// Invariant: only the daemon that systemd has started as honeyant.service touches the units.
+// This file maintains a unit for each service, and a gate for each application. Only the daemon
+// that runs as honeyant.service touches the units.
 
 package daemon
 

@@ -1,6 +1,5 @@
-// Nightly snapshots must give way before the trash does, and before any write is refused.
-//
-// Invariant: they judge the space by the same map as the trash.
+// This file tells nightly snapshots how much space is free, by the same map as the trash. They must
+// give way before the trash does, and before any write is refused.
 
 package daemon
 

@@ -1,6 +1,5 @@
-// A backup has the colony's sites, users and services as they were then, but no machine's consent.
-//
-// Invariant: a trial restore changes nothing for the visitors of the real colony.
+// This file prepares the restored sites, users and services, and lists the steps that are left. A
+// trial restore must change nothing for the visitors of the real colony.
 
 package daemon
 

@@ -1,5 +1,5 @@
-// Strangers come without a login, below a name that no door serves. Invariant: the site's login and
-// what it exposes give them nothing.
+// This file serves links to visitors without a login, below a reserved path. The site's login and
+// its exposed files give them nothing.
 
 package gateway
 

@@ -1,7 +1,5 @@
-// A static site may have moved in from Apache, with folders that only an .htaccess protects.
-//
-// Invariant: each file that a file server sends has been judged by the name under which it is
-// opened, so a directory's index and a precompressed copy are too.
+// This file honours the denials of .htaccess files in a static site. Each file is judged by the
+// name under which it is opened, which covers index files and precompressed copies.
 
 package gateway
 

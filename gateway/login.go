@@ -1,7 +1,7 @@
 package gateway
 
-// The directive `login` closes a site to all but some users. Their passwords may also open a drive.
-// Invariant: the application behind it never sees one.
+// This file defines the directive `login`, which closes a site to all but some users. The
+// application never sees their passwords, which may also open a drive.
 
 import (
 	"errors"

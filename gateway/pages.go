@@ -1,8 +1,8 @@
 package gateway
 
-// The directive `pages` says what a static site answers for a missing path. Caddy's try_files looks
-// at the disk itself, and so would tell visitors which hidden files exist.
-// Invariant: each try goes through the same file server, with all that it hides.
+// This file defines the directive `pages`, which says what a static site answers for a missing
+// path. Each try goes through the site's file server, because Caddy's try_files would reveal which
+// hidden files exist.
 
 import (
 	"maps"

@@ -1,13 +1,13 @@
-// This file maps the paths that clients see to those of an origin, and maps the paths in the
-// origin's responses back, like DeleGate's MOUNT.
+// This file maps the paths that clients see to those of an origin, and maps the paths in its
+// responses back. It keeps three rules:
 //
-// Invariants:
+// M1. A request never leaves the origin's tree: dots are resolved first, and a path that leads out
+// is no match.
 //
-//	M1  A request path never leaves the origin's tree, however it is written: dots are
-//	    resolved first, and what leads out is no match.
-//	M2  A place within the origin's tree becomes the one that clients see. An application may know
-//	    that one and name it itself: then it stays. Any other is passed as it is.
-//	M3  Nothing that is mapped holds a line end.
+// M2. A location in the origin's tree becomes the one that clients see. If the application already
+// names that one, it stays. Any other passes unchanged.
+//
+// M3. No mapped path holds a line end.
 
 package gateway
 

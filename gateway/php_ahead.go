@@ -1,7 +1,7 @@
 package gateway
 
-// A script's worker is free only when its answer has been read, so that is read at once.
-// Invariant: the visitor gets the same bytes in the same order, and then the same end or error.
+// This file reads a script's answer ahead of the visitor, so that the FPM worker is free sooner.
+// The visitor gets the same bytes, and then the same end or error.
 
 import (
 	"bytes"

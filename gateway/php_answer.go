@@ -1,7 +1,8 @@
 package gateway
 
-// PHP never calls fsync. Invariant: each byte of an answer, and its end, leaves only after a sync
-// that began when the script had written it. A visitor may take any for a confirmation.
+// This file syncs a script's writes before its answer leaves, because PHP never calls fsync and a
+// visitor may take any byte for a confirmation. Each byte waits for a sync that began after the
+// script had written it.
 
 import (
 	"cmp"

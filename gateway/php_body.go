@@ -1,7 +1,7 @@
 package gateway
 
-// A worker waits for the whole body of its request, and CGI must tell its length first.
-// Invariant: PHP is called only once the body has arrived, or no longer fits into its spool.
+// This file receives a request's body before PHP is called, so that no worker waits for a slow
+// upload. PHP is called earlier only if the body outgrows its spool.
 
 import (
 	"bytes"

@@ -1,8 +1,8 @@
 package gateway
 
-// A visitor's next request may reach another machine, so PHP's sessions lie in the colony.
-// Invariant: a store that all machines share already, such as Redis, is left alone. FPM keeps a
-// setting for a worker's later requests, so it is asked before each one, and no answer is kept.
+// This file moves PHP's sessions into the colony, unless they are already in a shared store such as
+// Redis. It asks FPM before each request and caches no answer, since a worker keeps a setting for
+// its later requests.
 
 import (
 	"context"

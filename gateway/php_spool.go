@@ -1,9 +1,7 @@
 package gateway
 
-// FPM has few workers, and a slow visitor must hold none. So the gateway waits for him instead,
-// with the bytes in a temporary file without a name.
-//
-// Invariant: that file is only a help. What does not fit into it passes as it comes.
+// This file buffers bytes in an unnamed temporary file, so that a slow visitor holds no FPM worker.
+// Whatever does not fit is streamed.
 
 import (
 	"cmp"

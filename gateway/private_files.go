@@ -1,7 +1,6 @@
-// The directive `publish` lets visitors have files that a site would hide. `app_dir` lets the
-// symlinks of an application lead anywhere in its directory.
-//
-// Invariant: both only mark a request. Package access decides, for every file server behind them.
+// This file defines the directives `publish`, which serves files that a site would hide, and
+// `app_dir`, which lets an application's symlinks lead anywhere in its directory. Both only mark a
+// request; package access decides.
 
 package gateway
 

@@ -1,7 +1,6 @@
-// While an application's release changes, its directory is neither the old one nor the new one. The
-// directive `release` holds its requests meanwhile. The daemon says when: see spec.Gate.
-//
-// Invariant: a request holds the gate for as long as a new release could change its answer.
+// This file defines the directive `release`, which pauses an application's requests while its files
+// change; see spec.Gate. A request holds the gate for as long as a new release could change its
+// answer.
 
 package gateway
 

@@ -1,7 +1,6 @@
-// A release ends for the server, but its pages stay in browsers. They must not outlive a deploy
-// there unasked, and one that is open must still find its scripts.
-//
-// Invariant: only an application's files are affected, and a site's own Cache-Control stays.
+// This file handles browsers that still have the previous release: cached pages are revalidated,
+// and open ones still find their scripts. It affects only an application's files, and keeps a
+// site's own Cache-Control.
 
 package gateway
 

@@ -1,6 +1,5 @@
-// A policy's record holds all values that apply, so it must tell which of them a person has set.
-//
-// Invariant: no inherited value overrules or weakens a key that is named further down.
+// This file tracks which keys of a policy a person has set. An inherited value never overrules or
+// weakens a key that is set further down.
 
 package meta
 

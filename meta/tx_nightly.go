@@ -1,6 +1,5 @@
-// Nightly snapshots give way to new data, but their space takes a while to show as free.
-//
-// Invariant: a writer does not get NoSpace at once while they hold space, or have just given it up.
+// This file makes a writer wait instead of getting NoSpace while nightly snapshots hold space, or
+// have just given it up.
 
 package meta
 

@@ -1,7 +1,5 @@
-// A directory moves to another quota by one rename, so that a refusal changes nothing and no crash
-// leaves half a tree. What it holds is measured here, and Recount charges it afterwards.
-//
-// Invariant: measuring only reads, recalls no lease, and looks at no more than MaxMovedTree inodes.
+// This file measures a directory that moves to another quota by one rename; Recount charges it
+// afterwards. Measuring only reads, recalls no lease, and visits at most MaxMovedTree inodes.
 
 package meta
 

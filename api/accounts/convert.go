@@ -1,7 +1,6 @@
-// Up to level 8, a user whose entry named no drive had all of them, also later ones. Convert
-// records the present drives in those entries, in a form that older gateways obey too.
-//
-// Invariant: each user reaches the same files before and after each of its steps.
+// This file migrates users of level 8 and below, who had all drives if their entry named none. It
+// records the present drives in those entries, in a form that gateways of 0.8.0 obey too. Each user
+// reaches the same files before and after each step.
 
 package accounts
 

@@ -1,7 +1,5 @@
-// All sites have one list of users, but a customer of one drive is no user of the family's. A drive
-// is a directory, whichever doors serve it, so a reused host name gives nobody anything.
-//
-// Invariant: of what is open to all users, each gets only the part in the drives given to them.
+// This file records which drives each user may enter, since all sites share one list of users. A
+// drive is identified by its directory, so a reused host name grants nothing.
 
 package accounts
 

@@ -1,6 +1,5 @@
-// A link to a directory would show all below it, also the folders that keep users apart.
-//
-// Invariant: a folder that is made for each user is private under any name, also a removed user's.
+// This file finds the private folders that a link to a parent directory must hide. A folder that is
+// made for each user is private under any name, even that of a removed user.
 
 package accounts
 

@@ -1,6 +1,5 @@
-// A folder with EachUser gives a user whatever directory has their name. So a new name can open the
-// files of a removed user, or a folder of somebody else. Invariant: the checks for a new user pass
-// only if they have seen that this is not so.
+// This file checks that a new user's name opens nobody else's files. A folder with EachUser gives a
+// user whichever directory has their name, and that may be a removed user's.
 
 package accounts
 

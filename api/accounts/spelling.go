@@ -1,7 +1,6 @@
-// A phone writes Anna for anna, with a blank behind it, and a Mac may decompose the ü of jürgen.
-//
-// Invariant: a typed name is resolved once, and all rights go by the stored name. It never stands
-// for one of two users, as a users file or an import can have them.
+// This file resolves a typed user name to the stored one, despite differences in case, trailing
+// blanks or Unicode form. All rights go by the stored name. A typed name that could mean two users
+// is not resolved.
 
 package accounts
 

@@ -1,6 +1,5 @@
-// Visitors reach a living gateway only if a site's name has the addresses of all of them.
-//
-// Invariant: a name counts as right only if every gateway that has looked it up finds it so.
+// This file checks that a site's name has the addresses of all gateways in DNS. A name counts as
+// right only if every gateway that has looked it up agrees.
 
 package availability
 

@@ -1,6 +1,5 @@
-// The alerts on sites and services quote what gateways and daemons have said of their machines.
-//
-// Invariant: IsAlert knows each such alert, so that clients and ordinary users get only its title.
+// This file recognises the alerts on sites and services. They quote what machines have reported, so
+// clients and ordinary users get only their titles.
 
 package availability
 

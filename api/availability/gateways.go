@@ -1,7 +1,5 @@
-// A definition says only what is wanted.
-//
-// Invariant: a machine counts as serving a site only if its gateway has just said so of this very
-// definition.
+// This file finds the gateways that serve a site. A gateway counts only if it has recently reported
+// on the current version of the site's definition.
 
 package availability
 

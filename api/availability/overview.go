@@ -1,6 +1,5 @@
-// An Overview has what status and the dashboard show of the applications.
-//
-// Invariant: its types have no field for an environment, a password or a command.
+// This file defines what status and the dashboard show of applications. Its types must have no
+// field for an environment, a password or a command.
 
 package availability
 

@@ -1,7 +1,5 @@
-// The board of fail-over knows only the runners that report to it. A service without any is known
-// from its definition, or from the ownership that its last runner has left.
-//
-// Invariant: a service that changes hands is not Down.
+// This file works out the state of each service. A service without a reporting runner is known from
+// its definition, or from its last owner. A service that is moving is not Down.
 
 package availability
 

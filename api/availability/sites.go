@@ -1,7 +1,5 @@
-// A site is served if a visitor who follows its name reaches a gateway that answers for it.
-//
-// Invariant: a gateway without a valid certificate, or to which the name does not point, counts for
-// nothing.
+// This file works out whether visitors can reach each site. A gateway counts only if it has a valid
+// certificate and the site's name points to it.
 
 package availability
 

@@ -1,7 +1,6 @@
-// A runner that waits is not yet a spare. Its machine must have shown that it can run the service,
-// and have the memory for it, beside the other services that would move at the same time.
-//
-// Invariant: the count holds whichever machines fail, and in whichever order the services move.
+// This file counts the machines that could take a service over. A machine counts if it has shown
+// that it can run the service, and has memory for it beside all other services that would move
+// there. The count holds for any failures, and any order of moves.
 
 package availability
 

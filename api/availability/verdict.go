@@ -1,8 +1,6 @@
-// Commands, alerts and the dashboard all say whether something survives a machine. If each worked
-// that out for itself, one would promise what another denies.
-//
-// Invariant: a Verdict promises no more than the weakest part that it depends on. Its texts quote
-// nothing that a machine has said, so clients may read them.
+// This file decides whether a site, service or application survives a machine's failure, for
+// commands, alerts and the dashboard alike. A Verdict promises no more than its weakest part. Its
+// texts quote no machine's report, so clients may read them.
 
 package availability
 

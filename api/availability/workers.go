@@ -1,6 +1,5 @@
-// A site can be served while its worker crashes, or has no second machine.
-//
-// Invariant: an application survives a machine only if each of its workers runs, and would move.
+// This file adds an application's workers to its verdict. The application survives a failure only
+// if each worker runs and could move.
 
 package availability
 

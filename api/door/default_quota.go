@@ -1,10 +1,8 @@
 package door
 
-// Private folders appear when their users come, so nobody is there to give them a quota. The
-// directory above holds a default, and each folder notes which one it has got.
-//
-// Invariant: the note follows the quota, so the next visit repeats what a crash has cut short. A
-// quota that differs from the note was set by a person, and stays.
+// This file gives new private folders the default quota of their parent directory. Each folder
+// records which default it got, after the quota is set, so the next visit repeats an interrupted
+// change. A quota that differs from that record was set by a person, and stays.
 
 import (
 	"context"

@@ -1,8 +1,7 @@
 package door
 
-// A PHP site stores pictures and sessions in the room that uploads fill.
-//
-// Invariant: a gateway without such a site gives its doors all the room, and asks nothing.
+// This file keeps free space for PHP sites, whose pictures and sessions compete with uploads to
+// drives. A gateway without a PHP site lets its drives use all the space.
 
 import (
 	"os"

@@ -1,5 +1,5 @@
-// Each gateway has a copy of the colony's keys and users, which must end with its consent.
-// Invariant: only the copy's own names are deleted, whatever else its directory holds.
+// This file deletes a gateway's copy of the colony's keys and users when the machine stops allowing
+// sites. Other files in that directory stay.
 
 package keyring
 

@@ -1,5 +1,5 @@
-// Every user can make links, and the registry also holds sites and certificates. Invariant: links
-// take a bounded part of it, and each new one first removes some that can never work again.
+// This file checks and stores a new link. Every user can make links, so they may take only a
+// bounded part of the registry, and each new one first removes some dead ones.
 
 package links
 

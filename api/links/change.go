@@ -1,5 +1,5 @@
-// A link that was sent to many people should not need a successor. Invariant: a change keeps its
-// address, password and limits, and never brings back a link that was revoked or has expired.
+// This file changes a link that has already been sent. The link keeps its address, password and
+// limits. A revoked or expired link is never revived.
 
 package links
 

@@ -1,6 +1,5 @@
-// People tidy their folders, and the links that they have sent must go on working. The leader knows
-// where each directory is. Invariant: its answer only says where to look; what is found there must
-// still have the link's identity, and be within its maker's rights.
+// This file finds a link's file after it has been moved. The leader only says where to look: what
+// is found must still have the link's identity, and be within its maker's rights.
 
 package links
 

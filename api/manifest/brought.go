@@ -1,7 +1,6 @@
-// A file stays in an application's directory after its release has gone, if it counts as data or
-// the application has changed it. It must not pass for an upload then.
-//
-// Invariant: a path is new only if the store's list and the live manifest could both be read whole.
+// This file records the paths that any release has deployed, so that a file which outlives its
+// release is not served as an upload. A path counts as new only if that list and the live manifest
+// could both be read whole.
 
 package manifest
 

@@ -1,7 +1,5 @@
-// Daemons, gateways and runners keep copies of parts of the registry, through elections and
-// restarts of their daemon.
-//
-// Invariant: each change is followed by a read that begins after it and succeeds.
+// This file keeps a copy of part of the registry current, through elections and restarts of the
+// daemon. After each change, a new read begins and is retried until it succeeds.
 
 package registry
 

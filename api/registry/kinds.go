@@ -1,6 +1,6 @@
-// Any member can read the whole registry, so a stolen machine may know each secret in it.
-// Invariant: a key of no known kind counts as a secret, so the advice after a theft leaves none
-// out. A test holds this table against the format's page and the page on break-ins.
+// This file lists the kinds of keys in the registry, and says which hold secrets that a stolen
+// machine would know. A key of an unknown kind counts as a secret. A test compares the list with
+// the pages on the format and on break-ins.
 
 package registry
 

@@ -1,7 +1,5 @@
-// These are the records of applications. An application is a name for a directory, its user,
-// its releases, and the sites and the service that run one of them.
-//
-// Invariant: the record of a release is stored before any definition names it, and never changes.
+// This file defines the record of an application: its directory, user, releases, sites and service.
+// A release's record is stored before any definition names it, and never changes.
 
 package spec
 

@@ -1,6 +1,5 @@
-// An application finds its database by its environment.
-//
-// Invariant: the record is stored before the server learns the password, so none is ever lost.
+// This file defines the record of an application's database, and the variables that lead to it. The
+// record is stored before the server learns the password, so no password is lost.
 
 package spec
 

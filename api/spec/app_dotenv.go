@@ -1,7 +1,6 @@
-// A file of the colony is in clear on its disks, in snapshots, and in backups of the metadata. So
-// the registry has the text of a deployed .env, and the release has a link to each machine's copy.
-//
-// Invariant: a text is stored whole before a release links to it, and never changes.
+// This file stores a deployed .env in the registry, because the colony's files are unencrypted on
+// disks, in snapshots and in backups. The release links to each machine's copy. A text is stored
+// whole before a release links to it, and never changes.
 
 package spec
 

@@ -1,8 +1,6 @@
-// A migration must run on one machine, as the application's programs do, and must be dead before
-// its data go back. A service has all that. So while the application is paused, its directory gets
-// a service whose release is Paused. That one runs the migration instead of the program.
-//
-// Invariant: a machine claims the migration here before it begins. So none runs twice.
+// This file defines the records of a migration. A migration runs as a service whose release is
+// Paused, so that it runs on one machine and is dead before its data are restored. A machine claims
+// the migration before it begins, so none runs twice.
 
 package spec
 

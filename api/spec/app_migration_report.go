@@ -1,7 +1,6 @@
-// A migration may fail long after its command has gone, and its data then may or may not go back.
-//
-// Invariant: the command, `app ls`, status and the alerts tell of that in the same words. Data that
-// stay migrated under the earlier code are reported until new code works, or earlier data return.
+// This file describes a failed migration, in the same words for deploy, `app ls`, status and the
+// alerts. Migrated data under earlier code are reported until new code works, or earlier data are
+// restored.
 
 package spec
 

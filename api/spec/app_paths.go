@@ -1,6 +1,5 @@
-// Data are not judged one file at a time: uploads are a directory, and a database has side files.
-//
-// Invariant: what is said of a path holds for all that is in it, or belongs to it.
+// This file matches paths against an application's data. A directory covers everything in it, and a
+// database covers its side files.
 
 package spec
 

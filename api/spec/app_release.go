@@ -1,6 +1,5 @@
-// A release is all that a deploy has said: the files, how to run them, and the environment.
-//
-// Invariant: only this record, the database's and those of its .env hold an application's secrets.
+// This file defines the record of a release: its files, how to run them, and its environment. An
+// application's secrets are only here and in the records of its database and its .env.
 
 package spec
 

@@ -1,6 +1,5 @@
-// A purge that cannot go on leaves an application stopped and half deleted, with nobody watching.
-//
-// Invariant: the commands, status and the alerts give the same advice for it.
+// This file describes a purge that cannot continue, with the same advice for the commands, status
+// and the alerts.
 
 package spec
 

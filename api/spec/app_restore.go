@@ -1,7 +1,6 @@
-// A rollback of data reads its snapshots again if a step is repeated, also past its point of no
-// return. They may belong to a schedule, or to another application.
-//
-// Invariant: such a snapshot is in use for as long as the rollback's procedure is open.
+// This file names the snapshots that an open rollback of data still needs. A repeated step reads
+// them again, so they must stay until the rollback ends, even if they belong to a schedule or to
+// another application.
 
 package spec
 

@@ -1,7 +1,6 @@
-// Three settings loosen an application's walls. The registry stores their opposites, because
-// records without those keys must go on running as they do.
-//
-// Invariant: only this file knows that. A record keeps its meaning for each release that reads it.
+// This file translates three settings that loosen an application's isolation. The registry stores
+// their opposites, so that a record without those keys means the same to every release. No other
+// file knows of that.
 
 package spec
 

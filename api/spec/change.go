@@ -1,7 +1,5 @@
-// A definition that is stored need not work. So the leader tries each change, and keeps a record of
-// how it fares, which commands and status read.
-//
-// Invariant: this record names definitions, and holds none.
+// This file defines the record in which the leader tracks a change of sites or services, for
+// commands and status to read. The record names definitions, and contains none.
 
 package spec
 

@@ -1,5 +1,5 @@
-// The leader warns of what a site leaves out, and each gateway leaves it out.
-// Invariant: both go by LeavesOut.
+// This file says which directories a site leaves out because another site or service uses them. The
+// leader's warnings and each gateway both go by LeavesOut.
 
 package spec
 

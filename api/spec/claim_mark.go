@@ -1,7 +1,5 @@
-// A definition names a directory by its path, and only while it exists. So the directory itself
-// gets a mark, which outlasts the definition and follows a rename, a snapshot and `cp -a`.
-//
-// Invariant: a mark only hides. Nothing but a person removes it.
+// This file marks a private directory with its use. Unlike a definition, the mark follows a rename,
+// a snapshot and `cp -a`. A mark only hides files, and only a person removes it.
 
 package spec
 

@@ -1,6 +1,5 @@
-// Strangers can send files through a collecting link, and a site may serve the same folder.
-//
-// Invariant: Publisher goes by the rules by which gateways leave a drive out.
+// This file finds a site that would publish a folder into which strangers can upload. It follows
+// the same rules by which gateways leave a drive out of a site.
 
 package spec
 

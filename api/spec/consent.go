@@ -1,6 +1,5 @@
-// To follow the colony's sites or services is to give every member power over this machine.
-//
-// Invariant: only this machine's root writes the file. Nothing from the colony does.
+// This file stores whether this machine runs the colony's sites and services. Allowing that gives
+// every member power over the machine, so only its own root writes the setting.
 
 package spec
 

@@ -1,6 +1,5 @@
-// An upgrade closes what older releases have left open. These records say how far that has come.
-//
-// Invariant: each subject is converted once, so what a person opens afterwards stays open.
+// This file records how far an upgrade has closed what older releases left open. Each item is
+// converted once, so whatever a person opens afterwards stays open.
 
 package spec
 

@@ -1,8 +1,6 @@
-// A DataRecord lists what a service has outside its directory: data on a machine's own
-// disk, and images. The others must know that also when this machine is dead.
-//
-// Invariant: while a machine has data of the service, the service moves to no other. A DataItem
-// leaves the record only when its data are in the colony or gone, or a person says so.
+// This file defines a DataRecord, which lists a service's images and its data on a machine's own
+// disk. While a machine has such data, the service cannot move. An item leaves the record only when
+// its data are in the colony or gone, or a person says so.
 
 package spec
 

@@ -1,6 +1,5 @@
-// A deploy and the watch of a container must both know a database when they meet one.
-//
-// Invariant: contents tell a database, or a name that its server has fixed. An ending never does.
+// This file recognises a database by its contents, or by a file name that its server fixes. A
+// file's extension alone never decides.
 
 package spec
 

@@ -1,6 +1,5 @@
-// A write names one file, but a program's data are a whole directory.
-//
-// Invariant: a directory that programs share is never moved.
+// This file finds the data directory to which a written file belongs. A directory that several
+// programs share is never chosen, since it must not be moved.
 
 package spec
 

@@ -1,7 +1,5 @@
-// The way back to an application's release must lead to the very images that it ran, also after a
-// later one has built others of the same name.
-//
-// Invariant: an application's pin stays as it is while one of its last releases uses it.
+// This file records which images each release ran, so that a rollback finds them even after a later
+// build has reused their names. An image stays pinned while a recent release uses it.
 
 package spec
 

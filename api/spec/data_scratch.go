@@ -1,6 +1,5 @@
-// Scratch files are those that a program can lose from its data.
-//
-// Invariant: in doubt, a file has data. No name alone decides: "000003.log" may be a database.
+// This file recognises scratch files, which a program can afford to lose. In doubt a file counts as
+// data. A name alone never decides, since "000003.log" may be a database.
 
 package spec
 

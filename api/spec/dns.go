@@ -1,6 +1,5 @@
-// Visitors find the gateways by address records, which a person or the colony keeps.
-//
-// Invariant: the provider's key is in the registry only, and in no report.
+// This file defines the DNS provider's record and the gateways' reports on DNS. The provider's key
+// is only in the registry, never in a report.
 
 package spec
 

@@ -1,6 +1,5 @@
-// A provider's key, in the forms in which people have it.
-//
-// Invariant: no error repeats the input.
+// This file parses a DNS provider's key in the forms in which people have it. No error repeats the
+// input.
 
 package spec
 

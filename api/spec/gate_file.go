@@ -1,8 +1,7 @@
-// A Gate lets a daemon hold the requests of an application, and see when the gateway has
-// finished the earlier ones. Either process may restart at any time, and during an upgrade there
-// are two gateways. So the gate is a file on the machine's own disk, and each request locks it.
-//
-// Invariant: a request that has entered holds a shared lock on the file that Close has put aside.
+// This file implements a Gate, by which a daemon pauses an application's requests and waits for
+// running ones to drain. It is a file on the local disk, since either process may restart, and an
+// upgrade runs two gateways. Each running request holds a shared lock on the file that Close has
+// put aside.
 
 package spec
 

@@ -1,7 +1,6 @@
-// An application's directory may change only while no machine serves from it. So each machine that
-// allows sites has a gate for it, and reports how that stands.
-//
-// Invariant: a report names the release that it is about. Silence never counts as drained.
+// This file defines a machine's report on whether it has drained an application's requests for a
+// given release. The directory may change only when all machines have. A silent machine never
+// counts as drained.
 
 package spec
 

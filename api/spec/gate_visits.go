@@ -1,8 +1,6 @@
-// No visitor is to be the test of a release. So the gates let only probes reach a new one, until
-// the leader has admitted the visitors.
-//
-// Invariant: while a change has Unvisited set, no gate has let a visitor reach its release. Only
-// the leader clears that mark, and it does so before any gate opens.
+// This file keeps visitors away from a new release until its health check has passed. While a
+// change is marked Unvisited, only probes have reached the release. The leader clears the mark
+// before any gateway admits visitors.
 
 package spec
 

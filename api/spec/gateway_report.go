@@ -1,6 +1,5 @@
-// Only a gateway knows how its sites fare, so it tells its daemon.
-//
-// Invariant: a report may name a file, but has nothing of its contents.
+// This file defines a gateway's report on its sites. A report may name a file, but never quotes its
+// contents.
 
 package spec
 

@@ -1,7 +1,6 @@
-// These are the definitions of the colony's sites and services, and what each machine reports of
-// them. The daemon, the gateway and the commands share these types.
-//
-// Invariant: a definition holds no address or path of one machine, and a report holds no secret.
+// This file defines what each machine reports of the colony's sites and services, for the daemon,
+// the gateway and the commands. A report holds no secret, and a definition holds no address or path
+// of a single machine.
 
 package spec
 

@@ -1,6 +1,5 @@
-// These are the records of the applications' scheduled jobs.
-//
-// Invariant: all times in them are the leader's, so a machine with a wrong clock changes nothing.
+// This file defines the records of scheduled jobs. All their times come from the leader, so a
+// machine with a wrong clock does no harm.
 
 package spec
 

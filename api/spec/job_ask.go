@@ -1,6 +1,6 @@
-// A person's run must exclude the scheduled ones, so it is claimed like them.
-//
-// Invariant: when AskForRun returns without a run, its request is withdrawn or has been claimed.
+// This file requests a job's run for a person. The run is claimed like a scheduled one, so the two
+// exclude each other. If AskForRun returns without a run, its request has been withdrawn or
+// claimed.
 
 package spec
 

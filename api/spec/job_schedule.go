@@ -1,6 +1,5 @@
-// People paste their schedules from a crontab, and machines differ in their time zones.
-//
-// Invariant: a schedule means the same instants on every machine.
+// This file parses a schedule in crontab's syntax. A schedule means the same instants on every
+// machine, whatever its time zone.
 
 package spec
 

@@ -1,7 +1,6 @@
-// All machines may want to start a run, and any of them may die while it has one.
-//
-// Invariant: a JobState changes only by compare-and-swap. A due time is settled in the same change
-// that claims its run, and there is one claim at most.
+// This file defines a job's state, which changes only by compare-and-swap, since all machines may
+// try to start a run. One change both claims a run and settles its due time, so there is at most
+// one claim.
 
 package spec
 

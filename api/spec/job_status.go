@@ -1,7 +1,5 @@
-// A job that no machine can run has nobody who could record that.
-//
-// Invariant: a JobStatus follows from the records and the time alone, so it shows a missed or lost
-// run also while all machines that could run the job are down.
+// This file derives a job's status from its records and the time alone. So it shows a missed or
+// lost run even while every machine that could run the job is down.
 
 package spec
 

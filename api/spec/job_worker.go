@@ -1,7 +1,5 @@
-// A worker is a job that stays. Its release names it, it is always due, and it has a job's claim.
-//
-// Invariant: a state's crashes are those of the release that it names, so each release and each
-// restart begins without any.
+// This file defines workers, which are jobs that a release names and that are always due. Crashes
+// are counted for one release, so each release and each restart begins with none.
 
 package spec
 

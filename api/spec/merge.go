@@ -1,6 +1,5 @@
-// A person who changes one flag seldom repeats the others, and one of those may be a login.
-//
-// Invariant: a flag that a command leaves out keeps its value.
+// This file merges the flags of a command into a stored definition. A flag that is left out keeps
+// its value, since it may be a login.
 
 package spec
 

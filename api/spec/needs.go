@@ -1,7 +1,5 @@
-// A bare machine lacks the programs that an application runs on. A person's machine asks for them
-// by these names, and package supply installs them.
-//
-// Invariant: a need is one of a fixed list, so nothing that a colony stores can name a package.
+// This file names the programs that an application may need on a machine; package supply installs
+// them. The list is fixed, so nothing stored in a colony can name a package.
 
 package spec
 

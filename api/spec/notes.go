@@ -1,6 +1,5 @@
-// Most problems are the same on all machines.
-//
-// Invariant: a person reads each one once, with all the machines that have it.
+// This file groups equal problems, so that a person reads each once, with all the machines that
+// have it.
 
 package spec
 

@@ -1,6 +1,5 @@
-// A site or service may have a user of its own. Snapshots keep owners for years.
-//
-// Invariant: the colony hands out each ID once.
+// This file hands out user IDs for sites and services. No ID is used twice, because snapshots keep
+// owners for years.
 
 package spec
 

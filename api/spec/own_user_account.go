@@ -1,7 +1,5 @@
-// The colony gives sites and services users of their own. Files carry numbers,
-// so each has one ID everywhere, and a machine makes the account when it needs it.
-//
-// Invariant: nothing runs under an ID that belongs to another account of the machine.
+// This file creates a machine's account for the user of a site or service, who has the same ID
+// everywhere. Nothing runs under an ID that belongs to another account of the machine.
 
 package spec
 

@@ -1,6 +1,5 @@
-// Each command that adds a site, a drive or a service closes its directory, and may give it away.
-//
-// Invariant: by default, no directory is taken from a user who has files in it.
+// This file closes the directory of a site, drive or service to other users, and finds out who owns
+// its files. By default, no directory is taken from a user who has files in it.
 
 package spec
 

@@ -1,7 +1,5 @@
-// The order of a procedure has a definition for each host name, and those are nearly alike.
-// Deflated, the order for hundreds of names fits into one entry of the registry.
-//
-// Invariant: a small value is stored as it is.
+// This file deflates large values, so that the definitions of hundreds of host names fit into one
+// entry of the registry. A small value is stored as it is.
 
 package spec
 

@@ -1,7 +1,5 @@
-// The sites and the service of an application name the release that they run. So the leader tries a
-// deploy like any other change, and takes it back by storing the earlier definitions.
-//
-// Invariant: no other record says which release is live.
+// This file defines how sites and services name the release that they run. No other record says
+// which release is live, so the leader rolls a deploy back by storing the earlier definitions.
 
 package spec
 

@@ -1,6 +1,5 @@
-// The parts of a daemon and the gateway each know a part of the machine's Report.
-//
-// Invariant: a gateway's word counts only for gatewaySilence, so a dead one soon looks dead.
+// This file collects a machine's Report from the parts of the daemon and from the gateway. The
+// gateway's part expires after gatewaySilence, so a dead gateway soon shows as dead.
 
 package spec
 

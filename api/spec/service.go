@@ -1,6 +1,5 @@
-// A service is defined once, and each machine that allows services follows that definition.
-//
-// Invariant: a definition has no password, only the hash that a recipe's server keeps too.
+// This file defines a service, which each machine that allows services follows. A definition has no
+// password, only the hash that a database server keeps too.
 
 package spec
 

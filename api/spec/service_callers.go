@@ -1,7 +1,6 @@
-// A program that connects to a service skips the login of its site. So a service admits only root,
-// which the gateway is, its own processes, and the callers that a person has named.
-//
-// Invariant: a name that fits nothing admits nobody.
+// This file lists who may connect to a service, since a direct connection bypasses its site's
+// login. Root, the service's own processes and the named callers may. An unknown name admits
+// nobody.
 
 package spec
 

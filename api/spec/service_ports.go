@@ -1,6 +1,5 @@
-// A service's ports are closed to other machines until a person names them.
-//
-// Invariant: a definition that says nothing opens nothing, whichever release has stored it.
+// This file defines which ports of a service are open to other machines. A definition that names
+// none opens none, whichever release has stored it.
 
 package spec
 

@@ -1,6 +1,4 @@
-// Only a machine itself knows whether it can run a service.
-//
-// Invariant: a report names the version of the definition that it is about.
+// This file defines a machine's report on whether it can run a given version of a service.
 
 package spec
 

@@ -1,6 +1,6 @@
-// A site's definition is written by one machine and becomes a part of every gateway's Caddyfile.
-// Invariant: one that passes Check can say nothing there but what its fields mean, and names no
-// directory outside the volume. A gateway checks it again, since any member may have written it.
+// This file defines and checks a site. A site that passes Check cannot inject anything into a
+// Caddyfile, and names no directory outside the colony. Each gateway checks it again, since any
+// member may have written it.
 
 package spec
 

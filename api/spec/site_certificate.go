@@ -1,7 +1,5 @@
-// A gateway serves any name that Caddy takes, but authorities and browsers take fewer. A site with
-// such a name would never get a visitor.
-//
-// Invariant: only new sites are checked, so stored ones still open.
+// This file refuses host names that Caddy takes, but certificate authorities or browsers do not.
+// Only new sites are checked, so stored ones still load.
 
 package spec
 

@@ -1,6 +1,5 @@
-// What a static site keeps from its visitors, its neighbours must not read through the mount.
-//
-// Invariant: these functions only look, and in doubt a directory stays as it is.
+// This file decides whether a static site's directory should be closed to local users, because it
+// has files that visitors do not get. It changes nothing, and in doubt it answers no.
 
 package spec
 

@@ -1,6 +1,5 @@
-// Gateways check each other, and a deploy checks them, at the addresses that visitors use. The
-// kernel accepts a connection also for a process that hangs, so only an answer counts.
-// Invariant: no such check reaches the site itself.
+// This file checks that a gateway answers at its public address, without reaching any site. Only an
+// answer counts, since the kernel also accepts connections for a process that hangs.
 
 package spec
 

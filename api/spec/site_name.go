@@ -1,8 +1,6 @@
-// One site can be spelled in many ways: Example.org, https://example.org/, example.org:443. An
-// international host is also bücher.org and xn--bcher-kva.org.
-//
-// Invariant: all spellings of a host and a port have one SiteID, and the colony adds no second site
-// for it. A site keeps the name and the key of its first spelling, which gateways of 0.6.0 check.
+// This file gives one SiteID to all spellings of a host and port, such as Example.org and
+// https://example.org/, or bücher.org and xn--bcher-kva.org. A site keeps the name and the key of
+// its first spelling.
 
 package spec
 

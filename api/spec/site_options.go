@@ -1,6 +1,6 @@
-// People adjust a site by flags, which `site add` and `gateway add` share.
-// Invariant: options that pass check can say nothing in a Caddyfile but what their flags mean. Only
-// Caddy can read the lines of --caddy, so each gateway checks those itself.
+// This file defines and checks the options that `site add` and `gateway add` share, so that they
+// cannot inject anything into a Caddyfile. Only Caddy can parse the lines of --caddy, so each
+// gateway checks those itself.
 
 package spec
 

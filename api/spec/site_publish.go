@@ -1,6 +1,5 @@
-// A static or PHP site serves only what sites are made of, and the paths that a person has named.
-//
-// Invariant: a record that says nothing publishes nothing.
+// This file defines the paths that a static or PHP site serves beyond the usual files of a site. A
+// record that names none publishes none.
 
 package spec
 

@@ -1,6 +1,5 @@
-// A restore must know which directories keep their users apart, and runs where no mount is.
-//
-// Invariant: this reads only the registry.
+// This file lists the directories that keep their users apart. It reads only the registry, because
+// a restore runs without a mount.
 
 package spec
 

@@ -1,6 +1,6 @@
-// The daemon of a machine that allows sites runs this to set the gateway's service up. Invariants:
-// the service gets at once all rights that a site of the colony can need, so that no later site
-// restarts every gateway; and what the machine serves for itself keeps its own rights.
+// This file sets up the gateway's service on a machine that allows sites. The service gets all
+// rights that any site can need at once, so no later site restarts the gateways. The machine's own
+// sites keep their rights.
 
 package main
 

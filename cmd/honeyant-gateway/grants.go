@@ -1,5 +1,5 @@
-// A machine's drives share a users file. So each command that adds a user or changes the drives
-// first records who has which. Invariant: a new drive is served only after that.
+// This file records which users have which of a machine's drives, which share one users file. A new
+// drive is served only after that is recorded.
 
 package main
 

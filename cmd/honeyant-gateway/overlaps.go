@@ -1,7 +1,6 @@
-// The gateway reads and writes as root, so modes do not keep its sites apart.
-//
-// Invariant: in whichever order they are added, no site publishes a whole drive and no drive
-// changes PHP files, unless that is asked for. A pair that is stored already can still be changed.
+// This file refuses overlapping sites, since the gateway runs as root and modes do not separate
+// them. Unless asked for, no site publishes a whole drive and no drive can change PHP files. An
+// overlap that is already stored can still be changed.
 
 package main
 

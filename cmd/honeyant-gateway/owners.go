@@ -1,10 +1,7 @@
 package main
 
-// A gateway without a colony has nobody who hands out users and starts their PHP, so its sites run
-// in the machine's FPM.
-//
-// Invariant: a second application joins the first one there only if --user says so, and no
-// directory is closed to anybody who may use it.
+// This file protects the sites of a gateway without a colony, which all run in the machine's
+// PHP-FPM. A second application needs --user, and no directory is closed to anybody who may use it.
 
 import (
 	"context"

@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// The daemon starts these commands as processes of their own; see cmd/internal/lifecycle.
-//
-// Invariant: their names stay, since a running daemon may start the program of a newer version.
+// This file defines the hidden commands that the daemon starts as separate processes; see
+// cmd/internal/lifecycle. Their names must stay, since a running daemon may start a newer program.
 
 package main
 

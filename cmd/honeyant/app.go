@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `honeyant app` looks after what `honeyant deploy` has made.
-// Invariant: each subcommand works from any member, wherever the application runs.
+// This file defines `honeyant app`. Each subcommand works from any member, wherever the application
+// runs.
 
 package main
 

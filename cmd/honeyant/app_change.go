@@ -1,6 +1,7 @@
 //go:build linux && !desk
 
-// `app restart` and `app rollback` change what runs. Invariant: each is one change on trial.
+// This file defines `app restart` and `app rollback`. Each is one change, which is undone if its
+// health check fails.
 
 package main
 

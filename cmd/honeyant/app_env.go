@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `app env` changes an application's variables, which are often secrets.
-// Invariant: no value is taken from a command line, and none is printed without --show.
+// This file defines `app env`. Variables are often secrets, so no value is taken from the command
+// line, and none is printed without --show.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `app exec` serves both a person at a terminal and a dump in a pipe.
-// Invariant: it adds no byte to the command's output, and leaves the terminal as it has found it.
+// This file defines `app exec`, for terminals and pipes. It adds no byte to the command's output,
+// and restores the terminal.
 
 package main
 

@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// A crontab on each machine would run a job several times, and one on a single machine ends
-// with that.
-//
-// Invariant: these commands only store and read records. The daemons start the runs.
+// This file defines `app job`. Its commands only store and read records; the daemons start the
+// runs.
 
 package main
 

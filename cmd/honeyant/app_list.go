@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `app ls` also lists the applications that were removed, since their data are still there.
-// Invariant: it prints no variable and no password.
+// This file defines `app ls`, which also lists removed applications whose data remain. It prints no
+// variable and no password.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// People should not have to know which machines have run a program to read its log.
-// Invariant: standard output has only the log. A machine whose lines are missing is named.
+// This file defines `app logs`, which merges the logs of all machines. Standard output has only the
+// log. A machine whose lines are missing is named on standard error.
 
 package main
 

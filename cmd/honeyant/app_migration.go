@@ -1,7 +1,6 @@
 //go:build linux && !desk
 
-// `app ls` tells of a migration that is under way or has failed, since its command may have gone.
-// Invariant: the words are those of status.
+// This file shows a running or failed migration in `app ls`, in the same words as status.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `app rollback --data --at` takes a time or a snapshot, and may read the far copy.
-// Invariant: each rollback of data asks first, or needs --yes.
+// This file reads the flags of `app rollback --data --at`. Each rollback of data asks first, or
+// needs --yes.
 
 package main
 

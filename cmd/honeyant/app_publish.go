@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `app publish` opens a path of an application's site without the directory that was deployed.
-// Invariant: it makes the release that `deploy --publish` would make of the same files.
+// This file defines `app publish`. It makes the release that `deploy --publish` would make, without
+// needing the deployed directory.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `app rm` stops an application, and with --purge removes it for good.
-// Invariant: a purge stops and deletes nothing before a person has heard the list, and has agreed.
+// This file defines `app rm`. A purge stops and deletes nothing until the person has seen the list
+// and agreed.
 
 package main
 

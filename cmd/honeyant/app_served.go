@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// After `restore`, the directory of a static or PHP application may have other code than its sites
-// name. A service needs no such look: each of its starts installs the release.
-//
-// Invariant: `app ls` marks no release as live whose files are known to be gone.
+// This file lets `app ls` notice that `restore` has replaced the code of a static or PHP
+// application. A service needs no such check, since each start installs its release.
 
 package main
 

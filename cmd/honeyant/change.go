@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// The leader makes each change of a site or service, and takes it back if it does not work. The
-// commands share how they ask for that. Invariant: none of them decides an outcome.
+// This file asks the leader for a change of a site or service, and shows its progress. Only the
+// leader decides the outcome.
 
 package main
 

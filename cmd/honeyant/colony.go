@@ -1,5 +1,5 @@
-// A flag, the environment and this machine's own daemon may each point to a colony.
-// Invariant: where two of them differ, the command says which one it follows, or refuses.
+// This file chooses the colony from a flag, the environment or the local daemon. If they disagree,
+// the command says which one it follows, or refuses.
 
 package main
 

@@ -1,5 +1,5 @@
-// `honeyant deploy` reads a person's directory, and sends it to a member: over ssh, or to this one.
-// Invariant: it decides nothing about the application, so both ways give the same result.
+// This file defines `honeyant deploy`, which sends a directory to a member, locally or over ssh.
+// The member makes all decisions, so both ways give the same result.
 
 package main
 

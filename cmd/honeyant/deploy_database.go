@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `deploy --db` gives an application its own database on a server that all of them share.
-// Invariant: passwords travel on standard input, and are never printed.
+// This file gives an application its database on a shared server, for `deploy --db`. Passwords
+// travel on standard input, and are never printed.
 
 package main
 

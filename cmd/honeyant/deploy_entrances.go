@@ -1,7 +1,6 @@
 //go:build linux && !desk
 
-// The member's half of a deploy's look from outside: it knows at which addresses visitors arrive.
-// Invariant: it names only gateways that serve the site, since the report has told of the others.
+// This file lists, on the member, the public addresses of the gateways that serve a deployed site.
 
 package main
 

@@ -1,5 +1,5 @@
-// A deploy asks once whether to send a path that git ignores.
-// Invariant: no answer is the default, since either one can be the harmful one.
+// This file asks once whether to deploy a path that git ignores. There is no default, since either
+// answer can do harm.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// A migration runs on any machine, and goes on without its command. The command reads its log.
-// Invariant: nothing here has a part in the outcome.
+// This file shows a migration's log during a deploy. The migration goes on without the command, and
+// nothing here affects its outcome.
 
 package main
 

@@ -1,5 +1,5 @@
-// `deploy` and `up` offer to install packages over the person's own ssh access.
-// Invariant: without a terminal, only --install makes them look at packages at all.
+// This file lets `deploy` and `up` offer to install missing packages over the person's ssh access.
+// Without a terminal, they look at packages only with --install.
 
 package main
 

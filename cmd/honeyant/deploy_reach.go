@@ -1,5 +1,5 @@
-// A deploy ends with a look at each gateway from the person's own machine, as a visitor comes.
-// Invariant: the result changes no exit code, since this machine's network may be at fault.
+// This file checks each gateway from the person's machine after a deploy. The result does not
+// change the exit code, since that machine's network may be at fault.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// The member's half of `honeyant deploy`.
-// Invariant: once the files have arrived, a sender that goes away changes nothing.
+// This file receives a deploy on a member. Once the files have arrived, the deploy continues even
+// if the sender goes away.
 
 package main
 

@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// What a release's trial has shown, for `deploy` and the commands of `app`.
-// Invariant: "live" means that the leader has seen it work, and only the leader's verdict
-// promises survival.
+// This file reports on a release for `deploy` and `app`. It says "live" only after the leader has
+// seen the release work, and promises survival only by the leader's verdict.
 
 package main
 

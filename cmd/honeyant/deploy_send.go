@@ -1,5 +1,4 @@
-// The receiver of a deploy runs on a member: on one that ssh reaches, or on this machine.
-// Invariant: both ways carry the same stream.
+// This file streams a deploy to its receiver, which runs on this machine or over ssh.
 
 package main
 

@@ -1,5 +1,5 @@
-// A first deploy asks how a directory runs if its files fit several ways.
-// Invariant: no answer is the default.
+// This file asks how to run a directory whose files fit several kinds of application. There is no
+// default answer.
 
 package main
 

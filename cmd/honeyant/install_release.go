@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// The daemon installs the files of a static or PHP application in a child process.
-// Invariant: this command only calls package agent.
+// This file defines the hidden command by which the daemon installs a static or PHP release in a
+// child process.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// A colony that is being upgraded still writes the formats of its oldest program.
-// Invariant: a command that needs a newer format says so before it changes anything.
+// This file refuses a command, before it changes anything, if it needs a format level that the
+// colony has not reached.
 
 package main
 

@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// `node allow` and `node deny` give and withdraw this machine's consent.
-//
-// Invariant: they write this machine's file only, and never run over ssh on a machine that the
-// person has not named.
+// This file defines `node allow` and `node deny`. They change only this machine, and never run over
+// ssh on one that the person has not named.
 
 package main
 

@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// Consent is of no use behind a closed firewall, so `node allow` opens what it needs, and
-// `node deny` closes that again.
-//
-// Invariant: only the machine's own node changes its firewall, never one of a test or of the demo.
+// This file opens and closes the firewall for `node allow` and `node deny`. Only the machine's own
+// node does that, never one of a test or of the demo.
 
 package main
 

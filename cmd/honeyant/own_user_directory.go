@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// `site add` and `service add` give a directory to an own user without being asked to.
-//
-// Invariant: they refuse first if that would take files from somebody, or could not work.
+// This file gives a directory to the user of a new site or service. It refuses first if that would
+// take files from somebody, or could not work.
 
 package main
 

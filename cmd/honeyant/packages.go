@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// The machine's half of `deploy --install` and `up --install`.
-// Invariant: its standard output has only the names of the packages that were missing.
+// This file installs packages on a machine for `deploy --install` and `up --install`. Its standard
+// output has only the names of the packages that were missing.
 
 package main
 

@@ -1,5 +1,5 @@
-// `deploy` and `service add` open a port, and admit a caller, by the same two flags.
-// Invariant: a flag that is given replaces its whole earlier value.
+// This file defines the flags by which `deploy` and `service add` open ports and admit callers. A
+// given flag replaces its whole earlier value.
 
 package main
 

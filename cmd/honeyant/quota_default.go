@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// A path that ends in {user} names the default quota of the private folders there.
-//
-// Invariant: a directory that really has that name keeps its ordinary quota.
+// This file handles a quota path that ends in {user}, which names the default for private folders.
+// A directory that really has that name keeps its ordinary quota.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `restore` and `service rm` work on directories, and one of those may hold the databases of many
-// applications. Invariant: neither command affects an application before a person has agreed.
+// This file asks before `restore` or `service rm` affects an application, since one directory may
+// hold the databases of many.
 
 package main
 

@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// A database server deletes logs and tables in its work, and may read them again if they return.
-//
-// Invariant: a restore of its directory from the trash mixes them with newer files only on request.
+// This file guards the restore of a database's directory from the trash. A server may replay
+// deleted logs that return, so they are mixed with newer files only on request.
 
 package main
 

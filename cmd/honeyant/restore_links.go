@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// A link knows its file or folder by the inode, and a restore of a folder makes new ones.
-//
-// Invariant: no link is revived, since its maker may have ended it on purpose.
+// This file warns that restoring a folder ends its links, because they refer to inodes. No link is
+// revived, since its maker may have ended it on purpose.
 
 package main
 

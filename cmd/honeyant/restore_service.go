@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// A running service owns its directory, so a restore there is refused. Invariant: a service is
-// stopped only after --yes, and only once the snapshot is known to have what is wanted.
+// This file restores the directory of a running service. It stops the service only after --yes, and
+// only if the snapshot has what is wanted.
 
 package main
 

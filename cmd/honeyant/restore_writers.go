@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// A program that has a replaced file open goes on writing to it, and those writes are lost.
-//
-// Invariant: the path is only searched if some machine has a file open for writing.
+// This file finds programs that have a file open for writing, whose writes a restore would lose. It
+// searches the path only if some machine has such a file.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// The daemon takes the steps of a procedure, such as a restore, in a child process. Invariant: this
-// command only calls package controller.
+// This file defines the hidden command by which the daemon continues a workflow, such as a restore,
+// in a child process.
 
 package main
 

@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// The runner of a stored service knows more than a command line: the machine's trial, and a
-// recipe's greeting and settings.
-//
-// Invariant: plain `honeyant run` tells the board none of that, and so ends with its command.
+// This file lets the runner of a stored service report its machine's checks and its database's
+// settings to the leader. Plain `honeyant run` reports none of that, and so ends with its command.
 
 package main
 

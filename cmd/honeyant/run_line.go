@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// No shell reads a service's command, but people write it as for one: in quotes, or with a variable
-// before it. Invariant: a name that is a program here is never refused.
+// This file refuses a service's command that is written for a shell, with quotes or a leading
+// variable. The name of a program on this machine is never refused.
 
 package main
 

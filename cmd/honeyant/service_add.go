@@ -1,7 +1,6 @@
 //go:build linux && !desk
 
-// `service add` completes a definition with what only this machine knows, and gives it to the
-// leader. Invariant: a refused one leaves no directory and no password behind.
+// This file defines `service add`. A refused service leaves no directory and no password behind.
 
 package main
 

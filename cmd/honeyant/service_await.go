@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `service add` waits for the leader's verdict, and then for what it prints. Invariant: it says
-// that a service runs only when the leader has seen it work, and this machine has reached it.
+// This file waits for the outcome of `service add`. It reports success only when the leader has
+// seen the service work, and this machine has reached it.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// A service with data on a machine's own disk runs only there, until a person decides about them.
-// Invariant: nothing here deletes a file.
+// This file shows a service's data on a machine's own disk, and lets a person decide about them. It
+// deletes no file.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `service add` completes the typed flags from the service that is there.
-// Invariant: a flag that is left out takes no port, user or hook away.
+// This file completes the flags of `service add` from the existing service, so that an omitted flag
+// removes no port, user or hook.
 
 package main
 

@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// `service add` gives the service's directory to a user that the colony makes.
-//
-// Invariant: no file changes its owner under a running service, and a forgotten flag does not turn
-// such a service into one of root.
+// This file gives a service's directory to the service's own user. No file changes its owner while
+// the service runs, and an omitted flag never turns the service over to root.
 
 package main
 

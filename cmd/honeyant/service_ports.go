@@ -1,7 +1,6 @@
 //go:build linux && !desk
 
-// `service add` and `service ls` say who can reach a service.
-// Invariant: a flag that the leader would drop is refused.
+// This file reads and shows who can reach a service. It refuses a flag that the leader would drop.
 
 package main
 

@@ -1,6 +1,6 @@
 //go:build linux && !desk
 
-// `service rehearse` chooses the services to try. Invariant: a failure of one holds up no other.
+// This file defines `service rehearse`. One service's failure does not hold up the others.
 
 package main
 

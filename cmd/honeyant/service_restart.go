@@ -1,7 +1,6 @@
 //go:build linux && !desk
 
-// New code in a service's directory changes no definition, so nothing restarts by itself.
-// Invariant: success means that the new process has answered.
+// This file defines `service restart`, which succeeds only when the new process has answered.
 
 package main
 

@@ -1,6 +1,6 @@
 //go:build linux && !desk
 
-// Many machines lack the same package. Invariant: each lack is printed once, with its remedy.
+// This file shows why machines cannot run a service. Each cause is printed once, with its remedy.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// A database keeps the version that first ran it, and a new distribution has only the next one.
-// Invariant: without --yes nothing changes, and success means that the new server has answered.
+// This file defines `service upgrade`, which moves a database to a newer version of its server.
+// Nothing changes without --yes, and success means that the new server has answered.
 
 package main
 

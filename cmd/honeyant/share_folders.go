@@ -1,7 +1,6 @@
 //go:build linux && !desk
 
-// A link to a directory leaves out the folders that keep users apart. Invariant: whoever makes such
-// a link is told which ones its visitors will miss.
+// This file tells the maker of a link which private folders its visitors will not see.
 
 package main
 

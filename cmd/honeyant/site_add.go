@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `site add` has the flags of `gateway add`. Invariant: a refused site leaves nothing behind: no
-// definition, no directory and no user.
+// This file defines `site add`, with the flags of `gateway add`. A refused site leaves no
+// definition, directory or user behind.
 
 package main
 

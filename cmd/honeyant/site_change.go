@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// The leader decides whether a change of sites stays. A command then waits for what it prints, such
-// as certificates. Invariant: it reads only reports on the versions that are stored.
+// This file sends a change of sites to the leader, and waits for results such as certificates. It
+// reads only reports on the stored versions.
 
 package main
 

@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// With a DNS provider's key, the gateways keep the sites' address records. These commands store the
-// key, and leave every call of the provider to the gateways. Invariants: the key is never an
-// argument and never printed, and one that the provider refuses does not replace the one before.
+// This file defines `site dns`, which stores a provider's key for the gateways. The key is never an
+// argument and never printed. A key that the provider refuses does not replace the earlier one.
 
 package main
 

@@ -1,8 +1,8 @@
 //go:build linux && !desk
 
-// `site import` moves what `gateway add` has added on this machine into the colony. Invariant: the
-// machine gives a site up only after the colony has it, so it is served throughout, and a command
-// that was cut off can be run again.
+// This file defines `site import`, which moves sites of `gateway add` into the colony. The machine
+// gives a site up only after the colony has it, so it is served throughout, and an interrupted
+// import can be repeated.
 
 package main
 

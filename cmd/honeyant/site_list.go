@@ -1,7 +1,6 @@
 //go:build linux && !desk
 
-// `site ls` shows each of the colony's sites with what its gateways report. Invariant: it lists
-// even an entry that it cannot read, so that a person can remove it.
+// This file defines `site ls`. It also lists unreadable entries, so that a person can remove them.
 
 package main
 

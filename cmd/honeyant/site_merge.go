@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// `site add` completes the typed flags from the sites that are there.
-// Invariant: it checks the flags that the sites will have, and not only the typed ones.
+// This file completes the flags of `site add` from the existing sites, and checks the merged
+// result.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// An application can be served and still not do what it did behind its earlier server.
-// Invariant: `site add` says what it knows of that, and refuses nothing for it.
+// This file warns where a new site may behave differently than under its earlier web server. It
+// refuses nothing.
 
 package main
 

@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// `site add --php` finds the directory that is to go to the site's user.
-//
-// Invariant: it gives away no directory that another site or service uses.
+// This file finds the directory that `site add --php` gives to the site's user. It never gives away
+// one that another site or service uses.
 
 package main
 

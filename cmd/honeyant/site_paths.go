@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// People name a directory by its path on this machine, and each gateway may mount the colony
-// elsewhere. Invariant: a site is stored only with directories that lie in the colony.
+// This file turns a local path into a path in the colony, since each gateway may mount the colony
+// elsewhere. It refuses a directory outside the colony.
 
 package main
 

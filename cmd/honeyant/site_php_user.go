@@ -1,9 +1,8 @@
 //go:build linux && !desk
 
-// A PHP site gets its own user, unless --user names that of the machine's FPM.
-//
-// Invariant: a site keeps its user until a flag names another. Where all gateways can start pools,
-// no two applications are added to the machine's FPM, in which each could read the other.
+// This file chooses a PHP site's user: its own, unless --user names that of the machine's FPM. A
+// site keeps its user until a flag names another. If all gateways can start pools, no two
+// applications share the machine's FPM, where each could read the other.
 
 package main
 

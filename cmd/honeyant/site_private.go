@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// A hidden file answers 404, so the person who has put it there must hear of it.
-// Invariant: the search is bounded, and the message says if it was cut short.
+// This file tells a person which files of a site are hidden and answer 404. The search is bounded,
+// and the message says if it was cut short.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// The commands for sites show which address records the names need, and which names lead astray.
-// Invariant: they look up no name themselves, and print only what the gateways have found.
+// This file shows the DNS records that sites need, and the names that point elsewhere. It prints
+// what the gateways have found, and looks up nothing itself.
 
 package main
 

@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// An upgrade closes what older releases have left open. `upgrade` lists that beforehand, and tells
-// what was done.
-//
-// Invariant: only the daemon's child converts. The other commands read.
+// This file shows what an upgrade will close, and afterwards what it has closed. Only the daemon's
+// child process converts; the other commands read.
 
 package main
 

@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// Folders hold for all sites at once, so the first one closes sites that its giver has not thought
-// of. Invariant: no command that is suggested here opens a folder that somebody has already.
+// This file warns that a user's first folder restricts them on all sites at once. No suggested
+// command opens a folder that somebody else has.
 
 package main
 

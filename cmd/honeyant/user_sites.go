@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// People name a drive by one of its sites, and the colony records its directory.
-// Invariant: no command gives a drive that was not named, unless it is the only one.
+// This file turns the sites that a person names into drives for a user. A drive is given unnamed
+// only if it is the only one.
 
 package main
 

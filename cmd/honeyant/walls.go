@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// A person or an upgrade may keep a directory open. `walls`, `status` and `doctor` name that.
-//
-// Invariant: an open directory changes neither the colony's health nor an exit code of those.
+// This file defines `honeyant walls`, and names open directories for `status` and `doctor`. An open
+// directory changes neither the colony's health nor their exit codes.
 
 package main
 

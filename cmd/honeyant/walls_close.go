@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// `walls close` and `walls open` change modes and owners on which something else may rely.
-//
-// Invariant: closing first says what it will change, with the old values. It may be repeated, and
-// it succeeds only if a new look finds nothing open.
+// This file defines `walls close` and `walls open`. Closing first prints the modes and owners that
+// it will change. It can be repeated, and succeeds only if a new scan finds nothing open.
 
 package main
 

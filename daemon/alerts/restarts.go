@@ -1,7 +1,6 @@
-// When all machines lose power at once, no leader sees one of them down, and a short gap in the
-// saved state proves nothing. But each machine tells afterwards when it booted.
-//
-// Invariant: a restart may be missed, but none is made up. It is recorded, and is no alert.
+// This file detects restarts from the machines' boot times, since no leader sees a power cut that
+// hits all of them. It may miss a restart, but invents none. A restart is recorded as an event, and
+// raises no alert.
 
 package alerts
 

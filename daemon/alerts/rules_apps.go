@@ -1,6 +1,5 @@
-// Nobody watches a scheduled job, so its failure would show only when its work is needed.
-//
-// Invariant: a job has one alert, whatever went wrong last. Only a good run ends it with a word.
+// This file raises alerts for scheduled jobs that fail. A job has one alert, for its latest
+// problem. Only a successful run sends a message that it is over.
 
 package alerts
 

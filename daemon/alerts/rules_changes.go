@@ -1,7 +1,5 @@
-// The leader takes a change back also when the person who made it has gone.
-//
-// Invariant: status tells of that for a day, or until the same thing is changed again. Only a
-// change whose command has reported success raises an alert, or one that needs a person.
+// This file reports changes that the leader has rolled back, for a day or until the same thing is
+// changed again. It raises an alert only if the command had reported success, or a person must act.
 
 package alerts
 

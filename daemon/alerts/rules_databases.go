@@ -1,7 +1,5 @@
-// An application fails although no service does, if it has used up its share of a database server,
-// or if that server was removed.
-//
-// Invariant: a finding names the application that fails.
+// This file names the applications that have used up their share of a database server, or whose
+// server was removed.
 
 package alerts
 

@@ -1,7 +1,6 @@
-// Sites and services fail for a moment at each restart and hand-over, and a hundred of them may
-// fail at once. The rules for them share what keeps that from flooding a person.
-//
-// Invariant: such an alert is over only when its site or service was seen to work.
+// This file has what the alert rules for sites and services share, so that restarts and mass
+// failures do not flood a person. Such an alert ends only when its site or service was seen to
+// work.
 
 package alerts
 

@@ -1,6 +1,5 @@
-// The process that the kernel ends for lack of memory need not be the one that has taken it.
-//
-// Invariant: the alert names the application that held most, and ends without a word.
+// This file reports that the kernel has killed a process for lack of memory. The alert names the
+// application that held the most, which need not be the victim. It ends without a message.
 
 package alerts
 

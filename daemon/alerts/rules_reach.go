@@ -1,7 +1,5 @@
-// A service may run and a gateway may serve, while nobody is led to them: a daemon cannot forward,
-// or the DNS provider takes no changes.
-//
-// Invariant: these rules repeat what a machine has just reported, and guess nothing.
+// This file raises alerts when a daemon cannot forward connections, or the DNS provider refuses
+// changes. The rules only repeat what a machine has just reported.
 
 package alerts
 

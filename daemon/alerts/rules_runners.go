@@ -1,7 +1,5 @@
-// A service that runs nowhere sends no report, and one without a stand-by looks well until its
-// machine fails.
-//
-// Invariant: a service that starts, is handed over, or recovers for long raises nothing here.
+// This file raises alerts for services that run nowhere or have no stand-by. A service that is
+// starting, moving or recovering raises none here.
 
 package alerts
 

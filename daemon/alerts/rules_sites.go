@@ -1,7 +1,5 @@
-// A site can fail while every file is safe: its gateway stops, it gets no certificate, it answers
-// with errors, or its name leads elsewhere.
-//
-// Invariant: a cause that many sites share, such as a gateway that does not run, is one alert.
+// This file raises alerts for sites whose gateway, certificate, answers or DNS records fail. A
+// cause that many sites share is one alert.
 
 package alerts
 

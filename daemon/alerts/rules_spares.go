@@ -1,7 +1,5 @@
-// Machines may stand by for a service, and yet it may not survive its own.
-//
-// Invariant: where the headline holds its promise back for that, a finding has the reason and the
-// next step. Nobody is woken for a stand-by that is only untried.
+// This file explains why a service with stand-bys may still not survive its machine, and gives the
+// next step. A stand-by that is merely untested raises no alert.
 
 package alerts
 

@@ -1,6 +1,5 @@
-// No visitor notices a worker that has stopped, until the mail is a day late.
-//
-// Invariant: a worker has one alert, which ends with a word only once it runs.
+// This file raises one alert for each worker that has stopped. The message that it is over is sent
+// only when the worker runs again.
 
 package alerts
 

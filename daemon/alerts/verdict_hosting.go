@@ -1,7 +1,5 @@
-// People read the first sentence as a promise for all that they run, and not only for the files.
-//
-// Invariant: it says that a machine can fail only if each site and service would survive that. It
-// counts them and names none, since ordinary users get it too.
+// This file adds sites and services to the headline of status. It says that a machine can fail only
+// if all of them would survive that. It names none, since ordinary users read it too.
 
 package alerts
 

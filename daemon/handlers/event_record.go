@@ -1,8 +1,5 @@
-// This file keeps what has happened to the colony in the last month. The alerts remember only
-// their last 20 messages, and each log stays on its machine.
-//
-// Invariant: the record fits into one setting, and says so if it had to drop an event early. Only
-// the leader can use it, so no other machine can rewrite it.
+// This file stores the colony's events of the last month in one setting, which only the leader may
+// use. The record says so if it had to drop an event early.
 
 package handlers
 

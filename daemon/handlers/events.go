@@ -1,8 +1,5 @@
-// The owner wants to know what has happened, and who has acted in a dashboard. Alerts, joins and
-// acts go into the record of events.
-//
-// Invariant: the record is a convenience. A failure to write it fails nothing else, and the logs
-// have each event too.
+// This file records alerts, joins and administrators' actions as events. A failure to record one
+// fails nothing else, since the logs have each event too.
 
 package handlers
 

@@ -1,9 +1,6 @@
-// The metadata knows the size of a folder only if it has a quota. So to tell which folders fill the
-// disks, the leader walks the tree.
-//
-// Invariants: a walk reads only applied state, and so recalls no lease. Its memory does not grow
-// with the number of files. Walks take turns and rest half of the time, and a page that polls
-// starts one at most for a twentieth of the time.
+// This file finds the sizes of folders by walking the tree on the leader. A walk recalls no lease,
+// and its memory does not grow with the number of files. Walks take turns and rest half of the
+// time. A page that polls causes walks for at most a twentieth of the time.
 
 package handlers
 

@@ -1,6 +1,5 @@
-// Sites and services belong to the colony, but each machine alone knows how they fare on it.
-//
-// Invariant: a machine that did not answer just now is never shown with an earlier report.
+// This file tells the machines of changes in the registry, and collects their reports on sites and
+// services. A machine that does not answer is never shown with an earlier report.
 
 package handlers
 

@@ -1,6 +1,5 @@
-// A drain copies the colony's files, but not what a service has on the machine's own disk.
-//
-// Invariant: such a machine is not called empty. Clients may ask, so no local path is named.
+// This file finds services' data on a machine's own disk, which a drain does not copy, so that the
+// machine is not called empty. It names no local path, since clients may ask.
 
 package handlers
 

@@ -1,7 +1,5 @@
-// The forwarder needs the services' ports from the leader, and the offers of its own runners.
-//
-// Invariant: a route has only a path, a port and the callers, since clients get it. A port is
-// offered for as long as the leader's order lets the command run.
+// This file gives the forwarder its routes to services. A route has only a path, a port and the
+// callers, since clients get it. A port is offered while the leader lets the service's command run.
 
 package handlers
 

@@ -1,7 +1,6 @@
-// An application's records hold its secrets, and a status must fit into one answer.
-//
-// Invariant: only the fields of availability.Overview leave the leader, and only the short verdicts
-// grow with the number of applications.
+// This file adds applications to the status. Only the fields of availability.Overview leave the
+// leader, since the records hold secrets. Only the short verdicts grow with the number of
+// applications.
 
 package handlers
 

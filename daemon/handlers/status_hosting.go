@@ -1,8 +1,6 @@
-// The leader collects what status and the alerts need to judge the sites and services: their
-// definitions, what each machine has stored of itself, and the board of fail-over.
-//
-// Invariant: this reads only the leader's own copy of the metadata, and passes on no more of a
-// definition than its name. A client or an ordinary user gets nothing that a machine has said.
+// This file collects what status and the alerts need to judge sites and services. It reads only the
+// leader's copy of the metadata, and passes on only the names of definitions. Clients and ordinary
+// users get no text from a machine's report.
 
 package handlers
 

@@ -1,6 +1,5 @@
-// The leader says to whom the sites' and services' directories are open: see controller.Wall.
-//
-// Invariant: that is no part of the colony's health.
+// This file reports to whom the directories of sites and services are open; see controller.Wall.
+// That is no part of the colony's health.
 
 package handlers
 

@@ -1,7 +1,5 @@
-// A program keeps writing to a file that a restore has replaced, and nobody ever reads that. The
-// leader cannot tell a writer from a reader, so each machine is asked.
-//
-// Invariant: a machine that does not answer in time is left out, so that a restore stays possible
+// This file asks each machine which files it has open for writing, since a restore would lose those
+// writes. A machine that does not answer in time is left out, so that a restore stays possible
 // during an outage.
 
 package handlers

@@ -1,5 +1,5 @@
-// After a theft, a person must learn which secrets the registry holds.
-// Invariant: no entry is opened for that, so a damaged one hides nothing.
+// This file lists which kinds of secrets the registry holds. It decrypts no entry, so a damaged one
+// hides nothing.
 
 package registrar
 

@@ -1,6 +1,5 @@
-// The leader compares a service's version at each report, which is too often to open the entry.
-//
-// Invariant: the result equals the Version that Store.Get returns.
+// This file finds an entry's version without decrypting it, since the leader needs that for each
+// report. The result equals the Version from Store.Get.
 
 package registrar
 

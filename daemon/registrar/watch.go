@@ -1,7 +1,5 @@
-// A gateway must learn of a change within seconds, and an idle colony must stay quiet. So a watch
-// waits on its own machine, and the leader tells all machines of a change.
-//
-// Invariant: that notice is only a hint. A watch also asks every recheckEvery.
+// This file lets a process wait on its own machine for a change in the registry. The leader's
+// notice is only a hint, so a watch also asks every recheckEvery.
 
 package registrar
 

@@ -1,6 +1,5 @@
-// A dead machine cannot say which sites died with it, but its stored Setup can.
-//
-// Invariant: only the names leave this file, and a Setup is decrypted once for each version.
+// This file reads the names of a machine's sites from its stored Setup, so that they are known when
+// it is dead. Only the names leave this file, and each version is decrypted once.
 
 package setup
 

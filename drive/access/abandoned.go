@@ -1,7 +1,5 @@
-// A page may request its own site. Behind a closed gate that request waits with the visitors, and
-// the page fails when it gives up. No address tells it from a visitor, whose proxy may be local.
-//
-// Invariant: this only notes such requests, and lets none pass.
+// This file notes requests that gave up while a deploy had paused them. One may be a page's request
+// to its own site, which no address tells from a visitor's. None is let through.
 
 package access
 

@@ -1,6 +1,5 @@
-// A link's visitor gets the view of its maker, who may reach other people's folders.
-//
-// Invariant: only a link to a private folder itself, or to something in it, shows its files.
+// This file hides private folders from a link's visitors, who otherwise get the view of the link's
+// maker. Only a link to such a folder, or to something in it, shows its files.
 
 package access
 

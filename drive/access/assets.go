@@ -1,7 +1,6 @@
-// This file recognizes the assets of web pages, such as scripts and style sheets. A page that a
-// visitor has open asks for them later, also after a deploy has replaced them.
-//
-// Invariant: a file is judged by its name alone, and no page, document or source map is an asset.
+// This file recognises assets, such as scripts and style sheets, which an open page may request
+// after a deploy has replaced them. Only the name decides. Pages, documents and source maps are not
+// assets.
 
 package access
 

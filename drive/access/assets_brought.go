@@ -1,6 +1,5 @@
-// A site tells an upload from a deployed file by a list in the application's store.
-//
-// Invariant: that list is read once for each release, and only when a request needs it.
+// This file tells an upload from a deployed file by a list in the application's store. The list is
+// read once for each release, when a request first needs it.
 
 package access
 

@@ -1,7 +1,6 @@
-// A deploy deletes the hashed assets of the release before, but the application's store keeps them.
-//
-// Invariant: a file is found only if the release before has brought it, and the live one has not.
-// A picture also needs a successor, since a person may have removed it on purpose.
+// This file finds hashed assets of the previous release in the application's store, if the live
+// release lacks them. A picture also needs a successor, since a person may have removed it on
+// purpose.
 
 package access
 

@@ -1,6 +1,6 @@
-// The colony's sites and services share one volume, and the gateway reads all of it as root.
-// Invariant: a site does not enter the directory of another, nor its copy in a snapshot, unless it
-// was added at or in that directory. A step costs one lookup, however many sites there are.
+// This file keeps a site out of the directories of other sites and services, also in snapshots,
+// unless it was added at or in such a directory. Each step of a path costs one lookup, however many
+// sites there are.
 
 package access
 

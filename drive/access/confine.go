@@ -1,6 +1,5 @@
-// Every client of a colony can replace a directory of the volume by a symlink, and the colony's
-// sites name such directories. Invariant: a confined directory is served only while its real path
-// lies in its mount, and no symlink leads from it to this machine's own files.
+// This file confines a site to the colony's mount, since any client can replace a directory by a
+// symlink. No symlink may lead from a site to this machine's own files.
 
 package access
 

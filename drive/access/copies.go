@@ -1,5 +1,5 @@
-// The drive restores a folder by copying it under a hidden name. Invariant: such a copy is open to
-// no more users of mounts than its original was, and what a crash leaves of it goes after a day.
+// This file protects the hidden copy by which the drive restores a folder. The copy is open to no
+// more users than its original, and the remains of a crash are removed after a day.
 
 package access
 

@@ -1,6 +1,5 @@
-// A page from the release before asks for hashed assets that a deploy has deleted.
-//
-// Invariant: such a file stands in only for a missing name in a directory that the visitor may see.
+// This file serves a hashed asset of the previous release, but only for a missing name in a
+// directory that the visitor may see.
 
 package access
 

@@ -1,7 +1,6 @@
-// SFTP keeps a version by deleting a copy of the file, under a name whose prefix the trash takes
-// off. The file does not change before that deletion, so a copy that a crash has left is needless.
-//
-// Invariant: such a copy may be incomplete, so no cleanup gives it the file's name or to the trash.
+// This file cleans up the temporary copies by which SFTP puts a version into the trash. A copy that
+// a crash has left may be incomplete, and the file itself is still unchanged. So such a copy is
+// discarded, and never renamed or given to the trash.
 
 package access
 

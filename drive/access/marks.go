@@ -1,7 +1,6 @@
-// A drive, a PHP site or a service leaves a mark on its directory. See spec.ReadMark.
-//
-// Invariant: a site enters a marked directory only on purpose. The marks are cached by each
-// directory's ctime, so a request asks the file system for nothing that it has not asked already.
+// This file keeps sites out of directories that a drive, a PHP site or a service has marked; see
+// spec.ReadMark. Marks are cached by each directory's ctime, so they cost a request no further
+// call.
 
 package access
 

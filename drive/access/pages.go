@@ -1,6 +1,5 @@
-// A site serves only what package private allows, and an application's symlinks may leave the
-// directory that its site serves. Invariant: both go by real paths, so no symlink leads to a hidden
-// file.
+// This file applies the rules of package private to a site, and limits where an application's
+// symlinks may lead. Both go by real paths, so no symlink reaches a hidden file.
 
 package access
 

@@ -1,7 +1,6 @@
-// Snapshots and the trash hold files under the paths of their time, but rights exist only for the
-// present. Invariant: a visitor reaches only the past of a folder that he may write now, as far
-// back as it has been the same directory at the same path, and no name that is never served. No
-// symlink of the past is followed.
+// This file opens a folder's history in snapshots and the trash. A visitor needs the right to write
+// the folder now, and sees only the time in which it was the same directory at the same path.
+// Hidden names stay hidden, and no symlink in the history is followed.
 
 package access
 

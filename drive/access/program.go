@@ -1,7 +1,5 @@
-// A static site may have the scripts of a server among those of its pages.
-//
-// Invariant: the list of them is read again after each deploy, which changes the ctime of the
-// site's directory. Only a request for a script needs it.
+// This file recognises a server's scripts among the files of a static site. Their list is read when
+// a script is requested, and again after each deploy, which changes the directory's ctime.
 
 package access
 

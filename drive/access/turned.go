@@ -1,6 +1,5 @@
-// People publish a release by turning a symlink, and a bad page or an SFTP user can turn one too.
-// Invariant: the directory that a request has opened is served only if each symlink on the way
-// leads to what its maker could have published anyway.
+// This file checks the symlinks on the way to a site's directory, which a hacked page or an SFTP
+// user could redirect. Each must lead to something that its maker could have published anyway.
 
 package access
 

@@ -1,9 +1,7 @@
-// An unfinished upload is a hidden file, which takes room although no list shows it. So a refusal
-// for lack of room must tell of it, and one that nobody can finish must go soon.
-//
-// Invariant: before it is stale, a file is removed only if it has StreamPrefix and its heartbeat
-// has stopped. Its writer is gone then, or was cut off and will fail to rename it. A lock would
-// tell sooner, but losing one in a short pause fences the whole gateway.
+// This file explains and frees the space of unfinished uploads, which are hidden files. One that is
+// not yet stale is removed only if it has StreamPrefix and its heartbeat has stopped; its writer is
+// then gone, or will fail to rename it. A lock would tell sooner, but losing one in a short pause
+// fences the whole gateway.
 
 package access
 

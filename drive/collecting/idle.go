@@ -1,7 +1,6 @@
-// Phones fall asleep in the middle of their uploads, and a link has only so many under way.
-//
-// Invariant: an upload gives way only to one that lacks nothing else, and never during a request.
-// Its page then starts it anew.
+// This file lets a new upload displace an idle one, since phones fall asleep and a link allows only
+// so many at once. That happens only if nothing else blocks the new upload, and never during a
+// request. The idle upload's page then starts it again.
 
 package collecting
 

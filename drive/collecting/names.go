@@ -1,5 +1,5 @@
-// A visitor chooses a file's name, but must not learn which names exist. Invariant: whether a name
-// is refused depends on its text alone.
+// This file chooses the name of a collected file. Whether a name is refused depends only on its
+// text, so a visitor cannot learn which names exist.
 
 package collecting
 

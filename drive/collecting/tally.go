@@ -1,8 +1,6 @@
-// Any gateway may take an upload for a link, and any may die. So a link's uploads are counted in
-// one file of the volume, which changes only under its flock.
-//
-// Invariant: an upload's whole size is durable in the tally before its first byte is stored, and
-// stays there unless its bytes are known to be gone without having been delivered.
+// This file counts a link's uploads in one shared file, which changes only under its flock. An
+// upload's whole size is durable there before its first byte is stored. It stays counted unless its
+// bytes are known to be gone and undelivered.
 
 package collecting
 

@@ -1,9 +1,7 @@
-// An upload grows in a hidden partial file in the link's folder, so the folder's quota holds for it
-// and lists remove it once it is abandoned. A crash may come between any two steps.
-//
-// Invariants: a partial file is created, renamed and, unless it is abandoned, removed only under
-// the tally's lock, and written only under its own. It gets a visible name only when it is whole
-// and durable, and never one that exists.
+// This file stores an upload in a hidden partial file in the link's folder, where the folder's
+// quota applies. The file is created, renamed and (unless abandoned) removed under the tally's
+// lock, and written under its own. It gets a visible name only when it is whole and durable, and
+// never replaces a file.
 
 package collecting
 

@@ -1,5 +1,5 @@
-// This file sends a file that somebody may have uploaded, from the same origin as the
-// drive's page. Invariant: a browser runs nothing of it with that origin's rights.
+// This file sends an uploaded file from the origin of the drive's page, in such a way that a
+// browser runs none of it with that origin's rights.
 
 package served
 

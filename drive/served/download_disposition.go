@@ -1,5 +1,5 @@
-// Browsers take a download's name from filename*, and curl only from filename, whose bytes it uses
-// without decoding them. Invariant: the header is well-formed, and no name adds to its parameters.
+// This file builds the Content-Disposition header, with filename* for browsers and filename for
+// curl, which does not decode it. No name can break the header or add a parameter.
 
 package served
 

@@ -1,8 +1,6 @@
 // This file stores an upload under a hidden name, and renames it when it is complete. WebDAV, the
-// page, S3, collecting links and restores all use it.
-//
-// Invariants: no crash leaves a visible name with a part of its bytes. Once Publish or Checkpoint
-// has returned nil, no crash takes away what it was called for.
+// page, S3, collecting links and restores all use it. No crash leaves a partial file under a
+// visible name, or undoes a Publish or Checkpoint that has returned nil.
 
 package served
 

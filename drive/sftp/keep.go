@@ -1,8 +1,6 @@
-// The trash hears only of deletions. So to keep a file that stays, a copy of its content is
-// made and deleted. In a colony a copy shares its data, and the file keeps its inode, with its
-// hard links and the programs that have it open.
-//
-// Invariant: the file itself is only read, and no part of a copy enters the trash as a version.
+// This file puts a file's version into the trash by making a copy and deleting it. The copy shares
+// its data, and the file keeps its inode, hard links and open descriptors. An incomplete copy never
+// enters the trash.
 
 package sftp
 

@@ -1,7 +1,6 @@
-// A program on sshfs may open a large file for each small change. A copy shares the file's data,
-// but has as many extents, and counts in the trash with its whole size.
-//
-// Invariant: only a session's own small and recent changes get no version. Truncating keeps one.
+// This file avoids a version for each small write by sshfs, since every copy counts in the trash
+// with its whole size. Only a session's own small and recent changes get no version. Truncating
+// always keeps one.
 
 package sftp
 

@@ -1,9 +1,5 @@
-// Clients overwrite files in place, and sshfs relies on that. But users expect the trash to have
-// what an upload has replaced, as with the other doors.
-//
-// Invariant: in a colony, no byte that a file had at its opening is overwritten or cut off before
-// the trash has a copy of the file. Appending and resuming keep nothing. See patches.go for the
-// one exception.
+// This file keeps a version in the trash before a client overwrites or truncates a file in place.
+// Appending and resuming keep none, and patches.go has one more exception.
 
 package sftp
 

@@ -1,7 +1,6 @@
-// A program says a link's password with each request, and a browser once, for a cookie. The cookie
-// is derived from the stored hash, so every gateway knows it, and it ends with the link.
-//
-// Invariant: an address gets as few guesses as at the drive's login, however many come together.
+// This file checks a link's password, and gives browsers a cookie. The cookie is derived from the
+// stored hash, so every gateway accepts it, and it ends with the link. An address gets as few
+// guesses as at the drive's login, even in parallel.
 
 package sharing
 

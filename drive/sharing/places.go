@@ -1,5 +1,5 @@
-// A link's requests count as its maker's, and a drive has only so many places. Invariant: strangers
-// never take all places of a user or of a drive, nor one link all of its maker's.
+// This file limits concurrent requests through links. Strangers never take all slots of a user or a
+// drive, and one link never takes all of its maker's.
 
 package sharing
 

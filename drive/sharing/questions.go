@@ -1,6 +1,6 @@
-// Each token costs the leader a question, and anybody can make tokens up. Invariant: addresses that
-// do so get few questions a second between them, and never hold up the others. They are slowed and
-// not refused, since a visitor with a good link may have the same address.
+// This file limits lookups of unknown tokens, since each costs a call to the leader. Addresses that
+// guess share a few lookups a second, and do not delay others. They are slowed and not refused,
+// since a visitor with a good link may have the same address.
 
 package sharing
 

@@ -1,5 +1,5 @@
-// A stranger reads a shared file, or what lies in a shared folder. Invariant: no name leads out of
-// that folder, and what the drive hides looks like what does not exist.
+// This file serves a shared file or folder. No name leads out of the folder, and hidden files look
+// like missing ones.
 
 package sharing
 

@@ -1,6 +1,6 @@
-// Between a link's making and its use, anybody may have moved its file, or put a symlink or another
-// file in its place. Invariant: what is served was opened with the maker's rights, and the open
-// file itself has the link's path and identity. A folder's view is made of that same descriptor.
+// This file opens a link's file with its maker's rights, and checks the path and identity of the
+// open file, since it may have been moved or replaced. A folder is served through that same
+// descriptor.
 
 package sharing
 

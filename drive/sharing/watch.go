@@ -1,6 +1,5 @@
-// A transfer may outlast its link. Invariant: it ends soon after the link or its maker's right has,
-// and also once the colony has not confirmed the link for a while. All requests for one link share
-// one series of questions, and most are over before the first.
+// This file ends a transfer soon after its link or its maker's right has ended, or when the colony
+// has not confirmed the link for a while. All requests for one link share one series of checks.
 
 package sharing
 

@@ -1,6 +1,5 @@
-// The libraries' decoders take no limit on memory. Invariant: a plan's memory is at least what its
-// decoder allocates for any file with that header. TestADecodeAllocatesNoMoreThanPlanned holds the
-// libraries to that.
+// This file estimates the memory of a decode, since the libraries take no limit. The estimate
+// covers any file with the same header; see TestADecodeAllocatesNoMoreThanPlanned.
 
 package thumbnails
 

@@ -1,6 +1,5 @@
-// HEIC, AVIF and videos need large libraries in C, which have had many holes. Where vipsthumbnail
-// and ffmpeg are installed, they turn such a file into a JPEG. Invariant: one runs at a time, in a
-// sandbox, and what it prints is trusted no more than an upload: our own decoder reads it.
+// This file converts HEIC, AVIF and videos to JPEG with vipsthumbnail or ffmpeg, where those are
+// installed. One runs at a time, in a sandbox, and its output is decoded like any upload.
 
 package thumbnails
 

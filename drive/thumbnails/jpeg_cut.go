@@ -1,7 +1,6 @@
-// A camera whose battery dies, or a transfer that breaks, leaves a JPEG without its end. Browsers
-// show what there is, but package image/jpeg refuses it. Our own decoder leaves the rest grey.
-//
-// Invariant: the second decode needs no more memory than the plan has for a copy of the pixels.
+// This file decodes a truncated JPEG, which browsers show but package image/jpeg refuses. The
+// missing part stays grey. This second decode fits into the memory planned for a copy of the
+// pixels.
 
 package thumbnails
 

@@ -1,6 +1,5 @@
-// An eighth of 12 megapixels is too coarse for a screen. The inverse DCT of a block's lowest n by n
-// coefficients is that block in n by n samples. Invariant: only one block's coefficients are in
-// memory, so this is not for progressive files, which spread them over many scans.
+// This file decodes a JPEG at n/8 of its size, by the inverse DCT of each block's lowest n by n
+// coefficients. It holds one block at a time, so it cannot read progressive files.
 
 package thumbnails
 

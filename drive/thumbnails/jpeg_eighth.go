@@ -1,7 +1,7 @@
-// Package image/jpeg needs 75 MB for a phone's 50 megapixels, and five times that if they are
-// progressive. But the first (DC) coefficient of each block of 8 by 8 samples is the block's mean,
-// so those alone are the picture at an eighth of its size. Invariant: this decoder keeps one byte
-// for each sample that it returns, and each block uses up at least one bit of the file.
+// This file decodes a JPEG at an eighth of its size from the DC coefficients, which are the means
+// of its 8 by 8 blocks. Package image/jpeg would need 75 MB for 50 megapixels, and five times that
+// for a progressive file. This decoder keeps one byte for each sample, and each block consumes at
+// least one bit of input.
 
 package thumbnails
 

@@ -1,6 +1,5 @@
-// Package image/jpeg does not tell a picture's orientation, nor what decoding it will cost, so this
-// file reads the segments itself (ITU-T T.81, annex B). Invariant: it skips what that package
-// skips, so both find the same frame.
+// This file reads a JPEG's segments (ITU-T T.81, annex B) for its orientation and the cost of
+// decoding it. It skips what package image/jpeg skips, so both find the same frame.
 
 package thumbnails
 

@@ -1,6 +1,5 @@
-// Phones store their photos in Display P3, and without that profile the colours look dull. Browsers
-// apply it, so it is only copied. Invariant: a thumbnail gets a profile only if that is whole,
-// small, and for RGB, as the thumbnail's own pixels are.
+// This file copies a picture's colour profile into its thumbnail, since photos in Display P3 look
+// dull without it. The profile must be whole, small and for RGB.
 
 package thumbnails
 

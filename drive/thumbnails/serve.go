@@ -1,5 +1,5 @@
-// The drive and its links answer alike. Invariant: browsers ask again each time, so a thumbnail
-// ends with the right to its picture.
+// This file serves thumbnails for the drive and its links. Browsers revalidate each time, so a
+// thumbnail ends with the right to its picture.
 
 package thumbnails
 

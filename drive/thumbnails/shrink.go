@@ -1,5 +1,5 @@
-// Cameras store a picture as the sensor saw it, and note in EXIF how to turn it. Invariant: a
-// thumbnail is upright and carries none of the picture's metadata but its colour profile.
+// This file scales a picture down and turns it upright by its EXIF orientation. A thumbnail keeps
+// no metadata except the colour profile.
 
 package thumbnails
 

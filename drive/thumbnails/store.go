@@ -1,6 +1,5 @@
-// All gateways share the thumbnails through files, without locks, and any of them may die in a
-// write. Invariant: a stored thumbnail is used only if its checksum covers its bytes and the state
-// of the picture that the caller has open. So it is never torn, stale or another picture's, and the
+// This file stores thumbnails in files that all gateways share without locks. A checksum covers a
+// thumbnail's bytes and its picture's state, so a torn, stale or foreign one is never used. The
 // store may lose anything. doc/format/thumbnails.md has the layout.
 
 package thumbnails

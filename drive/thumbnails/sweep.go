@@ -1,6 +1,5 @@
-// Pictures are deleted through mounts and other gateways too, and nothing tells this one. So one of
-// the gateways compares the store with the folders once a day. Invariant: it removes nothing
-// outside the store, and reads neither pictures nor thumbnails.
+// This file removes the thumbnails of deleted pictures; one gateway does that once a day. It
+// removes nothing outside the store, and reads neither pictures nor thumbnails.
 
 package thumbnails
 

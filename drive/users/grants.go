@@ -1,7 +1,5 @@
-// The drives of one machine share a users file, which people may also write by hand. `gateway add`
-// records who has which drive, so that a later drive gives nobody anything.
-//
-// Invariant: recording takes no present drive from anybody.
+// This file records which users have which of a machine's drives, so that a drive added later is
+// open to nobody. Recording takes no present drive from anybody.
 
 package users
 

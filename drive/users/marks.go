@@ -1,5 +1,5 @@
-// A users file says in comments what htpasswd has no line for: drives, dates and earlier users.
-// Invariant: a mark that is malformed gives nothing.
+// This file reads and writes the comments in a users file that hold drives, dates and earlier
+// users. A malformed comment grants nothing.
 
 package users
 

@@ -1,8 +1,5 @@
-// An administrator acts on the colony from a browser, which adds his login to the requests of any
-// site.
-//
-// Invariant: an act runs only if the dashboard's own page sent it, the colony says now that the
-// caller is an administrator, and the leader has logged it.
+// This file serves an administrator's actions. One runs only if the dashboard's own page sent it,
+// the colony confirms that the caller is an administrator, and the leader has logged it.
 
 package web
 

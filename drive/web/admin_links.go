@@ -1,6 +1,5 @@
-// An administrator sees all users' links, and revokes them.
-//
-// Invariant: he gets no token. To know that a link exists does not open it.
+// This file lets an administrator list and revoke all users' links. The list has no tokens, so it
+// opens none of them.
 
 package web
 

@@ -1,7 +1,6 @@
-// The dashboard asks for the links twice a minute, and opening a link's file can recall another
-// machine's lease. So each question looks at new links, and at a few of the others in turn.
-//
-// Invariant: the dashboard gets its answer while the mount hangs, and only one look waits for that.
+// This file checks whether links' files still exist. Opening one can recall a lease, so each poll
+// checks the new links and a few others in turn. If the mount hangs, the dashboard still gets its
+// answer, and only one check waits.
 
 package web
 

@@ -1,6 +1,6 @@
-// An administrator manages users in the dashboard, and sees each invitation's link. So he could log
-// in as whoever he invites. Invariant: no link from here opens another administrator's account or a
-// terminal, and no new user reaches the whole drive unless the page has said so.
+// This file lets an administrator manage users in the dashboard. Administrators see invitation
+// links, so none of those opens another administrator's account or a terminal. A new user reaches
+// the whole drive only if the page has said so.
 
 package web
 

@@ -1,5 +1,4 @@
-// A thumbnail shows what its picture shows. Invariant: it is sent only after the visitor's own view
-// has opened the picture.
+// This file serves a thumbnail, but only after the visitor's own view has opened its picture.
 
 package web
 

@@ -1,6 +1,6 @@
-// There is no index of names, so a search walks the folders, and sends each hit as a line of JSON.
-// Invariants: it finds only what a list would show, it ends with its request, and only a last line
-// with "done" says that nothing was left out.
+// This file searches names by walking the folders, and streams each hit as a line of JSON. It finds
+// only what a list would show, and ends with its request. Only a last line with "done" says that
+// the result is complete.
 
 package web
 

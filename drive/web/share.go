@@ -1,5 +1,5 @@
-// Users make, list and change their links in the page. A link's address is all that a stranger
-// needs. Invariant: a user sees and changes only the links that he has made himself.
+// This file lets users make, list and change links in the page. Each user sees and changes only
+// their own.
 
 package web
 

@@ -1,5 +1,5 @@
-// The visitor of a link gets lists and ZIP files as the drive's page does. Invariant: they show
-// only what the link's view does, and nothing of its maker.
+// This file gives a link's visitor lists and ZIP files. They show only what the link's view does,
+// and nothing about its maker.
 
 package web
 

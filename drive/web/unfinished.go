@@ -1,8 +1,6 @@
-// An upload that was given up keeps its room for a day, in a file that no list has. So the page
-// tells those who may write there, and lets them free it.
-//
-// Invariant: only uploads that can be resumed are removed, and none while a request writes it. Its
-// sender then finds that nothing has arrived, and starts again.
+// This file lets those who may write a folder see and discard its unfinished uploads, which keep
+// their space for a day. Only resumable uploads are removed, and none while a request writes it.
+// The sender then starts again.
 
 package web
 

@@ -1,6 +1,6 @@
-// A file that nobody changes is in every snapshot, and would fill the list of its versions.
-// Invariant: a state is left out only if it is known to equal another. Size and mtime do not prove
-// that, since programs set the time. In doubt, or when a comparison costs too much, both stay.
+// This file removes duplicates from a file's list of versions. Size and mtime do not prove two
+// versions equal, since programs set the time. In doubt, or if a comparison costs too much, both
+// stay.
 
 package web
 

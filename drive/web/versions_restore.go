@@ -1,7 +1,6 @@
-// A restore copies a version, so the version stays, and in a colony the copy shares its data.
-// Invariant: the copy gets its name in one rename, when it is whole and durable, and the present
-// state is kept at every moment. A file takes the present one's place, which goes to a trash or
-// stays beside it. A folder never replaces one, which may have quotas, links and users of its own.
+// This file restores a version by copying it, and renames the copy once it is whole and durable.
+// The present file goes to the trash or stays beside it. A restored folder never replaces the
+// present one, which may have its own quotas, links and users.
 
 package web
 

@@ -1,7 +1,5 @@
-// Nobody asks for last night's data until they are gone, so a colony keeps them by default. Nobody
-// has set space aside for that either, so these snapshots give way to new data.
-//
-// Invariant: the default is scheduled once in a colony's life, so a person's choice stays.
+// This file schedules nightly snapshots by default, and removes them when new data need the space.
+// The default is set only once in a colony's life, so a person's choice stays.
 
 package snapshot
 

@@ -1,7 +1,6 @@
-// A snapshot has the modes and marks of its time, and a directory may have become private since.
-//
-// Invariant: before a restored directory gets its name, it has the mark of the live one. That of a
-// drive, site or service is also closed if the live one is. Both hold for a copy beside it too.
+// This file keeps a restore from reopening a directory that has become private since the snapshot.
+// Before a restored directory or a copy beside it gets its name, it gets the live one's mark. That
+// of a drive, site or service is also closed if the live one is.
 
 package snapshot
 

@@ -1,9 +1,7 @@
 package trash
 
-// One user's rotating backup must not push everybody else's files out of the trash.
-//
-// Invariant: a party loses entries for space only while no other holds more, unless writers have
-// waited for too long.
+// This file shares the trash's space fairly, so that one user's deletions do not push out everybody
+// else's. Whoever holds the most loses entries first, unless writers have waited too long.
 
 import (
 	"cmp"

@@ -1,10 +1,8 @@
 package trash
 
-// Databases delete their old logs all day, and PHP its sessions. Nobody restores those. But at the
-// moment of a deletion, a rotated log looks like the start of an `rm -r`, and for Redis the log is
-// the data. So they are judged a little later.
-//
-// Invariant: a log goes only while a later one of its series exists in the same, owned directory.
+// This file drops rotated database logs and PHP sessions from the trash. It judges them a little
+// after their deletion, which at first looks like the start of an `rm -r`. A log goes only if a
+// later one of its series exists in the same, owned directory.
 
 import (
 	"context"

@@ -1,9 +1,7 @@
 package vfs
 
-// When space runs out, uploads stop first, then other programs, and services last. See
-// storage/placement/reserve.go.
-//
-// Invariant: a service never has less room than another program.
+// This file ranks writers when space runs out: uploads stop first, then other programs, and
+// services last. See storage/placement/reserve.go.
 
 import (
 	"time"

@@ -1,7 +1,6 @@
-// LMDB keeps its mutexes and its table of readers in a mapped lock file. Mappings on two mounts are
-// not coherent, so even a reader on a second one can make the first lose commits.
-//
-// Invariant: a process joins an open database only on the mount of those who have it open.
+// This file lets a process join an open LMDB database only on the mount that already has it open.
+// LMDB keeps its mutexes in a mapped file, and mappings on two mounts are not coherent, so even a
+// second reader could cause lost commits.
 
 package vfs
 

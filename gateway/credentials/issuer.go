@@ -1,6 +1,6 @@
-// certmagic retries an order after pauses that grow to six hours, and nothing can wake it. So the
-// colony's names get an issuer that returns only with a certificate, and retries at its own pace.
-// Invariant: it asks the authorities of the machine's configuration, in their order.
+// This file defines an issuer that retries until it has a certificate, because certmagic's own
+// pauses grow to six hours and cannot be interrupted. It asks the configured authorities in their
+// order.
 
 package credentials
 

@@ -1,7 +1,6 @@
-// People often enter a name's address after they have added its site, and an authority allows few
-// failed validations. So the gateway that holds a name's lock watches its address, and orders when
-// that appears or changes. Invariant: unless the staging authority has just accepted the name, the
-// real one gets at most one failing order a day from the whole colony.
+// This file orders a certificate when a name's address appears or changes, since authorities allow
+// few failed validations. Unless the staging authority has just accepted the name, the whole colony
+// sends the real one at most one failing order a day.
 
 package credentials
 

@@ -1,6 +1,6 @@
-// Caddy drops a name's own certificate, and its own policy, if a wildcard covers it. But no public
-// authority signs a wildcard without the DNS challenge, and browsers refuse a private one.
-// Invariant: a wildcard of the colony changes the certificate of no other name.
+// This file keeps a wildcard site from changing other names' certificates. Caddy drops the
+// certificate and policy of a name that a wildcard covers, but public authorities sign wildcards
+// only with the DNS challenge.
 
 package credentials
 

@@ -1,5 +1,6 @@
-// Cloudflare's API is called directly: its libdns module hides whether a record is proxied, and
-// fails on records that it cannot parse. Invariant: a new record is proxied if one of its name is.
+// This file calls Cloudflare's API directly, because its libdns module hides whether a record is
+// proxied, and fails on records that it cannot parse. A new record is proxied if another of its
+// name is.
 
 package dnsrecords
 

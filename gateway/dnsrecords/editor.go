@@ -1,6 +1,6 @@
-// Changes of the provider's records. Invariants: one gateway makes them at a time, under a lock in
-// the registry; a record is noted there before it is made, and only noted ones are removed; and a
-// gateway's record goes only once another of its name and family leads to one that works.
+// This file changes the provider's records, one gateway at a time, under a lock in the registry.
+// Each record is noted there before it is made, and only noted ones are removed. A gateway's record
+// goes only once another of its name and family leads to a working gateway.
 
 package dnsrecords
 

@@ -1,5 +1,5 @@
-// Providers differ in how they find a zone and list a name, and share libdns for changes.
-// Invariant: a change names one record by its name, type and address, so it touches no other.
+// This file defines the interface to DNS providers. A change names one record by name, type and
+// address, so it touches no other.
 
 package dnsrecords
 

@@ -1,5 +1,5 @@
-// Where the names of a gateway's sites point, as its machine's resolver sees it. Invariant: a
-// resolver that fails makes a name unknown, and never "without an address".
+// This file resolves the names of a gateway's sites. If the resolver fails, a name counts as
+// unknown, and not as having no address.
 
 package dnsrecords
 

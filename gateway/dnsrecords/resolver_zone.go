@@ -1,6 +1,6 @@
-// A resolver remembers that a name is missing, often for half an hour (RFC 2308). So it is not
-// asked for a name whose records the colony is about to make, and the zone's own servers may
-// overrule its "no such name". Invariant: an address from the resolver is never overruled.
+// This file works around resolvers that cache a missing name, often for half an hour (RFC 2308). A
+// name is not looked up while its records are about to be made, and the zone's own servers may
+// overrule "no such name". An address from the resolver is never overruled.
 
 package dnsrecords
 

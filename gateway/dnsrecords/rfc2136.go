@@ -1,5 +1,5 @@
-// Dynamic updates (RFC 2136), signed with TSIG, for BIND, Knot and PowerDNS. It needs no zone
-// transfer. Invariant: only an answer that is signed with the key leads to a change.
+// This file makes dynamic updates (RFC 2136) with TSIG, for BIND, Knot and PowerDNS. It needs no
+// zone transfer, and acts only on signed answers.
 
 package dnsrecords
 

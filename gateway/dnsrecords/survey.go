@@ -1,6 +1,5 @@
-// Which addresses a name should have. Each gateway works that out from the same reports, so one
-// that takes over from another decides alike. Invariant: a name keeps the addresses that serve it
-// best, so a fault that all gateways share, such as a database's, removes none.
+// This file works out which addresses a name should have, from reports that all gateways share. A
+// name keeps the addresses that serve it best, so a fault common to all gateways removes none.
 
 package dnsrecords
 

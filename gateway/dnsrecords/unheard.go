@@ -1,6 +1,6 @@
-// A firewall can keep the leader from asking a machine that still reaches the colony and serves its
-// visitors. Its gateway then leaves its report in the registry. Invariant: that report counts only
-// while it is fresh, and the other gateways still check its addresses.
+// This file leaves a gateway's report in the registry when a firewall keeps the leader from asking
+// for it. The report counts only while it is fresh, and the other gateways still check its
+// addresses.
 
 package dnsrecords
 

@@ -1,6 +1,6 @@
-// A browser takes the next address only if its connection fails. A socket cannot be closed for
-// that, since systemd may hold it too. So it stops listening and stays bound. Invariants: the
-// machine itself can still connect at 127.0.0.1, and no socket is passed on while it refuses.
+// This file makes a socket refuse connections, so that browsers try the next address. The socket
+// stops listening but stays bound, since systemd may hold it too. Local connections to 127.0.0.1
+// still work, and no socket is handed over while it refuses.
 
 package graceful
 

@@ -1,8 +1,7 @@
-// This file keeps a directory in the colony for each PHP site's sessions. It lies outside
-// the site, since applications walk and replace their own trees. It goes by the site's path as that
-// is configured, so a release by a turned symlink logs nobody out.
-//
-// Invariant: sessions that an earlier release has put into a site stay in use there.
+// This file keeps each PHP site's sessions in the colony, outside the site, since applications
+// replace their own trees. The directory is named by the site's configured path, so redirecting a
+// symlink logs nobody out. Sessions that an earlier release has put inside a site stay in use
+// there.
 
 package php
 

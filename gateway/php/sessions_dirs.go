@@ -1,6 +1,5 @@
-// The gateway makes these directories as root, below some that others can change.
-// Invariant: it follows no symlink there, and PHP runs the question only from directories that
-// nobody else can write.
+// This file creates the session directories as root, without following symlinks. PHP runs the
+// gateway's probe script only from directories that nobody else can write.
 
 package php
 

@@ -1,6 +1,5 @@
-// `gateway add` changes only the flags that it is given, as `site add` does.
-//
-// Invariant: names that end up with different flags become different additions.
+// This file merges the flags of `gateway add` into a stored site. Names that end up with different
+// flags become separate additions.
 
 package server
 

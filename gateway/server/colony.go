@@ -1,6 +1,5 @@
-// The colony's sites come from its registry, which may be unreachable when the gateway starts.
-// Invariants: the gateway serves them only while the machine's consent says so; no answer of the
-// colony means no change; and the last list is on this machine's disk for the next start.
+// This file follows the colony's sites in the registry, while the machine allows sites. If the
+// colony does not answer, nothing changes. The last list is kept on disk for the next start.
 
 package server
 

@@ -1,5 +1,5 @@
-// Address records need the addresses by which visitors reach this machine. It finds them without
-// asking anybody outside. Invariant: an IPv6 address never displaces that of IPv4.
+// This file finds this machine's public addresses without asking any outside service. An IPv6
+// address never displaces the IPv4 one.
 
 package server
 

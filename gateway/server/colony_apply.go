@@ -1,6 +1,6 @@
-// Caddy loads a configuration whole or not at all, but the colony's sites change one by one, and
-// one of them may not fit this machine. Invariant: a site that cannot be loaded is left out, or
-// keeps its last definition, and costs no other site a request.
+// This file loads the colony's sites into Caddy, which takes a configuration whole or not at all. A
+// site that cannot be loaded is left out or keeps its last definition, and costs no other site a
+// request.
 
 package server
 

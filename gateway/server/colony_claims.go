@@ -1,5 +1,5 @@
-// A site must leave out the directories of others, also of those that do not run here or now.
-// Invariant: the doors know of each directory before a site above it is loaded.
+// This file tells the gateway of all directories that sites and services use, also those that do
+// not run here. Each is known before a site above it is loaded.
 
 package server
 

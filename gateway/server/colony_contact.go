@@ -1,5 +1,5 @@
-// Whether visitors would fare better elsewhere depends on the colony and its other gateways.
-// Invariant: a slow answer of the colony counts as an answer.
+// This file tracks whether the colony answers, and what its other gateways serve. A slow answer
+// counts as an answer.
 
 package server
 

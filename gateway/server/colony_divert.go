@@ -1,7 +1,6 @@
-// A gateway that accepts visitors and cannot serve them keeps its share of them, since browsers try
-// the next address only if the connection fails. So it refuses connections. Invariants: a port
-// stays open while anything on it works; and while the colony answers, it closes only for sites
-// that another gateway serves.
+// This file makes a gateway that cannot serve refuse connections, since only then do browsers try
+// the next address. A port stays open while anything on it works. While the colony answers, it
+// closes only for sites that another gateway serves.
 
 package server
 

@@ -1,6 +1,5 @@
-// Static files leave out people's folders, which they learn from the doors of their configuration.
-// But one gateway may refuse a drive and serve the static site above it. Invariant: such a site
-// goes by the colony's users, whether the drive is loaded or not.
+// This file keeps users' folders out of a static site, even if this gateway has not loaded the
+// drive below it.
 
 package server
 

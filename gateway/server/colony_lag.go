@@ -1,7 +1,5 @@
-// The gateway and the daemon each follow the sites, so either may learn of a release first.
-// Requests that still pass the gate are for the release before, and need its port and directory.
-//
-// Invariant: a site of another release waits until the gate holds requests, for gateLag at most.
+// This file delays loading a site's new release until the daemon has paused its requests, for
+// gateLag at most. Until then, requests need the previous release's port and directory.
 
 package server
 

@@ -1,5 +1,5 @@
-// A site can fail while nobody visits it, so the gateway asks each one itself, and tells the daemon
-// what it finds. Invariant: no site, not even one on a mount that hangs, holds up the report.
+// This file probes each site, and reports the results to the daemon. No site holds up the report,
+// not even one on a mount that hangs.
 
 package server
 

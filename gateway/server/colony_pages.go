@@ -1,7 +1,6 @@
-// A page that refuses its visitors may be meant to. It is a fault only if a person has named the
-// page, or if the release before has answered it.
-//
-// Invariant: a request for a login, or to slow down, is never a fault.
+// This file decides whether a page that refuses a probe is broken. It is only if a person has named
+// the page, or if the previous release answered it. A request for a login, or to slow down, is
+// never a fault.
 
 package server
 

@@ -1,6 +1,5 @@
-// A load that fails on a taken port has asked all clients to reconnect for nothing, and a refused
-// site is tried again for as long as it takes. So its ports are looked at first. Invariant: a new
-// site never changes the protocol of a port that another one uses.
+// This file checks a new site's ports before Caddy loads it, since a failed load makes all clients
+// reconnect. A new site never changes the protocol of a port that another uses.
 
 package server
 

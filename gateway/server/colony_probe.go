@@ -1,5 +1,5 @@
-// What the monitor asks of each site. Invariant: a probe goes only to the gateway's own sockets,
-// and changes nothing.
+// This file defines the probes of each site. A probe goes only to the gateway's own sockets, and
+// changes nothing.
 
 package server
 

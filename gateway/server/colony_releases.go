@@ -1,7 +1,6 @@
-// The leader keeps or takes back a release by what the gateways' probes find.
-//
-// Invariant: a probe speaks for a release only if the gate has led probes to it from its start
-// to its end. While the gate is closed, a site keeps the health that it had, so DNS stays as it is.
+// This file attributes probes to releases. A probe counts for a release only if the gate led to
+// that release throughout. While the gate is closed, a site keeps its earlier health, so DNS does
+// not change.
 
 package server
 

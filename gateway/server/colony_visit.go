@@ -1,7 +1,5 @@
-// An application may answer HEAD, or redirect, before it runs the code that is broken. So a probe
-// asks as a visitor does.
-//
-// Invariant: a visit stays on its site, and a page that is large or never ends is no fault.
+// This file probes a site as a visitor would, since HEAD or a redirect may not reach the broken
+// code. A probe stays on its site, and a large or endless page is no fault.
 
 package server
 

@@ -1,8 +1,6 @@
-// A site may carry Caddyfile lines of its own. Whoever adds a site is root on the gateways anyway,
-// so this guards against mistakes.
-//
-// Invariant: the lines stay in their site's block, mean the same on every machine, and name no
-// directory: the colony knows of each site's files only by its flags.
+// This file checks a site's own Caddyfile lines for mistakes; whoever adds a site is root anyway.
+// The lines must stay in their site's block, mean the same on every machine, and name no directory,
+// since the colony knows a site's files only by its flags.
 
 package server
 

@@ -1,7 +1,6 @@
-// The directory of a drive or PHP site must stay private when its site goes.
-//
-// Invariant: the gateway marks what it serves, so sites of every release get their marks. It marks
-// no directory to which a symlink leads that it would refuse.
+// This file marks the directories of the drives and PHP sites that the gateway serves, so that they
+// stay private after their site is removed. It marks no directory behind a symlink that it would
+// refuse.
 
 package server
 

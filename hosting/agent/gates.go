@@ -1,11 +1,10 @@
-// Gates brings a machine's sites from one release of an application to the next.
+// This file switches a machine's sites from one release to the next. Each machine closes its gate,
+// which pauses new requests, and drains the running ones. When all have, the files or the service
+// change, and the gates open. No machine leads: each follows the definitions and reads the others'
+// reports.
 //
-// When the sites name another release, each machine closes its gate and lets the running requests
-// end. Once all have, the files or the service change, and each opens its gate again. No machine
-// leads that: each follows the definitions, and reads the others' reports.
-//
-// Invariants: a gate opens only on a release that is whole. A colony that does not answer closes
-// none, nor does a restart of the daemon.
+// A gate opens only on a complete release. Neither an unreachable colony nor a restart of the
+// daemon closes one.
 
 package agent
 

@@ -1,7 +1,5 @@
-// A new release is first shown to the gateway's probes alone. Its visitors wait meanwhile, and go
-// on to the release before if this one is taken back.
-//
-// Invariant: a gate opens on an unvisited release only after the leader has admitted the visitors.
+// This file shows a new release only to the gateway's probes, until the leader admits visitors.
+// They wait meanwhile, and get the previous release if the new one is rolled back.
 
 package agent
 

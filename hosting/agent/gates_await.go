@@ -1,6 +1,5 @@
-// Before it changes the files or stops the service, a machine waits for the gates of all others.
-//
-// Invariant: a machine that is silent delays a release by othersLimit at most.
+// This file waits until all machines have drained an application's requests. A silent machine
+// delays a release by othersLimit at most.
 
 package agent
 

@@ -1,6 +1,5 @@
-// A daemon must not wait for its own mount, so child processes do such work.
-//
-// Invariant: a child ends with its daemon. It may be killed at any point.
+// This file runs work on the mount in child processes, since a daemon must not wait for its own
+// mount. A child ends with its daemon, and may be killed at any point.
 
 package agent
 

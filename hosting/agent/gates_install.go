@@ -1,8 +1,6 @@
-// A daemon must not wait for its own mount, and the colony fences whoever loses a lock. So a child
-// process takes the lock and installs. Each machine starts one; those after the first find the work
-// done, or finish it.
-//
-// Invariant: it reads the definitions while it has the lock, so a late one undoes no later release.
+// This file installs a release in a child process, under a lock. Each machine starts one; later
+// ones find the work done, or finish it. The child reads the definitions while it holds the lock,
+// so it never undoes a newer release.
 
 package agent
 

@@ -1,6 +1,5 @@
-// One machine's way to one release. The next definition ends it at any step.
-//
-// Invariant: each step may be repeated, and the gate is open only after the last.
+// This file takes one machine through the steps to one release. A newer definition ends that at any
+// step. Each step can be repeated, and the gate opens only after the last.
 
 package agent
 

@@ -1,10 +1,6 @@
-// A GatewayUnit keeps the gateway's service set up on a machine that allows sites, and says
-// why if no gateway runs there. The gateway's own program does the work, so the daemon carries none
-// of it.
-//
-// Invariants: it starts nothing without the machine's consent, and touches the machine's services
-// only for the node that they run. While the daemon runs, it leaves a gateway that a person has
-// stopped.
+// This file keeps the gateway's service set up on a machine that allows sites, and reports why if
+// none runs. It calls the gateway's program for the work. Only the machine's own node does so, and
+// a running daemon does not restart a gateway that a person has stopped.
 
 package agent
 

@@ -1,10 +1,8 @@
 //go:build linux && !desk
 
-// A job runs as `honeyant app exec` would run it, but under a guard. In a container it is a child
-// of the engine, which the guard cannot reach.
-//
-// Invariant: what an earlier run has left in a container is dead before the next starts. A machine
-// that loses the service ends the containers itself.
+// This file runs a job's command as `honeyant app exec` would, but under a guard. The guard cannot
+// reach into a container, so leftovers there are killed before the next run. A machine that loses
+// the service ends its containers itself.
 
 package agent
 

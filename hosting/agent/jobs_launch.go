@@ -1,6 +1,5 @@
-// A job must not use the daemon's memory, nor end with a restart of the daemon.
-//
-// Invariant: a runner's arguments name the job, and hold neither its command nor its environment.
+// This file starts a job's runner outside the daemon's unit, so that it neither uses the daemon's
+// memory nor ends with it. The runner's arguments hold neither the command nor its environment.
 
 package agent
 

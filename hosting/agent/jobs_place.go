@@ -1,6 +1,5 @@
-// A service's directory can be changed only on the machine that runs the service.
-//
-// Invariant: the jobs of such an application start nowhere else, also while no machine runs it.
+// This file decides where a job may run. If its application has a service, the job runs only on
+// that service's machine, since no other may change the directory.
 
 package agent
 

@@ -1,7 +1,6 @@
-// A machine that is cut off or paused cannot tell the others that its run has ended.
-//
-// Invariant: the guard lets the command run for permit after a renewal was sent, and only if the
-// leader has stored that renewal.
+// This file runs a job while it renews its claim. The guard lets the command run only for permit
+// after the sending of a renewal that the leader has stored. So a run ends even on a machine that
+// is cut off.
 
 package agent
 

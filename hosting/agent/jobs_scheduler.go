@@ -1,8 +1,6 @@
-// The Scheduler runs the applications' scheduled jobs. The daemon only watches the time. For a run
-// it starts a process, the runner, which claims the run, keeps that claim, and outlives the daemon.
-//
-// Invariant: a claim is ended by another only after it was seen unchanged for spec.RunLostAfter.
-// Its guard has killed the command by then. No clocks of two machines are compared for that.
+// This file starts a runner when a scheduled job is due. The runner claims the run, and outlives
+// the daemon. Another machine ends a claim only after seeing it unchanged for spec.RunLostAfter, by
+// when the guard has killed the command. No two machines' clocks are compared.
 
 package agent
 

@@ -1,7 +1,5 @@
-// Workers starts a runner for each worker of a live release that has no claim, as the Scheduler
-// does for a job that is due. So a worker restarts, and moves, by the end of its claim.
-//
-// Invariant: a machine lists no states while no release has a worker and no state is left.
+// This file starts a runner for each unclaimed worker of a live release, so a worker restarts or
+// moves when its claim ends. While there are no workers and no leftover states, it lists no states.
 
 package agent
 

@@ -1,8 +1,6 @@
-// A worker changes data at any time. One of a release that is taken back, or of the release before
-// a migration, would leave changes that nobody can undo.
-//
-// Invariant: a worker starts only once its release has passed the gate, and is told to stop when
-// the definitions name another one. Whoever changes them and then finds no claim has stopped it.
+// This file runs a worker. It starts only after its release has passed the health check, and is
+// told to stop when the definitions name another, since nobody could undo its changes to the data.
+// Whoever changes the definitions and then finds no claim knows that it has stopped.
 
 package agent
 

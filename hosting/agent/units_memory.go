@@ -1,7 +1,5 @@
-// When memory runs out, the kernel ends a process and tells only its own log. The victim's alert
-// would then be all that a person sees.
-//
-// Invariant: an application is named only if it held a third of the memory just before the kill.
+// This file finds the application that caused an out-of-memory kill. It names one only if that held
+// a third of the memory just before.
 
 package agent
 

@@ -1,7 +1,6 @@
-// Each PHP site with its own user gets its own FPM on each machine that allows sites.
-//
-// Invariants: of a definition, only a checked number and checked names reach FPM's settings. A
-// colony that does not answer stops no pool, and a restart of the daemon restarts none.
+// This file runs a separate PHP-FPM for each site that has its own user. Only a checked number and
+// checked names from a definition reach FPM's settings. Neither an unreachable colony nor a restart
+// of the daemon stops a pool.
 
 package agent
 

@@ -1,9 +1,6 @@
-// An application's FPM runs only between two changes of its release, and has its environment.
-//
-// FPM's settings cannot spell an empty value or a line break, but they can name a variable of the
-// master process. That one is root, so it gets the values under names that mean nothing to it.
-//
-// Invariant: only root can read a file with the values.
+// This file starts and stops an application's FPM with its environment. FPM's settings cannot hold
+// an empty value or a line break, so they refer to variables of the master process. The master is
+// root, so those have names without meaning to it. Only root can read the file with the values.
 
 package agent
 

@@ -1,7 +1,5 @@
-// systemd pauses before it restarts a unit, so that a failing runner does not spin. But visitors
-// wait for the runner of a new release. So the one that makes way asks for the restart itself.
-//
-// Invariant: that request starts no unit that has stopped, and cancels no stop.
+// This file asks systemd to restart a runner at once for a new release, without the usual pause.
+// The request starts no stopped unit, and cancels no stop.
 
 package agent
 

@@ -1,7 +1,6 @@
-// An application's project needs more than an override can say: Compose 1 takes no port away. So it
-// runs from one file, which is what `config` has printed, with other ports and more variables.
-//
-// Invariant: every value reaches its container unchanged, and none is on a command line.
+// This file writes the Compose file from which an application runs: the output of `config`, with
+// other ports and more variables. An override would not do, since Compose 1 cannot remove a port.
+// Every value reaches its container unchanged, and none is on a command line.
 
 package compose
 

@@ -1,7 +1,5 @@
-// The .env in an application's directory is a link to the machine's /run, which a container lacks.
-//
-// Invariant: a container that binds the .env, or a directory with it, can read it. None can write
-// to it, since the machine's copy does not last.
+// This file makes an application's .env readable in containers that bind it, although it is a link
+// to the machine's /run. They cannot write to it, since the machine's copy is temporary.
 
 package compose
 

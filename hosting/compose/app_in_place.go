@@ -1,6 +1,5 @@
-// With --in-place, Compose reads the application's directory, and needs each env_file there.
-//
-// Invariant: a .env that somebody else has put there is never changed.
+// This file provides the env_file that Compose needs in an application's directory with --in-place.
+// It never changes a .env that somebody else has put there.
 
 package compose
 

@@ -1,6 +1,5 @@
-// Docker's default log grows until the disk is full.
-//
-// Invariant: a limit replaces no container that is kept for its files, and no choice of a person's.
+// This file limits containers' logs, which by default grow until the disk is full. It overrides no
+// person's setting, and replaces no container that is kept for its files.
 
 package compose
 

@@ -1,6 +1,5 @@
-// A project is several files, with variables and inheritance. Only Compose knows what they mean.
-//
-// Invariant: a Config comes from the output of `config`, and is the same for Compose 1.29 and 2.
+// This file reads a project from the output of Compose's `config`, which resolves its files,
+// variables and inheritance. The result is the same for Compose 1.29 and 2.
 
 package compose
 

@@ -1,6 +1,5 @@
-// A container can write to its mounts and to its own layer, whoever has started it.
-//
-// Invariant: a look at the containers starts no stopped engine for a command that is not Docker's.
+// This file lists a service's containers and their mounts. It does not wake a stopped engine for a
+// command that does not use Docker.
 
 package compose
 

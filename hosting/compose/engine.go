@@ -1,6 +1,5 @@
-// What a project's files say and what its containers have can differ, so the engine is asked.
-//
-// Invariant: nothing here removes a volume, or an image that has another name or a container.
+// This file is the client of Docker's engine. It removes no volume, and no image that has another
+// name or a container.
 
 package compose
 

@@ -1,7 +1,6 @@
-// `docker compose up` runs as long as any one container does, and the engine restarts the others
-// in silence. A poll would miss most crashes, so they are counted from the engine's events.
-//
-// Invariant: an end with code 0 is no fault, nor is anything from before the start of the run.
+// This file counts containers' crashes from the engine's events, since the engine restarts them
+// silently and polling would miss most. An exit with code 0 is no crash, nor is anything from
+// before this run.
 
 package compose
 

@@ -1,6 +1,5 @@
-// A container's user may be only a name, and a volume may cover files. The image knows of both.
-//
-// Invariant: the look into an image starts nothing, and leaves no container or volume.
+// This file reads users and files from an image. It starts nothing, and leaves no container or
+// volume behind.
 
 package compose
 

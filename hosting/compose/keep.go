@@ -1,7 +1,6 @@
-// To remove a container deletes what it has written outside its volumes. So a project with such
-// files is only stopped, as a whole, and the next `up` uses its containers again.
-//
-// Invariant: a container that is kept has no restart policy, so the engine never starts it.
+// This file stops a project without removing its containers, if they have files outside their
+// volumes. The next `up` reuses them. They have no restart policy meanwhile, so the engine never
+// starts them.
 
 package compose
 

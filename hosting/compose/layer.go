@@ -1,7 +1,6 @@
-// A container may write outside its volumes, to its own layer. The engine finds such files by
-// comparing the whole image. The upper directory of an overlay shows at once whether there are any.
-//
-// Invariant: a file that cannot be examined has data.
+// This file finds data that a container has written to its own layer. It reads the overlay's upper
+// directory, which is quicker than the engine's comparison with the image. A file that cannot be
+// examined counts as data.
 
 package compose
 

@@ -1,7 +1,5 @@
-// A disposable container may lose what it writes outside its volumes. Nobody means that for a
-// database.
-//
-// Invariant: no link of a container is followed on the machine.
+// This file finds databases in the layer of a disposable container, since nobody means to lose
+// those. It follows no container's symlink on the machine.
 
 package compose
 

@@ -1,7 +1,6 @@
-// One more --file makes Compose forget the files that it would have found by itself.
-//
-// Invariant: a line with an override names the same files, in the same order, as Compose reads
-// without it.
+// This file parses and extends Compose's command line. Since a --file turns off Compose's own
+// search, a line with an override also names the files that Compose would have found, in the same
+// order.
 
 package compose
 

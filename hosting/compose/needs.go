@@ -1,7 +1,5 @@
-// A machine with the right images may still refuse the containers: a port is taken, or a device or
-// a network is missing.
-//
-// Invariant: the look starts nothing, and keeps no program from its port.
+// This file checks whether a machine has the ports, devices and networks that a project needs. It
+// starts nothing, and keeps no program from its port.
 
 package compose
 

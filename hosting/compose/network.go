@@ -1,7 +1,5 @@
-// Only the engine knows which address a container has got, and only the kernel knows where one on
-// the machine's own network listens.
-//
-// Invariant: the question starts no engine, and waits for no process.
+// This file finds the addresses and ports at which containers listen, from the engine and the
+// kernel. It starts no engine, and waits for no process.
 
 package compose
 

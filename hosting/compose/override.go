@@ -1,7 +1,6 @@
-// A published file must run unchanged, so one more file tells Compose where the volumes are. They
-// stay volumes, since the engine fills only those with the image's files and owner.
-//
-// Invariant: a redirected volume has a name of its own, so Compose never replaces an older one.
+// This file writes the override that puts a project's volumes into the colony. They stay volumes,
+// since the engine fills only those with the image's files and owner. Each gets a name of its own,
+// so Compose never replaces an older volume.
 
 package compose
 

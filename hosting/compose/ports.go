@@ -1,7 +1,6 @@
-// Docker's rules come before those of a firewall, and a further file can only add ports. So a
-// project runs from the text that `config` has printed, with its ports bound to 127.0.0.1.
-//
-// Invariant: an open or local entry stays as it is, so Compose replaces no container for it.
+// This file binds a project's ports to 127.0.0.1 in the output of `config`, since Docker bypasses
+// firewalls and an override can only add ports. Entries that are local or opened on purpose stay as
+// they are, so Compose replaces no container for them.
 
 package compose
 

@@ -1,6 +1,5 @@
-// A container's processes are no descendants of the service's command, but their memory counts.
-//
-// Invariant: the question starts no engine, and waits for none for long.
+// This file finds the processes of a service's containers, whose memory counts as the service's. It
+// starts no engine, and has a short deadline.
 
 package compose
 

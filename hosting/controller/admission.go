@@ -1,8 +1,6 @@
-// A new release gets its visitors once it has shown that it works. The leader says when, because it
-// also takes the release back, and only one of the two may happen first.
-//
-// Invariant: the journal has an admission before any gate learns of it. Visitors are kept out only
-// while a change can still take the release back.
+// This file lets the leader admit visitors to a release that has passed its probes. The admission
+// is in the journal before any gate learns of it, so it cannot race with a rollback. Visitors are
+// kept out only while the release can still be rolled back.
 
 package controller
 

@@ -1,6 +1,5 @@
-// An application's sites and service must run one release, so only its own commands change them.
-//
-// Invariant: a definition never passes from one application to another, or to none, by a change.
+// This file lets only an application's own commands change its sites and service, which must all
+// run one release. No change moves a definition to another application, or to none.
 
 package controller
 

@@ -1,6 +1,5 @@
-// A command asks the leader for a change, and waits for the outcome.
-//
-// Invariant: each call may be repeated, so a change of leader costs only time.
+// This file asks the leader for a change, and waits for the outcome. Each call can be repeated, so
+// a change of leader only costs time.
 
 package controller
 

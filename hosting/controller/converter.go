@@ -1,7 +1,6 @@
-// The conversion after an upgrade needs a mount, which the leader may lack. So each member that
-// hosts something offers to run it, and a lock decides.
-//
-// Invariant: a member goes on offering until the registry says that the conversion is done.
+// This file lets each hosting member offer to run the conversion after an upgrade, since the leader
+// may have no mount. A lock picks one. Members keep offering until the registry says that it is
+// done.
 
 package controller
 

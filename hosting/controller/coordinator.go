@@ -1,7 +1,6 @@
-// Two changes that are each right may be wrong together, so the leader makes one at a time.
-//
-// Invariant: all that a Coordinator must know is in the registry. It finishes what is half stored
-// or half taken back before it does anything else.
+// This file makes changes on the leader one at a time, since two valid changes may conflict. All
+// state is in the registry, and a Coordinator first finishes whatever is half stored or half rolled
+// back.
 
 package controller
 

@@ -1,6 +1,5 @@
-// People correct a bad change with another one, which may be bad too.
-//
-// Invariant: a plan never leads back to a definition that is on trial and has not worked yet.
+// This file checks a proposed change and plans its undo. The undo never leads back to a definition
+// that has not yet worked.
 
 package controller
 

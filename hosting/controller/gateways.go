@@ -1,6 +1,5 @@
-// A definition is in force only once the gateways have loaded it, or dropped it.
-//
-// Invariant: no wait is for a gateway that cannot answer.
+// This file waits until the gateways have loaded or dropped a definition. It does not wait for a
+// gateway that cannot answer.
 
 package controller
 

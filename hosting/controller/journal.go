@@ -1,7 +1,6 @@
-// The registry changes one entry at a time, and the leader may die after any of them. So a change
-// is first written down: its plan, in as many entries as that takes, and then its record.
-//
-// Invariant: the record is the commit. An open change has its whole plan; any other plan is waste.
+// This file journals a change, since the registry changes one entry at a time and the leader may
+// die between two. The plan is written first, and then the record, which commits it. A plan without
+// an open record is garbage.
 
 package controller
 

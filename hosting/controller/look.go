@@ -1,6 +1,5 @@
-// A change is judged by what the machines report, and by what was well before it.
-//
-// Invariant: a report counts only if it is fresh, and about the very version that is stored.
+// This file gathers the machines' reports by which a change is judged. A report counts only if it
+// is fresh, and about the stored version.
 
 package controller
 

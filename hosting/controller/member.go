@@ -1,6 +1,5 @@
-// Any member may die, so each one that hosts something offers to carry out each procedure.
-//
-// Invariant: it goes on offering until the procedure has ended. The lock decides who works.
+// This file lets each hosting member offer to run each open procedure, until that has ended. A lock
+// picks the one that works.
 
 package controller
 

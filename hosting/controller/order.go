@@ -1,7 +1,5 @@
-// The definitions of a change are stored one by one, and the machines act on each at once. A
-// service that is removed or gets another port loses its address then, which cuts its connections.
-//
-// Invariant: such a service is stored after the sites that stay, once their gates have drained.
+// This file orders the definitions of a change. A service that is removed or changes its port loses
+// its connections, so it is stored after the remaining sites have drained their requests.
 
 package controller
 

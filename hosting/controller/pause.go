@@ -1,8 +1,6 @@
-// A directory can be restored only while its service is stopped. A pause is a change that removes
-// the service's definition, and is always taken back.
-//
-// Invariant: no service stays stopped because a command or a leader has died. The pause of a
-// procedure ends only with that.
+// This file pauses a service, by a change that removes its definition and is always rolled back. So
+// no service stays stopped because a command or a leader has died. A procedure's pause lasts until
+// the procedure ends.
 
 package controller
 

@@ -1,7 +1,6 @@
-// A release that fails after its migration may take its data along. The release before must not
-// serve on the migrated data meanwhile, so such a change gives way to the pause that it has ended.
-//
-// Invariant: the pause leads back to the same definitions as the change would have.
+// This file returns to the pause when a release fails after its migration, since the previous
+// release must not serve migrated data. The pause leads back to the same definitions as the change
+// would have.
 
 package controller
 

@@ -1,8 +1,8 @@
-// Some changes also touch files and databases, such as a restore. A procedure lists their steps,
-// and the registry says how far it has come. A daemon must not wait for its own mount, so a child
-// process of a member takes the steps, under a lock in the colony. The next one goes on if it dies.
+// This file defines a procedure: a resumable workflow for changes that touch files and databases,
+// such as a restore. The registry records its progress. A member's child process runs the steps
+// under a lock, since a daemon must not wait for its own mount, and another takes over if it dies.
 //
-// Invariant: each step may be repeated. A procedure ends with all steps done, or with all undone.
+// Each step can be repeated. A procedure ends with all steps done, or with all undone.
 
 package controller
 

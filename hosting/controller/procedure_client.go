@@ -1,6 +1,5 @@
-// A command sends a procedure to the colony, follows it, and prints.
-//
-// Invariant: once the registry has the procedure, the end of the command changes nothing.
+// This file starts a procedure and follows it. Once it is in the registry, it goes on without the
+// command.
 
 package controller
 

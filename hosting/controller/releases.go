@@ -1,7 +1,5 @@
-// A site of an application has worked before with other files, or is new. So its past says nothing,
-// and a release is judged by the probes that the gateways make once their gates lead to it.
-//
-// Invariant: no probe of an earlier release counts, nor does a certificate or a name.
+// This file judges a new release by the gateways' probes. Probes of earlier releases do not count,
+// nor do certificates or DNS.
 
 package controller
 

@@ -1,8 +1,7 @@
-// The gateway reads and writes as root, so modes protect nothing from a site.
-//
-// Invariant: in whichever order they are added, no site covers a recipe's directory, no drive lets
-// its users change code, no site publishes a whole drive or service unasked, and no two services
-// share a directory or a port. Gateways hide the rest.
+// This file refuses definitions that conflict, in whichever order they are added; the gateway runs
+// as root, so modes would not protect them. No site may cover a database server's directory, or
+// publish a whole drive or service unasked. No drive may let its users change code. No two services
+// may share a directory or a port.
 
 package controller
 

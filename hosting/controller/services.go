@@ -1,7 +1,6 @@
-// A changed service works when the machine that has it reports an answer under the new definition.
-//
-// Invariant: slow is not dead. The clock stands while the old command stops, a machine prepares,
-// the new command works on its files, or the colony stalls. The old command's exits do not count.
+// This file judges a changed service, which works once its machine reports an answer under the new
+// definition. The timeout pauses while the old command stops, a machine prepares, the new command
+// works on its files, or the colony stalls. Exits of the old command do not count.
 
 package controller
 

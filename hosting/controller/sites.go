@@ -1,7 +1,5 @@
-// Sites also fail for reasons of their own, and to take an innocent change back does harm.
-//
-// Invariant: a site counts against a change only if no gateway serves it now, one that did so
-// before reports a failure, and the change can have caused that.
+// This file decides whether a change has broken a site. That needs three things: no gateway serves
+// the site, one that did before reports a failure, and the change could be the cause.
 
 package controller
 

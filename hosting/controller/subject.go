@@ -1,6 +1,4 @@
-// A person who has deployed thinks of a release, and not of the definitions that name it.
-//
-// Invariant: a change is named after an application only if it touches nothing else.
+// This file names a change after its application, if it touches nothing else.
 
 package controller
 

@@ -1,8 +1,6 @@
-// A survey finds out to whom the directories of drives, PHP sites and services are open, and an
-// upgrade or a person closes them. A wall is one directory of mode 0700. What lies in it may have
-// any mode, so neither an upload nor an installer can open it by mistake.
-//
-// Invariant: looking changes nothing.
+// This file reports to whom the directories of drives, PHP sites and services are open. It changes
+// nothing. A wall is a directory of mode 0700; the files in it may have any mode, so no upload or
+// installer can open it by mistake.
 
 package controller
 

@@ -1,7 +1,5 @@
-// A PHP site's user is in its definition and on its files, and a trial takes back only the former.
-// So a change of user is a procedure.
-//
-// Invariant: if a gateway that served the site fails afterwards, both are put back.
+// This file changes a PHP site's user, both in its definition and on its files, as a procedure. If
+// a gateway that served the site fails afterwards, both are restored.
 
 package controller
 

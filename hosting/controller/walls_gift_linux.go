@@ -1,7 +1,6 @@
-// Root gives a tree to a new user while a page that was broken into may still change it.
-//
-// Invariant: nothing outside the tree changes its owner. No symlink is followed, and a file with a
-// name elsewhere stays as it is.
+// This file gives a tree to a new user while a hacked page may still be changing it. It follows no
+// symlink and skips files with a hard link elsewhere, so nothing outside the tree changes its
+// owner.
 
 package controller
 

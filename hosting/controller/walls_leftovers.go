@@ -1,7 +1,5 @@
-// A site may keep its uploads beside its directory. Under its own user it loses those, and they
-// stay open to the other sites. Only a person knows whose they are.
-//
-// Invariant: the search is bounded, changes nothing, and enters no directory that has a wall.
+// This file finds a site's files outside its directory, which it would lose under its own user. The
+// search is bounded, changes nothing, and enters no closed directory.
 
 package controller
 

@@ -1,6 +1,5 @@
-// An application's port can lead past its site's login.
-//
-// Invariant: a port counts as closed only if no machine has said that it cannot close the port.
+// This file reports whether an application's port is closed. It counts as closed only if no machine
+// has said that it cannot close it.
 
 package controller
 

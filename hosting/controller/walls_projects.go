@@ -1,6 +1,5 @@
-// With --in-place, Compose reads a project in the directory that its containers may bind.
-//
-// Invariant: such a project never counts as closed.
+// This file finds projects with --in-place, whose containers may be able to edit their Compose
+// file. They never count as closed.
 
 package controller
 

@@ -1,6 +1,5 @@
-// A snapshot keeps the modes of its time, so a directory that is closed later stays open in it.
-//
-// Invariant: no snapshot changes. Only the mode of the directory that holds them all does.
+// This file opens or closes the directory that holds all snapshots, since each snapshot keeps the
+// modes of its time. No snapshot changes.
 
 package controller
 

@@ -1,7 +1,6 @@
-// Closing a directory locks out whatever else runs in it, and a page can turn its own symlinks.
-//
-// Invariant: a gap is left to `walls close` only if it is clear whose the directory is. A PHP site
-// is never given the target of a symlink.
+// This file finds open directories and their owners. One is left to `walls close` only if it is
+// clear whose it is, since closing locks out other programs. A PHP site is never given the target
+// of a symlink.
 
 package controller
 

@@ -1,7 +1,5 @@
-// Only its owner's machine can change the directory of a running service. So closing that directory
-// from another machine is a procedure, which stops the service meanwhile.
-//
-// Invariant: the service starts again, whether its directory could be closed or not.
+// This file closes the directory of a running service from another machine, by a procedure that
+// stops the service meanwhile. The service starts again even if that fails.
 
 package controller
 

@@ -1,7 +1,5 @@
-// `status` looks at the directories of running databases, also while a machine hangs.
-//
-// Invariant: it reads the leader's state, so it takes no lease and waits for nobody. What it sees
-// may be a second old.
+// This file reads directories from the leader's state, so that `status` takes no lease and waits
+// for no machine. What it sees may be a second old.
 
 package controller
 

@@ -1,7 +1,5 @@
-// While a change is open, the leader asks the machines how it fares.
-//
-// Invariant: only time in which this leader has seen a change fail counts against it. So a new
-// leader gives it its whole trial again, and a colony that stalls takes nothing back.
+// This file watches the health of an open change. Only the time in which this leader has seen it
+// fail counts, so a new leader starts the period anew, and a stalled colony rolls nothing back.
 
 package controller
 

@@ -1,6 +1,5 @@
-// A release's workers start only after its gate has opened, so they are judged last.
-//
-// Invariant: a crash counts only under the release on trial, and not while a database is down.
+// This file judges a release's workers, which start after its gate has opened. A crash counts only
+// under the new release, and not while a database is down.
 
 package controller
 

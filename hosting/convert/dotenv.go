@@ -1,6 +1,5 @@
-// A deployed .env lay in clear in the colony's files, and deploys sent a laptop's own settings.
-//
-// Invariant: no file leaves a release unattended, since its program may need it.
+// This file moves an older release's .env into the registry, and lists local settings that were
+// deployed. It removes no file from a release, since the program may need it.
 
 package convert
 

@@ -1,6 +1,5 @@
-// Gateways keep private directories from sites and links as soon as they run this release.
-//
-// Invariant: nothing is stored for that, so this step only lists what closes.
+// This file lists the private directories that upgraded gateways hide from sites and links. It
+// stores nothing.
 
 package convert
 

@@ -1,6 +1,5 @@
-// A user of an older release had every drive, also later ones.
-//
-// Invariant: each user keeps the drives that they reach, so the list of what closes has no line.
+// This file records the drives of users from older releases, who had all of them. Each user keeps
+// the present drives, so nothing is listed as closing.
 
 package convert
 

@@ -1,7 +1,6 @@
-// A runner outlives the upgrade of its daemon, and keeps its ports open until it restarts. And a
-// service of an older release may have callers that nobody has named.
-//
-// Invariant: a service loses its callers only if they could skip a login or a denial of its sites.
+// This file closes the ports of services from older releases, whose runners keep them open until a
+// restart. A service loses its unnamed callers only if they could bypass a login or a denial of its
+// sites.
 
 package convert
 

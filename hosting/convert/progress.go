@@ -1,6 +1,5 @@
-// `upgrade` and `status` tell how far the conversion has come, from its records alone.
-//
-// Invariant: a task that has failed is never reported as done.
+// This file reads the conversion's progress from its records, for `upgrade` and `status`. A failed
+// task is never reported as done.
 
 package convert
 

@@ -1,7 +1,5 @@
-// A container that binds its project's directory can edit the Compose file there, and so choose its
-// own mounts. Compose should read the stored release instead.
-//
-// Invariant: a project that could lose a file or data by that keeps --in-place.
+// This file makes Compose read a project from its stored release, where no container can edit it. A
+// project that could lose files or data by that keeps --in-place.
 
 package convert
 

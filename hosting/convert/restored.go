@@ -1,6 +1,5 @@
-// The leader keeps the modes of the directories that it knows and finds. This sees to the rest.
-//
-// Invariant: a directory that was open just before the restore stays so.
+// This file closes directories that a restore has reopened, and that the leader does not know. One
+// that was open just before the restore stays open.
 
 package convert
 

@@ -1,7 +1,5 @@
-// A site serves only what sites are made of, and obeys the denials of .htaccess. A gateway does so
-// as soon as it runs the new program, so people must hear of it beforehand.
-//
-// Invariant: these steps change no definition. They only give a store its list of deployed files.
+// This file lists the files that upgraded gateways will stop serving, and gives each application's
+// store its list of deployed files. It changes no definition.
 
 package convert
 

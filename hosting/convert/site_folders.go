@@ -1,7 +1,6 @@
-// Static sites, and the sites and drives of `gateway add`, have no wall in the leader's survey.
-// Their directories close too, so that no neighbour reads what a stranger cannot get.
-//
-// Invariant: no owner changes, and a directory stays open if another user or program may need it.
+// This file closes the directories of static sites, and of the sites and drives of `gateway add`,
+// to local users. No owner changes, and a directory stays open if another user or program may need
+// it.
 
 package convert
 

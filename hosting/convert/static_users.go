@@ -1,6 +1,5 @@
-// The jobs of a static application, and `app exec` in it, run as root until it has a user.
-//
-// Invariant: an application that has jobs keeps running them as it does.
+// This file gives static applications their own user, for `app exec` and later jobs. One that
+// already has jobs keeps running them as before.
 
 package convert
 

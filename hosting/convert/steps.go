@@ -1,6 +1,5 @@
-// Each file of this package beside the frame has the steps of one subject.
-//
-// Invariant: steps that change only the registry come first, so no restart delays them.
+// This file lists the conversion's steps. Those that change only the registry come first, so that
+// no restart delays them.
 
 package convert
 

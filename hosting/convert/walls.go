@@ -1,6 +1,5 @@
-// The directories of drives and services close, and PHP sites get their own users.
-//
-// Invariant: a directory stays open if another program is known to need it. `walls ls` shows that.
+// This file closes the directories of drives and services. One stays open if another program is
+// known to need it, which `walls ls` shows.
 
 package convert
 

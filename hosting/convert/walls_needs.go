@@ -1,7 +1,5 @@
-// Nobody watches an upgrade that packages have made. So the conversion looks for the programs that
-// a closed directory would stop.
-//
-// Invariant: it only reads, and uses only calls that older daemons know too.
+// This file finds the programs that closing a directory would stop, since nobody may be watching
+// the upgrade. It only reads, by calls that the previous release knows too.
 
 package convert
 

@@ -1,6 +1,5 @@
-// PHP sites without own users share the machine's FPM, where each page can read all of them.
-//
-// Invariant: afterwards each site has its own user, or names that of the machine's FPM.
+// This file gives PHP sites their own users. Afterwards each has one, or explicitly names the user
+// of the machine's FPM.
 
 package convert
 

@@ -1,9 +1,6 @@
-// Applications get their own databases on a recipe's server. A restore returns one of
-// them to a snapshot while the server serves the others.
-//
-// Only the server's user has the administrator's socket, and only on the machine that runs it. So
-// a command sends its Requests there. Invariant: each may be cut short and repeated, and none
-// shows an application an empty or half-loaded database in the place of its own.
+// This file defines the requests that create and restore an application's database on a shared
+// server. They run on the server's machine, as its user. Each can be interrupted and repeated, and
+// none shows an application an empty or half-loaded database.
 
 package database
 

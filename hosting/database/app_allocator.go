@@ -1,7 +1,6 @@
-// A server stops for all applications when one of its writes fails. So its machine measures each
-// application's tables, and holds the one that outgrows its quota or eats into the reserve.
-//
-// Invariant: a colony that others have filled holds no application whose tables grow little.
+// This file blocks the growth of an application's database when it exceeds its quota or eats into
+// the reserve, since one failed write would stop the whole server. An application whose tables grow
+// little is not blocked because others have filled the colony.
 
 package database
 

@@ -1,6 +1,5 @@
-// A failed migration takes its database back by itself, which would lose the writes of others.
-//
-// Invariant: this only reads. Any error counts as "not alone".
+// This file checks that nobody else writes to an application's database, before a failed migration
+// is undone. It only reads, and any error counts as "not alone".
 
 package database
 

@@ -1,7 +1,5 @@
-// After a boot or a fail-over, a program and its database start at the same time. Many programs
-// connect only once, and then run on without a database.
-//
-// Invariant: the wait ends at its limit, so a lost database never keeps a program from starting.
+// This file delays a program's start until its database answers, since many programs connect only
+// once. The wait has a deadline, so a lost database never keeps a program from starting.
 
 package database
 

@@ -1,5 +1,5 @@
-// A command chooses the server, keeps the record, and makes the copy of a snapshot.
-// Invariant: the record is stored before the server learns the password.
+// This file is the commands' side of an application's database: it chooses the server and keeps the
+// record. The record is stored before the server learns the password.
 
 package database
 

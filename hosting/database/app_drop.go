@@ -1,6 +1,5 @@
-// An application that is removed for good takes its database and its user along.
-//
-// Invariant: the user is locked out first and dropped last, so a repetition finds what is left.
+// This file drops an application's database and user. The user is locked out first and dropped
+// last, so a repetition finds what is left.
 
 package database
 

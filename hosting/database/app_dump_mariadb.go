@@ -1,8 +1,6 @@
-// mariadb-dump prints only six digits of a FLOAT, and converts all text to Unicode, from which some
-// character sets do not come back. For a database with such a column, it writes only the
-// definitions, and the rows are written here.
-//
-// Invariant: all rows of InnoDB are from one moment, and come before the triggers.
+// This file dumps the rows of MariaDB tables that mariadb-dump would alter: it prints only six
+// digits of a FLOAT, and converts text to Unicode, which some character sets do not survive. All
+// InnoDB rows are from one moment, and come before the triggers.
 
 package database
 

@@ -1,8 +1,6 @@
-// A restore goes through a dump, which may change a value without an error. And a snapshot of a
-// running server lacks the rows of its volatile tables: those that are unlogged or in memory.
-//
-// Invariant: a restore is prepared only if each table has the checksum that it has in the snapshot,
-// and if it empties no volatile table that has rows now, unless a person has named that loss.
+// This file checks that a restore through a dump is exact. Each table must have the checksum that
+// it has in the snapshot. A snapshot lacks the rows of unlogged and in-memory tables, so a restore
+// that would empty one needs a person's consent.
 
 package database
 

@@ -1,7 +1,5 @@
-// MariaDB has no rows of its MEMORY tables when it starts on a snapshot. This file keeps those, and
-// has the checksums of a restore. CHECKSUM TABLE would also count how the rows are stored.
-//
-// Invariant: only the application's own user reads its rows.
+// This file saves MariaDB's MEMORY tables and computes the checksums of a restore; CHECKSUM TABLE
+// would also depend on how rows are stored. Only the application's own user reads its rows.
 
 package database
 

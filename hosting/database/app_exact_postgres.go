@@ -1,7 +1,5 @@
-// PostgreSQL empties its unlogged tables when it starts on a snapshot, and pg_dump leaves out the
-// settings of a role. This file keeps both, and has the checksums of a restore.
-//
-// Invariant: the administrator calls no function of the application, not even for a cast. It reads
+// This file saves PostgreSQL's unlogged tables and role settings, and computes the checksums of a
+// restore. The administrator never calls an application's function, not even for a cast. It reads
 // rows only by pg_dump, or in a database that the application cannot enter.
 
 package database

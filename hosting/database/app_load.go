@@ -1,7 +1,5 @@
-// A dump may be cut short, be for another server, or fail in its last line. So it goes into a
-// database beside the application's, and takes that one's place only once all of it has loaded.
-//
-// Invariant: a dump is the application's text, and no administrator runs a line of it.
+// This file loads a dump into a second database, which replaces the application's only once
+// everything has loaded. No administrator runs a line of the dump.
 
 package database
 

@@ -1,7 +1,6 @@
-// MariaDB cannot rename a database. So a dump is kept in a file, tried in a second database, and
-// then loaded as a restore would load it.
-//
-// Invariant: the trial has a user of its own, so no line of the dump reaches the present data.
+// This file loads a dump into MariaDB, which cannot rename a database. The dump is first tried in a
+// second database under a separate user, so it cannot reach the present data. It is then loaded
+// like a restore.
 
 package database
 

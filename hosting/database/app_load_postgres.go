@@ -1,7 +1,6 @@
-// Only an administrator can make pgvector or PostGIS, and a dump comments on its extensions and
-// fills their tables. So the administrator makes them first, and lends them to the application.
-//
-// Invariant: an extension is made only in a database in which the application has run nothing yet.
+// This file loads a dump into PostgreSQL. The administrator first creates extensions such as
+// PostGIS and lends them to the application, but only in a database in which the application has
+// run nothing yet.
 
 package database
 

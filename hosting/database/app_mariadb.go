@@ -1,9 +1,7 @@
-// MariaDB cannot rename a database, and views, triggers and routines do not move with its tables.
-// So a restore puts the dump into the server's directory, locks the application out, and loads it
-// in the database's place. The same load has been checked on the scratch server before.
-//
-// Invariant: that file is loaded, from its start, only while the server refuses the application's
-// password. The file alone proves nothing, since the trash or a snapshot can bring an old one back.
+// This file manages an application's database on MariaDB, which cannot rename one. A restore checks
+// a dump on the scratch server, locks the application out, and loads the dump in place. The dump is
+// loaded only while the server refuses the application's password, since the trash or a snapshot
+// could bring an old dump file back.
 
 package database
 

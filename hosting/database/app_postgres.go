@@ -1,7 +1,6 @@
-// PostgreSQL renames databases in a transaction. So a restore loads NAME.new, calls it NAME.ATTEMPT
-// once it is whole, and swaps that for NAME in one commit.
-//
-// Invariant: the application's own user loads the dump, since that is the application's text.
+// This file manages an application's database on PostgreSQL. A restore loads NAME.new as the
+// application's user, renames it to NAME.ATTEMPT once it is whole, and swaps that for NAME in one
+// commit.
 
 package database
 

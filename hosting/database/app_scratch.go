@@ -1,6 +1,5 @@
-// A snapshot has the files of all databases, as a power cut would leave them. Only a server can
-// take one database out of those. Invariant: that scratch server has no port, and writes only to
-// its copy, and to a socket and a temporary directory of its own.
+// This file extracts one database from a snapshot by starting a scratch server on a copy. That
+// server has no port, and writes only to its copy, its socket and its temporary directory.
 
 package database
 

@@ -1,8 +1,6 @@
-// Applications share a server's connections, and neither server limits the size of a database. So
-// each application's user has a limit of connections, and can be held: it may read, but not grow.
-//
-// Invariant: no limit is lower than all that a server of 0.7.0 had with the recipe's settings, and
-// a limit that a person has set stays.
+// This file limits an application's connections, and can make its database stop growing while it
+// stays readable. No limit is lower than that of a whole server of 0.7.0, and a limit that a person
+// has set stays.
 
 package database
 

@@ -1,5 +1,5 @@
-// The servers' own clients do the work. Invariant: no password is among their arguments, they read
-// no settings of the machine, and they end with this process.
+// This file runs the database servers' own clients. They get no password as an argument, read none
+// of the machine's settings, and end with this process.
 
 package database
 

@@ -1,7 +1,6 @@
-// SQL that breaks off between two statements loads without an error. Only the mark with which its
-// tool ends a dump shows that it is whole.
-//
-// Invariant: a dump counts as whole only if no statement lies outside a tool's two marks.
+// This file checks that a dump is complete, since SQL that is cut between two statements loads
+// without an error. Every statement must lie between the marks with which a tool begins and ends a
+// dump.
 
 package database
 

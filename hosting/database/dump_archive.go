@@ -1,8 +1,5 @@
-// pg_restore refuses the archives of a newer pg_dump, and a distribution has only one version. So
-// this turns the custom and the tar format into SQL. Both have a table of contents with each
-// object's statement, and then the rows in the same order.
-//
-// Invariant: the comment that ends a dump is written only after the rows of every table,
+// This file converts pg_dump's custom and tar formats to SQL, because pg_restore refuses the
+// archives of a newer pg_dump. The closing comment is written only after the rows of every table,
 // and only if the file ends there.
 
 package database

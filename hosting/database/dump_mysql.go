@@ -1,5 +1,5 @@
-// A dump of MySQL or MariaDB names its former database and owners, and may have what only an
-// administrator or only MySQL can run. Invariant: no string and no row is changed.
+// This file translates a dump of MySQL or MariaDB for the application's database and user. It
+// changes no string and no row.
 
 package database
 

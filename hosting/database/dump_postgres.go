@@ -1,5 +1,5 @@
-// A dump of PostgreSQL names its former database and roles, and may have what only an administrator
-// or only a newer server can run. Invariant: no string and no row is changed.
+// This file translates a dump of PostgreSQL for the application's database, role and server
+// version. It changes no string and no row.
 
 package database
 

@@ -1,7 +1,6 @@
-// A row may hold any text, also that of a statement. So a dump is split as the server's own client
-// splits it, and a translation sees only what lies outside strings, quoted names and comments.
-//
-// Invariant: lines keep their numbers, so that the server's errors fit the person's file.
+// This file splits a dump into statements as the server's own client would, so that a translation
+// never touches strings, quoted names or comments. Lines keep their numbers, so the server's errors
+// match the person's file.
 
 package database
 

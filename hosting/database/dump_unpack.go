@@ -1,5 +1,5 @@
-// People bring dumps as their tools and their shells have left them: packed, in an archive of
-// pg_dump, or as UTF-16. Invariant: all other bytes stay as they are, since rows may be binary.
+// This file unpacks a dump that is compressed, in an archive of pg_dump, or in UTF-16. All other
+// bytes stay as they are, since rows may be binary.
 
 package database
 

@@ -1,8 +1,7 @@
 package database
 
-// Newer packages of MariaDB come with an AppArmor profile that keeps the server in /var/lib. Such a
-// profile includes a file for local rules, and the service's directories are added there.
-// Invariant: no profile is switched on or off or changes its mode, and other local rules stay.
+// This file adds a service's directories to the local rules of MariaDB's AppArmor profile. It
+// changes no profile's mode, and keeps other local rules.
 
 import (
 	"context"

@@ -1,7 +1,7 @@
 package database
 
-// A server that does not start says why, among many other lines. Invariant: what is taken from them
-// is short and has no password, since alerts leave the colony.
+// This file extracts from a server's output why it did not start. The text is short and has no
+// password, since alerts leave the colony.
 
 import (
 	"fmt"

@@ -1,5 +1,5 @@
-// Other packages work beside a recipe's server, with its programs and on copies of its data.
-// Invariant: nothing here changes the directory.
+// This file gives other packages the programs of an installed database server. Nothing here changes
+// the server's directory.
 
 package database
 

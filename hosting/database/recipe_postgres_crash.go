@@ -1,9 +1,6 @@
-// After a crash, PostgreSQL syncs its thousand files one by one. While other programs write to the
-// mount, each fsync waits for a commit. So the recipe syncs them, many at a time, and leaves the
-// server only syncfs, which returns at once there.
-//
-// Invariant: every recovery follows an fsync of all files. So such a server must not recover again
-// by itself. It exits, and is started anew.
+// This file syncs PostgreSQL's files in parallel after a crash, since its own fsyncs would each
+// wait for a commit. The server is left only syncfs, which returns at once on the mount. It must
+// therefore never recover by itself: it exits, and is started anew.
 
 package database
 

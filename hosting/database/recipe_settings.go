@@ -1,8 +1,7 @@
 package database
 
-// A typing error in the settings would stop the database on every machine. So the server's own
-// program reads them while the old server still runs. Invariant: only a plain objection counts. A
-// check that cannot be made never keeps a service from moving.
+// This file has the server's program check new settings while the old server still runs. Only a
+// clear objection counts: a check that cannot be made never keeps a service from moving.
 
 import (
 	"context"

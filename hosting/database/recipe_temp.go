@@ -1,7 +1,6 @@
-// All MariaDB services of a machine have one user, and each start deletes the temporary tables that
-// it finds. So each service gets a directory of its own for them, on the local disk.
-//
-// Invariant: a directory that another user can change is never used.
+// This file gives each MariaDB service its own local directory for temporary tables, since a
+// starting server deletes all that it finds. A directory that another user can change is never
+// used.
 
 package database
 

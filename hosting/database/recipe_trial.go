@@ -1,8 +1,7 @@
 package database
 
-// A program that exists may still not start: a library is missing, or its version refuses a
-// setting. So a machine starts each package once, long before a fail-over needs it. Invariant: a
-// trial touches neither the service's directory nor its port.
+// This file test-starts a database server on each machine, long before a fail-over needs it. The
+// test touches neither the service's directory nor its port.
 
 import (
 	"bytes"

@@ -1,6 +1,5 @@
-// A distribution has one version of each server, so the machines of a colony differ for a while.
-//
-// Invariant: advice names no package that a known distribution lacks, without saying so.
+// This file compares server versions, and says how to get another. Its advice says so if a known
+// distribution lacks the package.
 
 package database
 

@@ -1,8 +1,6 @@
-// A server takes its next version while it is stopped, on machines that have the programs. These
-// steps work in its directory, and a snapshot from before them is the way back.
-//
-// Invariant: the data are first renamed, through a handle of the directory. So a step that has been
-// cut off leaves nothing that a server would start on, and cannot touch the restored directory.
+// This file upgrades a stopped server's data to a newer version; a snapshot is the way back. The
+// data are first renamed through a handle of the directory, so an interrupted step leaves nothing
+// that a server would start on, and cannot touch a restored directory.
 
 package database
 

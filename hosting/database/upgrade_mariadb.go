@@ -1,6 +1,5 @@
-// A newer MariaDB opens the old files, and mariadb-upgrade mends its own tables.
-//
-// Invariant: the data get their name back only after a second start has read each table.
+// This file upgrades MariaDB's data with mariadb-upgrade. They get their name back only after a
+// second start has read each table.
 
 package database
 

@@ -1,7 +1,5 @@
-// pg_upgrade needs both versions on one machine, and a distribution has only one. So one machine
-// dumps all with the old programs, and another loads that with the new ones.
-//
-// Invariant: the new data get their name only if each table has as many rows as before.
+// This file upgrades PostgreSQL by a dump and a load, since pg_upgrade needs both versions on one
+// machine. The new data get their name only if each table has as many rows as before.
 
 package database
 

@@ -1,6 +1,5 @@
-// Each deploy, rollback and change of the environment is a new release, so one list tells all.
-//
-// Invariant: a number is used once, also if its release never went live.
+// This file stores and tries a new release. Each deploy, rollback and change of variables makes
+// one, and no number is used twice, even if its release never went live.
 
 package deploy
 

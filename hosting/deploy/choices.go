@@ -1,7 +1,5 @@
-// Which paths are data, and which stay out, is said once. It holds for each later deploy, from any
-// machine, and for each rollback.
-//
-// Invariant: that is in the application's record before a release that relies on it is stored.
+// This file remembers which paths are data and which are excluded, for all later deploys and
+// rollbacks. That is in the application's record before any release relies on it.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// Compose replaces a container, and with it what that has written outside its volumes.
-//
-// Invariant: only a project's first deploy, or a person, makes its containers disposable.
+// This file refuses a deploy that would lose what containers have written outside their volumes.
+// Only a project's first deploy, or a person, makes its containers disposable.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// An application runs as ordinary sites and one service.
-//
-// Invariant: all of them get the same release in one change. A site that is to go never serves
-// that release without its login.
+// This file builds the sites and the service of a release, which are all stored in one change. A
+// site that is being removed never serves the new release without its login.
 
 package deploy
 

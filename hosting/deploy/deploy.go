@@ -1,6 +1,5 @@
-// A deploy checks what was asked for before it makes anything.
-//
-// Invariant: a directory that has files, and is no application's, is never taken.
+// This file begins a deploy, and checks the request before it creates anything. It never takes over
+// a directory that has files and belongs to no application.
 
 package deploy
 

@@ -1,6 +1,4 @@
-// Compose and some programs read a .env themselves. For all others it has a laptop's settings.
-//
-// Invariant: it is a file of the release, or the command says that it is left out.
+// This file decides whether a .env belongs to the release. If it is left out, the command says so.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// Releases from before level 9 may have a .env in clear, and a laptop's settings.
-//
-// Invariant: sealing changes no byte of what the application reads.
+// This file finds unencrypted .env files and local settings in releases from before level 9.
+// Sealing a .env changes no byte that the application reads.
 
 package deploy
 

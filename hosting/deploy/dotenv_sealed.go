@@ -1,8 +1,6 @@
-// A deployed .env is sealed: the registry has its text, and the manifest a link. Releases from
-// before level 9 have it in the store, in clear.
-//
-// Invariant: the clear file of a kept release leaves the store only once the registry has its text,
-// under the file's sum. So a rollback finds it.
+// This file seals a deployed .env: the registry gets its text, and the manifest a link. An older
+// release's plain file leaves the store only once the registry has its text under the file's sum,
+// so a rollback still finds it.
 
 package deploy
 

@@ -1,7 +1,6 @@
-// An exclusion is remembered even if its release fails, and it outlasts each rollback.
-//
-// Invariant: a remembered exclusion removes a live file only in a deploy that names it. No rollback
-// brings an excluded file back.
+// This file applies remembered exclusions, which outlast failed releases and rollbacks. An
+// exclusion removes a live file only in a deploy that names it, and no rollback brings an excluded
+// file back.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// The store has most files of a release from the ones before.
-//
-// Invariant: all files of a release are durable before its record is stored.
+// This file receives the files that the store lacks. All files of a release are durable before its
+// record is stored.
 
 package deploy
 

@@ -1,8 +1,6 @@
-// A front page may refuse its visitors by design, as that of an API does. So a refusal counts
-// against a release only where the release before has given a page.
-//
-// Invariant: a front page is expected to work only if a gateway has seen it, or those of all the
-// application's names, work.
+// This file chooses the pages that a health check expects to work, since a front page may refuse
+// visitors by design. One is expected only if a gateway has seen it work, or has seen those of all
+// the application's names work.
 
 package deploy
 

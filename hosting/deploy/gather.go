@@ -1,7 +1,5 @@
-// A working directory is no finished release. It has what a person wants left out, and a fresh
-// clone lacks what git ignores.
-//
-// Invariant: a file of the release before is dropped only if its absence is a wish.
+// This file combines a working directory with the previous release, since a fresh clone lacks what
+// git ignores. A previous file is dropped only if it is missing on purpose.
 
 package deploy
 

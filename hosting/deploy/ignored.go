@@ -1,7 +1,5 @@
-// What git ignores may be a build that the application needs, or a laptop's settings and dumps.
-//
-// Invariant: an ignored file is sent only if it is a dependency, a build or the program, or if a
-// person has named it. It stays behind unasked only if it is a local setting, a cache or a log.
+// This file classifies the files that git ignores. Dependencies, builds, the program and named
+// paths are sent. Local settings, caches and logs stay behind. The person is asked about the rest.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// Each checkout has its own wp-config.php, and the colony remembers only that the path is sent.
-//
-// Invariant: the live files that git ignores come from one directory. Another one adds or changes
-// such a file only if this very deploy names it.
+// This file keeps one checkout's ignored files, such as wp-config.php, from replacing those of
+// another. A deploy from another directory adds or changes such a file only if it names it.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// A directory may have thousands of ignored files, and a person answers only a few questions.
-//
-// Invariant: the pattern of a question matches no file that is sent anyway, except a placeholder
-// such as .gitkeep. So no answer takes code out of the release.
+// This file groups ignored files into a few questions. A question's pattern matches no file that is
+// sent anyway, except placeholders such as .gitkeep, so no answer removes code from the release.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// `app exec --load` replaces an application's database by a dump.
-//
-// Invariant: the database changes only after all of the dump has loaded, after a snapshot, and
-// after the person has accepted each doubt.
+// This file implements `app exec --load`. The database changes only after the whole dump has
+// loaded, a snapshot was taken, and the person has accepted each warning.
 
 package deploy
 

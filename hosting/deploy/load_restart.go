@@ -1,6 +1,5 @@
-// A load cuts the application's connections to its database, and some programs connect only once.
-//
-// Invariant: the colony takes no release back for what a load does, and a load publishes no site.
+// This file reconnects an application after a load, since some programs connect only once. A load
+// never causes a rollback, and publishes no site.
 
 package deploy
 

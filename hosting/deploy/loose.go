@@ -1,7 +1,5 @@
-// A Compose project may be read in its directory, and may hand all variables to each container. An
-// application may use the machine's /tmp.
-//
-// Invariant: a project leaves its directory for the stored release only if it loses no file.
+// This file chooses the settings that loosen isolation: --in-place, --all-variables and
+// --shared-tmp. A project stops being read in place only if it loses no file.
 
 package deploy
 

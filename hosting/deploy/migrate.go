@@ -1,9 +1,9 @@
-// A deploy with a migration is a procedure: the colony finishes it if the command dies. It stops
-// the application, takes a snapshot, has the migration run, and starts the release. If either
-// fails, it goes on with the steps of a restore.
+// This file deploys with a migration, as a procedure that the colony finishes if the command dies.
+// It stops the application, takes a snapshot, runs the migration, and starts the release. If either
+// fails, it restores the data.
 //
-// Invariant: the release before starts again on all of the data from before, or on all of the
-// present ones. Data go back only after a snapshot of the present ones, and only without a doubt.
+// The previous release restarts on all of the old data, or on all of the present ones. Data are
+// restored only after a snapshot of the present ones, and only if nobody else can have written.
 
 package deploy
 

@@ -1,7 +1,6 @@
-// To take data back loses what others have written since the snapshot. So that happens by itself
-// only if nobody but the release can have written.
-//
-// Invariant: what cannot be found out is a doubt, and the first doubt stays.
+// This file decides whether a failed migration may be undone automatically: only if nobody but the
+// release can have written since the snapshot. Whatever cannot be found out prevents the undo, and
+// the first such reason is kept.
 
 package deploy
 

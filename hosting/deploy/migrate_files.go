@@ -1,8 +1,6 @@
-// Anybody with a mount can write to an application's directory during its migration, and the colony
-// does not see who does. A file's owner tells of some such writes, and the undo names the others.
-//
-// Invariant: an undo removes no file of another user, unless that was written during the undo
-// itself. It tells of each file that it sets aside, and compares the result with the snapshot.
+// This file looks for other users' writes to an application's directory during a migration. An undo
+// removes no file of another user, unless that was written during the undo itself. It names each
+// file that it sets aside, and compares the result with the snapshot.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// The colony does not see who writes to a directory or a database. But its definitions tell who
-// has been given a way to them.
-//
-// Invariant: a way counts whether or not anybody has used it.
+// This file finds the other sites and services that can write to an application's directory or
+// database. Access counts whether or not it was used, since the colony does not see who writes.
 
 package deploy
 

@@ -1,7 +1,6 @@
-// A migration runs as a service of its own, for as long as it takes. See spec.MigrationRun.
-//
-// Invariant: that service is stored only where there is none, and only that one is removed. It has
-// left the directory before anything else starts there, or the data go back.
+// This file runs a migration as a temporary service; see spec.MigrationRun. It is stored only where
+// no service is, and only it is removed. It has left the directory before anything else starts
+// there, or data are restored.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// An application's files and its database may be in different snapshots: those of a deploy, of a
-// schedule, or of a person.
-//
-// Invariant: for a time, neither is newer than that time, since the damage may have come then.
+// This file chooses the snapshots of an application's files and database for a given time. Neither
+// is newer than that time, since the damage may have begun then.
 
 package deploy
 

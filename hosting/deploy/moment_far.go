@@ -1,7 +1,5 @@
-// A restore reads snapshots. So the far copy's past first comes into the colony, and becomes one.
-//
-// Invariant: the copy is as open as the original. A restore from a closed place would close the
-// files to the application's own user.
+// This file fetches a recovery point from the far copy, and makes it a snapshot that a restore can
+// read. The copy is as open as the original, or the restore would lock out the application's user.
 
 package deploy
 

@@ -1,7 +1,6 @@
-// `app rollback --data --at` returns code, files and database to a moment that some snapshot has.
-// The directory itself tells which release it had then, also if no record of that is left.
-//
-// Invariant: the application is not touched before a person has heard what it gets.
+// This file implements `app rollback --data --at`, which returns code, files and database to a
+// snapshot. The directory itself tells which release it had then. Nothing is touched until the
+// person has seen what they will get.
 
 package deploy
 

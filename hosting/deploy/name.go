@@ -1,6 +1,5 @@
-// `honeyant deploy ./dist` names no application, and many projects have such a directory.
-//
-// Invariant: a name that was not typed never leads to another project's application.
+// This file chooses an application's name if none was typed. A guess never leads to another
+// project's application, although many have a directory called dist.
 
 package deploy
 

@@ -1,7 +1,6 @@
-// The way back needs earlier releases, and the data from before each. Both cost space.
-//
-// Invariant: nothing is deleted after a failure, and never the release before the live one. Only a
-// deploy deletes the way back from an earlier deploy.
+// This file takes the snapshots that a rollback needs, and prunes old ones with their releases. It
+// deletes nothing after a failure, and never the previous release. Only a deploy deletes an earlier
+// deploy's way back.
 
 package deploy
 

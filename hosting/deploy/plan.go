@@ -1,6 +1,5 @@
-// A deploy decides about all files, and says so, before it gets the first one.
-//
-// Invariant: a dry run and a deploy decide alike, and the decision itself changes nothing.
+// This file decides what a deploy does with each file, before any is sent. A dry run decides in the
+// same way, and deciding changes nothing.
 
 package deploy
 

@@ -1,6 +1,4 @@
-// A Compose project says its ports itself, and a release may change them.
-//
-// Invariant: they are read with the environment that the release will have.
+// This file finds a Compose project's port, using the environment that the release will have.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// A command that reads PORT needs no number from a person, and no stranger should reach that port.
-//
-// Invariant: a port is open, and a caller admitted, only because a person has asked for that.
+// This file chooses an application's port and who may reach it. A port is opened, or a caller
+// admitted, only if a person asks.
 
 package deploy
 

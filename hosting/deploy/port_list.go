@@ -1,6 +1,5 @@
-// A person must learn which ports stay closed before a mail server's senders do.
-//
-// Invariant: these lists only inform. A machine closes what Compose and the kernel show it.
+// This file lists the ports that stay closed, for a person to read. The machines close ports by
+// what Compose and the kernel show them, and not by these lists.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// A project's folder has files that no visitor should get.
-//
-// Invariant: a folder that needs a build is not published by a guess.
+// This file decides which of a project's files visitors may get. A folder that needs a build is
+// never published by a guess.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// Only Compose knows what a project means, with its included files and its inheritance. But a
-// member that runs no containers may take a deploy, and then has no Compose.
-//
-// Invariant: if Compose has not read a project that names other files, the deploy says so.
+// This file has Compose read a project on the receiving member. If that has no Compose, and the
+// project includes other files, the deploy says that those were not read.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// A project's folder has files that no visitor should get, so a site serves others only on request.
-//
-// Invariant: a rollback publishes only what both releases do, since the earlier one may bring back
-// files that were never meant for visitors.
+// This file chooses the extra paths that a release publishes. A rollback publishes only what both
+// releases do, since the earlier one may have files that were never meant for visitors.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// `app rm --purge` deletes all that an application has, and frees its name.
-//
-// Invariant: the application's record goes last, so a purge that was given up can be repeated. Its
-// directory leaves in one rename, so no deploy in between finds half of a release.
+// This file implements `app rm --purge`. The record is deleted last, so an abandoned purge can be
+// repeated. The directory leaves in one rename, so no deploy finds half of a release.
 
 package deploy
 

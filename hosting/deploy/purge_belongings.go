@@ -1,6 +1,5 @@
-// A person must hear what goes, before an application is removed for good.
-//
-// Invariant: nothing counts as the application's that another site, service or application needs.
+// This file lists what a purge will delete. It leaves out whatever another site, service or
+// application needs.
 
 package deploy
 

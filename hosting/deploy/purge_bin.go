@@ -1,7 +1,5 @@
-// A process that was frozen may wake when another has ended the purge, and a new application has
-// the name. So a purge first moves the files into a directory of its own, and deletes only that.
-//
-// Invariant: once that directory is gone, no step of this purge can touch an application's files.
+// This file moves an application's files into a directory of the purge, and deletes only that. So a
+// frozen process that wakes after the purge cannot touch a new application of the same name.
 
 package deploy
 

@@ -1,7 +1,6 @@
-// `app rm` is a procedure: the colony finishes it if the command dies. With --purge, it goes on
-// with the steps of purge.go.
-//
-// Invariant: no deploy begins between the first step and the last, so each step may be repeated.
+// This file implements `app rm`, as a procedure that the colony finishes if the command dies;
+// purge.go has the further steps of --purge. No deploy can begin meanwhile, so each step can be
+// repeated.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// A leader that dies during a restore leaves a copy of the files beside the restored path.
-//
-// Invariant: only a purge deletes such a copy, since it may have files that no snapshot has.
+// This file finds copies that an interrupted restore has left beside its path. Only a purge deletes
+// them, since they may have files that no snapshot has.
 
 package deploy
 

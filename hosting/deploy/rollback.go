@@ -1,6 +1,5 @@
-// A rollback is a new release with the code of an earlier one. On request, the data go back too.
-//
-// Invariant: sites keep their names and logins, and data go back only after a person has agreed.
+// This file implements a rollback, which is a new release with an earlier one's code. Sites keep
+// their names and logins, and data are restored only if a person agrees.
 
 package deploy
 

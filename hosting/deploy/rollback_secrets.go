@@ -1,6 +1,5 @@
-// A secret may have been replaced because it had leaked, and the old one may no longer work.
-//
-// Invariant: when data return, the variables and the deployed .env stay those of the live release.
+// This file keeps the live variables and .env when data are restored, since an earlier secret may
+// have leaked or expired.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// A rollback that names no release must guess, and people repeat it when the trouble stays.
-//
-// Invariant: a guess never brings back what a rollback has undone. Of the moments that it could
-// mean, it takes the one that loses the least data.
+// This file chooses the target of a rollback that names none. It never returns to a release that a
+// rollback has undone, and prefers the moment that loses the least data.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// A person moves a service to a machine that stands by.
-//
-// Invariant: success means that another machine runs the service.
+// This file moves a service to a stand-by machine. It succeeds only once that machine runs the
+// service.
 
 package deploy
 

@@ -1,8 +1,5 @@
-// Only a start shows whether a machine can run a plain command. A rehearsal makes that start while
-// a person watches, and while the old machine is still there.
-//
-// Invariant: it consists of hand-overs, and the leader judges each start. So an interrupted
-// rehearsal leaves nothing to clear up.
+// This file rehearses a fail-over by moving a service to each stand-by in turn. The leader judges
+// each start, so an interrupted rehearsal leaves nothing to clean up.
 
 package deploy
 

@@ -1,8 +1,6 @@
-// A running service owns its directory, so a restore there is refused. `restore --yes` then sends a
-// procedure, which stops the services, restores, and lets them start again.
-//
-// Invariant: no service starts while the restore is under way, or because the command has died. If
-// files are missing afterwards, only a person starts it.
+// This file restores a running service's directory, by a procedure that stops and restarts the
+// service. Nothing starts during the restore, or because the command has died. If files are missing
+// afterwards, only a person starts the service.
 
 package deploy
 

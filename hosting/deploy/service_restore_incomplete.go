@@ -1,7 +1,5 @@
-// A database that starts on a part of its files may damage them further, or serve wrong rows. So
-// the last step of an incomplete restore fails, and its procedure goes on holding the pause.
-//
-// Invariant: only StartIncomplete ends that pause.
+// This file keeps a service stopped after an incomplete restore, since a database may damage
+// partial data or serve wrong rows. Only StartIncomplete ends that pause.
 
 package deploy
 

@@ -1,6 +1,4 @@
-// A restore or a deletion may follow the removal of a service at once.
-//
-// Invariant: a service counts as stopped only when no runner reports on it.
+// This file waits for a removed service to stop, which is when no runner reports on it.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// The first deploy says how an application runs, and later ones say only what changes.
-//
-// Invariant: source code is never published as a static site by a guess.
+// This file completes a deploy's settings from the earlier ones. Source code is never published as
+// a static site by a guess.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// A deploy adds host names and changes the flags that it is given. Only `site rm` removes a name.
-//
-// Invariant: all names of an application have the same flags, so a new one has the login too.
+// This file chooses an application's host names. A deploy only adds names, and `site rm` removes
+// them. All names have the same flags, so a new one gets the login too.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// A directory's files show how it runs, but they may point in several directions.
-//
-// Invariant: a first deploy follows such a sign only if it is the only one.
+// This file infers from a directory's files how it runs. A first deploy does so only if they fit
+// exactly one way.
 
 package deploy
 

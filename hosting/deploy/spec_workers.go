@@ -1,6 +1,5 @@
-// An application's workers come from --worker, or with its command from a Procfile.
-//
-// Invariant: a fault in a Procfile stops no deploy that does not use the file.
+// This file reads an application's workers from --worker or a Procfile. A faulty Procfile stops
+// only a deploy that uses it.
 
 package deploy
 

@@ -1,7 +1,6 @@
-// Static files run nothing, but their jobs and `app exec` do.
-//
-// Invariant: the record names the user only after the files are its own, and a job that runs as
-// root keeps that until a person says otherwise.
+// This file gives a static application a user for its jobs and `app exec`. The record names the
+// user only after it owns the files. A job that runs as root keeps doing so until a person says
+// otherwise.
 
 package deploy
 

@@ -1,7 +1,5 @@
-// An application has one procedure at a time, and that may get neither forward nor back.
-//
-// Invariant: no other change begins meanwhile, and `app rm` gives up a purge, and a rollback
-// or a migration that is stuck.
+// This file refuses other changes while an application has an open procedure. `app rm` abandons a
+// purge, and a rollback or migration that is stuck.
 
 package deploy
 

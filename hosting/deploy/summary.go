@@ -1,6 +1,4 @@
-// A deploy that removes forty uploads must not read like one that changes a line.
-//
-// Invariant: each file that a deploy touches is counted in a line of its summary.
+// This file summarises what a deploy changes. Each affected file is counted in one of the lines.
 
 package deploy
 

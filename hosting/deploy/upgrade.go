@@ -1,7 +1,6 @@
-// `service upgrade` is a procedure: the server stays stopped until it has ended, whoever dies.
-//
-// Invariant: the server starts again on data that the new version has been tried on, or on the
-// snapshot that was taken after it had stopped. So no commit is lost either way.
+// This file implements `service upgrade`, as a procedure during which the server stays stopped. It
+// restarts on data that the new version has been tested on, or on the snapshot taken after it
+// stopped, so no commit is lost.
 
 package deploy
 

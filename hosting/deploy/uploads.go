@@ -1,8 +1,6 @@
-// Uploads that came with an early release look like code. To tidy one's own copy would delete them
-// for the visitors.
-//
-// Invariant: a deploy removes no such file from a directory that the application writes to, until a
-// person has said whether that directory is data or code.
+// This file protects uploads that came with an early release and look like code. A deploy removes
+// none from a directory that the application writes to, until a person has said whether that
+// directory is data or code.
 
 package deploy
 

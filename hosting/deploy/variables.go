@@ -1,7 +1,5 @@
-// A variable can come from a flag, from the colony's record, and from the application's .env.
-//
-// Invariant: where two of them differ, the command says which wins, or refuses before anything
-// stops.
+// This file merges variables from flags, the colony's record and the application's .env. If two
+// differ, the command says which wins, or refuses before anything stops.
 
 package deploy
 

@@ -1,6 +1,5 @@
-// `app env` brings no Compose file, yet only that file says which variables a container gets.
-//
-// Invariant: the files come from the release's store, which no container can alter.
+// This file tells `app env` which variables no container uses. It reads the Compose files from the
+// release's store, which no container can alter.
 
 package deploy
 

@@ -1,7 +1,6 @@
-// A process that has lost a lock is fenced: its writes fail until it closes its files. A server may
-// live on like that, and still answer at its port.
-//
-// Invariant: only a process of the service itself causes a restart, and only if it stays fenced.
+// This file restarts a service whose process is fenced after losing a lock, since it may still
+// answer while its writes fail. Only the service's own processes count, and only if they stay
+// fenced.
 
 package failover
 

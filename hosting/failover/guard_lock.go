@@ -1,6 +1,5 @@
-// A new runner may start while processes of the last one still run on the same machine.
-//
-// Invariant: each of those processes holds the lock, so the command never runs twice there.
+// This file keeps a command from running twice on one machine. Each of its processes holds a lock,
+// which a new runner must take first.
 
 package failover
 

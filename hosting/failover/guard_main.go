@@ -1,6 +1,5 @@
-// This is the guard's own process. It starts the command, and carries out the caller's orders.
-//
-// Invariant: none of its waits outlasts the permission, or the caller.
+// This file is the guard's process, which starts the command and obeys its caller. None of its
+// waits outlasts the permission to run, or the caller.
 
 package failover
 

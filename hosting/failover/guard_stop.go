@@ -1,6 +1,5 @@
-// A stop must reach what a start script has started, and let a server stop its own workers.
-//
-// Invariant: each process gets the signal, and its time, before it is killed.
+// This file stops a command and its descendants. Each process gets the signal and a grace period
+// before it is killed.
 
 package failover
 

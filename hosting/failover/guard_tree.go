@@ -1,6 +1,5 @@
-// A command's descendants may fork while they are killed, and its containers are no descendants.
-//
-// Invariant: the processes count as gone only when the guard has no child left.
+// This file kills a command's descendants and runs its stop hook. They may fork meanwhile, so they
+// count as gone only when the guard has no child left.
 
 package failover
 

@@ -1,8 +1,6 @@
-// A command can run and yet serve nobody. So a runner that knows its port checks it, restarts a
-// command that does not answer, and moves it if that has not helped.
-//
-// Invariant: slow is not dead. Time in which the colony stalls does not count, nor that in which a
-// starting command works on its files. Each restart doubles the limit that has run out.
+// This file checks a service's port, restarts a command that does not answer, and moves it if that
+// fails. The timeout pauses while the colony stalls, or a starting command works on its files. Each
+// restart doubles the limit that ran out.
 
 package failover
 

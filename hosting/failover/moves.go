@@ -1,7 +1,6 @@
-// A running service moves when a person asks, or when other machines cannot connect to its owner.
-//
-// Invariant: a server that answers is not stopped while its settings would keep the next one from
-// starting. And slow is not unreachable: an owner whose reports come late stays.
+// This file moves a running service when a person asks, or when other machines cannot connect to
+// its owner. A server that answers is not stopped while its settings would keep the next from
+// starting. Late reports alone cause no move.
 
 package failover
 

@@ -1,8 +1,6 @@
-// The quickest stand-by may be the one without memory, or the one on which the service has failed.
-// So one ranking chooses the machine for a start, a fail-over, a hand-over and after an exit.
-//
-// Invariant: the ranking excludes nobody. The worst machine gets the service if no other wants it,
-// and a chosen one that does not take it holds the others up for one timeout.
+// This file ranks machines for a start, a fail-over or a hand-over. It excludes none: the worst
+// gets the service if no other wants it. A chosen machine that does not take it delays the others
+// by one timeout.
 
 package failover
 

@@ -1,7 +1,5 @@
-// Docker's proxy accepts each connection to a published port, and ends it if the container refuses.
-// That looks like a server's answer to an empty request.
-//
-// Invariant: the check goes behind a port only if the proxy itself has the listening socket.
+// This file checks the container behind Docker's proxy, since the proxy accepts connections even
+// when the container refuses them. It does so only if the proxy owns the listening socket.
 
 package failover
 

@@ -1,9 +1,6 @@
-// At a restart in place, a runner leaves the directory to the next one on its machine. That one may
-// never come: the service is removed meanwhile, or the machine cannot run the new definition. So
-// the machine's daemon waits for it, and otherwise releases the directory.
-//
-// Invariant: such a release never overlaps a take on that machine, and a command starts only after
-// a take. So no command runs in a directory that is released here.
+// This file releases a service's directory if no runner returns after a restart in place. The
+// release never overlaps a take on that machine, and a command starts only after a take, so none
+// runs in a released directory.
 
 package failover
 

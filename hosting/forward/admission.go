@@ -1,7 +1,5 @@
-// A service address leads past the login of the service's site. Only the caller's own machine can
-// tell who is calling, so the origin decides.
-//
-// Invariant: no byte of a refused caller leaves this machine, and one that is unknown is refused.
+// This file checks a caller on its own machine, which alone can tell who it is. Unknown callers are
+// refused, and no byte of a refused one leaves the machine.
 
 package forward
 

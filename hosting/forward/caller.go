@@ -1,6 +1,5 @@
-// A connection's far end is on this machine, so the kernel knows whose socket that is.
-//
-// Invariant: a socket that its program has closed has no user. The kernel reports root for it.
+// This file asks the kernel which user owns the other end of a local connection. A socket that is
+// already closed counts as having no user, although the kernel reports root.
 
 package forward
 

@@ -1,7 +1,6 @@
-// In a container, 127.0.0.7 is the container itself. So each route has a second address, which a
-// container reaches through its bridge. A neighbour on the LAN could send packets to it too.
-//
-// Invariant: a connection is served only if the answers stay on this machine.
+// This file gives each route a second address that containers reach through their bridge. A
+// neighbour on the LAN could send to it too, so a connection is served only if its answers stay on
+// this machine.
 
 package forward
 

@@ -1,7 +1,5 @@
-// A link carries many connections, so it marks whose bytes it sends. doc/format/wire.md has the
-// format.
-//
-// Invariant: a frame fits in one TLS record, so no connection holds the link for longer than that.
+// This file encodes the frames of a link; doc/format/wire.md has the format. A frame fits in one
+// TLS record, so no connection holds the link for longer.
 
 package forward
 

@@ -1,9 +1,6 @@
-// PHP connects to its database for each page, and a TLS handshake costs more than most queries. So
-// all connections from one machine to another share a link. It carries nothing else: heartbeats
-// never queue behind it.
-//
-// Invariant: the link's reader waits for nothing but the link. So a connection that nobody reads
-// delays no other, and silence means that the other machine is gone.
+// This file multiplexes all forwarded connections between two machines over one TLS link, which
+// carries nothing else. Its reader waits only for the link, so an unread connection delays no
+// other, and silence means that the peer is gone.
 
 package forward
 

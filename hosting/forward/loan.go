@@ -1,7 +1,5 @@
-// One window for each round trip is too little for a dump between distant machines, and a larger
-// one for every connection would not fit in memory. So a stream borrows what its speed needs.
-//
-// Invariant: all loans together never exceed the fund, and no connection needs one to go on.
+// This file lets fast streams borrow a larger window from a shared fund. All loans together never
+// exceed the fund, and no stream needs one to make progress.
 
 package forward
 

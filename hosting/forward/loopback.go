@@ -1,8 +1,6 @@
-// Servers trust local connections: PostgreSQL's `samehost`, MariaDB's root@localhost, and Redis
-// without a password. A forwarded one must not look like that.
-//
-// Invariant: it comes from Source, which is neither in 127/8 nor the address of an interface. A
-// daemon that cannot use Source makes no connection.
+// This file connects to a server from the address Source, so that the server does not trust the
+// connection as local. Source is neither in 127/8 nor on an interface. A daemon that cannot use it
+// makes no connection.
 
 package forward
 

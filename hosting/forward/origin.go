@@ -1,8 +1,6 @@
-// An application connects at any time, also in the middle of a fail-over. Its daemon, the origin,
-// tries the last known owner, and asks the leader only if that fails.
-//
-// Invariant: no byte is read from the application before an owner has connected to the server. So
-// a connection can wait and try again, and nothing is ever sent twice.
+// This file connects an application to a service's last known owner, and asks the leader if that
+// fails. No byte is read from the application until an owner has reached the server, so a retry
+// never sends anything twice.
 
 package forward
 

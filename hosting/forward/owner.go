@@ -1,7 +1,6 @@
-// Any member, also a client, may ask a daemon to connect to one of its local ports.
-//
-// Invariant: it does so only for a route that a runner of its own has offered, and it resets those
-// connections when the offer ends. So they never outlast the runner's permission to run.
+// This file accepts forwarded connections on a service's machine, but only for a route that a local
+// runner has offered. They are reset when the offer ends, so they never outlast the runner's
+// permission to run.
 
 package forward
 

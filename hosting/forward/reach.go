@@ -1,8 +1,5 @@
-// The leader tests only some of the ways between machines. So a machine may be cut off from a
-// service's owner while both look well, and only its own connections show that.
-//
-// Invariant: a report names the owner that was not reached. It ends without another connection,
-// once a link works or the owner changes.
+// This file reports a service's owner that this machine cannot reach, since the leader tests only
+// some paths. The report ends by itself once a link works or the owner changes.
 
 package forward
 

@@ -1,7 +1,6 @@
-// Every daemon listens for every service, but a colony without services must pay nothing. So the
-// replies to heartbeats carry a stamp, and a daemon asks for the routes only when that changes.
-//
-// Invariant: the stamp is only a hint. Listeners open and close by the leader's answer alone.
+// This file keeps a listener for each service. It fetches the routes only when the stamp in a
+// heartbeat's reply changes. The stamp is only a hint: the leader's answer opens and closes
+// listeners.
 
 package forward
 

@@ -1,6 +1,5 @@
-// An application may run on the same machine as its service. Its bytes then need no link.
-//
-// Invariant: it gets no more trust for that. The server sees the same source address.
+// This file connects an application to a service on the same machine, without a link. The server
+// sees the same source address as for a remote one.
 
 package forward
 

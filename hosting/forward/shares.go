@@ -1,7 +1,5 @@
-// All services share a daemon's memory for connections, and one of them may have a thousand idle
-// ones.
-//
-// Invariant: a quarter of the places is divided among the services, and none gets another's part.
+// This file shares a daemon's connection slots among services. A quarter of them is divided evenly,
+// and no service gets another's part.
 
 package forward
 

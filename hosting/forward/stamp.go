@@ -1,7 +1,5 @@
-// The leader tells the stamp of the services in each reply to a heartbeat.
-//
-// Invariant: a heartbeat never waits for the disk. It gets the last stamp, and makes another
-// goroutine read the next one if the metadata have changed.
+// This file computes the stamp of the services for replies to heartbeats. A heartbeat never waits
+// for the disk: it gets the last stamp, and another goroutine computes the next.
 
 package forward
 

@@ -1,8 +1,5 @@
-// A stream is one forwarded connection on a link. A program that does not read must slow down its
-// sender, and neither fill the daemon's memory nor block the link.
-//
-// Invariant: a sender has credit for each byte, and gets it back only when the local socket has
-// taken that byte. So at most one window and its loan wait in a daemon.
+// This file implements one forwarded connection, with flow control by credits. Credit returns only
+// when the local socket has taken the bytes, so a daemon buffers at most one window and its loan.
 
 package forward
 

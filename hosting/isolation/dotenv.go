@@ -1,7 +1,6 @@
-// A program that reads its .env follows a link to /run, on whichever machine it runs.
-//
-// Invariant: only root and the application's user can reach a copy, and only by its link: the
-// directory cannot be listed, so the secrets of other releases stay closed.
+// This file writes an application's .env to /run on each machine. Only root and the application's
+// user can reach a copy, and only by its link: the directory cannot be listed, so other releases'
+// secrets stay hidden.
 
 package isolation
 

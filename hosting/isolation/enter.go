@@ -1,7 +1,5 @@
-// PrivateTmp= gives each unit another /tmp, and a scope none. But a command, its jobs and a shell
-// hand each other files there. So each process mounts the application's directories itself.
-//
-// Invariant: the way to those directories belongs to root, whatever other users have put in /tmp.
+// This file gives all of an application's processes the same private /tmp, which PrivateTmp= cannot
+// do. The path to it belongs to root, whatever other users have put in /tmp.
 
 package isolation
 

@@ -1,6 +1,5 @@
-// A machine may be a container, whose memory is less than the kernel's.
-//
-// Invariant: caches count as free, and swap does not.
+// This file finds a machine's memory, or its container's if that is less. Caches count as free, and
+// swap does not.
 
 package isolation
 

@@ -1,11 +1,9 @@
-// This file keeps a server's ports to this machine, and to the users who may call it. Most
-// programs listen on all addresses, and any user may listen at a port that is free for a moment.
+// This file restricts a server's ports to this machine and to permitted users. It uses an nftables
+// table owned by a netlink socket, which the kernel removes with that socket and protects even from
+// `nft flush ruleset`.
 //
-// A wall is a table of nftables that belongs to a netlink socket. The kernel removes the table with
-// that socket, and lets nobody else change it, not even by `nft flush ruleset`.
-//
-// Invariant: a wall only stops the first packets of connections to the server. So it opens nothing
-// that a firewall has closed, and the server's own connections to others pass.
+// The table only blocks new connections to the server. It opens nothing that a firewall has closed,
+// and the server's outgoing connections pass.
 
 package isolation
 

@@ -1,7 +1,5 @@
-// A machine need not have the program nft, so this speaks to the kernel as in nf_tables.h.
-//
-// Invariant: the kernel takes a batch as a whole or not at all, and success needs its word on each
-// message.
+// This file talks to nftables by netlink, as in nf_tables.h, since a machine may lack the program
+// nft. A batch is atomic, and succeeds only if the kernel acknowledges each message.
 
 package isolation
 

@@ -1,7 +1,5 @@
-// The kernel ends the largest process. So an application of many small ones would outlive all of
-// its neighbours.
-//
-// Invariant: after Rank, each process of an application counts as if it held the memory of all.
+// This file sets OOM scores so that each process of an application counts as if it held the memory
+// of all. Otherwise an application of many small processes would outlive its neighbours.
 
 package isolation
 

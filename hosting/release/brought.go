@@ -1,6 +1,5 @@
-// The gateway serves what users have uploaded, but not the same kinds of files from a release.
-//
-// Invariant: the store's list has each such path before a release brings it, and never loses one.
+// This file lists the paths that releases have brought, so that the gateway can tell them from
+// uploads. A path is listed before its release is installed, and never leaves the list.
 
 package release
 

@@ -1,7 +1,6 @@
-// A database with its side files is one thing, and so is a path that a person has named as data.
-//
-// Invariant: an Install brings such a thing only where there is none. A database that counts as
-// code is replaced or removed only as a whole, and only while it is as a release has brought it.
+// This file treats a database with its side files, or a path named as data, as one unit. An Install
+// brings such a unit only where none exists. A database that counts as code is replaced or removed
+// only as a whole, and only if it is unchanged.
 
 package release
 

@@ -1,6 +1,5 @@
-// A database keeps its newest rows in a side file, so its main file can look untouched for weeks.
-//
-// Invariant: contents tell a database, never the ending of a name.
+// This file recognises databases by their contents, never by an extension. The newest rows may be
+// in a side file while the main file looks untouched.
 
 package release
 

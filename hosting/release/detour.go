@@ -1,8 +1,6 @@
-// A large directory cannot be renamed into a quota, and a person may set one anywhere in an
-// application. So such a directory is staged once more, beside its place.
-//
-// Invariant: a new directory still appears whole, by one rename. Half of one could pass for the
-// application's data, and would never be completed.
+// This file stages a large directory again beside its destination, if a quota prevents the rename.
+// It still appears whole, by one rename, since half of it could be mistaken for the application's
+// data.
 
 package release
 

@@ -1,7 +1,6 @@
-// A full colony or a missing file must stop an Install before it has touched the application.
-//
-// Invariant: all new files are durable in the staging directory before the first is renamed into
-// place. So no path ever has half a file, which would look like one of the application's.
+// This file installs a release into an application's directory. All new files are durable in the
+// staging directory before the first is renamed into place, so a full colony stops an Install
+// early, and no path ever has half a file.
 
 package release
 

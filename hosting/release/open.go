@@ -1,6 +1,5 @@
-// A client of the colony could plant a link in the place of an application's directory or store.
-//
-// Invariant: both are opened without following one.
+// This file opens an application's directory and store without following a symlink that a client
+// could have planted.
 
 package release
 

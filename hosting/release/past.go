@@ -1,6 +1,5 @@
-// A snapshot may outlive the release that it has, and the store then lacks that release's files.
-//
-// Invariant: only the content decides whether a file of the past is one of the release.
+// This file recovers a pruned release's files from a snapshot. Only their content decides whether
+// they belong to the release.
 
 package release
 

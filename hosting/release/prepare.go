@@ -1,8 +1,6 @@
-// Requests wait during an Install, and to copy thousands of files takes longer than they do. So
-// those are staged while the release before still serves.
-//
-// Invariant: a directory gets the name that Install looks for only when it is whole and durable,
-// and loses it before anything in it is deleted.
+// This file stages a large release while the previous one still serves. The staged directory gets
+// the name that Install looks for only when it is whole and durable, and loses it before anything
+// in it is deleted.
 
 package release
 

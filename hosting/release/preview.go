@@ -1,6 +1,5 @@
-// A person should hear what a deploy does to the live files, before anything stops.
-//
-// Invariant: a preview changes nothing, and comes from the plan that an Install makes.
+// This file previews what a deploy would do to the live files, from the same plan as an Install. It
+// changes nothing.
 
 package release
 

@@ -1,8 +1,6 @@
-// To tell a release's files from the application's own, an Install must know what earlier ones have
-// brought. That lies in the directory itself, so each snapshot and copy has the state that fits it.
-//
-// Invariant: the state names every release of which the directory may have a file. The application
-// can rewrite the state, so an Install makes nothing by its word alone.
+// This file records, in the application's directory, every release of which that may hold a file.
+// So each snapshot and copy has a matching record. The application can rewrite the record, so an
+// Install creates nothing on its word alone.
 
 package release
 

@@ -1,7 +1,5 @@
-// Requests wait while files are removed and renamed, and each step may cost a round trip.
-//
-// Invariant: a path is looked at once more before it is touched, since a job may have written there
-// after the plan was made.
+// This file removes and renames files while requests wait. Each path is checked again just before,
+// since a job may have written there after the plan was made.
 
 package release
 

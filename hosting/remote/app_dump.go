@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// An application's database has a random name, so a tool for dumps finds another one by itself.
-//
-// Invariant: such a dump fails if it has no table, or if the person has not named its database.
+// This file fails a dump that has no table, or that does not name the application's database. That
+// has a random name, so a tool left to its defaults dumps another one.
 
 package remote
 

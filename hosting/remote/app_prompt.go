@@ -1,10 +1,8 @@
 //go:build linux && !desk
 
-// An application's SQL prompt, its dump and its load run on its server's machine, which is sure to
-// have the client.
-//
-// Invariant: they run as the application, in the database and in Linux. The server's own Linux user
-// is the administrator at its socket, and a line of a dump can connect anew or start a shell.
+// This file runs an application's SQL prompt, dump and load on its server's machine, which has the
+// client. They run as the application, in the database and in Linux, because the server's Linux
+// user is its administrator and a dump can start a shell.
 
 package remote
 

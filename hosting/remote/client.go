@@ -1,7 +1,5 @@
-// A service may move while a command is on its way to it.
-//
-// Invariant: a command is sent again only after a refusal, so it never runs twice. Its input is not
-// read before it has started.
+// This file sends a command to a service's machine. It resends only after a refusal, so the command
+// never runs twice, and reads no input before the command has started.
 
 package remote
 

@@ -1,11 +1,8 @@
 //go:build linux && !desk
 
-// A command must find what the service finds: its user, its directory and its environment. The
-// daemon cannot enter the directory for it, since a fork that waits for the daemon's own mount
-// would stop the daemon. So a shell does that, and then becomes the command.
-//
-// Invariant: the application's variables take effect only after the change of user, and are never
-// part of a command line.
+// This file runs a command with a service's user, directory and environment. A shell enters the
+// directory, since a fork that waits for the daemon's own mount would stop the daemon. The
+// variables take effect only after the change of user, and are never on a command line.
 
 package remote
 

@@ -1,10 +1,7 @@
 //go:build linux && !desk
 
-// A command for a Compose project runs in one of its containers. The engine is asked for those,
-// since the project's files may be those of a release that does not run.
-//
-// Invariant: the command's processes can be found. They are children of the engine, so the end of
-// `docker exec` leaves them running.
+// This file runs a command in one of a project's running containers. It marks the command's
+// processes so that they can be found, since they outlive `docker exec`.
 
 package remote
 

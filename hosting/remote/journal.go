@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// The colony stores no logs. Each machine's journal has what was written there.
-//
-// Invariant: a machine shows only the entries of what it allows, as text that steers no terminal.
+// This file reads a service's log from this machine's journal, if the machine allows the service.
+// Control characters are removed.
 
 package remote
 

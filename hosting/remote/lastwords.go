@@ -1,8 +1,5 @@
-// A program that keeps crashing is usually starting again when its log is read. So the end of the
-// log shows a start, and not the cause.
-//
-// Invariant: the lines keep their order, and between them only repeats and the colony's own
-// lines are left out.
+// This file finds the cause of a crash in a log that may already end with the next start. Lines
+// keep their order, and only repeats and the colony's own lines are left out.
 
 package remote
 

@@ -1,7 +1,6 @@
-// The kernel ends a colony's connection whose peer takes nothing for 10 s, and a pager or a busy
-// database takes nothing for longer. So a sender needs credit for each frame.
-//
-// Invariant: a link is always read, and holds one window at most. It ends if its peer falls silent.
+// This file carries a command's streams with flow control by credits, since the kernel ends a
+// colony's connection whose peer reads nothing for 10 s. A link is always read, buffers one window
+// at most, and ends if its peer falls silent.
 
 package remote
 

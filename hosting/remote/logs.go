@@ -1,8 +1,5 @@
-// A service has written on each machine that has run it, and any of those may be off. So all are
-// asked, and followed whether or not they run it now.
-//
-// Invariant: no line is shown twice, and no machine holds up the others for longer than
-// tailDeadline.
+// This file merges a service's logs from all machines. No line is shown twice, and no machine
+// delays the others for longer than tailDeadline.
 
 package remote
 

@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// A command's streams cross a link, and either side may be slow or vanish.
-//
-// Invariant: the command sees the end of its input only if the caller has sent that, so half a dump
-// never looks whole. The caller gets the exit code only after all of the output.
+// This file connects a process to a link. The process sees the end of its input only if the caller
+// has sent that, so half a dump never looks whole. The exit code follows all of the output.
 
 package remote
 

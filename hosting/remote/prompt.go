@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// The clients of a recipe's database, and its tools for dumps, should work without arguments.
-//
-// Invariant: no password is part of a command line. PostgreSQL and MariaDB need none, since they
-// trust their own user at their socket.
+// This file lets a database's clients and dump tools work without arguments. No password is on a
+// command line. PostgreSQL and MariaDB need none, since they trust their own user at their socket.
 
 package remote
 

@@ -1,9 +1,7 @@
 //go:build linux && !desk
 
-// A server is upgraded while it is stopped, and so has neither a definition nor a machine.
-//
-// Invariant: such a request can start only database.Serve, and only as the user of a recipe, or
-// as one that the colony has made.
+// This file runs a step of a stopped server's upgrade. Such a request can start only
+// database.Serve, and only as a database server's user or one that the colony has made.
 
 package remote
 

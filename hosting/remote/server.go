@@ -1,10 +1,8 @@
 //go:build linux && !desk
 
-// The daemon has two parts in a request: it carries its own callers' bytes to another machine, and
-// it answers. Only the socket of the daemon's user has the route, and no client speaks the
-// protocol.
-//
-// Invariant: a request ends when its caller vanishes, or the machine takes its consent back.
+// This file relays local callers' requests to other machines, and answers theirs. Only the daemon's
+// own user can call it, and clients cannot. A request ends when its caller vanishes, or the machine
+// stops allowing services.
 
 package remote
 

@@ -1,7 +1,5 @@
-// Data may go back by themselves only if nobody has written to them. A shell can write at any time,
-// so each machine counts those that it has open.
-//
-// Invariant: a command is counted before its machine asks whether it may begin.
+// This file counts open shells, since data are restored automatically only if nobody can have
+// written. A command is counted before its machine asks whether it may begin.
 
 package remote
 

@@ -1,7 +1,5 @@
-// A site needs a project's port, and a person its warnings. Both come from what Compose prints.
-//
-// Invariant: this file only reads. It looks into a project's own files only where no Compose is at
-// hand, and for a project with --all-variables.
+// This file finds a project's Compose files, and reads its port and warnings from Compose's output.
+// It parses the files itself only if Compose is missing, or with --all-variables.
 
 package source
 

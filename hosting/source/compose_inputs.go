@@ -1,7 +1,5 @@
-// Compose must read a project before the colony has its files, and later apart from the directory
-// in which its containers write. An outline of the tree is enough for that.
-//
-// Invariant: nothing here interprets a file.
+// This file packs an outline of a project's tree, so that Compose can read the project away from
+// its directory. It interprets no file.
 
 package source
 

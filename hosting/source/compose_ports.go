@@ -1,6 +1,5 @@
-// A site needs one port of a project, which may publish several, or none, or the gateway's own.
-//
-// Invariant: no port is guessed among several services. One of them may be a database's console.
+// This file chooses the port of a project that its site uses. It never guesses among several
+// services, since one may be a database's console.
 
 package source
 

@@ -1,6 +1,5 @@
-// A container gets only the variables that its Compose file passes on, and a person may expect all.
-//
-// Invariant: a variable that the project's files use anywhere is never called unused.
+// This file finds the variables that a Compose project does not use. One that its files mention
+// anywhere counts as used.
 
 package source
 

@@ -1,7 +1,5 @@
-// What git ignores is in one person's directory, and missing from the next clone. That may be a
-// build, or a site's uploads.
-//
-// Invariant: this file only tells what git lacks. Without git's help, it errs towards ignored.
+// This file finds the files that git ignores, which a fresh clone would lack. If git cannot be
+// asked, a doubtful file counts as ignored.
 
 package source
 

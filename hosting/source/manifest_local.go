@@ -1,6 +1,5 @@
-// Some files of a project are meant for the machine on which it is developed.
-//
-// Invariant: these lists judge by names alone. What git or a person says of a path comes first.
+// This file recognises, by name, files that are meant for a developer's own machine. What git or a
+// person says of a path comes first.
 
 package source
 

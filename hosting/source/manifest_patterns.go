@@ -1,6 +1,5 @@
-// People know how to name files in a .gitignore, and git need not be installed to read one.
-//
-// Invariant: for a path whose parents are not matched, Patterns agree with `git check-ignore`.
+// This file matches patterns in the syntax of .gitignore, without needing git. For a path whose
+// parents do not match, it agrees with `git check-ignore`.
 
 package source
 

@@ -1,6 +1,5 @@
-// A person's directory has more than a release should: its history, secrets, and what tools leave.
-//
-// Invariant: Scan follows no link below the top, and names all data that it leaves out.
+// This file scans a directory into a manifest, without its history, secrets and tools' leftovers.
+// It follows no symlink below the top, and names all data that it leaves out.
 
 package source
 

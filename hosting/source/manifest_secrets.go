@@ -1,6 +1,5 @@
-// A key or a dump may lie in a working directory without any rule of git that ignores it.
-//
-// Invariant: a file that git tracks is never taken for such a one.
+// This file finds keys and dumps that no rule of git ignores. A file that git tracks never counts
+// as one.
 
 package source
 

@@ -1,10 +1,7 @@
-// A parcel carries a deploy from a person's directory to a member of the colony, through the
-// input and output of one command.
-//
-// The receiver greets. The sender sends the Request, the receiver names the files that it lacks,
-// and the sender sends those. What the receiver prints afterwards is for the person.
-//
-// Invariant: secrets travel in that stream, and never in a command line.
+// This file defines a parcel, the stream that carries a deploy to a member through one command's
+// input and output. The receiver greets, the sender sends the Request, the receiver names the files
+// that it lacks, and the sender sends those. The rest of the output is for the person. Secrets
+// travel in this stream, never on a command line.
 
 package source
 

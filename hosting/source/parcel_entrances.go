@@ -1,7 +1,5 @@
-// The colony tests its sites only from inside, where no provider's firewall stands in the way. So
-// the receiver ends a deploy by naming the gateways' addresses, and the sender tries them itself.
-//
-// Invariant: only a sender that has asked for that line gets it, and the person never sees it.
+// This file passes the gateways' addresses to the sender, which tests them from outside any
+// provider's firewall. Only a sender that has asked gets that line, and the person never sees it.
 
 package source
 

@@ -1,7 +1,5 @@
-// Only the receiver remembers which ignored paths an application needs, and only the sender has the
-// person's terminal.
-//
-// Invariant: a receiver that asks has changed nothing, so the sender begins anew with the answers.
+// This file passes the receiver's questions about ignored paths to the person's terminal. A
+// receiver that asks has changed nothing, so the sender starts again with the answers.
 
 package source
 

@@ -1,6 +1,5 @@
-// Only the sender can read the person's directory, and the receiver decides before it gets a file.
-//
-// Invariant: a .env file is never a part of the manifest that is sent.
+// This file packs a directory's manifest for the receiver. A .env file is never part of the
+// manifest that is sent.
 
 package source
 

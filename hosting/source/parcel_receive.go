@@ -1,6 +1,4 @@
-// What arrives may be cut off, or come from another version.
-//
-// Invariant: a Request that Receive returns has a manifest that has passed its check.
+// This file receives a parcel. A Request that Receive returns has a checked manifest.
 
 package source
 

@@ -1,6 +1,5 @@
-// The receiver decides which files it needs.
-//
-// Invariant: the sender reads only files that its own manifest names, whatever the receiver says.
+// This file sends a parcel. It reads only the files in its own manifest, whatever the receiver asks
+// for.
 
 package source
 

@@ -1,7 +1,5 @@
-// A directory may fit several ways to run it. Only the receiver knows whether the application is
-// new, and only the sender has the person's terminal.
-//
-// Invariant: a receiver that names the ways has changed nothing, so the sender begins anew.
+// This file passes the receiver's question of how to run a new application to the person's
+// terminal. A receiver that asks has changed nothing, so the sender starts again.
 
 package source
 

@@ -1,6 +1,5 @@
-// A Procfile says how an application runs, in lines of NAME: COMMAND.
-//
-// Invariant: the sender only reads the file. A fault in it stops no deploy that does not use it.
+// This file parses a Procfile, whose lines are NAME: COMMAND. A fault in it stops only a deploy
+// that uses it.
 
 package source
 

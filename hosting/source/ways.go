@@ -1,6 +1,4 @@
-// Some files are signs of how a directory runs.
-//
-// Invariant: a way is offered only with a flag that fits the directory.
+// This file lists the ways in which a directory could run, each with a flag that fits it.
 
 package source
 

@@ -1,7 +1,6 @@
-// A Candidate finds what the board of fail-over needs to know of a machine to place a stored
-// service: its trial, its memory, and whether the service's settings would let it start again.
-//
-// Invariant: a report never waits for any of that, since a late report costs the command its life.
+// This file gathers what the leader needs to place a service on this machine: the result of its
+// test start, its memory, and whether its settings are valid. A report never waits for those, since
+// a late report gets the command killed.
 
 package supervisor
 

@@ -1,6 +1,5 @@
-// A service is placed by the memory that it uses, so that nobody has to declare a figure.
-//
-// Invariant: caches count as free, and swap does not.
+// This file measures a service's memory and the machine's free memory. Caches count as free, and
+// swap does not.
 
 package supervisor
 

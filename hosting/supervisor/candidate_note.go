@@ -1,9 +1,7 @@
-// The board forgets the starts with each version. But a restart, a restore or a change that is
-// taken back brings the same definition again. So each machine notes how that has started there.
-// Releases that need the same of a machine also share a second note.
-//
-// Invariant: only the board judges a start, and a real start counts for more than a trial. A
-// release that fails takes nothing from an earlier one that comes back.
+// This file notes on each machine how a definition has started there, since the leader forgets that
+// with each version. Releases with the same requirements share a second note. Only the leader
+// judges a start, a real start outweighs a test start, and a failed release does not spoil an
+// earlier one's note.
 
 package supervisor
 

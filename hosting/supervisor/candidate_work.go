@@ -1,5 +1,4 @@
-// The leader waits for a changed service while its machine works on files. But that work may be a
-// neighbour's. Invariant: in doubt, a service is not idle.
+// This file tells whether a starting service is working on files. In doubt it counts as working.
 
 package supervisor
 

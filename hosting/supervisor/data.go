@@ -1,11 +1,9 @@
-// A service must not leave its data behind on a machine.
+// This file keeps a service from leaving data behind on a machine. The runner's DataWatch notices
+// writes to the local disk, and says whether the machine may stand by. Launch runs before each
+// start: it moves data in on request, mounts or links them, and then becomes the command.
 //
-// A DataWatch in the runner says whether the machine may stand by, and notices what the service
-// writes to the local disk. Launch runs before each start, as the owner: it moves data in if a
-// person has asked for that, leads the command to them, and then becomes the command.
-//
-// Invariant: the command starts with the data and images with which it last ran, or not at all.
-// Nothing deletes or changes the original of moved data.
+// The command starts with the data and images with which it last ran, or not at all. The original
+// of moved data is never deleted or changed.
 
 package supervisor
 

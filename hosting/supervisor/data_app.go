@@ -1,7 +1,5 @@
-// An application's directory has the old release, or none, until an owner installs the new one.
-// A stand-by that judged by those files could keep a broken release from being replaced.
-//
-// Invariant: it reads the project only after its very release has started somewhere.
+// This file reads an application's project on a stand-by, but only after that release has started
+// somewhere. Judging by older files could keep a broken release from being replaced.
 
 package supervisor
 

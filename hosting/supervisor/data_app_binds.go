@@ -1,8 +1,6 @@
-// A release's files are root's, and a container that is not root could not use its binds. One that
-// can write to a bind could put a link in the place of another, which the engine would follow.
-//
-// Invariant: only what root owns in the application's directory gets another owner. No link that a
-// container could have made leads a bind out of that directory.
+// This file makes a release's bind mounts usable for containers that are not root. Only root's
+// files in the application's directory change their owner. No symlink that a container could have
+// made leads a bind out of that directory.
 
 package supervisor
 

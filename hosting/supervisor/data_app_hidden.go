@@ -1,7 +1,5 @@
-// A volume that --move-in has made is in no file of the project. If it covers code, each later
-// release would be live while the old code runs.
-//
-// Invariant: a release whose files have run before is never refused here.
+// This file refuses a release whose code is covered by a volume from --move-in, since the old code
+// would keep running. A release whose files have run before is never refused.
 
 package supervisor
 

@@ -1,8 +1,5 @@
-// An application's directory also has its data, and while it serves, the files of the old release.
-// So its images are built from a copy of the release alone, on the machine's own disk.
-//
-// Invariant: an image is built once for a set of files, unless it is lost, and pulled once for a
-// name.
+// This file builds an application's images from a local copy of the release, without its data. An
+// image is built once for a set of files unless it is lost, and pulled once for a name.
 
 package supervisor
 

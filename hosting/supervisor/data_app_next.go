@@ -1,8 +1,5 @@
-// A pull, a build or a large copy takes longer than visitors wait. So `deploy` asks the machine
-// that runs the old release to get the new one's images and files ready, while it still serves.
-// That machine also looks at the containers' layers once more.
-//
-// Invariant: if nobody does that work, the start of the new release does.
+// This file prepares the next release's images and files while the old one still serves, and checks
+// the containers' layers again. If that does not happen, the new release's start does the work.
 
 package supervisor
 

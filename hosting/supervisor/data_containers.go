@@ -1,7 +1,5 @@
-// The project's files do not tell all: a script may start the containers, one may write to its own
-// layer, and a person may pull another image. So the owner keeps asking the engine.
-//
-// Invariant: a question that fails is asked again, and removes nothing from the record.
+// This file polls the engine for a service's containers, mounts and images, since the project's
+// files do not tell everything. A failed poll is repeated, and removes nothing from the record.
 
 package supervisor
 

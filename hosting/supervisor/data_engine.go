@@ -1,7 +1,5 @@
-// A stand-by for Compose needs the engine and the pinned images. It must also not make empty
-// volumes while another machine has full ones: from 0.6.0, or from before `service add`.
-//
-// Invariant: a machine enters the record together with all that it has, before it first stands by.
+// This file checks that a stand-by has the engine and the pinned images. A machine enters the
+// record with all its volumes before it first stands by, so no other starts on empty ones.
 
 package supervisor
 

@@ -1,6 +1,5 @@
-// An application's port may answer while its worker crashes.
-//
-// Invariant: a look that fails changes no report.
+// This file watches the health of a project's containers, since the port may answer while a worker
+// crashes. A failed check changes no report.
 
 package supervisor
 

@@ -1,8 +1,6 @@
-// A name such as postgres:latest means another image on each machine, and an older server may ruin
-// newer data. So the record pins the image, and each machine gets that one beforehand: from its
-// registry, or else through the service's directory.
-//
-// Invariant: a pinned image has a name of the service's own. No name that others use is changed.
+// This file pins a service's images, since a tag such as postgres:latest differs between machines.
+// Each machine gets the pinned image beforehand, from its registry or through the service's
+// directory. The pin is a name of the service's own, so no shared name changes.
 
 package supervisor
 

@@ -1,8 +1,6 @@
-// The images of two releases differ in one small layer. So the large files of `docker save` are
-// stored once, by their sums, and an image's archive only names them.
-//
-// Invariant: a layer gets its name only when it is whole and synced. The engine never gets a whole
-// archive with a layer that differs from its name.
+// This file stores the layers of `docker save` once, by their sums. A layer gets its name only when
+// it is whole and synced. The engine never gets a complete archive with a layer that does not match
+// its sum.
 
 package supervisor
 

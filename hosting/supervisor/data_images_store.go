@@ -1,7 +1,6 @@
-// An image that no registry has reaches the other machines through the service's directory.
-//
-// Invariant: the record names an archive only when that and its layers are durable. A layer stays
-// while the archive of a pinned image names it.
+// This file passes images that no registry has to other machines, through the service's directory.
+// The record names an archive only when it and its layers are durable. A layer stays while a pinned
+// image needs it.
 
 package supervisor
 

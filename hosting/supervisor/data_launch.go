@@ -1,8 +1,6 @@
-// Only the owner can change the directory, and a copy or a pull may take an hour. So the guard
-// starts this program in the command's place, and can kill it like the command.
-//
-// Invariant: the record is read anew before each start. Only a path that it names gets a mount or a
-// link, because a client of the colony could plant others in the directory.
+// This file prepares a service's data and images under the guard, which can kill it like the
+// command, and then becomes the command. It reads the record anew before each start, and mounts or
+// links only the paths named there, since a client could plant others.
 
 package supervisor
 

@@ -1,6 +1,5 @@
-// Only root may listen at a port below 1024, and a service needs no more of root's rights for that.
-//
-// Invariant: the command gets CAP_NET_BIND_SERVICE, and no other capability.
+// This file lets a service that is not root listen at a port below 1024. It gets
+// CAP_NET_BIND_SERVICE, and no other capability.
 
 package supervisor
 

@@ -1,8 +1,6 @@
-// What a container writes outside its volumes is local data too. The container is kept for it,
-// until a person has those directories made into volumes. In a disposable project, only databases
-// count.
-//
-// Invariant: a container whose layer was copied never runs again, so the copy has its last write.
+// This file tracks what containers write outside their volumes, and keeps them until a person has
+// that moved into volumes. In a disposable project, only databases count. A container whose layer
+// was copied never runs again, so the copy has its last write.
 
 package supervisor
 

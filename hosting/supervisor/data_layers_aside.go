@@ -1,8 +1,6 @@
-// Compose replaces a container whose image or settings have changed. A deploy is refused if that
-// would lose data, but a release that is taken back cannot be, and neither can an edit of a plain
-// service's Compose file.
-//
-// Invariant: the copy of those data is synced before the machine notes the project's new form.
+// This file copies a container's data aside when it must be replaced, as in a rollback or after an
+// edit of a service's Compose file. The copy is synced before the machine records the project's new
+// form.
 
 package supervisor
 

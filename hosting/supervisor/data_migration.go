@@ -1,7 +1,5 @@
-// A service whose release is paused runs that release's migration. See spec.MigrationRun.
-//
-// Invariant: only the start that has claimed the migration runs it. Any later start finds the first
-// one dead, since a service runs on one machine at a time, and records that as a failure.
+// This file runs a paused release's migration; see spec.MigrationRun. Only the start that has
+// claimed it runs it. A later start means that the first has died, and records a failure.
 
 package supervisor
 

@@ -1,7 +1,6 @@
-// Volumes and moved paths lie in .service of the service's directory, so snapshots have them.
-//
-// Invariant: a copy gets its name only when it is whole and synced, and the record says so only
-// after that. Until then the original counts, so a move that is cut short begins again.
+// This file moves volumes and local paths into .service in the service's directory, where snapshots
+// have them. A copy gets its name only when it is whole and synced, and the record changes after
+// that, so an interrupted move starts again.
 
 package supervisor
 

@@ -1,8 +1,5 @@
-// A rehearsal shows that a machine has what a program needs. Most deploys change only source files,
-// and would otherwise ask for a new rehearsal each.
-//
-// Invariant: two releases share a rehearsal only if their definitions, programs and packages are
-// the same. A release that cannot be read shares none.
+// This file lets releases share a rehearsal if their definitions, programs and packages are the
+// same. A release that cannot be read shares none.
 
 package supervisor
 

@@ -1,7 +1,5 @@
-// A directory may have a past: a command of an older release, whose writes nobody has watched, or
-// another service that was removed.
-//
-// Invariant: what is known of data is always inherited. Leave to lose some is not.
+// This file handles a directory that an unwatched command or a removed service has used before.
+// Knowledge of its data is inherited, but permission to lose them is not.
 
 package supervisor
 

@@ -1,6 +1,5 @@
-// A container may bind any path: of the colony, of the system, or of a local disk.
-//
-// Invariant: a path that cannot be examined counts as having data.
+// This file finds out whether a bound path is in the colony, of the system, or has local data. A
+// path that cannot be examined counts as having data.
 
 package supervisor
 

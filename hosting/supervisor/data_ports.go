@@ -1,7 +1,5 @@
-// Docker changes a container's ports only by replacing the container.
-//
-// Invariant: no container is replaced for that while it has data outside its volumes. The wall
-// closes such ports instead.
+// This file decides whether a container may be replaced to close its ports. One with data outside
+// its volumes is not; the packet filter closes its ports instead.
 
 package supervisor
 

@@ -1,7 +1,5 @@
-// A volume of Compose would lie on the machine's disk. A new one is made in the service's directory
-// instead.
-//
-// Invariant: a volume that has data on the disk stays in use until a person has it moved.
+// This file creates a project's new volumes in the service's directory. A volume that already has
+// data on the local disk stays in use until a person has it moved.
 
 package supervisor
 

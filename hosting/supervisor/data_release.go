@@ -1,6 +1,5 @@
-// Only the owner can change an application's directory, and only while its command is stopped.
-//
-// Invariant: the command starts with the whole release that its definition names, or not at all.
+// This file installs a release before its command starts. The command gets the whole release that
+// its definition names, or does not start.
 
 package supervisor
 

@@ -1,6 +1,5 @@
-// A person may ask from any machine, but only the one with the data can act.
-//
-// Invariant: a request is in the record, so it is carried out also if its command dies.
+// This file records a person's request to move or abandon local data. The machine that has them
+// carries it out, even if the command dies.
 
 package supervisor
 

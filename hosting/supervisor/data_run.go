@@ -1,7 +1,5 @@
-// Many programs save their state as they stop.
-//
-// Invariant: the runner learns of the command's end only after the last writes were read, so the
-// record has them before the directory is released.
+// This file watches the writes of one run of a command. The runner learns of the command's end only
+// after its last writes are in the record, since many programs save their state as they stop.
 
 package supervisor
 

@@ -1,8 +1,6 @@
-// A writeWatcher tells which files on the machine's own disks a command writes, and which programs
-// it starts. The command gets a mount namespace with the same mounts, and fanotify watches those.
-// So each event is of the command or a descendant, however short its life.
-//
-// Invariant: the command never waits for the watcher, and no event is dropped.
+// This file finds out which local files a command writes, and which programs it starts. The command
+// gets its own mount namespace, which fanotify watches, so each event is from it or a descendant.
+// The command never waits for the watcher, and no event is dropped.
 
 package supervisor
 

@@ -1,8 +1,6 @@
-// Between two starts of a command, its port is free for anybody. And the port leads past the login
-// of the service's site.
-//
-// Invariant: a wall stands from before the runner asks for the service until it has given the
-// service up. A machine that cannot raise the wall runs the service all the same, and says so.
+// This file protects a service's port from before the runner asks for the service until it has
+// given it up, also between two starts. A machine that cannot filter packets runs the service
+// anyway, and reports that.
 
 package supervisor
 

@@ -1,6 +1,5 @@
-// A recipe's trial takes seconds and a server's memory, and the machine stands by meanwhile.
-//
-// Invariant: a trial never holds up the real server. It ends when that starts here.
+// This file runs a database's test start in the background while the machine stands by. It ends as
+// soon as the real server starts here.
 
 package supervisor
 

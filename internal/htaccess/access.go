@@ -1,8 +1,6 @@
-// Apache has two sets of directives for access: Require, and the older Order, Allow and Deny. In
-// each set the last section that speaks replaces the earlier ones, and <Files> comes after all
-// directories.
-//
-// Invariant: what the gateway cannot know of a visitor, such as a login, is never true of him.
+// This file evaluates Apache's Require, and the older Order, Allow and Deny. In each set, the last
+// section that has any replaces the earlier ones, and <Files> comes after all directories. A
+// condition that the gateway cannot check, such as a login, is false.
 
 package htaccess
 

@@ -1,5 +1,5 @@
-// Each request needs the files on its path, and a denial must hold as soon as it is written.
-// Invariant: a parsed file is used only while a fresh stat shows the same one.
+// This file loads and caches .htaccess files. A cached one is used only while a fresh stat matches,
+// so a denial holds as soon as it is written.
 
 package htaccess
 

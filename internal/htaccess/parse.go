@@ -1,6 +1,5 @@
-// A site's own pages can write these files, so reading one must cost little whatever it holds.
-// Invariant: the result is what Apache 2.4 with all its modules would see. Where Apache would
-// refuse the file, the readable part still holds.
+// This file parses .htaccess as Apache 2.4 with all modules would, at a bounded cost. Where Apache
+// would refuse a file, the readable part still applies.
 
 package htaccess
 

@@ -1,7 +1,5 @@
-// Applications also deny names by RewriteRule and RedirectMatch, or hide files by leading them to
-// index.php or into a public directory. Only those uses are followed.
-//
-// Invariant: a rule counts only if all its conditions are known to hold.
+// This file follows the rewrite rules that deny files, or hide them behind index.php or a public
+// directory. A rule counts only if all its conditions are known to hold.
 
 package htaccess
 

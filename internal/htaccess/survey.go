@@ -1,6 +1,5 @@
-// Whoever brings a site from Apache must learn which of its rules have no effect here.
-// Invariant: a directive is left unnamed only if it is followed, or asks for what the gateway does
-// anyway.
+// This file lists the directives of .htaccess that have no effect here. It omits those that are
+// followed, or that ask for what the gateway does anyway.
 
 package htaccess
 

@@ -1,12 +1,5 @@
-// This file redacts the values of headers that identify or authorize somebody, so that a log can be
-// shown to others. Their names stay.
-//
-// Invariants:
-//
-//	H1  No value of a field that carries credentials is ever in the result, nor the values of
-//	    cookies, nor those of a query.
-//
-// Standard library only.
+// This file redacts headers, so that a log can be shown to others. Names stay, but the values of
+// credentials, cookies and queries never appear (rule H1).
 
 package inflight
 

@@ -1,6 +1,5 @@
-// A job may write a dump under any name, and a .pem or .key may well be public.
-//
-// Invariant: a file costs a bounded read, however large it is or claims to be when unpacked.
+// This file recognises keys, dumps and secret variables by a file's content. It reads a bounded
+// amount, however large the file is or claims to be when unpacked.
 
 package private
 

@@ -1,8 +1,7 @@
 //go:build unix
 
-// Root makes an application's private directory, in a directory that the application can change.
-//
-// Invariant: the application gets only an empty directory, and never what a symlink leads to.
+// This file creates an application's private directory as root. The application gets only an empty
+// directory, and never the target of a symlink.
 
 package private
 

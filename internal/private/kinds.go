@@ -1,7 +1,4 @@
-// A project's folder has more kinds of secrets than any list could name, but sites are made of only
-// a few kinds of files.
-//
-// Invariant: a kind that is not listed here is no part of a site.
+// This file lists the kinds of files that sites are made of. Any other kind is private.
 
 package private
 

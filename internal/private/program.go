@@ -1,6 +1,5 @@
-// A Node program often lies beside its index.html, and its scripts look like those of a page.
-//
-// Invariant: a script counts as the program's only if Node would start it or load it from there.
+// This file finds the scripts of a Node server that lie among a page's files. A script counts only
+// if Node would start or load it from there.
 
 package private
 

@@ -1,6 +1,5 @@
-// One rule decides what a static or PHP site serves, whichever command has made the site.
-//
-// Invariant: the zero Rule is the strictest for a static site, and no Rule serves a name in Always.
+// This file defines the rule for what a static or PHP site serves. The zero Rule is the strictest
+// for a static site, and no Rule serves a name in Always.
 
 package private
 

@@ -1,6 +1,5 @@
-// A person must learn which files a site hides, and a site may have a million files.
-//
-// Invariant: a survey does a bounded amount of work, and spends it on the upper directories first.
+// This file lists the files that a site hides. It does a bounded amount of work, upper directories
+// first.
 
 package private
 

@@ -1,6 +1,5 @@
-// A site's users may upload any kind of file, and others must be able to download it.
-//
-// Invariant: a file at the top of a site, or among backups, logs or libraries, is never an upload.
+// This file decides which files may be users' uploads, and so may be downloaded whatever their
+// kind. A file at the top of a site, or among backups, logs or libraries, never is.
 
 package private
 

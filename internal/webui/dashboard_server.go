@@ -1,7 +1,5 @@
-// Other users of the machine can reach the port of `honeyant dashboard`, and so can any page in
-// the browser.
-//
-// Invariant: without the token nobody gets an answer of the daemon.
+// This file serves `honeyant dashboard`. Other users and any web page can reach its port, so every
+// answer from the daemon needs the token.
 
 package webui
 

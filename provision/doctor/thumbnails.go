@@ -1,5 +1,5 @@
-// A drive shows grey tiles for a phone's files, and no page says why. Invariant: what is missing
-// is only a note, since the drive works without it.
+// This file checks for the programs that make thumbnails of a phone's files. A missing one is only
+// a note, since the drive works without it.
 
 package doctor
 

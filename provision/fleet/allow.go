@@ -1,8 +1,6 @@
-// Up gives machines their consent to the colony's sites and services, and passes that of a dead
-// machine on to its replacement.
-//
-// Invariant: it gives only what the person has asked for, now or in an earlier Up. What the colony
-// says of a machine can lessen that, but never add to it: any member could have written it.
+// This file lets Up allow sites and services on machines, including a dead machine's replacement.
+// It allows only what the person has asked for, now or earlier. The colony's records can narrow
+// that but never widen it, since any member could have written them.
 
 package fleet
 

@@ -1,5 +1,5 @@
-// A gateway without the others' acme_ca orders the colony's certificates from a public authority.
-// Invariant: Up copies no configuration from one machine to another. It would run there as root.
+// This file compares the gateways' acme_ca, since one without it would order from a public
+// authority. Up copies no configuration between machines, because it would run there as root.
 
 package fleet
 

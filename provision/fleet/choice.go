@@ -1,7 +1,5 @@
-// A command that goes to the wrong colony still succeeds, so the colony is never guessed.
-//
-// Invariant: if more than one colony could be meant, and the person has not said which, the command
-// is refused before it runs anywhere.
+// This file chooses the colony for a command. If several could be meant, the command is refused
+// before it runs anywhere.
 
 package fleet
 

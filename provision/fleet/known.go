@@ -1,7 +1,6 @@
-// A person's machine may know several colonies, and which directories were deployed to each.
-//
-// Invariant: a colony is forgotten only with its last machine. The first colony stands at the top
-// of the file, where 0.7.0 kept its only one.
+// This file remembers a person's colonies, and the directories deployed to each. A colony is
+// forgotten only with its last machine. The first is stored at the top of the file, where 0.7.0
+// kept its only one.
 
 package fleet
 

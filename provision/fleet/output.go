@@ -1,7 +1,5 @@
-// A login script may print, and ssh mixes that with the command's output. So the shell line prints
-// a marker first, which needs nothing of the machine's honeyant.
-//
-// Invariant: exactly the bytes after the first marker are passed on.
+// This file separates a remote command's output from that of login scripts. The shell prints a
+// marker first, and exactly the bytes after the first marker are passed on.
 
 package fleet
 

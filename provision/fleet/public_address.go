@@ -1,6 +1,5 @@
-// At Lightsail, AWS, Google and Oracle, a machine's public IPv4 address is on no interface, so its
-// gateway cannot find it. Up takes the one by which ssh reaches the machine. Invariant: it never
-// replaces an address that is already noted there.
+// This file records the address by which ssh reaches a machine as its public one, since at some
+// providers that is on no interface. It never replaces a recorded address.
 
 package fleet
 

@@ -1,6 +1,5 @@
-// An application needs packages on each machine, and only a person may have them installed.
-//
-// Invariant: nothing is installed unless Options.Install has agreed to the whole list.
+// This file installs the packages that applications need on each machine, once Options.Install has
+// agreed to the whole list.
 
 package fleet
 

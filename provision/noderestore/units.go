@@ -1,7 +1,5 @@
-// A unit that was written by hand often names the address of its machine. On another machine, its
-// service would then listen where nobody finds it.
-//
-// Invariant: no printed command installs a unit with a foreign address unseen.
+// This file advises on restored units that name another machine's address. No printed command
+// installs such a unit without a look at it.
 
 package noderestore
 

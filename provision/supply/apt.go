@@ -1,7 +1,6 @@
-// In a machine's first minutes, and again each night, its own apt holds the locks. apt waits only
-// for dpkg's lock by itself, so a whole attempt is repeated while another lock is taken.
-//
-// Invariant: no wait outlasts its deadline, and a running apt is never interrupted.
+// This file installs packages while the machine's own apt may hold the locks. apt waits only for
+// dpkg's lock, so an attempt is repeated for the others, until a deadline. A running apt is never
+// interrupted.
 
 package supply
 

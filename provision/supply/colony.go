@@ -1,6 +1,5 @@
-// A new machine needs the packages of everything that the colony runs already.
-//
-// Invariant: only live definitions count, so a stopped application makes nobody install anything.
+// This file lists the packages that a new machine needs for the colony's live applications and
+// services.
 
 package supply
 

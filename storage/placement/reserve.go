@@ -1,8 +1,6 @@
-// This file keeps the last part of each store for the colony's services. A database stops if
-// one write fails, and here even an overwrite needs new room.
-//
-// Invariant: for all other writers, and for the jobs that free space for them, a store is full when
-// only its reserve is left. A colony without services has no reserve.
+// This file reserves the last part of each store for services, since a database stops when a write
+// fails. For all other writers, and the jobs that free space for them, a store is full when only
+// the reserve is left. A colony without services has no reserve.
 
 package placement
 

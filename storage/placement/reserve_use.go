@@ -1,7 +1,5 @@
-// The one who fills the colony may be a service.
-//
-// Invariant: a service leaves as much of the reserve as it has taken. So the first gets half, and
-// none needs to know the others.
+// This file limits each service's use of the reserve: it must leave as much as it has taken. So the
+// first gets half, and none needs to know of the others.
 
 package placement
 

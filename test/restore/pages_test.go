@@ -1,6 +1,5 @@
-// The pages on buckets and backups are typed on one machine, beside an imitation of S3.
-//
-// Invariant: each command succeeds, and prints what its page shows.
+// These tests type the pages on buckets and backups on one machine, beside an imitation of S3. Each
+// command must succeed and print what its page shows.
 
 package restore
 

@@ -1,7 +1,5 @@
-// The power fails at each step of a deploy. These deploys are typed on a member, so that it is
-// known which machine runs the command.
-//
-// Invariant: a cut follows a state, and the round fails if the deploy never shows that state.
+// These rounds cut the power at each step of a deploy, which is typed on a known member. Each cut
+// waits for a state, and the round fails if the deploy never shows it.
 
 package systemd_test
 

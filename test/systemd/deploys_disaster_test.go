@@ -1,7 +1,5 @@
-// Every machine is lost, and only a bucket is left.
-//
-// Invariant: the restore is that of the page on disasters. Nothing is deployed again before the
-// visitors have read all that was confirmed.
+// This round loses every machine, and restores from a bucket as the page on disasters says.
+// Visitors must read all confirmed data before anything is deployed again.
 
 package systemd_test
 

@@ -1,6 +1,5 @@
-// The recipe for Django in doc/guides/frameworks.md is typed into a project from `startproject`.
-//
-// Invariant: settings, Procfile and commands come from the page. Only --internal is added.
+// This test follows the recipe for Django in doc/guides/frameworks.md, on a project from
+// `startproject`. It adds only --internal to the page's commands.
 
 package systemd_test
 

@@ -1,7 +1,5 @@
-// The programs of TestDeploys, as a person would have them in a directory, and what a visitor does
-// with each.
-//
-// Invariant: a page has its release's mark from two files, so half a release shows.
+// This file has the programs of TestDeploys, and what a visitor does with each. A page takes its
+// release's mark from two files, so half a release shows.
 
 package systemd_test
 

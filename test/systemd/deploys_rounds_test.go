@@ -1,6 +1,5 @@
-// The rounds of TestDeploys: what a person does each week, and the loss of machines.
-//
-// Invariant: a round leaves each program with a good release, and needs no other round before it.
+// This file has the rounds of TestDeploys. Each leaves every program with a good release, and
+// depends on no other round.
 
 package systemd_test
 

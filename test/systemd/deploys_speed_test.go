@@ -1,6 +1,5 @@
-// What a deploy costs, beside the simplest way: rsync to one machine's own disk, and a restart.
-//
-// Invariant: both ways send the same directory over the same ssh, and run the same server.
+// This test compares a deploy with rsync to a local disk and a restart. Both send the same
+// directory over the same ssh, and run the same server.
 
 package systemd_test
 

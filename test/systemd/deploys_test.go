@@ -1,6 +1,5 @@
-// Real programs go live by `honeyant deploy` from the person's machine, and then have a hard life.
-//
-// Invariant: no program needs more than three commands: `up`, `site dns` and its own deploy.
+// This test deploys real programs from a person's machine, and puts them through faults. No program
+// may need more than `up`, `site dns` and its own deploy.
 
 package systemd_test
 

@@ -1,6 +1,5 @@
-// A deployed program of TestDeploys: its directory on the person's machine, and its visitor.
-//
-// Invariant: only what the visitor gets decides which release is live.
+// This file has a deployed program of TestDeploys and its visitor. Only what the visitor gets
+// decides which release is live.
 
 package systemd_test
 

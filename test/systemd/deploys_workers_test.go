@@ -1,6 +1,5 @@
-// Workers of a PHP application and of a Procfile go through releases, a crash and a failed machine.
-//
-// Invariant: a worker notes its release and machine each second, so its file shows what has run.
+// This test takes workers through releases, a crash and a failed machine. Each worker logs its
+// release and machine every second.
 
 package systemd_test
 

@@ -1,6 +1,5 @@
-// Each kind of an application's process takes all the memory and all the processes that it can.
-//
-// Invariant: meanwhile each visit to the neighbours succeeds, and none of their programs restarts.
+// This test lets each kind of an application's process take all the memory and processes that it
+// can. Every visit to a neighbour must succeed, and no neighbour may restart.
 
 package systemd_test
 

@@ -1,7 +1,6 @@
-// The colony of TestGreed: two small machines with a drive, a careless site, two careless services,
-// and a bystander's site with MariaDB.
-//
-// Invariant: each request goes to the loopback address of one of these machines.
+// This file builds the colony of TestGreed: two small machines with a drive, a careless site, two
+// careless services, and a bystander's site with MariaDB. All requests go to these machines'
+// loopback addresses.
 
 package systemd_test
 

@@ -1,7 +1,6 @@
-// Visitors, users, a PHP page, a service and local users each take all that they can, within a
-// count and a time. Each round also shows that they have reached the limit.
-//
-// Invariant: meanwhile each visit to a bystander's site commits a row, in one and the same server.
+// This test lets visitors, users, a PHP page, a service and local users each take all that they
+// can, and checks that they reach the limit. Meanwhile each visit to a bystander's site must commit
+// a row, without a restart of its server.
 
 package systemd_test
 

@@ -1,9 +1,6 @@
-// Output that a page shows goes stale unless a test produces it. A page's runs are its console
-// blocks whose lines begin with "$ ", for a person's own machine, or with "web1# " to "web3# ".
-// testdata/runs/PAGE.sh prepares what the page takes for granted.
-//
-// Invariant: each line that a page shows is really printed, and in that order. Only figures may
-// differ, and "..." stands for any text.
+// These tests check that commands print what the guides show. A run is a console block whose lines
+// begin with "$ " or with "web1# " to "web3# ", and testdata/runs/PAGE.sh prepares it. Each shown
+// line must be printed, in order. Only figures may differ, and "..." stands for any text.
 
 package systemd_test
 

@@ -1,6 +1,5 @@
-// What does the tutorial's job cost, against one plain machine? This measures both in one run.
-//
-// Invariant: the sides are asked in turns, so a busy moment of the host hits all of them.
+// This test compares the tutorial's site with one on a plain machine. The sides are asked in turns,
+// so a busy host slows all alike.
 
 package systemd_test
 

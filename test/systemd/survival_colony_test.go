@@ -1,7 +1,5 @@
-// The colony of TestSurvival: three machines with systemd and Docker, and applications that each
-// keep a list of numbers behind a site.
-//
-// Invariant: an application confirms a number only after it has synced or committed it.
+// This file builds the colony of TestSurvival: three machines with systemd and Docker. Each
+// application keeps a list of numbers, and confirms one only after it has synced or committed it.
 
 package systemd_test
 

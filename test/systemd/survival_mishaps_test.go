@@ -1,6 +1,5 @@
-// The rounds of TestSurvival: what happens to the machines, and the mistakes of their owner.
-//
-// Invariant: a round begins with a promise of survival, and undoes only what the colony cannot.
+// This file has the rounds of TestSurvival: failures of machines, and mistakes of their owner. Each
+// begins while survival is promised, and repairs only what the colony cannot.
 
 package systemd_test
 

@@ -1,7 +1,5 @@
-// `status` promises that sites and services survive a machine. This test takes its word: it cuts
-// the power when that is promised, and types the steps that `status` prints.
-//
-// Invariant: only what visitors get decides. Promises 11 to 14 of guarantees.md are the measure.
+// This test cuts the power whenever `status` promises survival, and types the steps that `status`
+// prints. Visitors judge the result by promises 11 to 14 of guarantees.md.
 
 package systemd_test
 

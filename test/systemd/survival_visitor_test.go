@@ -1,7 +1,5 @@
-// The visitors of TestSurvival. Like a browser, one takes the next address only if the connection
-// fails.
-//
-// Invariant: a site is served only if each of its addresses that takes a connection serves it.
+// This file has the visitors of TestSurvival. Like browsers, they try the next address only if a
+// connection fails, so each address that accepts one must serve the site.
 
 package systemd_test
 

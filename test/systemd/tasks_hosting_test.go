@@ -1,5 +1,5 @@
-// The index's commands for applications, sites and services go stale unless somebody types them.
-// Invariant: each check looks at the effect, as a visitor or from another machine.
+// These checks type the index's commands for applications, sites and services. Each verifies the
+// effect as a visitor, or from another machine.
 
 package systemd_test
 

@@ -1,7 +1,6 @@
-// A deployed application has more than files: a port, variables and a database. It also acts in
-// more ways: by its command, its jobs, its prompt and its containers.
-//
-// Invariant: each of the three holds a secret, and a row reaches it only if that text arrives.
+// This file tests the isolation of an application's port, variables and database, from commands,
+// jobs, prompts and containers. Each of the three holds a secret, and counts as reached only if
+// that text arrives.
 
 package systemd_test
 

@@ -1,6 +1,5 @@
-// The places where people keep secrets, for TestWallsKeepEachSecret. Each one gets its own mark.
-//
-// Invariant: a mark lies in its file in clear, so a search of any answer finds it.
+// This file lists the places where people keep secrets, for TestWallsKeepEachSecret. Each gets its
+// own mark in plain text, so a search of any answer finds it.
 
 package systemd_test
 

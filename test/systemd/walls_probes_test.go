@@ -1,7 +1,5 @@
-// The probes of TestWallsKeepEachSecret: shell scripts that request each path, connect to each port
-// and read each file of the test's machine.
-//
-// Invariant: only a mark in the output counts as a leak; no status code or exit code decides.
+// This file has the probes of TestWallsKeepEachSecret, which try each path, port and file of the
+// test's machine. Only a mark in the output counts as a leak, never a status or exit code.
 
 package systemd_test
 

@@ -1,8 +1,6 @@
-// One machine gets the same projects by each command, with a marked secret in every usual place.
-// A stranger, the neighbouring applications and the users of other drives then try to get them.
-//
-// Invariant: each probe that finds nothing is also seen to find a mark: that of its rightful user,
-// one that was opened on purpose, or one that an older release gives away.
+// This test plants a marked secret in every usual place, and lets a stranger, neighbouring
+// applications and other drives' users try to get them. Each probe must also find a mark that it
+// may have, which shows that the probe works.
 
 package systemd_test
 

@@ -1,7 +1,5 @@
-// SECURITY.md has a table of who reaches what. Each of its rows tries each right on each column.
-//
-// Invariant: only the table says what is expected. A right counts if the file's text arrives, or if
-// root finds the change; no exit code decides.
+// This test tries each cell of the table in SECURITY.md, which alone says what is expected. Access
+// counts if the file's text arrives, or if root finds the change; exit codes do not decide.
 
 package systemd_test
 

@@ -1,8 +1,6 @@
-// The colony of TestWalls is the tutorial's, with a second PHP site, a service, a container, an
-// application and a client. Pages and programs run the test's script /opt/job, as a bad plugin
-// would run its own.
-//
-// Invariant: whatever is shown to be closed is also shown to work for its owner.
+// This file builds the colony of TestWalls: the tutorial's, with a second PHP site, a service, a
+// container, an application and a client. Pages and programs run the script /opt/job, as a bad
+// plugin would. Whatever is closed to others must still work for its owner.
 
 package systemd_test
 

@@ -1,7 +1,5 @@
 // The long rounds of TestWallsKeepEachSecret make the projects with a released program, and then
-// upgrade the machine.
-//
-// Invariant: the upgrade alone shuts out strangers, and stops no program.
+// upgrade. The upgrade alone must shut out strangers, and stop no program.
 
 package systemd_test
 

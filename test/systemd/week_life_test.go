@@ -1,7 +1,5 @@
-// The wiring between a command, the leader and a machine is where a user or a variable gets lost.
-// So an application says itself as whom it runs, with what, and which data it has.
-//
-// Invariant: whenever it answers, its rows and its files are of one moment.
+// This file has an application that reports its own user, variables and data, to test the wiring
+// from a command to a machine. Whenever it answers, its rows and files must be from one moment.
 
 package systemd_test
 

@@ -1,7 +1,5 @@
-// Most losses need no failing machine, only a person who deploys. TestWeek types what a developer
-// types in an ordinary week, on a colony of three.
-//
-// Invariant: the judge is a visitor. No answer of a command decides whether data are there.
+// This test types what a developer types in an ordinary week, on a colony of three. A visitor
+// judges whether the data are there, never a command's answer.
 
 package systemd_test
 

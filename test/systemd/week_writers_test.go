@@ -1,7 +1,6 @@
-// An application's directory has two writers: the live application, and a developer who runs the
-// same program at home, and deploys from there or from a clean clone.
-//
-// Invariant: all that a visitor saw confirmed is there, and nothing of the developer's data is.
+// This file tests a directory with two writers: the live application, and a developer who runs it
+// at home and deploys from there or from a clean clone. All confirmed data must stay, and none of
+// the developer's may arrive.
 
 package systemd_test
 

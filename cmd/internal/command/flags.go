@@ -1,7 +1,5 @@
-// People write 1,000 for a count, and give a switch a value. Go's own errors tell them nothing.
-//
-// Invariant: what pflag reads keeps its meaning, and no error repeats what was given to a switch,
-// since that may be a password.
+// This file accepts counts such as 1,000, and explains bad values of flags. No error repeats a
+// value that was given to a switch, since it may be a password.
 
 package command
 

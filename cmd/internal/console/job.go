@@ -1,6 +1,5 @@
-// A long command is a job on the leader, which goes on without the command that began it.
-//
-// Invariant: after an interrupt, the error says how to go on.
+// This file follows a long job on the leader. The job outlives the command, so the error after an
+// interrupt says how to resume.
 
 package console
 

@@ -1,6 +1,4 @@
-// People know machines by their names, and many answers have only IDs.
-//
-// Invariant: a missing name never fails a command; the ID stands in for it.
+// This file turns machine IDs into names. If a name is unknown, the ID is printed.
 
 package console
 

@@ -1,6 +1,5 @@
-// Plans, prices and reports rest on the history of measurements, which may be empty or damaged.
-//
-// Invariant: the person is told of skipped lines, and of sample figures.
+// This file loads the history of measurements for plans, prices and reports. It tells the person of
+// skipped lines and of sample figures.
 
 package costs
 

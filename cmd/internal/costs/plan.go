@@ -1,6 +1,5 @@
-// `honeyant plan` takes its machines from a flag, a file, the colony or the measurements.
-//
-// Invariant: the answer names where they came from, and marks each figure that is assumed.
+// This file runs `honeyant plan`. The answer says where its machines came from, and marks each
+// assumed figure.
 
 package costs
 

@@ -1,6 +1,5 @@
-// Without flags, a person wants one step for the colony that they have.
-//
-// Invariant: what the colony does not tell is assumed, and never fails the command.
+// This file proposes one next step for the existing colony. Figures that the colony does not report
+// are assumed.
 
 package costs
 

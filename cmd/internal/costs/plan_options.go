@@ -1,6 +1,5 @@
-// Buckets, compression and the cache pay only for some kinds of data.
-//
-// Invariant: they are compared by what the colony has measured of its own data.
+// This file compares buckets, compression and the cache by what the colony has measured of its own
+// data.
 
 package costs
 

@@ -1,6 +1,4 @@
-// A recommendation is of little use to somebody who cannot check it.
-//
-// Invariant: it comes with its arithmetic and its assumptions.
+// This file prints a plan with its arithmetic and assumptions, so that a person can check it.
 
 package costs
 

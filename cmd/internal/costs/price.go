@@ -1,6 +1,4 @@
-// The price table mixes currencies, and monthly bills with prices of a GB.
-//
-// Invariant: rows are sorted in one currency, whichever is printed.
+// This file prints the price table. Rows are sorted in one currency, whichever is printed.
 
 package costs
 

@@ -1,6 +1,5 @@
-// The holder, the stand-in for Docker and the echo are needed when the daemon has gone.
-//
-// Invariant: none of them ends with the daemon's unit, or keeps it from starting again.
+// This file starts the mount holder, the stand-in for Docker and the echo outside the daemon's
+// unit. They outlive the daemon, and do not keep it from starting again.
 
 package lifecycle
 

@@ -1,6 +1,5 @@
-// A container has no service manager to order the daemon, the gateway and the applications.
-//
-// Invariant: each of them stops only after those that use it.
+// This file runs the daemon, the gateway and the applications in a container, which has no service
+// manager. Each stops only after those that use it.
 
 package lifecycle
 

@@ -1,6 +1,5 @@
-// The daemon is a service of systemd or OpenRC, or a child of the image's entry point.
-//
-// Invariant: a start returns only when the daemon answers, or with the reason why it does not.
+// This file starts and stops the daemon under systemd, OpenRC or a container's entry point. A start
+// returns when the daemon answers, or with the reason why it does not.
 
 package lifecycle
 

@@ -1,6 +1,5 @@
-// systemd sends the same SIGTERM for a stop, a restart and a shutdown.
-//
-// Invariant: each question to it has a deadline.
+// This file asks systemd whether a SIGTERM means a stop, a restart or a shutdown. Each question has
+// a deadline.
 
 package lifecycle
 

@@ -1,6 +1,5 @@
-// Only the daemon can measure other nodes, and the links between them.
-//
-// Invariant: the runs that have arrived are shown, even if a later part fails.
+// This file asks the daemon to measure the other nodes and their links. Finished runs are shown
+// even if a later one fails.
 
 package measure
 

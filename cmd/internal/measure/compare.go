@@ -1,6 +1,5 @@
-// Two runs may differ by chance, or in more than the one respect that a person means.
-//
-// Invariant: whatever else differs between the sides stands above their figures.
+// This file compares two sets of runs. Any other difference between the sides is printed above
+// their figures.
 
 package measure
 

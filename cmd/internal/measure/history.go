@@ -1,6 +1,4 @@
-// A comparison needs the IDs of earlier runs.
-//
-// Invariant: a run that was disturbed or stopped is marked in the list.
+// This file lists earlier runs with their IDs, and marks those that were disturbed or stopped.
 
 package measure
 

@@ -1,6 +1,4 @@
-// A figure alone hides its spread, and the load under which it was taken.
-//
-// Invariant: what was left out or disturbed is printed with the figures.
+// This file prints a run's figures with their spread, and with whatever was left out or disturbed.
 
 package measure
 

@@ -1,8 +1,6 @@
 //go:build !demo
 
-// A report is a page, pictures and tables of the whole history.
-//
-// Invariant: no file is ever found half-written.
+// This file writes the report's page, pictures and tables. Each file is replaced atomically.
 
 package measure
 

@@ -1,8 +1,6 @@
 //go:build !demo
 
-// Most people cannot tell from the figures what a machine is good for.
-//
-// Invariant: the verdict rests only on the runs that were just made.
+// This file says what a machine is good for, judging only by the runs just made.
 
 package measure
 

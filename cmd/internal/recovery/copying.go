@@ -1,7 +1,5 @@
-// This file shows a copy while it runs and when it has ended, for `honeyant cp` and for the
-// commands that copy out of a recovery point.
-//
-// Invariant: only the summary goes to standard output.
+// This file shows the progress and summary of `honeyant cp`, and of copies out of a recovery point.
+// Only the summary goes to standard output.
 
 package recovery
 

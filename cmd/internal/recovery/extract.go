@@ -1,6 +1,5 @@
-// Files are copied out of a recovery point whose place may stop answering at any time.
-//
-// Invariant: the place is only read, and an interrupted copy can be resumed.
+// This file copies files out of a recovery point. It only reads the backup's destination, and an
+// interrupted copy can be resumed.
 
 package recovery
 

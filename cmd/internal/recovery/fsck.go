@@ -1,6 +1,5 @@
-// A colony may have lost more files than one answer holds.
-//
-// Invariant: all pages are listed, and what nobody could look at is not said to be well.
+// This file prints the results of fsck, with all pages of lost files. Whatever could not be checked
+// is not reported as healthy.
 
 package recovery
 

@@ -1,6 +1,5 @@
-// The record of losses may not fit into memory, and an acknowledged loss is forgotten.
-//
-// Invariant: only what was printed is acknowledged.
+// This file lists recorded losses page by page. It acknowledges only those that it has printed,
+// since the colony then forgets them.
 
 package recovery
 

@@ -1,6 +1,5 @@
-// A far copy keeps its past as recovery points, which people choose by a time.
-//
-// Invariant: a time that is printed selects its point, or is marked as unconfirmed.
+// This file lists a far copy's recovery points. Each printed time selects its point, or is marked
+// as unconfirmed.
 
 package recovery
 

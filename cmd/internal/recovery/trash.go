@@ -1,6 +1,5 @@
-// A deletion may be too large for one call, and its names may have been taken since.
-//
-// Invariant: a restore that leaves something out lists it.
+// This file lists and restores deleted files. A restore names whatever it leaves out, such as a
+// file whose name has been taken since.
 
 package recovery
 

@@ -1,6 +1,5 @@
-// A drill may pass, fail, or not reach a place.
-//
-// Invariant: its last lines and its exit code have one source.
+// This file prints the result of a restore drill. The last lines and the exit code come from the
+// same verdict.
 
 package recovery
 

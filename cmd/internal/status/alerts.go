@@ -1,8 +1,6 @@
 //go:build linux && !desk
 
-// An alert that reaches nobody looks like a colony without trouble.
-//
-// Invariant: the settings always say where alerts go, and which channel fails.
+// This file prints the alert settings, always with where alerts go and which channel fails.
 
 package status
 

@@ -1,7 +1,5 @@
-// The size of the files can be a thousandth of what a bucket bills. So status states both, and says
-// where the difference comes from.
-//
-// Invariant: a lock that the colony cannot confirm is never shown as present.
+// This file prints each bucket's size beside what it bills, and explains the difference. An object
+// lock is shown only if the colony could confirm it.
 
 package status
 

@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// Each kind of client mounts an export with another command.
-//
-// Invariant: those commands are never wrapped, since people copy them.
+// This file prints the exports and the commands that mount them. Those commands are never wrapped,
+// since people copy them.
 
 package status
 

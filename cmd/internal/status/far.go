@@ -1,6 +1,4 @@
-// People rely on the lag of a far copy, and on the share of files that it covers.
-//
-// Invariant: no figure is rounded to the better side.
+// This file prints a far copy's lag and coverage. No figure is rounded in the colony's favour.
 
 package status
 

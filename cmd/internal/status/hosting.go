@@ -1,6 +1,5 @@
-// A colony may have many applications and sites, and status must stay short.
-//
-// Invariant: each has one line, those that need a person come first, and the rest is counted.
+// This file prints one line for each application and site. Those that need attention come first,
+// and a long list ends with a count.
 
 package status
 

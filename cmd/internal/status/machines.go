@@ -1,6 +1,4 @@
-// Several commands list the machines and their stores.
-//
-// Invariant: all of them print the same table, so that a state has one name.
+// This file prints the tables of machines and stores that several commands share.
 
 package status
 

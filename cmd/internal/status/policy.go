@@ -1,6 +1,4 @@
-// A policy has parts that are automatic, inherited or out of reach.
-//
-// Invariant: none of these is shown as if it had been set here.
+// This file prints a policy, and marks the parts that are automatic, inherited or cannot be met.
 
 package status
 

@@ -1,7 +1,6 @@
-// firewalld has one set of rules in force, and another for the next boot. Docker puts its bridges
-// into a zone that accepts everything, so containers need no rule.
-//
-// Invariant: it is never reloaded, which would drop the rules that others have added at run time.
+// This file opens ports in firewalld, both at run time and for the next boot. It never reloads,
+// which would drop others' run-time rules. Containers need no rule, since Docker's zone accepts
+// everything.
 
 package firewall
 

@@ -1,7 +1,5 @@
-// The journal lists what Honeyant has added to a machine, one line for each thing. The script of
-// `honeyant up` writes to it too, and that of `honeyant down` deletes what is left in it.
-//
-// Invariant: a crash leaves the old lines or the new ones, and lines of other kinds stay.
+// This file keeps the list of what Honeyant has added to a machine, which `honeyant up` extends and
+// `honeyant down` undoes. It is replaced atomically, and lines of other kinds stay.
 
 package firewall
 

@@ -1,7 +1,5 @@
-// ufw replaces a rule with a new one for the same connections, even a denial. So its list is read
-// before anything is added.
-//
-// Invariant: each added rule has a comment, and ufw deletes it only while it still has that.
+// This file opens ports in ufw. It reads the rules first, since ufw would replace an existing one,
+// even a denial. Each added rule has a comment, and is deleted only while it still has that.
 
 package firewall
 

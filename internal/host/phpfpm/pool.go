@@ -1,7 +1,6 @@
-// A site with its own user has its own FPM, which the daemon starts and the gateway calls. Pools of
-// one FPM would share its cache of compiled scripts, with the passwords in them.
-//
-// Invariant: only root reaches the sockets. Whoever can connect to one runs code as its user.
+// This file names the separate FPM of a site with its own user; pools of one FPM would share
+// compiled scripts, with their passwords. Only root can reach the sockets, since a caller can run
+// any code as the site's user.
 
 package phpfpm
 

@@ -1,6 +1,5 @@
-// The workers of a server share most of their pages, so their resident sets do not add up.
-//
-// Invariant: over all processes, each page counts once, except before Linux 5.3.
+// This file measures a process's memory so that shared pages count only once over all processes.
+// That needs Linux 5.3.
 
 package proc
 

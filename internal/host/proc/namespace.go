@@ -1,6 +1,5 @@
-// A thread can have a mount namespace apart from its process.
-//
-// Invariant: a namespace and its mounts last while a descriptor of it is open.
+// This file gives a thread its own mount namespace. The namespace and its mounts last while a
+// descriptor of it is open.
 
 package proc
 

@@ -1,6 +1,4 @@
-// A program that recovers its data reads and writes, by calls or through mapped files.
-//
-// Invariant: either changes the number.
+// This file counts a process's reads and writes, whether by calls or through mapped files.
 
 package proc
 

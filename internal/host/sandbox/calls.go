@@ -1,8 +1,8 @@
 //go:build amd64 || arm64
 
-// Landlock does not stop chmod, signals or the daemon's socket. So a seccomp filter lists the
-// system calls that a decoder needs. Invariant: none of them changes anything outside the process,
-// and all others fail with ENOSYS, after which libraries use an older call or do without.
+// This file limits a decoder's system calls by seccomp, since Landlock does not stop chmod, signals
+// or sockets. No allowed call changes anything outside the process. All others fail with ENOSYS, so
+// libraries fall back.
 
 package sandbox
 

@@ -1,5 +1,5 @@
-// Root owns the colony's keys, and needs no capability to read them. Landlock (Linux 5.13) hides
-// them. Invariant: only the input, the program and libraries can be opened, and only for reading.
+// This file limits a decoder's files by Landlock (Linux 5.13). It can only read its input, its
+// program and libraries.
 
 package sandbox
 

@@ -1,6 +1,5 @@
-// A file may name the variables of --db, whose values only the colony knows.
-//
-// Invariant: what waits for such a value is marked by a byte that no file can have.
+// This file defers references to the variables of --db, whose values only the colony knows. It
+// marks them with a byte that no file can contain.
 
 package dotenv
 

@@ -1,8 +1,6 @@
-// Output that a page shows goes stale unless a test produces it. A page's runs are its console
-// blocks whose lines begin with "$ ", for a person's own machine, or with "web1# " to "web3# ".
-//
-// Invariant: each line that a page shows is really printed, and in that order. Only figures may
-// differ, and "..." stands for any text.
+// This file checks that commands print what a page of the manual shows. A run is a console block
+// whose lines begin with "$ " or with "web1# " to "web3# ". Each shown line must be printed, in
+// order. Only figures may differ, and "..." stands for any text.
 
 // Package shown compares the runs that a page of the manual shows with real ones.
 package shown
