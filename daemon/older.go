@@ -3,10 +3,12 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -32,6 +34,14 @@ func (n builder) awaitUpgrade(ctx context.Context) error {
 	if stored == nil || wire.LevelOf(stored) >= wire.Oldest || n.restoring() {
 		return unmark()
 	}
+	ctx, end := context.WithCancelCause(ctx)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer end(nil)
+	// The others refuse a machine that was removed, so it would wait for them for ever.
+	removed := &removal{dir: n.dir.Layout, log: n.log, identity: n.identity, net: n.net, known: func() *honeyant.Map { return stored },
+		hearsLeader: func() bool { return false }, incarnation: func() uint64 { return 0 }, fail: end}
+	asking.Go(func() { removed.monitor(ctx) })
 	told := ""
 	err := cluster.AwaitUpgrade(ctx, cluster.UpgradeOptions{
 		Self: n.identity.Self(), Member: n.member(), Map: stored, Network: n.net, RPC: rpc.Options{Log: n.log},
@@ -52,7 +62,7 @@ func (n builder) awaitUpgrade(ctx context.Context) error {
 			return n.options.Waiting(config.OlderColony(reason))
 		},
 	})
-	return errors.Join(err, unmark())
+	return errors.Join(cmp.Or(context.Cause(ctx), err), unmark())
 }
 
 // prepareEpoch comes before a leader publishes a map. It raises the level of an older colony,

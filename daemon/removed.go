@@ -27,13 +27,15 @@ type removal struct {
 	log         *slog.Logger
 	identity    *cluster.Identity
 	net         cluster.Dialer
-	colony      *membership
+	known       func() *honeyant.Map
+	hearsLeader func() bool
 	incarnation func() uint64 // of this node's metadata
 	fail        func(error)
 }
 
 func newRemoval(n *Node) *removal {
-	return &removal{dir: n.dir.Layout, log: n.log, identity: n.identity, net: n.net, colony: n.colony, incarnation: n.quorum.Incarnation, fail: n.fault.set}
+	return &removal{dir: n.dir.Layout, log: n.log, identity: n.identity, net: n.net, known: n.colony.Map,
+		hearsLeader: func() bool { return n.colony.fresh() == nil }, incarnation: n.quorum.Incarnation, fail: n.fault.set}
 }
 
 // monitor asks the members in turn while this node hears no leader.
@@ -44,8 +46,8 @@ func (r *removal) monitor(ctx context.Context) {
 			return
 		case <-worker.After(pause):
 		}
-		m := r.colony.Map()
-		if m == nil || r.colony.fresh() == nil {
+		m := r.known()
+		if m == nil || r.hearsLeader() {
 			continue
 		}
 		others := slices.DeleteFunc(slices.Clone(m.Nodes), func(one honeyant.Node) bool {

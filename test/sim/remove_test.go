@@ -89,6 +89,25 @@ func TestAMachineLearnsThatItWasRemovedWhileOff(t *testing.T) {
 	})
 }
 
+// The owner has removed a dead machine in order to upgrade, and it returns with this program.
+func TestAMachineOfAnOlderColonyLearnsThatItWasRemoved(t *testing.T) {
+	sim.Run(t, sim.Options{Nodes: 3, Seed: 1}, func(c *sim.Cluster) {
+		c.PowerOff(1)
+		sim.Sleep(15 * time.Second)
+		succeed(c, c.Leader().Command("node.remove", api.RemoveRequest{Node: "n1"}, nil))
+		sim.Sleep(5 * time.Second)
+		h := c.Host(1)
+		file := config.Layout(h.Dir()).MapFile()
+		m, err := cluster.LoadMap(file)
+		succeed(c, err)
+		m.FeatureLevel = 7
+		succeed(c, cluster.SaveMap(file, m))
+		if err := h.TryStart(); !errors.Is(err, config.ErrRemoved) || !config.WasRemoved(h.Dir()) {
+			t.Errorf("it stops with %v", err)
+		}
+	})
+}
+
 // The only voter hands over to its mirror.
 func TestTheLeaderOfTwoIsRemoved(t *testing.T) {
 	sim.Run(t, sim.Options{Nodes: 2, Seed: 1}, func(c *sim.Cluster) {
