@@ -75,11 +75,12 @@ func (c *Client) unreached(ctx context.Context, err error) error {
 		if clone := config.RefusedAsClone(c.dir); clone != nil {
 			return &honeyant.Error{Kind: honeyant.Unavailable, Err: clone}
 		}
-		if older := config.AwaitedUpgrade(c.dir); older != nil {
-			return &honeyant.Error{Kind: honeyant.Unavailable, Err: older}
-		}
 		if locked := config.AwaitedKey(c.dir); locked != nil {
 			return &honeyant.Error{Kind: honeyant.Unavailable, Err: locked}
+		}
+		// This comes last, since a power cut leaves its marker behind.
+		if older := config.AwaitedUpgrade(c.dir); older != nil {
+			return &honeyant.Error{Kind: honeyant.Unavailable, Err: older}
 		}
 	}
 	return c.socket.Unanswered(ctx, err)

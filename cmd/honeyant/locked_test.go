@@ -33,6 +33,15 @@ func TestALockedMachineSaysSoOnEveryScreen(t *testing.T) {
 	for _, try := range []struct{ key, want string }{
 		{"", "waits for its key: " + c.KeyFile + " is missing"}, {wrong, "waits for its key: " + c.KeyFile + " does not unlock it"}, {right, "no daemon answers"},
 	} {
+		// The power was cut while the daemon waited for an upgrade.
+		marker := config.Layout(dir).UpgradeFile()
+		err := os.WriteFile(marker, []byte("too few voters answer"), 0o644)
+		if try.key == right {
+			err = os.Remove(marker)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
 		if try.key != "" {
 			if err := os.WriteFile(c.KeyFile, []byte(try.key), 0o600); err != nil {
 				t.Fatal(err)
