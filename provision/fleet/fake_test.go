@@ -37,6 +37,7 @@ func TestMain(m *testing.M) {
 		os.Exit(actHoneyant(os.Args[1:]))
 	}
 	settleTime, headStart = 0, time.Hour
+	flushTime, healthTime = 0, 0
 	os.Exit(m.Run())
 }
 
@@ -131,6 +132,8 @@ const (
 	hangsUp     = "hangs-up"   // the connection breaks after a command with this word
 	older       = "older"      // its colony has the formats of 0.7.0
 	finished    = "finished"   // its colony has the newest formats
+	unstored    = "unstored"   // its mount has writes that do not get stored
+	lostChunk   = "lost-chunk" // its colony has lost one
 	draining    = "var/lib/honeyant/draining"
 	setAside    = "var/lib/honeyant/removed-1/colony"
 )
@@ -215,7 +218,10 @@ func (m fakeMachine) status() api.Status {
 		s.Health, s.Leader = "critical", ""
 	}
 	if path := m.read(mounted); path != "" {
-		s.Mounts = []api.MountStatus{{Path: path, Transport: cmp.Or(m.read("transport"), "dev")}}
+		s.Mounts = []api.MountStatus{{Path: path, Transport: cmp.Or(m.read("transport"), "dev"), DirtyBytes: int64(len(m.read(unstored)))}}
+	}
+	if m.has(lostChunk) {
+		s.Chunks.Lost = 1
 	}
 	return s
 }

@@ -3,20 +3,28 @@
 set -u
 paused=/var/lib/honeyant/paused-units
 
-# pause stops the units that use the mounts, and notes them for `resume`. The daemon starts the
-# colony's own services again.
+# pause stops the units that use the mounts, and notes them.
 pause() {
   [ -d /run/systemd/system ] || return 0
   systemctl list-units --plain --no-legend 'honeyant-mount@*' honeyant.service | cut -d ' ' -f 1 | tr '\n' '\0' |
-    xargs -0rn 1 systemctl list-dependencies --reverse --all --plain -- | grep -o '[^ ]*\.service$' | grep -v ^honeyant-service- | while read -r one; do
+    xargs -0rn 1 systemctl list-dependencies --reverse --all --plain -- | grep -o '[^ ]*\.service$' | while read -r one; do
     ! systemctl --quiet is-active -- "$one" || printf '%s\n' "$one" >>$paused
   done
   systemctl stop 'honeyant-mount@*.service'
 }
 
-# resume ignores transient units, which are gone.
+# start ignores transient units, which are gone.
+start() { tr '\n' '\0' | xargs -0rn 1 systemctl --no-block start --; }
+
+# resume leaves the colony's own services to the new daemon.
 resume() {
-  [ ! -e $paused ] || tr '\n' '\0' <$paused | xargs -0rn 1 systemctl --no-block start --
+  [ ! -e $paused ] || grep -v ^honeyant-service- $paused | start
+  rm -f $paused
+}
+
+# undo starts those too, since a daemon does that only once.
+undo() {
+  [ ! -e $paused ] || start <$paused
   rm -f $paused
 }
 

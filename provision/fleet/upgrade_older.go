@@ -3,6 +3,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -25,11 +26,12 @@ var unitsSource string
 
 var unitsScript = shorten(unitsSource)
 
-const (
-	// stopTime bounds the stop of a daemon, which first waits for the services on its mounts.
-	stopTime = 8 * time.Minute
-	// flushTime bounds the wait for unstored writes. A daemon that stops stores the rest.
-	flushTime = time.Minute
+// stopTime bounds the stop of a daemon, which first waits for the services on its mounts.
+const stopTime = 8 * time.Minute
+
+var (
+	flushTime  = time.Minute // bounds the wait for unstored writes
+	healthTime = time.Minute // bounds the wait for a healthy colony, which it may not have been before
 )
 
 // olderColony takes the machines of a fleet through each step together.
@@ -82,15 +84,27 @@ func (f olderColony) check(ctx context.Context) error {
 		case h.colonyID != f.hosts[0].colonyID:
 			return fmt.Errorf("it is not in the colony of %s", f.hosts[0].name)
 		case h.encrypted() && !h.has(ctx, h.keyFile):
-			return errors.New("its disks are encrypted, and it could not start again without " + h.keyFile)
+			return errors.New("its disks are encrypted, and it could not start again without " + h.keyFile + ". Put your copy there")
 		case h.manager != "none" && h.unit == "" && h.view.Self != "":
 			return errors.New("its daemon is no service, so this command cannot stop it. Upgrade by hand: honeyant help upgrade")
 		case h.view.Leader == "" && hasUnstored(&h.view):
 			return errors.New("it has writes that the colony cannot store without a leader. Run the older version on a majority of the voters first")
 		}
-		return nil
+		return f.checkNewGateway(ctx, h)
 	})
 	return f.refused()
+}
+
+// checkNewGateway refuses to leave an older gateway beside this daemon.
+func (f olderColony) checkNewGateway(ctx context.Context, h *host) error {
+	g, err := h.findGateway(ctx)
+	if err != nil || g.program == "" {
+		return err
+	}
+	if _, err := f.gatewayFor(ctx, h); err != nil {
+		return fmt.Errorf("its gateway must be upgraded too, but %w", err)
+	}
+	return nil
 }
 
 func hasUnstored(s *api.Status) bool {
@@ -113,7 +127,7 @@ func (f olderColony) askToStop(ctx context.Context, colony *api.StoredColony, ch
 	case len(missing) > 0:
 		return honeyant.E("fleet", honeyant.NotPermitted, "", fmt.Errorf("nothing was changed: the colony has formats from before 0.8.0, "+
 			"so all its machines must stop together, and you have not named %s. Name each, shut it down if it is a laptop or a client, "+
-			"or take it out with honeyant node remove", strings.Join(missing, ", ")))
+			"or take it out with honeyant node remove. If you can do none of these, upgrade by hand: honeyant help upgrade", strings.Join(missing, ", ")))
 	case change.AgreeToStop == nil:
 		return honeyant.E("fleet", honeyant.NotPermitted, "", errors.New("nothing was changed: all machines would have to stop"))
 	}
@@ -124,8 +138,9 @@ func (f olderColony) askToStop(ctx context.Context, colony *api.StoredColony, ch
 func stopNotice(level wire.Level, off []string) string {
 	lines := []string{
 		fmt.Sprintf("The colony has the formats of release 0.%d.0. Only one with those of 0.8.0 can be upgraded one by one.", level),
+		"* If all machines run 0.8.0, you need no stop: first run `honeyant upgrade --finish` on one of them.",
 		"* All machines stop together. Sites and services are down until they have started again.",
-		"* The mounts end, and programs lose their open files. What they have written until then is stored.",
+		"* The mounts end, and programs lose their open files. End those that write there: writes during the stop may be lost.",
 		"* The formats are migrated at the start. There is no way back to the older version.",
 	}
 	if len(off) > 0 {
@@ -137,7 +152,12 @@ func stopNotice(level wire.Level, off []string) string {
 
 // stopAndUpgrade takes each step on all machines before the next. Each step can be repeated.
 func (f olderColony) stopAndUpgrade(ctx context.Context) error {
-	for _, step := range []func(context.Context, *host) error{f.pause, f.stopDaemon, f.installOnce, f.resume, f.checkResumed} {
+	f.each(func(h *host) error { return f.pause(ctx, h) })
+	if bad := f.failed(); len(bad) > 0 {
+		f.unpause(context.WithoutCancel(ctx))
+		return fmt.Errorf("no daemon was stopped, because of %s. Fix the problem, and run the command again", strings.Join(bad, ", "))
+	}
+	for _, step := range []func(context.Context, *host) error{f.stopDaemon, f.installOnce, f.resume, f.checkResumed} {
 		f.each(func(h *host) error { return step(ctx, h) })
 		if bad := f.failed(); len(bad) > 0 {
 			return fmt.Errorf("the upgrade has failed on %s, and the colony may be stopped. Fix the problem, and run the command again", strings.Join(bad, ", "))
@@ -146,19 +166,28 @@ func (f olderColony) stopAndUpgrade(ctx context.Context) error {
 	return nil
 }
 
-// pause lets services save their work while the colony still has a quorum.
+// pause lets services save their work while the colony still has a quorum. A daemon that stops
+// together with the others cannot store what is left.
 func (f olderColony) pause(ctx context.Context, h *host) error {
 	f.say(h, "stopping the services on the mounts")
 	if _, err := h.do(ctx, call{script: unitsScript, words: []string{"pause"}, limit: stopTime}); err != nil {
 		return err
 	}
-	_ = h.until(ctx, flushTime, func() error { // other programs may go on writing
+	err := h.until(ctx, flushTime, func() error {
 		if s, err := h.status(ctx); err == nil && hasUnstored(&s) {
-			return errors.New("it has writes that are not stored yet")
+			return errors.New("it has writes that are not stored yet. End the programs that write to its mounts, and see: honeyant status")
 		}
 		return nil
 	})
-	return ctx.Err()
+	return cmp.Or(ctx.Err(), err)
+}
+
+func (f olderColony) unpause(ctx context.Context) {
+	for _, h := range f.hosts {
+		if _, err := h.do(ctx, call{script: unitsScript, words: []string{"undo"}}); err != nil {
+			f.say(h, "WARNING: the services on its mounts may still be stopped: %s", honeyant.Plain(err))
+		}
+	}
 }
 
 // stopDaemon also ends the holder of the mounts and the runners of services.
@@ -210,8 +239,18 @@ func (f olderColony) checkResumed(ctx context.Context, h *host) error {
 	if err != nil {
 		return err
 	}
-	if _, err := f.awaitWhole(ctx, h); err != nil {
+	var s api.Status
+	err = h.until(ctx, healthTime, func() (err error) {
+		if s, err = h.status(ctx); err != nil {
+			return err
+		}
+		return lacks(&s)
+	})
+	if err != nil && (s.Leader == "" || ctx.Err() != nil) {
 		return err
+	}
+	if err != nil { // no other machine has to stop, and the gateways must follow
+		f.say(h, "WARNING: %s", honeyant.Plain(err))
 	}
 	f.say(h, "runs the new version")
 	return nil

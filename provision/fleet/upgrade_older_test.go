@@ -75,3 +75,36 @@ func TestAnOlderColonyStopsAsAWhole(t *testing.T) {
 		t.Errorf("back to the older version: %v", err)
 	}
 }
+
+func TestAnOlderColonyKeepsItsWritesAndGetsItsGateway(t *testing.T) {
+	_, machines := newMachines(t, "one")
+	m, plain := machines[0], options(t, machines)
+	var said strings.Builder
+	if _, err := Up(t.Context(), withGateway(t, plain, &said), Plan{Mount: "/srv/colony", Gateway: true}); err != nil {
+		t.Fatal(err)
+	}
+	m.write(older, "")
+	m.write(serving, "old")
+	m.write(unstored, "text")
+	m.write(lostChunk, "")
+	plain.Program = newerProgram(t, plain)
+	both := withGateway(t, plain, &said)
+	plain.Say = both.Say
+	agree, daemon := Change{AgreeToStop: func(string) error { return nil }}, m.read(pidFile)
+
+	for want, o := range map[string]Options{"its gateway must be upgraded too": plain, "writes that are not stored yet": both} {
+		said.Reset()
+		if _, err := Upgrade(t.Context(), o, agree); err == nil || !strings.Contains(said.String(), want) {
+			t.Errorf("want %q, got %v:\n%s", want, err, &said)
+		}
+		if !m.runsOld() || m.read(pidFile) != daemon {
+			t.Fatalf("the daemon was stopped in spite of %q", want)
+		}
+	}
+
+	m.write(unstored, "")
+	said.Reset()
+	if _, err := Upgrade(t.Context(), both, agree); err != nil || m.read(serving) != "new" || !strings.Contains(said.String(), "too few copies") {
+		t.Errorf("with a lost chunk the %s gateway serves: %v\n%s", m.read(serving), err, &said)
+	}
+}
