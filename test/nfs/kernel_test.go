@@ -150,7 +150,7 @@ func (l *lab) fsx(t *testing.T) {
 func (l *lab) gitAndCompiler(t *testing.T) {
 	long(t)
 	need(t, "git", "cc")
-	equal(t, "the program", l.guest.sh(t, `git init -q nfs/origin; cd nfs/origin; cp -r %s/../volume .
+	equal(t, "the program", l.guest.sh(t, `git init -q nfs/origin; cd nfs/origin; cp -r %s/../filesystem/vfs .
 		echo 'int puts(const char *); int main(void) { return puts("built") < 0; }' >main.c
 		git add .; git -c user.name=a -c user.email=a@example.org commit -qm files; git gc -q
 		git clone -q . ../clone; cd ../clone; cc -c main.c; cc main.o; ./a.out; rm a.out main.o`, l.bin), "built")
