@@ -63,7 +63,11 @@ func TestAdviceWorksOnOnesOwnMachine(t *testing.T) {
 	root, checked := newRoot(), 0
 	root.InitDefaultHelpCmd()
 	for _, dir := range advisers {
-		for at, text := range textsOf(t, dir) {
+		texts := textsOf(t, dir)
+		if len(texts) == 0 {
+			t.Errorf("%s has no source", dir)
+		}
+		for at, text := range texts {
 			for _, found := range advised.FindAllStringSubmatch(text, -1) {
 				cmd, _, _ := root.Find(strings.Fields(found[1]))
 				if cmd == root { // as in "honeyant is installed"
