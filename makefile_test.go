@@ -107,13 +107,61 @@ func TestTheTableOfSuitesIsWellFormed(t *testing.T) {
 			t.Errorf("%s: %v: %s", m[1], err, out)
 		}
 	}
-	for _, m := range regexp.MustCompile(`(\./[\w/]+)\{(.*?)\}`).FindAllStringSubmatch(table, -1) {
-		table += " " + m[1] + strings.ReplaceAll(m[2], ",", "  "+m[1]) + " " // as bash expands braces
-	}
+	table = expandBraces(table)
 	for _, path := range firstGroups(regexp.MustCompile(`[ '"=](?:\./([\w/-]+\w)|(test/[\w/-]+\.(?:sh|py)))`), table) {
 		if _, err := os.Stat(path); err != nil {
 			t.Errorf("an entry uses %s, which does not exist", path)
 		}
+	}
+}
+
+// expandBraces turns ./a/{b,c} into ./a/b ./a/c, as bash does.
+func expandBraces(text string) string {
+	braces := regexp.MustCompile(`(\./[\w/]+)\{(.*?)\}([/.]*)`)
+	return braces.ReplaceAllStringFunc(text, func(word string) string {
+		m := braces.FindStringSubmatch(word)
+		return m[1] + strings.ReplaceAll(m[2], ",", m[3]+" "+m[1]) + m[3]
+	})
+}
+
+// testsIn returns the names of the tests and benchmarks in packages such as ./a and ./b/...
+func testsIn(files map[string]string, packages []string) (names []string) {
+	function := regexp.MustCompile(`(?m)^func ((?:Test|Benchmark)\w+)`)
+	for path, text := range files {
+		dir := "./" + filepath.Dir(path)
+		has := func(pattern string) bool {
+			tree, isTree := strings.CutSuffix(pattern, "...")
+			return pattern == dir || isTree && strings.HasPrefix(dir+"/", tree)
+		}
+		if strings.HasSuffix(path, "_test.go") && slices.ContainsFunc(packages, has) {
+			names = append(names, firstGroups(function, text)...)
+		}
+	}
+	return names
+}
+
+// go test passes if -run matches nothing, so a renamed or moved test would leave its suite green.
+func TestEachPatternOfASuiteFindsATest(t *testing.T) {
+	files, checked := textFiles(t), 0
+	selector := regexp.MustCompile(` -(?:run|bench) ['"]?((?:\^?\w+\$?\|?)*\w)`)
+	table := expandBraces(strings.ReplaceAll(files["test/suites.txt"], "\n    ", " "))
+	for line := range strings.Lines(strings.ReplaceAll(table, "on_systemd ", "./test/systemd ")) {
+		packages := firstGroups(regexp.MustCompile(` (\./[\w/.-]+)`), line)
+		if packages == nil {
+			continue
+		}
+		for _, pattern := range firstGroups(selector, line) {
+			names := testsIn(files, packages)
+			for choice := range strings.SplitSeq(pattern, "|") {
+				checked++
+				if !slices.ContainsFunc(names, regexp.MustCompile(choice).MatchString) {
+					t.Errorf("%s matches no test of %s", choice, packages)
+				}
+			}
+		}
+	}
+	if checked < 50 {
+		t.Errorf("found only %d patterns", checked)
 	}
 }
 
@@ -170,6 +218,8 @@ func TestAllSuitesRunAndAreSummedUp(t *testing.T) {
 bad: fails in a loop
   $ for code in 1 0; do (exit $code); done
   $ echo did rest
+piped: fails in a pipe
+  $ false | cat
 good: passes
   $ TEST='echo did' gotest -run="$ROUNDS"
       $(flags duration=3m steps=12 seed faults)
@@ -182,7 +232,7 @@ speed: is no test
 `
 	did, out, err := trySuite(t, table, "NAME=all", "ROUNDS=a|b", "DURATION=1h", "SEED=7", "TESTFLAGS=-short")
 	want := []string{"-count=1 -run=a|b -duration=1h -steps=12 -seed=7 -short", "slow 7"}
-	summary := regexp.MustCompile(`FAILED +\d+ s  bad\npassed +\d+ s  good\npassed +\d+ s  slow\n`)
+	summary := regexp.MustCompile(`FAILED +\d+ s  bad\nFAILED +\d+ s  piped\npassed +\d+ s  good\npassed +\d+ s  slow\n`)
 	if err == nil || !slices.Equal(did, want) || !summary.MatchString(out) {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -92,7 +92,7 @@ run() (
   done
   while read -r -u 3 command; do
     echo "\$ $command"
-    bash -ec "$words; $command" 3<&- && continue
+    bash -o pipefail -ec "$words; $command" 3<&- && continue
     status=1
     [ -n "${KEEP_GOING-}" ] || break
   done 3< <(commands "$1")

@@ -5,7 +5,8 @@
 //	strict LOG times          prints the times of the parts and of the slowest tests
 //	strict LOG check LIST     fails for each test that only skipped, unless LIST excuses it
 //
-// A run fails if it has no test at all, as when -run names a test that was renamed.
+// A run fails if it has no test at all, as when -run names a test that was renamed. It also fails
+// if all its tests skip, whatever LIST excuses.
 package main
 
 import (

@@ -52,14 +52,14 @@ func record(events io.Reader, out, log, times io.Writer) error {
 				return err
 			}
 			delete(running, name)
-			ran = true
+			ran = ran || e.Action == "pass"
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(running)) { // a panic or timeout cut them off
 		fmt.Fprint(out, running[name])
 	}
 	if !ran {
-		return errors.New("no test ran")
+		return errors.New("no test ran: all were skipped, or none matched")
 	}
 	return nil
 }

@@ -52,6 +52,9 @@ func TestARunWithoutTestsFails(t *testing.T) {
 	if record(stream(t, event{Action: "pass"}), io.Discard, io.Discard, io.Discard) == nil {
 		t.Error("it passed")
 	}
+	if record(stream(t, event{Action: "skip", Test: "TestWeek"}, event{Action: "pass"}), io.Discard, io.Discard, io.Discard) == nil {
+		t.Error("it passed with a test that only skipped")
+	}
 }
 
 func TestASkipNeedsAnExcuseOrAnotherRun(t *testing.T) {
