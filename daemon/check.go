@@ -10,13 +10,12 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv/pebblekv"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/fsck"
 )
 
 // Check copies the state aside (by hard links) and checks the copy, so that nothing waits. It takes
 // about memory bytes. Conflict: a check is in progress. NoSpace: its temporary files do not fit.
-func (d *database) Check(ctx context.Context, memory int64) ([]meta.Fault, error) {
+func (d *database) Check(ctx context.Context, memory int64) ([]fsck.Fault, error) {
 	if !d.checking.TryLock() {
 		return nil, honeyant.E("node.check", honeyant.Conflict, "metadata", errors.New("another fsck is running; wait until it finishes"))
 	}

@@ -45,7 +45,7 @@ type examiner struct {
 	index uint64
 
 	mu      sync.Mutex // guards all below, and the records
-	records map[honeyant.NodeID]*record
+	records map[honeyant.NodeID]*examHistory
 	ended   bool
 }
 
@@ -71,8 +71,8 @@ type examinerNeeds struct {
 	examine func(ctx context.Context, id honeyant.NodeID, connect []honeyant.NodeID) (examCall, error)
 }
 
-// record is what the exams of one machine have shown.
-type record struct {
+// examHistory is what the exams of one machine have shown.
+type examHistory struct {
 	running  chan struct{} // closed when the exam in progress ends; nil if there is none
 	asked    time.Time
 	index    uint64 // the newest log entry then
@@ -109,7 +109,7 @@ func (m *misses) note(began time.Time, ok bool) {
 
 func newExaminer(ctx context.Context, needs examinerNeeds, term uint64) *examiner {
 	return &examiner{examinerNeeds: needs, term: term, ctx: ctx, wake: make(chan struct{}, 1),
-		records: map[honeyant.NodeID]*record{}, found: map[honeyant.NodeID]health.Fault{}}
+		records: map[honeyant.NodeID]*examHistory{}, found: map[honeyant.NodeID]health.Fault{}}
 }
 
 // run works until the leadership ends.
@@ -211,9 +211,9 @@ func addStores(f *health.Facts, m *honeyant.Map) {
 }
 
 // record finds or makes a machine's record. The caller holds mu.
-func (e *examiner) record(id honeyant.NodeID) *record {
+func (e *examiner) record(id honeyant.NodeID) *examHistory {
 	if e.records[id] == nil {
-		e.records[id] = &record{level: time.Now()}
+		e.records[id] = &examHistory{level: time.Now()}
 	}
 	return e.records[id]
 }
@@ -312,7 +312,7 @@ func (e *examiner) start(id honeyant.NodeID, connect []honeyant.NodeID, index ui
 func (e *examiner) wakeUp() { wait.Wake(e.wake) }
 
 // take books the answer to an exam.
-func (r *record) take(answer *examCall, connect []honeyant.NodeID, began time.Time) {
+func (r *examHistory) take(answer *examCall, connect []honeyant.NodeID, began time.Time) {
 	reach := map[honeyant.NodeID]misses{}
 	for i, id := range connect[:min(len(connect), len(answer.Reached))] {
 		m := r.reach[id]

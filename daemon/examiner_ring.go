@@ -57,6 +57,6 @@ func (e *examiner) askRing(ring []*health.Facts, all []health.Facts) {
 }
 
 // unvouched reports whether the last round of the ring has left the machine in doubt.
-func (r *record) unvouched() bool {
+func (r *examHistory) unvouched() bool {
 	return r.asked.Before(r.round) && time.Since(r.round) >= examTick-examSlack && (r.answered.Before(r.round) || r.vouched.Before(r.round))
 }

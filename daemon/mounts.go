@@ -59,7 +59,3 @@ func (c mountCommands) list(context.Context, api.None) (api.MountsStatus, error)
 func (n *Node) AwaitReady(ctx context.Context, tell func(string)) {
 	n.mounts.AwaitReady(ctx, n.Failed(), func() bool { return n.locator.leaderNow() != 0 }, tell)
 }
-
-// ForgetMount removes path from the saved mounts while no daemon runs in dir. It reports whether
-// the mount was saved.
-func ForgetMount(dir, path string) (remembered bool, err error) { return mounts.Forget(dir, path) }

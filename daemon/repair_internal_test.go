@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/daemon/lossbook"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 func TestDivergedMetadataMovesBeforeItIsOpened(t *testing.T) {
@@ -30,7 +30,7 @@ func TestDivergedMetadataMovesBeforeItIsOpened(t *testing.T) {
 	if err := rp.open(); err != nil || exists(h.marker(damagedFile)) {
 		t.Errorf("the marker stays: %v", err)
 	}
-	if held, _ := lossbook.Open(lossbook.Options{FS: h.fs, Dir: h.path}).Held(); len(held) != 1 || held[0].Kind != meta.LossRollback {
+	if held, _ := lossbook.Open(lossbook.Options{FS: h.fs, Dir: h.path}).Held(); len(held) != 1 || held[0].Kind != record.LossRollback {
 		t.Errorf("on record: %+v", held)
 	}
 }

@@ -220,7 +220,7 @@ func TestLinksThatHaveEndedLookLikeGuessedOnes(t *testing.T) {
 			return errors.Join(accounts.Store(s.store).Remove(ctx, anna), accounts.Store(s.store).Add(ctx, anna, "", "/"))
 		}},
 		{"a lost folder", "/f", func(links.Link, string) error {
-			_, err := users.RemoveFolder(s.users, users.Everybody, s.at("team"))
+			_, err := users.RemoveFolder(s.users, accounts.Everybody, s.at("team"))
 			return err
 		}},
 	} {
@@ -329,7 +329,7 @@ func TestACollectingLinkOnlyTakesFilesWhileItsMakerMayWrite(t *testing.T) {
 	}
 	locked := s.add("team", links.Request{User: anna, Collect: true, Password: "secret"}).URL()
 	s.want("401", "PUT", locked+"late", "1")
-	check(t, users.SetFolder(s.users, users.Folder{User: users.Everybody, Path: s.at("team"), ReadOnly: true}))
+	check(t, users.SetFolder(s.users, users.Folder{User: accounts.Everybody, Path: s.at("team"), ReadOnly: true}))
 	s.want("404", "PUT", url+"late", "1")
 	content, err := os.ReadFile(s.at("team/new"))
 	_, late := os.Stat(s.at("team/late"))
@@ -374,7 +374,7 @@ func TestATransferEndsWithItsLink(t *testing.T) {
 	awaitRunning(3)
 	check(t, accounts.Store(s.store).Remove(t.Context(), boss))
 	awaitRunning(2)
-	_, err = users.RemoveFolder(s.users, users.Everybody, s.at("team"))
+	_, err = users.RemoveFolder(s.users, accounts.Everybody, s.at("team"))
 	check(t, err)
 	awaitRunning(1)
 	var all sync.WaitGroup

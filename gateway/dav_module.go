@@ -25,6 +25,7 @@ import (
 	"github.com/honeyant/honeyant/drive/web"
 	"github.com/honeyant/honeyant/drive/webdav"
 	"github.com/honeyant/honeyant/gateway/terminal"
+	"github.com/honeyant/honeyant/internal/parse/saved"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -83,7 +84,7 @@ func (m *davModule) Provision(ctx caddy.Context) error {
 // checkUsers logs who cannot log in.
 func (m *davModule) checkUsers() error {
 	names, err := users.Names(m.Users)
-	if errors.Is(err, users.ErrNotText) { // an error would keep the gateway's other sites from starting
+	if errors.Is(err, saved.ErrNotText) { // an error would keep the gateway's other sites from starting
 		m.log.Error("nobody can log in", "error", err)
 		return nil
 	}

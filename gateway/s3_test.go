@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/users"
 )
 
@@ -40,7 +40,7 @@ func TestAnS3DownloadEndsWithItsKey(t *testing.T) {
 // An upload stands for the objects, since a test cannot set their ctime back.
 func TestARunningGatewayAppliesLifecycleRules(t *testing.T) {
 	h := newHouse(t, "", "")
-	upload := h.top + "/team/" + served.Uploads + "/" + strings.Repeat("0", 16) + strings.Repeat("A", 26)
+	upload := h.top + "/team/" + access.Uploads + "/" + strings.Repeat("0", 16) + strings.Repeat("A", 26)
 	check(t, os.MkdirAll(upload, 0o700))
 	check(t, os.WriteFile(upload+"/upload.json", []byte(`{"key":"plan","began":"2014-01-15T10:30:00Z"}`), 0o600))
 	const rules = "<LifecycleConfiguration><Rule><Prefix>pl</Prefix><Status>Enabled</Status>" +

@@ -9,9 +9,6 @@ import (
 	"github.com/honeyant/honeyant/meta/shadow"
 )
 
-// ErrNotHeld means that an operation needs a record that a Shadow does not hold: ask the leader.
-var ErrNotHeld = shadow.ErrNotHeld
-
 // Shadow runs operations over the records that a session holds exclusively. The leader runs the
 // same code, so a Flush of them has the same result there. Not safe for concurrent use.
 type Shadow struct {
@@ -48,8 +45,8 @@ func (s *Shadow) Take(r *TakeReply) (fresh []honeyant.Ino, err error) {
 func (s *Shadow) Do(l Local) (Reply, []record.Touched, error) {
 	tx := s.tx.begin(s.Reader(), Env{Now: l.Now, NewIno: l.Ino, Level: wire.Newest, Shadow: true, Opens: shadowOpens{s.State}, Inodes: s.Inode})
 	reply, changes, err := evaluate(tx, l.Op)
-	if errors.Is(err, ErrNotHeld) {
-		return nil, nil, ErrNotHeld
+	if errors.Is(err, shadow.ErrNotHeld) {
+		return nil, nil, shadow.ErrNotHeld
 	}
 	_, commit := l.Op.(*Commit)
 	read := make([]record.Touched, 0, len(tx.read.files)+int(min(l.Ino, 1))) // with room for a new inode
@@ -57,11 +54,11 @@ func (s *Shadow) Do(l Local) (Reply, []record.Touched, error) {
 		if s.Use(f.Volume, f.Ino, commit) {
 			read = append(read, record.Touched{Ino: f.Ino})
 		} else if f.Ino != l.Ino || l.Ino == 0 {
-			return nil, nil, ErrNotHeld
+			return nil, nil, shadow.ErrNotHeld
 		}
 	}
 	if err == nil && changes.Len() > 0 && !fitsJournal(l.Op) {
-		err = ErrNotHeld
+		err = shadow.ErrNotHeld
 	}
 	if err == nil {
 		err = s.pay(tx)

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // everyLease grants what is asked for.
@@ -67,14 +68,14 @@ func TestShadowOfADirectoryInParts(t *testing.T) {
 		t.Errorf("a name of the first part: %v", err)
 	}
 	ahead, whole := s.Ahead(dir, names[10])
-	if err := look(names[10]); !errors.Is(err, ErrNotHeld) || s.Knows(dir, names[10]) || ahead < 1 || ahead > 10 || whole < 15 || whole > 60 {
+	if err := look(names[10]); !errors.Is(err, shadow.ErrNotHeld) || s.Knows(dir, names[10]) || ahead < 1 || ahead > 10 || whole < 15 || whole > 60 {
 		t.Errorf("a name of the second part: %v, %d of %d names ahead", err, ahead, whole)
 	}
-	if _, _, err := s.Do(Local{Op: &ReadDir{Volume: 1, Dir: dir}}); !errors.Is(err, ErrNotHeld) {
+	if _, _, err := s.Do(Local{Op: &ReadDir{Volume: 1, Dir: dir}}); !errors.Is(err, shadow.ErrNotHeld) {
 		t.Errorf("listing what is known in part: %v", err)
 	}
 	take(third) // crossed the second
-	if err := look(names[20]); !errors.Is(err, ErrNotHeld) {
+	if err := look(names[20]); !errors.Is(err, shadow.ErrNotHeld) {
 		t.Errorf("a name behind a gap: %v", err)
 	}
 	take(second)
@@ -98,7 +99,7 @@ func TestShadowOfADirectoryInParts(t *testing.T) {
 		t.Errorf("listing what is known as a whole: %v, %v", r, err)
 	}
 	s.Drop(dir)
-	if s.Has(dir) || s.Knows(dir, names[0]) || !errors.Is(look(names[0]), ErrNotHeld) {
+	if s.Has(dir) || s.Knows(dir, names[0]) || !errors.Is(look(names[0]), shadow.ErrNotHeld) {
 		t.Error("something is left of what was dropped")
 	}
 }

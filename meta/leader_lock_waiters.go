@@ -10,13 +10,14 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
 func newLockQueue(t *leadership) *lease.LockQueue {
 	return lease.NewLockQueue(lease.QueueOptions{
-		Locks: func(f lease.OpenFile) Locks { // if they cannot be read, the waiters' requests report that
+		Locks: func(f lease.OpenFile) filelock.List { // if they cannot be read, the waiters' requests report that
 			return newTx(t.overlay, Env{}).locks(f.Volume).load(f.Ino).Expire(honeyant.TimeOf(t.l.o.Now()))
 		},
 		IsDelegation: IsDelegation,
@@ -29,7 +30,7 @@ func newLockQueue(t *leadership) *lease.LockQueue {
 
 // awaitLock runs an AwaitLock. Its reply promises nothing, so it needs no quorum.
 func awaitLock(ctx context.Context, t *leadership, call *Call, op *AwaitLock) (Reply, error) {
-	var alone Locks // gives the lock its stored form
+	var alone filelock.List // gives the lock its stored form
 	if _, _, err := alone.Lock(call.Session, op.Lock); err != nil {
 		return nil, err
 	}
@@ -88,10 +89,10 @@ func yieldToWaiters(queue *lease.LockQueue, call *Call, ev *evaluated) {
 
 // requestedLocks returns the locks that op asks for. Those that replace a delegation are held
 // already.
-func requestedLocks(op Op) (lease.OpenFile, Locks) {
+func requestedLocks(op Op) (lease.OpenFile, filelock.List) {
 	switch op := op.(type) {
 	case *Lock:
-		return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}, Locks{op.Lock}
+		return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}, filelock.List{op.Lock}
 	case *SwapLocks:
 		if len(op.Locks) > 0 && IsDelegation(op.Locks[0]) {
 			return lease.OpenFile{Volume: op.Volume, Ino: op.Ino}, op.Locks

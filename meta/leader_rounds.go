@@ -7,7 +7,6 @@ package meta
 import (
 	"context"
 	"errors"
-	"math"
 	"sync"
 	"time"
 
@@ -152,14 +151,9 @@ func (v *Verifier) Await(ctx context.Context, r *Round) error {
 // Verify joins a round and waits for it.
 func (v *Verifier) Verify(ctx context.Context) error { return v.Await(ctx, v.Join()) }
 
-// VerifyWithin is like Verify for calls that are not urgent. It waits up to patience for another
-// call to start a round, and only then starts one itself. This saves messages in an idle colony.
-func (v *Verifier) VerifyWithin(ctx context.Context, patience time.Duration) error {
-	return v.VerifyAmong(ctx, patience, math.MaxInt)
-}
-
-// VerifyAmong is like VerifyWithin, but also starts the round as soon as the given number of
-// callers wait for it.
+// VerifyAmong is like Verify for calls that are not urgent. It waits up to patience for another
+// call to start a round, or until the given number of callers wait, and only then starts one
+// itself. This saves messages in an idle colony.
 func (v *Verifier) VerifyAmong(ctx context.Context, patience time.Duration, callers int) error {
 	if patience <= 0 {
 		return v.Verify(ctx)

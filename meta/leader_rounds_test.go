@@ -2,6 +2,7 @@ package meta_test
 
 import (
 	"context"
+	"math"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -36,7 +37,7 @@ func TestCallsInNoHurryShareARound(t *testing.T) {
 		for i := range 3 {
 			calls.Go(func() {
 				time.Sleep(time.Duration(i) * 30 * time.Millisecond)
-				if err := v.VerifyWithin(t.Context(), 100*time.Millisecond); err != nil {
+				if err := v.VerifyAmong(t.Context(), 100*time.Millisecond, math.MaxInt); err != nil {
 					t.Error(err)
 				}
 			})
@@ -55,7 +56,7 @@ func TestACallInAHurryTakesTheOthersAlong(t *testing.T) {
 		v := meta.NewRounds(t.Context(), q.ask)
 		var calls sync.WaitGroup
 		calls.Go(func() {
-			if err := v.VerifyWithin(t.Context(), 100*time.Millisecond); err != nil {
+			if err := v.VerifyAmong(t.Context(), 100*time.Millisecond, math.MaxInt); err != nil {
 				t.Error(err)
 			}
 			if d := time.Since(q.born); d != 21*time.Millisecond {
@@ -80,7 +81,7 @@ func TestTheEndOfALeadershipEndsPatience(t *testing.T) {
 		leadership, end := context.WithCancel(t.Context())
 		v := meta.NewRounds(leadership, q.ask)
 		time.AfterFunc(10*time.Millisecond, end)
-		if err := v.VerifyWithin(t.Context(), time.Second); honeyant.KindOf(err) != honeyant.NotLeader {
+		if err := v.VerifyAmong(t.Context(), time.Second, math.MaxInt); honeyant.KindOf(err) != honeyant.NotLeader {
 			t.Fatalf("got %v, want NotLeader", err)
 		}
 		v.End()

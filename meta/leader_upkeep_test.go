@@ -7,12 +7,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
 func lockOp(ino honeyant.Ino, owner uint64) *meta.Lock {
-	return &meta.Lock{Volume: honeyant.MainVolume, Ino: ino, Lock: meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: owner, End: 1<<63 - 1}}
+	return &meta.Lock{Volume: honeyant.MainVolume, Ino: ino, Lock: filelock.Lock{Kind: filelock.Posix, Write: true, Owner: owner, End: 1<<63 - 1}}
 }
 
 // Rule 18: past the TTL a session is suspect; a real conflict ends it, and nothing else does for 10

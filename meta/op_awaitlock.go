@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // AwaitLock queues for a lock, for about a second. Granted in the reply means that the session
@@ -19,7 +20,7 @@ import (
 type AwaitLock struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
-	Lock   FileLock      // Session is filled in by the leader
+	Lock   filelock.Lock // Session is filled in by the leader
 	Waited time.Duration // since the program asked; the longest wait goes first
 	Leave  bool          // give the place up. An AwaitLock in progress then names no Conflict.
 }

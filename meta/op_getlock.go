@@ -4,13 +4,14 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // GetLock reports whether Lock would be granted (F_GETLK).
 type GetLock struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
-	Lock   FileLock
+	Lock   filelock.Lock
 }
 
 // Code implements Op.

@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -79,8 +80,8 @@ func (o *InheritLocks) move(tx *Tx, ino honeyant.Ino) bool {
 	return true
 }
 
-func servesClient(list Locks, id honeyant.SessionID) bool {
-	return slices.ContainsFunc(list, func(l FileLock) bool { return l.Session == id && l.OfClient() })
+func servesClient(list filelock.List, id honeyant.SessionID) bool {
+	return slices.ContainsFunc(list, func(l filelock.Lock) bool { return l.Session == id && l.OfClient() })
 }
 
 // lostAtExpiry lists the next files whose locks an expired session loses although nobody wants

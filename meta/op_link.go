@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // Link creates a hard link to an inode that is not a directory.
@@ -41,7 +42,7 @@ func (o *Link) eval(tx *Tx) (Reply, error) {
 		return nil, err
 	}
 	if o.Unnamed && tx.Shadow {
-		return nil, ErrNotHeld // as for Make
+		return nil, shadow.ErrNotHeld // as for Make
 	}
 	dir, err := tx.liveDirectory(op, o.Volume, o.Parent)
 	if err != nil {

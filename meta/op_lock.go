@@ -13,7 +13,7 @@ import (
 type Lock struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
-	Lock   FileLock // Session is filled in by the leader
+	Lock   filelock.Lock // Session is filled in by the leader
 }
 
 // Code implements Op.
@@ -42,25 +42,10 @@ func (o *Lock) eval(tx *Tx) (Reply, error) {
 	return &LockReply{Granted: true}, nil
 }
 
-// LockKind distinguishes POSIX locks from flock locks.
-type LockKind = filelock.Kind
-
-// The kinds of locks.
-const (
-	LockPosix = filelock.Posix
-	LockFlock = filelock.Flock
-)
-
-// FileLock is one lock, and Locks is the list of an inode's locks.
-type (
-	FileLock = filelock.Lock
-	Locks    = filelock.List
-)
-
 // LockReply reports whether a lock was granted, and if not, gives one conflicting lock.
 type LockReply struct {
 	Granted  bool
-	Conflict FileLock
+	Conflict filelock.Lock
 	// Unlocked is GetLock's answer that the file has no lock at all. A shared lease on
 	// lease.LocksOf the file may cover that. From level 6 on.
 	Unlocked bool

@@ -10,9 +10,9 @@ import (
 )
 
 // manyLocks are n locks of a session, one owner each if owners, far from the start of the file.
-func manyLocks(s honeyant.SessionID, n int, owners bool) (l Locks) {
+func manyLocks(s honeyant.SessionID, n int, owners bool) (l filelock.List) {
 	for i := range uint64(n) {
-		one := FileLock{Kind: LockPosix, Write: true, Session: s, Owner: 1, PID: 1 << 31, Start: 1<<62 + 10*i, End: 1<<62 + 10*i + 4}
+		one := filelock.Lock{Kind: filelock.Posix, Write: true, Session: s, Owner: 1, PID: 1 << 31, Start: 1<<62 + 10*i, End: 1<<62 + 10*i + 4}
 		if owners {
 			one.Owner = 1<<63 + i
 		}
@@ -32,10 +32,10 @@ func TestUnlockDoesNotOutgrowTheList(t *testing.T) {
 		rec := sessionRecord{}
 		tx.store(record.SessionKey(9), rec.fields)
 	})
-	lock := func(from, to uint64) FileLock {
-		return FileLock{Kind: LockPosix, Write: true, Owner: 1, Start: 1<<62 + from, End: 1<<62 + to}
+	lock := func(from, to uint64) filelock.Lock {
+		return filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1, Start: 1<<62 + from, End: 1<<62 + to}
 	}
-	v.refused(&Lock{Volume: 1, Ino: ino, Lock: FileLock{Kind: LockPosix, Write: true, Owner: 1}}, honeyant.NoLocks)
+	v.refused(&Lock{Volume: 1, Ino: ino, Lock: filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1}}, honeyant.NoLocks)
 	v.refused(&Unlock{Volume: 1, Ino: ino, Lock: lock(12, 12)}, honeyant.NoLocks)
 	v.do(&Unlock{Volume: 1, Ino: ino, Lock: lock(20, 24)})
 	v.do(&Unlock{Volume: 1, Ino: ino, Lock: lock(12, 12)})
@@ -53,8 +53,8 @@ func TestCloseSessionBesideLongLockLists(t *testing.T) {
 	for n := range files {
 		ino := v.mk(1, fmt.Sprint(n), honeyant.ModeFile)
 		v.edit(func(tx *Tx) {
-			own := FileLock{Kind: LockPosix, Session: 9, Owner: 1, End: 1}
-			tx.locks(1).store(ino, append(Locks{own}, manyLocks(8, others, true)...))
+			own := filelock.Lock{Kind: filelock.Posix, Session: 9, Owner: 1, End: 1}
+			tx.locks(1).store(ino, append(filelock.List{own}, manyLocks(8, others, true)...))
 			tx.put(record.HeldKey(9, 1, ino), nil)
 			tx.put(record.HeldKey(8, 1, ino), nil)
 		})

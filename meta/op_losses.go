@@ -17,45 +17,27 @@ import (
 // The record of losses lists what the colony has given up, until a person acknowledges it. A full
 // disk does not stop it, but bounds it. All of this needs level 4.
 
-// Loss is an entry of the record of losses.
-type Loss = record.Loss
-
-// LossKind tells what was given up.
-type LossKind = record.LossKind
-
-// The kinds of losses; package record describes them.
-const (
-	LossWrite    = record.LossWrite
-	LossLog      = record.LossLog
-	LossTrash    = record.LossTrash
-	LossFile     = record.LossFile
-	LossStore    = record.LossStore
-	LossRollback = record.LossRollback
-	LossRestore  = record.LossRestore
-	LossConflict = record.LossConflict
-)
-
 // MaxLossBatch bounds the losses in one call or reply.
 const MaxLossBatch = 128
 
 const maxLossCursor = 64
 
-func lossList(c *wire.Codec, list *[]Loss) {
-	wire.Slice(c, list, MaxLossBatch, func(c *wire.Codec, l *Loss) { l.Listed(c) })
+func lossList(c *wire.Codec, list *[]record.Loss) {
+	wire.Slice(c, list, MaxLossBatch, func(c *wire.Codec, l *record.Loss) { l.Listed(c) })
 }
 
 // lossCopies encodes or decodes what level 6 adds to a list.
-func lossCopies(c *wire.Codec, list []Loss) {
-	some := slices.ContainsFunc(list, func(l Loss) bool { return l.Copy != 0 })
+func lossCopies(c *wire.Codec, list []record.Loss) {
+	some := slices.ContainsFunc(list, func(l record.Loss) bool { return l.Copy != 0 })
 	if (c.Decoding() || some) && c.Since(feature.Conflicts) {
-		wire.Extend(c, list, func(c *wire.Codec, l *Loss) { wire.Uint(c, &l.Copy) })
+		wire.Extend(c, list, func(c *wire.Codec, l *record.Loss) { wire.Uint(c, &l.Copy) })
 	}
 }
 
 // NoteLosses adds to the record of losses. A loss whose entry already has its time is skipped, so
 // that a call may be repeated.
 type NoteLosses struct {
-	Losses []Loss // at most MaxLossBatch
+	Losses []record.Loss // at most MaxLossBatch
 	// Sought adds nothing. It ends the search for the paths of these entries, with what was found.
 	Sought bool
 }
@@ -77,13 +59,13 @@ func (o *NoteLosses) eval(tx *Tx) (Reply, error) {
 		if !l.Kind.Known() {
 			return nil, honeyant.E("meta.NoteLosses", honeyant.Invalid, l.Path, fmt.Errorf("a loss of %v", l.Kind))
 		}
-		var old Loss
+		var old record.Loss
 		switch there := tx.load(l.Key(), old.Fields); {
 		case o.Sought && there:
 			old.Path, old.Sought = cmp.Or(l.Path, old.Path), true
 			old.Complete(tx.Now)
 			tx.store(l.Key(), old.Fields)
-			var sum Loss
+			var sum record.Loss
 			if key := record.LossSumKey(l.Kind); tx.load(key, sum.Fields) && sum.Number == old.Number {
 				sum.Path = old.Path
 				tx.store(key, sum.Fields)
@@ -96,7 +78,7 @@ func (o *NoteLosses) eval(tx *Tx) (Reply, error) {
 }
 
 // noteLoss adds a loss to the record. Below level 4 it does nothing.
-func (t *Tx) noteLoss(l Loss) {
+func (t *Tx) noteLoss(l record.Loss) {
 	if t.Level < feature.Losses || t.Shadow {
 		return
 	}
@@ -104,7 +86,7 @@ func (t *Tx) noteLoss(l Loss) {
 		locateLoss(t, &l)
 	}
 	l.Complete(t.Now)
-	var old Loss
+	var old record.Loss
 	there := t.load(l.Key(), old.Fields)
 	if !there && !l.Rest {
 		if listed := record.CounterListed(l.Kind); !t.Full || t.count(listed) < limit.MaxLosses {
@@ -122,7 +104,7 @@ func (t *Tx) noteLoss(l Loss) {
 	if l.Unsought() {
 		t.next(record.CounterUnsought)
 	}
-	var sum Loss
+	var sum record.Loss
 	t.load(record.LossSumKey(l.Kind), sum.Fields)
 	if l.Count += sum.Count - old.Count; l.At.Before(sum.At) {
 		l.At = sum.At
@@ -132,13 +114,13 @@ func (t *Tx) noteLoss(l Loss) {
 
 // locateLoss finds the path of a loss as far as that needs no search. It recalls no lease: the
 // machine that holds one may be the one in trouble.
-func locateLoss(tx *Tx, l *Loss) {
+func locateLoss(tx *Tx, l *record.Loss) {
 	const v = honeyant.MainVolume
 	quiet := newTx(tx.base, Env{})
 	var d record.Dentry
 	if l.Dir != 0 {
 		quiet.load(record.DentryKey(v, l.Dir, l.Path), d.Fields)
-		dir := Loss{Kind: l.Kind, Node: l.Node, Ino: l.Dir}
+		dir := record.Loss{Kind: l.Kind, Node: l.Node, Ino: l.Dir}
 		if dir.Path = pathOfDir(quiet, l.Dir); dir.Path == "" {
 			tx.load(dir.Key(), dir.Fields) // it was lost too
 		}
@@ -163,7 +145,7 @@ func pathOfDir(tx *Tx, ino honeyant.Ino) string {
 
 // eachLoss calls fn for the entries between two cursors, until it returns false. An empty cursor
 // stands for that end of the record.
-func eachLoss(tx *Tx, after, until []byte, fn func(key []byte, l *Loss) bool) {
+func eachLoss(tx *Tx, after, until []byte, fn func(key []byte, l *record.Loss) bool) {
 	from, to := []byte{record.TabLoss, 1}, []byte{record.TabLoss + 1}
 	if len(after) > 0 && after[0] > 0 {
 		from = slices.Concat([]byte{record.TabLoss}, after, []byte{0})
@@ -176,9 +158,9 @@ func eachLoss(tx *Tx, after, until []byte, fn func(key []byte, l *Loss) bool) {
 	}
 }
 
-func scanLosses(tx *Tx, from, to []byte, fn func(key []byte, l *Loss) bool) {
+func scanLosses(tx *Tx, from, to []byte, fn func(key []byte, l *record.Loss) bool) {
 	tx.scan(from, to, func(k, raw []byte) bool {
-		var l Loss
+		var l record.Loss
 		if err := wire.Unmarshal(raw, l.Fields); err != nil {
 			tx.fail(honeyant.E("meta.Losses", honeyant.Corrupt, record.KeyString(k), err))
 			return false
@@ -206,7 +188,7 @@ func (o *ListLosses) Fields(c *wire.Codec) {
 
 func (o *ListLosses) eval(tx *Tx) (Reply, error) {
 	r := &LossesReply{Number: tx.count(record.CounterLoss), Unsought: tx.count(record.CounterUnsought)}
-	add := func(key []byte, l *Loss) bool {
+	add := func(key []byte, l *record.Loss) bool {
 		if r.Losses = append(r.Losses, *l); len(r.Losses) == MaxLossBatch {
 			r.Next = bytes.Clone(key[1:])
 		}
@@ -222,7 +204,7 @@ func (o *ListLosses) eval(tx *Tx) (Reply, error) {
 
 // LossesReply is a page of the record of losses.
 type LossesReply struct {
-	Losses []Loss
+	Losses []record.Loss
 	Next   []byte // empty at the end
 	Number uint64 // of the record's last change
 	// Unsought changes whenever a loss comes without its path.
@@ -259,8 +241,8 @@ func (o *AckLosses) Fields(c *wire.Codec) {
 
 func (o *AckLosses) eval(tx *Tx) (Reply, error) {
 	const most = MaxTouched / 4
-	var seen []Loss
-	eachLoss(tx, o.After, o.Until, func(_ []byte, l *Loss) bool {
+	var seen []record.Loss
+	eachLoss(tx, o.After, o.Until, func(_ []byte, l *record.Loss) bool {
 		if l.Number <= o.Seen {
 			seen = append(seen, *l)
 		}
@@ -271,7 +253,7 @@ func (o *AckLosses) eval(tx *Tx) (Reply, error) {
 		if listed := record.CounterListed(l.Kind); !l.Rest {
 			tx.setCount(listed, max(1, tx.count(listed))-1)
 		}
-		var sum Loss
+		var sum record.Loss
 		if key := record.LossSumKey(l.Kind); tx.load(key, sum.Fields) && sum.Count > l.Count {
 			sum.Count -= l.Count
 			tx.store(key, sum.Fields)

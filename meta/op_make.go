@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // Make creates a file, directory, symlink, fifo, socket or device. The umask applies only if the
@@ -59,7 +60,7 @@ func (o *Make) Fields(c *wire.Codec) {
 func (o *Make) eval(tx *Tx) (Reply, error) {
 	const op = "meta.Make"
 	if (o.Unnamed || o.LinkRoot) && tx.Shadow {
-		return nil, ErrNotHeld // journal records use the level 1 format, which lacks these fields
+		return nil, shadow.ErrNotHeld // journal records use the level 1 format, which lacks these fields
 	}
 	if err := o.check(op); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/kv/kvtest"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -207,7 +208,7 @@ func TestDropLocks(t *testing.T) {
 	v := newVolume(t)
 	ino := v.mk(1, "f", honeyant.ModeFile)
 	lock := func(s honeyant.SessionID, from uint64) {
-		_, changes, err := Eval(v.db, Env{Session: s}, &Lock{Volume: 1, Ino: ino, Lock: FileLock{Kind: LockPosix, Write: true, Start: from, End: from}})
+		_, changes, err := Eval(v.db, Env{Session: s}, &Lock{Volume: 1, Ino: ino, Lock: filelock.Lock{Kind: filelock.Posix, Write: true, Start: from, End: from}})
 		if err != nil || v.db.Apply(changes) != nil {
 			t.Fatal(err)
 		}

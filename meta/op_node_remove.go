@@ -46,7 +46,7 @@ func (o *RemoveNode) eval(tx *Tx) (Reply, error) {
 	if id, last := lastReplica(tx, o); last && !o.Force {
 		return nil, honeyant.E(op, honeyant.Conflict, o.ID.String(), fmt.Errorf("it has the last good replica of chunk %v", id))
 	} else if last {
-		tx.noteLoss(Loss{Kind: LossStore, Node: o.ID, Detail: "the machine was removed by force with the last copy of some data"})
+		tx.noteLoss(record.Loss{Kind: record.LossStore, Node: o.ID, Detail: "the machine was removed by force with the last copy of some data"})
 	}
 	for i := range gone {
 		gone[i].Store.State = honeyant.StoreRemoved

@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // ReserveQuota adds Need to the session's credit in a quota, and up to Extra more if plenty is
@@ -131,7 +132,7 @@ func (s *Shadow) pay(tx *Tx) error {
 		switch {
 		case tx.prepaid || c.Amount == record.Amount{} && c.Orphans == 0:
 		case s.Credit == nil:
-			return ErrNotHeld
+			return shadow.ErrNotHeld
 		case !s.Credit.Spend(c.id, c.Positive()):
 			return &NeedCredit{Quota: c.id, Need: c.Positive()}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // Rename atomically moves a directory entry, replacing any entry at the new name (rename(2)).
@@ -99,7 +100,7 @@ type renaming struct {
 
 func (o *Rename) load(op string, tx *Tx) (*renaming, error) {
 	if o.Whiteout() && tx.Shadow {
-		return nil, ErrNotHeld // do not journal what an older leader would refuse
+		return nil, shadow.ErrNotHeld // do not journal what an older leader would refuse
 	}
 	for _, name := range []string{o.OldName, o.NewName} {
 		if err := record.CheckName(op, name); err != nil {

@@ -4,6 +4,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // Rmdir removes an empty directory.
@@ -35,7 +36,7 @@ func (o *Rmdir) eval(tx *Tx) (Reply, error) {
 		return nil, honeyant.E(op, honeyant.NotDir, o.Name, nil)
 	}
 	if tx.Shadow && i.Attr.Tree != dir.Attr.Tree {
-		return nil, ErrNotHeld // TakeOwner looks a tree up without a recall
+		return nil, shadow.ErrNotHeld // TakeOwner looks a tree up without a recall
 	}
 	if !tx.empty(o.Volume, i.Attr.Ino) {
 		return nil, honeyant.E(op, honeyant.NotEmpty, o.Name, nil)

@@ -36,7 +36,7 @@ func (o *PutSetting) Fields(c *wire.Codec) {
 
 func (o *PutSetting) eval(tx *Tx) (Reply, error) {
 	const op = "meta.PutSetting"
-	if o.Name == "" || len(o.Value) > MaxSetting {
+	if o.Name == "" || len(o.Value) > limit.MaxSetting {
 		return nil, honeyant.E(op, honeyant.Invalid, o.Name, fmt.Errorf("%d bytes", len(o.Value)))
 	}
 	if o.Name == SettingCluster {
@@ -123,9 +123,6 @@ func RaiseLevel(l wire.Level) Op {
 }
 
 func formatLevel(l wire.Level) []byte { return strconv.AppendUint(nil, uint64(l), 10) }
-
-// MaxSetting is the largest value of a setting, in bytes.
-const MaxSetting = limit.MaxSetting
 
 // Settings that this package reads itself.
 const (

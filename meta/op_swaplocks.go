@@ -17,7 +17,7 @@ import (
 type SwapLocks struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
-	Locks  Locks // Session is filled in by the leader
+	Locks  filelock.List // Session is filled in by the leader
 }
 
 // delegate is the Owner of the locks of Delegation.
@@ -25,15 +25,15 @@ const delegate = 1<<64 - 1
 
 // Delegation returns a pair of locks that conflicts with every POSIX and flock lock of another
 // session.
-func Delegation() Locks {
-	return Locks{
-		{Kind: LockPosix, Write: true, Owner: delegate, End: filelock.MaxEnd},
-		{Kind: LockFlock, Write: true, Owner: delegate, End: filelock.MaxEnd},
+func Delegation() filelock.List {
+	return filelock.List{
+		{Kind: filelock.Posix, Write: true, Owner: delegate, End: filelock.MaxEnd},
+		{Kind: filelock.Flock, Write: true, Owner: delegate, End: filelock.MaxEnd},
 	}
 }
 
 // IsDelegation reports whether a lock is one of Delegation.
-func IsDelegation(l FileLock) bool { return l.Owner == delegate }
+func IsDelegation(l filelock.Lock) bool { return l.Owner == delegate }
 
 // Code implements Op.
 func (*SwapLocks) Code() Code { return CodeSwapLocks }
@@ -44,7 +44,7 @@ func (*SwapLocks) newReply() *LockReply { return new(LockReply) }
 func (o *SwapLocks) Fields(c *wire.Codec) {
 	wire.Uint(c, &o.Volume)
 	wire.Uint(c, &o.Ino)
-	wire.Slice(c, (*[]FileLock)(&o.Locks), filelock.Max, func(c *wire.Codec, f *FileLock) { f.Fields(c) })
+	wire.Slice(c, (*[]filelock.Lock)(&o.Locks), filelock.Max, func(c *wire.Codec, f *filelock.Lock) { f.Fields(c) })
 }
 
 func (o *SwapLocks) eval(tx *Tx) (Reply, error) {
@@ -56,8 +56,8 @@ func (o *SwapLocks) eval(tx *Tx) (Reply, error) {
 	list := tx.locks(o.Volume).load(o.Ino).Expire(tx.Now)
 	had := list.Holds(tx.Session)
 	// Keep the locks of NFS clients for a reclaim: a restarted daemon does not list them.
-	tx.orphanLocks(&list, func(h FileLock) bool { return h.Session == tx.Session })
-	list = slices.DeleteFunc(list, func(h FileLock) bool { return h.Session == tx.Session })
+	tx.orphanLocks(&list, func(h filelock.Lock) bool { return h.Session == tx.Session })
+	list = slices.DeleteFunc(list, func(h filelock.Lock) bool { return h.Session == tx.Session })
 	for _, want := range o.Locks {
 		if want.OfClient() {
 			want.PID = filelock.ClientPID

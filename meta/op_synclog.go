@@ -163,7 +163,7 @@ type ReplayLog struct {
 	// makes. The result is Stale if the log's file has lost its name.
 	Pass []JournalRecord
 	// Lost, if set, is recorded when this part ends the log. It is not encoded.
-	Lost *Loss
+	Lost *record.Loss
 }
 
 // Code implements Op.

@@ -162,7 +162,7 @@ func (x trashIndex) lose(s *record.Trash, d *record.Deleted, why record.Early) {
 	if d.IsDir() {
 		dir = d.Path
 	}
-	x.tx.noteLoss(Loss{Kind: LossTrash, Path: dir, Bytes: d.Size, Detail: why.Cause()})
+	x.tx.noteLoss(record.Loss{Kind: record.LossTrash, Path: dir, Bytes: d.Size, Detail: why.Cause()})
 	x.note(record.NoteLoss, record.Numbered(strings.TrimSuffix(dir, "/")+"/", uint64(d.UID)), d.Expires, func(n *record.TrashNote) {
 		if n.Files == 0 {
 			n.First = at

@@ -12,7 +12,7 @@ import (
 type Unlock struct {
 	Volume honeyant.VolumeID
 	Ino    honeyant.Ino
-	Lock   FileLock // selected by Kind, Owner, Start and End
+	Lock   filelock.Lock // selected by Kind, Owner, Start and End
 }
 
 // Code implements Op.
@@ -30,7 +30,7 @@ func (o *Unlock) Fields(c *wire.Codec) {
 func (o *Unlock) eval(tx *Tx) (Reply, error) {
 	list := tx.locks(o.Volume).load(o.Ino)
 	moved := o.Lock.PID == filelock.MovingPID &&
-		tx.orphanLocks(&list, func(h FileLock) bool {
+		tx.orphanLocks(&list, func(h filelock.Lock) bool {
 			return h.Session == tx.Session && h.Owner == o.Lock.Owner && h.Overlaps(&o.Lock)
 		})
 	changed, err := list.Unlock(tx.Session, o.Lock)

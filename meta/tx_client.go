@@ -6,6 +6,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // Package metaclient decides which operations a client may send. The rules here depend on the
@@ -48,7 +49,7 @@ func mayRemoveDir(op string, tx *Tx, dir *record.Inode) error {
 	case dir.PolicyAt != dir.Attr.Ino:
 		return nil
 	case tx.Shadow:
-		return ErrNotHeld
+		return shadow.ErrNotHeld
 	case fromClient(tx):
 		return honeyant.E(op, honeyant.NotPermitted, dir.Name, errors.New("a client cannot remove a directory that has its own policy"))
 	}

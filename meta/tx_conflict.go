@@ -193,7 +193,7 @@ func (l *lateChange) leaveOut(tx *Tx) (Reply, error) {
 		what = "link"
 	}
 	if l.premise.Subject.Ino != 0 { // a copy's conflict is on record
-		l.noteLoss(tx, Loss{Kind: LossWrite, Changes: 1, Detail: l.cause() + "; the late " + what + " was left out"})
+		l.noteLoss(tx, record.Loss{Kind: record.LossWrite, Changes: 1, Detail: l.cause() + "; the late " + what + " was left out"})
 	}
 	return &Done{}, nil
 }
@@ -214,7 +214,7 @@ func (l *lateChange) chooseName(tx *Tx, uid uint32, ino honeyant.Ino, name, what
 		return err
 	}
 	l.kept.Dir, l.kept.Name = dir, asideName(ino, name)
-	loss := Loss{Kind: LossConflict, Detail: l.cause() + "; " + what + " in " + path.Join(at, l.kept.Name)}
+	loss := record.Loss{Kind: record.LossConflict, Detail: l.cause() + "; " + what + " in " + path.Join(at, l.kept.Name)}
 	if tx.Level >= feature.Conflicts {
 		loss.Copy = ino
 	}
@@ -229,7 +229,7 @@ func asideName(ino honeyant.Ino, name string) string {
 }
 
 // noteLoss records a loss under the name that the change was meant for.
-func (l *lateChange) noteLoss(tx *Tx, loss Loss) {
+func (l *lateChange) noteLoss(tx *Tx, loss record.Loss) {
 	loss.Node = trees{tx, l.v}.caller()
 	if dir, name := l.name(); dir != 0 {
 		loss.Path = path.Join(pathOfDir(newTx(tx.base, Env{}), dir), name)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -24,7 +25,7 @@ type farEntry struct {
 
 func farFields(list *[]farEntry) func(*wire.Codec) {
 	return func(c *wire.Codec) {
-		wire.Slice(c, list, MaxSetting, func(c *wire.Codec, e *farEntry) {
+		wire.Slice(c, list, limit.MaxSetting, func(c *wire.Codec, e *farEntry) {
 			wire.FarPlace(c, &e.place)
 			wire.Uint(c, &e.since)
 		})

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // MaxLinks bounds an inode's link count, and with it a directory's number of subdirectories.
@@ -110,7 +111,7 @@ func (t *Tx) mtimeAfter(old, at honeyant.Time) honeyant.Time {
 func dropsDate(t *Tx, date, at honeyant.Time) bool {
 	drops := t.Level >= feature.PresentMtime && record.MtimeInFuture(date, at, t.Now)
 	if drops && t.Shadow {
-		t.fail(ErrNotHeld)
+		t.fail(shadow.ErrNotHeld)
 	}
 	return drops
 }

@@ -15,13 +15,13 @@ type lockTable inVolume
 
 func (t *Tx) locks(v honeyant.VolumeID) lockTable { return lockTable{t, v} }
 
-func (x lockTable) load(ino honeyant.Ino) Locks {
-	var l Locks
+func (x lockTable) load(ino honeyant.Ino) filelock.List {
+	var l filelock.List
 	x.tx.load(record.InoKey(record.TabLocks, x.v, ino), record.LockFields(&l))
 	return l
 }
 
-func (x lockTable) store(ino honeyant.Ino, l Locks) {
+func (x lockTable) store(ino honeyant.Ino, l filelock.List) {
 	if len(l) == 0 {
 		x.tx.del(record.InoKey(record.TabLocks, x.v, ino))
 		return
@@ -33,8 +33,8 @@ func (x lockTable) store(ino honeyant.Ino, l Locks) {
 func (x lockTable) drop(s honeyant.SessionID, ino honeyant.Ino) {
 	l := x.load(ino)
 	if l.Holds(s) {
-		x.tx.orphanLocks(&l, func(h FileLock) bool { return h.Session == s })
-		x.store(ino, slices.DeleteFunc(l, func(h FileLock) bool { return h.Session == s }))
+		x.tx.orphanLocks(&l, func(h filelock.Lock) bool { return h.Session == s })
+		x.store(ino, slices.DeleteFunc(l, func(h filelock.Lock) bool { return h.Session == s }))
 	}
 	x.tx.del(record.HeldKey(s, x.v, ino))
 }
@@ -53,12 +53,12 @@ func (x lockTable) clear(ino honeyant.Ino) int {
 
 // grant adds a lock to list, following the rules for orphaned NFS locks (see package filelock). A
 // reclaim fails with NotPermitted unless the client has held the lock without interruption.
-func (t *Tx) grant(list *Locks, want FileLock) (conflict FileLock, granted bool, err error) {
+func (t *Tx) grant(list *filelock.List, want filelock.Lock) (conflict filelock.Lock, granted bool, err error) {
 	const op = "meta.Lock"
 	if t.Level < feature.LockReclaim && want.Kind == filelock.Share {
 		return conflict, false, honeyant.E(op, honeyant.Invalid, "", errors.New("share modes need format level 2"))
 	}
-	var former Locks
+	var former filelock.List
 	if want.OfClient() {
 		former = list.Former(want)
 	}
@@ -82,7 +82,7 @@ func (t *Tx) grant(list *Locks, want FileLock) (conflict FileLock, granted bool,
 
 // orphanLocks turns the matching locks of NFS clients into orphans, which they can reclaim. It
 // reports whether the format level allows that.
-func (t *Tx) orphanLocks(list *Locks, match func(FileLock) bool) bool {
+func (t *Tx) orphanLocks(list *filelock.List, match func(filelock.Lock) bool) bool {
 	if t.Level >= feature.LockReclaim {
 		list.Orphan(t.Now, match)
 	}

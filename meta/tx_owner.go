@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // Each inode of a tree with an owner names that tree (Attr.Tree), and putInode refuses the changes
@@ -168,7 +169,7 @@ func (ts trees) move(i, from, to *record.Inode) {
 		return
 	}
 	if ts.tx.Shadow {
-		ts.tx.fail(ErrNotHeld)
+		ts.tx.fail(shadow.ErrNotHeld)
 		return
 	}
 	ts.guard(i) // it may lose its mark
@@ -190,7 +191,7 @@ func (ts trees) link(i, dir *record.Inode) {
 		return
 	}
 	if ts.tx.Shadow {
-		ts.tx.fail(ErrNotHeld)
+		ts.tx.fail(shadow.ErrNotHeld)
 		return
 	}
 	ts.guard(i)

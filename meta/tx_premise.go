@@ -8,6 +8,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -174,7 +175,7 @@ func (x premises) sameContent(was *Seen) bool {
 	if !i.Attr.IsFile() {
 		return true
 	}
-	foreign := func(l FileLock) bool {
+	foreign := func(l filelock.Lock) bool {
 		return l.Write && l.Session != x.tx.Session && (l.IsOrphan() || sessionLasts(x.tx, l.Session))
 	}
 	if slices.ContainsFunc(x.tx.locks(x.v).load(was.Ino), foreign) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // Each inode names its innermost quota (Attr.Quota), and putInode charges every change to that
@@ -220,7 +221,7 @@ func (x quotaTable) move(i, from, to *record.Inode) {
 	case i.Attr.Quota == to.Attr.Quota && !i.QuotaRoot || i.Attr.Ino.InSnapshot():
 		return
 	case x.tx.Shadow:
-		x.tx.fail(ErrNotHeld)
+		x.tx.fail(shadow.ErrNotHeld)
 	case x.above(from) == x.above(to):
 		x.tx.prepaid = true // same quota: a pending recount would make this change anyway
 	case i.Attr.IsDir() && x.lateAmongConflicts(from): // a recount follows
@@ -238,7 +239,7 @@ func (x quotaTable) link(i, dir *record.Inode) {
 	case i.Attr.Quota == dir.Attr.Quota || i.Attr.Ino.InSnapshot():
 		return
 	case x.tx.Shadow:
-		x.tx.fail(ErrNotHeld)
+		x.tx.fail(shadow.ErrNotHeld)
 	case x.lateAmongConflicts(dir) && i.Attr.Quota == x.chain(dir.Attr.Quota)[0].Parent:
 		return // under its other name it must still be able to grow
 	case x.lateAmongConflicts(i):

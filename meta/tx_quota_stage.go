@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // A file that is built to replace another would need room for both. So its first bytes may be
@@ -18,7 +19,7 @@ const stagedLimits = 3
 // stage stages the first bytes of an empty file. NoAttr or Quota: it counts as usual.
 func (x quotaTable) stage(op string, i *record.Inode, value []byte) error {
 	if x.tx.Shadow {
-		return ErrNotHeld
+		return shadow.ErrNotHeld
 	}
 	refused := honeyant.E(op, honeyant.NoAttr, record.XattrStage, nil)
 	n, err := strconv.ParseUint(string(value), 10, 50)
@@ -53,7 +54,7 @@ func (x quotaTable) unstage(i, dir *record.Inode, name string) {
 		return
 	}
 	if x.tx.Shadow {
-		x.tx.fail(ErrNotHeld) // only the leader knows whether it fits
+		x.tx.fail(shadow.ErrNotHeld) // only the leader knows whether it fits
 		return
 	}
 	for up := range x.tx.ancestors(x.v, dir) {

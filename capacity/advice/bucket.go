@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 )
 
 // bucketDomains maps the domains of endpoints to rows of the price table.
@@ -27,7 +28,7 @@ func (t *Table) BucketAt(l honeyant.BucketLocation) *Offer {
 func (t *Table) CheapestBucket(gb float64) (best *Offer) {
 	var least float64
 	for _, o := range t.Offers {
-		if o.Kind != KindBucket || !o.Orderable || !o.ByTheGB() {
+		if o.Kind != api.KindBucket || !o.Orderable || !o.ByTheGB() {
 			continue
 		}
 		price, err := t.Rates.Convert(o.BucketCost(gb, monthlyUsage(gb*writtenShare, gb*readShare)).Total, "USD")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 )
 
 const (
@@ -39,7 +40,7 @@ func ParseFleet(text string, t *Table, have []Machine) ([]Machine, error) {
 		if err != nil {
 			return nil, err
 		}
-		if o.Kind != KindVM {
+		if o.Kind != api.KindVM {
 			return nil, honeyant.E(op, honeyant.Invalid, o.Name(), errors.New("this is storage, not a machine"))
 		}
 		for range n {
@@ -189,7 +190,7 @@ func (q Search) compositions(offers []Offer) []layout {
 	}
 	copies := q.Wish.copies(q.Nodes)
 	for _, worker := range offers {
-		if worker.Kind != KindVM || q.Worker != "" && !strings.EqualFold(worker.Name(), q.Worker) && !strings.EqualFold(worker.Plan, q.Worker) {
+		if worker.Kind != api.KindVM || q.Worker != "" && !strings.EqualFold(worker.Name(), q.Worker) && !strings.EqualFold(worker.Plan, q.Worker) {
 			continue
 		}
 		workers := func(n int) []Machine {
@@ -207,9 +208,9 @@ func (q Search) compositions(offers []Offer) []layout {
 				for i := range n {
 					var m Machine
 					switch {
-					case pot.Kind == KindVM:
+					case pot.Kind == api.KindVM:
 						m = FromOffer(fmt.Sprintf("pot%d", i+1), pot)
-					case pot.Kind == KindBlock && pot.ByTheGB() && q.Wish.GB <= largestDisk:
+					case pot.Kind == api.KindBlock && pot.ByTheGB() && q.Wish.GB <= largestDisk:
 						m = withDisk(FromOffer(fmt.Sprintf("pot%d", i+1), worker), pot, q.Wish.GB)
 						title = []string{"", "one honeypot with a rented disk", "two honeypots with rented disks"}[n]
 					default:
@@ -238,7 +239,7 @@ func (q Search) buckets(offers []Offer) (all []*Bucket) {
 		return []*Bucket{q.Wish.Bucket}
 	}
 	for _, o := range offers {
-		if o.Kind == KindBucket && (o.ByTheGB() || o.DiskGB >= q.Wish.GB) {
+		if o.Kind == api.KindBucket && (o.ByTheGB() || o.DiskGB >= q.Wish.GB) {
 			all = append(all, BucketOf(o))
 		}
 	}

@@ -15,10 +15,8 @@ import (
 
 // These are shared with package api.
 type (
-	Money      = api.Money      // an amount in a currency
-	Offer      = api.Offer      // a row of the price table
-	Kind       = api.OfferKind  // of an offer
-	BucketCost = api.BucketCost // for a month
+	Money = api.Money // an amount in a currency
+	Offer = api.Offer // a row of the price table
 )
 
 // Rate is what one unit of a currency is worth in US dollars.

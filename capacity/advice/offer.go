@@ -11,11 +11,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api"
 )
-
-// The kinds of offers.
-const KindVM, KindBlock, KindBucket = api.KindVM, api.KindBlock, api.KindBucket
 
 //go:embed prices.csv
 var builtinPrices []byte

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 )
 
@@ -31,7 +32,7 @@ func TestBuiltinTable(t *testing.T) {
 		if _, err := table.Rates.Convert(o.Monthly, "JPY"); err != nil {
 			t.Errorf("%s: %v", o.Name(), err)
 		}
-		if o.Kind == advice.KindVM && (o.VCPU == 0 || o.MemoryGB == 0) {
+		if o.Kind == api.KindVM && (o.VCPU == 0 || o.MemoryGB == 0) {
 			t.Errorf("%s: a VM without processors or memory", o.Name())
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/storage/bucket"
 )
@@ -24,7 +25,7 @@ func builtinFleet(t *testing.T, text string) (*advice.Table, []advice.Machine, a
 
 func TestOptions(t *testing.T) {
 	table, fleet, setting := builtinFleet(t, "8×lightsail/micro") // 28.5 GB for $7 each
-	offer := &advice.Offer{Kind: advice.KindBucket, Monthly: advice.Money{Amount: 0.01, Currency: "USD"}, EgressGB: 0.1}
+	offer := &advice.Offer{Kind: api.KindBucket, Monthly: advice.Money{Amount: 0.01, Currency: "USD"}, EgressGB: 0.1}
 	accounts := []advice.Account{{Offer: offer, GB: 200}, {Offer: offer, Linked: true, Usage: bucket.Usage{Downloaded: 10e9}}}
 	data := advice.Data{FilesGB: 200, TrashGB: 20, ColdGB: 100, DiskGB: 100, Compression: 2, Copies: 3, DiskCopies: 1,
 		Cache: advice.CacheUse{BucketHits: 30e9, BucketMisses: 10e9}}

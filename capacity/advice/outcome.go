@@ -3,37 +3,39 @@ package advice
 import (
 	"cmp"
 	"fmt"
+
+	"github.com/honeyant/honeyant/api"
 )
 
 // Outcome is what a colony is expected to be: its capacity, speed, safety and price, with the
 // arithmetic.
 type Outcome struct {
-	Title      string      `json:"title"`
-	Way        Way         `json:"placement"`
-	Machines   int         `json:"machines"`
-	Made       []string    `json:"machines_by_plan"` // "3× lightsail/nano"
-	Keep       string      `json:"keeps"`            // "2 copies", "4+2"
-	NotBuilt   string      `json:"not_built_yet,omitempty"`
-	Unlimited  bool        `json:"unlimited,omitempty"` // a bucket: then the next two are what is stored
-	UsableGB   float64     `json:"usable_gb"`           // of files, in all copies, at most
-	HealsGB    float64     `json:"usable_healing_gb"`   // so that after any one loss it heals by itself
-	StoredGB   float64     `json:"stored_gb"`           // what risk and money are reckoned for
-	Write      Throughput  `json:"write_one"`           // one writer
-	WriteAll   Throughput  `json:"write_all"`           // all machines at once, in sum
-	Read       Throughput  `json:"read_one"`            // one reader, not in memory
-	ReadAll    Throughput  `json:"read_all"`            // all at once, in sum
-	Each       []Alone     `json:"each_alone"`
-	Spent      Spent       `json:"after_credits"` // the same with the processors' credits spent
-	Create     Written     `json:"small_files_written"`
-	Open       Opened      `json:"small_files_read_4kib"`
-	Risk       Risk        `json:"risk"`
-	Monthly    *Money      `json:"monthly,omitempty"` // nil if a price is not known
-	BucketPlan string      `json:"bucket_plan,omitempty"`
-	Bucket     *BucketCost `json:"bucket_cost,omitempty"` // its part of Monthly
-	PerGB      *Money      `json:"per_usable_gb,omitempty"`
-	Unpriced   []string    `json:"machines_without_price,omitempty"`
-	Assumed    []string    `json:"assumed,omitempty"`
-	Steps      []string    `json:"arithmetic"`
+	Title      string          `json:"title"`
+	Way        Way             `json:"placement"`
+	Machines   int             `json:"machines"`
+	Made       []string        `json:"machines_by_plan"` // "3× lightsail/nano"
+	Keep       string          `json:"keeps"`            // "2 copies", "4+2"
+	NotBuilt   string          `json:"not_built_yet,omitempty"`
+	Unlimited  bool            `json:"unlimited,omitempty"` // a bucket: then the next two are what is stored
+	UsableGB   float64         `json:"usable_gb"`           // of files, in all copies, at most
+	HealsGB    float64         `json:"usable_healing_gb"`   // so that after any one loss it heals by itself
+	StoredGB   float64         `json:"stored_gb"`           // what risk and money are reckoned for
+	Write      Throughput      `json:"write_one"`           // one writer
+	WriteAll   Throughput      `json:"write_all"`           // all machines at once, in sum
+	Read       Throughput      `json:"read_one"`            // one reader, not in memory
+	ReadAll    Throughput      `json:"read_all"`            // all at once, in sum
+	Each       []Alone         `json:"each_alone"`
+	Spent      Spent           `json:"after_credits"` // the same with the processors' credits spent
+	Create     Written         `json:"small_files_written"`
+	Open       Opened          `json:"small_files_read_4kib"`
+	Risk       Risk            `json:"risk"`
+	Monthly    *Money          `json:"monthly,omitempty"` // nil if a price is not known
+	BucketPlan string          `json:"bucket_plan,omitempty"`
+	Bucket     *api.BucketCost `json:"bucket_cost,omitempty"` // its part of Monthly
+	PerGB      *Money          `json:"per_usable_gb,omitempty"`
+	Unpriced   []string        `json:"machines_without_price,omitempty"`
+	Assumed    []string        `json:"assumed,omitempty"`
+	Steps      []string        `json:"arithmetic"`
 	monthlyUS  float64
 }
 

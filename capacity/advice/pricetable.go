@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
 
@@ -64,8 +65,8 @@ func (t *Table) readOver(in io.Reader) (own OwnRows, err error) {
 
 // readOffer changes what a row says; known tells that the offer is complete without it.
 func readOffer(o *Offer, row *sheet.Row, known bool) error {
-	if kind := Kind(strings.ToLower(row.Text("kind"))); kind != "" || !known {
-		if !slices.Contains([]Kind{KindVM, KindBlock, KindBucket}, kind) {
+	if kind := api.OfferKind(strings.ToLower(row.Text("kind"))); kind != "" || !known {
+		if !slices.Contains([]api.OfferKind{api.KindVM, api.KindBlock, api.KindBucket}, kind) {
 			return fmt.Errorf("kind must be vm, block or bucket, not %q", kind)
 		}
 		o.Kind = kind

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant/api"
 )
 
 // Change is what a proposal wants done.
@@ -164,7 +166,7 @@ func orderable(t *Table, fleet []Machine, gb, memoryGB float64) (fits []Offer) {
 	}
 	price := func(o Offer) float64 { return t.Rates.dollars(&o.Monthly) }
 	for _, o := range t.Offers {
-		if o.Kind == KindVM && o.Orderable && o.DiskGB*(1-systemShare) >= gb && o.MemoryGB >= memoryGB && price(o) > 0 && (provider == "" || o.Provider == provider) && !strings.Contains(o.Plan, "ipv6") {
+		if o.Kind == api.KindVM && o.Orderable && o.DiskGB*(1-systemShare) >= gb && o.MemoryGB >= memoryGB && price(o) > 0 && (provider == "" || o.Provider == provider) && !strings.Contains(o.Plan, "ipv6") {
 			fits = append(fits, o)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/drive/users"
 )
@@ -51,7 +52,7 @@ func newFolder(o *options) *cobra.Command {
 
 // resolved returns a folder's path without symlinks, since the gateway judges real paths.
 func resolved(dir string) (string, error) {
-	fixed, _, _ := strings.Cut(dir, users.EachUser)
+	fixed, _, _ := strings.Cut(dir, accounts.EachUser)
 	target, err := filepath.EvalSymlinks(fixed)
 	if info, statErr := os.Stat(target); err != nil || statErr != nil || !info.IsDir() {
 		return "", fmt.Errorf("%s is not a directory; make it first", fixed)
@@ -98,7 +99,7 @@ func warnOfFolders(path string) error {
 		names = append(names, key.User)
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		if !slices.ContainsFunc(folders, func(f users.Folder) bool { return f.User == name || f.User == users.Everybody }) {
+		if !slices.ContainsFunc(folders, func(f users.Folder) bool { return f.User == name || f.User == accounts.Everybody }) {
 			fmt.Fprintf(os.Stderr, "%s has no folder; give one with: honeyant gateway folder %[1]s DIRECTORY\n", command.Clean(name))
 		}
 	}

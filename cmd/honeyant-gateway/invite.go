@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/drive/users"
@@ -35,7 +36,7 @@ func (s *sourceFlags) checkUsers() error {
 	}
 	names, err := users.Names(usersFile(s.Users))
 	for _, name := range s.names() {
-		if err := users.Valid(name); err != nil && !slices.Contains(names, name) {
+		if err := accounts.ValidName(name); err != nil && !slices.Contains(names, name) {
 			return command.Usage(err)
 		}
 	}

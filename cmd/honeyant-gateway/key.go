@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/drive/users"
 )
@@ -35,7 +36,7 @@ func newKey(o *options) *cobra.Command {
 				return listKeys(path, o.json)
 			}
 			name := args[0]
-			if err := cmp.Or(users.Valid(name), scope.Validate()); err != nil {
+			if err := cmp.Or(accounts.ValidName(name), scope.Validate()); err != nil {
 				return command.Usage(err)
 			}
 			if removing {

@@ -80,7 +80,7 @@ func warn(path string) error {
 // newLogin gives name a password: one that is typed, or one that is made. Piped tells that it may
 // come from another program.
 func newLogin(path, name string, piped bool) error {
-	if err := users.Valid(name); err != nil {
+	if err := accounts.ValidName(name); err != nil {
 		return command.Usage(err)
 	}
 	if twin := twinOf(path, name); twin != "" {
@@ -95,7 +95,7 @@ func newLogin(path, name string, piped bool) error {
 	}
 	made := password == ""
 	if made {
-		password = users.Made()
+		password = accounts.MadePassword()
 	}
 	if err := users.Set(path, name, password); err != nil {
 		return fmt.Errorf("%w (--users FILE puts it elsewhere)", err)

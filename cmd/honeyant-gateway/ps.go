@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/inflight"
 )
 
@@ -98,7 +99,7 @@ func showRows(ctx context.Context, o *options, query url.Values, compare func(a,
 			pid += " (" + r.State + ")"
 		}
 		lines = append(lines, []string{r.ID.String(), control.Seconds(r.AgeSeconds), string(r.Phase), control.Seconds(r.IdleSeconds), limit, left,
-			control.Bytes(r.InBytes), control.Bytes(r.OutBytes), r.Client, r.Origin, r.Route, pid, what})
+			human.Size(r.InBytes), human.Size(r.OutBytes), r.Client, r.Origin, r.Route, pid, what})
 	}
 	command.PrintWideTable(os.Stdout, []string{"id", "age", "phase", "idle", "limit", "left", "in", "out", "client", "origin", "route", "pid", "what"}, lines,
 		"pid", "route", "client", "origin", "in", "limit")

@@ -101,10 +101,8 @@ func findLogins(ctx context.Context, o *options) (l logins) {
 	client.Limit = lookDeadline
 	status, err := client.Status(ctx)
 	switch {
-	case err == nil && status.UsersFiles != nil:
+	case err == nil:
 		l.files = status.UsersFiles
-	case err == nil: // of an older version
-		l.unknown = true
 	default:
 		added, err := server.Added(dist.GatewayConfig)
 		l.unknown = err != nil || exists(dist.GatewayConfig)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/gateway/server"
@@ -45,18 +46,18 @@ func TestARestartBringsNoRemovedUserBack(t *testing.T) {
 func TestAFolderIsKeptByItsRealPath(t *testing.T) {
 	dir := t.TempDir()
 	file, given := dir+"/users", dir+"/link/{user}"
-	if err := addFolder(file, users.Folder{User: users.Everybody, Path: given}); err == nil {
+	if err := addFolder(file, users.Folder{User: accounts.Everybody, Path: given}); err == nil {
 		t.Error("a folder below a missing directory was added")
 	}
 	if err := os.Symlink(".", dir+"/link"); err != nil {
 		t.Fatal(err)
 	}
-	err := addFolder(file, users.Folder{User: users.Everybody, Path: given})
+	err := addFolder(file, users.Folder{User: accounts.Everybody, Path: given})
 	folders, _, _ := users.Folders(file)
-	if err != nil || !slices.Equal(folders, []users.Folder{{User: users.Everybody, Path: dir + "/{user}"}}) {
+	if err != nil || !slices.Equal(folders, []users.Folder{{User: accounts.Everybody, Path: dir + "/{user}"}}) {
 		t.Fatal(folders, err)
 	}
-	if err := removeFolder(file, users.Everybody, given); err != nil {
+	if err := removeFolder(file, accounts.Everybody, given); err != nil {
 		t.Error(err)
 	}
 }

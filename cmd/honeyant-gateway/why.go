@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/gateway/control"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/inflight"
 )
 
@@ -136,7 +137,7 @@ func newStats(o *options) *cobra.Command {
 			var lines [][]string
 			for _, g := range groups {
 				lines = append(lines, append(append([]string{}, g.Keys...), fmt.Sprint(g.Requests), fmt.Sprint(g.Running), fmt.Sprint(g.Hung), fmt.Sprint(g.Aborted),
-					control.Bytes(g.Bytes), control.Seconds(g.MaxIdle)))
+					human.Size(g.Bytes), control.Seconds(g.MaxIdle)))
 			}
 			command.PrintTable(os.Stdout, append(append([]string{}, by...), "requests", "running", "hung", "aborted", "bytes", "longest idle"), lines)
 			return nil

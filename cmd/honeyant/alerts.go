@@ -217,7 +217,7 @@ func planNamed(table *advice.Table, text string) (alerts.Plan, error) {
 	if err != nil {
 		return alerts.Plan{}, err
 	}
-	if offer.Kind != advice.KindVM {
+	if offer.Kind != api.KindVM {
 		return alerts.Plan{}, command.Usagef("%s is not a machine; honeyant price --kind vm lists them", offer.Name())
 	}
 	return alerts.PlanOf(offer), nil

@@ -18,7 +18,7 @@ import (
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/handlers"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/test/browser"
 )
@@ -29,7 +29,7 @@ func richColony(tail string) map[string]any {
 	s := all["status"].(api.Status)
 	s.Nodes[2].Name += tail
 	s.Buckets = []api.BucketStatus{{Name: "archive" + tail, URL: "s3://archive" + tail, Encrypted: true, StoredBytes: 12 << 30, PendingBytes: 40 << 20, BackupAge: new(600.0),
-		Usage: bucket.Usage{Writes: 4200, Reads: 1, Downloaded: 3 << 20}, Cost: &advice.BucketCost{Total: advice.Money{Amount: 0.08, Currency: "USD"}}, Problem: "n2 reports: access denied" + tail}}
+		Usage: bucket.Usage{Writes: 4200, Reads: 1, Downloaded: 3 << 20}, Cost: &api.BucketCost{Total: advice.Money{Amount: 0.08, Currency: "USD"}}, Problem: "n2 reports: access denied" + tail}}
 	s.Links = []api.LinkUsage{{Name: "s3://photos at example.org" + tail, Usage: bucket.Usage{Writes: 7, Reads: 90, Downloaded: 1 << 30}}}
 	s.Exports = []api.ExportStatus{{Export: api.Export{Protocol: "nfs", Path: "/srv/colony" + tail, To: []string{"10.0.0.0/24"}, ReadOnly: true},
 		Clients: []string{"10.0.0.9"}, Linux: "sudo mount -t nfs4 -o vers=4.2 10.0.0.1:/ /mnt" + tail}}
@@ -84,8 +84,8 @@ func troubledColony(tail string) map[string]any {
 		Services: []alerts.ServiceProblem{{Path: "/db", Kind: "exits", Do: "Read the log of its unit on db: journalctl -u UNIT",
 			Cause: "Its command has exited 12 times in a row, on web, db. The last time, on db: it exited with code 1 after 40ms."}},
 		Drill: alerts.Drill{At: now, Failed: []string{"Bucket archive would lose 3 files."}},
-		Losses: []alerts.Recorded{{Kind: meta.LossWrite, Count: 1, Last: now, Newest: "/photos/2026/beach.jpg", Detail: "no store had room"},
-			{Kind: meta.LossTrash, Count: 40, Last: now, Newest: "/builds", Detail: "the colony was short of space"}},
+		Losses: []alerts.Recorded{{Kind: record.LossWrite, Count: 1, Last: now, Newest: "/photos/2026/beach.jpg", Detail: "no store had room"},
+			{Kind: record.LossTrash, Count: 40, Last: now, Newest: "/builds", Detail: "the colony was short of space"}},
 	}, &alerts.Settings{}, nil), alerts.Spare{Machines: 1, Counted: true, Checked: true})
 	s.Health, s.Headline = v.Health, v.Headline
 	for _, f := range v.Findings {

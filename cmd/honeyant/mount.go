@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/daemon"
+	"github.com/honeyant/honeyant/daemon/mounts"
 	"github.com/honeyant/honeyant/filesystem/fuse"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -129,7 +130,7 @@ func newUmount(o *options) *cobra.Command {
 			if err == nil || !api.Unreachable(err) {
 				return err
 			}
-			remembered, forget := daemon.ForgetMount(o.dir, path)
+			remembered, forget := mounts.Forget(o.dir, path)
 			if err := fuse.Unmount(cmd.Context(), path); err != nil && !(remembered && errors.Is(err, honeyant.NotExist)) {
 				return fmt.Errorf("the daemon does not answer, and unmounting directly failed: %w", err)
 			}

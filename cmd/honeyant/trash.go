@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 func newTrash(o *options) *cobra.Command {
@@ -40,7 +41,7 @@ func trashList(o *options) *cobra.Command {
 			if req.Path, err = optionalPath(args); err != nil {
 				return err
 			}
-			req.Path = trash.Escape(req.Path)
+			req.Path = parse.EscapePath(req.Path)
 			var r handlers.TrashReply
 			if err := recovery.OnTrash(cmd.Context(), o.console(), handlers.TrashLsMethod, req, &r); err != nil {
 				return err
@@ -101,7 +102,7 @@ func trashEmpty(o *options) *cobra.Command {
 				return err
 			}
 			var r handlers.TrashReply
-			if err := recovery.OnTrash(cmd.Context(), o.console(), handlers.TrashEmptyMethod, handlers.TrashRequest{Path: trash.Escape(at)}, &r); err != nil {
+			if err := recovery.OnTrash(cmd.Context(), o.console(), handlers.TrashEmptyMethod, handlers.TrashRequest{Path: parse.EscapePath(at)}, &r); err != nil {
 				return err
 			}
 			if o.json {

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
-	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/parse"
 )
@@ -24,7 +23,7 @@ func parseTime(text string, now time.Time, grace time.Duration) (none time.Time,
 	case "latest", "today", "now":
 		return now.Add(time.Hour), nil // clocks differ
 	}
-	if ago, err := snapshot.ParseAge(text); err == nil && ago >= 0 {
+	if ago, err := parse.Duration(text); err == nil && ago >= 0 {
 		if err := parse.CheckMonths(text); err != nil { // a restore would take the wrong moment
 			return none, command.Usage(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 )
 
@@ -13,17 +14,17 @@ type Bucket struct {
 	Store               honeyant.StoreID
 	Name, URL, Endpoint string
 	Problem             string
-	MovingFrom          string             // the former location, while it is still needed
-	Trial               bool               // the colony is a trial restore
-	Overtaken           bool               // it has a backup from another copy of the colony
-	SparedUntil         time.Time          // it was taken back, and keeps that copy's data so long
-	ReadOnly            bool               // the restore could not write there
-	Lock                BucketLock         // its Object Lock
-	Unreadable          bool               // the problem affects data that is nowhere else
-	Behind              bool               // it lacks the newest backup
-	Unconfirmed         bool               // old objects are kept after a restore or promotion
-	Cost                *advice.BucketCost // of this month; nil without prices
-	Lasting             *advice.BucketCost // of a month, once the pace has had its effect; may be nil
+	MovingFrom          string          // the former location, while it is still needed
+	Trial               bool            // the colony is a trial restore
+	Overtaken           bool            // it has a backup from another copy of the colony
+	SparedUntil         time.Time       // it was taken back, and keeps that copy's data so long
+	ReadOnly            bool            // the restore could not write there
+	Lock                BucketLock      // its Object Lock
+	Unreadable          bool            // the problem affects data that is nowhere else
+	Behind              bool            // it lacks the newest backup
+	Unconfirmed         bool            // old objects are kept after a restore or promotion
+	Cost                *api.BucketCost // of this month; nil without prices
+	Lasting             *api.BucketCost // of a month, once the pace has had its effect; may be nil
 	Holdings            honeyant.BucketHoldings
 	Clock               time.Time // its server's time now; zero: not known
 }

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/daemon/alerts"
 )
 
 func TestBudgetNamesChurnOnlyIfItMatters(t *testing.T) {
-	dollars := func(n float64) *advice.BucketCost {
-		return &advice.BucketCost{Total: advice.Money{Amount: n, Currency: "USD"}}
+	dollars := func(n float64) *api.BucketCost {
+		return &api.BucketCost{Total: advice.Money{Amount: n, Currency: "USD"}}
 	}
 	held := honeyant.BucketHoldings{ReplacedPerDay: 2e9, Churn: honeyant.BucketChurn{Path: "/db", Policy: "bucket"}}
 	for lasting, named := range map[float64]bool{1: false, 30: true} {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/host/diskspace"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -39,9 +38,9 @@ func TestALossGetsOnlyWordsThatFitItsCause(t *testing.T) {
 		loss      alerts.Recorded
 		says, not string
 	}{
-		{alerts.Recorded{Kind: meta.LossTrash, Detail: record.EarlyStores.Cause()}, "add space", "snapshot"},
-		{alerts.Recorded{Kind: meta.LossTrash, Detail: record.EarlyUnfit.Cause()}, "could not be kept", "add space"},
-		{alerts.Recorded{Kind: meta.LossWrite, LeftOut: true}, "were left out", "is lost"},
+		{alerts.Recorded{Kind: record.LossTrash, Detail: record.EarlyStores.Cause()}, "add space", "snapshot"},
+		{alerts.Recorded{Kind: record.LossTrash, Detail: record.EarlyUnfit.Cause()}, "could not be kept", "add space"},
+		{alerts.Recorded{Kind: record.LossWrite, LeftOut: true}, "were left out", "is lost"},
 	} {
 		s := colony()
 		try.loss.Count, try.loss.Last = 1, s.Now.Add(-time.Minute)

@@ -7,9 +7,6 @@ import (
 	"github.com/honeyant/honeyant/internal/host/howto"
 )
 
-// SendKey says what to do about machines that wait for their disk key.
-const SendKey = howto.SendKeyToHost
-
 const lockedCause = "It is on, but its disks are encrypted, and the key is missing there or wrong, as after a reboot."
 
 // waitForKey is a sentence about machines that lack their disk key.

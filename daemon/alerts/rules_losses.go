@@ -7,13 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
 // Recorded sums up the losses of one kind that nobody has acknowledged.
 type Recorded struct {
-	Kind   meta.LossKind
+	Kind   record.LossKind
 	Count  uint64
 	Last   time.Time
 	Newest string // its path, if it has one
@@ -26,25 +25,25 @@ type Recorded struct {
 // data, and it is recent. Older ones would hide a new outage from scripts, and the other kinds are
 // a person's decision or the price of a full trash.
 func (r *Recorded) Critical(now time.Time) bool {
-	return (r.Kind == meta.LossWrite || r.Kind == meta.LossLog) && now.Sub(r.Last) < day
+	return (r.Kind == record.LossWrite || r.Kind == record.LossLog) && now.Sub(r.Last) < day
 }
 
-var lossTitles = map[meta.LossKind]string{
-	meta.LossWrite:    "Data that programs had written is lost.",
-	meta.LossLog:      "Data that programs had synced may be lost.",
-	meta.LossTrash:    "Deleted files were purged from the trash early.",
-	meta.LossFile:     "Damaged files were given up.",
-	meta.LossStore:    "A machine was removed with the last copy of some data.",
-	meta.LossRollback: "The colony may have lost changes when it went back to older metadata.",
-	meta.LossRestore:  "A restore could not bring everything back.",
-	meta.LossConflict: "Two machines changed the same file. One version was put into /.conflicts.",
+var lossTitles = map[record.LossKind]string{
+	record.LossWrite:    "Data that programs had written is lost.",
+	record.LossLog:      "Data that programs had synced may be lost.",
+	record.LossTrash:    "Deleted files were purged from the trash early.",
+	record.LossFile:     "Damaged files were given up.",
+	record.LossStore:    "A machine was removed with the last copy of some data.",
+	record.LossRollback: "The colony may have lost changes when it went back to older metadata.",
+	record.LossRestore:  "A restore could not bring everything back.",
+	record.LossConflict: "Two machines changed the same file. One version was put into /.conflicts.",
 }
 
 const listLosses = "List them: honeyant losses. When you have dealt with them: honeyant losses ack"
 
 // losses shows the record of losses, until a person acknowledges it.
 func (v *view) losses() {
-	found := map[meta.LossKind]bool{}
+	found := map[record.LossKind]bool{}
 	for _, r := range v.Losses {
 		found[r.Kind] = true
 		newest := ""
@@ -65,13 +64,13 @@ func (v *view) losses() {
 		switch {
 		case r.Critical(v.Now):
 			f.Level, f.Effect = Critical, Lost
-		case r.Kind == meta.LossTrash: // a colony that is always short of space says so once
+		case r.Kind == record.LossTrash: // a colony that is always short of space says so once
 			f.Level, f.Stage = Notice, 0
 			adviseOnTrash(&f, r.Detail)
 		}
 		v.add(f)
 	}
-	for kind := meta.LossWrite; kind.Known(); kind++ {
+	for kind := record.LossWrite; kind.Known(); kind++ {
 		if key := "loss/" + kind.String(); !found[kind] && v.standing(key) {
 			v.add(Finding{Key: key, Drop: true}) // so that the next loss is told at once
 		}

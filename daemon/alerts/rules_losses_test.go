@@ -8,20 +8,20 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/daemon/alerts"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
-func judgeLoss(kind meta.LossKind, count uint64, age time.Duration) alerts.Verdict {
+func judgeLoss(kind record.LossKind, count uint64, age time.Duration) alerts.Verdict {
 	s := colony()
 	s.Losses = []alerts.Recorded{{Kind: kind, Count: count, Last: s.Now.Add(-age), Newest: "/a", Detail: "why"}}
 	return alerts.Sum(alerts.Judge(s, &alerts.Settings{}, nil), alerts.Spare{Machines: 1, Counted: true, Checked: true})
 }
 
 func TestNoLossIsAllWellAndOnlyFreshWritesAreCritical(t *testing.T) {
-	for kind := meta.LossWrite; kind.Known(); kind++ {
+	for kind := record.LossWrite; kind.Known(); kind++ {
 		for _, age := range []time.Duration{time.Hour, 25 * time.Hour, 1000 * 24 * time.Hour} {
 			want := "ok"
-			if age == time.Hour && (kind == meta.LossWrite || kind == meta.LossLog) {
+			if age == time.Hour && (kind == record.LossWrite || kind == record.LossLog) {
 				want = "critical"
 			}
 			v := judgeLoss(kind, 1, age)
@@ -34,14 +34,14 @@ func TestNoLossIsAllWellAndOnlyFreshWritesAreCritical(t *testing.T) {
 }
 
 func TestFurtherLossesAreToldAgainExceptThoseOfTheTrash(t *testing.T) {
-	stage := func(kind meta.LossKind, count uint64, age time.Duration) int {
+	stage := func(kind record.LossKind, count uint64, age time.Duration) int {
 		return judgeLoss(kind, count, age).Findings[0].Stage
 	}
 	const week = 7 * 24 * time.Hour
-	if was := stage(meta.LossWrite, 4, week); stage(meta.LossWrite, 5, week) != was || stage(meta.LossWrite, 8, week) <= was || stage(meta.LossWrite, 5, 0) <= was {
+	if was := stage(record.LossWrite, 4, week); stage(record.LossWrite, 5, week) != was || stage(record.LossWrite, 8, week) <= was || stage(record.LossWrite, 5, 0) <= was {
 		t.Error("lost writes are told again when they double, and on another day")
 	}
-	if stage(meta.LossTrash, 1e6, 0) != stage(meta.LossTrash, 1, week) {
+	if stage(record.LossTrash, 1e6, 0) != stage(record.LossTrash, 1, week) {
 		t.Error("a trash under pressure is told again")
 	}
 	if !slices.Contains(alerts.Judge(colony(), &alerts.Settings{}, []string{"loss/write"}), alerts.Finding{Key: "loss/write", Drop: true}) {
@@ -51,7 +51,7 @@ func TestFurtherLossesAreToldAgainExceptThoseOfTheTrash(t *testing.T) {
 
 func TestALossWithoutATimeIsNotDatedTo1970(t *testing.T) {
 	s := colony()
-	s.Losses = []alerts.Recorded{{Kind: meta.LossStore, Count: 1, Last: honeyant.Time{}.Std(), Detail: "why"}}
+	s.Losses = []alerts.Recorded{{Kind: record.LossStore, Count: 1, Last: honeyant.Time{}.Std(), Detail: "why"}}
 	found := alerts.Judge(s, &alerts.Settings{}, nil)
 	if len(found) != 1 || found[0].Cause != "Losses on record: 1. The last was: why." {
 		t.Errorf("%+v", found)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -180,10 +181,10 @@ func (w *Watcher) load(ctx context.Context) error {
 func (w *Watcher) save(ctx context.Context) error {
 	for {
 		raw, err := json.Marshal(w.state)
-		if len(raw) > meta.MaxSetting && w.state.shrink() {
+		if len(raw) > limit.MaxSetting && w.state.shrink() {
 			continue
 		}
-		if err != nil || len(raw) > meta.MaxSetting {
+		if err != nil || len(raw) > limit.MaxSetting {
 			w.o.Log.Error("cannot save the alert state; the next leader may repeat alerts", "bytes", len(raw), "error", err)
 			return nil
 		}
@@ -259,7 +260,7 @@ func (w *Watcher) Change(ctx context.Context, change func(*Settings, *Ways) erro
 		if err != nil {
 			return honeyant.E("alerts.Change", honeyant.Internal, s.name, err)
 		}
-		if len(raw) > meta.MaxSetting {
+		if len(raw) > limit.MaxSetting {
 			return honeyant.E("alerts.Change", honeyant.TooLarge, s.name, errors.New("the alert settings are too large; remove some reminders first"))
 		}
 		if _, err := meta.Do(ctx, w.o.Meta, &meta.PutSetting{Name: s.name, Value: raw}); err != nil {

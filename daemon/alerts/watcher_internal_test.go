@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
@@ -24,7 +25,7 @@ func TestOneMachinesFactsStopNoAlert(t *testing.T) {
 		facts string
 		saved bool
 	}{
-		"a long text":      {`{"lost_writes": {"count": 1, "reason": "` + strings.Repeat("x", meta.MaxSetting) + `"}}`, true},
+		"a long text":      {`{"lost_writes": {"count": 1, "reason": "` + strings.Repeat("x", limit.MaxSetting) + `"}}`, true},
 		"an odd time zone": {`{"booted": "2027-01-01T00:00:00+24:00"}`, false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -73,7 +73,7 @@ func withBill(t *testing.T, locked bool, leastDays float64, test func(*billRig))
 			l.direct = l.s3.Client("c/")
 		}
 		r := &billRig{lockRig: l, till: &till{RoundTripper: l.s3, uploads: map[string]time.Time{}}}
-		r.prices = advice.Offer{Kind: advice.KindBucket, Monthly: advice.Money{Amount: 1e9, Currency: "USD"}, LeastDays: leastDays} // a dollar a byte
+		r.prices = advice.Offer{Kind: api.KindBucket, Monthly: advice.Money{Amount: 1e9, Currency: "USD"}, LeastDays: leastDays} // a dollar a byte
 		r.table = buckets.New(buckets.Options{Meta: r, Map: r.usedMap, Transport: r.till, Log: slog.New(slog.DiscardHandler),
 			Vault: func(context.Context) (*cluster.Vault, error) { return r.ca.Vault() }})
 		r.jobs = []worker.Job{r.table.LockJob(r), r.table.BillJob(nil)}

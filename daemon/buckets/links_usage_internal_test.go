@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/bucket"
 )
@@ -24,7 +25,7 @@ func (s *oneSetting) Do(_ context.Context, op meta.Op) (meta.Reply, error) {
 	if !ok {
 		return &meta.SettingReply{Value: s.value}, nil
 	}
-	if s.down || len(put.Value) > meta.MaxSetting {
+	if s.down || len(put.Value) > limit.MaxSetting {
 		return nil, honeyant.Unavailable
 	}
 	s.value = put.Value

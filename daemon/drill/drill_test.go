@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -51,7 +52,7 @@ func TestRecordFitsASetting(t *testing.T) {
 	report.Sources[999].State = api.VerifyFailed
 	var r Record
 	r.end(&report)
-	if raw, _ := json.Marshal(r); len(raw) > meta.MaxSetting || r.Status().State != api.VerifyFailed {
+	if raw, _ := json.Marshal(r); len(raw) > limit.MaxSetting || r.Status().State != api.VerifyFailed {
 		t.Errorf("%d bytes, %+v", len(raw), r.Status())
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // locks are the locks held by this machine's processes. Each is a flock on the volume, which the
@@ -27,7 +27,7 @@ type held struct {
 	owner   string
 	volume  *vfs.Volume
 	ino     honeyant.Ino
-	lock    meta.FileLock
+	lock    filelock.Lock
 	session honeyant.SessionID
 	expire  *time.Timer
 }
@@ -59,7 +59,7 @@ func (l *locks) take(ctx context.Context, v *vfs.Volume, p, owner string, ttl ti
 	}
 	var id [8]byte
 	rand.Read(id[:])
-	lock := meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: binary.LittleEndian.Uint64(id[:]), PID: 1, End: math.MaxInt64}
+	lock := filelock.Lock{Kind: filelock.Flock, Write: true, Owner: binary.LittleEndian.Uint64(id[:]), PID: 1, End: math.MaxInt64}
 	err = v.SetLock(vfs.UnderSession(ctx, session), ino, lock, false)
 	if errors.Is(err, honeyant.Conflict) {
 		return false, nil

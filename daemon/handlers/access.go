@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/trash"
+	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
 )
@@ -36,7 +36,7 @@ func (ac *access) pass(ctx context.Context, rel string, want uint16) error {
 	if who == nil {
 		return nil
 	}
-	for name := range strings.FieldsFuncSeq(path.Clean("/"+trash.Unescape(rel)), func(r rune) bool { return r == '/' }) {
+	for name := range strings.FieldsFuncSeq(path.Clean("/"+parse.UnescapePath(rel)), func(r rune) bool { return r == '/' }) {
 		g, err := meta.GateOf(ctx, ac.meta, honeyant.MainVolume, dir)
 		if err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/buckets"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
+	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/meta/setting"
 	"github.com/honeyant/honeyant/storage/retention"
 )
@@ -129,7 +130,7 @@ func keptHours(s snapshot.Schedule) float64 {
 		hours := map[string]int{"hourly": 1, snapshot.Nightly: 24, "daily": 24, "weekly": 7 * 24, "monthly": 30 * 24}
 		return float64(count * hours[s.Every])
 	}
-	age, _ := snapshot.ParseAge(s.Keep) // it was checked before it was stored
+	age, _ := parse.Duration(s.Keep) // it was checked before it was stored
 	return age.Hours()
 }
 

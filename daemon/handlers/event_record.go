@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
 )
@@ -48,7 +49,7 @@ func AddEvent(ctx context.Context, leader meta.Doer, now time.Time, more ...Even
 		r.merge(now, more)
 		for {
 			raw, err := json.Marshal(r)
-			if err != nil || len(raw) <= meta.MaxSetting {
+			if err != nil || len(raw) <= limit.MaxSetting {
 				return raw, err
 			}
 			last := len(r.Events) - 1

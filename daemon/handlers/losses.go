@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const (
@@ -60,7 +61,7 @@ func (lo *losses) list(ctx context.Context, last api.LossMark) (api.LossList, er
 			list.Elsewhere = append(list.Elsewhere, id.String())
 		}
 	}
-	var held, all []meta.Loss
+	var held, all []record.Loss
 	for began := time.Now(); ; {
 		if len(last.Next) == 0 {
 			held, list.Seen.Held = lo.book.Held()
@@ -72,7 +73,7 @@ func (lo *losses) list(ctx context.Context, last api.LossMark) (api.LossList, er
 			}
 			break
 		}
-		moving := len(held) > 0 || slices.ContainsFunc(all, func(l meta.Loss) bool { return l.Unsought() })
+		moving := len(held) > 0 || slices.ContainsFunc(all, func(l record.Loss) bool { return l.Unsought() })
 		if !moving || time.Since(began) > searchPatience || wait.For(ctx, searchPatience/10) != nil {
 			break
 		}
@@ -128,7 +129,7 @@ func (lo *losses) addHeld(ctx context.Context, f *alerts.Facts) {
 	held, _ := lo.book.Held()
 	ctx, cancel := context.WithTimeout(ctx, factsDeadline/3) // the leader must get the facts in time
 	defer cancel()
-	sum := func(all []meta.Loss) *alerts.Losses {
+	sum := func(all []record.Loss) *alerts.Losses {
 		if len(all) == 0 {
 			return nil
 		}
@@ -136,7 +137,7 @@ func (lo *losses) addHeld(ctx context.Context, f *alerts.Facts) {
 		return &alerts.Losses{Count: int(countLosses(all)), Newest: orInode(lo.locate(ctx, &l), l.Ino), Reason: l.Detail}
 	}
 	f.Held = sum(held)
-	f.Lost = sum(slices.DeleteFunc(held, func(l meta.Loss) bool {
+	f.Lost = sum(slices.DeleteFunc(held, func(l record.Loss) bool {
 		return !(&alerts.Recorded{Kind: l.Kind, Last: l.At.Std()}).Critical(time.Now())
 	}))
 }
@@ -147,13 +148,13 @@ func (lo *losses) lostWrites(ctx context.Context, s *api.Status) (list []api.Los
 	ctx, cancel := context.WithTimeout(ctx, leaderDeadline)
 	defer cancel()
 	all, _ := lo.book.Held()
-	if slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return f.Key == "loss/"+meta.LossWrite.String() }) {
+	if slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return f.Key == "loss/"+record.LossWrite.String() }) {
 		page, _ := lo.recorded(ctx, nil) // writes come first; the finding says enough without them
 		all = append(all, page.Losses...)
 	}
-	slices.SortStableFunc(all, func(a, b meta.Loss) int { return b.At.Std().Compare(a.At.Std()) })
+	slices.SortStableFunc(all, func(a, b record.Loss) int { return b.At.Std().Compare(a.At.Std()) })
 	for _, l := range all {
-		if len(list) < shownLosses && l.Kind == meta.LossWrite && l.Node == lo.self && time.Since(l.At.Std()) <= lossAge {
+		if len(list) < shownLosses && l.Kind == record.LossWrite && l.Node == lo.self && time.Since(l.At.Std()) <= lossAge {
 			list = append(list, api.LostWrite{Path: orInode(lo.locate(ctx, &l), l.Ino), At: l.At.Std(), Bytes: int64(l.Bytes), Changes: int(l.Changes), Reason: l.Detail})
 		}
 	}
@@ -162,7 +163,7 @@ func (lo *losses) lostWrites(ctx context.Context, s *api.Status) (list []api.Los
 
 // locate returns the path of a loss, as far as it is known. The leader has not yet looked for that
 // of a held one.
-func (lo *losses) locate(ctx context.Context, l *meta.Loss) string {
+func (lo *losses) locate(ctx context.Context, l *record.Loss) string {
 	if !l.Sought && (l.Dir != 0 || l.Ino != 0 && l.Path == "") {
 		if p, err := meta.Do(ctx, lo.meta, &meta.Path{Volume: honeyant.MainVolume, Ino: cmp.Or(l.Dir, l.Ino)}); err == nil && !p.Orphan {
 			return path.Join(p.Path, l.Path)
@@ -172,7 +173,7 @@ func (lo *losses) locate(ctx context.Context, l *meta.Loss) string {
 }
 
 // knownPath marks a path whose beginning is not known.
-func knownPath(l *meta.Loss) string {
+func knownPath(l *record.Loss) string {
 	if l.Ino != 0 && l.Path != "" && !path.IsAbs(l.Path) {
 		return ".../" + l.Path
 	}
@@ -187,8 +188,8 @@ func orInode(path string, ino honeyant.Ino) string {
 }
 
 // LostWrite turns what a volume of this node has lost into an entry for the record.
-func LostWrite(self honeyant.NodeID, l vfs.Loss) meta.Loss {
-	one := meta.Loss{Kind: meta.LossWrite, Node: self, Ino: l.Ino, Bytes: uint64(l.Bytes), Changes: uint64(l.Changes)}
+func LostWrite(self honeyant.NodeID, l vfs.Loss) record.Loss {
+	one := record.Loss{Kind: record.LossWrite, Node: self, Ino: l.Ino, Bytes: uint64(l.Bytes), Changes: uint64(l.Changes)}
 	if l.Name != "" {
 		one.Dir, one.Path = l.Dir, l.Name
 	}
@@ -198,15 +199,15 @@ func LostWrite(self honeyant.NodeID, l vfs.Loss) meta.Loss {
 	return one
 }
 
-func countLosses(all []meta.Loss) (n uint64) {
+func countLosses(all []record.Loss) (n uint64) {
 	for i := range all {
 		n += all[i].Count
 	}
 	return n
 }
 
-func newestLoss(all []meta.Loss) meta.Loss {
-	return slices.MaxFunc(all, func(a, b meta.Loss) int {
+func newestLoss(all []record.Loss) record.Loss {
+	return slices.MaxFunc(all, func(a, b record.Loss) int {
 		return cmp.Or(a.At.Std().Compare(b.At.Std()), cmp.Compare(a.Number, b.Number))
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 func noLosses() *losses { return &losses{book: lossbook.Open(lossbook.Options{FS: vfs.NewMem()})} }
@@ -60,11 +61,11 @@ func TestThousandsOfLossesAreListedAndAcknowledgedByPages(t *testing.T) {
 	lo.holders = func(context.Context) map[honeyant.NodeID]int { return nil }
 	machine := noLosses().book
 	for i := range n {
-		machine.Note(meta.Loss{Kind: meta.LossWrite, Path: fmt.Sprint("/mail/", i)})
+		machine.Note(record.Loss{Kind: record.LossWrite, Path: fmt.Sprint("/mail/", i)})
 	}
 	held, _ := machine.Held()
 	for _, l := range held {
-		metatest.OK(t, colony, &meta.NoteLosses{Losses: []meta.Loss{l}})
+		metatest.OK(t, colony, &meta.NoteLosses{Losses: []record.Loss{l}})
 	}
 	paths := map[string]bool{}
 	for last := (api.LossMark{}); len(paths) == 0 || len(last.Next) > 0; {

@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // conflictCopies looks up the copies that conflicts have left. It remembers their directories.
@@ -25,9 +26,9 @@ func newConflictCopies(d meta.Doer) *conflictCopies {
 }
 
 // detail returns the Detail of a loss as it stands now. In doubt a copy is still there.
-func (cc *conflictCopies) detail(ctx context.Context, l *meta.Loss) string {
+func (cc *conflictCopies) detail(ctx context.Context, l *record.Loss) string {
 	what, place, named := strings.Cut(l.Detail, " in /")
-	if l.Kind != meta.LossConflict || l.Rest || !named {
+	if l.Kind != record.LossConflict || l.Rest || !named {
 		return l.Detail
 	}
 	if _, err := cc.find(ctx, path.Clean("/"+place)); !errors.Is(err, honeyant.NotExist) {
@@ -54,7 +55,7 @@ func (cc *conflictCopies) find(ctx context.Context, name string) (honeyant.Ino, 
 }
 
 // leftOut reports whether a loss is a late change of a name or an attribute, which had no bytes.
-func leftOut(l *meta.Loss) bool {
+func leftOut(l *record.Loss) bool {
 	return l.Bytes == 0 && strings.HasSuffix(l.Detail, " was left out")
 }
 
@@ -71,7 +72,7 @@ func onlyLeftOut(ctx context.Context, d meta.Doer) bool {
 			return false
 		}
 		for i := range page.Losses {
-			if l := &page.Losses[i]; l.Kind != meta.LossWrite {
+			if l := &page.Losses[i]; l.Kind != record.LossWrite {
 				return true
 			} else if l.Rest || !leftOut(l) {
 				return false
@@ -86,8 +87,8 @@ func onlyLeftOut(ctx context.Context, d meta.Doer) bool {
 }
 
 // summarize turns the sum of one kind of losses into what the alerts judge.
-func summarize(ctx context.Context, d meta.Doer, sum *meta.Loss) alerts.Recorded {
+func summarize(ctx context.Context, d meta.Doer, sum *record.Loss) alerts.Recorded {
 	return alerts.Recorded{Kind: sum.Kind, Count: sum.Count, Last: sum.At.Std(), Newest: knownPath(sum),
 		Detail:  newConflictCopies(d).detail(ctx, sum),
-		LeftOut: sum.Kind == meta.LossWrite && leftOut(sum) && onlyLeftOut(ctx, d)}
+		LeftOut: sum.Kind == record.LossWrite && leftOut(sum) && onlyLeftOut(ctx, d)}
 }

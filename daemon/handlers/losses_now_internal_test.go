@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/backup"
 )
 
@@ -14,7 +15,7 @@ func TestAConflictNamesItsCopyOnlyWhileItIsThere(t *testing.T) {
 		r.put(".conflicts/0/7-a in b", nil)
 		copies := newConflictCopies(r.direct)
 		for place, there := range map[string]bool{"/.conflicts/0/7-a in b": true, "/.conflicts/0/8-b": false, "/.conflicts/1000/7-a": false} {
-			l := meta.Loss{Kind: meta.LossConflict, Detail: "another machine changed it too; the late version is in " + place}
+			l := record.Loss{Kind: record.LossConflict, Detail: "another machine changed it too; the late version is in " + place}
 			got := copies.detail(r.ctx, &l)
 			if strings.Contains(got, place) != there || strings.Contains(got, "moved or deleted") == there {
 				r.t.Errorf("%s: %s", place, got)
@@ -25,18 +26,18 @@ func TestAConflictNamesItsCopyOnlyWhileItIsThere(t *testing.T) {
 
 func TestALeftOutChangeHidesNoLostData(t *testing.T) {
 	withRig(t, func(r *rig) {
-		note := func(l meta.Loss) bool {
-			r.ok(meta.Do(r.ctx, r.direct, &meta.NoteLosses{Losses: []meta.Loss{l}}))
+		note := func(l record.Loss) bool {
+			r.ok(meta.Do(r.ctx, r.direct, &meta.NoteLosses{Losses: []record.Loss{l}}))
 			sums, _, err := sumLosses(r.ctx, r.direct)
 			r.ok(nil, err)
 			return sums[0].LeftOut
 		}
-		removal := meta.Loss{Kind: meta.LossWrite, Path: "/a", Changes: 1, Detail: "another machine changed it too; the late removal was left out"}
+		removal := record.Loss{Kind: record.LossWrite, Path: "/a", Changes: 1, Detail: "another machine changed it too; the late removal was left out"}
 		if !note(removal) {
 			r.t.Error("a removal counts as data")
 		}
 		removal.Path = "/c"
-		if note(meta.Loss{Kind: meta.LossWrite, Path: "/b", Bytes: 5, Detail: "no space left"}) || note(removal) {
+		if note(record.Loss{Kind: record.LossWrite, Path: "/b", Bytes: 5, Detail: "no space left"}) || note(removal) {
 			r.t.Error("lost bytes count as a change that was left out")
 		}
 	})

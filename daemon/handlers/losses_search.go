@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/lossbook"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // searchStep is how many names one step of a lossSearch reads.
@@ -23,7 +24,7 @@ type lossSearch struct {
 	fsck    *fsckCommands
 
 	done    uint64 // LossesReply.Unsought when nothing was left to look for
-	entries []meta.Loss
+	entries []record.Loss
 	paths   map[honeyant.Ino]string
 	cursor  []byte
 }
@@ -67,7 +68,7 @@ func (s *lossSearch) begin(ctx context.Context) error {
 	if err != nil || head.Unsought == s.done {
 		return err
 	}
-	part, err := lossbook.Read(ctx, applied{s.state}, nil, lossPage, (*meta.Loss).Unsought)
+	part, err := lossbook.Read(ctx, applied{s.state}, nil, lossPage, (*record.Loss).Unsought)
 	all := part.Losses
 	if len(all) == 0 {
 		s.done = part.Unsought
@@ -88,7 +89,7 @@ func (s *lossSearch) begin(ctx context.Context) error {
 }
 
 // filesOf notes the next page of the files that a removal has left without a sound copy.
-func (s *lossSearch) filesOf(ctx context.Context, removal meta.Loss) (next []byte, err error) {
+func (s *lossSearch) filesOf(ctx context.Context, removal record.Loss) (next []byte, err error) {
 	page, _, err := s.fsck.findLost(s.cursor, true)
 	if err != nil {
 		return nil, err
@@ -97,16 +98,16 @@ func (s *lossSearch) filesOf(ctx context.Context, removal meta.Loss) (next []byt
 	if m := s.tracker.Map(); m != nil {
 		machine = machineName(m, removal.Node)
 	}
-	var files []meta.Loss
+	var files []record.Loss
 	for _, f := range page.Files {
-		l := meta.Loss{Kind: meta.LossStore, Node: removal.Node, Path: f.Path, Bytes: f.LostBytes, Detail: "no sound copy is left after the removal of " + machine}
+		l := record.Loss{Kind: record.LossStore, Node: removal.Node, Path: f.Path, Bytes: f.LostBytes, Detail: "no sound copy is left after the removal of " + machine}
 		l.Complete(removal.At)
 		files = append(files, l)
 	}
 	return page.Next, s.note(ctx, files, false)
 }
 
-func (s *lossSearch) note(ctx context.Context, all []meta.Loss, sought bool) error {
+func (s *lossSearch) note(ctx context.Context, all []record.Loss, sought bool) error {
 	for batch := range slices.Chunk(all, meta.MaxLossBatch) {
 		if _, err := s.direct.Do(ctx, &meta.NoteLosses{Losses: batch, Sought: sought}); err != nil {
 			return err

@@ -151,9 +151,9 @@ func (fc *fsckCommands) giveUpLost(ctx context.Context, req api.LostRequest) (ap
 	if err := fc.mayDelete(ctx, names); err != nil {
 		return page, err
 	}
-	var given []meta.Loss
+	var given []record.Loss
 	for _, f := range page.Files {
-		given = append(given, meta.Loss{Kind: meta.LossFile, Path: f.Path, Bytes: f.LostBytes, Detail: "it had data without a sound copy, and was given up"})
+		given = append(given, record.Loss{Kind: record.LossFile, Path: f.Path, Bytes: f.LostBytes, Detail: "it had data without a sound copy, and was given up"})
 	}
 	if err := fc.losses.book.Record(ctx, given...); err != nil {
 		return page, err

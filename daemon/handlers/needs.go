@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/fsck"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/raft"
 	"github.com/honeyant/honeyant/storage/backup"
@@ -23,7 +24,7 @@ type State interface {
 	Query(op meta.Op) (meta.Reply, error)
 	View() kv.Reader
 	// Check verifies a copy of the state within a memory budget in bytes.
-	Check(ctx context.Context, memory int64) ([]meta.Fault, error)
+	Check(ctx context.Context, memory int64) ([]fsck.Fault, error)
 	// PolicyChanges counts the changes of policies.
 	PolicyChanges() uint64
 }

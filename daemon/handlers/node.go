@@ -124,9 +124,6 @@ func (n *Node) encryption() string {
 	return "on"
 }
 
-// Leaders are the commands that the leader answers.
-func (n *Node) Leaders() api.Methods { return n.families().leaderMethods() }
-
 // Local are all commands of the socket: this node's, and the leader's, wherever it is.
 func (n *Node) Local() api.Methods { return n.families().localMethods() }
 

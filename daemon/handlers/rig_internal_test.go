@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/fsck"
 	"github.com/honeyant/honeyant/meta/raft"
 	"github.com/honeyant/honeyant/storage/backup"
 	"github.com/honeyant/honeyant/storage/maintenance"
@@ -55,7 +56,7 @@ func (r *rig) levelNow() wire.Level { return r.level }
 
 func (r *rig) Query(op meta.Op) (meta.Reply, error)               { return r.direct.Do(r.ctx, op) }
 func (r *rig) View() kv.Reader                                    { return r.colony.State() }
-func (r *rig) Check(context.Context, int64) ([]meta.Fault, error) { return nil, nil }
+func (r *rig) Check(context.Context, int64) ([]fsck.Fault, error) { return nil, nil }
 func (r *rig) PolicyChanges() uint64                              { return 0 }
 
 func (r *rig) ok(_ any, err error) {

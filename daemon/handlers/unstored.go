@@ -15,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const (
@@ -32,7 +32,7 @@ func (lo *losses) pathOf(ctx context.Context, ino, dir honeyant.Ino, name string
 	if name == "" {
 		return inodeName(ino)
 	}
-	return lo.locate(ctx, &meta.Loss{Ino: ino, Dir: dir, Path: name})
+	return lo.locate(ctx, &record.Loss{Ino: ino, Dir: dir, Path: name})
 }
 
 // addUnstored adds the volume's late files to this machine's facts. v may be nil.

@@ -9,15 +9,15 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/volumes"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // fillLock is a lock on the directory of a volume. It never meets those of programs, since the
 // kernel keeps locks on directories to itself.
-func fillLock(use string) meta.FileLock {
+func fillLock(use string) filelock.Lock {
 	owner := fnv.New64a()
 	_, _ = owner.Write([]byte(use)) // it cannot fail
-	return meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: owner.Sum64(), Start: 1, End: 1}
+	return filelock.Lock{Kind: filelock.Posix, Write: true, Owner: owner.Sum64(), Start: 1, End: 1}
 }
 
 // fill is volumes.Client.Fill.

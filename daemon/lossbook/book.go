@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 const (
@@ -43,8 +44,8 @@ type Book struct {
 	saved           uint64     // number, when the file was written
 
 	mu     sync.Mutex // guards what follows; never held during I/O
-	held   map[string]meta.Loss
-	listed map[meta.LossKind]int
+	held   map[string]record.Loss
+	listed map[record.LossKind]int
 	number uint64 // of the last change
 }
 
@@ -52,18 +53,18 @@ type Book struct {
 func Open(o Options) *Book {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	b := &Book{o: o, unsaved: make(chan struct{}, 1), unsent: make(chan struct{}, 1), saving: syncx.New(1),
-		held: map[string]meta.Loss{}, listed: map[meta.LossKind]int{}}
+		held: map[string]record.Loss{}, listed: map[record.LossKind]int{}}
 	all, err := readFile(o.FS, o.Dir)
 	b.Note(all...)
 	if b.saved = b.number; err != nil {
 		o.Log.Error("cannot read this machine's list of losses", "error", err)
-		b.Note(meta.Loss{Kind: meta.LossWrite, Detail: "a machine's own list of losses was unreadable; its log has them"})
+		b.Note(record.Loss{Kind: record.LossWrite, Detail: "a machine's own list of losses was unreadable; its log has them"})
 	}
 	return b
 }
 
 // Note takes losses that have happened. It does not block.
-func (b *Book) Note(losses ...meta.Loss) {
+func (b *Book) Note(losses ...record.Loss) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, l := range losses {
@@ -92,7 +93,7 @@ func (b *Book) changed() uint64 {
 
 // Record takes losses that are about to happen. After an error they may not be on record, so the
 // caller must not give anything up yet.
-func (b *Book) Record(ctx context.Context, losses ...meta.Loss) error {
+func (b *Book) Record(ctx context.Context, losses ...record.Loss) error {
 	for batch := range slices.Chunk(losses, meta.MaxLossBatch) {
 		batch = slices.Clone(batch)
 		for i := range batch {
@@ -105,7 +106,7 @@ func (b *Book) Record(ctx context.Context, losses ...meta.Loss) error {
 	return nil
 }
 
-func (b *Book) send(ctx context.Context, batch []meta.Loss) error {
+func (b *Book) send(ctx context.Context, batch []record.Loss) error {
 	ctx, cancel := context.WithTimeout(ctx, deliverDeadline)
 	defer cancel()
 	_, err := b.o.Meta.Do(ctx, &meta.NoteLosses{Losses: batch})
@@ -114,11 +115,11 @@ func (b *Book) send(ctx context.Context, batch []meta.Loss) error {
 
 // Held returns what the record lacks, and the number for Ack. A directory comes before the files
 // that were made in it.
-func (b *Book) Held() (all []meta.Loss, number uint64) {
+func (b *Book) Held() (all []record.Loss, number uint64) {
 	b.mu.Lock()
 	all, number = slices.Collect(maps.Values(b.held)), b.number
 	b.mu.Unlock()
-	slices.SortFunc(all, func(x, y meta.Loss) int { return cmp.Or(cmp.Compare(x.Ino, y.Ino), cmp.Compare(x.Number, y.Number)) })
+	slices.SortFunc(all, func(x, y record.Loss) int { return cmp.Or(cmp.Compare(x.Ino, y.Ino), cmp.Compare(x.Number, y.Number)) })
 	return all, number
 }
 
@@ -135,7 +136,7 @@ func (b *Book) Ack(ctx context.Context, seen uint64) error {
 }
 
 // forget removes an entry. mu is held.
-func (b *Book) forget(l *meta.Loss) {
+func (b *Book) forget(l *record.Loss) {
 	if delete(b.held, string(l.Key())); !l.Rest {
 		b.listed[l.Kind]--
 	}
@@ -197,7 +198,7 @@ func (b *Book) deliver(ctx context.Context) error {
 }
 
 // delivered keeps only what was added to the entries while they were on their way.
-func (b *Book) delivered(batch []meta.Loss) {
+func (b *Book) delivered(batch []record.Loss) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, sent := range batch {
@@ -216,7 +217,7 @@ func (b *Book) delivered(batch []meta.Loss) {
 
 // Read returns a part of the colony's record: the entries after a cursor that keep accepts, until
 // it has at least most. The numbers are those from before the first entry was read.
-func Read(ctx context.Context, d meta.Doer, after []byte, most int, keep func(*meta.Loss) bool) (part meta.LossesReply, err error) {
+func Read(ctx context.Context, d meta.Doer, after []byte, most int, keep func(*record.Loss) bool) (part meta.LossesReply, err error) {
 	for first := true; first || len(part.Next) > 0 && len(part.Losses) < most; first = false {
 		page, err := meta.Do(ctx, d, &meta.ListLosses{After: after})
 		if err != nil {

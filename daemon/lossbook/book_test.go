@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metatest"
+	"github.com/honeyant/honeyant/meta/record"
 )
 
 // colony is a leader that takes a second for each call.
@@ -65,17 +66,17 @@ func TestALossIsKeptUntilItIsDeliveredOnce(t *testing.T) {
 		fs := vfs.NewCrashableMem()
 		b, c := open(t, fs)
 		c.away.Store(true)
-		b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/a", Bytes: 1})
+		b.Note(record.Loss{Kind: record.LossWrite, Path: "/a", Bytes: 1})
 		if synctest.Wait(); paths(afterPowerCut(fs)) != "/a" {
 			t.Error("it is not durable while the leader is asked")
 		}
-		if err := b.Record(t.Context(), meta.Loss{Kind: meta.LossLog, Path: "/b"}); !errors.Is(err, honeyant.Unavailable) {
+		if err := b.Record(t.Context(), record.Loss{Kind: record.LossLog, Path: "/b"}); !errors.Is(err, honeyant.Unavailable) {
 			t.Errorf("recorded without a leader: %v", err)
 		}
 		c.away.Store(false)
 		for range 20 { // also while it is on its way
 			time.Sleep(300 * time.Millisecond)
-			b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/a", Bytes: 1})
+			b.Note(record.Loss{Kind: record.LossWrite, Path: "/a", Bytes: 1})
 		}
 		time.Sleep(time.Minute)
 		if all, err := Read(t.Context(), c, nil, 2, nil); err != nil || len(all.Losses) != 1 || all.Losses[0].Bytes != 21 || all.Losses[0].Count != 21 {
@@ -99,11 +100,11 @@ func TestAFullDiskStopsNothing(t *testing.T) {
 			return nil
 		}))
 		b, c := open(t, fs)
-		if err := b.Record(t.Context(), meta.Loss{Kind: meta.LossLog, Path: "/log"}); err != nil {
+		if err := b.Record(t.Context(), record.Loss{Kind: record.LossLog, Path: "/log"}); err != nil {
 			t.Error(err)
 		}
 		c.away.Store(true)
-		b.Note(meta.Loss{Kind: meta.LossLog, Path: "/db"})
+		b.Note(record.Loss{Kind: record.LossLog, Path: "/db"})
 		if time.Sleep(time.Minute); paths(b) != "/db" {
 			t.Errorf("it holds %q", paths(b))
 		}
@@ -118,13 +119,13 @@ func TestTheBookIsBoundedAndForgetsOnlyWhatWasSeen(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	b := Open(Options{FS: fs, Dir: "/"})
 	for i := range 3 * limit.MaxHeldLosses {
-		b.Note(meta.Loss{Kind: meta.LossTrash, Path: fmt.Sprint("/mail/", i/100, "/", i)})
+		b.Note(record.Loss{Kind: record.LossTrash, Path: fmt.Sprint("/mail/", i/100, "/", i)})
 	}
 	all, seen := b.Held()
 	if rest := all[len(all)-1]; len(all) != limit.MaxHeldLosses+1 || !rest.Rest || rest.Path != "/mail" || rest.Count != 2*limit.MaxHeldLosses {
 		t.Errorf("%d entries, the last is %+v", len(all), rest)
 	}
-	b.Note(meta.Loss{Kind: meta.LossWrite, Path: "/late"})
+	b.Note(record.Loss{Kind: record.LossWrite, Path: "/late"})
 	if err := b.Ack(t.Context(), seen); err != nil || paths(afterPowerCut(fs)) != "/late" {
 		t.Errorf("%.40q, %v", paths(afterPowerCut(fs)), err)
 	}
@@ -132,7 +133,7 @@ func TestTheBookIsBoundedAndForgetsOnlyWhatWasSeen(t *testing.T) {
 
 func TestADamagedFileIsALoss(t *testing.T) {
 	fs := vfs.NewMem()
-	if err := writeFile(fs, "/", []meta.Loss{{Kind: meta.LossFile, Path: "/abcdef"}}); err != nil {
+	if err := writeFile(fs, "/", []record.Loss{{Kind: record.LossFile, Path: "/abcdef"}}); err != nil {
 		t.Fatal(err)
 	}
 	f, err := fs.OpenReadWrite("/"+fileName, vfs.WriteCategoryUnspecified)

@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -22,14 +21,14 @@ const fileName = "losses"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func fileFields(all *[]meta.Loss) func(*wire.Codec) {
+func fileFields(all *[]record.Loss) func(*wire.Codec) {
 	return func(c *wire.Codec) {
 		record.Version(c, "losses")
-		wire.Slice(c, all, 256*(limit.MaxHeldLosses+1), func(c *wire.Codec, l *meta.Loss) { l.Listed(c) })
+		wire.Slice(c, all, 256*(limit.MaxHeldLosses+1), func(c *wire.Codec, l *record.Loss) { l.Listed(c) })
 	}
 }
 
-func readFile(fs vfs.FS, dir string) (all []meta.Loss, err error) {
+func readFile(fs vfs.FS, dir string) (all []record.Loss, err error) {
 	name := fs.PathJoin(dir, fileName)
 	f, err := fs.Open(name)
 	if errors.Is(err, os.ErrNotExist) {
@@ -53,7 +52,7 @@ func readFile(fs vfs.FS, dir string) (all []meta.Loss, err error) {
 }
 
 // writeFile replaces the file atomically and durably.
-func writeFile(fs vfs.FS, dir string, all []meta.Loss) error {
+func writeFile(fs vfs.FS, dir string, all []record.Loss) error {
 	name := fs.PathJoin(dir, fileName)
 	if len(all) == 0 {
 		if err := fs.Remove(name); err != nil && !errors.Is(err, os.ErrNotExist) {

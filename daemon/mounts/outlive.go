@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/buffers"
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -223,7 +223,7 @@ func (m *Table) noteSession() {
 }
 
 // Locks returns the locks that the ledger records, including those of the last daemon.
-func (m *Table) Locks() (map[honeyant.Ino]meta.Locks, error) {
+func (m *Table) Locks() (map[honeyant.Ino]filelock.List, error) {
 	all := handover.LoadLocks(m.outliving.ledger.Load())
 	return all.ByFile, all.Err
 }

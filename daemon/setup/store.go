@@ -16,6 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -103,7 +104,7 @@ func store(ctx context.Context, d meta.Doer, vault *cluster.Vault, id honeyant.N
 }
 
 // maxPacked leaves room in a setting for base64 and the vault's tag.
-const maxPacked = meta.MaxSetting*3/4 - 64
+const maxPacked = limit.MaxSetting*3/4 - 64
 
 // pack compresses a Setup, without its largest files if it is too large.
 func pack(s Setup) (packed []byte, omitted []string) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/internal/private"
 )
@@ -135,7 +136,7 @@ func newRules(ctx context.Context, top, alias string, who Visitor, s *secrets) (
 	}
 	for _, file := range who.Others {
 		for _, f := range file.AllFolders() {
-			if f.User == users.Anonymous {
+			if f.User == accounts.Anonymous {
 				r.folders = append(r.folders, f)
 			} else {
 				r.closed = append(r.closed, f)
@@ -230,7 +231,7 @@ func folderRight(f users.Folder, p string) right {
 
 func (r *rules) isClosed(p string) bool {
 	return slices.ContainsFunc(r.closed, func(f users.Folder) bool {
-		dir, _, perUser := strings.Cut(f.Path, "/"+users.EachUser)
+		dir, _, perUser := strings.Cut(f.Path, "/"+accounts.EachUser)
 		holds := func(p string) bool { return within(p, dir) && !(perUser && p == dir) }
 		if holds(r.top) {
 			return holds(p) && !within(p, r.top)

@@ -161,7 +161,7 @@ func TestAnswersDoNotDependOnTheFolder(t *testing.T) {
 func TestNamesAreMadeHarmless(t *testing.T) {
 	g := newRig(t, 1000, 100)
 	long := strings.Repeat("蜜", 83) + ".jpeg"
-	for _, name := range []string{".htaccess", "..", ".honeyant", served.TempPrefix + "x", "a%E2%80%AEtxt.exe", "b%00%0A%5C%FF", long, long} {
+	for _, name := range []string{".htaccess", "..", ".honeyant", access.TempPrefix + "x", "a%E2%80%AEtxt.exe", "b%00%0A%5C%FF", long, long} {
 		g.want("201", put(name, ""))
 	}
 	want := []string{"_.", "_honeyant", "_honeyant-dav-x", "_htaccess", "a_txt.exe", "b____", strings.Repeat("蜜", 82) + " (2).jpeg", long}
@@ -179,7 +179,7 @@ func TestNamesAreMadeHarmless(t *testing.T) {
 func TestBadRequestsTakeNoRoom(t *testing.T) {
 	g := newRig(t, 10, 2)
 	with := func(r *http.Request, change func(*http.Request)) *http.Request { change(r); return r }
-	for _, name := range []string{"", "../a", "a%2Fb", "a" + served.Deleted, strings.Repeat("n", 256)} {
+	for _, name := range []string{"", "../a", "a%2Fb", "a" + access.Deleted, strings.Repeat("n", 256)} {
 		g.want("400", put(name, "x"))
 	}
 	g.want("411", with(put("a", "x"), func(r *http.Request) { r.ContentLength = -1 }))

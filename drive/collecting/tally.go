@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -97,7 +98,7 @@ func (l Link) room(slots []slot) Room {
 
 // tallyName is a scratch name, which bypasses the trash.
 func (l Link) tallyName() string {
-	return fmt.Sprintf("%s/%s%d-%x", tallyDir, served.TempPrefix, l.Expires.Unix(), newKey(l.ID))
+	return fmt.Sprintf("%s/%s%d-%x", tallyDir, access.TempPrefix, l.Expires.Unix(), newKey(l.ID))
 }
 
 func (l Link) readSlots(f *os.File) ([]slot, error) {
@@ -172,7 +173,7 @@ func syncParents(volume *os.Root, name string) error {
 func sweepTallies(volume *os.Root) {
 	names, _ := served.Names(volume, tallyDir)
 	for _, name := range names {
-		expiry, _, _ := strings.Cut(strings.TrimPrefix(name, served.TempPrefix), "-")
+		expiry, _, _ := strings.Cut(strings.TrimPrefix(name, access.TempPrefix), "-")
 		seconds, err := strconv.ParseInt(expiry, 10, 64)
 		if err == nil && time.Since(time.Unix(seconds, 0)) > keepTally {
 			volume.Remove(path.Join(tallyDir, name))

@@ -39,7 +39,7 @@ func (s slot) partial() string {
 	if s.State == streaming {
 		return access.StreamPrefix + hex.EncodeToString(s.Key[:])
 	}
-	return served.TempPrefix + hex.EncodeToString(s.Key[:])
+	return access.TempPrefix + hex.EncodeToString(s.Key[:])
 }
 
 // upload is one visitor's file during one request.

@@ -175,7 +175,7 @@ func (c *call) deleteBucket() error {
 		err = c.eachEmptyDir(c.top, c.bucket, func(in *access.View, dir *os.File, _ string) error { return checkPlain(in, dir) })
 	}
 	if err == nil {
-		err = c.root.RemoveAll(served.Uploads, c.Step)
+		err = c.root.RemoveAll(access.Uploads, c.Step)
 	}
 	if err == nil {
 		err = c.eachEmptyDir(c.top, c.bucket, func(in *access.View, _ *os.File, name string) error { return in.Rmdir(name) })
@@ -212,7 +212,7 @@ func (c *call) eachEmptyDir(in *access.View, name string, visit func(in *access.
 		switch {
 		case err == io.EOF:
 			return errors.Join(visit(in, dir, name), c.Step())
-		case err != nil, entries[0].Name() == served.Uploads:
+		case err != nil, entries[0].Name() == access.Uploads:
 		case entries[0].IsDir() && below.Shows(dir, entries[0].Name()):
 			err = c.eachEmptyDir(below, entries[0].Name(), visit)
 		default:

@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/provision/localcluster"
 )
 
@@ -260,7 +260,7 @@ func trashOnlyObjects(t *testing.T, p pair) {
 	}
 	p.machine.OK("restore", s.path(""))
 	s.same(p.b.read("dir/film"), "honey")
-	s.same(s.tree(), served.Uploads+" dir dir/film")
+	s.same(s.tree(), access.Uploads+" dir dir/film")
 }
 
 func writeOnlyAtTheOwner(t *testing.T, p pair) {

@@ -30,7 +30,7 @@ const (
 
 	// planName holds a bucket's plan. The gateway that has its flock sweeps the bucket. It is
 	// empty during a sweep, and so after one that broke off.
-	planName = served.Uploads + "/expiry"
+	planName = access.Uploads + "/expiry"
 )
 
 // plan says that nothing in a bucket expires by these rules before a time.
@@ -134,7 +134,7 @@ func (b bucketDir) openPlan(create bool) (*os.File, error) {
 	flags := os.O_RDWR | syscall.O_NONBLOCK
 	f, err := b.root.OpenFile(planName, flags, 0)
 	if create && errors.Is(err, fs.ErrNotExist) {
-		if err = b.root.MkdirAll(served.Uploads, keepPrivate); err == nil {
+		if err = b.root.MkdirAll(access.Uploads, keepPrivate); err == nil {
 			f, err = b.root.OpenFile(planName, flags|os.O_CREATE, 0o600)
 		}
 	}

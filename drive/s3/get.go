@@ -30,7 +30,7 @@ func checkKey(key string) error {
 		return refuse(gofakes3.ErrInvalidArgument, "A key cannot begin with a slash. Remove it from the application's prefix.")
 	}
 	name := strings.TrimSuffix(key, "/")
-	if !fs.ValidPath(name) || name == "." || strings.ContainsRune(name, 0) || served.Own(name) {
+	if !fs.ValidPath(name) || name == "." || strings.ContainsRune(name, 0) || access.Own(name) {
 		return refuse(gofakes3.ErrInvalidArgument, `A key is a path in UTF-8. No part of it may be empty, ".", ".." or a name of the gateway's own.`)
 	}
 	for part := range strings.SplitSeq(name, "/") {

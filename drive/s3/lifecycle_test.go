@@ -14,7 +14,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/served"
 )
 
 const enabled = "<Status>Enabled</Status>"
@@ -37,7 +36,7 @@ func (s *site) sweepAt(now time.Time, moving func(key string)) {
 var (
 	longAgo = time.Date(2114, 1, 15, 10, 30, 0, 0, time.UTC)
 	third   = time.Date(2114, 1, 19, 0, 0, 0, 0, time.UTC) // when its three days are over
-	noPlan  = strings.NewReplacer(served.Uploads+" "+planName+" ", "", served.Uploads+" "+planName, "")
+	noPlan  = strings.NewReplacer(access.Uploads+" "+planName+" ", "", access.Uploads+" "+planName, "")
 )
 
 func (s *site) age(keys ...string) {

@@ -15,6 +15,7 @@ import (
 	"github.com/rclone/gofakes3"
 
 	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
 )
 
@@ -42,7 +43,7 @@ type manifest struct {
 
 var uploadID = regexp.MustCompile(`^[0-9a-f]{16}[A-Z2-7]{26}$`)
 
-func uploadDir(id string) string { return served.Uploads + "/" + id }
+func uploadDir(id string) string { return access.Uploads + "/" + id }
 
 func keepPrivate(dir *os.File) error { return dir.Chmod(0o700) }
 
@@ -165,7 +166,7 @@ func (u *upload) putPart() error {
 }
 
 func (u *upload) abortUpload() error {
-	if err := errors.Join(u.removeUpload(u.parts), u.root.SyncDir(served.Uploads)); err != nil {
+	if err := errors.Join(u.removeUpload(u.parts), u.root.SyncDir(access.Uploads)); err != nil {
 		return err
 	}
 	return u.done(http.StatusNoContent)

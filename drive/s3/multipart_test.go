@@ -12,7 +12,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 func TestAnUploadSurvivesRestarts(t *testing.T) {
@@ -50,7 +50,7 @@ func TestAnUploadSurvivesRestarts(t *testing.T) {
 	s.same(complete(first, middle, last), "OK") // as after a lost answer
 	s.same(s.read(*key), big+"234end")
 	s.same(*s.head(*key).ContentType, "video/mp4")
-	s.same(s.tree(), served.Uploads+" dir dir/film source")
+	s.same(s.tree(), access.Uploads+" dir dir/film source")
 }
 
 func TestUploadsAreAbortedOrExpire(t *testing.T) {
@@ -62,7 +62,7 @@ func TestUploadsAreAbortedOrExpire(t *testing.T) {
 	for _, c := range [][3]string{{"b", *id, "NoSuchUpload"}, {"a", "..", "NoSuchUpload"}, {"a", *id, "OK"}, {"a", *id, "NoSuchUpload"}} {
 		s.same(code(s.AbortMultipartUpload(t.Context(), &sdk.AbortMultipartUploadInput{Bucket: bucket, Key: &c[0], UploadId: &c[1]})), c[2])
 	}
-	s.same(s.tree(), served.Uploads)
+	s.same(s.tree(), access.Uploads)
 }
 
 func TestAPartCannotChangeTheACLOrTags(t *testing.T) {

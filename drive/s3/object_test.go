@@ -13,7 +13,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/users"
 )
 
@@ -84,7 +84,7 @@ func TestWhatCannotBeDoneIsRefused(t *testing.T) {
 	outside := t.TempDir()
 	must(0, os.Symlink(outside, s.path("out")))
 	for key, want := range map[string]string{
-		"../x": "InvalidArgument", "a//b": "InvalidArgument", "/a": "InvalidArgument", "new/": "InvalidArgument", served.Uploads + "/x": "InvalidArgument",
+		"../x": "InvalidArgument", "a//b": "InvalidArgument", "/a": "InvalidArgument", "new/": "InvalidArgument", access.Uploads + "/x": "InvalidArgument",
 		strings.Repeat("x", 256): "KeyTooLongError", "dir": "KeyConflict", "dir/file/x": "KeyConflict", "out/x": "NoSuchKey",
 	} {
 		s.same(code(s.PutObject(t.Context(), input(key, "wax"))), want)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/users"
 )
@@ -95,7 +96,7 @@ func TestALinkOfVersion2HasOnlyTheRightsOfItsKey(t *testing.T) {
 	s := serve(t)
 	s.put("home/anna/diary", "private")
 	s.put("home/otto/own", "his")
-	must(0, users.SetFolder(s.users, users.Folder{User: users.Everybody, Path: s.path("home/" + users.EachUser)}))
+	must(0, users.SetFolder(s.users, users.Folder{User: accounts.Everybody, Path: s.path("home/" + accounts.EachUser)}))
 	try := func(key users.Key, method, path string) string {
 		return s.do(s.request(method+" "+path+"?"+linkV2(key, time.Hour, method+"\n\n\n@\n"+path), ""))
 	}

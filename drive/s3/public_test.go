@@ -11,6 +11,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/users"
 )
@@ -64,7 +65,7 @@ func TestAPolicyLetsAnybodyRead(t *testing.T) {
 
 	must(0, users.SetFolder(s.users, users.Folder{User: "anna", Path: s.path("")}))
 	s.same(s.visit("GET /pot/www/a"), "AccessDenied")
-	must(0, users.SetFolder(s.users, users.Folder{User: users.Anonymous, Path: s.path("www"), ReadOnly: true}))
+	must(0, users.SetFolder(s.users, users.Folder{User: accounts.Anonymous, Path: s.path("www"), ReadOnly: true}))
 	s.same(s.visit("GET /pot/www/a"), "200 honey")
 	s.same(s.signed("DELETE /pot?policy", ""), "204")
 	s.same(s.visit("GET /pot/www/a"), "AccessDenied")

@@ -14,6 +14,7 @@ import (
 	"github.com/rclone/gofakes3"
 
 	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
 )
 
@@ -100,7 +101,7 @@ func (c *call) store(r *record, fill func(f *os.File, replaced int64) error) (er
 		replaced = old.Size()
 	}
 	// A condition must hold until the rename is durable, so such a rename has to wait.
-	plain, prefix := !folder && c.r.Header.Get("If-Match") == "" && c.r.Header.Get("If-None-Match") == "", served.TempPrefix
+	plain, prefix := !folder && c.r.Header.Get("If-Match") == "" && c.r.Header.Get("If-None-Match") == "", access.TempPrefix
 	if plain {
 		prefix = door.PutPrefix
 	}

@@ -8,13 +8,13 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 // A key that may put rules may also delete every object. But whoever may write a bucket's directory
 // on a mount can set rules too. A receipt tells the two apart. It is an attribute of the plan's
 // file, which only the gateway's user can write.
-const receiptName = served.S3Record + ".receipt"
+const receiptName = access.S3Record + ".receipt"
 
 // receiptFor names the bucket's inode too, so that a receipt is worthless in another bucket.
 func (b bucketDir) receiptFor(rules []byte) ([]byte, error) {

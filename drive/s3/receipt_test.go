@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 // setRules stores rules as setfattr on a mount does, or a gateway of version 0.4.0.
@@ -78,8 +78,8 @@ func TestOnlyTheRulesThatWerePutHaveTheGatewaysRights(t *testing.T) {
 		"receipt of another bucket": {func(s *site) {
 			other := serve(t)
 			other.putRules(expiring("", 3))
-			must(0, os.RemoveAll(s.path(served.Uploads)))
-			must(0, os.Rename(other.path(served.Uploads), s.path(served.Uploads)))
+			must(0, os.RemoveAll(s.path(access.Uploads)))
+			must(0, os.Rename(other.path(access.Uploads), s.path(access.Uploads)))
 		}, kept},
 	} {
 		s := serve(t)

@@ -18,7 +18,7 @@ import (
 	"github.com/rclone/gofakes3"
 	"golang.org/x/sys/unix"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 const (
@@ -46,7 +46,7 @@ type record struct {
 
 // readRecord returns the record of f, or of the entry name if f is its directory.
 func readRecord(f *os.File, name string, info fs.FileInfo) (r record, err error) {
-	text, err := attribute(f, name, served.S3Record)
+	text, err := attribute(f, name, access.S3Record)
 	if err != nil && !errors.Is(err, unix.EACCES) && !errors.Is(err, unix.ENOENT) {
 		return r, err
 	}
@@ -78,7 +78,7 @@ func (r record) write(f *os.File) error {
 	if err != nil {
 		return err
 	}
-	return setAttribute(f, served.S3Record, text)
+	return setAttribute(f, access.S3Record, text)
 }
 
 // modified has whole seconds, to agree with the header Last-Modified.

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/honeyant/honeyant/api/accounts"
 	"github.com/honeyant/honeyant/drive/users"
 )
 
@@ -63,8 +64,8 @@ func TestKeysReachOnlyTheirUsersFolders(t *testing.T) {
 	s.put("shared/news", "for all")
 	must(s.CreateBucket(ctx, &sdk.CreateBucketInput{Bucket: new("other")}))
 	hers := must(s.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: bucket, Key: new("home/anna/film")})).UploadId
-	must(0, users.SetFolder(s.users, users.Folder{User: users.Everybody, Path: s.path("home/" + users.EachUser)}))
-	must(0, users.SetFolder(s.users, users.Folder{User: users.Everybody, Path: s.path("shared"), ReadOnly: true}))
+	must(0, users.SetFolder(s.users, users.Folder{User: accounts.Everybody, Path: s.path("home/" + accounts.EachUser)}))
+	must(0, users.SetFolder(s.users, users.Folder{User: accounts.Everybody, Path: s.path("shared"), ReadOnly: true}))
 	s.limit(users.Scope{})
 
 	s.put("home/otto/own", "his")

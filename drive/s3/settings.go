@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/served"
 )
 
 // setting is an attribute of a bucket's directory that holds JSON. Each has its own, so that
@@ -14,11 +13,11 @@ import (
 type setting string
 
 const (
-	aclSetting       setting = served.S3Record + ".publisher" // the user who asked for public-read
-	corsSetting      setting = served.S3Record + ".cors"
-	lifecycleSetting setting = served.S3Record + ".lifecycle"
-	policySetting    setting = served.S3Record + ".policy"
-	tagsSetting      setting = served.S3Record + ".tags"
+	aclSetting       setting = access.S3Record + ".publisher" // the user who asked for public-read
+	corsSetting      setting = access.S3Record + ".cors"
+	lifecycleSetting setting = access.S3Record + ".lifecycle"
+	policySetting    setting = access.S3Record + ".policy"
+	tagsSetting      setting = access.S3Record + ".tags"
 )
 
 // text is nil if the bucket has no such setting.

@@ -16,6 +16,7 @@ import (
 	"github.com/rclone/gofakes3"
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
 )
 
@@ -130,7 +131,7 @@ func (s *sorter) scan(l *listing, dir *object, dirName string, w *window) error 
 			if e.IsDir() {
 				name += "/"
 			}
-			if served.Own(name) {
+			if access.Own(name) {
 				l.root.RemoveStale(path.Join(dirName, name))
 			} else if name >= w.from && (w.end == "" || name < w.end) && strings.HasPrefix(name, w.prefix) && utf8.ValidString(name) {
 				w.names, w.bytes = append(w.names, name), w.bytes+len(name)+nameOverhead

@@ -13,7 +13,6 @@ import (
 
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/served"
 )
 
 // sweep is one walk through a bucket that removes what has expired.
@@ -116,7 +115,7 @@ func (s *sweep) note(err error) error {
 }
 
 func (s *sweep) abortUploads() error {
-	ids, err := s.root.Names(served.Uploads)
+	ids, err := s.root.Names(access.Uploads)
 	for _, id := range ids {
 		m, err := s.readManifest(id)
 		if err == errNoUpload {

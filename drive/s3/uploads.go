@@ -10,12 +10,12 @@ import (
 
 	"github.com/rclone/gofakes3"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 // liveUploads returns the IDs of the bucket's uploads, oldest first, and removes idle ones.
 func (b bucketDir) liveUploads() ([]string, error) {
-	ids, err := b.root.Names(served.Uploads)
+	ids, err := b.root.Names(access.Uploads)
 	oldest := time.Now().Add(-uploadLife)
 	young := fmt.Sprintf("%016x", oldest.UnixNano())
 	return slices.DeleteFunc(ids, func(id string) bool {

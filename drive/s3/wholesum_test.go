@@ -12,7 +12,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 )
 
 func sum(algorithm, text string) string {
@@ -84,7 +84,7 @@ func TestManyPartsFitTheRecord(t *testing.T) {
 		defer f.Close()
 		must(0, r.write(f))
 		var stored record
-		must(0, json.Unmarshal(must(attribute(f, "", served.S3Record)), &stored))
+		must(0, json.Unmarshal(must(attribute(f, "", access.S3Record)), &stored))
 		s.same(fmt.Sprint(len(stored.parts())), fmt.Sprint(want))
 	}
 }

@@ -13,33 +13,7 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/honeyant/honeyant/drive/access"
 )
-
-// Honeyant's own names. Only mounts show them.
-const (
-	TempPrefix = access.TempPrefix
-	OldPrefix  = access.OldPrefix
-	Uploads    = access.Uploads
-	Trash      = access.OldTrash
-	Deleted    = access.Deleted
-)
-
-// Own reports whether a path leads through one of Honeyant's own names.
-func Own(name string) bool { return access.Own(name) }
-
-// Stale reports whether a temporary file is abandoned.
-func Stale(i fs.FileInfo, now time.Time) bool { return access.Stale(i, now) }
-
-// RemoveStale removes one of the gateway's own files if it is abandoned. Lists call it, so the next
-// one tries again if it fails.
-func RemoveStale(root *os.Root, name string) {
-	info, err := root.Lstat(name)
-	if err == nil && strings.HasPrefix(info.Name(), TempPrefix) && Stale(info, time.Now()) {
-		root.Remove(name)
-	}
-}
 
 // Changed returns a file's ctime.
 func Changed(i fs.FileInfo) time.Time { return time.Unix(i.Sys().(*syscall.Stat_t).Ctim.Unix()) }
@@ -96,59 +70,6 @@ func SyncDir(root *os.Root, name string) error {
 		return err
 	}
 	return nil
-}
-
-// RenameNew renames unless the new name exists, in one step.
-func RenameNew(root *os.Root, from, to string) error {
-	src, err := OpenDir(root, Parent(from))
-	if err != nil {
-		return err
-	}
-	defer src.Close()
-	dst, err := OpenDir(root, Parent(to))
-	if err != nil {
-		return err
-	}
-	defer dst.Close()
-	return Call("rename", to, func() error {
-		return unix.Renameat2(int(src.Fd()), path.Base(from), int(dst.Fd()), path.Base(to), unix.RENAME_NOREPLACE)
-	})
-}
-
-// Rmdir removes an empty directory, and never a file of that name.
-func Rmdir(root *os.Root, name string) error {
-	dir, err := OpenDir(root, Parent(name))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return Call("rmdir", name, func() error { return unix.Unlinkat(int(dir.Fd()), path.Base(name), unix.AT_REMOVEDIR) })
-}
-
-// MkdirAll makes a directory and its parents, adopted and synced. It calls made, if that is not
-// nil, for each new one.
-func MkdirAll(root *os.Root, name string, made func(name string) error) error {
-	info, err := root.Stat(name)
-	if err == nil && !info.IsDir() {
-		return &fs.PathError{Op: "mkdir", Path: name, Err: syscall.ENOTDIR}
-	}
-	if !errors.Is(err, fs.ErrNotExist) || name == "." {
-		return err
-	}
-	if err := MkdirAll(root, path.Dir(name), made); err != nil {
-		return err
-	}
-	err = root.Mkdir(name, 0o777)
-	if err == nil {
-		err = Adopt(root, name)
-	}
-	if err == nil && made != nil {
-		err = made(name)
-	}
-	if err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return SyncDir(root, Parent(name))
 }
 
 // Call makes a system call as package os does: again if a signal interrupts it, which FUSE allows.

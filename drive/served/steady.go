@@ -81,14 +81,8 @@ func (s *steady) readChecked(p []byte, at int64) (int, error) {
 	return n, readErr
 }
 
-// Unchanged fails with ErrChanged if f has another size or mtime than opened, unless it has only
-// grown: see Steady.
-func Unchanged(f *os.File, opened fs.FileInfo) error {
-	_, err := compare(f, opened)
-	return err
-}
-
-// compare is Unchanged, but also reports whether the file has grown.
+// compare fails with ErrChanged if f has another size or mtime than opened, unless it has only
+// grown. It reports whether it has.
 func compare(f *os.File, opened fs.FileInfo) (grown bool, err error) {
 	raw, err := f.SyscallConn()
 	if err != nil {

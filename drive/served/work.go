@@ -2,9 +2,7 @@ package served
 
 import (
 	"context"
-	"errors"
 	"io"
-	"io/fs"
 	"net/http"
 	"os"
 	"sync"
@@ -132,28 +130,6 @@ func (w Work) Copy(to, from *os.File, limit int64) (total int64, err error) {
 		}
 	}
 	return total, nil
-}
-
-// RemoveAll removes a tree, with a deadline for each name. It goes on if the client leaves.
-func (w Work) RemoveAll(root *os.Root, name string) error {
-	w.Step()
-	err := root.Remove(name)
-	if errors.Is(err, unix.ENOTEMPTY) {
-		var names []string
-		if names, err = Names(root, name); err != nil {
-			return err
-		}
-		for _, below := range names {
-			if err := w.RemoveAll(root, name+"/"+below); err != nil {
-				return err
-			}
-		}
-		err = root.Remove(name)
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }
 
 // CheckRoom fails with ENOSPC if size more bytes do not fit, so that nobody uploads for an hour to

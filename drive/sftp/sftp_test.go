@@ -17,6 +17,7 @@ import (
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/users"
 )
@@ -132,7 +133,7 @@ func TestFilesAndNames(t *testing.T) {
 	s.holds("a/b/蜜", "another")
 	must(0, cmp.Or(c.PosixRename("moved", "a/b/蜜"), c.Symlink("a/b/蜜", "link")))
 	s.holds("link", "蜜")
-	must(0, os.Mkdir(s.path+"/"+served.Trash, 0o700))
+	must(0, os.Mkdir(s.path+"/"+access.OldTrash, 0o700))
 	if list := must(c.ReadDir("/")); len(list) != 2 || must(c.StatVFS("/")).Blocks == 0 {
 		t.Error(list)
 	}
@@ -148,7 +149,7 @@ func TestNothingLeadsOutside(t *testing.T) {
 	}
 	s.refused(0, c.Symlink(s.file, "link"))
 	s.refused(0, c.Symlink("../x", "link"))
-	s.refused(c.Create(served.TempPrefix + "x"))
+	s.refused(c.Create(access.TempPrefix + "x"))
 	must(0, os.MkdirAll(s.path+strings.Repeat("/d", 257), 0o755))
 	must(c.Stat(strings.Repeat("/d", 256)))
 	s.refused(c.Stat(strings.Repeat("/d", 257)))

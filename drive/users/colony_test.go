@@ -21,7 +21,7 @@ func TestAccountsSurviveTheirFile(t *testing.T) {
 	all := accounts.All{Limited: true, Accounts: []accounts.Account{
 		{Name: "anna", Hash: stranger, Only: []string{"/home"}, DriveDates: map[string]time.Time{"/home": given}, FolderDates: map[string]time.Time{"/a b": given},
 			Successor: true, NamedAt: []string{":8080"}, Keys: []accounts.Key{key, accounts.NewS3Key([]string{"a", "b c"}, true)}, Folders: []accounts.Folder{{Path: "/a b", ReadOnly: true}}},
-		{Name: Everybody, Folders: []accounts.Folder{{Path: "/home/{user}"}}},
+		{Name: accounts.Everybody, Folders: []accounts.Folder{{Path: "/home/{user}"}}},
 	}}
 	file := fileWith(t, string(Format(all, "/"))+removedMark+"otto\n")
 	all.Accounts = append(all.Accounts, accounts.Account{Name: "otto", Revoked: true, Removed: true})

@@ -8,16 +8,12 @@ import (
 	"github.com/honeyant/honeyant/api/accounts"
 )
 
-// Words with a meaning in the lines "NAME writes:DIRECTORY" and "NAME reads:DIRECTORY".
+// The words of the lines "NAME writes:DIRECTORY" and "NAME reads:DIRECTORY".
 const (
-	Everybody = accounts.Everybody // all who log in
-	Anonymous = accounts.Anonymous // also those who do not
-	EachUser  = accounts.EachUser  // in a directory's path: the name of who has logged in
-
 	writes = "writes"
 	reads  = "reads"
 	// noFolder keeps the limits on when the last folder is removed.
-	noFolder = Everybody + " " + reads + ":nothing"
+	noFolder = accounts.Everybody + " " + reads + ":nothing"
 )
 
 // Folder is a directory that a user may reach. Once a file has one, its users reach nothing else.
@@ -94,15 +90,15 @@ func (f *File) FoldersAt(name string, resolve func(dir string) string) (folders 
 		return nil, true, err
 	}
 	if !f.limited && len(f.marks.only[name]) > 0 {
-		return f.marks.clip(name, Folder{User: Everybody, Path: "/", Whole: true}, resolve), true, nil
+		return f.marks.clip(name, Folder{User: accounts.Everybody, Path: "/", Whole: true}, resolve), true, nil
 	}
 	// Another login of the site can give any name.
 	isPart := name != "." && name != ".." && !strings.Contains(name, "/")
 	for _, folder := range f.folders {
-		folder.Private = strings.Contains(folder.Path, EachUser)
-		if folder.User == Anonymous || name != "" && (folder.User == name || folder.User == Everybody) && (isPart || !folder.Private) {
+		folder.Private = strings.Contains(folder.Path, accounts.EachUser)
+		if folder.User == accounts.Anonymous || name != "" && (folder.User == name || folder.User == accounts.Everybody) && (isPart || !folder.Private) {
 			folder.Since = f.marks.dates[grant{folderGrant, folder.User, folder.Path}]
-			folder.Path = strings.ReplaceAll(folder.Path, EachUser, name)
+			folder.Path = strings.ReplaceAll(folder.Path, accounts.EachUser, name)
 			folders = append(folders, f.marks.clip(name, folder, resolve)...)
 		}
 	}

@@ -93,7 +93,7 @@ func keyValue(k accounts.Key) string {
 }
 
 func addKey(path, name, kind, value string) (Key, error) {
-	if err := Valid(name); err != nil {
+	if err := accounts.ValidName(name); err != nil {
 		return Key{}, err
 	}
 	key, _ := parseKey(name+" "+kind, value)

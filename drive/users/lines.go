@@ -94,9 +94,6 @@ func (l *line) fault() string {
 	return fmt.Sprintf("%s cannot log in: %s; make it by htpasswd -B, or by honeyant gateway password %s", l.name, kind, l.name)
 }
 
-// ErrNotText refuses a whole file, such as one in UTF-16 without a byte-order mark.
-var ErrNotText = saved.ErrNotText
-
 // maxFile has room for 100,000 users.
 const maxFile = 8 << 20
 
@@ -115,7 +112,7 @@ func read(path string) ([]line, error) {
 	// One bad line must not lock all users out, so parse refuses it by itself.
 	data, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	if err != nil || bytes.IndexByte(data, 0) >= 0 {
-		return nil, fmt.Errorf("%s: %w", path, ErrNotText)
+		return nil, fmt.Errorf("%s: %w", path, saved.ErrNotText)
 	}
 	var all []line
 	for text := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data))) {
@@ -152,7 +149,7 @@ func Faults(path string) ([]string, error) {
 
 // Set gives name a password in the file at path, which is made if need be.
 func Set(path, name, password string) error {
-	if err := Valid(name); err != nil {
+	if err := accounts.ValidName(name); err != nil {
 		return err
 	}
 	hash, err := accounts.Hash(password)
@@ -228,9 +225,6 @@ func removed(all []line, match func(line) bool) (rest []line, was bool) {
 func without(all []line, name string) []line {
 	return slices.DeleteFunc(slices.Clone(all), func(l line) bool { return l.name == name })
 }
-
-// Valid finds names that no client can say.
-func Valid(name string) error { return accounts.ValidName(name) }
 
 // change rewrites the file in one step. Other commands wait meanwhile.
 func change(path string, f func([]line) []line) error {

@@ -185,7 +185,7 @@ func (m marks) describe(a *accounts.Account) {
 // clip returns what a user has of a folder. A name that is not in the file was let in by another
 // login of the site, and is kept to no drive.
 func (m marks) clip(name string, f Folder, resolve func(string) string) (parts []Folder) {
-	if f.User != Everybody || m.only[name] == nil {
+	if f.User != accounts.Everybody || m.only[name] == nil {
 		return []Folder{f}
 	}
 	for _, drive := range m.only[name] {

@@ -50,7 +50,7 @@ func TestAUserOfOneSiteGetsNoOther(t *testing.T) {
 	}
 	ok(s.Limit(ctx))
 	reaches("anna", "/c/files")
-	ok(s.SetFolder(ctx, Everybody, accounts.Folder{Path: "/files/{user}"}))
+	ok(s.SetFolder(ctx, accounts.Everybody, accounts.Folder{Path: "/files/{user}"}))
 	reaches("guest", "/c/work")
 	invite("guest", "/files")
 	reaches("guest", "/c/files/guest /c/work")

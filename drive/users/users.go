@@ -21,8 +21,6 @@ import (
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
-
-	"github.com/honeyant/honeyant/api/accounts"
 )
 
 // DefaultFile returns the file where nobody names another: the machine's for root, one's own
@@ -272,6 +270,3 @@ func (f *File) Unchanged(name string) func() bool {
 		return err == nil && known == wasKnown && (!known || now == was)
 	}
 }
-
-// Made answers a password that nobody can guess and everybody can type.
-func Made() string { return accounts.MadePassword() }

@@ -17,7 +17,6 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/webdav"
 )
 
@@ -123,7 +122,7 @@ func TestWhatIsReplacedOrDeletedComesBack(t *testing.T) {
 	s.want("200", "POST", "/d?drive=delete", "")
 	s.want("200", "POST", "/?drive=purge&id="+s.trash()[0].ID, "")
 	s.want("404", "POST", "/d?drive=delete", "")
-	if left := must(os.ReadDir(s.path + "/" + served.Trash)); len(left) > 0 {
+	if left := must(os.ReadDir(s.path + "/" + access.OldTrash)); len(left) > 0 {
 		t.Error(left)
 	}
 }
@@ -146,7 +145,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 
 func TestAFolderIsDownloadedAsItsVisitorSeesIt(t *testing.T) {
 	s := newSite(t)
-	for _, name := range []string{"Trip/a", "Trip/deep/蜜", `Trip/..\b`, "Trip/.honeyant/key", "Trip/" + served.TempPrefix + "x", "other"} {
+	for _, name := range []string{"Trip/a", "Trip/deep/蜜", `Trip/..\b`, "Trip/.honeyant/key", "Trip/" + access.TempPrefix + "x", "other"} {
 		write(s.path+"/"+name, name)
 	}
 	outside := t.TempDir() + "/secret"

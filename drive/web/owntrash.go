@@ -33,7 +33,7 @@ func CarryTrash(ctx context.Context, dir *served.Dir) (left int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		ids, err := view.Staging().Names(served.Trash)
+		ids, err := view.Staging().Names(access.OldTrash)
 		view.Close()
 		if served.Missing(err) {
 			return 0, nil
@@ -55,13 +55,13 @@ func isOwn(id string) bool {
 	return ok
 }
 
-func slot(id string) string { return served.Trash + "/" + id }
+func slot(id string) string { return access.OldTrash + "/" + id }
 
 // toTrash moves or links the call's name into the trash.
 func (c *call) toTrash(move func(from, to string) error) (id string, err error) {
 	id = record.NewPageTrashID(time.Now())
 	// Private, since the item leaves the directories that protected it.
-	for _, dir := range []string{served.Trash, slot(id)} {
+	for _, dir := range []string{access.OldTrash, slot(id)} {
 		if err := c.staging.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 			return "", err
 		}
@@ -76,7 +76,7 @@ func (c *call) toTrash(move func(from, to string) error) (id string, err error) 
 		}
 		return "", err
 	}
-	return id, cmp.Or(c.staging.SyncDir(slot(id)), c.staging.SyncDir(served.Trash), c.staging.SyncDir("."))
+	return id, cmp.Or(c.staging.SyncDir(slot(id)), c.staging.SyncDir(access.OldTrash), c.staging.SyncDir("."))
 }
 
 func closeDir(dir *os.File) error { return dir.Chmod(0o700) }
@@ -89,7 +89,7 @@ func (c *call) dropSlot(id string) {
 
 // expire removes old deletions and returns the others, oldest first.
 func (c *call) expire() ([]string, error) {
-	ids, err := c.staging.Names(served.Trash)
+	ids, err := c.staging.Names(access.OldTrash)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -152,7 +152,7 @@ func (c *call) restoreOwn(id string) error {
 		return c.staging.RenameNew(slot(id)+itemName, name)
 	})
 	if err != nil {
-		return c.root.MoveError(served.Trash, origin, err)
+		return c.root.MoveError(access.OldTrash, origin, err)
 	}
 	c.dropSlot(id)
 	if err := c.staging.SyncDir(path.Dir(origin)); err != nil {

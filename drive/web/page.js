@@ -68,7 +68,7 @@ async function load() {
   $("end").textContent = say("loading");
   try {
     const list = await call(base, { drive: inTrash() ? "trash" : "list", filter }, signal);
-    ({ visit, entries, unfinished = 0, place = { writable: !inTrash() && visit.writable } } = list); // an older gateway tells of no place
+    ({ visit, entries, unfinished = 0, place = { writable: !inTrash() && visit.writable } } = list); // the list of the trash has no place
     if (mustMoveOn()) return go(`${home()}${visit.start}/`, "replaceState");
     for (const e of entries) e.url = base + (e.url ?? encodeURIComponent(e.name));
     if (inTrash()) markEarlier(entries);

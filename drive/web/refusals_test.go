@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/drive/webdav"
 )
@@ -93,7 +92,7 @@ func (s *site) runningAndCrashed() (crashed string, finish func()) {
 		answer <- got
 	}()
 	must(send.Write(make([]byte, 1<<20+1))) // the last byte is read after the others are written
-	partial := must(filepath.Glob(s.path + "/" + served.TempPrefix + "*"))[0]
+	partial := must(filepath.Glob(s.path + "/" + access.TempPrefix + "*"))[0]
 	crashed = partial + "0"
 	write(crashed, string(must(os.ReadFile(partial))))
 	return crashed, func() {

@@ -10,11 +10,12 @@ import (
 	"path"
 	"regexp"
 
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
 )
 
 // resumable matches the partial files of the page and of collecting links.
-var resumable = regexp.MustCompile("^" + regexp.QuoteMeta(served.TempPrefix) + "[0-9a-f]{32}$")
+var resumable = regexp.MustCompile("^" + regexp.QuoteMeta(access.TempPrefix) + "[0-9a-f]{32}$")
 
 // unfinishedSize returns the size of a name in the call's folder if that is such a file, or else 0.
 func (c *call) unfinishedSize(name string) int64 {

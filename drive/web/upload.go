@@ -28,7 +28,7 @@ type progress struct {
 // file, after a restart of the browser or the gateway, or through another gateway.
 func (c *call) partial() string {
 	id := sha256.Sum256(fmt.Appendf(nil, "%q", []string{c.User, path.Base(c.name), c.query.Get("size"), c.query.Get("time"), c.query.Get("sample")}))
-	return path.Join(path.Dir(c.name), served.TempPrefix+hex.EncodeToString(id[:16]))
+	return path.Join(path.Dir(c.name), access.TempPrefix+hex.EncodeToString(id[:16]))
 }
 
 // upload appends the body if the query's offset is where the upload stands, and gives the file its

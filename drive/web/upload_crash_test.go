@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/webdav"
 )
 
@@ -16,7 +16,7 @@ import (
 func (s *site) crashUpload(size int, leave func(partial string) error) (url string) {
 	url = fmt.Sprintf("/a?drive=upload&size=%d&time=0&offset=", size)
 	s.want(`{"offset":0,"done":false}`, "POST", url+"0", "")
-	must(0, leave(must(filepath.Glob(s.path + "/" + served.TempPrefix + "*"))[0]))
+	must(0, leave(must(filepath.Glob(s.path + "/" + access.TempPrefix + "*"))[0]))
 	s.dir = webdav.New(s.path)
 	return url
 }

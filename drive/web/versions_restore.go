@@ -124,7 +124,7 @@ func (h *history) restoreFile(v version) (r restored, err error) {
 	if store == keptByColony {
 		freed = present
 	}
-	f, err := served.CreateStaged(h.root, served.Beside(h.name, served.TempPrefix), 0o600)
+	f, err := served.CreateStaged(h.root, served.Beside(h.name, access.TempPrefix), 0o600)
 	if err != nil {
 		return r, err
 	}

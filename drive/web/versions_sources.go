@@ -166,7 +166,7 @@ func (h *history) inSnapshots(before uint64) (found []version, next string, err 
 }
 
 func (h *history) openOwnTrash() (*os.File, error) {
-	dir, err := h.staging.OpenDir(served.Trash)
+	dir, err := h.staging.OpenDir(access.OldTrash)
 	h.keepOpen(dir)
 	return dir, err
 }

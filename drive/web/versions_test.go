@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/drive/access"
-	"github.com/honeyant/honeyant/drive/served"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/drive/webdav"
 )
@@ -181,7 +180,7 @@ func (u pastUser) makeTrip(name string) {
 		}
 	}
 	write(top+".honeyant/key", "secret")
-	write(top+served.TempPrefix+"x", "secret")
+	write(top+access.TempPrefix+"x", "secret")
 	write(u.path+"/home/boss/pay", "secret")
 	must(0, errors.Join(os.Mkdir(top+"empty", 0o750), os.Chmod(top+"a", 0o640), syscall.Mkfifo(top+"pipe", 0o600),
 		os.Symlink("../../home/boss", top+"way"), os.Symlink(u.path+"/home/boss/pay", top+"link")))
@@ -191,7 +190,7 @@ func (u pastUser) makeTrip(name string) {
 func (u pastUser) checkTrip(name, id string) {
 	u.Helper()
 	u.sameTree(u.oldTree(name, id), oldTrip)
-	for _, hidden := range []string{".honeyant/key", served.TempPrefix + "x", "pipe", "way", "way/pay", "link", "../../home/boss/pay"} {
+	for _, hidden := range []string{".honeyant/key", access.TempPrefix + "x", "pipe", "way", "way/pay", "link", "../../home/boss/pay"} {
 		u.want("404", "GET", versionURL("version", name+"/"+hidden, id))
 		u.want("404", "POST", versionURL("revert", name+"/"+hidden, id))
 	}
@@ -207,7 +206,7 @@ func (u pastUser) checkTrip(name, id string) {
 
 func (u pastUser) hasNoLeftovers(dir string) {
 	u.Helper()
-	if left := must(filepath.Glob(u.path + "/" + dir + "/" + served.TempPrefix + "*")); len(left) > 0 {
+	if left := must(filepath.Glob(u.path + "/" + dir + "/" + access.TempPrefix + "*")); len(left) > 0 {
 		u.Errorf("left behind: %q", left)
 	}
 }

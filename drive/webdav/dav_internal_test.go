@@ -33,7 +33,7 @@ func TestWhatTheSystemSaysIsToldInHTTP(t *testing.T) {
 }
 
 func TestUploadsOfTheDeadAreTakenAway(t *testing.T) {
-	for name, want := range map[string]bool{served.TempPrefix + "x": true, served.OldPrefix + "x": false} {
+	for name, want := range map[string]bool{access.TempPrefix + "x": true, access.OldPrefix + "x": false} {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -42,7 +42,7 @@ func TestUploadsOfTheDeadAreTakenAway(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if served.Stale(i, time.Now()) || served.Stale(i, time.Now().Add(25*time.Hour)) != want {
+		if access.Stale(i, time.Now()) || access.Stale(i, time.Now().Add(25*time.Hour)) != want {
 			t.Errorf("%s: want %v", name, want)
 		}
 	}

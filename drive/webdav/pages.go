@@ -8,11 +8,8 @@ import (
 	"github.com/honeyant/honeyant/drive/served"
 )
 
-// Pages are the directories alone, for a caller that makes lists of them. A file is only ever sent
-// by Serve, which locks in what browsers run.
-func (d *Dir) Pages() fs.FS { return d.PagesFor(context.Background()) }
-
-// PagesFor is Pages as the visitor of a request sees them.
+// PagesFor returns the directories alone, as the visitor of a request sees them, for a caller that
+// lists them. A file is only ever sent by Serve, which locks in what browsers run.
 func (d *Dir) PagesFor(ctx context.Context) fs.FS { return pages{ctx, d} }
 
 type pages struct {

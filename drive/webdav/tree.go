@@ -52,7 +52,7 @@ func newTree(d *Dir, root *access.View, r *http.Request, prefix string) *tree {
 }
 
 // OwnFiles is a pattern for the files that are being written or overwritten.
-const OwnFiles = served.TempPrefix + "*"
+const OwnFiles = access.TempPrefix + "*"
 
 // info is what is known of a name.
 type info struct{ fs.FileInfo }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // Authors are the programs that made a change, and the locks on which they may have relied. That is
@@ -117,7 +117,7 @@ func (t *Table) lockedBy(p *ancestry) (files []honeyant.Ino) {
 	var few [maxLocks]request
 	asked, complete := t.askedBy(p, few[:0])
 	for _, r := range asked {
-		whole := meta.FileLock{Kind: r.kind, Owner: r.id, End: math.MaxInt64}
+		whole := filelock.Lock{Kind: r.kind, Owner: r.id, End: math.MaxInt64}
 		if !slices.Contains(files, r.ino) && len(t.Own(r.ino, whole)) > 0 {
 			files = append(files, r.ino)
 		}

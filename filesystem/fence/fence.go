@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // ErrStalePages refuses mapped pages that outlived the lock under which they were changed.
@@ -43,7 +43,7 @@ type Descriptor struct {
 }
 
 type owner struct {
-	kind meta.LockKind
+	kind filelock.Kind
 	id   uint64
 }
 
@@ -54,7 +54,7 @@ func (d *Descriptor) State() State { return State(d.state.Load()) }
 type Table struct {
 	// Own returns the locks that the owner of like has in its range. Set it before any is asked
 	// for. It is called without a lock.
-	Own func(ino honeyant.Ino, like meta.FileLock) meta.Locks
+	Own func(ino honeyant.Ino, like filelock.Lock) filelock.List
 
 	era      atomic.Uint64
 	fenced   atomic.Int64  // descriptors that are not Clear
@@ -137,7 +137,7 @@ func (t *Table) raise(d *Descriptor, to State) bool {
 }
 
 // Locking notes that a lock is asked for through a descriptor. It returns the descriptor's users.
-func (t *Table) Locking(d *Descriptor, l meta.FileLock) Users {
+func (t *Table) Locking(d *Descriptor, l filelock.Lock) Users {
 	t.mu.Lock()
 	known := d.lockers != nil && (l.PID == 0 || l.PID == d.Users.Locker)
 	if o := (owner{l.Kind, l.Owner}); !slices.Contains(d.owners, o) {
@@ -158,7 +158,7 @@ func (t *Table) Locking(d *Descriptor, l meta.FileLock) Users {
 func (t *Table) Closing(d *Descriptor, id uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	d.owners = slices.DeleteFunc(d.owners, func(o owner) bool { return o == owner{meta.LockPosix, id} })
+	d.owners = slices.DeleteFunc(d.owners, func(o owner) bool { return o == owner{filelock.Posix, id} })
 }
 
 // OnFile reports whether a file has a fenced descriptor, and whether one of them can write.
@@ -201,10 +201,10 @@ func (t *Table) Bars(thread uint32) bool {
 // Lose fences what relied on locks that are gone. With a device, only locks taken through that
 // mount count. It returns the files that have newly fenced descriptors, and those of locks that
 // were taken through no descriptor.
-func (t *Table) Lose(locks map[honeyant.Ino]meta.Locks, device uint64) (fenced, unclaimed []honeyant.Ino) {
+func (t *Table) Lose(locks map[honeyant.Ino]filelock.List, device uint64) (fenced, unclaimed []honeyant.Ino) {
 	left := maps.Clone(locks)
 	changed := t.lose(func(d *Descriptor) State {
-		owns := func(l meta.FileLock) bool { return slices.Contains(d.owners, owner{l.Kind, l.Owner}) }
+		owns := func(l filelock.Lock) bool { return slices.Contains(d.owners, owner{l.Kind, l.Owner}) }
 		if device != 0 && device != d.Device || !slices.ContainsFunc(locks[d.Ino], owns) {
 			return Clear
 		}

@@ -7,7 +7,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant/filesystem/fence"
-	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/syncx"
 )
@@ -64,11 +64,11 @@ func (c *call) Done() <-chan struct{} {
 // Value implements context.Context.
 func (c *call) Value(key any) any {
 	switch key.(type) {
-	case vfs.ThreadKey:
+	case metacache.ThreadKey:
 		return c.thread
 	case fence.UnknownThreadKey:
 		return c.thread == 0
-	case vfs.RequestKey:
+	case metacache.RequestKey:
 		return c.number()
 	}
 	return c.LazyContext.Value(key)
@@ -76,7 +76,7 @@ func (c *call) Value(key any) any {
 
 // threadOf returns the calling thread of ctx, or 0 if it is unknown.
 func threadOf(ctx context.Context) uint32 {
-	thread, _ := ctx.Value(vfs.ThreadKey{}).(uint32)
+	thread, _ := ctx.Value(metacache.ThreadKey{}).(uint32)
 	return thread
 }
 

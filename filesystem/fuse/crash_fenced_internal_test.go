@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -36,7 +36,7 @@ func crashWhileFenced(t *testing.T, records int) (crashed bool) {
 	time.Sleep(5 * time.Second)
 	s := m.c.NewLeased(t, func(o *metaclient.Options) { o.Node = 2 })
 	other := m.c.Open(t, func(o *vfs.Options) { o.Meta = s })
-	sure(0, other.SetLock(ctx, f.ino, meta.FileLock{Kind: meta.LockPosix, Owner: 2, Write: true, End: toEnd}, false))
+	sure(0, other.SetLock(ctx, f.ino, filelock.Lock{Kind: filelock.Posix, Owner: 2, Write: true, End: toEnd}, false))
 	m.roundTrip.Store(0)
 	time.Sleep(10 * time.Second)
 

@@ -21,7 +21,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // A program makes random calls. For each record that the daemon writes meanwhile, the calls are
@@ -107,7 +107,7 @@ func TestCrashWhileLocksChange(t *testing.T) {
 		p.m.daemon().ledger.Watch(nil)
 		time.Sleep(time.Second)
 		for at, want := range []bool{false, true, true, true, false} {
-			free, _, e := p.m.other.GetLock(context.Background(), f.ino, meta.FileLock{Kind: meta.LockPosix, Write: true, Start: uint64(at), End: uint64(at)})
+			free, _, e := p.m.other.GetLock(context.Background(), f.ino, filelock.Lock{Kind: filelock.Posix, Write: true, Start: uint64(at), End: uint64(at)})
 			if e != nil || free != want {
 				err = errors.Join(err, fmt.Errorf("byte %d is free: %v, %v", at, free, e))
 			}
@@ -471,7 +471,7 @@ func (p *program) compareOpen(fs *FS, f *modelHandle) error {
 		return fmt.Errorf("its %d bytes are not the %d that were written", len(got), len(f.data))
 	}
 	lockedIs := func(want bool) error {
-		free, _, err := p.m.other.GetLock(context.Background(), f.ino, meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: toEnd})
+		free, _, err := p.m.other.GetLock(context.Background(), f.ino, filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1, End: toEnd})
 		if (errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Stale)) && !want {
 			return nil
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -73,7 +73,7 @@ func withDirtyPage(t *testing.T) (*program, *dirtyPage) {
 func nextHolder(t *testing.T, m *simMachine, ino honeyant.Ino) (other *vfs.Volume, seen string) {
 	s := m.c.NewLeased(t, func(o *metaclient.Options) { o.Node = 2 })
 	other = m.c.Open(t, func(o *vfs.Options) { o.Meta = s })
-	ctx, lock := t.Context(), meta.FileLock{Kind: meta.LockPosix, Owner: 2, Write: true, End: toEnd}
+	ctx, lock := t.Context(), filelock.Lock{Kind: filelock.Posix, Owner: 2, Write: true, End: toEnd}
 	sure(0, other.SetLock(ctx, ino, lock, true))
 	seen = string(vfstest.ReadFile(t, vfstest.OverVolume(other), "home/f"))
 	f := sure(other.Open(ctx, ino, vfs.OpenFlags{Write: true, Sync: true}))
@@ -89,7 +89,7 @@ func expectStalePage(t *testing.T, p *program, k *dirtyPage, other *vfs.Volume) 
 	d.ledger.Watch(nil)
 	locked := make(chan error, 1)
 	go func() {
-		locked <- d.fs.volume.SetLock(t.Context(), k.f.ino, meta.FileLock{Kind: meta.LockPosix, Owner: programOwner, Write: true, End: toEnd}, true)
+		locked <- d.fs.volume.SetLock(t.Context(), k.f.ino, filelock.Lock{Kind: filelock.Posix, Owner: programOwner, Write: true, End: toEnd}, true)
 	}()
 	time.Sleep(time.Second)
 	if len(locked) > 0 {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/host/proc"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // lockWaits has the waits for POSIX locks on one mount.
@@ -26,12 +26,12 @@ type lockWaits struct {
 // waitingLock is a lock that a thread waits for.
 type waitingLock struct {
 	ino    honeyant.Ino
-	lock   meta.FileLock
+	lock   filelock.Lock
 	thread uint32
 }
 
 // inTheWay finds the conflicting locks, as Volume.LocalConflicts does.
-type inTheWay func(honeyant.Ino, meta.FileLock) meta.Locks
+type inTheWay func(honeyant.Ino, filelock.Lock) filelock.List
 
 // begin records a wait for a lock, until end is called. It returns Deadlock if the wait would
 // close a cycle.

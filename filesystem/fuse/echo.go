@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fuse/inotify"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -341,8 +342,8 @@ type watchedVolume struct {
 // Follow leaves out the changes that this mount makes under an exclusive lease, and what EraEnds
 // reports.
 func (v watchedVolume) Follow(stale func([]honeyant.Ino)) (stop func()) {
-	_, stop = v.Keep(func(ctx context.Context, inos []honeyant.Ino, why vfs.Cause) {
-		if ctx.Value(mountKey{}) != v.fs && why != vfs.Expired {
+	_, stop = v.Keep(func(ctx context.Context, inos []honeyant.Ino, why metacache.Cause) {
+		if ctx.Value(mountKey{}) != v.fs && why != metacache.Expired {
 			stale(inos)
 		}
 	})

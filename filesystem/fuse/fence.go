@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // The volume fences the descriptors of programs that lost a lock (package fence). This file tells
@@ -36,10 +36,10 @@ func (h *handle) resumeFence(n *handover.File) {
 	h.users = fence.Users{Opener: n.Opener, Locker: n.Locker}
 	h.GuardAgain(h.fs.device(), h.users, state, func() { h.fenced() })
 	for _, owner := range h.owners {
-		h.Locking(meta.FileLock{Kind: meta.LockPosix, Owner: owner})
+		h.Locking(filelock.Lock{Kind: filelock.Posix, Owner: owner})
 	}
 	if h.flock != 0 {
-		h.Locking(meta.FileLock{Kind: meta.LockFlock, Owner: h.flock})
+		h.Locking(filelock.Lock{Kind: filelock.Flock, Owner: h.flock})
 	}
 }
 
@@ -83,7 +83,7 @@ func (fs *FS) onlyFencedWriters(ino honeyant.Ino) bool {
 }
 
 // locking records who requests a lock through a handle.
-func (h *handle) locking(lock meta.FileLock) {
+func (h *handle) locking(lock filelock.Lock) {
 	users := h.Locking(lock)
 	h.mu.Lock()
 	defer h.mu.Unlock()

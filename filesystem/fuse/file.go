@@ -16,7 +16,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fuse/kernelcache"
 	"github.com/honeyant/honeyant/filesystem/posix"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // openFlags translates the flags of open(2).
@@ -340,7 +340,7 @@ func (fs *FS) Release(cancel <-chan struct{}, in *gofuse.ReleaseIn) {
 	if in.ReleaseFlags&releaseFlock != 0 {
 		owner = in.LockOwner
 	}
-	err := fs.lockCalls.releasing(f, meta.LockFlock, owner, func(unlock uint64) error { return f.Release(c.ctx, unlock) })
+	err := fs.lockCalls.releasing(f, filelock.Flock, owner, func(unlock uint64) error { return f.Release(c.ctx, unlock) })
 	if err != nil {
 		fs.options.Log.Warn("fuse: release", "inode", in.NodeId, "error", err)
 	}

@@ -10,20 +10,20 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // toEnd is the end offset of a lock that extends to the end of the file, in both the kernel and
 // meta.
 const toEnd = 1<<63 - 1
 
-func fileLock(in *gofuse.LkIn) meta.FileLock {
-	l := meta.FileLock{
-		Kind: meta.LockPosix, Write: in.Lk.Typ == syscall.F_WRLCK, Owner: in.Owner, PID: in.Lk.Pid,
+func fileLock(in *gofuse.LkIn) filelock.Lock {
+	l := filelock.Lock{
+		Kind: filelock.Posix, Write: in.Lk.Typ == syscall.F_WRLCK, Owner: in.Owner, PID: in.Lk.Pid,
 		Start: in.Lk.Start, End: in.Lk.End,
 	}
 	if in.LkFlags&gofuse.LK_FLOCK != 0 {
-		l.Kind, l.Start, l.End = meta.LockFlock, 0, toEnd
+		l.Kind, l.Start, l.End = filelock.Flock, 0, toEnd
 	}
 	return l
 }
@@ -71,7 +71,7 @@ func (fs *FS) setLock(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 	if in.Lk.Typ == syscall.F_UNLCK {
 		return status(fs.volume.Unlock(ctx, ino, lock))
 	}
-	if lock.Kind == meta.LockFlock {
+	if lock.Kind == filelock.Flock {
 		if h, ok := fs.files.get(in.Fh); ok {
 			h.flockedBy(in.Owner)
 			h.locking(lock)
@@ -111,7 +111,7 @@ func (fs *FS) setLock(c *call, in *gofuse.LkIn, wait bool) gofuse.Status {
 
 // lockAsLMDB serves the two requests with which LMDB opens a database: it tries an exclusive lock,
 // and after a refusal it waits for a shared one. It leaves all other requests alone.
-func lockAsLMDB(ctx context.Context, fs *FS, h *handle, ino honeyant.Ino, lock meta.FileLock, wait bool) (done bool, err error) {
+func lockAsLMDB(ctx context.Context, fs *FS, h *handle, ino honeyant.Ino, lock filelock.Lock, wait bool) (done bool, err error) {
 	refused := h.joinsLMDB.Swap(false)
 	switch {
 	case !fs.volume.IsLMDBLock(ino, lock) || len(fs.volume.OwnLocks(ino, lock)) > 0:
@@ -129,7 +129,7 @@ func lockAsLMDB(ctx context.Context, fs *FS, h *handle, ino honeyant.Ino, lock m
 
 // upgradeFlock makes a shared flock exclusive, or else releases it, as Linux does. Two holders
 // would otherwise wait for each other. It leaves all other requests alone.
-func upgradeFlock(ctx context.Context, v *vfs.Volume, ino honeyant.Ino, lock meta.FileLock) (done bool, err error) {
+func upgradeFlock(ctx context.Context, v *vfs.Volume, ino honeyant.Ino, lock filelock.Lock) (done bool, err error) {
 	own := v.OwnLocks(ino, lock)
 	if !lock.Write || len(own) == 0 || own[0].Write {
 		return false, nil
@@ -191,7 +191,7 @@ func (h *handle) closedBy(owner uint64) {
 	defer h.mu.Unlock()
 	if i := slices.Index(h.owners, owner); i >= 0 {
 		h.owners = slices.Delete(h.owners, i, i+1)
-		h.fs.lockCalls.leave(lockKey{lockOwner{h.Ino(), owner}, meta.LockPosix}, h)
+		h.fs.lockCalls.leave(lockKey{lockOwner{h.Ino(), owner}, filelock.Posix}, h)
 		h.noteFile()
 	}
 }
@@ -202,11 +202,11 @@ func (h *handle) giveBackLocks(ctx context.Context) {
 	owners := h.owners
 	h.mu.Unlock()
 	for _, owner := range owners {
-		err := h.fs.lockCalls.releasing(h, meta.LockPosix, owner, func(unlock uint64) error {
+		err := h.fs.lockCalls.releasing(h, filelock.Posix, owner, func(unlock uint64) error {
 			if unlock != owner {
 				return nil
 			}
-			return h.fs.volume.Unlock(ctx, h.Ino(), meta.FileLock{Kind: meta.LockPosix, Owner: owner, End: toEnd})
+			return h.fs.volume.Unlock(ctx, h.Ino(), filelock.Lock{Kind: filelock.Posix, Owner: owner, End: toEnd})
 		})
 		if err != nil {
 			h.fs.options.Log.Warn("fuse: release of a lock", "inode", uint64(h.Ino()), "error", err)
@@ -220,7 +220,7 @@ func (h *handle) abandonLocks(ctx context.Context) {
 	if h.flock == 0 {
 		return
 	}
-	if err := h.fs.volume.Unlock(ctx, h.Ino(), meta.FileLock{Kind: meta.LockFlock, Owner: h.flock, End: toEnd}); err != nil {
+	if err := h.fs.volume.Unlock(ctx, h.Ino(), filelock.Lock{Kind: filelock.Flock, Owner: h.flock, End: toEnd}); err != nil {
 		h.fs.options.Log.Warn("fuse: release of a lock", "inode", uint64(h.Ino()), "error", err)
 	}
 }

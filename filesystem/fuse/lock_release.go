@@ -1,6 +1,6 @@
 package fuse
 
-import "github.com/honeyant/honeyant/meta"
+import "github.com/honeyant/honeyant/meta/filelock"
 
 // The owner ID of a flock or of an open file's POSIX lock is the scrambled address of the kernel's
 // struct file (fuse_lock_owner_id). close does not wait for RELEASE, so the next open file may get
@@ -10,7 +10,7 @@ import "github.com/honeyant/honeyant/meta"
 // lockKey is an owner of one kind of locks.
 type lockKey struct {
 	lockOwner
-	kind meta.LockKind
+	kind filelock.Kind
 }
 
 // through notes the handle of an owner's latest lock request. Its ownerCalls.mu is held.
@@ -36,7 +36,7 @@ func (l *lockCalls) leave(key lockKey, h *handle) (moved bool) {
 
 // releasing calls release with the owner to unlock, or with 0 if it has moved on. The owner's new
 // lock requests wait meanwhile.
-func (l *lockCalls) releasing(h *handle, kind meta.LockKind, owner uint64, release func(owner uint64) error) error {
+func (l *lockCalls) releasing(h *handle, kind filelock.Kind, owner uint64, release func(owner uint64) error) error {
 	if owner == 0 {
 		return release(0)
 	}

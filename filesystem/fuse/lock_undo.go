@@ -8,7 +8,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // A lock request fails if the refresh after its grant fails (F13). The program then believes
@@ -107,9 +107,9 @@ func (fs *FS) granted(c *call, in *gofuse.LkIn) gofuse.Status {
 }
 
 // undoLock leaves the owner with no more than it had before in the range of lock.
-func (fs *FS) undoLock(c *call, ino honeyant.Ino, lock meta.FileLock, before meta.Locks) {
+func (fs *FS) undoLock(c *call, ino honeyant.Ino, lock filelock.Lock, before filelock.List) {
 	var faults []error
-	added := meta.Locks{lock}
+	added := filelock.List{lock}
 	for _, had := range before {
 		_, err := added.Unlock(lock.Session, had)
 		faults = append(faults, err)

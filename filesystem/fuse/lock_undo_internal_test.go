@@ -10,7 +10,7 @@ import (
 	gofuse "github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // A lock whose refresh fails leaves its owner with the locks that it had before.
@@ -49,7 +49,7 @@ func TestFailedLockIsUndone(t *testing.T) {
 				close(f.k.hang)
 				synctest.Wait()
 				got := ""
-				for _, l := range f.fs.volume.OwnLocks(honeyant.Ino(f.node), meta.FileLock{Kind: meta.LockPosix, Owner: 1, End: toEnd}) {
+				for _, l := range f.fs.volume.OwnLocks(honeyant.Ino(f.node), filelock.Lock{Kind: filelock.Posix, Owner: 1, End: toEnd}) {
 					got += fmt.Sprintf("%d-%d:%v ", l.Start, l.End, l.Write)
 				}
 				if got != c.want {

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	periodic "github.com/honeyant/honeyant/internal/worker"
 )
@@ -211,15 +211,15 @@ func connect(fs *FS, path string, o MountOptions) (*Mount, error) {
 
 // hearRecalls makes the volume tell fs before it gives up a lease or a lock, until forget.
 func hearRecalls(fs *FS) (forget func()) {
-	through, forgetLeases := fs.volume.Keep(func(ctx context.Context, inos []honeyant.Ino, why vfs.Cause) {
-		if why == vfs.ChangedLocally {
+	through, forgetLeases := fs.volume.Keep(func(ctx context.Context, inos []honeyant.Ino, why metacache.Cause) {
+		if why == metacache.ChangedLocally {
 			fs.cache.carry(fs.cache.ChangedHere(inos, threadOf(ctx)))
 			return
 		}
-		if why != vfs.Expired { // without a lease, a pin would ask the leader
+		if why != metacache.Expired { // without a lease, a pin would ask the leader
 			fs.bound.check()
 		}
-		fs.cache.carry(fs.cache.Recalled(inos, why == vfs.ChangedRemotely))
+		fs.cache.carry(fs.cache.Recalled(inos, why == metacache.ChangedRemotely))
 	})
 	fs.root = through(fs.root)
 	forgetLocks := fs.volume.KeepPages(fs.cache.writeBack, fs.cache.drain)

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/scaletest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
@@ -76,7 +77,7 @@ func newCrowd(t *testing.T, level wire.Level, files int) crowd {
 
 // tryLock reports whether the other machine gets a file's lock.
 func (c crowd) tryLock(f *modelHandle) bool {
-	lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: toEnd}
+	lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1, End: toEnd}
 	err := c.m.other.SetLock(context.Background(), f.ino, lock, false)
 	if !errors.Is(err, honeyant.Conflict) {
 		sure(0, err)

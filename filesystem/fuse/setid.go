@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/posix"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -64,7 +65,7 @@ func (c *call) clearSetID(f *vfs.File, marked bool) error {
 		return nil
 	}
 	// Without the request's number, or the next daemon would take the whole request for done.
-	if _, err := c.fs.volume.SetAttr(context.WithValue(f.Through(c.ctx), vfs.RequestKey{}, uint64(0)), op); err != nil {
+	if _, err := c.fs.volume.SetAttr(context.WithValue(f.Through(c.ctx), metacache.RequestKey{}, uint64(0)), op); err != nil {
 		return err
 	}
 	c.fs.cache.carry(c.fs.cache.Outdated(a.Ino))

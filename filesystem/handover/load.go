@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -87,16 +87,16 @@ func (s *State) Mappable() map[honeyant.Ino]bool {
 // Locks are the locks that programs have. An empty list means that the leader may have a
 // delegation.
 type Locks struct {
-	ByFile map[honeyant.Ino]meta.Locks
+	ByFile map[honeyant.Ino]filelock.List
 	Agreed map[honeyant.Ino]bool // the leader has exactly these locks
 	Err    error
 }
 
 // LoadLocks reads State.Locks.
 func LoadLocks(l *Ledger) Locks {
-	all := Locks{ByFile: map[honeyant.Ino]meta.Locks{}, Agreed: map[honeyant.Ino]bool{}}
+	all := Locks{ByFile: map[honeyant.Ino]filelock.List{}, Agreed: map[honeyant.Ino]bool{}}
 	for ino, value := range l.All(kindLocks, 0) {
-		var list meta.Locks
+		var list filelock.List
 		var agreed bool
 		if err := wire.Receive(value, lockFields(&list, &agreed)); err != nil {
 			return Locks{Err: fmt.Errorf("locks in the ledger: %w", err)}

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -42,7 +43,7 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	w, m := handover.To(l), handover.ToMount(l, 3)
 	mount := handover.Mount{Path: "/m", Init: []byte{9}, Capabilities: 1, MaxWrite: 2, Generation: 3, Salt: 5}
 	file := handover.File{Ino: 7, Flags: handover.FileRead | handover.FileUsers, Owners: []uint64{5}, Request: 9, Opener: 1, Locker: 2}
-	locks := meta.Locks{{Kind: meta.LockPosix, Write: true, Session: 2, Owner: 3, PID: 4, Start: 5, End: 6}}
+	locks := filelock.List{{Kind: filelock.Posix, Write: true, Session: 2, Owner: 3, PID: 4, Start: 5, End: 6}}
 	flush := handover.Flush{First: 2, Changes: 1, Sent: metaclient.Sent{Slot: 3, Seq: 4}}
 	request := handover.Request{Number: 9, State: handover.RequestSent, Value: 4, Slot: 3, Code: 2}
 	m.Mount(&mount)

@@ -6,6 +6,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metaclient"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -109,9 +110,9 @@ func sessionFields(s *metaclient.Saved) func(*wire.Codec) {
 }
 
 // lockFields is the record of a file's locks. It ends with agreed only if that is set.
-func lockFields(list *meta.Locks, agreed *bool) func(*wire.Codec) {
+func lockFields(list *filelock.List, agreed *bool) func(*wire.Codec) {
 	return func(c *wire.Codec) {
-		wire.Slice(c, (*[]meta.FileLock)(list), unbounded, func(c *wire.Codec, l *meta.FileLock) { l.Fields(c) })
+		wire.Slice(c, (*[]filelock.Lock)(list), unbounded, func(c *wire.Codec, l *filelock.Lock) { l.Fields(c) })
 		if *agreed || c.Decoding() && c.More() {
 			c.Bool(agreed)
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -58,7 +58,7 @@ func (w Writer) Session(s *metaclient.Session) {
 }
 
 // Locks is vfs.Options.OnLocks. A nil list deletes the record.
-func (w Writer) Locks(ino honeyant.Ino, list meta.Locks) {
+func (w Writer) Locks(ino honeyant.Ino, list filelock.List) {
 	if list == nil {
 		w.drop(kindLocks, uint64(ino))
 	} else {
@@ -67,7 +67,7 @@ func (w Writer) Locks(ino honeyant.Ino, list meta.Locks) {
 }
 
 // AgreedLocks is Locks for a list that the leader has too.
-func (w Writer) AgreedLocks(ino honeyant.Ino, list meta.Locks) {
+func (w Writer) AgreedLocks(ino honeyant.Ino, list filelock.List) {
 	w.set(kindLocks, uint64(ino), lockFields(&list, new(true)))
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/buildbarn/go-xdr/pkg/protocols/nfsv4"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -158,7 +158,7 @@ func (s *Server) revoke(st *state) {
 
 // invalidated holds up the end of a lease until clients have stopped using their delegations. It
 // cannot wait for their return: the opens and locks that a client sends first wait for the change.
-func (s *Server) invalidated(_ context.Context, inos []honeyant.Ino, _ vfs.Cause) {
+func (s *Server) invalidated(_ context.Context, inos []honeyant.Ino, _ metacache.Cause) {
 	for _, st := range s.recall(inos) {
 		if !st.await(st.unused) {
 			st.stopUse()

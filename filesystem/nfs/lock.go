@@ -9,7 +9,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/filelock"
 )
 
@@ -27,9 +26,9 @@ func (d *decoder) lockType() (write, waits bool) {
 	return t == nfsv4.WRITE_LT || t == nfsv4.WRITEW_LT, t >= nfsv4.READW_LT
 }
 
-func (d *decoder) lockRange(write bool) (meta.FileLock, error) {
+func (d *decoder) lockRange(write bool) (filelock.Lock, error) {
 	off, length := d.uint64(), d.uint64()
-	l := meta.FileLock{Kind: meta.LockPosix, Write: write, PID: filelock.ClientPID, Start: off, End: filelock.MaxEnd}
+	l := filelock.Lock{Kind: filelock.Posix, Write: write, PID: filelock.ClientPID, Start: off, End: filelock.MaxEnd}
 	if length == 0 || off > filelock.MaxEnd || length != math.MaxUint64 && off+length < off {
 		return l, errInval
 	}
@@ -40,7 +39,7 @@ func (d *decoder) lockRange(write bool) (meta.FileLock, error) {
 }
 
 // deny appends the lock that is in the way.
-func (c *compound) deny(l meta.FileLock) error {
+func (c *compound) deny(l filelock.Lock) error {
 	d := nfsv4.Lock4denied{Offset: l.Start, Length: l.End - l.Start + 1, Locktype: nfsv4.READ_LT}
 	if l.End == filelock.MaxEnd {
 		d.Length = math.MaxUint64
@@ -135,7 +134,7 @@ func (c *compound) lock() error {
 	return c.deny(other)
 }
 
-func (c *compound) takeLock(st *state, l meta.FileLock) error {
+func (c *compound) takeLock(st *state, l filelock.Lock) error {
 	s := c.s
 	st.locking.Lock()
 	defer st.locking.Unlock()
@@ -234,7 +233,7 @@ func (s *Server) releaseLocks(st *state) {
 }
 
 // unlockAll releases locks. If their client has moved, it leaves them for a reclaim.
-func (s *Server) unlockAll(ctx context.Context, ino honeyant.Ino, list meta.Locks, moved bool) {
+func (s *Server) unlockAll(ctx context.Context, ino honeyant.Ino, list filelock.List, moved bool) {
 	for _, l := range list {
 		if l.PID = filelock.ClientPID; moved {
 			l.PID = filelock.MovingPID
@@ -245,12 +244,12 @@ func (s *Server) unlockAll(ctx context.Context, ino honeyant.Ino, list meta.Lock
 
 type waiter struct {
 	ino  honeyant.Ino
-	lock meta.FileLock
+	lock filelock.Lock
 }
 
 // notifyWhenFree tells a client when to ask for a lock again. Left alone, it waits for up to 30 s.
 // A place in the lock's queue would hold others up until the client asks, so this polls.
-func (s *Server) notifyWhenFree(st *state, l meta.FileLock) {
+func (s *Server) notifyWhenFree(st *state, l filelock.Lock) {
 	w := waiter{st.ino, l}
 	s.mu.Lock()
 	defer s.mu.Unlock()

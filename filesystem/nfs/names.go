@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -23,7 +24,7 @@ func (c *compound) durably(ino honeyant.Ino, change func() error) error {
 	defer d.Close()
 	if c.cur.export.LazyNames { // the client will not repeat what it has been answered
 		ctx := c.ctx
-		c.ctx = context.WithValue(ctx, vfs.RequestKey{}, uint64(0))
+		c.ctx = context.WithValue(ctx, metacache.RequestKey{}, uint64(0))
 		defer func() { c.ctx = ctx }()
 		err = change()
 	} else if err = change(); err == nil {

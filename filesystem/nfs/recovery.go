@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/setting"
 )
@@ -62,7 +62,7 @@ func (s *Server) updateRecords(ctx context.Context, change func([]record) []reco
 		}
 		list = change(list)
 		var e encoder
-		for _, r := range list[max(0, len(list)-meta.MaxSetting/recordSize):] { // nodes that died leave old ones
+		for _, r := range list[max(0, len(list)-limit.MaxSetting/recordSize):] { // nodes that died leave old ones
 			e.uint64(r.name)
 			e.words(uint32(r.node), uint32(r.holds))
 		}
@@ -213,7 +213,7 @@ func (s *Server) endGrace() bool {
 }
 
 // unclaimed returns the parts of inherited NFS locks that no client holds now.
-func (s *Server) unclaimed(ino honeyant.Ino, inherited meta.Locks) (rest meta.Locks) {
+func (s *Server) unclaimed(ino honeyant.Ino, inherited filelock.List) (rest filelock.List) {
 	for _, l := range inherited {
 		if l.OfClient() && l.Kind == filelock.Posix {
 			l.Session = 0

@@ -19,9 +19,11 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // Options of a Server.
@@ -33,7 +35,7 @@ type Options struct {
 	Memory   int64 // for buffers and tables; at least 8 MiB
 	// Inherited are the locks that the volume took over from an earlier process. Those of NFS
 	// clients are released if they are not reclaimed in the grace period.
-	Inherited map[honeyant.Ino]meta.Locks
+	Inherited map[honeyant.Ino]filelock.List
 	Log       *slog.Logger // default: discards
 }
 
@@ -111,7 +113,7 @@ func New(ctx context.Context, o Options) (*Server, error) {
 	if err := s.beginGrace(ctx); err != nil {
 		return nil, err
 	}
-	s.ctx, s.stop = context.WithCancel(context.WithValue(context.Background(), vfs.RequestKey{}, handover.Repeated)) // N8
+	s.ctx, s.stop = context.WithCancel(context.WithValue(context.Background(), metacache.RequestKey{}, handover.Repeated)) // N8
 	_, s.unwatch = s.v.Keep(s.invalidated)
 	s.jobs.Go(s.runGrace)
 	s.jobs.Go(s.expireClients)

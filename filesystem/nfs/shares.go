@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/filelock"
 )
 
@@ -19,9 +18,9 @@ func (s *Server) sharingOf(ino honeyant.Ino) *sync.Mutex {
 	return &s.sharing[uint64(ino)%uint64(len(s.sharing))]
 }
 
-func shareLocks(owner uint64, access, deny uint32) (list meta.Locks) {
+func shareLocks(owner uint64, access, deny uint32) (list filelock.List) {
 	for i, modes := range []uint32{access, deny} {
-		l := meta.FileLock{Kind: filelock.Share, PID: filelock.ClientPID, Owner: owner, Start: uint64(2 * i), End: uint64(2*i + 1)}
+		l := filelock.Lock{Kind: filelock.Share, PID: filelock.ClientPID, Owner: owner, Start: uint64(2 * i), End: uint64(2*i + 1)}
 		switch modes {
 		case 0:
 			continue

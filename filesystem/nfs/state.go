@@ -13,7 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 type (
@@ -61,10 +61,10 @@ type state struct {
 	access, deny uint32 // share modes
 	published    bool   // as share locks
 
-	open      *state     // under which the locks were taken
-	ownerName string     // for callbacks
-	locks     meta.Locks // a copy of what the volume has, with session 0
-	locking   sync.Mutex // held while the volume changes them
+	open      *state        // under which the locks were taken
+	ownerName string        // for callbacks
+	locks     filelock.List // a copy of what the volume has, with session 0
+	locking   sync.Mutex    // held while the volume changes them
 
 	*delegation
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 func TestRetryIsNotCarriedOutAgain(t *testing.T) {
@@ -50,8 +50,8 @@ func TestShareModes(t *testing.T) {
 	})
 }
 
-func byteLock(at uint64) meta.FileLock {
-	return meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 7, Start: at, End: at}
+func byteLock(at uint64) filelock.Lock {
+	return filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 7, Start: at, End: at}
 }
 
 // locked reports whether another node finds a byte of f locked.
@@ -117,10 +117,10 @@ func TestSameHostNameTakesNoLocksAway(t *testing.T) {
 func TestGrace(t *testing.T) {
 	for _, returns := range []bool{true, false} {
 		run(t, func(r *rig, _ *testClient) {
-			held := map[honeyant.Ino]meta.Locks{}
+			held := map[honeyant.Ino]filelock.List{}
 			v, _ := r.colony.OpenLeased(r, func(o *vfs.Options) {
-				o.OnLocks = func(ino honeyant.Ino, l meta.Locks) {
-					held = map[honeyant.Ino]meta.Locks{ino: append(meta.Locks{}, l...)}
+				o.OnLocks = func(ino honeyant.Ino, l filelock.List) {
+					held = map[honeyant.Ino]filelock.List{ino: append(filelock.List{}, l...)}
 				}
 			})
 			r.start(Options{Node: 2, Volume: v})

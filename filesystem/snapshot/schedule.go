@@ -95,15 +95,10 @@ func parseKeep(text string) (count int, age time.Duration, err error) {
 	if n, err := strconv.ParseUint(text, 10, 16); err == nil && n > 0 {
 		return int(n), 0, nil
 	}
-	if age, err := ParseAge(text); err == nil && age > 0 {
+	if age, err := parse.Duration(text); err == nil && age > 0 {
 		return 0, age, nil
 	}
 	return 0, 0, honeyant.E("", honeyant.Invalid, "keep="+text, errors.New("want how many to keep, such as 7, or for how long, such as 7d or 4w"))
-}
-
-// ParseAge reads a duration that may be in days or weeks, such as 2h, 3d, 1w.
-func ParseAge(text string) (time.Duration, error) {
-	return parse.Duration(text)
 }
 
 // Schedules lists the schedules.

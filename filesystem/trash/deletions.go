@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/parse"
 )
 
 // Deletion is a deleted file, or a deleted directory with all that went with it. The drive's page
@@ -164,7 +165,7 @@ func (b Bin) Purge(ctx context.Context, dir string, id uint64) error {
 		return err
 	}
 	if d.partial { // the others may be what is too many
-		list, err := b.Deletions(ctx, dir, Escape(d.Name))
+		list, err := b.Deletions(ctx, dir, parse.EscapePath(d.Name))
 		n := slices.IndexFunc(list, func(d *Deletion) bool { return d.ID == id })
 		if err != nil || n < 0 || list[n].partial {
 			return cmp.Or[error](err, honeyant.E("", honeyant.Conflict, "", errors.New("it is too large to be purged here; use `honeyant trash empty PATH`")))

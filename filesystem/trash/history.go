@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -141,12 +142,12 @@ func (h *historian) page(ctx context.Context, ids []uint64) (p record.TrashPage,
 }
 
 func (h *historian) describe(id uint64, d *record.Deleted) record.TrashedVersion {
-	e := record.TrashedVersion{ID: id, Name: Escape(path.Base(d.Path)), Dir: d.IsDir(), Ino: uint64(d.Ino), UID: d.UID, Size: int64(d.Size), Deleted: d.At.Std().UnixMilli()}
+	e := record.TrashedVersion{ID: id, Name: parse.EscapePath(path.Base(d.Path)), Dir: d.IsDir(), Ino: uint64(d.Ino), UID: d.UID, Size: int64(d.Size), Deleted: d.At.Std().UnixMilli()}
 	if d.Origin != nil {
 		e.Seconds, e.Nanoseconds = d.Origin.Mtime.Sec, int64(d.Origin.Mtime.Nsec)
 	}
 	if dir := h.places.present(d.Dir); dir != "" && d.Mode&honeyant.ModeType == honeyant.ModeFile {
-		e.Place = Escape(path.Join(dir, d.Name))
+		e.Place = parse.EscapePath(path.Join(dir, d.Name))
 	}
 	return e
 }

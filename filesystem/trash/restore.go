@@ -16,6 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/job"
+	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
@@ -355,7 +356,7 @@ func (r *restoring) bringBatch(ctx context.Context, links, more bool) error {
 			at = linksMark + at
 		}
 		next := r.w
-		next.Path, next.To, next.After = Escape(next.Path), Escape(next.To), []byte(at)
+		next.Path, next.To, next.After = parse.EscapePath(next.Path), parse.EscapePath(next.To), []byte(at)
 		r.result.Next = &next
 		return true
 	}

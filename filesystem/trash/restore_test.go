@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/trash"
+	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/acl"
@@ -120,12 +121,12 @@ func TestAJournalNeverJoinsAnotherDatabase(t *testing.T) {
 
 func TestEscapedPathsComeBack(t *testing.T) {
 	for _, at := range []string{"", "/a", "/\xff\xfe/é\xc3", "/\ufffd\x80ff"} {
-		if sent := trash.Escape(at); !utf8.ValidString(sent) || trash.Unescape(sent) != at {
+		if sent := parse.EscapePath(at); !utf8.ValidString(sent) || parse.UnescapePath(sent) != at {
 			t.Errorf("%q was sent as %q", at, sent)
 		}
 	}
-	if at := "\x002e\x002e\x002f\x00f\x00"; trash.Unescape(at) != at {
-		t.Errorf("%q became %q", at, trash.Unescape(at))
+	if at := "\x002e\x002e\x002f\x00f\x00"; parse.UnescapePath(at) != at {
+		t.Errorf("%q became %q", at, parse.UnescapePath(at))
 	}
 }
 

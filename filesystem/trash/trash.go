@@ -16,6 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
@@ -129,7 +130,7 @@ func (b Bin) walk(ctx context.Context, at string) (a honeyant.Attr, found bool, 
 	return a, true, nil
 }
 
-func clean(at string) string { return path.Clean("/" + Unescape(at)) }
+func clean(at string) string { return path.Clean("/" + parse.UnescapePath(at)) }
 
 // within reports whether a clean path is top or lies below it.
 func within(at, top string) bool {

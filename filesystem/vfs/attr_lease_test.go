@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -34,10 +35,10 @@ func keepAttrs(t *testing.T, rng *rand.Rand) {
 	var mu sync.Mutex // guards ino and told
 	var ino honeyant.Ino
 	told := false
-	through, stop := v.Keep(func(_ context.Context, inos []honeyant.Ino, why vfs.Cause) { // of own changes it may think that it knows
+	through, stop := v.Keep(func(_ context.Context, inos []honeyant.Ino, why metacache.Cause) { // of own changes it may think that it knows
 		mu.Lock()
 		defer mu.Unlock()
-		told = told || why != vfs.ChangedLocally && (inos == nil || slices.Contains(inos, ino))
+		told = told || why != metacache.ChangedLocally && (inos == nil || slices.Contains(inos, ino))
 	})
 	defer stop()
 	ctx := through(bg)
@@ -146,11 +147,11 @@ func TestLostBytesAreToldOf(t *testing.T) {
 		v, _ := c.OpenLeased(t, nil)
 		var mu sync.Mutex // guards told
 		told := map[honeyant.Ino]bool{}
-		through, stop := v.Keep(func(_ context.Context, inos []honeyant.Ino, why vfs.Cause) {
+		through, stop := v.Keep(func(_ context.Context, inos []honeyant.Ino, why metacache.Cause) {
 			mu.Lock()
 			defer mu.Unlock()
 			for _, ino := range inos {
-				told[ino] = told[ino] || why != vfs.ChangedLocally
+				told[ino] = told[ino] || why != metacache.ChangedLocally
 			}
 		})
 		defer stop()

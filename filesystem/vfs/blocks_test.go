@@ -13,6 +13,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
@@ -36,7 +37,7 @@ type keptAttr struct {
 
 func newKeepingMount(v *vfs.Volume) *keepingMount {
 	m := &keepingMount{v: v, kept: map[honeyant.Ino]keptAttr{}}
-	m.through, _ = v.Keep(func(_ context.Context, inos []honeyant.Ino, _ vfs.Cause) { m.drop(inos) })
+	m.through, _ = v.Keep(func(_ context.Context, inos []honeyant.Ino, _ metacache.Cause) { m.drop(inos) })
 	return m
 }
 

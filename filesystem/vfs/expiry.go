@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // expiry decides which locks and changes of an ended session the next one gets.
@@ -21,8 +22,8 @@ type expiry struct {
 	s *session.Session
 
 	// As they were at the end.
-	locks   map[honeyant.Ino]meta.Locks // of programs
-	written []honeyant.Ino              // see locks.Table.Written
+	locks   map[honeyant.Ino]filelock.List // of programs
+	written []honeyant.Ino                 // see locks.Table.Written
 
 	mu         sync.Mutex            // held by prepare; guards what follows, after begin
 	holder     *session.Session      // of the kept locks: s, or the last one that prepare has returned
@@ -176,7 +177,7 @@ func (e *expiry) barWriters(lost map[honeyant.TreeID]bool, now *meta.OwnersReply
 	fenced := v.fences.Shut(files)
 	if len(fenced) > 0 {
 		slices.Sort(fenced)
-		v.bg.start(func() { v.state.Invalidate(slices.Compact(fenced), ChangedRemotely) })
+		v.bg.start(func() { v.state.Invalidate(slices.Compact(fenced), metacache.ChangedRemotely) })
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // replayKnown is a silence after which the leader still knows what a sync log's replay has done.
@@ -55,7 +56,7 @@ func (e *expiry) keptFiles() []honeyant.Ino { return slices.Sorted(maps.Keys(e.k
 
 // loseLocks fences the programs that have locks on the files, and their mapped pages.
 func (e *expiry) loseLocks(inos []honeyant.Ino) {
-	now, locks := map[honeyant.Ino]bool{}, map[honeyant.Ino]meta.Locks{}
+	now, locks := map[honeyant.Ino]bool{}, map[honeyant.Ino]filelock.List{}
 	for _, ino := range inos {
 		delete(e.kept, ino)
 		now[ino], e.lost[ino] = true, true

@@ -12,13 +12,14 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // lockHolder is a process with a write lock on a file in the root.
 type lockHolder struct {
 	*vfs.File
 	pid  int
-	lock meta.FileLock
+	lock filelock.Lock
 }
 
 // hold makes that file and locks it. If shared, b has it open, so that the lock is not delegated.

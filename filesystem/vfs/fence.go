@@ -6,17 +6,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
-	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // Nothing that relied on a lock which is lost with its session may continue under the next one
 // (V16). So each change is checked after it has obtained its session, or in the same critical
 // section that buffers its bytes.
-
-// ThreadKey is the context key for the ID (uint32) of the calling thread. 0 means unknown.
-type ThreadKey = metacache.ThreadKey
 
 // Through returns the context for a call on the volume that a program makes through this File. The
 // call fails if the File is fenced.
@@ -64,7 +60,7 @@ func (f *File) FenceState() fence.State { return f.guard.State() }
 
 // Locking notes that a lock is about to be requested through the File, and returns the File's
 // users.
-func (f *File) Locking(lock meta.FileLock) fence.Users { return f.v.fences.Locking(f.guard, lock) }
+func (f *File) Locking(lock filelock.Lock) fence.Users { return f.v.fences.Locking(f.guard, lock) }
 
 // Fenced returns the error of a File that relied on a lost lock, else nil.
 func (f *File) Fenced() error {

@@ -49,7 +49,7 @@ func (s *silence) namesCopies(want int) {
 	s.Helper()
 	got := 0
 	for _, l := range s.recorded() {
-		if l.Kind == meta.LossConflict && strings.HasPrefix(l.Path, "/d/") && strings.Contains(l.Detail, " in /.conflicts/") {
+		if l.Kind == record.LossConflict && strings.HasPrefix(l.Path, "/d/") && strings.Contains(l.Detail, " in /.conflicts/") {
 			got++
 		}
 	}
@@ -182,7 +182,7 @@ func (s *script) end() {
 	}
 }
 
-func as(pid int) context.Context { return context.WithValue(bg, vfs.ThreadKey{}, uint32(pid)) }
+func as(pid int) context.Context { return context.WithValue(bg, metacache.ThreadKey{}, uint32(pid)) }
 
 // bulk makes the next changes of names by a thread late.
 func (s *silence) bulk(ctx context.Context) {

@@ -95,15 +95,9 @@ type Stats struct {
 	LostWrites     uint64 // failed flushes since then; each caused EIO or ENOSPC
 	CacheHits      uint64 // reads served by read-ahead
 	CacheMisses    uint64
-	Names          NameStats
-	Journal        JournalStats
+	Names          metacache.NameStats
+	Journal        metacache.JournalStats
 	Session        honeyant.SessionID
 	Fenced         bool // the session is dead and not replaced yet
 	Stalled        bool // written bytes have waited too long for their stores
 }
-
-// NameStats are figures of names and attributes cached under leases.
-type NameStats = metacache.NameStats
-
-// JournalStats are figures of changes made under exclusive leases.
-type JournalStats = metacache.JournalStats

@@ -9,7 +9,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // Handover has the steps of a restart besides Volume.Leave and Volume.Resume. None of them makes
@@ -139,7 +139,7 @@ func (h Handover) FenceForeign(ctx context.Context) error {
 
 // DropLocks releases the locks that Volume.Resume took over for files whose mount has ended.
 func (h Handover) DropLocks(ctx context.Context, inos []honeyant.Ino) error {
-	held, none := h.v.locks.Of(lockSession{h.v.client, h.v.link.Current()}), map[honeyant.Ino]meta.Locks{}
+	held, none := h.v.locks.Of(lockSession{h.v.client, h.v.link.Current()}), map[honeyant.Ino]filelock.List{}
 	for _, ino := range inos {
 		if held[ino] != nil {
 			none[ino] = nil

@@ -9,24 +9,10 @@ import (
 	"github.com/honeyant/honeyant/meta"
 )
 
-// InvalidateFunc invalidates a cache outside the volume; see metacache.InvalidateFunc.
-type InvalidateFunc = metacache.InvalidateFunc
-
-// Cause is why cached metadata are invalidated.
-type Cause = metacache.Cause
-
-// Causes, see package metacache.
-const (
-	ChangedRemotely = metacache.ChangedRemotely
-	ChangedLocally  = metacache.ChangedLocally
-	Evicted         = metacache.Evicted
-	Expired         = metacache.Expired
-)
-
 // Keep registers keeper to be called when cached metadata becomes invalid. Each mount of the volume
 // registers its own. through marks a context as belonging to that front end's calls. stop
 // unregisters keeper.
-func (v *Volume) Keep(keeper InvalidateFunc) (through func(context.Context) context.Context, stop func()) {
+func (v *Volume) Keep(keeper metacache.InvalidateFunc) (through func(context.Context) context.Context, stop func()) {
 	return v.state.Watch(keeper)
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // lmdbPoll is the pause between two tries while the first user sets the lock file up.
@@ -19,8 +19,8 @@ const lmdbPoll = 10 * time.Millisecond
 
 // IsLMDBLock reports whether a lock may be the one that all users of an LMDB database share. That
 // is the first byte of its lock file (mdb_env_excl_lock in mdb.c).
-func (lc *lockCalls) IsLMDBLock(ino honeyant.Ino, lock meta.FileLock) bool {
-	if lock.Kind != meta.LockPosix || lock.Start != 0 || lock.End != 0 {
+func (lc *lockCalls) IsLMDBLock(ino honeyant.Ino, lock filelock.Lock) bool {
+	if lock.Kind != filelock.Posix || lock.Start != 0 || lock.End != 0 {
 		return false
 	}
 	_, name := lc.client.names.of(ino)
@@ -29,7 +29,7 @@ func (lc *lockCalls) IsLMDBLock(ino honeyant.Ino, lock meta.FileLock) bool {
 
 // JoinLMDB waits for that shared lock. It returns Conflict if the database is open on another
 // machine, or if onMount does not hold for its user on this one.
-func (lc *lockCalls) JoinLMDB(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, onMount func(owner uint64) bool) error {
+func (lc *lockCalls) JoinLMDB(ctx context.Context, ino honeyant.Ino, lock filelock.Lock, onMount func(owner uint64) bool) error {
 	ctx, cancel := lc.o.within(ctx)
 	defer cancel()
 	for {

@@ -35,7 +35,7 @@ const delegationWait = 6 * time.Second
 type delegationDoubt struct{ since time.Time }
 
 // waited waits a moment if a conflict may not be real, and reports whether it did.
-func (d *delegationDoubt) waited(ctx context.Context, conflict meta.FileLock, pause time.Duration) bool {
+func (d *delegationDoubt) waited(ctx context.Context, conflict filelock.Lock, pause time.Duration) bool {
 	if !meta.IsDelegation(conflict) {
 		return false
 	}
@@ -72,7 +72,7 @@ type lockCalls struct {
 }
 
 // GetLock reports whether lock would be granted. If not, it returns a conflicting lock (F_GETLK).
-func (lc *lockCalls) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) (granted bool, conflict meta.FileLock, err error) {
+func (lc *lockCalls) GetLock(ctx context.Context, ino honeyant.Ino, lock filelock.Lock) (granted bool, conflict filelock.Lock, err error) {
 	const name = "volume.GetLock"
 	if meta.IsLinked(ino) {
 		return true, conflict, nil
@@ -96,7 +96,7 @@ func (lc *lockCalls) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.Fi
 	for poll := lockPollFirst; ; poll = wait.Next(poll, lockPollFirst, lockPollMost) {
 		r, err := ask(ctx, lc.client, name, &meta.GetLock{Volume: lc.o.Volume, Ino: ino, Lock: lock})
 		if err != nil {
-			return false, meta.FileLock{}, err
+			return false, filelock.Lock{}, err
 		}
 		if r.Granted || !doubt.waited(ctx, r.Conflict, poll) {
 			return r.Granted, r.Conflict, nil
@@ -105,7 +105,7 @@ func (lc *lockCalls) GetLock(ctx context.Context, ino honeyant.Ino, lock meta.Fi
 }
 
 // OwnLocks returns the locks that the owner of lock has in its range.
-func (lc *lockCalls) OwnLocks(ino honeyant.Ino, lock meta.FileLock) meta.Locks {
+func (lc *lockCalls) OwnLocks(ino honeyant.Ino, lock filelock.Lock) filelock.List {
 	return lc.locks.Own(ino, lock)
 }
 
@@ -115,7 +115,7 @@ func (lc *lockCalls) OwnLocks(ino honeyant.Ino, lock meta.FileLock) meta.Locks {
 // Without block, a conflicting lock returns Conflict. With block, the call waits until it gets the
 // lock or ctx ends (Interrupted). Options.Deadline does not limit that wait, since F_SETLKW has no
 // timeout. Calls that wait get their locks in the order of arrival.
-func (lc *lockCalls) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, block bool) error {
+func (lc *lockCalls) SetLock(ctx context.Context, ino honeyant.Ino, lock filelock.Lock, block bool) error {
 	if block {
 		return lc.WaitLock(ctx, ino, lock, 0, nil)
 	}
@@ -123,7 +123,7 @@ func (lc *lockCalls) SetLock(ctx context.Context, ino honeyant.Ino, lock meta.Fi
 }
 
 // setLock does what precedes and follows a grant. take asks for the lock.
-func (lc *lockCalls) setLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, take func() error) error {
+func (lc *lockCalls) setLock(ctx context.Context, ino honeyant.Ino, lock filelock.Lock, take func() error) error {
 	const name = "volume.SetLock"
 	if meta.IsLinked(ino) {
 		return lockLinked(lock)
@@ -148,7 +148,7 @@ func (lc *lockCalls) setLock(ctx context.Context, ino honeyant.Ino, lock meta.Fi
 }
 
 // tryLock asks for a lock once. With lease, it first takes the file's lease if that seems worth it.
-func (lc *lockCalls) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, lease bool) (r meta.LockReply, err error) {
+func (lc *lockCalls) tryLock(ctx context.Context, ino honeyant.Ino, lock filelock.Lock, lease bool) (r meta.LockReply, err error) {
 	ctx, cancel := lc.o.within(ctx)
 	defer cancel()
 	for {
@@ -178,7 +178,7 @@ func (lc *lockCalls) tryLock(ctx context.Context, ino honeyant.Ino, lock meta.Fi
 
 // Unlock makes the file's bytes durable if other machines use the file, and releases the owner's
 // locks in the range. It then returns an error if the caller has lost a lock.
-func (lc *lockCalls) Unlock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) error {
+func (lc *lockCalls) Unlock(ctx context.Context, ino honeyant.Ino, lock filelock.Lock) error {
 	in := lc.inodes.hold(ino)
 	defer in.release()
 	lc.inodes.mappings.noteUnlock(in, lock, lc.locks.Own(ino, lock), lc.locks.Covers(ino, 0, honeyant.MaxFileSize))
@@ -188,7 +188,7 @@ func (lc *lockCalls) Unlock(ctx context.Context, ino honeyant.Ino, lock meta.Fil
 	return lc.client.checkCaller(ctx)
 }
 
-func (lc *lockCalls) unlock(ctx context.Context, name string, in *inode, lock meta.FileLock) error {
+func (lc *lockCalls) unlock(ctx context.Context, name string, in *inode, lock filelock.Lock) error {
 	if meta.IsLinked(in.ino) {
 		return nil
 	}
@@ -210,7 +210,7 @@ func (lc *lockCalls) unlock(ctx context.Context, name string, in *inode, lock me
 }
 
 // giveUp is locks.Table.Unlock. The end of the session fails it only if that has cost the lock.
-func (lc *lockCalls) giveUp(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) error {
+func (lc *lockCalls) giveUp(ctx context.Context, ino honeyant.Ino, lock filelock.Lock) error {
 	err := lc.locks.Unlock(ctx, ino, lock)
 	if !errors.Is(err, meta.ErrExpired) {
 		return err
@@ -226,7 +226,7 @@ func (lc *lockCalls) giveUp(ctx context.Context, ino honeyant.Ino, lock meta.Fil
 // ResumeLocks takes over a file's locks, as Options.OnLocks reported them to an earlier process.
 // granted is false if that process had another session, so the locks are lost. Call release once
 // the file is open again.
-func (lc *lockCalls) ResumeLocks(ctx context.Context, ino honeyant.Ino, list meta.Locks) (granted bool, release func(), err error) {
+func (lc *lockCalls) ResumeLocks(ctx context.Context, ino honeyant.Ino, list filelock.List) (granted bool, release func(), err error) {
 	ctx, cancel := lc.o.within(ctx)
 	defer cancel()
 	in := lc.inodes.holdLocked(ino, list)
@@ -246,7 +246,7 @@ func (t *inodeTable) forgetLocks(ino honeyant.Ino) {
 }
 
 // holdLocked is hold for an inode whose locks are taken over from an earlier process.
-func (t *inodeTable) holdLocked(ino honeyant.Ino, list meta.Locks) *inode {
+func (t *inodeTable) holdLocked(ino honeyant.Ino, list filelock.List) *inode {
 	in := t.hold(ino)
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -274,13 +274,13 @@ func (lc *lockCalls) newLocks() *locks.Table {
 		AwaitNoRival:  lc.awaitNoRival,
 		BeforeResume:  lc.drainPages,
 		Granted:       lc.noteArrival,
-		Changed: func(ino honeyant.Ino, list meta.Locks) {
+		Changed: func(ino honeyant.Ino, list filelock.List) {
 			if lc.o.OnLocks != nil {
 				lc.o.OnLocks(ino, list)
 			}
 			lc.waiters.Changed(ino, list)
 		},
-		Agreed: func(ino honeyant.Ino, list meta.Locks) {
+		Agreed: func(ino honeyant.Ino, list filelock.List) {
 			if lc.o.OnLocks != nil && lc.o.Ledger != nil {
 				handover.To(lc.o.Ledger).AgreedLocks(ino, list)
 			}
@@ -292,12 +292,12 @@ func (lc *lockCalls) newLocks() *locks.Table {
 }
 
 // wholeFile returns a lock range that covers all of an owner's locks.
-func wholeFile(kind meta.LockKind, owner uint64) meta.FileLock {
-	return meta.FileLock{Kind: kind, Owner: owner, End: math.MaxInt64}
+func wholeFile(kind filelock.Kind, owner uint64) filelock.Lock {
+	return filelock.Lock{Kind: kind, Owner: owner, End: math.MaxInt64}
 }
 
 // lockLinked grants every shared lock and no exclusive one, so no lock has to be recorded.
-func lockLinked(lock meta.FileLock) error {
+func lockLinked(lock filelock.Lock) error {
 	if lock.Write {
 		return honeyant.E("volume.SetLock", honeyant.ReadOnly, "", errors.New("a linked bucket has only shared locks"))
 	}
@@ -306,7 +306,7 @@ func lockLinked(lock meta.FileLock) error {
 
 // loseLocks fences the descriptors that relied on locks. It returns the files whose locks were not
 // taken through any guarded File. See fence.Table.Lose.
-func (lc *lockCalls) loseLocks(locks map[honeyant.Ino]meta.Locks, device uint64) (unclaimed []honeyant.Ino) {
+func (lc *lockCalls) loseLocks(locks map[honeyant.Ino]filelock.List, device uint64) (unclaimed []honeyant.Ino) {
 	fenced, unclaimed := lc.fences.Lose(locks, device)
 	if len(fenced) > 0 {
 		lc.o.Log.Error("programs lost their file locks; they get EIO until they close their files", "descriptors", len(fenced))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // The lease goes back while a program has its lock. The commit then still goes to the journal.
@@ -19,7 +20,7 @@ func TestUnlockIsDurableWhileTheLeaseGoesBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer closeFile(t, f)
-		lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: math.MaxInt64}
+		lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1, End: math.MaxInt64}
 		if err := a.SetLock(bg, ino, lock, false); err != nil {
 			t.Fatal(err)
 		}

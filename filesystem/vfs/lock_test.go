@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // F_GETLK of a file that was just made under an exclusive lease used to be ESTALE, since the leader
@@ -63,8 +64,8 @@ func lockCalls(s *vfstest.Leased) (n int64) {
 	return n
 }
 
-func posixLock(owner uint64, write bool) meta.FileLock {
-	return meta.FileLock{Kind: meta.LockPosix, Write: write, Owner: owner, PID: uint32(owner), End: math.MaxInt64}
+func posixLock(owner uint64, write bool) filelock.Lock {
+	return filelock.Lock{Kind: filelock.Posix, Write: write, Owner: owner, PID: uint32(owner), End: math.MaxInt64}
 }
 
 // Each lock and each unlock was a commit of the leader, and SQLite takes three to six for a query:

@@ -13,27 +13,22 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs/locks"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // WaitLock is SetLock with block. If it has to wait, it first calls waiting, whose error ends it.
 // That may be nil. resumed is 0, or else the rank of a call that began under an earlier process.
-func (lc *lockCalls) WaitLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, resumed uint64, waiting func() error) error {
+func (lc *lockCalls) WaitLock(ctx context.Context, ino honeyant.Ino, lock filelock.Lock, resumed uint64, waiting func() error) error {
 	return lc.setLock(ctx, ino, lock, func() error { return lc.awaitLock(ctx, ino, lock, resumed, waiting) })
 }
 
-// LocalConflict returns a lock of this machine that is in the way of lock. It sends no message.
-func (lc *lockCalls) LocalConflict(ino honeyant.Ino, lock meta.FileLock) (conflict meta.FileLock, ok bool) {
-	conflict, ok, _ = lc.locks.Conflict(ino, lock) // nothing is in the way of an invalid lock
-	return conflict, ok
-}
-
-// LocalConflicts is LocalConflict for all such locks.
-func (lc *lockCalls) LocalConflicts(ino honeyant.Ino, lock meta.FileLock) meta.Locks {
+// LocalConflicts returns this machine's locks that are in the way of lock. It sends no message.
+func (lc *lockCalls) LocalConflicts(ino honeyant.Ino, lock filelock.Lock) filelock.List {
 	return lc.locks.Conflicts(ino, lock)
 }
 
 // awaitLock asks for a lock until it is granted or ctx ends.
-func (lc *lockCalls) awaitLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, resumed uint64, waiting func() error) error {
+func (lc *lockCalls) awaitLock(ctx context.Context, ino honeyant.Ino, lock filelock.Lock, resumed uint64, waiting func() error) error {
 	call := lc.waiters.Join(ino, lock, true, resumed)
 	defer call.Leave()
 	announced := waiting == nil
@@ -73,7 +68,7 @@ func interrupted(ctx context.Context, err error) error {
 }
 
 // lockAtOnce returns Conflict if a lock is in the way. Calls that have just been woken ask first.
-func (lc *lockCalls) lockAtOnce(ctx context.Context, ino honeyant.Ino, lock meta.FileLock) error {
+func (lc *lockCalls) lockAtOnce(ctx context.Context, ino honeyant.Ino, lock filelock.Lock) error {
 	steady := context.WithoutCancel(ctx) // as in awaitLock
 	var doubt delegationDoubt
 	for poll := lockPollFirst; ; poll = wait.Next(poll, lockPollFirst, lockPollMost) {
@@ -94,7 +89,7 @@ func (lc *lockCalls) newWaiters() *locks.Waiters {
 	return locks.NewWaiters(locks.WaiterOptions{
 		Volume:    lc.o.Volume,
 		Session:   func() honeyant.SessionID { return lc.link.Current().Meta.ID() },
-		Owns:      func(ino honeyant.Ino, lock meta.FileLock) bool { return len(lc.locks.Own(ino, lock)) > 0 },
+		Owns:      func(ino honeyant.Ino, lock filelock.Lock) bool { return len(lc.locks.Own(ino, lock)) > 0 },
 		Exclusive: lc.state.Holds,
 		Send:      lc.waitAtLeader,
 		Start:     func(run func(context.Context)) bool { return lc.bg.start(func() { run(lc.bg.ctx) }) },

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
@@ -59,14 +60,14 @@ func withLocks(t *testing.T, machines int, test func(r *lockRig)) {
 	})
 }
 
-func (r *lockRig) lock(machine int, l meta.FileLock) {
+func (r *lockRig) lock(machine int, l filelock.Lock) {
 	r.t.Helper()
 	if err := r.v[machine].SetLock(bg, r.ino, l, true); err != nil {
 		r.t.Error(err)
 	}
 }
 
-func (r *lockRig) unlock(machine int, l meta.FileLock) {
+func (r *lockRig) unlock(machine int, l filelock.Lock) {
 	r.t.Helper()
 	if err := r.v[machine].Unlock(bg, r.ino, l); err != nil {
 		r.t.Error(err)
@@ -74,7 +75,7 @@ func (r *lockRig) unlock(machine int, l meta.FileLock) {
 }
 
 // job takes a lock, and holds it for a while.
-func (r *lockRig) job(machine int, l meta.FileLock) {
+func (r *lockRig) job(machine int, l filelock.Lock) {
 	r.lock(machine, l)
 	r.mu.Lock()
 	r.order = append(r.order, l.Owner)
@@ -86,7 +87,7 @@ func (r *lockRig) job(machine int, l meta.FileLock) {
 const jobTime = 300 * time.Millisecond
 
 // arrive starts a job, and lets it take its place.
-func (r *lockRig) arrive(machine int, l meta.FileLock) {
+func (r *lockRig) arrive(machine int, l filelock.Lock) {
 	r.programs.Go(func() { r.job(machine, l) })
 	time.Sleep(300 * time.Millisecond)
 }
@@ -103,7 +104,7 @@ func (r *lockRig) finish(freed time.Time, idle time.Duration, order ...uint64) {
 	}
 }
 
-func rangeLock(owner uint64, write bool, start, end uint64) meta.FileLock {
+func rangeLock(owner uint64, write bool, start, end uint64) filelock.Lock {
 	l := posixLock(owner, write)
 	l.Start, l.End = start, end
 	return l
@@ -217,7 +218,7 @@ func TestASignalEndsTheWaitAndFreesItsPlace(t *testing.T) {
 // Linux grants a free lock whoever waits. A holder that needs one more would otherwise wait for a
 // waiter that waits for it.
 func TestAWaiterHoldsNoFreeLockBack(t *testing.T) {
-	for name, c := range map[string]struct{ held, wanted, next meta.FileLock }{
+	for name, c := range map[string]struct{ held, wanted, next filelock.Lock }{
 		"another range":  {rangeLock(1, true, 0, 0), rangeLock(2, true, 0, 9), rangeLock(3, true, 5, 5)},
 		"a second read":  {posixLock(1, false), posixLock(2, true), posixLock(3, false)},
 		"an upgrade":     {posixLock(1, false), posixLock(2, true), posixLock(1, true)},

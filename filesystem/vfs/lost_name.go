@@ -20,7 +20,7 @@ func (v *Volume) loseNames(changes []fence.Authors) bool {
 	v.o.Log.Error("programs lost a name to another machine; their changes get EIO until they end", "processes", processes)
 	if len(files) > 0 {
 		slices.Sort(files)
-		v.bg.start(func() { v.state.Invalidate(slices.Compact(files), ChangedRemotely) })
+		v.bg.start(func() { v.state.Invalidate(slices.Compact(files), metacache.ChangedRemotely) })
 	}
 	return true
 }

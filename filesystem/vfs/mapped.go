@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // Mapping is a file whose mapped pages this machine has written without a lock.
@@ -142,8 +142,8 @@ func (ms *mappings) noteFenced(in *inode) {
 // noteUnlock is called before an unlock, which releases the locks own. whole means that all of the
 // file is write-locked. Programs that release such a lock, or a write lock on a record, guard the
 // file with locks. These carry the pages, also if the kernel writes them back later.
-func (ms *mappings) noteUnlock(in *inode, lock meta.FileLock, own meta.Locks, whole bool) {
-	if !slices.ContainsFunc(own, func(l meta.FileLock) bool { return l.Write }) {
+func (ms *mappings) noteUnlock(in *inode, lock filelock.Lock, own filelock.List, whole bool) {
+	if !slices.ContainsFunc(own, func(l filelock.Lock) bool { return l.Write }) {
 		return
 	}
 	if !whole && lock.Start == 0 && lock.End >= honeyant.MaxFileSize {

@@ -9,14 +9,15 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 func TestMappedWritesWithoutALockAreNoted(t *testing.T) {
-	oneByte := meta.FileLock{Kind: meta.LockPosix, Owner: 1, Write: true, Start: 100, End: 100}
-	shared := meta.FileLock{Kind: meta.LockPosix, Owner: 1, Start: 100, End: 100}
-	whole := meta.FileLock{Kind: meta.LockFlock, Owner: 1, Write: true, End: 1<<63 - 1}
+	oneByte := filelock.Lock{Kind: filelock.Posix, Owner: 1, Write: true, Start: 100, End: 100}
+	shared := filelock.Lock{Kind: filelock.Posix, Owner: 1, Start: 100, End: 100}
+	whole := filelock.Lock{Kind: filelock.Flock, Owner: 1, Write: true, End: 1<<63 - 1}
 	for name, c := range map[string]struct {
-		lock   *meta.FileLock
+		lock   *filelock.Lock
 		unlock string // before or after the write, or beside the lock
 		listed bool
 	}{
@@ -49,7 +50,7 @@ func TestMappedWritesWithoutALockAreNoted(t *testing.T) {
 			_, err := f.WriteAt(bg, pattern(4096, 2), 0, vfs.WriteFlags{Cached: true, By: t})
 			ok(err)
 			if c.unlock == "beside" {
-				ok(v.Unlock(bg, f.Ino(), meta.FileLock{Kind: meta.LockPosix, Owner: 1, Start: 200, End: 200}))
+				ok(v.Unlock(bg, f.Ino(), filelock.Lock{Kind: filelock.Posix, Owner: 1, Start: 200, End: 200}))
 			}
 			if c.unlock == "after" {
 				ok(v.Unlock(bg, f.Ino(), *c.lock))
@@ -104,7 +105,7 @@ func TestFencedMappingEndsAtTheLastContact(t *testing.T) {
 			a.ok(err)
 			f.Guard(1, fence.Users{}, func() {})
 			if locks {
-				lock := meta.FileLock{Kind: meta.LockPosix, Owner: 1, Write: true, Start: 100, End: 100}
+				lock := filelock.Lock{Kind: filelock.Posix, Owner: 1, Write: true, Start: 100, End: 100}
 				f.Locking(lock)
 				a.ok(a.v.SetLock(bg, f.Ino(), lock, false))
 			}

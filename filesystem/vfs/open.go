@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
 )
 
@@ -161,7 +162,7 @@ func (f *File) Flush(ctx context.Context, lockOwner uint64) error {
 		err = fault(ctx, "volume.Flush", f.object(), err)
 	}
 	if lockOwner != 0 && f.in.locked() {
-		if e := f.v.unlock(ctx, "volume.Flush", f.in, wholeFile(meta.LockPosix, lockOwner)); err == nil {
+		if e := f.v.unlock(ctx, "volume.Flush", f.in, wholeFile(filelock.Posix, lockOwner)); err == nil {
 			err = e
 		}
 		f.v.fences.Closing(f.guard, lockOwner)
@@ -208,7 +209,7 @@ func (f *File) Release(ctx context.Context, flockOwner uint64) error {
 		err = fault(ctx, "volume.Release", f.object(), err)
 	}
 	if flockOwner != 0 && f.in.locked() {
-		if e := f.v.unlock(ctx, "volume.Release", f.in, wholeFile(meta.LockFlock, flockOwner)); err == nil {
+		if e := f.v.unlock(ctx, "volume.Release", f.in, wholeFile(filelock.Flock, flockOwner)); err == nil {
 			err = e
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/storage/placement"
 )
 
@@ -22,9 +23,6 @@ type Loss = session.Loss
 
 // Meta is a session with the metadata leader.
 type Meta = session.Meta
-
-// MetaSession is a Meta that holds leases, which let a volume read and change metadata locally.
-type MetaSession = session.Leased
 
 // Chunks reads and writes chunks on their stores. It is safe for concurrent use.
 type Chunks interface {
@@ -70,10 +68,10 @@ type Options struct {
 	WriteMemory   int64 // bytes written and not yet committed; default 8 MiB
 	ReadMemory    int64 // bytes read ahead; default 8 MiB
 	NameMemory    int64 // names and attributes cached under leases; default 3 MiB
-	NoLeases      bool  // cache none, even if Meta is a MetaSession
+	NoLeases      bool  // cache none, even if Meta is a session.Leased
 	JournalMemory int64 // state held under exclusive leases; default 4 MiB
 	TakeNames     int   // directory entries fetched per request; default 4096
-	NoJournal     bool  // make no local changes, even if Meta is a MetaSession
+	NoJournal     bool  // make no local changes, even if Meta is a session.Leased
 	// FlushInterval is the age by which dirty bytes and changes are sent. It bounds what a crash of
 	// this machine can lose. The default is 1 s.
 	FlushInterval time.Duration
@@ -95,7 +93,7 @@ type Options struct {
 	// OnLocks receives the locks that programs hold on a file, on each change and before the
 	// program's call returns. It must not block. Keep each list that is not nil for ResumeLocks,
 	// even an empty one.
-	OnLocks func(ino honeyant.Ino, locks meta.Locks)
+	OnLocks func(ino honeyant.Ino, locks filelock.List)
 	Log     *slog.Logger // default: discards
 }
 

@@ -9,7 +9,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fence"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 var errTreeLost = errors.New("the directory has changed its owner since the file was opened; open it again")
@@ -214,7 +216,7 @@ func (ow *Owners) shut(ctx context.Context, trees map[honeyant.TreeID]fence.Stat
 		if fenced := v.fences.Shut(files); len(fenced) > 0 {
 			v.o.Log.Warn("a directory changes its owner; programs that write there get EIO until they close their files", "descriptors", len(fenced))
 			slices.Sort(fenced)
-			v.bg.start(func() { v.state.Invalidate(slices.Compact(fenced), ChangedRemotely) })
+			v.bg.start(func() { v.state.Invalidate(slices.Compact(fenced), metacache.ChangedRemotely) })
 		}
 	}
 	for _, in := range v.inodes.all() {
@@ -260,7 +262,7 @@ func (ow *Owners) dropLocks(ctx context.Context, files map[honeyant.Ino]fence.St
 	}
 	v := ow.v
 	locks := v.locks.Of(lockSession{v.client, v.link.Current()})
-	maps.DeleteFunc(locks, func(ino honeyant.Ino, _ meta.Locks) bool { return files[ino] != fence.LostLock })
+	maps.DeleteFunc(locks, func(ino honeyant.Ino, _ filelock.List) bool { return files[ino] != fence.LostLock })
 	if len(locks) == 0 {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/fsck"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
@@ -311,7 +312,7 @@ func TestALateJournalIsRefused(t *testing.T) {
 func TestForceSparesAnOwnerThatAnswers(t *testing.T) {
 	for _, hangs := range []bool{false, true} {
 		withClaimants(t, func(t *testing.T, a, b claimant) {
-			ctx, lock := t.Context(), meta.FileLock{Kind: meta.LockPosix, Owner: 1, Write: true, End: math.MaxInt64}
+			ctx, lock := t.Context(), filelock.Lock{Kind: filelock.Posix, Owner: 1, Write: true, End: math.MaxInt64}
 			a.put("db/f", "out")
 			a.ok(a.take("db", false))
 			dir, inside, outside := b.ino("db"), b.ino("db/f"), b.ino("out")

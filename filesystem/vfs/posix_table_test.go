@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // moment says by when something holds.
@@ -158,7 +159,7 @@ func (s *scene) write(n int) error {
 	return err
 }
 
-func (s *scene) writeLocked(locked honeyant.Ino, lock meta.FileLock, n int) error {
+func (s *scene) writeLocked(locked honeyant.Ino, lock filelock.Lock, n int) error {
 	return errors.Join(s.a.SetLock(bg, locked, lock, true), s.write(n), s.a.Unlock(bg, locked, lock))
 }
 
@@ -298,8 +299,8 @@ func TestEachRowOfThePosixTableHolds(t *testing.T) {
 // descriptor that was open before. The lock may be on another file.
 func nextHolderSeesAll(t *testing.T) {
 	flock := posixLock(1, true)
-	flock.Kind = meta.LockFlock
-	for kind, lock := range map[string]meta.FileLock{"fcntl": posixLock(1, true), "flock": flock} {
+	flock.Kind = filelock.Flock
+	for kind, lock := range map[string]filelock.Lock{"fcntl": posixLock(1, true), "flock": flock} {
 		for _, locked := range []string{"a", "b"} {
 			var theirs *vfs.File
 			call := func(s *scene, n int) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // A sequential reader is served by read-ahead, byte for byte, within the memory given; its files
@@ -275,7 +276,7 @@ func TestLocks(t *testing.T) {
 		a, b := c.Open(t, nil), c.Open(t, nil)
 		f := create(t, a, "f")
 		g := open(t, b, "f", readWrite)
-		lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 7, PID: 70, Start: 0, End: 99}
+		lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 7, PID: 70, Start: 0, End: 99}
 		if err := a.SetLock(bg, f.Ino(), lock, false); err != nil {
 			t.Fatal(err)
 		}
@@ -311,7 +312,7 @@ func TestLocks(t *testing.T) {
 		if err := b.Unlock(bg, f.Ino(), lock); err != nil {
 			t.Fatal(err)
 		}
-		flock := meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: 9, End: 1<<63 - 1}
+		flock := filelock.Lock{Kind: filelock.Flock, Write: true, Owner: 9, End: 1<<63 - 1}
 		if err := a.SetLock(bg, f.Ino(), flock, false); err != nil {
 			t.Fatal(err)
 		}
@@ -336,7 +337,7 @@ func TestLockIsNotUndoneByALateAnswer(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		lock := meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: 7, End: math.MaxInt64}
+		lock := filelock.Lock{Kind: filelock.Flock, Write: true, Owner: 7, End: math.MaxInt64}
 		s.after = func(op meta.Op) { // the answer is on its way: another node writes, and we take the lock
 			if _, ok := op.(*meta.Extents); !ok {
 				return
@@ -366,7 +367,7 @@ func TestLockAcrossSessionsIsGivenBack(t *testing.T) {
 		first := c.NewSession(t)
 		v, w := c.Open(t, func(o *vfs.Options) { o.Meta = first }), c.Open(t, nil)
 		f := create(t, v, "f")
-		lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 7, End: math.MaxInt64}
+		lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 7, End: math.MaxInt64}
 		g := open(t, w, "f", readWrite)
 		if err := w.SetLock(bg, g.Ino(), lock, false); err != nil {
 			t.Fatal(err)
@@ -400,7 +401,7 @@ func TestInterruptedLockIsNotLeftBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, s, v := openSlow(t)
 		f := create(t, v, "f")
-		lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 7, End: math.MaxInt64}
+		lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 7, End: math.MaxInt64}
 		ctx, cancel := context.WithCancel(bg)
 		s.after = func(op meta.Op) {
 			if _, ok := op.(*meta.Lock); ok {

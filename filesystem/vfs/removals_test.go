@@ -8,12 +8,13 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
 func asThread(thread uint32) context.Context {
-	return context.WithValue(bg, vfs.ThreadKey{}, thread)
+	return context.WithValue(bg, metacache.ThreadKey{}, thread)
 }
 
 // listJobs makes files that the other machine has seen.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/handover"
-	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
@@ -249,6 +248,3 @@ func (f *File) Appended(ctx context.Context, request uint64, p []byte) (int, err
 	}
 	return n, errors.Join(err, r.Release(ctx, 0))
 }
-
-// RequestKey is the context key for the number of a program's call.
-type RequestKey = metacache.RequestKey

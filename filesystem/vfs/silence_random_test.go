@@ -12,6 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/internal/rpc/rpctest"
 	"github.com/honeyant/honeyant/internal/seedtest"
@@ -95,7 +96,7 @@ type program struct {
 
 func (p *program) step() {
 	time.Sleep(time.Duration(p.rng.IntN(80)) * time.Millisecond)
-	ctx := context.WithValue(bg, vfs.ThreadKey{}, uint32(p.id+1))
+	ctx := context.WithValue(bg, metacache.ThreadKey{}, uint32(p.id+1))
 	name, other := fmt.Sprint(p.id, "f", p.rng.IntN(8)), fmt.Sprint(p.id, "f", p.rng.IntN(8))
 	data := string(pattern(1+p.rng.IntN([]int{100, 4000, 20_000}[p.rng.IntN(3)]), p.rng.IntN(200)))
 	old, exists := p.files[name]

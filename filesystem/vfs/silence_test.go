@@ -159,7 +159,7 @@ func (s *silence) has(want map[string]string) {
 	}
 }
 
-func (s *silence) recorded() []meta.Loss {
+func (s *silence) recorded() []record.Loss {
 	r, err := meta.Do(bg, s.c.Leader.Direct(), &meta.ListLosses{})
 	s.ok(err)
 	return r.Losses

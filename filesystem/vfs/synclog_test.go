@@ -12,6 +12,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 const dbPage = 1024
@@ -167,7 +168,7 @@ func TestUnlockOfAWantedFileSurvives(t *testing.T) {
 		c := vfstest.NewSyncLogCluster(t, 3, 1<<30)
 		a, cut := wire(t, c)
 		b := c.Open(t, nil)
-		d, lock := newDatabase(t, a, 1), meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1}
+		d, lock := newDatabase(t, a, 1), filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1}
 		ino, last := d.f.Ino(), pattern(dbPage, 1)
 		err := errors.Join(a.SetLock(bg, ino, lock, false), a.Unlock(bg, ino, lock), d.f.Release(bg, 0))
 		sees(t, b, d.dir, "db", d.synced)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/fsutil"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // SQLite's connections in WAL mode share an index, by mapping the file NAME-shm. Mappings on two
@@ -18,8 +18,8 @@ import (
 const walIndexByte = 128
 
 // IsWALIndexLock reports whether a lock may be the one that SQLite's connections share.
-func (lc *lockCalls) IsWALIndexLock(ino honeyant.Ino, lock meta.FileLock) bool {
-	if lock.Kind != meta.LockPosix || lock.Start != walIndexByte || lock.End != walIndexByte {
+func (lc *lockCalls) IsWALIndexLock(ino honeyant.Ino, lock filelock.Lock) bool {
+	if lock.Kind != filelock.Posix || lock.Start != walIndexByte || lock.End != walIndexByte {
 		return false
 	}
 	_, name := lc.client.names.of(ino)
@@ -29,7 +29,7 @@ func (lc *lockCalls) IsWALIndexLock(ino honeyant.Ino, lock meta.FileLock) bool {
 
 // JoinLock takes a shared lock if another owner on this machine has it, and onMount holds for that
 // one. Otherwise it returns Conflict, and the caller's owner has no lock in that range.
-func (lc *lockCalls) JoinLock(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, onMount func(owner uint64) bool) error {
+func (lc *lockCalls) JoinLock(ctx context.Context, ino honeyant.Ino, lock filelock.Lock, onMount func(owner uint64) bool) error {
 	ctx, cancel := lc.o.within(ctx)
 	defer cancel()
 	_, err := lc.join(ctx, ino, lock, onMount, false)
@@ -38,7 +38,7 @@ func (lc *lockCalls) JoinLock(ctx context.Context, ino honeyant.Ino, lock meta.F
 
 // join is JoinLock. With mayBeFirst it also keeps a lock that nobody else has. excluded means that
 // somebody has the lock exclusively.
-func (lc *lockCalls) join(ctx context.Context, ino honeyant.Ino, lock meta.FileLock, onMount func(owner uint64) bool, mayBeFirst bool) (excluded bool, _ error) {
+func (lc *lockCalls) join(ctx context.Context, ino honeyant.Ino, lock filelock.Lock, onMount func(owner uint64) bool, mayBeFirst bool) (excluded bool, _ error) {
 	const name = "volume.JoinLock"
 	if err := lc.joining.Take(ctx); err != nil {
 		return false, fault(ctx, name, "", err)

@@ -7,11 +7,11 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
-func indexLock(owner uint64) meta.FileLock {
-	return meta.FileLock{Kind: meta.LockPosix, Owner: owner, Start: 128, End: 128}
+func indexLock(owner uint64) filelock.Lock {
+	return filelock.Lock{Kind: filelock.Posix, Owner: owner, Start: 128, End: 128}
 }
 
 func TestOnlyTheHoldersMachineJoinsALock(t *testing.T) {

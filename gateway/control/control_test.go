@@ -15,6 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant/gateway/control"
 	"github.com/honeyant/honeyant/gateway/graceful"
+	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/inflight"
 )
 
@@ -218,7 +219,7 @@ func TestSecondsAndBytes(t *testing.T) {
 		}
 	}
 	for n, want := range map[int64]string{0: "0 B", 1023: "1023 B", 1536: "1.5 KiB", 64 << 20: "64 MiB", 5 << 40: "5.0 TiB"} {
-		if got := control.Bytes(n); got != want {
+		if got := human.Size(n); got != want {
 			t.Errorf("%d: %q, want %q", n, got, want)
 		}
 	}

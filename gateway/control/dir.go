@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/gateway/graceful"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Dir is the directory of the control sockets.
@@ -124,7 +125,7 @@ func (d Dir) Instances() ([]Instance, error) {
 			continue
 		}
 		path := filepath.Join(string(d), e.Name())
-		if now, err := graceful.Identify(p.PID); errors.Is(err, graceful.ErrGone) || err == nil && now != p {
+		if now, err := graceful.Identify(p.PID); errors.Is(err, proc.ErrGone) || err == nil && now != p {
 			if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 				return nil, err
 			}

@@ -32,7 +32,7 @@ type Status struct {
 	Addresses []string         `json:"addresses"`
 	Counts    *inflight.Counts `json:"counts,omitempty"`
 
-	UsersFiles []string `json:"users_files"` // those that the doors read; nil from an older version
+	UsersFiles []string `json:"users_files"` // those that the doors read
 }
 
 // The states.

@@ -53,12 +53,12 @@ func Explain(e inflight.Entry) []string {
 	add("age %s, in this phase for %s, last progress %s ago", Seconds(e.AgeSeconds), Seconds(e.PhaseSeconds), Seconds(e.IdleSeconds))
 	size := "length not announced"
 	if e.SizeBytes >= 0 {
-		size = "of " + Bytes(e.SizeBytes)
+		size = "of " + human.Size(e.SizeBytes)
 	}
 	if e.Kind == inflight.Request {
-		add("received %s, sent %s %s, %s/s", Bytes(e.InBytes), Bytes(e.OutBytes), size, Bytes(int64(e.Rate)))
+		add("received %s, sent %s %s, %s/s", human.Size(e.InBytes), human.Size(e.OutBytes), size, human.Size(int64(e.Rate)))
 	} else {
-		add("received %s, sent %s", Bytes(e.InBytes), Bytes(e.OutBytes))
+		add("received %s, sent %s", human.Size(e.InBytes), human.Size(e.OutBytes))
 	}
 	if e.Done != nil {
 		if entry, ok := logcode.Find(e.Done.Code); ok {
@@ -72,6 +72,3 @@ func Explain(e inflight.Entry) []string {
 
 // Seconds is a time as people read it.
 func Seconds(s float64) string { return human.About(time.Duration(s * float64(time.Second))) }
-
-// Bytes is a size as people read it.
-func Bytes(n int64) string { return human.Size(n) }

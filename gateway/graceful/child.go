@@ -54,7 +54,7 @@ func StartChild(cmd *exec.Cmd) (*Child, error) {
 		err := cmd.Start()
 		if err == nil {
 			c.Process, err = Identify(cmd.Process.Pid)
-			if errors.Is(err, ErrGone) { // it has ended already and waits for Wait
+			if errors.Is(err, proc.ErrGone) { // it has ended already and waits for Wait
 				c.PID, err = cmd.Process.Pid, nil
 			}
 		}

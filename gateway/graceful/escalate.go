@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // Step is one signal and how long it may take to work.
@@ -84,7 +86,7 @@ func Stop(ctx context.Context, p Process, steps []Step, report func(string)) (St
 	}
 	began := time.Now()
 	h, err := p.Hold()
-	if errors.Is(err, ErrGone) {
+	if errors.Is(err, proc.ErrGone) {
 		return Stopped{}, nil
 	}
 	if err != nil {
@@ -99,7 +101,7 @@ func Stop(ctx context.Context, p Process, steps []Step, report func(string)) (St
 		}
 		family = append(family, now...)
 		report(fmt.Sprintf("%s to pid %d, up to %s", SignalName(s.Signal), p.PID, s.Limit))
-		if err := h.Signal(s.Signal); err != nil && !errors.Is(err, ErrGone) {
+		if err := h.Signal(s.Signal); err != nil && !errors.Is(err, proc.ErrGone) {
 			return Stopped{}, err
 		}
 		limited, cancel := context.WithTimeout(ctx, s.Limit)

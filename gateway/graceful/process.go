@@ -13,9 +13,6 @@ import (
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
-// ErrGone tells that the process meant is no longer there, be its number in use again or not.
-var ErrGone = proc.ErrGone
-
 // Process is one process for good: the number alone is used again by later ones.
 type Process struct {
 	PID   int    `json:"pid"`
@@ -59,7 +56,7 @@ func (p Process) hold(open func(pid, flags int) (int, error)) (*Handle, error) {
 	fd, err := open(p.PID, 0)
 	switch {
 	case errors.Is(err, unix.ESRCH):
-		return nil, ErrGone
+		return nil, proc.ErrGone
 	case errors.Is(err, unix.ENOSYS), errors.Is(err, unix.EPERM):
 		h := &Handle{p, -1}
 		if err := h.there(); err != nil {
@@ -72,7 +69,7 @@ func (p Process) hold(open func(pid, flags int) (int, error)) (*Handle, error) {
 	// The descriptor is of whoever has the number now; only the start tells if it is the one meant.
 	now, err := Identify(p.PID)
 	if err == nil && now != p {
-		err = ErrGone
+		err = proc.ErrGone
 	}
 	if err != nil {
 		return nil, errors.Join(err, unix.Close(fd))
@@ -84,7 +81,7 @@ func (p Process) hold(open func(pid, flags int) (int, error)) (*Handle, error) {
 func (h *Handle) there() error {
 	now, err := Identify(h.PID)
 	if err == nil && now != h.Process {
-		err = ErrGone
+		err = proc.ErrGone
 	}
 	return err
 }
@@ -97,8 +94,8 @@ func (h *Handle) Signal(sig unix.Signal) error {
 	} else if err = h.there(); err == nil {
 		err = unix.Kill(h.PID, sig)
 	}
-	if errors.Is(err, unix.ESRCH) || errors.Is(err, ErrGone) {
-		return ErrGone
+	if errors.Is(err, unix.ESRCH) || errors.Is(err, proc.ErrGone) {
+		return proc.ErrGone
 	}
 	if err != nil {
 		return fmt.Errorf("%s to %s: %w", SignalName(sig), h.Process, err)
@@ -119,7 +116,7 @@ func (h *Handle) Wait(ctx context.Context) error {
 			limit = max(0, min(limit, time.Until(deadline)))
 		}
 		if h.fd < 0 {
-			if err := h.there(); errors.Is(err, ErrGone) {
+			if err := h.there(); errors.Is(err, proc.ErrGone) {
 				return nil
 			} else if err != nil {
 				return fmt.Errorf("waiting for %s: %w", h.Process, err)

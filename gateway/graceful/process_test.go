@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // part starts this test program in another part and waits until it is up.
@@ -43,7 +45,7 @@ func part(t *testing.T, name string, more ...string) (*exec.Cmd, Process) {
 func TestAnotherProcessWithTheSameNumberIsNotHeld(t *testing.T) {
 	_, p := part(t, "polite")
 	earlier := Process{PID: p.PID, Start: p.Start - 1}
-	if _, err := earlier.Hold(); !errors.Is(err, ErrGone) {
+	if _, err := earlier.Hold(); !errors.Is(err, proc.ErrGone) {
 		t.Fatalf("held an ended process: %v", err)
 	}
 	if s, err := Stop(t.Context(), earlier, DefaultSteps(), nil); err != nil || s.By != "" {
@@ -59,7 +61,7 @@ func TestHoldWithoutPidfd(t *testing.T) {
 	for _, missing := range []error{unix.ENOSYS, unix.EPERM} {
 		open := func(int, int) (int, error) { return -1, missing }
 		cmd, p := part(t, "polite")
-		if _, err := (Process{PID: p.PID, Start: p.Start - 1}).hold(open); !errors.Is(err, ErrGone) {
+		if _, err := (Process{PID: p.PID, Start: p.Start - 1}).hold(open); !errors.Is(err, proc.ErrGone) {
 			t.Errorf("held an ended process: %v", err)
 		}
 		h, err := p.hold(open)
@@ -75,7 +77,7 @@ func TestHoldWithoutPidfd(t *testing.T) {
 			t.Error(err)
 		}
 		cmd.Wait()
-		if err := h.Signal(unix.SIGTERM); !errors.Is(err, ErrGone) {
+		if err := h.Signal(unix.SIGTERM); !errors.Is(err, proc.ErrGone) {
 			t.Errorf("a signal to nobody: %v", err)
 		}
 		if err := h.Close(); err != nil {
@@ -99,7 +101,7 @@ func TestStopEscalates(t *testing.T) {
 		if err != nil || s.By != c.by {
 			t.Errorf("%s: %+v, %v (%q)", name, s, err, heard)
 		}
-		if _, err := Identify(p.PID); !errors.Is(err, ErrGone) {
+		if _, err := Identify(p.PID); !errors.Is(err, proc.ErrGone) {
 			t.Errorf("%s is still there: %v", name, err)
 		}
 	}
@@ -132,7 +134,7 @@ func TestStopTakesTheFamilyAlong(t *testing.T) {
 	}
 	for _, q := range family {
 		h, err := q.Hold()
-		if errors.Is(err, ErrGone) {
+		if errors.Is(err, proc.ErrGone) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // A number that the kernel really gives to another process, in a namespace of process numbers where
@@ -79,7 +81,7 @@ func bystander(old Process) error {
 	if now == old {
 		return fmt.Errorf("%s is taken for the one before", now)
 	}
-	if _, err := old.Hold(); !errors.Is(err, ErrGone) {
+	if _, err := old.Hold(); !errors.Is(err, proc.ErrGone) {
 		return fmt.Errorf("held the bystander: %w", err)
 	}
 	if s, err := Stop(context.Background(), old, DefaultSteps(), nil); err != nil || s.By != "" {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // readyFD is the variable that names the descriptor on which a successor says that it serves.
@@ -64,7 +66,7 @@ func (s *Sockets) HandOver(ctx context.Context, next Successor) (Process, error)
 	switch {
 	case err == nil:
 		err = awaitReady(ctx, ready, ended, next.Limit)
-	case errors.Is(err, ErrGone):
+	case errors.Is(err, proc.ErrGone):
 		err = errEnded(<-ended)
 	}
 	if err == nil {

@@ -32,7 +32,7 @@ type Outcome struct {
 	// CutOff is an earlier try of a rollback. Only its snapshots may have the data from before.
 	CutOff int
 	// Migrated is nil for a release that has come without a migration.
-	Migrated *Migrated
+	Migrated *spec.Migrated
 }
 
 func sameSpec(a, b spec.AppSpec) bool {

@@ -35,9 +35,6 @@ type Migrator interface {
 	Sessions(ctx context.Context, app string) ([]string, error)
 }
 
-// Migrated is what has become of a deploy's migration.
-type Migrated = spec.Migrated
-
 // migrateOrder is what a migration has in the journal.
 type migrateOrder struct {
 	restoreOrder
@@ -80,7 +77,7 @@ func Deploy(ctx context.Context, a *Application, next *spec.ReleaseRecord, how c
 		return Outcome{}, refusal("the application has too many host names for a migration; give fewer with --site")
 	}
 	err = a.Changes.Perform(ctx, p, MigrateScript(m), a.Say)
-	out := Outcome{Release: next, Change: p.Change, Migrated: &Migrated{}}
+	out := Outcome{Release: next, Change: p.Change, Migrated: &spec.Migrated{}}
 	_ = json.Unmarshal(p.Notes, out.Migrated) // there are none before its first step
 	switch {
 	case errors.Is(err, controller.ErrStuck):
@@ -115,7 +112,7 @@ type migration struct {
 	restoration
 	plan     migrateOrder
 	machines Migrator
-	Migrated
+	spec.Migrated
 }
 
 // MigrateScript returns the steps of spec.MigrationKind.

@@ -145,7 +145,7 @@ func (m *migrator) resume(ctx context.Context, call controller.Call) error {
 }
 
 // outcome finishes the procedure, and returns its events and its notes.
-func (m *migrator) outcome() (events string, notes Migrated) {
+func (m *migrator) outcome() (events string, notes spec.Migrated) {
 	m.ok(m.resume(m.Context(), m.call))
 	e, err := m.store.Get(m.Context(), spec.ProcedureKey("/apps/shop"))
 	var p controller.Procedure

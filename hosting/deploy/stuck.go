@@ -44,7 +44,7 @@ func (a *Application) checkNoProcedure(ctx context.Context) error {
 }
 
 func isUndoingMigration(p *controller.Procedure) bool {
-	var m Migrated
+	var m spec.Migrated
 	return p != nil && p.Kind == spec.MigrationKind && json.Unmarshal(p.Notes, &m) == nil && m.Undone
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/host/firewall"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -24,7 +25,7 @@ type Caller struct {
 
 func (c tcpConn) Caller() (Caller, error) {
 	near, far := addrPort(c.LocalAddr()), addrPort(c.RemoteAddr())
-	if near.Addr().String() == ContainerHost && far.Addr() != near.Addr() {
+	if near.Addr().String() == firewall.ContainerHost && far.Addr() != near.Addr() {
 		return Caller{Container: far.Addr()}, nil
 	}
 	user, err := askSocketUser(far, near)

@@ -15,14 +15,11 @@ import (
 	"github.com/honeyant/honeyant/internal/host/firewall"
 )
 
-// ContainerHost is reserved like Source. It leads nowhere until AddContainerRoute is called.
-const ContainerHost = firewall.ContainerHost
-
 // dockerBridge does not match the bridges of a LAN, such as br0 or br-lan.
 var dockerBridge = regexp.MustCompile(`^(docker0|br-[0-9a-f]{12})$`)
 
 // AddContainerRoute makes ContainerHost an address of this machine, until it boots.
-func AddContainerRoute() error { return addLocalRoute(ContainerHost) }
+func AddContainerRoute() error { return addLocalRoute(firewall.ContainerHost) }
 
 // containerSide is a Loopback whose machine can have containers.
 type containerSide interface {
@@ -36,7 +33,7 @@ func (TCP) ListenForContainers(port string) (Listener, error) {
 			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_FREEBIND, 1) // else the bind fails
 		})
 	}}
-	l, err := config.Listen(context.Background(), "tcp4", net.JoinHostPort(ContainerHost, port))
+	l, err := config.Listen(context.Background(), "tcp4", net.JoinHostPort(firewall.ContainerHost, port))
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +55,7 @@ func (l containerListener) Accept() (Conn, error) {
 // isOnMachine goes by the route to a peer, since a LAN may overlap a bridge's subnet. A program on
 // the machine's own network comes from ContainerHost itself.
 func isOnMachine(peer net.IP) bool {
-	if peer.String() == ContainerHost {
+	if peer.String() == firewall.ContainerHost {
 		return true
 	}
 	const anyPort = 9

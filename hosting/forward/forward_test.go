@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/hosting/forward/forwardtest"
+	"github.com/honeyant/honeyant/internal/host/firewall"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/memnet"
 )
@@ -55,7 +56,7 @@ type machine struct {
 type withContainers struct{ *forwardtest.Loopback }
 
 func (l withContainers) ListenForContainers(port string) (forward.Listener, error) {
-	return l.Listen(forward.ContainerHost + ":" + port)
+	return l.Listen(firewall.ContainerHost + ":" + port)
 }
 
 func (m *machine) problem() string { return fmt.Sprint(m.problems.Load()) }
@@ -378,7 +379,7 @@ func TestListenersFollowTheRoutesAndReportATakenPort(t *testing.T) {
 }
 
 func TestATakenPortOfContainersIsReportedAndTriedAgain(t *testing.T) {
-	const second = forward.ContainerHost + ":13306"
+	const second = firewall.ContainerHost + ":13306"
 	withColony(t, func(c *colony) {
 		c.run(1, echo)
 		c.define()

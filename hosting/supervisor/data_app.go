@@ -22,13 +22,14 @@ import (
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/host/firewall"
 )
 
 // localHost is where programs reach the colony's services. In a container, it is the container.
 var localHost = regexp.MustCompile(`\b127\.0\.0\.7\b`)
 
 func forContainers(value string) string {
-	return localHost.ReplaceAllString(value, forward.ContainerHost)
+	return localHost.ReplaceAllString(value, firewall.ContainerHost)
 }
 
 func (s *Service) isApp() bool { return s.Release != spec.Release{} }

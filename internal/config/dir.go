@@ -38,9 +38,6 @@ func (l Layout) Meta() string { return l.at("meta") }
 // Raft returns the directory of the raft log and snapshots.
 func (l Layout) Raft() string { return l.at("raft") }
 
-// Socket returns where the daemon takes commands.
-func (l Layout) Socket() string { return l.at("socket") }
-
 // LockFile is locked while a daemon runs, and holds its process ID.
 func (l Layout) LockFile() string { return l.at("lock") }
 

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/honeyant/honeyant/internal/logcode"
 )
 
 // tlsCloseWait is how long crypto/tls lets the writing of close_notify block; a deadline of
@@ -556,20 +554,6 @@ func (l *Ledger) killRequest(id ID, why *Ending) {
 	if ok {
 		r.kill(why)
 	}
-}
-
-// KillAll ends all requests, and the connections of clients, for a stop whose time is over.
-// It returns how many requests there were.
-func (l *Ledger) KillAll(reason string) int {
-	why := endingOf(logcode.Drain, "gateway", reason)
-	requests := l.requests()
-	for _, r := range requests {
-		r.kill(why)
-	}
-	for _, e := range l.List(Filter{Kind: Connection}) {
-		l.killRequest(e.ID, why)
-	}
-	return len(requests)
 }
 
 func (l *Ledger) requests() []*Req {

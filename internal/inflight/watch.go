@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/internal/human"
-	"github.com/honeyant/honeyant/internal/logcode"
 )
 
 // watch runs the deadlines of one connection or request with one timer. The timer is set for
@@ -459,6 +458,3 @@ func (g *Gate) adopt(limits *Limits) {
 		g.w.arm(time.Now())
 	}
 }
-
-// endingOf makes the ending of a code without a limit.
-func endingOf(id logcode.ID, by, text string) *Ending { return &Ending{Code: id, By: by, Text: text} }

@@ -55,12 +55,6 @@ func (m Members) Pages() (pages []Page) {
 	return pages
 }
 
-// LoadMembers reads the stored members of a view.
-func LoadMembers(db kv.Reader, v honeyant.VolumeID, base uint64) (Members, error) {
-	m := Members{}
-	return m, eachPage(db, v, base, m.add)
-}
-
 // eachPage visits the stored pages of a view. fn must not keep their words.
 func eachPage(db kv.Reader, v honeyant.VolumeID, base uint64, fn func(Page)) error {
 	table := record.VolumeKey(record.TabMembers, v, 0)

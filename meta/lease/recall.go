@@ -92,14 +92,9 @@ func (s *session) notify(more bool) {
 	}
 }
 
-// Poll processes a session's acknowledgements up to ack, and returns its outstanding recalls. If
-// there are none, it also returns a channel. That receives true when a recall arrives, or false
-// when the next poll or the end of the term cancels this one.
-func (t *Table) Poll(id honeyant.SessionID, term, ack uint64) (Recall, <-chan bool) {
-	return t.Answer(id, term, Ack{Seq: ack})
-}
-
-// Answer is Poll for a session that tells which leases it uses.
+// Answer processes a session's acknowledgements, and returns its outstanding recalls. If there are
+// none, it also returns a channel. That receives true when a recall arrives, or false when the next
+// poll or the end of the term cancels this one.
 func (t *Table) Answer(id honeyant.SessionID, term uint64, ack Ack) (Recall, <-chan bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -22,7 +22,7 @@ type session struct {
 	grants uint64
 	seq    uint64        // of the newest recall
 	queue  []recallItem  // unacknowledged recalls, with consecutive seqs
-	ready  chan bool     // wakes the pending poll (see Poll); nil if there is none
+	ready  chan bool     // wakes the pending poll (see Answer); nil if there is none
 	ended  chan struct{} // closed when the term is over
 	// dismissed is set if the session ignored a recall for too long. Its term is not renewed.
 	dismissed bool
@@ -30,14 +30,10 @@ type session struct {
 	renewed   time.Time
 }
 
-// Renew records that a session is alive, and returns its lease term. epoch is the newest epoch that
-// the session knows. If want is false, the session has dropped all leases of every epoch and wants
-// none. claimed reports that this was the last session to reclaim its exclusive leases.
-func (t *Table) Renew(id honeyant.SessionID, epoch uint64, want bool) (term uint64, claimed bool) {
-	return t.RenewFor(id, epoch, want, t.o.TTL)
-}
-
-// RenewFor is like Renew with a TTL for this renewal. It never shortens an earlier one.
+// RenewFor records that a session is alive for ttl, and returns its lease term. It never shortens
+// an earlier renewal. epoch is the newest epoch that the session knows. If want is false, the
+// session has dropped all leases of every epoch and wants none. claimed reports that this was the
+// last session to reclaim its exclusive leases.
 func (t *Table) RenewFor(id honeyant.SessionID, epoch uint64, want bool, ttl time.Duration) (term uint64, claimed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

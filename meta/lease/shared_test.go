@@ -12,7 +12,7 @@ import (
 // leaves the leases on what was read last.
 func TestEvictionInBatches(t *testing.T) {
 	table := New(1, Options{TTL: time.Hour, Max: 16_000}, nil)
-	term, _ := table.Renew(1, 1, true)
+	term, _ := table.RenewFor(1, 1, true, time.Hour)
 	messages := 0
 	for ino := honeyant.Ino(2); ino < 100_000; ino++ {
 		call := &Call{Session: 1, Lease: true}
@@ -20,7 +20,7 @@ func TestEvictionInBatches(t *testing.T) {
 		if call.Granted.Term == 0 || len(call.Granted.Except) > 0 {
 			t.Fatalf("inode %d: %+v", ino, call.Granted)
 		}
-		r, _ := table.Poll(1, term, 0)
+		r, _ := table.Answer(1, term, Ack{})
 		if len(r.Files) == 0 {
 			continue
 		}
@@ -28,7 +28,7 @@ func TestEvictionInBatches(t *testing.T) {
 			t.Fatalf("at inode %d a lease in use was recalled", ino)
 		}
 		messages++
-		table.Poll(1, term, r.Seq)
+		table.Answer(1, term, Ack{Seq: r.Seq})
 	}
 	if held := table.Status().Held; messages > 100 || held > 8000 {
 		t.Errorf("%d messages, %d leases", messages, held)

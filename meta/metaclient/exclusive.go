@@ -14,9 +14,6 @@ import (
 	"github.com/honeyant/honeyant/meta/lease"
 )
 
-// ExclusiveHandler holds the callbacks of the code that uses a session's exclusive leases.
-type ExclusiveHandler = meta.ExclusiveHandler
-
 // exclusives tracks the session's exclusive leases. They outlive an era of shared leases, but must
 // all be reclaimed in each new era. Safe for concurrent use.
 type exclusives struct {

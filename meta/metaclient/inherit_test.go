@@ -18,7 +18,7 @@ func TestOnlyItsMachineInheritsALockThatNobodyHad(t *testing.T) {
 		must(t, c.leaders[0].Direct(), meta.RaiseLevel(feature.KeptLocks).(*meta.PutSetting))
 		silent, other := c.open(c.options()), c.open(c.options())
 		all := &meta.InheritLocks{Volume: 1, From: silent.ID()}
-		lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: filelock.MaxEnd}
+		lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1, End: filelock.MaxEnd}
 		granted := func(s *metaclient.Session, n int) bool {
 			return must(t, s, &meta.Lock{Volume: 1, Ino: all.Inos[n], Lock: lock}).Granted
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 	"github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // jotter is the least that a client with exclusive leases has to be: what it holds it changes
@@ -49,7 +50,7 @@ type jotted struct {
 func newJotter(t *testing.T, s *metaclient.Session, seed uint64) *jotter {
 	j := &jotter{t: t, s: s, flushing: make(chan struct{}, 1), rng: rand.New(rand.NewPCG(seed, 7)), base: map[honeyant.Ino]uint64{}, left: map[honeyant.Ino]int{}, leaving: map[honeyant.Ino]int{}}
 	j.shadow = meta.NewShadow(1, func(honeyant.Ino) bool { return false }, func() uint64 { j.next++; return uint64(j.next - 1) })
-	s.WatchExclusive(metaclient.ExclusiveHandler{
+	s.WatchExclusive(meta.ExclusiveHandler{
 		Recall: func(files []lease.OpenFile) { j.recall(files) },
 		Held:   j.held,
 		Lost: func(files []lease.OpenFile) {
@@ -221,7 +222,7 @@ func (j *jotter) here(op meta.Op) (meta.Reply, error, bool) {
 		l.Ino = j.next
 	}
 	r, touched, err := j.shadow.Do(l)
-	if errors.Is(err, meta.ErrNotHeld) {
+	if errors.Is(err, shadow.ErrNotHeld) {
 		return nil, nil, false
 	}
 	if err == nil && !meta.ReadOnly(op) {

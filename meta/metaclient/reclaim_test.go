@@ -50,7 +50,7 @@ func TestReturnOvertakesReclaim(t *testing.T) {
 						t.Error(err)
 					}
 				}
-				s.WatchExclusive(metaclient.ExclusiveHandler{
+				s.WatchExclusive(meta.ExclusiveHandler{
 					Recall: func(files []lease.OpenFile) { go giveBack(files) },
 					Lost:   func(files []lease.OpenFile) { t.Errorf("lost %v", files) },
 					Held: func() []lease.ReclaimedFile {

@@ -162,7 +162,7 @@ func (s *Session) takeOver(ctx context.Context, sent []Unanswered) error {
 		return err
 	}
 	// Send a no-op in each slot, so that any later arrival with a lower seq is refused.
-	nothing := &meta.Unlock{Volume: honeyant.MainVolume, Ino: honeyant.RootIno, Lock: meta.FileLock{Kind: meta.LockPosix, End: filelock.MaxEnd}}
+	nothing := &meta.Unlock{Volume: honeyant.MainVolume, Ino: honeyant.RootIno, Lock: filelock.Lock{Kind: filelock.Posix, End: filelock.MaxEnd}}
 	faults := make([]error, meta.MaxSlots)
 	var all sync.WaitGroup
 	for slot := range faults {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metaclient"
 )
@@ -25,7 +26,7 @@ func TestSessionGoesOnInAnotherProcess(t *testing.T) {
 		}
 		must(t, first, &meta.Unlink{Volume: 1, Parent: honeyant.RootIno, Name: "gone"})
 		must(t, first, &meta.Unlink{Volume: 1, Parent: honeyant.RootIno, Name: "shut"})
-		lock := meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: 7, End: 1<<63 - 1}
+		lock := filelock.Lock{Kind: filelock.Flock, Write: true, Owner: 7, End: 1<<63 - 1}
 		must(t, first, &meta.Lock{Volume: 1, Ino: gone, Lock: lock})
 		saved, ok := first.Saved()
 		if !ok {

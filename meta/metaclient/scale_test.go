@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
-	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
 // A new leader evaluates nothing until it has heard of the leases, and deletes nothing until it has
@@ -42,7 +41,7 @@ func TestScaleNewLeaderWithOpenFiles(t *testing.T) {
 			c.stop(0)
 			c.lead(1)
 			began, next := time.Now(), c.leaders[1]
-			s.WatchExclusive(metaclient.ExclusiveHandler{
+			s.WatchExclusive(meta.ExclusiveHandler{
 				Recall: func(files []lease.OpenFile) { t.Errorf("%d leases are recalled", len(files)) },
 				Lost:   func(files []lease.OpenFile) { t.Errorf("%d leases are lost", len(files)) },
 				Held:   func() []lease.ReclaimedFile { return held },
@@ -74,7 +73,7 @@ func lastLockOfASilentSession(t *testing.T, level wire.Level) {
 	synctest.Test(t, func(t *testing.T) {
 		c := vfstest.NewSyncLogClusterAt(t, 1, 1<<30, level)
 		silent := c.NewLeased(t, nil)
-		lock := &meta.Lock{Volume: 1, Lock: meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: 1, End: filelock.MaxEnd}}
+		lock := &meta.Lock{Volume: 1, Lock: filelock.Lock{Kind: filelock.Flock, Write: true, Owner: 1, End: filelock.MaxEnd}}
 		for n := range 8100 {
 			lock.Ino = must(t, silent, create(fmt.Sprint(n))).Attr.Ino
 			must(t, silent, lock)

@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/meta/timeouts"
 )
 
@@ -101,7 +102,7 @@ func clientMay(client honeyant.NodeID, session honeyant.SessionID, op meta.Op) b
 	case *meta.MarkChunks:
 		return op.Mark == meta.MarkRead
 	case *meta.NoteLosses:
-		return !op.Sought && !slices.ContainsFunc(op.Losses, func(l meta.Loss) bool { return !ownLoss(client, &l) })
+		return !op.Sought && !slices.ContainsFunc(op.Losses, func(l record.Loss) bool { return !ownLoss(client, &l) })
 	}
 	return true
 }
@@ -112,9 +113,9 @@ func ofVolumes(setting string) bool {
 }
 
 // ownLoss reports whether a loss is a write of the client. A huge count could wrap the sum to zero.
-func ownLoss(client honeyant.NodeID, l *meta.Loss) bool {
+func ownLoss(client honeyant.NodeID, l *record.Loss) bool {
 	own := l.Node == client && !l.Rest || l.Rest && l.Ino == 0
-	return own && l.Kind == meta.LossWrite && l.Count <= math.MaxUint32 && couldBeNow(l.First) && couldBeNow(l.At)
+	return own && l.Kind == record.LossWrite && l.Count <= math.MaxUint32 && couldBeNow(l.First) && couldBeNow(l.At)
 }
 
 // couldBeNow reports whether a Linux clock can show a time: from 1970 to 2262. The lists of losses

@@ -15,7 +15,7 @@ import (
 // hold makes a session hold a file exclusively until it has taken so long to give it back.
 func hold(t *testing.T, s *metaclient.Session, ino honeyant.Ino, slow time.Duration) {
 	t.Helper()
-	s.WatchExclusive(metaclient.ExclusiveHandler{
+	s.WatchExclusive(meta.ExclusiveHandler{
 		Recall: func(files []lease.OpenFile) {
 			time.AfterFunc(slow, func() {
 				if err := s.Return(t.Context(), files); err != nil {

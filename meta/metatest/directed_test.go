@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/metatest"
 )
 
@@ -144,7 +145,7 @@ func TestOrphanLivesWhileOpen(t *testing.T) {
 	b := metatest.NewBare(t, nil)
 	ino := mk(t, b, honeyant.RootIno, "f", honeyant.ModeFile|0o644)
 	do(t, b, &meta.Open{Volume: 1, Ino: ino})
-	do(t, b, &meta.Lock{Volume: 1, Ino: ino, Lock: meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: 1}})
+	do(t, b, &meta.Lock{Volume: 1, Ino: ino, Lock: filelock.Lock{Kind: filelock.Flock, Write: true, Owner: 1}})
 	do(t, b, &meta.SetXattr{Volume: 1, Ino: ino, Name: "user.x", Value: []byte("y")})
 	do(t, b, &meta.Unlink{Volume: 1, Parent: honeyant.RootIno, Name: "f"})
 	do(t, b, &meta.Reap{Volume: 1})

@@ -7,6 +7,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/seedtest"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // next returns a random operation that is likely to be valid.
@@ -285,7 +286,7 @@ func (h *history) nextXattr() meta.Op {
 }
 
 func (h *history) nextLock() meta.Op {
-	l := meta.FileLock{Kind: meta.LockKind(1 + h.rng.IntN(2)), Write: h.chance(2), Owner: uint64(h.rng.IntN(3)), PID: 7, Start: uint64(h.rng.IntN(lockSpan))}
+	l := filelock.Lock{Kind: filelock.Kind(1 + h.rng.IntN(2)), Write: h.chance(2), Owner: uint64(h.rng.IntN(3)), PID: 7, Start: uint64(h.rng.IntN(lockSpan))}
 	l.End = l.Start + uint64(h.rng.IntN(lockSpan-1-int(l.Start)+1))
 	if h.chance(4) || l.End >= lockSpan-1 {
 		l.End = 1<<63 - 1

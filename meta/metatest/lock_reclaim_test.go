@@ -15,11 +15,11 @@ func TestOrphanLocksNeedLevel2AndGoWithTheirFile(t *testing.T) {
 		b := metatest.NewBare(t, nil)
 		b.Env.Level = level
 		ino := mk(t, b, honeyant.RootIno, "f", honeyant.ModeFile)
-		lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 5, PID: filelock.ClientPID, End: 9}
+		lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 5, PID: filelock.ClientPID, End: 9}
 		do(t, b, &meta.Lock{Volume: 1, Ino: ino, Lock: lock})
 		do(t, b, &meta.SwapLocks{Volume: 1, Ino: ino})
 		sound(t, b)
-		test := &meta.GetLock{Volume: 1, Ino: ino, Lock: meta.FileLock{Kind: meta.LockPosix}}
+		test := &meta.GetLock{Volume: 1, Ino: ino, Lock: filelock.Lock{Kind: filelock.Posix}}
 		if free := do(t, b, test).Granted; free != (level == 1) {
 			t.Errorf("level %d: free is %v", level, free)
 		}

@@ -15,8 +15,8 @@ import (
 )
 
 // losses returns the record by path, and its number.
-func (w *tree) losses() (all map[string]meta.Loss, number uint64) {
-	all = map[string]meta.Loss{}
+func (w *tree) losses() (all map[string]record.Loss, number uint64) {
+	all = map[string]record.Loss{}
 	for op := (&meta.ListLosses{}); ; {
 		r := own(w, op)
 		for _, l := range r.Losses {
@@ -28,7 +28,7 @@ func (w *tree) losses() (all map[string]meta.Loss, number uint64) {
 	}
 }
 
-func (w *tree) note(all ...meta.Loss) { own(w, &meta.NoteLosses{Losses: all}) }
+func (w *tree) note(all ...record.Loss) { own(w, &meta.NoteLosses{Losses: all}) }
 
 func (w *tree) acknowledge(seen uint64) {
 	for own(w, &meta.AckLosses{Seen: seen}).More {
@@ -41,14 +41,14 @@ func (w *tree) made(parent honeyant.Ino, name string, mode uint32) honeyant.Ino 
 
 func TestLossesMergeAndStayUntilTheyAreSeen(t *testing.T) {
 	w := newTree(t, 1)
-	first := meta.Loss{Kind: meta.LossFile, Path: "/a", At: honeyant.Time{Sec: 100}, Bytes: 5, Detail: "one"}
-	w.note(first, meta.Loss{Kind: meta.LossFile, Path: "/b"})
+	first := record.Loss{Kind: record.LossFile, Path: "/a", At: honeyant.Time{Sec: 100}, Bytes: 5, Detail: "one"}
+	w.note(first, record.Loss{Kind: record.LossFile, Path: "/b"})
 	w.note(first) // the reply was lost
 	all, seen := w.losses()
 	if a := all["file /a"]; len(all) != 2 || a.Count != 1 || a.Bytes != 5 || all["file /b"].At != w.Env.Now {
 		t.Fatalf("%+v", all)
 	}
-	w.note(meta.Loss{Kind: meta.LossFile, Path: "/a", At: honeyant.Time{Sec: 200}, Bytes: 2, Detail: "two"})
+	w.note(record.Loss{Kind: record.LossFile, Path: "/a", At: honeyant.Time{Sec: 200}, Bytes: 2, Detail: "two"})
 	w.acknowledge(seen)
 	all, seen = w.losses()
 	if a := all["file /a"]; len(all) != 1 || a.Count != 2 || a.Bytes != 7 || a.First.Sec != 100 || a.At.Sec != 200 || a.Detail != "two" {
@@ -71,9 +71,9 @@ func TestEachLossOfAFloodHasItsPath(t *testing.T) {
 	w := newTree(t, 1)
 	const n = limit.MaxLosses + 100
 	for i := range n {
-		w.note(meta.Loss{Kind: meta.LossStore, Path: fmt.Sprint("/", i), At: honeyant.Time{Sec: 100}})
+		w.note(record.Loss{Kind: record.LossStore, Path: fmt.Sprint("/", i), At: honeyant.Time{Sec: 100}})
 	}
-	w.note(meta.Loss{Kind: meta.LossStore, Path: "/7", At: honeyant.Time{Sec: 90}}, meta.Loss{Kind: meta.LossLog, Path: "/db", At: honeyant.Time{Sec: 80}})
+	w.note(record.Loss{Kind: record.LossStore, Path: "/7", At: honeyant.Time{Sec: 90}}, record.Loss{Kind: record.LossLog, Path: "/db", At: honeyant.Time{Sec: 80}})
 	if all, _ := w.losses(); len(all) != n+1 || all[fmt.Sprint("store /", n-1)].At.Sec != 100 || w.sums() != "sync-log 1 /db 80\nstore 1101 /7 100\n" {
 		t.Fatalf("%d entries, and the sums:\n%s", len(all), w.sums())
 	}
@@ -101,10 +101,10 @@ func TestAFloodOfLossesIsCountedAndHidesNoOtherKind(t *testing.T) {
 	w.Env.Full = true
 	for round := range 2 { // an acknowledgement makes room again
 		for i := range limit.MaxLosses + 100 {
-			w.note(meta.Loss{Kind: meta.LossTrash, Path: fmt.Sprint("/", round, "/", i), Count: 10_000, Bytes: 1})
+			w.note(record.Loss{Kind: record.LossTrash, Path: fmt.Sprint("/", round, "/", i), Count: 10_000, Bytes: 1})
 		}
 		long := "/" + strings.Repeat("é", record.MaxLossPath)
-		w.note(meta.Loss{Kind: meta.LossLog, Path: "/db"}, meta.Loss{Kind: meta.LossFile, Path: long, Detail: long})
+		w.note(record.Loss{Kind: record.LossLog, Path: "/db"}, record.Loss{Kind: record.LossFile, Path: long, Detail: long})
 		all, seen := w.losses()
 		if rest := all[fmt.Sprint("trash /", round)]; len(all) != limit.MaxLosses+3 || !rest.Rest || rest.Count != 1_000_000 || rest.Bytes != 100 {
 			t.Fatalf("%d entries, and the rest is %+v", len(all), rest)
@@ -120,11 +120,11 @@ func TestLossesGetTheirPaths(t *testing.T) {
 	w := newTree(t, 1)
 	dir := w.made(honeyant.RootIno, "d", honeyant.ModeDir)
 	known, moved, opened := w.made(dir, "known", honeyant.ModeFile), w.made(dir, "moved", honeyant.ModeFile), w.made(dir, "opened", honeyant.ModeFile)
-	for _, l := range []meta.Loss{
+	for _, l := range []record.Loss{
 		{Ino: dir}, {Ino: known, Dir: dir, Path: "known"}, {Ino: moved, Dir: dir, Path: "former"}, {Ino: opened},
 		{Ino: 900, Dir: dir, Path: "never"}, {Ino: 901, Dir: 900, Path: "either"},
 	} {
-		l.Kind = meta.LossWrite
+		l.Kind = record.LossWrite
 		w.note(l)
 	}
 	all, seen := w.losses()
@@ -143,7 +143,7 @@ func TestLossesGetTheirPaths(t *testing.T) {
 		t.Errorf("sought and found: %v", paths)
 	}
 	for ino, path := range paths {
-		own(w, &meta.NoteLosses{Sought: true, Losses: []meta.Loss{{Kind: meta.LossWrite, Ino: ino, Path: path}, {Kind: meta.LossLog, Ino: ino}}})
+		own(w, &meta.NoteLosses{Sought: true, Losses: []record.Loss{{Kind: record.LossWrite, Ino: ino, Path: path}, {Kind: record.LossLog, Ino: ino}}})
 	}
 	all, now := w.losses()
 	for _, path := range []string{"/d", "/d/known", "/d/moved", "/d/opened", "/d/never", "/d/never/either"} {
@@ -151,19 +151,19 @@ func TestLossesGetTheirPaths(t *testing.T) {
 			t.Errorf("%s: %+v", path, all)
 		}
 	}
-	w.note(meta.Loss{Kind: meta.LossLog, Ino: opened})
-	if own(w, &meta.NoteLosses{Sought: true, Losses: []meta.Loss{{Kind: meta.LossLog, Ino: opened, Path: "/d/opened"}}}); !strings.Contains(w.sums(), "sync-log 1 /d/opened") {
+	w.note(record.Loss{Kind: record.LossLog, Ino: opened})
+	if own(w, &meta.NoteLosses{Sought: true, Losses: []record.Loss{{Kind: record.LossLog, Ino: opened, Path: "/d/opened"}}}); !strings.Contains(w.sums(), "sync-log 1 /d/opened") {
 		t.Error(w.sums())
 	}
 }
 
 func TestTheRecordOfLossesNeedsLevel4AndNoRoom(t *testing.T) {
 	w := newTree(t, 1)
-	op := &meta.NoteLosses{Losses: []meta.Loss{{Kind: meta.LossLog, Path: "/db"}}}
+	op := &meta.NoteLosses{Losses: []record.Loss{{Kind: record.LossLog, Path: "/db"}}}
 	if meta.Grows(op) || meta.Grows(&meta.AckLosses{}) {
 		t.Error("a full disk would refuse it")
 	}
-	if _, err := w.Do(&meta.NoteLosses{Losses: []meta.Loss{{Kind: 99}}}); !errors.Is(err, honeyant.Invalid) {
+	if _, err := w.Do(&meta.NoteLosses{Losses: []record.Loss{{Kind: 99}}}); !errors.Is(err, honeyant.Invalid) {
 		t.Errorf("an unknown kind: %v", err)
 	}
 	w.Env.Level = wire.Third

@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 const (
@@ -241,21 +242,21 @@ const lockSpan = 24
 // lockModel holds the state of each byte, per kind and owner: 0 unlocked, 1 read, 2 write.
 type lockModel map[[2]uint64]*[lockSpan]uint8
 
-func lockRange(l *meta.FileLock) (from, to uint64) {
-	if l.Kind == meta.LockFlock {
+func lockRange(l *filelock.Lock) (from, to uint64) {
+	if l.Kind == filelock.Flock {
 		return 0, lockSpan - 1
 	}
 	return min(l.Start, lockSpan-1), min(l.End, lockSpan-1)
 }
 
-func lockWish(l *meta.FileLock) uint8 {
+func lockWish(l *filelock.Lock) uint8 {
 	if l.Write {
 		return 2
 	}
 	return 1
 }
 
-func (l lockModel) granted(want *meta.FileLock) bool {
+func (l lockModel) granted(want *filelock.Lock) bool {
 	from, to := lockRange(want)
 	for owner, held := range l {
 		if owner[0] != uint64(want.Kind) || owner[1] == want.Owner {
@@ -280,7 +281,7 @@ func (l lockModel) any() bool {
 	return false
 }
 
-func (l lockModel) set(want *meta.FileLock, to uint8) {
+func (l lockModel) set(want *filelock.Lock, to uint8) {
 	owner := [2]uint64{uint64(want.Kind), want.Owner}
 	if l[owner] == nil {
 		l[owner] = new([lockSpan]uint8)
@@ -291,7 +292,7 @@ func (l lockModel) set(want *meta.FileLock, to uint8) {
 	}
 }
 
-func (m *model) lock(ino honeyant.Ino, want *meta.FileLock, take bool, got *meta.LockReply) (honeyant.Kind, func() error) {
+func (m *model) lock(ino honeyant.Ino, want *filelock.Lock, take bool, got *meta.LockReply) (honeyant.Kind, func() error) {
 	n := m.nodes[ino]
 	if n == nil {
 		return honeyant.Stale, nil

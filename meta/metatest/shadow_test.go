@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/lease"
 	"github.com/honeyant/honeyant/meta/metatest"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // shadowed is a volume of which a session evaluates what it can over a Shadow, and flushes it
@@ -61,7 +62,7 @@ func (s *shadowed) Do(op meta.Op) (meta.Reply, error) {
 		*meta.Lookup, *meta.GetAttr, *meta.ReadDir, *meta.ReadLink, *meta.GetXattr, *meta.ListXattr, *meta.Extents:
 		for range 6 {
 			r, err := s.evaluate(op)
-			if !errors.Is(err, meta.ErrNotHeld) {
+			if !errors.Is(err, shadow.ErrNotHeld) {
 				return r, err
 			}
 			if err := s.take(op); err != nil {
@@ -71,7 +72,7 @@ func (s *shadowed) Do(op meta.Op) (meta.Reply, error) {
 	case *meta.FindExtents, *meta.Repack: // nobody is told: the shadow goes on with the extents that it knows
 		return s.Bare.Do(op)
 	case *meta.Commit:
-		if r, err := s.evaluate(o); !o.Append && !errors.Is(err, meta.ErrNotHeld) {
+		if r, err := s.evaluate(o); !o.Append && !errors.Is(err, shadow.ErrNotHeld) {
 			return r, err
 		}
 	}
@@ -87,7 +88,7 @@ func (s *shadowed) Do(op meta.Op) (meta.Reply, error) {
 // evaluate does an operation over the shadow.
 func (s *shadowed) evaluate(op meta.Op) (meta.Reply, error) {
 	if commit, ok := op.(*meta.Commit); ok && commit.Append {
-		return nil, meta.ErrNotHeld
+		return nil, shadow.ErrNotHeld
 	}
 	l := meta.Local{Op: op, Now: s.Env.Now}
 	opens := false

@@ -112,8 +112,8 @@ func TestForceSingleKeepsItsNumber(t *testing.T) {
 		c.force(1, 7)
 		m := c.nodes[1]
 		m.fs = m.fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{})
-		if n, err := raft.StoredIncarnation(c.options(m)); err != nil || n != 7 {
-			c.t.Fatalf("incarnation %d %v", n, err)
+		if s, err := raft.Inspect(c.options(m), false); err != nil || s.Incarnation != 7 {
+			c.t.Fatalf("incarnation %d %v", s.Incarnation, err)
 		}
 		if err := raft.ForceSingle(c.options(m), 3); honeyant.KindOf(err) != honeyant.Invalid {
 			c.t.Errorf("went back to an older incarnation: %v", err)

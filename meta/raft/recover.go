@@ -97,13 +97,6 @@ func (n *Node) beginBehindState() error {
 	return n.log.DeleteRange(0, applied)
 }
 
-// StoredIncarnation returns the incarnation in Options.Dir, or 0 if there is none. The node must
-// not be running.
-func StoredIncarnation(o Options) (uint64, error) {
-	s, err := Inspect(o, false)
-	return s.Incarnation, err
-}
-
 // Stored describes the directory of a node that is not running.
 type Stored struct {
 	Incarnation uint64

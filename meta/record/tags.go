@@ -26,9 +26,6 @@ const (
 	AnyPolicy = honeyant.Ino(math.MaxUint64)
 )
 
-// Tag returns one reference to a policy.
-func Tag(at honeyant.Ino) Tags { return Tags(appendTag(nil, at, 1)) }
-
 func appendTag(b []byte, at honeyant.Ino, n int64) []byte {
 	return binary.AppendVarint(binary.AppendUvarint(b, uint64(at)), n)
 }

@@ -90,10 +90,7 @@ type Views struct {
 	rest string // see wire.Codec.Keep
 }
 
-// StartSweep makes the sweep begin again.
-func (h *Views) StartSweep(v honeyant.VolumeID) { h.SweepFrom(v, 0) }
-
-// SweepFrom is StartSweep for garbage that has at least that base.
+// SweepFrom makes the sweep begin again, for garbage that has at least that base.
 func (h *Views) SweepFrom(v honeyant.VolumeID, base uint64) {
 	if len(h.Sweep) == 0 || base < h.Floor {
 		h.Floor = base

@@ -10,11 +10,12 @@ import (
 	"fmt"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
 )
 
-// ErrFull means that a new value is larger than meta.MaxSetting. Its kind is Invalid.
-var ErrFull = fmt.Errorf("a setting holds at most %d KiB", meta.MaxSetting>>10)
+// ErrFull means that a new value is larger than limit.MaxSetting. Its kind is Invalid.
+var ErrFull = fmt.Errorf("a setting holds at most %d KiB", limit.MaxSetting>>10)
 
 // Update stores what edit makes of a setting. An absent setting is empty, and an empty result
 // removes it. If somebody else changes it meanwhile, edit runs again on their value. edit must not
@@ -29,7 +30,7 @@ func Update(ctx context.Context, d meta.Doer, name string, edit func(old []byte)
 		if err != nil || bytes.Equal(value, old.Value) {
 			return err
 		}
-		if len(value) > meta.MaxSetting { // a remote call could not even be encoded
+		if len(value) > limit.MaxSetting { // a remote call could not even be encoded
 			return honeyant.E("setting.Update", honeyant.Invalid, name, ErrFull)
 		}
 		_, err = meta.Do(ctx, d, &meta.PutSetting{Name: name, Value: value, Compare: true, Expect: old.Value})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -52,8 +53,8 @@ func TestUpdateWritesOnlyAValidChange(t *testing.T) {
 	}{
 		"unchanged":             {value: []byte("old")},
 		"removed":               {puts: 1},
-		"largest":               {value: make([]byte, meta.MaxSetting), puts: 1},
-		"too large":             {value: make([]byte, meta.MaxSetting+1), want: ErrFull},
+		"largest":               {value: make([]byte, limit.MaxSetting), puts: 1},
+		"too large":             {value: make([]byte, limit.MaxSetting+1), want: ErrFull},
 		"the edit's own denial": {err: honeyant.Conflict, want: honeyant.Conflict},
 	} {
 		s := &store{value: []byte("old")}

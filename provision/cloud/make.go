@@ -34,16 +34,6 @@ type Made struct {
 	Costs bool                   `json:"costs"` // it is there and costs money, or may be
 }
 
-// Last returns the newest step that is done; "" before the first.
-func (m *Made) Last() (last Step) {
-	for _, s := range []Step{StepOrder, StepRun, StepSSH, StepJoin} {
-		if _, ok := m.At[s]; ok {
-			last = s
-		}
-	}
-	return last
-}
-
 // Maker makes machines and waits until they can be used.
 type Maker struct {
 	Provider  Provider

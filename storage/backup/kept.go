@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -204,7 +205,7 @@ func (l *List) save(ctx context.Context, d meta.Doer) error {
 	if err != nil {
 		return honeyant.E(op, honeyant.Other, setting, err)
 	}
-	if len(raw) > meta.MaxSetting {
+	if len(raw) > limit.MaxSetting {
 		return honeyant.E(op, honeyant.TooLarge, setting, fmt.Errorf("the list of %d backups is too long with %d bytes; use fewer far places or buckets", len(l.entries()), len(raw)))
 	}
 	if _, err := meta.Do(ctx, d, &meta.PutSetting{Name: setting, Value: raw, Compare: true, Expect: l.raw}); err != nil {

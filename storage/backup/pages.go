@@ -8,6 +8,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -51,7 +52,7 @@ func (k *Kept) Chunks() int { return max(k.paged.chunks, len(k.Refs)) }
 
 // spill writes the pages of the backups that are too large for the list.
 func (l *List) spill(ctx context.Context, d meta.Doer) error {
-	crowded := len(wire.Marshal(l.fields)) > meta.MaxSetting/2
+	crowded := len(wire.Marshal(l.fields)) > limit.MaxSetting/2
 	for _, k := range l.entries() {
 		if k.paged.chunks > 0 || len(k.Refs) <= listedRefs && !crowded {
 			continue

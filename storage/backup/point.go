@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/placement"
@@ -30,7 +31,7 @@ type Point struct {
 func (p *Point) fields(c *wire.Codec, version uint8) {
 	p.Kept.fields(c, version)
 	wire.FarPlace(c, &p.Place)
-	wire.Slice(c, &p.Stores, meta.MaxSetting, func(c *wire.Codec, s *honeyant.StoreID) { wire.Uint(c, s) })
+	wire.Slice(c, &p.Stores, limit.MaxSetting, func(c *wire.Codec, s *honeyant.StoreID) { wire.Uint(c, s) })
 	wire.Uint(c, &p.Scope.Since)
 	wire.Uint(c, &p.Scope.Dirs)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/lease"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/chunk"
 )
 
@@ -201,7 +202,7 @@ func (r *replayer) commit(ctx context.Context, l *attempt, part meta.Commit, las
 			return err
 		}
 		r.s.o.Log.Error("a file may lack its last second", "inode", uint64(l.File.Ino), "reason", l.lost)
-		op.Lost = &meta.Loss{Kind: meta.LossLog, Ino: l.File.Ino, Path: l.path, Node: l.Writer, Detail: l.lost}
+		op.Lost = &record.Loss{Kind: record.LossLog, Ino: l.File.Ino, Path: l.path, Node: l.Writer, Detail: l.lost}
 	}
 	_, err := meta.Do(ctx, r.s.o.Meta, op)
 	return err

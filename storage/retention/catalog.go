@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -65,7 +66,7 @@ const (
 func pageName(id honeyant.ChunkID) string { return pagePrefix + hex.EncodeToString(id[:lastByte]) }
 
 func (p *page) fields(c *wire.Codec) {
-	wire.Slice(c, &p.entries, meta.MaxSetting, func(c *wire.Codec, e *entry) {
+	wire.Slice(c, &p.entries, limit.MaxSetting, func(c *wire.Codec, e *entry) {
 		wire.Uint(c, &e.last)
 		wire.Replica(c, &e.replica)
 		wire.Uint(c, &e.from)

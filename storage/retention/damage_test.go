@@ -6,6 +6,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/kv/kvtest"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -20,7 +21,7 @@ func TestMarksLeaveTheOldFormatAloneUntilTheyAreSet(t *testing.T) {
 		raw, _, _ := leader.db.Get(meta.SettingKey(listName))
 		var points []Point
 		old := wire.Unmarshal(raw, func(c *wire.Codec) {
-			wire.Slice(c, &points, meta.MaxSetting, func(c *wire.Codec, p *Point) { p.fields(c) })
+			wire.Slice(c, &points, limit.MaxSetting, func(c *wire.Codec, p *Point) { p.fields(c) })
 		})
 		if err != nil || (old != nil) != marked {
 			t.Fatalf("%v; the old program says %v", err, old)

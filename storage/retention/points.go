@@ -7,6 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -34,13 +35,13 @@ type Point struct {
 
 func (p *Point) fields(c *wire.Codec) {
 	wire.FarPlace(c, &p.Place)
-	wire.Slice(c, &p.Stores, meta.MaxSetting, func(c *wire.Codec, s *honeyant.StoreID) { wire.Uint(c, s) })
+	wire.Slice(c, &p.Stores, limit.MaxSetting, func(c *wire.Codec, s *honeyant.StoreID) { wire.Uint(c, s) })
 	wire.Uint(c, &p.Incarnation)
 	wire.Uint(c, &p.Number)
 	unixSeconds(c, &p.Made)
 	unixSeconds(c, &p.clock)
 	wire.Uint(c, &p.Inodes)
-	wire.Slice(c, &p.Chain, meta.MaxSetting, func(c *wire.Codec, n *uint32) { wire.Uint(c, n) })
+	wire.Slice(c, &p.Chain, limit.MaxSetting, func(c *wire.Codec, n *uint32) { wire.Uint(c, n) })
 	wire.ChunkRef(c, &p.Label)
 }
 
@@ -54,7 +55,7 @@ func unixSeconds(c *wire.Codec, t *time.Time) {
 type Points []Point
 
 func (ps *Points) fields(c *wire.Codec) {
-	wire.Slice(c, (*[]Point)(ps), meta.MaxSetting, func(c *wire.Codec, p *Point) { p.fields(c) })
+	wire.Slice(c, (*[]Point)(ps), limit.MaxSetting, func(c *wire.Codec, p *Point) { p.fields(c) })
 	if c.Since(feature.CheckedPoints) {
 		wire.Extend(c, *ps, func(c *wire.Codec, p *Point) {
 			c.Bool(&p.Incomplete)

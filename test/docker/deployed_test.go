@@ -13,9 +13,9 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
-	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/host/firewall"
 )
 
 // The containers have an ordinary bridge. Each tells the variables that it has got.
@@ -166,10 +166,10 @@ func (s *site) deployed() {
 // neighbourIsRefused gives the first machine a route to another's address for containers.
 func (s *site) neighbourIsRefused(m *machine) {
 	host, _, _ := strings.Cut(m.Address, ":")
-	page := "http://" + forward.ContainerHost + ":18081"
+	page := "http://" + firewall.ContainerHost + ":18081"
 	s.want("on the machine's own network", m.do("curl", "-sSm60", page), "answer")
-	s.one.do("ip", "route", "add", forward.ContainerHost, "via", host)
-	defer s.one.do("ip", "route", "del", forward.ContainerHost)
+	s.one.do("ip", "route", "add", firewall.ContainerHost, "via", host)
+	defer s.one.do("ip", "route", "del", firewall.ContainerHost)
 	if out, err := s.one.try("curl", "-sSm60", page); err == nil || strings.Contains(out, "timed out") {
 		s.Errorf("a neighbour gets no reset: %s, %v", out, err)
 	}

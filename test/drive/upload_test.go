@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/provision/localcluster"
 	"github.com/honeyant/honeyant/test/browser"
 )
@@ -53,7 +53,7 @@ func (r *rig) uploadOutlivesItsGateway(p person, folder string) {
 	if n := p.Eval(fromTheStart); n != 2.0 {
 		r.t.Errorf("%v requests have begun at the file's start", n)
 	}
-	if left, _ := filepath.Glob(filepath.Join(r.files, folder, served.TempPrefix+"*")); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(r.files, folder, access.TempPrefix+"*")); len(left) > 0 {
 		r.t.Errorf("the upload has left %q", left)
 	}
 

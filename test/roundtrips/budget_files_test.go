@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // The rows are the requests of FUSE. A call by name includes its lookup. A call on a descriptor
@@ -145,7 +146,7 @@ func punch(f *file) {
 func tryLock(f *file)   { f.check(f.v.SetLock(f.Through(f.ctx), f.Ino(), posixLock, false)) }
 func awaitLock(f *file) { f.check(f.v.SetLock(f.Through(f.ctx), f.Ino(), posixLock, true)) }
 
-var posixLock = meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: processOwner, End: math.MaxInt64}
+var posixLock = filelock.Lock{Kind: filelock.Posix, Write: true, Owner: processOwner, End: math.MaxInt64}
 
 func readlink(p thread) {
 	_, err := p.v.ReadLink(p.ctx, p.stat("link").Ino)

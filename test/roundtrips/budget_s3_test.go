@@ -11,6 +11,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // The rows are the operations of drive/s3. The gateway needs a kernel, so each row makes the file
@@ -274,7 +275,7 @@ func amendObject(p thread) {
 	p.setXattr(f.Ino(), s3Record)
 	f.sync()
 	f.close()
-	p.check(p.v.Unlock(p.ctx, locked.Ino(), meta.FileLock{Kind: meta.LockFlock, Owner: locked.flock, End: math.MaxInt64}))
+	p.check(p.v.Unlock(p.ctx, locked.Ino(), filelock.Lock{Kind: filelock.Flock, Owner: locked.flock, End: math.MaxInt64}))
 	locked.close()
 }
 

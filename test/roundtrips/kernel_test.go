@@ -15,7 +15,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -58,7 +60,7 @@ func mount(h *sim.Host, t testing.TB, dir string) thread {
 
 // fork returns another thread on the same machine.
 func (p thread) fork() thread {
-	p.ctx = context.WithValue(context.Background(), vfs.ThreadKey{}, p.numbers.Add(1))
+	p.ctx = context.WithValue(context.Background(), metacache.ThreadKey{}, p.numbers.Add(1))
 	return p
 }
 
@@ -336,7 +338,7 @@ func (f *file) copyTo(dst *file, off int64) (size int64) {
 
 func (f *file) lockWhole() {
 	f.flock = uint64(f.numbers.Add(1))
-	f.check(f.v.SetLock(f.Through(f.ctx), f.Ino(), meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: f.flock, End: math.MaxInt64}, true))
+	f.check(f.v.SetLock(f.Through(f.ctx), f.Ino(), filelock.Lock{Kind: filelock.Flock, Write: true, Owner: f.flock, End: math.MaxInt64}, true))
 }
 
 func (f *file) sync() { f.check(f.Fsync(f.ctx, false)) }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fuse/kernelcache"
-	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/internal/rpc"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/test/sim"
@@ -223,8 +223,8 @@ func (p thread) cacheNames(dir honeyant.Ino) *cachedNames {
 	d, err := p.v.OpenDir(p.ctx, dir)
 	p.check(err)
 	defer d.Close()
-	_, k.stop = p.v.Keep(func(_ context.Context, inos []honeyant.Ino, why vfs.Cause) {
-		_ = k.Recalled(inos, why == vfs.ChangedRemotely).Run(k.do)
+	_, k.stop = p.v.Keep(func(_ context.Context, inos []honeyant.Ino, why metacache.Cause) {
+		_ = k.Recalled(inos, why == metacache.ChangedRemotely).Run(k.do)
 	})
 	p.check(d.Read(p.ctx, 0, false, func(e meta.DirEntry) bool {
 		lease := func() time.Duration { return p.v.NameLease(dir, e.Name, e.Ino) }

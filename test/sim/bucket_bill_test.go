@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/storage/bucket"
@@ -22,7 +23,7 @@ func TestBudgetAlertNamesWhatFillsALockedBucket(t *testing.T) {
 		ctx := c.TB.Context()
 		f := &farColony{bucketColony: &bucketColony{c, s3, map[string][]byte{}}, place: "cold", near: ids(1)}
 		add := coldBucket
-		add.Prices = &advice.Offer{Kind: advice.KindBucket, Monthly: advice.Money{Amount: 2.3, Currency: "USD"}}
+		add.Prices = &advice.Offer{Kind: api.KindBucket, Monthly: advice.Money{Amount: 2.3, Currency: "USD"}}
 		f.must(c.Leader().Command("store.add", add, nil))
 		f.must(c.Leader().Command("alerts.set", alerts.SetRequest{Set: []string{"budget=10USD"}}, nil))
 		f.start("/", "")

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/replica"
 	"github.com/honeyant/honeyant/test/sim"
 )
@@ -127,7 +128,7 @@ func (b *bareClient) refusesOperations() {
 		&meta.Rmdir{Volume: v, Parent: honeyant.RootIno, Name: "ruled"},
 		&meta.ReportBad{}, &meta.DropBegin{}, &meta.MarkChunks{Mark: meta.MarkGivenUp}, &meta.TakeOwner{Force: true},
 		&meta.AddStore{Node: 1, Key: "k"}, &meta.AddToken{}, &meta.UpdateNode{}, &meta.PutSetting{Name: "patience"},
-		&meta.AckLosses{}, &meta.NoteLosses{Losses: []meta.Loss{{Kind: meta.LossWrite, Node: 1}}})
+		&meta.AckLosses{}, &meta.NoteLosses{Losses: []record.Loss{{Kind: record.LossWrite, Node: 1}}})
 
 	ctx, theirs := b.TB.Context(), b.Host(1).Volume().Stats().Session
 	_, err := b.admin.Do(ctx, &meta.CloseSession{Session: theirs})
@@ -169,8 +170,8 @@ func (b *bareClient) keepsListsReadable() {
 	mustAll(b.Cluster, err)
 	b.fails(b.session, honeyant.NotPermitted,
 		&meta.Flush{Volume: v, Records: []meta.JournalRecord{removal}, Premises: []meta.Premise{{Subject: meta.SeenAs(&seen.Attr)}}},
-		&meta.NoteLosses{Losses: []meta.Loss{{Kind: meta.LossWrite, Node: 2, At: far}}},
-		&meta.NoteLosses{Losses: []meta.Loss{{Kind: meta.LossWrite, Node: 2, First: honeyant.Time{Sec: -far.Sec}}}})
+		&meta.NoteLosses{Losses: []record.Loss{{Kind: record.LossWrite, Node: 2, At: far}}},
+		&meta.NoteLosses{Losses: []record.Loss{{Kind: record.LossWrite, Node: 2, First: honeyant.Time{Sec: -far.Sec}}}})
 	sim.Sleep(10 * time.Second)
 	for name, params := range map[string]any{"losses.ls": nil, "trash.ls": handlers.TrashRequest{Limit: 10}} {
 		if err := b.Host(1).Command(name, params, new(any)); err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -74,6 +74,6 @@ func lockable(c *sim.Cluster) func(honeyant.NodeID) error {
 		ino = attr.Ino
 	}
 	return func(id honeyant.NodeID) error {
-		return c.Host(id).Volume().SetLock(ctx, ino, meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: uint64(id), End: math.MaxInt64}, false)
+		return c.Host(id).Volume().SetLock(ctx, ino, filelock.Lock{Kind: filelock.Posix, Write: true, Owner: uint64(id), End: math.MaxInt64}, false)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/storage/bucket"
@@ -39,7 +40,7 @@ func withBill(t *testing.T, test func(*farColony)) {
 }
 
 // bill counts the requests that reach the server during work, and prices a month of it.
-func (f *farColony) bill(work func()) advice.BucketCost {
+func (f *farColony) bill(work func()) api.BucketCost {
 	var mu sync.Mutex
 	var u bucket.Usage
 	f.s3.Inject(func(method, key string) buckettest.Fault {

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/internal/config"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -257,7 +257,7 @@ func TestLocksOfTheDead(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			return c.Host(id).Volume().SetLock(ctx, attr.Ino, meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: uint64(id), End: math.MaxInt64}, wait)
+			return c.Host(id).Volume().SetLock(ctx, attr.Ino, filelock.Lock{Kind: filelock.Posix, Write: true, Owner: uint64(id), End: math.MaxInt64}, wait)
 		}
 		if err := lock(holder, false); err != nil {
 			t.Fatal(err)
@@ -289,7 +289,7 @@ func TestLocksOfTheDead(t *testing.T) {
 // A machine that locks a file again and again keeps a delegation after the last unlock. If it dies,
 // that is no lock: a program that does not wait must not be refused.
 func TestADeadMachinesDelegationIsNoLock(t *testing.T) {
-	lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: 100}
+	lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1, End: 100}
 	for name, ask := range map[string]func(*vfs.Volume, honeyant.Ino) error{
 		"lock": func(v *vfs.Volume, ino honeyant.Ino) error {
 			return v.SetLock(context.Background(), ino, lock, false)

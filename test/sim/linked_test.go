@@ -14,7 +14,7 @@ import (
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/filesystem/vfs"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/storage/chunk/chunktest"
 	"github.com/honeyant/honeyant/test/sim"
@@ -161,7 +161,7 @@ func TestLinkReads(t *testing.T) {
 		r.s3.Put("changing", data[:1<<20])
 		f, err := r.files.Host.Volume().Open(ctx, r.stat("/b/changing").Ino, vfs.OpenFlags{Read: true})
 		succeed(r.Cluster, err)
-		succeed(r.Cluster, r.files.Host.Volume().SetLock(ctx, f.Ino(), meta.FileLock{Kind: meta.LockFlock}, false))
+		succeed(r.Cluster, r.files.Host.Volume().SetLock(ctx, f.Ino(), filelock.Lock{Kind: filelock.Flock}, false))
 		r.s3.Put("changing", data[1<<20:2<<20])
 		_, err = f.ReadAt(ctx, make([]byte, 10), 500_000)
 		r.fails(err, honeyant.Stale)
@@ -219,7 +219,7 @@ func TestLinkLife(t *testing.T) {
 
 func TestLinkCosts(t *testing.T) {
 	withLink(t, 3, func(r linkRig) {
-		r.req.Prices = &advice.Offer{Kind: advice.KindBucket, Monthly: advice.Money{Amount: 1, Currency: "USD"}, Minimum: 50, EgressGB: 1e4}
+		r.req.Prices = &advice.Offer{Kind: api.KindBucket, Monthly: advice.Money{Amount: 1, Currency: "USD"}, Minimum: 50, EgressGB: 1e4}
 		succeed(r.Cluster, r.Host(1).Command("volume.link", r.req, nil))
 		succeed(r.Cluster, r.Host(1).Command("alerts.set", alerts.SetRequest{Set: []string{"budget=2USD"}}, nil))
 		for _, h := range r.Hosts() {

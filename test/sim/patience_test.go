@@ -11,7 +11,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/handlers"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/rpc"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -61,7 +61,7 @@ func TestPatienceKeepsLeasesLocksDirectoriesAndServices(t *testing.T) {
 
 // Promise 4. The dead machine has a lease, a sync log and a delegation that stands for no lock.
 func TestPatienceBoundsTheWaitForADeadMachine(t *testing.T) {
-	lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: 100}
+	lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1, End: 100}
 	for _, leads := range []bool{false, true} {
 		sim.Run(t, sim.Options{}, func(c *sim.Cluster) {
 			mustAll(c, askPatience(c, 15*time.Second))

@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/test/sim"
 )
 
@@ -55,7 +56,7 @@ func (y *tally) count(ctx context.Context, id honeyant.NodeID, v *vfs.Volume) (e
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Flush(ctx, 1), f.Release(ctx, 0)) }()
-	lock := meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: math.MaxInt64}
+	lock := filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1, End: math.MaxInt64}
 	f.Guard(0, fence.Users{}, func() {})
 	f.Locking(lock)
 	if err := v.SetLock(ctx, y.ino, lock, true); err != nil {
@@ -313,7 +314,7 @@ func TestCountsInTurnsWithQuotaAndTrash(t *testing.T) {
 func TestLogBeginsAfterTheOthersHaveClosed(t *testing.T) {
 	sim.Run(t, sim.Options{}, func(c *sim.Cluster) {
 		ctx, d := context.Background(), newDatabase(c, 2)
-		other, lock := claimantOn(c, 1).open(databasePath), meta.FileLock{Kind: meta.LockPosix, Write: true, Owner: 1, End: math.MaxInt64}
+		other, lock := claimantOn(c, 1).open(databasePath), filelock.Lock{Kind: filelock.Posix, Write: true, Owner: 1, End: math.MaxInt64}
 		for range 20 {
 			d.f.Locking(lock)
 			mustAll(c, d.h.Volume().SetLock(ctx, d.f.Ino(), lock, true), d.try(), d.h.Volume().Unlock(d.f.Through(ctx), d.f.Ino(), lock))

@@ -44,7 +44,7 @@ var safeguards = []safeguard{
 	{"mirror-is-ahead", "meta/raft/past.go", "if mark.before(answer.end()) || answer.applied > mark.index {", "if mark.before(mark) {", "restore-disk", lostData + "|n2 ended for no reason"},
 	{"late-stores", "storage/maintenance/synclog_seal.go", "case len(found.silent) > 0 && !l.givenUp:", "case false:", "promote-late", `lost: .* appends/`},
 	{"damaged-log", "storage/maintenance/synclog_seal.go", "r.check(ctx, l, store)", "r.s.o.SyncLogs.Seal(ctx, l.ID, store)", "flip-sync-log", `lost: .* appends/`},
-	{"record-of-losses", "storage/maintenance/synclog.go", "op.Lost = &meta.Loss{", "_ = &meta.Loss{", "flip-sync-logs", `lost: .* appends/`},
+	{"record-of-losses", "storage/maintenance/synclog.go", "op.Lost = &record.Loss{", "_ = &record.Loss{", "flip-sync-logs", `lost: .* appends/`},
 	{"far-inherited", "meta/tx_naming.go", "o = ownPolicy{h.then(o)", "h.Far = honeyant.FarPlace{}; o = ownPolicy{h.then(o)", "restore-bucket", lostData + "|" + saysLost},
 	{"kept-for-backup", "storage/maintenance/restorable.go", "if !needed || k.s.o.Points == nil {", "if !needed || true {", "restore-rewritten", lostData + "|" + saysLost},
 }

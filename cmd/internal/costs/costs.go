@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 )
@@ -82,7 +83,7 @@ func AsRefused(err error) error {
 // BucketOffer returns the prices of the bucket that a person has named.
 func BucketOffer(table *advice.Table, name string) (*advice.Offer, error) {
 	offer, err := table.Find(name)
-	if err == nil && offer.Kind != advice.KindBucket {
+	if err == nil && offer.Kind != api.KindBucket {
 		err = command.Usagef("%s is not a bucket; honeyant price --kind bucket lists some", offer.Name())
 	}
 	return &offer, err

@@ -69,7 +69,7 @@ func withColonyNames(runs []*bench.Run, nodes []api.NodeStatus, plans map[string
 	for _, n := range nodes {
 		plan, priced := plans[n.ID]
 		if priced && plan.Name == "" {
-			own := advice.Offer{Provider: "own", Plan: n.ID, Kind: advice.KindVM, Monthly: plan.Monthly, Source: "honeyant price set"}
+			own := advice.Offer{Provider: "own", Plan: n.ID, Kind: api.KindVM, Monthly: plan.Monthly, Source: "honeyant price set"}
 			table.Offers, plan.Name = append(table.Offers, own), own.Name()
 		}
 		for i, r := range runs {

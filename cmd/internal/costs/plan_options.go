@@ -51,7 +51,7 @@ func (p *Plan) propose(ctx context.Context, a *PlanAnswer, fleet []advice.Machin
 	}
 	table := *p.table
 	if len(a.Buckets) > 0 { // it needs no second one
-		table.Offers = slices.DeleteFunc(slices.Clone(table.Offers), func(o advice.Offer) bool { return o.Kind == advice.KindBucket })
+		table.Offers = slices.DeleteFunc(slices.Clone(table.Offers), func(o advice.Offer) bool { return o.Kind == api.KindBucket })
 	}
 	a.Proposal, err = advice.Propose(&table, fleet, usedGB, setting)
 	return err

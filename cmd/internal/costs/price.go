@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/capacity/bench"
 	"github.com/honeyant/honeyant/cmd/internal/command"
@@ -111,7 +112,7 @@ func priceRows(table *advice.Table, unit advice.Unit, runs []*bench.Run) ([]Pric
 			}
 			row.PerGB = &m
 		}
-		if offer.Kind == advice.KindVM && offer.MemoryGB > 0 {
+		if offer.Kind == api.KindVM && offer.MemoryGB > 0 {
 			m := advice.Money{Amount: row.Price.Amount / offer.MemoryGB, Currency: row.Price.Currency}
 			row.PerMemoryGB = &m
 		}

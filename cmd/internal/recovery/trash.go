@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/filesystem/trash"
 	"github.com/honeyant/honeyant/internal/endpoint"
 	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/meta"
 )
 
@@ -94,7 +95,7 @@ func RestoreDeleted(ctx context.Context, c console.Console, w trash.Wanted) (err
 // Undelete restores from the trash. The paths are absolute.
 func Undelete(ctx context.Context, c console.Console, w trash.Wanted) (r handlers.UndeleteReply, _ error) {
 	sent := w
-	sent.Path, sent.To = trash.Escape(w.Path), trash.Escape(w.To)
+	sent.Path, sent.To = parse.EscapePath(w.Path), parse.EscapePath(w.To)
 	root, ran, err := trashJob(ctx, c, handlers.TrashRestoreStartMethod, handlers.TrashJobRequest{Wanted: sent, Sliced: c.JSON}, &r.Restored)
 	r.Root = root
 	if !ran {

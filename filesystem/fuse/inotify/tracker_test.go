@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/fuse/inotify"
 	"github.com/honeyant/honeyant/filesystem/vfs"
+	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
 	"github.com/honeyant/honeyant/meta"
 )
@@ -49,7 +50,7 @@ type source struct {
 }
 
 func (s source) Follow(stale func([]honeyant.Ino)) (stop func()) {
-	_, stop = s.Keep(func(_ context.Context, inos []honeyant.Ino, _ vfs.Cause) {
+	_, stop = s.Keep(func(_ context.Context, inos []honeyant.Ino, _ metacache.Cause) {
 		if !s.r.deaf.Load() {
 			stale(inos)
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // Covers reports whether one write lock of a program on this machine covers the bytes from first to
@@ -12,13 +12,13 @@ import (
 func (t *Table) Covers(ino honeyant.Ino, first, last uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	covers := func(l meta.FileLock) bool { return l.Write && l.Start <= first && last <= l.End }
+	covers := func(l filelock.Lock) bool { return l.Write && l.Start <= first && last <= l.End }
 	f := t.files[ino]
 	return f != nil && (slices.ContainsFunc(f.list, covers) || slices.ContainsFunc(f.released, covers))
 }
 
 // Conflicts returns all locks of this machine that are in the way of want.
-func (t *Table) Conflicts(ino honeyant.Ino, want meta.FileLock) (all meta.Locks) {
+func (t *Table) Conflicts(ino honeyant.Ino, want filelock.Lock) (all filelock.List) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.files[ino]
@@ -26,7 +26,7 @@ func (t *Table) Conflicts(ino honeyant.Ino, want meta.FileLock) (all meta.Locks)
 		return nil
 	}
 	for _, l := range f.list {
-		_, there, _ := meta.Locks{l}.Conflict(l.Session, want) // none for an invalid lock
+		_, there, _ := filelock.List{l}.Conflict(l.Session, want) // none for an invalid lock
 		if there {
 			all = append(all, l)
 		}

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // Pass notes that the leader has moved the locks on some files to a session that is not live yet.
@@ -34,7 +34,7 @@ func (f *file) owner() Session {
 }
 
 // owned returns the list with the ID of that session. Table.mu is held.
-func (f *file) owned() meta.Locks {
+func (f *file) owned() filelock.List {
 	if f.heir == nil {
 		return f.list
 	}
@@ -63,7 +63,7 @@ func (t *Table) changeSession(f *file, s Session) {
 
 // owe leaves an unlock to the file's next turn. A close is not repeated, and the lock may outlive
 // its session.
-func (t *Table) owe(ino honeyant.Ino, give meta.FileLock) {
+func (t *Table) owe(ino honeyant.Ino, give filelock.Lock) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if f := t.files[ino]; f != nil && !slices.Contains(f.owed, give) {

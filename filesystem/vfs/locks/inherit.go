@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // The leader keeps a session's locks through a restart. It may have more than the programs do, such
@@ -14,7 +14,7 @@ import (
 
 // Resume takes over an earlier process's locks, and sends them to the leader. If they belong to
 // another session, granted is false and they are forfeited (see Forfeit).
-func (t *Table) Resume(ctx context.Context, ino honeyant.Ino, list meta.Locks) (granted bool, err error) {
+func (t *Table) Resume(ctx context.Context, ino honeyant.Ino, list filelock.List) (granted bool, err error) {
 	if granted, err = t.inherit(ctx, ino, list, false); !granted {
 		return false, err
 	}
@@ -28,7 +28,7 @@ func (t *Table) Resume(ctx context.Context, ino honeyant.Ino, list meta.Locks) (
 
 // ResumeAll is Resume for many files, and waits for no request. agreed has the files whose last
 // list was also given to Options.Agreed.
-func (t *Table) ResumeAll(ctx context.Context, all map[honeyant.Ino]meta.Locks, agreed map[honeyant.Ino]bool) error {
+func (t *Table) ResumeAll(ctx context.Context, all map[honeyant.Ino]filelock.List, agreed map[honeyant.Ino]bool) error {
 	var unlocked, locked []honeyant.Ino
 	for ino, list := range all {
 		sure := agreed[ino] && len(list) > 0
@@ -61,13 +61,13 @@ func (t *Table) resumeOne(ctx context.Context, ino honeyant.Ino) error {
 	return t.returnOne(ctx, ino)
 }
 
-func (t *Table) inherit(ctx context.Context, ino honeyant.Ino, list meta.Locks, agreed bool) (granted bool, err error) {
+func (t *Table) inherit(ctx context.Context, ino honeyant.Ino, list filelock.List, agreed bool) (granted bool, err error) {
 	f, err := t.enter(ctx, ino)
 	if err != nil {
 		return false, err
 	}
 	defer t.leave(f)
-	if slices.ContainsFunc(list, func(l meta.FileLock) bool { return l.Session != f.session.ID() }) {
+	if slices.ContainsFunc(list, func(l filelock.Lock) bool { return l.Session != f.session.ID() }) {
 		t.Forfeit(ino, list)
 		return false, nil
 	}

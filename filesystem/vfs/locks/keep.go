@@ -14,7 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/wait"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 const (
@@ -43,7 +43,7 @@ func (k *keeping) postpone(d time.Duration) {
 // rests reports whether f has a write lock on a part, and no lock call of late. t.mu is held.
 func (t *Table) rests(f *file) bool {
 	return sharesPages(f.list) && !time.Now().Before(f.keepFrom) && !f.unsure && !t.leaving &&
-		!slices.ContainsFunc(f.list, meta.FileLock.OfClient)
+		!slices.ContainsFunc(f.list, filelock.Lock.OfClient)
 }
 
 // startKeeping reports whether f's delegation is kept, or is about to be taken.

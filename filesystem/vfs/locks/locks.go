@@ -15,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // A Session owns locks, which end with it unless Pass moves them. It must be comparable.
@@ -49,9 +50,9 @@ type Options struct {
 	// Changed receives an inode's locks after each change. It may be nil, and may be called with a
 	// lock held. A list that is empty but not nil means that the leader may have a delegation: a
 	// later process must call Resume for it.
-	Changed func(ino honeyant.Ino, list meta.Locks)
+	Changed func(ino honeyant.Ino, list filelock.List)
 	// Agreed is called after Changed if the leader has exactly these locks. It may be nil.
-	Agreed func(ino honeyant.Ino, list meta.Locks)
+	Agreed func(ino honeyant.Ino, list filelock.List)
 	// WorthKeeping reports whether a file's delegation should outlive its lease. It may be nil.
 	WorthKeeping func(ino honeyant.Ino) bool
 	// AwaitNoRival returns true after about a second in which no other machine had or wanted a lock
@@ -78,7 +79,7 @@ type Table struct {
 
 	mu          sync.Mutex // guards what follows
 	files       map[honeyant.Ino]*file
-	forfeited   map[honeyant.Ino]meta.Locks // see Forfeit
+	forfeited   map[honeyant.Ino]filelock.List // see Forfeit
 	delegations int
 	kept        int  // see keep.go
 	leaving     bool // see Leave
@@ -89,20 +90,20 @@ type Table struct {
 // file is an inode with locks, or with a delegation.
 type file struct {
 	ino   honeyant.Ino
-	users int        // guarded by Table.mu
-	turn  syncx.Turn // held to query or change its locks
-	heir  Session    // guarded by Table.mu; see heir.go
-	owed  meta.Locks // guarded by Table.mu: unlocks that got no turn or no session
+	users int           // guarded by Table.mu
+	turn  syncx.Turn    // held to query or change its locks
+	heir  Session       // guarded by Table.mu; see heir.go
+	owed  filelock.List // guarded by Table.mu: unlocks that got no turn or no session
 
 	// Writers hold both turn and Table.mu, so readers need only one.
 	session   Session
-	list      meta.Locks // the programs' locks; the leader has the same unless delegated or unsure
-	delegated bool       // the leader has the delegation
+	list      filelock.List // the programs' locks; the leader has the same unless delegated or unsure
+	delegated bool          // the leader has the delegation
 	// A reply is missing: the leader may have the delegation, or locks that are not in list.
 	unsure bool
 	// The leader is being told of an unlock. A later process must check that it arrived.
 	unlocking bool
-	released  meta.Locks // list as it was before that unlock
+	released  filelock.List // list as it was before that unlock
 	// As unsure, but from an earlier process. Returning a lease does not wait for these, since
 	// there may be very many. The next enter makes it unsure.
 	inherited bool
@@ -117,19 +118,19 @@ type file struct {
 
 // New makes a Table without locks.
 func New(o Options) *Table {
-	return &Table{o: o, files: map[honeyant.Ino]*file{}, forfeited: map[honeyant.Ino]meta.Locks{}}
+	return &Table{o: o, files: map[honeyant.Ino]*file{}, forfeited: map[honeyant.Ino]filelock.List{}}
 }
 
 // Lock takes a lock or changes its type. It does not wait: granted is false if another owner's lock
 // conflicts. After an error, the owner has at most a read lock in the requested range.
-func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (granted bool, err error) {
+func (t *Table) Lock(ctx context.Context, ino honeyant.Ino, want filelock.Lock) (granted bool, err error) {
 	r, err := t.Try(ctx, nil, ino, want)
 	return r.Granted, err
 }
 
 // Try is Lock, but also returns a conflicting lock. If s is not nil, it grants nothing under a
 // later session: the end of s may have fenced the caller.
-func (t *Table) Try(ctx context.Context, s Session, ino honeyant.Ino, want meta.FileLock) (reply meta.LockReply, err error) {
+func (t *Table) Try(ctx context.Context, s Session, ino honeyant.Ino, want filelock.Lock) (reply meta.LockReply, err error) {
 	f, err := t.enter(ctx, ino)
 	if err != nil {
 		return reply, err
@@ -171,7 +172,7 @@ func (t *Table) Try(ctx context.Context, s Session, ino honeyant.Ino, want meta.
 
 // Unlock releases the owner's locks in a range. If it cannot reach the leader, it returns an error
 // and the leader is updated later.
-func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give meta.FileLock) error {
+func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give filelock.Lock) error {
 	f, err := t.enter(ctx, ino)
 	if err != nil {
 		t.owe(ino, give)
@@ -214,7 +215,7 @@ func (t *Table) Unlock(ctx context.Context, ino honeyant.Ino, give meta.FileLock
 
 // Get reports whether a lock would be granted and, if not, returns a conflicting lock. If known is
 // false, the caller must ask the leader.
-func (t *Table) Get(ctx context.Context, ino honeyant.Ino, want meta.FileLock) (r meta.LockReply, known bool, err error) {
+func (t *Table) Get(ctx context.Context, ino honeyant.Ino, want filelock.Lock) (r meta.LockReply, known bool, err error) {
 	f, err := t.enter(ctx, ino)
 	if err != nil {
 		return r, false, err
@@ -330,10 +331,10 @@ func (t *Table) retryReports(ctx context.Context) {
 }
 
 // Of returns the locks that programs have under a session.
-func (t *Table) Of(s Session) map[honeyant.Ino]meta.Locks {
+func (t *Table) Of(s Session) map[honeyant.Ino]filelock.List {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := map[honeyant.Ino]meta.Locks{}
+	all := map[honeyant.Ino]filelock.List{}
 	for ino, f := range t.files {
 		if f.owner() == s && len(f.list) > 0 {
 			all[ino] = slices.Clone(f.list)
@@ -357,7 +358,7 @@ func (t *Table) Files(s Session) map[honeyant.Ino]bool {
 }
 
 // Own returns the locks that the owner of like has in its range.
-func (t *Table) Own(ino honeyant.Ino, like meta.FileLock) (own meta.Locks) {
+func (t *Table) Own(ino honeyant.Ino, like filelock.Lock) (own filelock.List) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if f := t.files[ino]; f != nil {
@@ -371,13 +372,13 @@ func (t *Table) Own(ino honeyant.Ino, like meta.FileLock) (own meta.Locks) {
 }
 
 // Conflict returns a lock of this machine that is in the way of want.
-func (t *Table) Conflict(ino honeyant.Ino, want meta.FileLock) (conflict meta.FileLock, there bool, err error) {
+func (t *Table) Conflict(ino honeyant.Ino, want filelock.Lock) (conflict filelock.Lock, there bool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if f := t.files[ino]; f != nil && f.session != nil {
 		return f.list.Conflict(f.session.ID(), want)
 	}
-	return meta.Locks{}.Conflict(0, want)
+	return filelock.List{}.Conflict(0, want)
 }
 
 // Abandon drops the locks of a dead session, and returns the inodes that had any.
@@ -466,24 +467,24 @@ func (t *Table) change(f *file, do func()) {
 func (f *file) differs() bool { return f.delegated || f.unsure || f.unlocking || f.inherited }
 
 // resumable returns what Options.Changed is told about f. Table.mu is held.
-func (f *file) resumable() meta.Locks {
+func (f *file) resumable() filelock.List {
 	switch {
 	case len(f.list) > 0:
 		return f.owned()
 	case f.differs():
-		return meta.Locks{}
+		return filelock.List{}
 	}
 	return nil
 }
 
-func (t *Table) notify(ino honeyant.Ino, list meta.Locks) {
+func (t *Table) notify(ino honeyant.Ino, list filelock.List) {
 	if t.o.Changed != nil {
 		t.o.Changed(ino, list)
 	}
 }
 
 // Forfeit keeps lost locks whose programs may not be fenced yet.
-func (t *Table) Forfeit(ino honeyant.Ino, list meta.Locks) {
+func (t *Table) Forfeit(ino honeyant.Ino, list filelock.List) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.forfeited[ino] = list
@@ -491,7 +492,7 @@ func (t *Table) Forfeit(ino honeyant.Ino, list meta.Locks) {
 }
 
 // Forfeited returns the locks that Forfeit keeps.
-func (t *Table) Forfeited() map[honeyant.Ino]meta.Locks {
+func (t *Table) Forfeited() map[honeyant.Ino]filelock.List {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return maps.Clone(t.forfeited)
@@ -516,9 +517,9 @@ func (t *Table) ForgetForfeited() {
 // delegation if the inode is held exclusively, and either has one already or is about to be locked.
 // Locks of NFS clients are never delegated: the leader must know each, to keep it if this node
 // dies.
-func (t *Table) settle(ctx context.Context, f *file, want meta.FileLock, taking bool) error {
+func (t *Table) settle(ctx context.Context, f *file, want filelock.Lock, taking bool) error {
 	lend := (f.delegated || taking && t.mayDelegate()) && t.o.Exclusive(f.ino) &&
-		!(taking && want.OfClient()) && !slices.ContainsFunc(f.list, meta.FileLock.OfClient)
+		!(taking && want.OfClient()) && !slices.ContainsFunc(f.list, filelock.Lock.OfClient)
 	if lend == f.delegated && !f.unsure {
 		return nil
 	}

@@ -14,15 +14,16 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/locks"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 var errLost = errors.New("lost on the way")
 
 // leader has the locks of one inode, and loses requests or answers if told to.
 type leader struct {
-	list  meta.Locks
-	lose  func() bool // nil: nothing is lost
-	noted meta.Locks  // what a table last gave to Changed
+	list  filelock.List
+	lose  func() bool   // nil: nothing is lost
+	noted filelock.List // what a table last gave to Changed
 	asked int
 }
 
@@ -40,7 +41,7 @@ func (l *leader) do(id honeyant.SessionID, op meta.Op) (r meta.Reply, err error)
 		r = &meta.Done{}
 	case *meta.SwapLocks:
 		granted := true
-		list := slices.DeleteFunc(slices.Clone(l.list), func(h meta.FileLock) bool { return h.Session == id })
+		list := slices.DeleteFunc(slices.Clone(l.list), func(h filelock.Lock) bool { return h.Session == id })
 		for _, want := range o.Locks {
 			if _, granted, err = list.Lock(id, want); err != nil || !granted {
 				break
@@ -67,8 +68,8 @@ type session struct {
 
 func (s *session) ID() honeyant.SessionID                                 { return s.id }
 func (s *session) Do(ctx context.Context, op meta.Op) (meta.Reply, error) { return s.l.do(s.id, op) }
-func posix(owner, start, end uint64, write bool) (l meta.FileLock) {
-	l = meta.FileLock{Kind: meta.LockPosix, Write: write, Owner: owner, Start: start, End: end}
+func posix(owner, start, end uint64, write bool) (l filelock.Lock) {
+	l = filelock.Lock{Kind: filelock.Posix, Write: write, Owner: owner, Start: start, End: end}
 	return l
 }
 func (l *leader) table(id honeyant.SessionID, alone *honeyant.SessionID) *locks.Table {
@@ -79,7 +80,7 @@ func (l *leader) table(id honeyant.SessionID, alone *honeyant.SessionID) *locks.
 		Exclusive: func(honeyant.Ino) bool { return *alone == id },
 		Held:      func(honeyant.Ino) bool { return *alone == id },
 		Commit:    func(context.Context, honeyant.Ino) error { return nil },
-		Changed:   func(_ honeyant.Ino, list meta.Locks) { l.noted = slices.Clone(list) },
+		Changed:   func(_ honeyant.Ino, list filelock.List) { l.noted = slices.Clone(list) },
 		Start:     func(func(context.Context)) {},
 		Deadline:  time.Minute,
 		Log:       slog.New(slog.DiscardHandler),
@@ -207,14 +208,14 @@ func randomLocks(t *testing.T, r *rand.Rand, faults bool) {
 	for id := honeyant.SessionID(1); id < 4; id++ {
 		tables[id] = l.table(id, &alone)
 	}
-	var truth meta.Locks // what programs were told that they have
+	var truth filelock.List // what programs were told that they have
 	ctx := t.Context()
 	for range 200 {
 		id := honeyant.SessionID(1 + r.IntN(3))
 		start := r.Uint64N(20)
 		lock := posix(r.Uint64N(3), start, start+r.Uint64N(10), r.IntN(2) == 0)
 		if r.IntN(4) == 0 {
-			lock.Kind = meta.LockFlock
+			lock.Kind = filelock.Flock
 		}
 		switch r.IntN(8) {
 		case 0: // the lease wanders; who had it says first what there is

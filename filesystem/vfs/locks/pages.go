@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // The leader may give a freed lock to another machine at once. So whatever was written under it
@@ -26,7 +26,7 @@ func (t *Table) beforeRelease(ctx context.Context, f *file) error {
 			return err
 		}
 	}
-	f.written.Store(slices.ContainsFunc(f.list, func(l meta.FileLock) bool { return l.Write }))
+	f.written.Store(slices.ContainsFunc(f.list, func(l filelock.Lock) bool { return l.Write }))
 	if t.o.BeforeUnlock == nil {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (t *Table) beforeRelease(ctx context.Context, f *file) error {
 }
 
 // afterGrant is due when a lock is granted, by the leader or under a delegation.
-func (t *Table) afterGrant(ctx context.Context, f *file, lock meta.FileLock) {
+func (t *Table) afterGrant(ctx context.Context, f *file, lock filelock.Lock) {
 	if lock.Write {
 		f.written.Store(true)
 	}
@@ -68,18 +68,18 @@ func (t *Table) writeBack(ctx context.Context, f *file, compare bool) error {
 }
 
 // sharesPages reports whether programs may write under these locks while others do elsewhere.
-func sharesPages(list meta.Locks) bool {
-	return slices.ContainsFunc(list, func(l meta.FileLock) bool { return l.Write && (l.Start > 0 || l.End < math.MaxInt64) })
+func sharesPages(list filelock.List) bool {
+	return slices.ContainsFunc(list, func(l filelock.Lock) bool { return l.Write && (l.Start > 0 || l.End < math.MaxInt64) })
 }
 
 // weakens reports whether a request turns a write lock of its owner into a read lock.
-func weakens(list meta.Locks, want meta.FileLock) bool {
+func weakens(list filelock.List, want filelock.Lock) bool {
 	return !want.Write && writeLocked(list, want)
 }
 
 // writeLocked reports whether the owner of want has a write lock in its range.
-func writeLocked(list meta.Locks, want meta.FileLock) bool {
-	return slices.ContainsFunc(list, func(l meta.FileLock) bool {
+func writeLocked(list filelock.List, want filelock.Lock) bool {
+	return slices.ContainsFunc(list, func(l filelock.Lock) bool {
 		return l.Write && l.Kind == want.Kind && l.Owner == want.Owner && l.Overlaps(&want)
 	})
 }

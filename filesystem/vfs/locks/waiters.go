@@ -38,7 +38,7 @@ type WaiterOptions struct {
 	// Session returns the current session. It is called with a lock held.
 	Session func() honeyant.SessionID
 	// Owns reports whether the owner of a lock already has one in its range.
-	Owns func(honeyant.Ino, meta.FileLock) bool
+	Owns func(honeyant.Ino, filelock.Lock) bool
 	// Exclusive reports whether this machine holds a file exclusively.
 	Exclusive func(honeyant.Ino) bool
 	// Send sends a request to the leader, within a deadline.
@@ -69,7 +69,7 @@ const (
 type WaitingCall struct {
 	t       *Waiters
 	ino     honeyant.Ino
-	lock    meta.FileLock
+	lock    filelock.Lock
 	blocks  bool
 	arrived time.Time
 	resumed uint64        // see Join
@@ -94,8 +94,8 @@ func NewWaiters(o WaiterOptions) *Waiters {
 // Join puts a call at the end of its file's queue. One that does not block never sleeps. Call Leave
 // in any case. If resumed is not 0, the call has waited under an earlier process. Such calls arrive
 // in any order, and go first by that number.
-func (t *Waiters) Join(ino honeyant.Ino, lock meta.FileLock, blocks bool, resumed uint64) *WaitingCall {
-	if lock.Kind == meta.LockFlock { // whatever range it names
+func (t *Waiters) Join(ino honeyant.Ino, lock filelock.Lock, blocks bool, resumed uint64) *WaitingCall {
+	if lock.Kind == filelock.Flock { // whatever range it names
 		lock.Start, lock.End = 0, filelock.MaxEnd
 	}
 	now := time.Now()
@@ -230,7 +230,7 @@ func (c *WaitingCall) withdraw(ctx context.Context) {
 }
 
 // Refused puts a call to sleep that has met a conflicting lock, and all that would meet it next.
-func (c *WaitingCall) Refused(conflict meta.FileLock) {
+func (c *WaitingCall) Refused(conflict filelock.Lock) {
 	c.refused = true
 	t := c.t
 	t.mu.Lock()
@@ -243,7 +243,7 @@ func (c *WaitingCall) Refused(conflict meta.FileLock) {
 		return
 	}
 	for _, other := range t.files[c.ino] {
-		if other == c || other.blocks && other.state == awake && inTheWay(meta.Locks{conflict}, session, other.lock) {
+		if other == c || other.blocks && other.state == awake && inTheWay(filelock.List{conflict}, session, other.lock) {
 			other.local, other.unheard = local, false
 			other.poll = wait.Next(other.poll, pollFirst, pollMost)
 			other.become(asleep)
@@ -279,7 +279,7 @@ func (c *WaitingCall) Leave() {
 
 // Changed takes this machine's locks on a file after each change. It wakes the calls that they have
 // blocked until now. So these ask before the program that has just unlocked.
-func (t *Waiters) Changed(ino honeyant.Ino, locks meta.Locks) {
+func (t *Waiters) Changed(ino honeyant.Ino, locks filelock.List) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.files[ino]) == 0 {
@@ -305,7 +305,7 @@ func (t *Waiters) Changed(ino honeyant.Ino, locks meta.Locks) {
 
 // advance lets those calls ask that need not yield to an earlier one. t.mu is held.
 func (t *Waiters) advance(ino honeyant.Ino) {
-	var ahead meta.Locks
+	var ahead filelock.List
 	for _, c := range t.files[ino] {
 		if c.state == awake && !inTheWay(ahead, 0, c.lock) {
 			c.become(asking)
@@ -339,7 +339,7 @@ func (c *WaitingCall) wantsTheSame(other *WaitingCall) bool {
 	return other.blocks && a.Kind == b.Kind && a.Write == b.Write && a.Start == b.Start && a.End == b.End
 }
 
-func inTheWay(locks meta.Locks, s honeyant.SessionID, want meta.FileLock) bool {
+func inTheWay(locks filelock.List, s honeyant.SessionID, want filelock.Lock) bool {
 	_, conflicts, _ := locks.Conflict(s, want) // a request reports an invalid lock
 	return conflicts
 }

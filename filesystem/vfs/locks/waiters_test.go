@@ -7,7 +7,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/locks"
-	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 )
 
 // After a lost unlock, the leader refuses for a lock that this machine no longer has. The call is
@@ -16,9 +16,9 @@ func TestASignalEndsACallThatNeverSleeps(t *testing.T) {
 	const session, ino = 7, 2
 	table := locks.NewWaiters(locks.WaiterOptions{
 		Session: func() honeyant.SessionID { return session },
-		Owns:    func(honeyant.Ino, meta.FileLock) bool { return false },
+		Owns:    func(honeyant.Ino, filelock.Lock) bool { return false },
 	})
-	call := table.Join(ino, meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: 1}, true, 0)
+	call := table.Join(ino, filelock.Lock{Kind: filelock.Flock, Write: true, Owner: 1}, true, 0)
 	defer call.Leave()
 	ctx, signal := context.WithCancel(t.Context())
 	signal()
@@ -26,7 +26,7 @@ func TestASignalEndsACallThatNeverSleeps(t *testing.T) {
 		t.Fatalf("before its first request: %v", err)
 	}
 	table.Changed(ino, nil)
-	call.Refused(meta.FileLock{Kind: meta.LockFlock, Write: true, Owner: 2, Session: session})
+	call.Refused(filelock.Lock{Kind: filelock.Flock, Write: true, Owner: 2, Session: session})
 	if err := call.Await(ctx, nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("after a refusal: %v", err)
 	}

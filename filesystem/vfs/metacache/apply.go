@@ -16,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/meta"
 	keys "github.com/honeyant/honeyant/meta/record"
+	"github.com/honeyant/honeyant/meta/shadow"
 )
 
 // Under exclusive leases an operation needs no request: it runs on the shadow, with the leader's
@@ -184,7 +185,7 @@ func (ap *applier) evaluate(ctx context.Context, s *session.Session, op meta.Op,
 	}
 	premise, tree := ap.basisOf(l.Op)
 	r, touched, err := ap.held.shadow.Do(l)
-	if errors.Is(err, meta.ErrNotHeld) {
+	if errors.Is(err, shadow.ErrNotHeld) {
 		if ino := ap.held.deletedInode(op); ino != 0 {
 			// The volume learns of a removal only when that call returns, and the leader may still
 			// refuse it. A commit that failed before then would count as a lost write.

@@ -133,19 +133,6 @@ func (h *holdings) FlushFor(ctx context.Context, need Need, ino honeyant.Ino) er
 	return j.Flush(ctx)
 }
 
-// FlushShared is FlushFor with SharedFile.
-func (h *holdings) FlushShared(ctx context.Context, ino honeyant.Ino) error {
-	return h.FlushFor(ctx, SharedFile, ino)
-}
-
-// FlushNames is FlushFor with DurableNames.
-func (h *holdings) FlushNames(ctx context.Context) error { return h.FlushFor(ctx, DurableNames, 0) }
-
-// FlushUnlogged is FlushFor with DurableChanges.
-func (h *holdings) FlushUnlogged(ctx context.Context) error {
-	return h.FlushFor(ctx, DurableChanges, 0)
-}
-
 // HoldsAt reports whether an inode is held exclusively and has the given Version.
 func (h *holdings) HoldsAt(ino honeyant.Ino, version uint64) bool {
 	h.mu.Lock()

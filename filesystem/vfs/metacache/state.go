@@ -118,7 +118,7 @@ func (st *State) Adopt(s *session.Session) {
 		st.flusher.tellLost(records, errOver)
 	}
 	if s.Exclusive {
-		leased.WatchExclusive(metaclient.ExclusiveHandler{
+		leased.WatchExclusive(meta.ExclusiveHandler{
 			Recall: func(files []lease.OpenFile) {
 				st.returner.recalls.Add(uint64(len(files)))
 				st.returner.recalled(s, files)

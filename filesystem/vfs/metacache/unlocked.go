@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/filelock"
 	"github.com/honeyant/honeyant/meta/lease"
 )
 
@@ -48,7 +49,7 @@ func (st *State) DoubtLocks() {
 func (st *State) testLock(ctx context.Context, s *session.Session, op *meta.GetLock) (meta.Reply, error) {
 	known, recalls := st.knownUnlocked(s, op.Ino)
 	if known {
-		_, _, err := meta.Locks{}.Conflict(s.Meta.ID(), op.Lock)
+		_, _, err := filelock.List{}.Conflict(s.Meta.ID(), op.Lock)
 		return &meta.LockReply{Granted: true}, err
 	}
 	r, held, err := s.Leases.DoLeased(ctx, op, meta.Want{})

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/lease"
-	"github.com/honeyant/honeyant/meta/metaclient"
 )
 
 // Meta is a session with the metadata leader.
@@ -42,7 +41,7 @@ type SharedLeases interface {
 type ExclusiveLeases interface {
 	SharedLeases
 	// WatchExclusive sets the handler for exclusive leases. Call it once, before Watch.
-	WatchExclusive(h metaclient.ExclusiveHandler)
+	WatchExclusive(h meta.ExclusiveHandler)
 	// ExclusiveEra identifies the current period in which no exclusive lease was lost. ok is false
 	// if none may be used now.
 	ExclusiveEra() (n uint64, ok bool)

@@ -301,9 +301,6 @@ func (d *DB) guarded(op string, f func() error) error {
 	return nil
 }
 
-// Metrics is Pebble's own account of itself.
-func (d *DB) Metrics() *pebble.Metrics { return d.db.Metrics() }
-
 // Close flushes and closes. Closing twice is harmless.
 func (d *DB) Close() error {
 	if d.removeOnClose.Load() {
